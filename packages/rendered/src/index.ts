@@ -29,6 +29,7 @@ export { delta, diff } from "./diff.ts";
 export { bodyDigest } from "./digest.ts";
 export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
+export { guestBitmap, type SteppedHead, steppedGuests, stepsDigest } from "./guest-steps.ts";
 export { marshal, unmarshal } from "./marshal.ts";
 export { hasOrderedRules, SCHEMA_LEVEL, schemaLevelOf } from "./schema-level.ts";
 export { knownDifference, setDifference } from "./set-difference.ts";

@@ -1,4 +1,5 @@
 import { fromBinary } from "@bufbuild/protobuf";
+import { steppedGuests } from "@ringwall/rendered";
 import { names, type StreamName, streamSettings } from "@ringwall/streams";
 import { DownSchema, UpSchema } from "@ringwall/wire";
 
@@ -66,7 +67,8 @@ export class Tally {
     const counts = this.host(host);
     counts.down += 1;
     counts.bytes += payload.length;
-    if (body.case === "guests") counts.guests += body.value.heads.length;
+    if (body.case !== "guests") return;
+    counts.guests += body.value.heads.length + body.value.steps.flatMap(steppedGuests).length;
   }
 
   addUp(host: string, payload: Uint8Array): void {

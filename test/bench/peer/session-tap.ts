@@ -1,6 +1,7 @@
 import { setTimeout } from "node:timers/promises";
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Bus } from "@ringwall/bus";
+import { steppedGuests } from "@ringwall/rendered";
 import { DownSchema, UpSchema } from "@ringwall/wire";
 
 /** Decoding waits for this much silence, so that it takes no CPU time from the change. */
@@ -64,9 +65,14 @@ function summarize(messages: readonly Tapped[]): Delivery & { readonly applied: 
     if (subject.endsWith(".down")) {
       const { session, seq, body } = fromBinary(DownSchema, data);
       if (body.case !== "guests") continue;
+      const { heads, steps } = body.value;
+      const guests = [
+        ...heads.map((head) => head.number || head.workload),
+        ...steps.flatMap(steppedGuests),
+      ];
       pushes.set(
         `${session}.${seq}`,
-        body.value.heads.map(({ workload }) => workload),
+        guests.map((guest) => `${subject} ${guest}`),
       );
       pushedMs = atMs;
       continue;

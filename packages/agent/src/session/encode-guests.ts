@@ -59,7 +59,11 @@ export function claimGuests(
   });
   const total = claims.length > CLAIMS_PER_MESSAGE ? claims.length : 0;
   const messages = [
-    create(GuestClaimsSchema, { claims: claims.splice(0, CLAIMS_PER_MESSAGE), total }),
+    create(GuestClaimsSchema, {
+      claims: claims.splice(0, CLAIMS_PER_MESSAGE),
+      total,
+      takesSteps: true,
+    }),
   ];
   while (claims.length > 0) {
     messages.push(create(GuestClaimsSchema, { claims: claims.splice(0, CLAIMS_PER_MESSAGE) }));
@@ -73,6 +77,7 @@ export function encodeGuestAck(
   seq: bigint,
   rejections: readonly GuestRejection[],
   { unbound, problem, problemIsSummary = false, gaps = [] }: GuestStatus,
+  stepsRejected = false,
 ): Uint8Array {
   const exceptions = rejections.map(({ head, status, detail: full }, index) => {
     const { workload, epoch, version, digest } = head;
@@ -83,6 +88,7 @@ export function encodeGuestAck(
   const value = create(GuestAckSchema, {
     seq,
     exceptions,
+    stepsRejected,
     unbound: [...unbound],
     problem: truncateDetail(problem),
     problemIsSummary,

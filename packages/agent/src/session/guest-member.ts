@@ -16,6 +16,7 @@ import { claimGuests, encodeGuestAck } from "./encode-guests.ts";
 import { encodeUp } from "./encode-up.ts";
 import { GuestReports } from "./guest-reports.ts";
 import type { Link } from "./link.ts";
+import { StepExpander } from "./step-expander.ts";
 
 /** Maximum size of a chunked push, which can hold several large bodies. */
 const PUSH_LIMIT_BYTES = 128 * 1024 * 1024;
@@ -34,8 +35,10 @@ export class GuestMember implements ApplyTarget {
     (bytes) => fromBinary(GuestPushSchema, bytes),
     PUSH_LIMIT_BYTES,
   );
+  readonly #steps = new StepExpander();
   /** The push that is being applied. */
   #push: Down | undefined;
+  #areStepsRejected = false;
   #isInstalling = false;
   #hasCheckFailed = false;
   /** True if the enforcer has left refused bodies out of the table. */
@@ -156,7 +159,7 @@ export class GuestMember implements ApplyTarget {
   }
 
   begin(down: Down | undefined): void {
-    const push = down?.body.case === "guests" ? down.body.value : undefined;
+    const push = down?.body.case === "guests" ? this.#expand(down.body.value) : undefined;
     if (push !== undefined && this.#lacksClaim(push)) {
       this.#link.log(
         "info",
@@ -188,6 +191,19 @@ export class GuestMember implements ApplyTarget {
   clearRefused(): void {
     this.installer.refusals.clear();
     if (this.#hasSetAside) this.#link.emit({ kind: "check-guests", retriesRefused: true });
+  }
+
+  /** Returns the push without steps. If they do not fit, only the rest of the push is applied. */
+  #expand(push: GuestPush): GuestPush {
+    const expanded = this.#steps.expand(this.installer.latest, push);
+    this.#areStepsRejected = expanded === undefined;
+    if (expanded !== undefined) return expanded;
+    this.#link.log(
+      "warn",
+      "a change of peers does not fit the guests; requesting whole policies",
+      {},
+    );
+    return { ...push, steps: [] };
   }
 
   /**
@@ -231,7 +247,7 @@ export class GuestMember implements ApplyTarget {
     if (push !== undefined) {
       this.queue.acknowledge(push, rejections, (session) => {
         this.#reportedStatus = this.#status;
-        return encodeGuestAck(session, push.seq, rejections, this.#status);
+        return encodeGuestAck(session, push.seq, rejections, this.#status, this.#areStepsRejected);
       });
     }
     this.#scheduleStatus();

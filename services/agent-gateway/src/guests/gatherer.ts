@@ -63,16 +63,16 @@ export class Gatherer {
     this.#waits.delete(hosted);
   }
 
-  #findWait({ members, loading }: HostedGuests, sinceMs: number, nowMs: number): Wait | undefined {
+  #findWait(hosted: HostedGuests, sinceMs: number, nowMs: number): Wait | undefined {
     if (nowMs - sinceMs >= MAX_GATHER_MS) return undefined;
     // Later changes count only at first. Under steady change, one is always incomplete.
     const isEarly = nowMs - sinceMs < GATHER_MS;
     for (const missing of this.#batches.missing(nowMs, isEarly ? nowMs : sinceMs)) {
-      for (const { agent } of members.values()) {
-        if (missing.has(agent.partition)) return { sinceMs, partition: agent.partition };
-      }
+      // Batches tend to arrive in order, so waiting for the last one wakes the host only once.
+      const partition = [...missing].findLast((each) => hosted.hasMemberIn(each));
+      if (partition !== undefined) return { sinceMs, partition };
     }
-    return isEarly && loading.size > 0 ? { sinceMs, partition: undefined } : undefined;
+    return isEarly && hosted.loading.size > 0 ? { sinceMs, partition: undefined } : undefined;
   }
 
   *#poll(): Task<void> {

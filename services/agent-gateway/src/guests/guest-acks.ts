@@ -17,6 +17,8 @@ import type { HostedGuests, PushInFlight, SentHead } from "./hosted-guests.ts";
 /** A host gets one heartbeat interval to answer a push or send its claims, and at least this long. */
 const MIN_PATIENCE_MS = 5000;
 
+const STEPS_REJECTED_DETAIL = "a change of peers does not fit the policy that the agent has";
+
 interface GuestAcksDeps {
   readonly context: GatewayContext;
   readonly downs: DownSender;
@@ -46,6 +48,10 @@ export class GuestAcks {
     for (const sent of flight.heads) {
       const exception = exceptions.get(sent.guest.agent.workload);
       exceptions.delete(sent.guest.agent.workload);
+      if (sent.isStep && ack.stepsRejected) {
+        this.#settle(hosted, sent, ackOf(sent, AckStatus.OUT_OF_STEP, STEPS_REJECTED_DETAIL));
+        continue;
+      }
       const isRefused = exception?.ack?.status === AckStatus.REFUSED;
       const failure = isRefused ? AckStatus.REFUSED : AckStatus.OUT_OF_STEP;
       const status = exception === undefined ? AckStatus.APPLIED : failure;

@@ -134,6 +134,7 @@ export class GuestPusher {
       hosted.departed.delete(guest);
       hosted.unassigned.delete(guest.agent.workload);
       hosted.setHeld(guest, undefined);
+      hosted.numbers?.release(guest);
     }
     hosted.networks = networks;
     const ids = gone.map(({ agent }) => agent.workload);
@@ -156,13 +157,12 @@ export class GuestPusher {
       const { inputs } = logs.partition(guest.agent.partition);
       hosted.setReady(guest, undefined);
       if (inputs === undefined) continue;
-      if (isWhole) builder.addWhole(body);
-      else builder.addMissing(body, guest.placement.held);
-      builder.addHead(guest.agent.workload, ready, inputs);
+      hosted.numbers?.assign(guest);
+      const isStep = builder.add(guest, ready, inputs) === "step";
       guest.placement.sentInstance = record.instance;
       const kind = isWhole || guest.sync.has.version === 0 ? "snapshot" : "delta";
       const push = reconciler.track(guest, { seq, head, kind, enforces });
-      heads.push({ guest, body, record, push });
+      heads.push({ guest, body, record, push, isStep });
     }
     return heads;
   }

@@ -62,7 +62,7 @@ export class GuestTable {
       this.reviewHost(session);
       return;
     }
-    const hosted = new HostedGuests(session, true);
+    const hosted = new HostedGuests(session, claims);
     hosted.claimsDue = Math.max(claims.total, claims.claims.length);
     this.#hosts.set(session.agent.workload, hosted);
     this.addClaims(hosted, claims);
@@ -142,7 +142,7 @@ export class GuestTable {
   #assignIfMissing(session: Session, workload: string): void {
     const host = session.agent.workload;
     if (!this.#deps.logs.registry.isGuestOf(workload, host)) return;
-    const hosted = this.of(session) ?? new HostedGuests(session, false);
+    const hosted = this.of(session) ?? new HostedGuests(session, undefined);
     this.#hosts.set(host, hosted);
     // A guest's claim may still be on its way, and the guest's state must start from that claim.
     const isClaimDue = hosted.claimsDue > 0 && !hosted.unassigned.has(workload);
@@ -155,7 +155,7 @@ export class GuestTable {
     guest.placement.hasLeft = false;
     hosted.unassigned.delete(workload);
     hosted.departed.delete(guest);
-    hosted.members.set(guest.agent.workload, guest);
+    hosted.addMember(guest);
     this.#members.set(guest.agent.workload, guest);
     this.#deps.pages.add(guest);
     this.markDirty(guest);
@@ -167,9 +167,7 @@ export class GuestTable {
     this.#members.delete(workload);
     this.#deps.pages.remove(guest);
     this.#deps.unassigned(guest);
-    hosted?.members.delete(workload);
-    hosted?.setReady(guest, undefined);
-    hosted?.loading.delete(guest);
+    hosted?.removeMember(guest);
     if (hosted?.takesGuests === true) hosted.unassigned.set(workload, guest);
   }
 
@@ -194,6 +192,7 @@ export class GuestTable {
         claimed,
         delivered: undefined,
         held: undefined,
+        number: 0,
         hasLeft: false,
       },
     };

@@ -1,4 +1,5 @@
 import type { ContentSet } from "@ringwall/rendered";
+import { addCount } from "../add-count.ts";
 import type { BodyObjects } from "../content/body-objects.ts";
 
 /**
@@ -51,12 +52,4 @@ export class HeldObjects {
       if (entry?.bodies === 0) this.#latest.delete(key);
     }
   }
-}
-
-/** Changes a count and returns it. A count of 0 is deleted. */
-function addCount(counts: Map<string, number>, key: string, change: 1 | -1): number {
-  const count = (counts.get(key) ?? 0) + change;
-  if (count > 0) counts.set(key, count);
-  else counts.delete(key);
-  return count;
 }

@@ -1,8 +1,10 @@
-import type { GuestGap } from "@ringwall/wire";
+import type { GuestClaims, GuestGap } from "@ringwall/wire";
+import { addCount } from "../add-count.ts";
 import type { BodyObjects } from "../content/body-objects.ts";
 import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Guest, Session } from "../session/session.ts";
 import type { PendingPush, PolicyVersion } from "../session/sync-state.ts";
+import { GuestNumbers } from "./guest-numbers.ts";
 import { HeldObjects } from "./held-objects.ts";
 
 /** A guest's head that may be pushed, and waits for the host's next push. */
@@ -19,6 +21,8 @@ export interface ReadyHead {
 export interface SentHead extends Pick<ReadyHead, "body" | "record"> {
   readonly guest: Guest;
   readonly push: PendingPush;
+  /** True if the head was sent as part of a GuestStep. */
+  readonly isStep: boolean;
 }
 
 /** The GuestPush that waits for its acknowledgement. */
@@ -36,8 +40,8 @@ export class HostedGuests {
   readonly link: Session;
   /** False if the agent's Hello does not say that it enforces policies for guests. */
   readonly takesGuests: boolean;
-  /** The guests that the registry assigns to this host, by id. Each has a row in STATUS. */
-  readonly members = new Map<string, Guest>();
+  /** Undefined if the agent takes no steps. */
+  readonly numbers: GuestNumbers | undefined;
   /**
    * Guests that the agent may hold but the registry does not assign to it, by id. They get nothing
    * but `gone`. Their state is kept, because a registry that lost data may assign them again.
@@ -65,10 +69,19 @@ export class HostedGuests {
   /** From the last GuestAck, by guest. */
   gaps: ReadonlyMap<string, readonly GuestGap[]> = new Map();
   readonly #ready = new Map<Guest, ReadyHead>();
+  readonly #members = new Map<string, Guest>();
+  readonly #membersByPartition = new Map<number, number>();
 
-  constructor(link: Session, takesGuests: boolean) {
+  /** `claims` are those of the agent's Hello. */
+  constructor(link: Session, claims: GuestClaims | undefined) {
     this.link = link;
-    this.takesGuests = takesGuests;
+    this.takesGuests = claims !== undefined;
+    this.numbers = claims?.takesSteps === true ? new GuestNumbers() : undefined;
+  }
+
+  /** The guests that the registry assigns to this host, by id. Each has a row in STATUS. */
+  get members(): ReadonlyMap<string, Guest> {
+    return this.#members;
   }
 
   /** The members and the unassigned guests. */
@@ -79,6 +92,23 @@ export class HostedGuests {
   /** The heads for the next push. */
   get ready(): ReadonlyMap<Guest, ReadyHead> {
     return this.#ready;
+  }
+
+  hasMemberIn(partition: number): boolean {
+    return this.#membersByPartition.has(partition);
+  }
+
+  /** Adds a guest that is not a member yet. */
+  addMember(guest: Guest): void {
+    this.#members.set(guest.agent.workload, guest);
+    addCount(this.#membersByPartition, guest.agent.partition, 1);
+  }
+
+  removeMember(guest: Guest): void {
+    const { workload, partition } = guest.agent;
+    if (this.#members.delete(workload)) addCount(this.#membersByPartition, partition, -1);
+    this.#ready.delete(guest);
+    this.loading.delete(guest);
   }
 
   /** Sets a guest's head for the next push, or withdraws it. */

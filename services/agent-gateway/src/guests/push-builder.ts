@@ -3,9 +3,11 @@ import { sameInputs } from "@ringwall/streams";
 import { type GuestHead, GuestPushSchema, type Inputs, varint } from "@ringwall/wire";
 import type { BodyObjects } from "../content/body-objects.ts";
 import type { SetChangeCache } from "../content/set-change-cache.ts";
+import type { Guest } from "../session/session.ts";
 import type { ForeignClosing } from "./foreign-closing.ts";
 import type { HeldObjects } from "./held-objects.ts";
 import type { ReadyHead } from "./hosted-guests.ts";
+import { StepBuilder } from "./step-builder.ts";
 
 /** Protobuf tags of the GuestPush fields whose values are already encoded. */
 const MANIFEST_TAG = 0x0a;
@@ -16,6 +18,9 @@ export class PushBuilder {
   readonly #held: HeldObjects;
   readonly #changes: SetChangeCache;
   readonly #included = new Set<string>();
+  /** The bodies whose sets were added. */
+  readonly #bodies = new Set<string>();
+  readonly #steps = new StepBuilder();
   readonly #fields: Uint8Array[] = [];
   readonly #heads: GuestHead[] = [];
   readonly #inputs: Inputs[] = [];
@@ -31,37 +36,18 @@ export class PushBuilder {
     return this.#objectBytes;
   }
 
-  /** Adds a body's objects without relying on any that the host holds. Call before `addMissing`. */
-  addWhole(body: BodyObjects): void {
-    if (!this.#addObject(MANIFEST_TAG, body.digest, () => body.manifest)) return;
-    for (const set of body.sets.values()) {
-      this.#addObject(SET_TAG, set.digest, () => this.#changes.encode(undefined, set));
+  /** Adds a guest's head and the objects that it needs. Add the heads with `isWhole` first. */
+  add(guest: Guest, ready: ReadyHead, inputs: Inputs): "step" | "head" {
+    const { body, isWhole } = ready;
+    const inputsIndex = this.#indexOf(inputs);
+    const isStep = this.#steps.add(guest, ready, inputsIndex);
+    if (isWhole || !this.#held.has(body.digest)) {
+      if (!isStep) this.#addObject(MANIFEST_TAG, body.digest, () => body.manifest);
+      this.#addSets(ready, guest.placement.held);
     }
-  }
-
-  /** Adds the objects of a body that the host lacks. `own` is the guest's previous body. */
-  addMissing(body: BodyObjects, own: BodyObjects | undefined): void {
-    const held = this.#held;
-    if (held.has(body.digest)) return;
-    if (!this.#addObject(MANIFEST_TAG, body.digest, () => body.manifest)) return;
-    for (const [key, set] of body.sets) {
-      if (held.has(set.digest)) continue;
-      this.#addObject(SET_TAG, set.digest, () => this.#changes.encode(held.baseFor(key, own), set));
-    }
-  }
-
-  addHead(workload: string, { head, body, record }: ReadyHead, inputs: Inputs): void {
-    // A plain literal is faster than `create`, which looks up each field by name.
-    this.#heads.push({
-      $typeName: "ringwall.v1.GuestHead",
-      workload,
-      epoch: head.epoch,
-      version: BigInt(head.version),
-      digest: body.digestBytes,
-      inputsIndex: this.#indexOf(inputs),
-      addresses: splitList(record.addresses),
-      instance: record.instance,
-    });
+    if (isStep) return "step";
+    this.#addHead(guest, ready, inputsIndex);
+    return "head";
   }
 
   /** Returns the encoded push. `networks` is separated by commas, or undefined if unchanged. */
@@ -70,22 +56,52 @@ export class PushBuilder {
       heads: this.#heads,
       inputs: this.#inputs,
       gone,
+      ...this.#steps.finish(),
       ...closing,
       ...(networks !== undefined && { networks: { cidrs: splitList(networks) } }),
     });
     return Buffer.concat([...this.#fields, toBinary(GuestPushSchema, rest)]);
   }
 
-  /** Returns false if the push already has the object. */
-  #addObject(tag: number, digest: string, encode: () => Uint8Array): boolean {
-    if (this.#included.has(digest)) return false;
+  /** Adds the sets of a body that the host lacks, or all if `isWhole`. `own` is the previous body. */
+  #addSets({ body, isWhole }: ReadyHead, own: BodyObjects | undefined): void {
+    if (this.#bodies.has(body.digest)) return;
+    this.#bodies.add(body.digest);
+    for (const [key, set] of body.sets) {
+      if (!isWhole && this.#held.has(set.digest)) continue;
+      const base = isWhole ? undefined : this.#held.baseFor(key, own);
+      this.#addObject(SET_TAG, set.digest, () => this.#changes.encode(base, set));
+    }
+  }
+
+  #addHead(
+    { agent, placement }: Guest,
+    { head, body, record }: ReadyHead,
+    inputsIndex: number,
+  ): void {
+    // A plain literal is faster than `create`, which looks up each field by name.
+    this.#heads.push({
+      $typeName: "ringwall.v1.GuestHead",
+      workload: agent.workload,
+      epoch: head.epoch,
+      version: BigInt(head.version),
+      digest: body.digestBytes,
+      inputsIndex,
+      addresses: splitList(record.addresses),
+      instance: record.instance,
+      number: placement.number,
+    });
+  }
+
+  /** Adds an object, unless the push already has it. */
+  #addObject(tag: number, digest: string, encode: () => Uint8Array): void {
+    if (this.#included.has(digest)) return;
     this.#included.add(digest);
     const bytes = encode();
     const prefix = new Uint8Array(6);
     prefix[0] = tag;
     this.#fields.push(prefix.subarray(0, varint(prefix, 1, bytes.length)), bytes);
     this.#objectBytes += bytes.length;
-    return true;
   }
 
   #indexOf(inputs: Inputs): number {

@@ -20,7 +20,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/session.proto.
  */
 export const file_ringwall_v1_session: GenFile = /*@__PURE__*/
-  fileDesc("ChlyaW5nd2FsbC92MS9zZXNzaW9uLnByb3RvEgtyaW5nd2FsbC52MSKbBAoCVXASDwoHc2Vzc2lvbhgBIAEoBBIjCgVoZWxsbxgCIAEoCzISLnJpbmd3YWxsLnYxLkhlbGxvSAASJQoDYWNrGAMgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrSAASMQoJaW52ZW50b3J5GAQgASgLMhwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0SAASKwoJaGVhcnRiZWF0GAUgASgLMhYucmluZ3dhbGwudjEuSGVhcnRiZWF0SAASKQoIY291bnRlcnMYBiABKAsyFS5yaW5nd2FsbC52MS5Db3VudGVyc0gAEikKCGZhcmV3ZWxsGAcgASgLMhUucmluZ3dhbGwudjEuRmFyZXdlbGxIABImCgVmbG93cxgIIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlSAASKwoJb2JqZWN0aW9uGAkgASgLMhYucmluZ3dhbGwudjEuT2JqZWN0aW9uSAASKwoKZ3Vlc3RzX2FjaxgKIAEoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0QWNrSAASNwoLZ3Vlc3RfZmxvd3MYDCABKAsyIC5yaW5nd2FsbC52MS5HdWVzdEZsb3dXYXRlcm1hcmtzSAASMAoMZ3Vlc3RfY2xhaW1zGA0gASgLMhgucmluZ3dhbGwudjEuR3Vlc3RDbGFpbXNIABINCgVndWVzdBgLIAEoCUIGCgRib2R5IgoKCEZhcmV3ZWxsIrwECgVIZWxsbxINCgVub25jZRgBIAEoBhIUCgxsYXN0X3Nlc3Npb24YAiABKAQSFAoMc2NoZW1hX2xldmVsGAMgASgNEhUKDWFnZW50X3ZlcnNpb24YBCABKAkSDQoFZXBvY2gYBSABKAQSFwoPYXBwbGllZF92ZXJzaW9uGAYgASgEEg4KBmRpZ2VzdBgHIAEoDBIjCgZpbnB1dHMYCCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFwoPcmVmdXNlZF9kaWdlc3RzGAkgAygMEiwKBWZhY3RzGAogAygLMh0ucmluZ3dhbGwudjEuSGVsbG8uRmFjdHNFbnRyeRIvCglpbnZlbnRvcnkYCyABKAsyHC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQSKgoEbW9kZRgMIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZRIXCg9yZXRyaWVzX3JlZnVzZWQYDSABKAgSFgoOcmVmdXNlZF9kZXRhaWwYDiABKAkSGQoRdW5zdG9yZWRfaW5fZm9yY2UYDyABKAgSKQoJc2VuaW9yaXR5GBAgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWRpc3BsYWNlZBgRIAEoCBIoCgZndWVzdHMYEiABKAsyGC5yaW5nd2FsbC52MS5HdWVzdENsYWltcxosCgpGYWN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiSwoJU2VuaW9yaXR5EhEKCWR1cGxpY2F0ZRgBIAEoCBIVCg1maXJzdF9zZXNzaW9uGAIgASgEEhQKDGxhc3Rfc2Vzc2lvbhgDIAEoBCJtCg1JZGVudGl0eVByb2JlEg0KBW5vbmNlGAEgASgGEg8KB2dhdGV3YXkYAiABKAkSKQoJc2VuaW9yaXR5GAMgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWFkZHJlc3NlcxgEIAMoCSI2CglPYmplY3Rpb24SKQoFcHJvYmUYASABKAsyGi5yaW5nd2FsbC52MS5JZGVudGl0eVByb2JlIh0KDEhlbGxvUmVmdXNlZBINCgVub25jZRgBIAEoBiKAAQoJUG9saWN5QWNrEg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEiYKBnN0YXR1cxgEIAEoDjIWLnJpbmd3YWxsLnYxLkFja1N0YXR1cxIOCgZkZXRhaWwYBSABKAkSCwoDc2VxGAYgASgEItoCCg9JbnZlbnRvcnlSZXBvcnQSEQoJYWRkcmVzc2VzGAEgAygJEhAKCHNlcnZpY2VzGAIgAygJEkIKC2Fubm90YXRpb25zGAMgAygLMi0ucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0LkFubm90YXRpb25zRW50cnkSEQoJb3V0Ym91bmRzGAQgAygJEkAKCmF0dHJpYnV0ZXMYBSADKAsyLC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQuQXR0cmlidXRlc0VudHJ5EhAKCGRyYWluaW5nGAYgASgIEhAKCGluc3RhbmNlGAcgASgJGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoxCg9BdHRyaWJ1dGVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKQAQoJSGVhcnRiZWF0Eg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEhAKCGxhc3Rfc2VxGAQgASgEEhMKC2RyaWZ0X2NvdW50GAUgASgEEhAKCGZsb3dzX2lkGAYgASgEEhoKEmZsb3dzX3VudGlsX3VuaXhfcxgHIAEoBCL/AQoIQ291bnRlcnMSDQoFZXBvY2gYASABKAQSDwoHdmVyc2lvbhgCIAEoBBI8CgxydWxlX3BhY2tldHMYAyADKAsyJi5yaW5nd2FsbC52MS5Db3VudGVycy5SdWxlUGFja2V0c0VudHJ5EisKC3dvdWxkX2Ryb3BzGAQgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wEjQKFG91dGJvdW5kX3dvdWxkX2Ryb3BzGAUgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wGjIKEFJ1bGVQYWNrZXRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ASJjCglXb3VsZERyb3ASDgoGc291cmNlGAEgASgJEicKCHByb3RvY29sGAIgASgOMhUucmluZ3dhbGwudjEuUHJvdG9jb2wSDAoEcG9ydBgDIAEoDRIPCgdwYWNrZXRzGAQgASgEIrYFCgREb3duEhMKC3dvcmtsb2FkX2lkGAEgASgJEg8KB3Nlc3Npb24YAiABKAQSCwoDc2VxGAMgASgEEg0KBWVwb2NoGAQgASgEEhQKDGhlYWRfdmVyc2lvbhgFIAEoBBIOCgZkaWdlc3QYBiABKAwSIwoGaW5wdXRzGAcgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEioKCWhlbGxvX2FjaxgIIAEoCzIVLnJpbmd3YWxsLnYxLkhlbGxvQWNrSAASLwoIc25hcHNob3QYCSABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFBvbGljeUgAEikKBWRlbHRhGAogASgLMhgucmluZ3dhbGwudjEuUG9saWN5RGVsdGFIABIrCgVjaHVuaxgLIAEoCzIaLnJpbmd3YWxsLnYxLlNuYXBzaG90Q2h1bmtIABIrCglkaXJlY3RpdmUYDCABKAsyFi5yaW5nd2FsbC52MS5EaXJlY3RpdmVIABIjCgVwdWxzZRgNIAEoCzISLnJpbmd3YWxsLnYxLlB1bHNlSAASMAoMZmxvd3Nfc3RvcmVkGA4gASgLMhgucmluZ3dhbGwudjEuRmxvd3NTdG9yZWRIABI0Cg5pZGVudGl0eV9wcm9iZRgQIAEoCzIaLnJpbmd3YWxsLnYxLklkZW50aXR5UHJvYmVIABIyCg1oZWxsb19yZWZ1c2VkGBEgASgLMhkucmluZ3dhbGwudjEuSGVsbG9SZWZ1c2VkSAASKAoGZ3Vlc3RzGBIgASgLMhYucmluZ3dhbGwudjEuR3Vlc3RQdXNoSAASMQoLZ3Vlc3RfY2h1bmsYEyABKAsyGi5yaW5nd2FsbC52MS5TbmFwc2hvdENodW5rSAASGQoRcm9sbGJhY2tfYWZ0ZXJfbXMYDyABKARCBgoEYm9keSJoCghIZWxsb0FjaxINCgVub25jZRgBIAEoBhIPCgdnYXRld2F5GAIgASgJEh0KFWhlYXJ0YmVhdF9pbnRlcnZhbF9tcxgDIAEoDRINCgVzdGF0ZRgEIAEoCRIOCgZkZXRhaWwYBSABKAkiVwoNU25hcHNob3RDaHVuaxIKCgJpZBgBIAEoBBINCgVpbmRleBgCIAEoDRINCgVjb3VudBgDIAEoDRIOCgZzaGEyNTYYBCABKAwSDAoEZGF0YRgFIAEoDCJbCglEaXJlY3RpdmUSKAoEa2luZBgBIAEoDjIaLnJpbmd3YWxsLnYxLkRpcmVjdGl2ZUtpbmQSDgoGcmVhc29uGAIgASgJEhQKDGdhdGV3YXlfZ29uZRgDIAEoCCIwCgVQdWxzZRIQCghsYXN0X3NlcRgBIAEoBBIVCg1hY2tlZF92ZXJzaW9uGAIgASgEIkIKDFNlc3Npb25UYWtlbhIQCgh3b3JrbG9hZBgBIAEoCRIPCgdzZXNzaW9uGAIgASgEEg8KB2dhdGV3YXkYAyABKAkiRQoLR3Vlc3RDbGFpbXMSJwoGY2xhaW1zGAEgAygLMhcucmluZ3dhbGwudjEuR3Vlc3RDbGFpbRINCgV0b3RhbBgCIAEoDSJTCgpHdWVzdENsYWltEhAKCHdvcmtsb2FkGAEgASgJEiEKBWNsYWltGAIgASgLMhIucmluZ3dhbGwudjEuSGVsbG8SEAoIaW5zdGFuY2UYAyABKAkilAIKCUd1ZXN0UHVzaBIsCgltYW5pZmVzdHMYASADKAsyGS5yaW5nd2FsbC52MS5Cb2R5TWFuaWZlc3QSJAoEc2V0cxgCIAMoCzIWLnJpbmd3YWxsLnYxLlNldENoYW5nZRIlCgVoZWFkcxgDIAMoCzIWLnJpbmd3YWxsLnYxLkd1ZXN0SGVhZBIjCgZpbnB1dHMYBCADKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDAoEZ29uZRgFIAMoCRIsCghuZXR3b3JrcxgGIAEoCzIaLnJpbmd3YWxsLnYxLkd1ZXN0TmV0d29ya3MSFQoNY2xvc2VfZm9yZWlnbhgHIAMoCRIUCgxvcGVuX2ZvcmVpZ24YCCADKAkiHgoNR3Vlc3ROZXR3b3JrcxINCgVjaWRycxgBIAMoCSJpCglTZXRDaGFuZ2USIgoEa2luZBgBIAEoDjIULnJpbmd3YWxsLnYxLlNldEtpbmQSDAoEZnJvbRgCIAEoDBIKCgJ0bxgDIAEoDBINCgVhZGRlZBgEIAMoCRIPCgdyZW1vdmVkGAUgAygJIogBCglHdWVzdEhlYWQSEAoId29ya2xvYWQYASABKAkSDQoFZXBvY2gYAiABKAQSDwoHdmVyc2lvbhgDIAEoBBIOCgZkaWdlc3QYBCABKAwSFAoMaW5wdXRzX2luZGV4GAUgASgNEhEKCWFkZHJlc3NlcxgGIAMoCRIQCghpbnN0YW5jZRgHIAEoCSKrAQoIR3Vlc3RBY2sSCwoDc2VxGAEgASgEEi8KCmV4Y2VwdGlvbnMYAiADKAsyGy5yaW5nd2FsbC52MS5HdWVzdEV4Y2VwdGlvbhIPCgd1bmJvdW5kGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSIwoEZ2FwcxgFIAMoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0R2FwEhoKEnByb2JsZW1faXNfc3VtbWFyeRgGIAEoCCKGAQoIR3Vlc3RHYXASEAoId29ya2xvYWQYASABKAkSJwoEa2luZBgCIAEoDjIZLnJpbmd3YWxsLnYxLkd1ZXN0R2FwS2luZBIOCgZkZXRhaWwYAyABKAkSEQoJYWRkcmVzc2VzGAQgAygJEgwKBGhvc3QYBSABKAkSDgoGZXhlbXB0GAYgAygJIkcKDkd1ZXN0RXhjZXB0aW9uEhAKCHdvcmtsb2FkGAEgASgJEiMKA2FjaxgCIAEoCzIWLnJpbmd3YWxsLnYxLlBvbGljeUFjaypzCglBY2tTdGF0dXMSGgoWQUNLX1NUQVRVU19VTlNQRUNJRklFRBAAEhYKEkFDS19TVEFUVVNfQVBQTElFRBABEhYKEkFDS19TVEFUVVNfUkVGVVNFRBACEhoKFkFDS19TVEFUVVNfT1VUX09GX1NURVAQAyqEAQoNRGlyZWN0aXZlS2luZBIeChpESVJFQ1RJVkVfS0lORF9VTlNQRUNJRklFRBAAEhwKGERJUkVDVElWRV9LSU5EX1JFQ09OTkVDVBABEhoKFkRJUkVDVElWRV9LSU5EX1JFRU5ST0wQAhIZChVESVJFQ1RJVkVfS0lORF9SRUpPSU4QAypPCgdTZXRLaW5kEhgKFFNFVF9LSU5EX1VOU1BFQ0lGSUVEEAASEgoOU0VUX0tJTkRfUEVFUlMQARIWChJTRVRfS0lORF9FTkRQT0lOVFMQAiqSAgoMR3Vlc3RHYXBLaW5kEh4KGkdVRVNUX0dBUF9LSU5EX1VOU1BFQ0lGSUVEEAASGwoXR1VFU1RfR0FQX0tJTkRfVU5MSVNURUQQARIjCh9HVUVTVF9HQVBfS0lORF9MSVNURURfRUxTRVdIRVJFEAISGQoVR1VFU1RfR0FQX0tJTkRfQllQQVNTEAMSIAocR1VFU1RfR0FQX0tJTkRfQlJJREdFX0JZUEFTUxAEEh8KG0dVRVNUX0dBUF9LSU5EX1VOS05PV05fTElOSxAFEh4KGkdVRVNUX0dBUF9LSU5EX01BU1FVRVJBREVEEAYSIgoeR1VFU1RfR0FQX0tJTkRfT1RIRVJfQUREUkVTU0VTEAdiBnByb3RvMw", [file_ringwall_v1_content, file_ringwall_v1_flow, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
+  fileDesc("ChlyaW5nd2FsbC92MS9zZXNzaW9uLnByb3RvEgtyaW5nd2FsbC52MSKbBAoCVXASDwoHc2Vzc2lvbhgBIAEoBBIjCgVoZWxsbxgCIAEoCzISLnJpbmd3YWxsLnYxLkhlbGxvSAASJQoDYWNrGAMgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrSAASMQoJaW52ZW50b3J5GAQgASgLMhwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0SAASKwoJaGVhcnRiZWF0GAUgASgLMhYucmluZ3dhbGwudjEuSGVhcnRiZWF0SAASKQoIY291bnRlcnMYBiABKAsyFS5yaW5nd2FsbC52MS5Db3VudGVyc0gAEikKCGZhcmV3ZWxsGAcgASgLMhUucmluZ3dhbGwudjEuRmFyZXdlbGxIABImCgVmbG93cxgIIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlSAASKwoJb2JqZWN0aW9uGAkgASgLMhYucmluZ3dhbGwudjEuT2JqZWN0aW9uSAASKwoKZ3Vlc3RzX2FjaxgKIAEoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0QWNrSAASNwoLZ3Vlc3RfZmxvd3MYDCABKAsyIC5yaW5nd2FsbC52MS5HdWVzdEZsb3dXYXRlcm1hcmtzSAASMAoMZ3Vlc3RfY2xhaW1zGA0gASgLMhgucmluZ3dhbGwudjEuR3Vlc3RDbGFpbXNIABINCgVndWVzdBgLIAEoCUIGCgRib2R5IgoKCEZhcmV3ZWxsIrwECgVIZWxsbxINCgVub25jZRgBIAEoBhIUCgxsYXN0X3Nlc3Npb24YAiABKAQSFAoMc2NoZW1hX2xldmVsGAMgASgNEhUKDWFnZW50X3ZlcnNpb24YBCABKAkSDQoFZXBvY2gYBSABKAQSFwoPYXBwbGllZF92ZXJzaW9uGAYgASgEEg4KBmRpZ2VzdBgHIAEoDBIjCgZpbnB1dHMYCCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFwoPcmVmdXNlZF9kaWdlc3RzGAkgAygMEiwKBWZhY3RzGAogAygLMh0ucmluZ3dhbGwudjEuSGVsbG8uRmFjdHNFbnRyeRIvCglpbnZlbnRvcnkYCyABKAsyHC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQSKgoEbW9kZRgMIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZRIXCg9yZXRyaWVzX3JlZnVzZWQYDSABKAgSFgoOcmVmdXNlZF9kZXRhaWwYDiABKAkSGQoRdW5zdG9yZWRfaW5fZm9yY2UYDyABKAgSKQoJc2VuaW9yaXR5GBAgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWRpc3BsYWNlZBgRIAEoCBIoCgZndWVzdHMYEiABKAsyGC5yaW5nd2FsbC52MS5HdWVzdENsYWltcxosCgpGYWN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiSwoJU2VuaW9yaXR5EhEKCWR1cGxpY2F0ZRgBIAEoCBIVCg1maXJzdF9zZXNzaW9uGAIgASgEEhQKDGxhc3Rfc2Vzc2lvbhgDIAEoBCJtCg1JZGVudGl0eVByb2JlEg0KBW5vbmNlGAEgASgGEg8KB2dhdGV3YXkYAiABKAkSKQoJc2VuaW9yaXR5GAMgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWFkZHJlc3NlcxgEIAMoCSI2CglPYmplY3Rpb24SKQoFcHJvYmUYASABKAsyGi5yaW5nd2FsbC52MS5JZGVudGl0eVByb2JlIh0KDEhlbGxvUmVmdXNlZBINCgVub25jZRgBIAEoBiKAAQoJUG9saWN5QWNrEg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEiYKBnN0YXR1cxgEIAEoDjIWLnJpbmd3YWxsLnYxLkFja1N0YXR1cxIOCgZkZXRhaWwYBSABKAkSCwoDc2VxGAYgASgEItoCCg9JbnZlbnRvcnlSZXBvcnQSEQoJYWRkcmVzc2VzGAEgAygJEhAKCHNlcnZpY2VzGAIgAygJEkIKC2Fubm90YXRpb25zGAMgAygLMi0ucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0LkFubm90YXRpb25zRW50cnkSEQoJb3V0Ym91bmRzGAQgAygJEkAKCmF0dHJpYnV0ZXMYBSADKAsyLC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQuQXR0cmlidXRlc0VudHJ5EhAKCGRyYWluaW5nGAYgASgIEhAKCGluc3RhbmNlGAcgASgJGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoxCg9BdHRyaWJ1dGVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKQAQoJSGVhcnRiZWF0Eg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEhAKCGxhc3Rfc2VxGAQgASgEEhMKC2RyaWZ0X2NvdW50GAUgASgEEhAKCGZsb3dzX2lkGAYgASgEEhoKEmZsb3dzX3VudGlsX3VuaXhfcxgHIAEoBCL/AQoIQ291bnRlcnMSDQoFZXBvY2gYASABKAQSDwoHdmVyc2lvbhgCIAEoBBI8CgxydWxlX3BhY2tldHMYAyADKAsyJi5yaW5nd2FsbC52MS5Db3VudGVycy5SdWxlUGFja2V0c0VudHJ5EisKC3dvdWxkX2Ryb3BzGAQgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wEjQKFG91dGJvdW5kX3dvdWxkX2Ryb3BzGAUgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wGjIKEFJ1bGVQYWNrZXRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ASJjCglXb3VsZERyb3ASDgoGc291cmNlGAEgASgJEicKCHByb3RvY29sGAIgASgOMhUucmluZ3dhbGwudjEuUHJvdG9jb2wSDAoEcG9ydBgDIAEoDRIPCgdwYWNrZXRzGAQgASgEIrYFCgREb3duEhMKC3dvcmtsb2FkX2lkGAEgASgJEg8KB3Nlc3Npb24YAiABKAQSCwoDc2VxGAMgASgEEg0KBWVwb2NoGAQgASgEEhQKDGhlYWRfdmVyc2lvbhgFIAEoBBIOCgZkaWdlc3QYBiABKAwSIwoGaW5wdXRzGAcgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEioKCWhlbGxvX2FjaxgIIAEoCzIVLnJpbmd3YWxsLnYxLkhlbGxvQWNrSAASLwoIc25hcHNob3QYCSABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFBvbGljeUgAEikKBWRlbHRhGAogASgLMhgucmluZ3dhbGwudjEuUG9saWN5RGVsdGFIABIrCgVjaHVuaxgLIAEoCzIaLnJpbmd3YWxsLnYxLlNuYXBzaG90Q2h1bmtIABIrCglkaXJlY3RpdmUYDCABKAsyFi5yaW5nd2FsbC52MS5EaXJlY3RpdmVIABIjCgVwdWxzZRgNIAEoCzISLnJpbmd3YWxsLnYxLlB1bHNlSAASMAoMZmxvd3Nfc3RvcmVkGA4gASgLMhgucmluZ3dhbGwudjEuRmxvd3NTdG9yZWRIABI0Cg5pZGVudGl0eV9wcm9iZRgQIAEoCzIaLnJpbmd3YWxsLnYxLklkZW50aXR5UHJvYmVIABIyCg1oZWxsb19yZWZ1c2VkGBEgASgLMhkucmluZ3dhbGwudjEuSGVsbG9SZWZ1c2VkSAASKAoGZ3Vlc3RzGBIgASgLMhYucmluZ3dhbGwudjEuR3Vlc3RQdXNoSAASMQoLZ3Vlc3RfY2h1bmsYEyABKAsyGi5yaW5nd2FsbC52MS5TbmFwc2hvdENodW5rSAASGQoRcm9sbGJhY2tfYWZ0ZXJfbXMYDyABKARCBgoEYm9keSJoCghIZWxsb0FjaxINCgVub25jZRgBIAEoBhIPCgdnYXRld2F5GAIgASgJEh0KFWhlYXJ0YmVhdF9pbnRlcnZhbF9tcxgDIAEoDRINCgVzdGF0ZRgEIAEoCRIOCgZkZXRhaWwYBSABKAkiVwoNU25hcHNob3RDaHVuaxIKCgJpZBgBIAEoBBINCgVpbmRleBgCIAEoDRINCgVjb3VudBgDIAEoDRIOCgZzaGEyNTYYBCABKAwSDAoEZGF0YRgFIAEoDCJbCglEaXJlY3RpdmUSKAoEa2luZBgBIAEoDjIaLnJpbmd3YWxsLnYxLkRpcmVjdGl2ZUtpbmQSDgoGcmVhc29uGAIgASgJEhQKDGdhdGV3YXlfZ29uZRgDIAEoCCIwCgVQdWxzZRIQCghsYXN0X3NlcRgBIAEoBBIVCg1hY2tlZF92ZXJzaW9uGAIgASgEIkIKDFNlc3Npb25UYWtlbhIQCgh3b3JrbG9hZBgBIAEoCRIPCgdzZXNzaW9uGAIgASgEEg8KB2dhdGV3YXkYAyABKAkiWgoLR3Vlc3RDbGFpbXMSJwoGY2xhaW1zGAEgAygLMhcucmluZ3dhbGwudjEuR3Vlc3RDbGFpbRINCgV0b3RhbBgCIAEoDRITCgt0YWtlc19zdGVwcxgDIAEoCCJTCgpHdWVzdENsYWltEhAKCHdvcmtsb2FkGAEgASgJEiEKBWNsYWltGAIgASgLMhIucmluZ3dhbGwudjEuSGVsbG8SEAoIaW5zdGFuY2UYAyABKAki0QIKCUd1ZXN0UHVzaBIsCgltYW5pZmVzdHMYASADKAsyGS5yaW5nd2FsbC52MS5Cb2R5TWFuaWZlc3QSJAoEc2V0cxgCIAMoCzIWLnJpbmd3YWxsLnYxLlNldENoYW5nZRIlCgVoZWFkcxgDIAMoCzIWLnJpbmd3YWxsLnYxLkd1ZXN0SGVhZBIjCgZpbnB1dHMYBCADKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDAoEZ29uZRgFIAMoCRIsCghuZXR3b3JrcxgGIAEoCzIaLnJpbmd3YWxsLnYxLkd1ZXN0TmV0d29ya3MSFQoNY2xvc2VfZm9yZWlnbhgHIAMoCRIUCgxvcGVuX2ZvcmVpZ24YCCADKAkSJQoFc3RlcHMYCSADKAsyFi5yaW5nd2FsbC52MS5HdWVzdFN0ZXASFAoMc3RlcHNfZGlnZXN0GAogASgMImcKCUd1ZXN0U3RlcBIOCgZndWVzdHMYASABKAwSIwoFc3dhcHMYAiADKAsyFC5yaW5nd2FsbC52MS5TZXRTd2FwEg8KB2FkdmFuY2UYAyABKAQSFAoMaW5wdXRzX2luZGV4GAQgASgNIiMKB1NldFN3YXASDAoEZnJvbRgBIAEoDBIKCgJ0bxgCIAEoDCIeCg1HdWVzdE5ldHdvcmtzEg0KBWNpZHJzGAEgAygJImkKCVNldENoYW5nZRIiCgRraW5kGAEgASgOMhQucmluZ3dhbGwudjEuU2V0S2luZBIMCgRmcm9tGAIgASgMEgoKAnRvGAMgASgMEg0KBWFkZGVkGAQgAygJEg8KB3JlbW92ZWQYBSADKAkimAEKCUd1ZXN0SGVhZBIQCgh3b3JrbG9hZBgBIAEoCRINCgVlcG9jaBgCIAEoBBIPCgd2ZXJzaW9uGAMgASgEEg4KBmRpZ2VzdBgEIAEoDBIUCgxpbnB1dHNfaW5kZXgYBSABKA0SEQoJYWRkcmVzc2VzGAYgAygJEhAKCGluc3RhbmNlGAcgASgJEg4KBm51bWJlchgIIAEoDSLDAQoIR3Vlc3RBY2sSCwoDc2VxGAEgASgEEi8KCmV4Y2VwdGlvbnMYAiADKAsyGy5yaW5nd2FsbC52MS5HdWVzdEV4Y2VwdGlvbhIPCgd1bmJvdW5kGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSIwoEZ2FwcxgFIAMoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0R2FwEhoKEnByb2JsZW1faXNfc3VtbWFyeRgGIAEoCBIWCg5zdGVwc19yZWplY3RlZBgHIAEoCCKGAQoIR3Vlc3RHYXASEAoId29ya2xvYWQYASABKAkSJwoEa2luZBgCIAEoDjIZLnJpbmd3YWxsLnYxLkd1ZXN0R2FwS2luZBIOCgZkZXRhaWwYAyABKAkSEQoJYWRkcmVzc2VzGAQgAygJEgwKBGhvc3QYBSABKAkSDgoGZXhlbXB0GAYgAygJIkcKDkd1ZXN0RXhjZXB0aW9uEhAKCHdvcmtsb2FkGAEgASgJEiMKA2FjaxgCIAEoCzIWLnJpbmd3YWxsLnYxLlBvbGljeUFjaypzCglBY2tTdGF0dXMSGgoWQUNLX1NUQVRVU19VTlNQRUNJRklFRBAAEhYKEkFDS19TVEFUVVNfQVBQTElFRBABEhYKEkFDS19TVEFUVVNfUkVGVVNFRBACEhoKFkFDS19TVEFUVVNfT1VUX09GX1NURVAQAyqEAQoNRGlyZWN0aXZlS2luZBIeChpESVJFQ1RJVkVfS0lORF9VTlNQRUNJRklFRBAAEhwKGERJUkVDVElWRV9LSU5EX1JFQ09OTkVDVBABEhoKFkRJUkVDVElWRV9LSU5EX1JFRU5ST0wQAhIZChVESVJFQ1RJVkVfS0lORF9SRUpPSU4QAypPCgdTZXRLaW5kEhgKFFNFVF9LSU5EX1VOU1BFQ0lGSUVEEAASEgoOU0VUX0tJTkRfUEVFUlMQARIWChJTRVRfS0lORF9FTkRQT0lOVFMQAiqSAgoMR3Vlc3RHYXBLaW5kEh4KGkdVRVNUX0dBUF9LSU5EX1VOU1BFQ0lGSUVEEAASGwoXR1VFU1RfR0FQX0tJTkRfVU5MSVNURUQQARIjCh9HVUVTVF9HQVBfS0lORF9MSVNURURfRUxTRVdIRVJFEAISGQoVR1VFU1RfR0FQX0tJTkRfQllQQVNTEAMSIAocR1VFU1RfR0FQX0tJTkRfQlJJREdFX0JZUEFTUxAEEh8KG0dVRVNUX0dBUF9LSU5EX1VOS05PV05fTElOSxAFEh4KGkdVRVNUX0dBUF9LSU5EX01BU1FVRVJBREVEEAYSIgoeR1VFU1RfR0FQX0tJTkRfT1RIRVJfQUREUkVTU0VTEAdiBnByb3RvMw", [file_ringwall_v1_content, file_ringwall_v1_flow, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
 
 /**
  * A message from an agent to a gateway. The workload is identified by the NATS subject, never by
@@ -1088,6 +1088,13 @@ export type GuestClaims = Message<"ringwall.v1.GuestClaims"> & {
    * @generated from field: uint32 total = 2;
    */
   total: number;
+
+  /**
+   * In a Hello: true if the agent understands GuestPush.steps.
+   *
+   * @generated from field: bool takes_steps = 3;
+   */
+  takesSteps: boolean;
 };
 
 /**
@@ -1162,7 +1169,7 @@ export type GuestPush = Message<"ringwall.v1.GuestPush"> & {
   heads: GuestHead[];
 
   /**
-   * The distinct inputs of `heads`.
+   * The distinct inputs of `heads` and `steps`.
    *
    * @generated from field: repeated ringwall.v1.Inputs inputs = 4;
    */
@@ -1195,6 +1202,23 @@ export type GuestPush = Message<"ringwall.v1.GuestPush"> & {
    * @generated from field: repeated string open_foreign = 8;
    */
   openForeign: string[];
+
+  /**
+   * Further heads, which the agent derives from those that it holds. Sent only with
+   * GuestClaims.takes_steps.
+   *
+   * @generated from field: repeated ringwall.v1.GuestStep steps = 9;
+   */
+  steps: GuestStep[];
+
+  /**
+   * SHA-256 of the heads that result from `steps`, ordered by step and then by number. Each is one
+   * line: workload, epoch, version, hex digest, instance and comma-separated addresses, separated by
+   * spaces.
+   *
+   * @generated from field: bytes steps_digest = 10;
+   */
+  stepsDigest: Uint8Array;
 };
 
 /**
@@ -1203,6 +1227,77 @@ export type GuestPush = Message<"ringwall.v1.GuestPush"> & {
  */
 export const GuestPushSchema: GenMessage<GuestPush> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_session, 20);
+
+/**
+ * A change to guests whose bodies differ only in their sets. Each keeps its epoch, instance and
+ * addresses.
+ *
+ * @generated from message ringwall.v1.GuestStep
+ */
+export type GuestStep = Message<"ringwall.v1.GuestStep"> & {
+  /**
+   * A bitmap of GuestHead.number: number n is the bit with value 2^(n % 8) in byte n / 8.
+   *
+   * @generated from field: bytes guests = 1;
+   */
+  guests: Uint8Array;
+
+  /**
+   * Applied at the same time to every rule and split of each guest's body.
+   *
+   * @generated from field: repeated ringwall.v1.SetSwap swaps = 2;
+   */
+  swaps: SetSwap[];
+
+  /**
+   * Added to each guest's version.
+   *
+   * @generated from field: uint64 advance = 3;
+   */
+  advance: bigint;
+
+  /**
+   * Index into GuestPush.inputs.
+   *
+   * @generated from field: uint32 inputs_index = 4;
+   */
+  inputsIndex: number;
+};
+
+/**
+ * Describes the message ringwall.v1.GuestStep.
+ * Use `create(GuestStepSchema)` to create a new message.
+ */
+export const GuestStepSchema: GenMessage<GuestStep> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 21);
+
+/**
+ * Replaces one set of a body with another.
+ *
+ * @generated from message ringwall.v1.SetSwap
+ */
+export type SetSwap = Message<"ringwall.v1.SetSwap"> & {
+  /**
+   * Digest of the set to replace, 32 bytes.
+   *
+   * @generated from field: bytes from = 1;
+   */
+  from: Uint8Array;
+
+  /**
+   * Digest of a set that the agent holds, or that is in GuestPush.sets, 32 bytes.
+   *
+   * @generated from field: bytes to = 2;
+   */
+  to: Uint8Array;
+};
+
+/**
+ * Describes the message ringwall.v1.SetSwap.
+ * Use `create(SetSwapSchema)` to create a new message.
+ */
+export const SetSwapSchema: GenMessage<SetSwap> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 22);
 
 /**
  * The prefixes from which a host's guests get their addresses.
@@ -1223,7 +1318,7 @@ export type GuestNetworks = Message<"ringwall.v1.GuestNetworks"> & {
  * Use `create(GuestNetworksSchema)` to create a new message.
  */
 export const GuestNetworksSchema: GenMessage<GuestNetworks> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 21);
+  messageDesc(file_ringwall_v1_session, 23);
 
 /**
  * A set, either whole or as a change to a set that the agent holds.
@@ -1272,7 +1367,7 @@ export type SetChange = Message<"ringwall.v1.SetChange"> & {
  * Use `create(SetChangeSchema)` to create a new message.
  */
 export const SetChangeSchema: GenMessage<SetChange> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 22);
+  messageDesc(file_ringwall_v1_session, 24);
 
 /**
  * The latest policy of one guest.
@@ -1328,6 +1423,13 @@ export type GuestHead = Message<"ringwall.v1.GuestHead"> & {
    * @generated from field: string instance = 7;
    */
   instance: string;
+
+  /**
+   * Names the guest in this session's steps, until another head has the number. 0 if none.
+   *
+   * @generated from field: uint32 number = 8;
+   */
+  number: number;
 };
 
 /**
@@ -1335,7 +1437,7 @@ export type GuestHead = Message<"ringwall.v1.GuestHead"> & {
  * Use `create(GuestHeadSchema)` to create a new message.
  */
 export const GuestHeadSchema: GenMessage<GuestHead> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 23);
+  messageDesc(file_ringwall_v1_session, 25);
 
 /**
  * Acknowledges a GuestPush. Each guest of the push that is not among `exceptions` was applied.
@@ -1384,6 +1486,13 @@ export type GuestAck = Message<"ringwall.v1.GuestAck"> & {
    * @generated from field: bool problem_is_summary = 6;
    */
   problemIsSummary: boolean;
+
+  /**
+   * True if the push's steps did not lead to its steps_digest. All their guests are out of step.
+   *
+   * @generated from field: bool steps_rejected = 7;
+   */
+  stepsRejected: boolean;
 };
 
 /**
@@ -1391,7 +1500,7 @@ export type GuestAck = Message<"ringwall.v1.GuestAck"> & {
  * Use `create(GuestAckSchema)` to create a new message.
  */
 export const GuestAckSchema: GenMessage<GuestAck> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 24);
+  messageDesc(file_ringwall_v1_session, 26);
 
 /**
  * One reason why a guest's packets may not be treated as the policies say.
@@ -1447,7 +1556,7 @@ export type GuestGap = Message<"ringwall.v1.GuestGap"> & {
  * Use `create(GuestGapSchema)` to create a new message.
  */
 export const GuestGapSchema: GenMessage<GuestGap> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 25);
+  messageDesc(file_ringwall_v1_session, 27);
 
 /**
  * A guest whose pushed policy was not applied.
@@ -1475,7 +1584,7 @@ export type GuestException = Message<"ringwall.v1.GuestException"> & {
  * Use `create(GuestExceptionSchema)` to create a new message.
  */
 export const GuestExceptionSchema: GenMessage<GuestException> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 26);
+  messageDesc(file_ringwall_v1_session, 28);
 
 /**
  * The result of applying a policy on the agent.

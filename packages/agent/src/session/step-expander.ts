@@ -1,0 +1,93 @@
+import { toBinary } from "@bufbuild/protobuf";
+import { manifestDigest, type SteppedHead, steppedGuests, stepsDigest } from "@ringwall/rendered";
+import {
+  type BodyManifest,
+  BodyManifestSchema,
+  fromHex,
+  type GuestPush,
+  type RuleManifest,
+  toHex,
+} from "@ringwall/wire";
+import type { GuestState } from "../guests/guest-record.ts";
+
+/** The digest of each new set, by the hex digest of the set that it replaces. */
+type Swaps = ReadonlyMap<string, RuleManifest["peers"]>;
+
+/** A body after a step. */
+interface SteppedBody {
+  readonly manifest: BodyManifest;
+  readonly digest: string;
+  readonly digestBytes: Uint8Array<ArrayBuffer>;
+}
+
+/** Turns the steps of a push into the manifests and heads that they stand for. */
+export class StepExpander {
+  /** Workload ids by `GuestHead.number`. Gateways reuse numbers, which bounds the map. */
+  readonly #workloads = new Map<number, string>();
+
+  /**
+   * Returns an equivalent push without steps, or undefined if the steps do not lead from `latest` to
+   * the heads that the gateway meant. Call it for every push, in order.
+   */
+  expand(latest: GuestState, push: GuestPush): GuestPush | undefined {
+    for (const { number, workload } of push.heads) {
+      if (number > 0) this.#workloads.set(number, workload);
+    }
+    if (push.steps.length === 0) return push;
+    const manifests = [...push.manifests];
+    const heads = [...push.heads];
+    const stepped: SteppedHead[] = [];
+    for (const step of push.steps) {
+      const swaps: Swaps = new Map(step.swaps.map(({ from, to }) => [toHex(from), to]));
+      const bodies = new Map<string, SteppedBody>();
+      for (const number of steppedGuests(step)) {
+        const record = latest.guests.get(this.#workloads.get(number) ?? "");
+        if (record === undefined) return undefined;
+        const body = bodies.get(record.body.digest) ?? stepBody(record.body.manifest, swaps);
+        bodies.set(record.body.digest, body);
+        const { workload, epoch, instance, addresses } = record;
+        const version = record.version + step.advance;
+        const { digest } = body;
+        stepped.push({ workload, epoch, version, digest, instance, addresses: addresses.join() });
+        heads.push({
+          $typeName: "ringwall.v1.GuestHead",
+          workload,
+          epoch,
+          version,
+          digest: body.digestBytes,
+          inputsIndex: step.inputsIndex,
+          addresses: [...addresses],
+          instance,
+          number,
+        });
+      }
+      for (const { manifest } of bodies.values()) manifests.push(manifest);
+    }
+    if (stepsDigest(stepped) !== toHex(push.stepsDigest)) return undefined;
+    return { ...push, manifests, heads, steps: [] };
+  }
+}
+
+function stepBody(before: BodyManifest, swaps: Swaps): SteppedBody {
+  const swapPeers = (rule: RuleManifest): RuleManifest => {
+    const peers = swaps.get(toHex(rule.peers));
+    return peers === undefined ? rule : { ...rule, peers };
+  };
+  const manifest: BodyManifest = {
+    ...before,
+    rules: before.rules.map(swapPeers),
+    orderedRules: before.orderedRules.map((rule) => {
+      const match = rule.match && swapPeers(rule.match);
+      return match === rule.match ? rule : { ...rule, match };
+    }),
+    routes: before.routes.map((route) => ({
+      ...route,
+      splits: route.splits.map((split) => ({
+        ...split,
+        endpoints: swaps.get(toHex(split.endpoints)) ?? split.endpoints,
+      })),
+    })),
+  };
+  const digest = manifestDigest(toBinary(BodyManifestSchema, manifest));
+  return { manifest, digest, digestBytes: fromHex(digest) };
+}

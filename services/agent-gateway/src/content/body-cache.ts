@@ -1,25 +1,15 @@
-import { assemble, type Canonical, marshal, RenderedError, references } from "@ringwall/rendered";
+import { assemble, marshal, RenderedError, references } from "@ringwall/rendered";
 import { GenerationalCache } from "@ringwall/streams";
-import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
+import { EnforcementMode } from "@ringwall/wire";
+import { BODY_OVERHEAD_BYTES, type Body, MEMORY_PER_BYTE } from "./body.ts";
 import type { ObjectCache } from "./object-cache.ts";
+import { PinnedBodies } from "./pinned-bodies.ts";
 
 /** Size limit of the body cache, in estimated bytes. Shared sets count once per body. */
 const CACHE_BYTES = 256 * 1024 * 1024;
 
-/** Estimated bytes of memory per stored byte: a body is held decoded, and encoded as a snapshot. */
-const MEMORY_PER_BYTE = 3;
-
-/** A rendered policy without its version. All workloads with that policy share one object. */
-export interface Body {
-  readonly digest: string;
-  /** The policy, with `version` set to 0. */
-  readonly policy: Canonical<WorkloadPolicy>;
-  /** The encoded BodyManifest. */
-  readonly manifest: Uint8Array;
-  readonly weight: number;
-  /** The encoded policy without a version. Filled in when the first snapshot is sent. */
-  snapshot: Uint8Array | undefined;
-}
+/** Size limit of the pinned bodies, in estimated bytes. Further held bodies are only cached. */
+const PINNED_BYTES = 256 * 1024 * 1024;
 
 /** A body that is being assembled. Holds the parts loaded so far. */
 interface Assembly {
@@ -33,11 +23,14 @@ export class BodyCache {
   readonly #objects: ObjectCache;
   readonly #changed: (digest: string) => void;
   readonly #cache: GenerationalCache<Body>;
+  /** A body is either pinned or in `#cache`. */
+  readonly #pinned = new PinnedBodies(PINNED_BYTES);
   /** Enforcement mode by digest. STATUS shows a head's mode even if its body is not cached. */
   readonly #modes = new GenerationalCache<EnforcementMode>(Number.POSITIVE_INFINITY, () => 1);
   readonly #assemblies = new Map<string, Assembly>();
   readonly #waiting = new Map<string, Set<string>>();
   #corrupt = 0;
+  #newModes = 0;
 
   /** `changed` is called when a body becomes ready, or when one of its parts is not found. */
   constructor(objects: ObjectCache, changed: (digest: string) => void) {
@@ -52,7 +45,12 @@ export class BodyCache {
 
   /** Estimated memory used by the cached bodies. */
   get keptBytes(): number {
-    return this.#cache.weight;
+    return this.#cache.weight + this.#pinned.weight;
+  }
+
+  /** Number of modes that were added since `rotateModes`. */
+  get newModes(): number {
+    return this.#newModes;
   }
 
   /** Number of bodies that are being assembled. */
@@ -69,15 +67,28 @@ export class BodyCache {
    * Returns the body if it is in memory. Otherwise starts assembling it; `changed` is called later.
    */
   get(digest: string): Body | undefined {
-    const found = this.#cache.get(digest);
+    const found = this.#find(digest);
     if (found === undefined && !this.#assemblies.has(digest)) {
       const assembly = { manifest: undefined, parts: new Map(), missing: new Set<string>() };
       this.#assemblies.set(digest, assembly);
       this.#requirePart(digest, assembly, digest);
       this.#advance(digest, assembly);
-      return this.#cache.get(digest);
+      return this.#find(digest);
     }
     return found;
+  }
+
+  /** Keeps a body and its parts in memory, used or not, until each call is undone by `unpin`. */
+  pin(digest: string): void {
+    this.#pinned.addHost(digest);
+    const body = this.#cache.get(digest);
+    if (body !== undefined && this.#pinned.offer(body)) this.#cache.delete(digest);
+  }
+
+  /** Returns a body to the cache, where the claims of a host that reconnects still find it. */
+  unpin(digest: string): void {
+    const body = this.#pinned.removeHost(digest);
+    if (body !== undefined) this.#cache.set(digest, body);
   }
 
   /** Evicts bodies that were not used since the previous call. */
@@ -88,13 +99,14 @@ export class BodyCache {
   /** Evicts modes that were not used since the previous call. */
   rotateModes(): void {
     this.#modes.rotate();
+    this.#newModes = 0;
   }
 
   /**
    * Returns a body's enforcement mode, or UNSPECIFIED if neither the mode nor the body is cached.
    */
   modeOf(digest: string): EnforcementMode {
-    const known = this.#modes.get(digest) ?? this.#cache.get(digest)?.policy.mode;
+    const known = this.#modes.get(digest) ?? this.#find(digest)?.policy.mode;
     return known ?? EnforcementMode.UNSPECIFIED;
   }
 
@@ -155,18 +167,19 @@ export class BodyCache {
     }
   }
 
+  #find(digest: string): Body | undefined {
+    return this.#pinned.body(digest) ?? this.#cache.get(digest);
+  }
+
   /**
    * Keeps a used body's parts in the object cache, because its successor will share most of them.
    */
   #keepParts(digest: string): void {
-    const manifest = this.#objects.get(digest);
-    for (const object of manifest === undefined ? [] : references(manifest)) {
-      this.#objects.get(object);
-    }
+    for (const object of this.#cache.get(digest)?.parts.keys() ?? []) this.#objects.get(object);
   }
 
   #requirePart(digest: string, assembly: Assembly, object: string): void {
-    const bytes = this.#objects.get(object);
+    const bytes = this.#pinned.part(object) ?? this.#objects.get(object);
     if (bytes !== undefined) {
       assembly.parts.set(object, bytes);
       return;
@@ -195,9 +208,11 @@ export class BodyCache {
 
   #finish(digest: string, assembly: Assembly, manifest: Uint8Array): void {
     const policy = assemble(manifest, (object) => assembly.parts.get(object), 0n);
-    let weight = 1000;
+    let weight = BODY_OVERHEAD_BYTES;
     for (const part of assembly.parts.values()) weight += part.length * MEMORY_PER_BYTE;
-    this.#cache.set(digest, { digest, policy, manifest, weight, snapshot: undefined });
+    const body = { digest, policy, manifest, parts: assembly.parts, weight, snapshot: undefined };
+    if (!this.#pinned.offer(body)) this.#cache.set(digest, body);
+    this.#newModes += 1;
     this.#modes.set(digest, policy.mode);
     this.#assemblies.delete(digest);
     this.#changed(digest);

@@ -1,6 +1,6 @@
 import { type ContentSet, contentSets } from "@ringwall/rendered";
 import { fromHex } from "@ringwall/wire";
-import type { Body } from "./body-cache.ts";
+import type { Body } from "./body.ts";
 
 /** A body as the content objects that a GuestPush carries. */
 export interface BodyObjects {

@@ -6,14 +6,17 @@ import { ObjectCache } from "./object-cache.ts";
 import { SetChangeCache } from "./set-change-cache.ts";
 
 /**
- * Heartbeat intervals between cache rotations. Each heartbeat of a synced agent touches its body,
- * so a body that is untouched for this long is unused.
+ * Heartbeat intervals between cache rotations. Each heartbeat of a synced agent touches its own
+ * body, and those of guests are pinned, so a body that is untouched for this long is unused.
  */
 const ROTATION_HEARTBEATS = 3;
 const MIN_ROTATION_MS = 30_000;
 
 /** Interval at which the cached modes are refreshed, for one partition's heads at a time. */
 const MODES_MS = 1000;
+
+/** A pass over all heads, which evicts the modes of other bodies, starts after this many new modes. */
+const MODES_PER_PASS = 10_000;
 
 /** Interval at which unneeded assemblies with missing parts are abandoned. */
 const CLEANUP_INTERVAL_MS = 5000;
@@ -61,6 +64,7 @@ export class PolicyCaches {
     tasks.every(CLEANUP_INTERVAL_MS, () => this.bodies.abandonUnneeded(this.#events.isAwaited));
     let next = 0;
     tasks.every(MODES_MS, () => {
+      if (next === 0 && this.bodies.newModes < MODES_PER_PASS) return;
       if (next === 0) this.bodies.rotateModes();
       for (const { digest } of this.#logs.partition(next).heads.values()) {
         this.bodies.modeOf(digest);

@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { copyString, partitionOf } from "@ringwall/streams";
 import { type GuestClaims, type Hello, HelloSchema, isWorkloadId } from "@ringwall/wire";
+import type { BodyCache } from "../content/body-cache.ts";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import { initialSyncState } from "../session/initial-sync-state.ts";
@@ -15,6 +16,7 @@ const NO_CLAIM = create(HelloSchema);
 interface GuestTableDeps {
   readonly context: GatewayContext;
   readonly logs: Logs;
+  readonly bodies: BodyCache;
   readonly pages: StatusPageWriter;
   /** Returns the highest session number under which another gateway lists a workload. */
   readonly listedSession: (workload: string) => number;
@@ -62,7 +64,7 @@ export class GuestTable {
       this.reviewHost(session);
       return;
     }
-    const hosted = new HostedGuests(session, claims);
+    const hosted = new HostedGuests(session, claims, this.#deps.bodies);
     hosted.claimsDue = Math.max(claims.total, claims.claims.length);
     this.#hosts.set(session.agent.workload, hosted);
     this.addClaims(hosted, claims);
@@ -135,14 +137,17 @@ export class GuestTable {
 
   /** Removes the guests of a session that is no longer listed. */
   forget(session: Session): void {
-    for (const guest of this.of(session)?.members.values() ?? []) this.#unassign(guest);
-    if (this.of(session) !== undefined) this.#hosts.delete(session.agent.workload);
+    const hosted = this.of(session);
+    if (hosted === undefined) return;
+    for (const guest of hosted.all) hosted.setHeld(guest, undefined);
+    for (const guest of hosted.members.values()) this.#unassign(guest);
+    this.#hosts.delete(session.agent.workload);
   }
 
   #assignIfMissing(session: Session, workload: string): void {
     const host = session.agent.workload;
     if (!this.#deps.logs.registry.isGuestOf(workload, host)) return;
-    const hosted = this.of(session) ?? new HostedGuests(session, undefined);
+    const hosted = this.of(session) ?? new HostedGuests(session, undefined, this.#deps.bodies);
     this.#hosts.set(host, hosted);
     // A guest's claim may still be on its way, and the guest's state must start from that claim.
     const isClaimDue = hosted.claimsDue > 0 && !hosted.unassigned.has(workload);

@@ -1,5 +1,6 @@
 import type { ContentSet } from "@ringwall/rendered";
 import { addCount } from "../add-count.ts";
+import type { BodyCache } from "../content/body-cache.ts";
 import type { BodyObjects } from "../content/body-objects.ts";
 
 /**
@@ -7,12 +8,18 @@ import type { BodyObjects } from "../content/body-objects.ts";
  * its sets, so a change costs time in proportion to the distinct bodies.
  */
 export class HeldObjects {
+  readonly #bodies: BodyCache;
   /** For each body: the number of guests that have it. */
   readonly #guests = new Map<string, number>();
   /** For each manifest and set: the number of held bodies that refer to it. */
   readonly #objects = new Map<string, number>();
   /** For each rule and route split: how many held bodies have it, and the set that arrived last. */
   readonly #latest = new Map<string, { bodies: number; set: ContentSet }>();
+
+  /** Each held body is pinned in `bodies`. */
+  constructor(bodies: BodyCache) {
+    this.#bodies = bodies;
+  }
 
   /** True if the host holds the manifest or set. */
   has(digest: string): boolean {
@@ -37,14 +44,16 @@ export class HeldObjects {
     return set !== undefined && this.has(set.digest) ? set : undefined;
   }
 
-  #add({ digests, sets }: BodyObjects): void {
+  #add({ digest: body, digests, sets }: BodyObjects): void {
+    this.#bodies.pin(body);
     for (const digest of digests) addCount(this.#objects, digest, 1);
     for (const [key, set] of sets) {
       this.#latest.set(key, { bodies: (this.#latest.get(key)?.bodies ?? 0) + 1, set });
     }
   }
 
-  #remove({ digests, sets }: BodyObjects): void {
+  #remove({ digest: body, digests, sets }: BodyObjects): void {
+    this.#bodies.unpin(body);
     for (const digest of digests) addCount(this.#objects, digest, -1);
     for (const key of sets.keys()) {
       const entry = this.#latest.get(key);

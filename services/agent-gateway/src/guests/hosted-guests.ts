@@ -1,5 +1,6 @@
 import type { GuestClaims, GuestGap } from "@ringwall/wire";
 import { addCount } from "../add-count.ts";
+import type { BodyCache } from "../content/body-cache.ts";
 import type { BodyObjects } from "../content/body-objects.ts";
 import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Guest, Session } from "../session/session.ts";
@@ -53,7 +54,7 @@ export class HostedGuests {
   readonly loading = new Set<Guest>();
   /** Unassigned guests that the next push lists as `gone`. */
   readonly departed = new Set<Guest>();
-  readonly held = new HeldObjects();
+  readonly held: HeldObjects;
   /** Number of claims that the agent has announced but not sent yet. */
   claimsDue = 0;
   /** Monotonic time at which the last claims arrived. */
@@ -73,8 +74,9 @@ export class HostedGuests {
   readonly #membersByPartition = new Map<number, number>();
 
   /** `claims` are those of the agent's Hello. */
-  constructor(link: Session, claims: GuestClaims | undefined) {
+  constructor(link: Session, claims: GuestClaims | undefined, bodies: BodyCache) {
     this.link = link;
+    this.held = new HeldObjects(bodies);
     this.takesGuests = claims !== undefined;
     this.numbers = claims?.takesSteps === true ? new GuestNumbers() : undefined;
   }

@@ -62,6 +62,7 @@ export function createSessions(
   const guests: GuestTable = new GuestTable({
     context,
     logs,
+    bodies: content.bodies,
     pages,
     listedSession: (workload) => others.sessionOf(workload),
     changed: (hosted) => hostQueue.add(hosted),

@@ -1,0 +1,202 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import { bodyDigest, canonical, steppedGuests } from "@ringwall/rendered";
+import {
+  AckStatus,
+  AgentState,
+  DownSchema,
+  EnforcementMode,
+  type GuestPush,
+  type GuestStep,
+  Protocol,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
+  WorkloadPolicySchema,
+} from "@ringwall/wire";
+import fc from "fast-check";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { Reconciler } from "../session/reconciler.ts";
+import { claim } from "../testing/bench.ts";
+import { GuestScene, HOST } from "../testing/guest-scene.ts";
+import { SceneAgent } from "../testing/scene-agent.ts";
+
+function ids(count: number): string[] {
+  return Array.from({ length: count }, (_, at) => `pod-${at}`);
+}
+
+/** Builds a body with a rule, an ordered rule and a route, whose sets have the given sizes. */
+function policy(allowed: number, denied = 1, endpoints = 1, port = 443) {
+  const addresses = (length: number) => Array.from({ length }, (_, at) => `10.1.0.${at}`);
+  const match = (ruleId: string, size: number) => ({
+    ruleId,
+    protocol: Protocol.TCP,
+    ports: [{ start: port, end: port }],
+    peerCidrs: addresses(size),
+  });
+  const denial = {
+    direction: RuleDirection.OUTBOUND,
+    action: RuleAction.DENY,
+    tier: RuleTier.ADMIN,
+  };
+  const splits = [{ key: "a", weight: 1, endpoints: addresses(endpoints).map((ip) => `${ip}:80`) }];
+  return canonical(
+    create(WorkloadPolicySchema, {
+      mode: EnforcementMode.ENFORCED,
+      inboundRules: [match("in/tcp", allowed)],
+      orderedRules: [{ match: match("out/tcp", denied), ...denial }],
+      outboundRoutes: [{ outbound: "shop/db", splits }],
+    }),
+  );
+}
+
+function sceneWith(guests: number, body = policy(10)): GuestScene {
+  const scene = new GuestScene();
+  for (const [at, id] of ids(guests).entries()) {
+    scene.admit(id, { instance: `uid-${at}`, addresses: `10.244.${at >> 8}.${at & 255}` });
+  }
+  scene.render(body, ids(guests));
+  return scene;
+}
+
+/** Renders a body from a new revision of the registry. */
+function change(scene: GuestScene, body: ReturnType<typeof policy>, guests: string[]): void {
+  scene.register("peer");
+  scene.render(body, guests);
+}
+
+function stepped({ steps }: GuestPush): number[] {
+  return steps.flatMap(steppedGuests);
+}
+
+describe.each([100, 400])("on a host with %i guests", (size) => {
+  it("one peer for all takes under 1 KB, also beside a new address and a departure", async () => {
+    const scene = sceneWith(size);
+    const agent = await SceneAgent.connect(scene);
+    // While this push is in flight, the next changes add up.
+    scene.admit("pod-2", { instance: "uid-2", addresses: "10.245.0.2" });
+    scene.admit("pod-1", { instance: "uid-1", addresses: "10.245.0.1" });
+    scene.deregister("pod-0");
+    change(scene, policy(11), ids(size).slice(1));
+    await agent.exchange();
+    expect(scene.push()).toMatchObject({ gone: ["pod-0"], heads: [{ workload: "pod-1" }] });
+    expect(stepped(scene.push())).toHaveLength(size - 2);
+    expect(toBinary(DownSchema, scene.bench.last(HOST, "guests")).length).toBeLessThan(1000);
+    expect(agent.guests.get("pod-7")).toMatchObject({ version: 2n, body: { policy: policy(11) } });
+    expect(scene.bench.state("pod-7")).toBe(AgentState.SYNCED);
+  });
+
+  it("one peer for two evaluates no other guest", async () => {
+    const scene = sceneWith(size);
+    const agent = await SceneAgent.connect(scene);
+    const evaluate = vi.spyOn(Reconciler.prototype, "evaluate");
+    onTestFinished(() => evaluate.mockRestore());
+    change(scene, policy(11), ids(2));
+    await agent.exchange();
+    const guests = evaluate.mock.calls.flatMap(([each]) => (each.link ? each.agent.workload : []));
+    expect(new Set(guests)).toEqual(new Set(ids(2)));
+    expect(agent.guests.get("pod-2")?.digest).toBe(bodyDigest(policy(10)));
+  });
+});
+
+describe("a step", () => {
+  it.each<[string, Partial<GuestStep>]>([
+    ["another version", { advance: 2n }],
+    ["another body", { swaps: [] }],
+    ["too few guests", { guests: Uint8Array.of(0b10) }],
+    ["an unknown guest", { guests: Uint8Array.of(0b1110) }],
+  ])("that leads to %s is rejected, and its guests are sent whole", async (_name, damage) => {
+    const scene = sceneWith(2);
+    const agent = await SceneAgent.connect(scene);
+    agent.tamper = (push) => {
+      expect(agent.guests.get("pod-0")?.version).toBe(1n);
+      push.steps = push.steps.map((step) => ({ ...step, ...damage }));
+    };
+    change(scene, policy(11), ids(2));
+    await agent.exchange();
+    expect(scene.pushes().map(({ heads }) => heads.length)).toEqual([2, 0, 2]);
+    for (const id of ids(2)) {
+      expect(agent.guests.get(id)).toMatchObject({ version: 2n, digest: bodyDigest(policy(11)) });
+      expect(scene.bench.state(id)).toBe(AgentState.SYNCED);
+    }
+  });
+
+  it("leaves out held and parked guests, although they use the same set", () => {
+    const scene = sceneWith(4);
+    const claims = [{ workload: "pod-0", instance: "uid-0", claim: claim(policy(10), 2 ** 21) }];
+    scene.hello({ takesSteps: true, claims }, HOST, { schemaLevel: 2 });
+    const numbers = new Map(scene.push().heads.map((head) => [head.number, head.workload]));
+    scene.settle();
+    change(scene, policy(11), ["pod-1"]);
+    const refusal = { exceptions: [{ workload: "pod-1", ack: { status: AckStatus.REFUSED } }] };
+    scene.ack(refusal);
+    expect(scene.push()).toMatchObject({ steps: [], heads: [{ workload: "pod-1" }] });
+    scene.ack(refusal);
+    change(scene, policy(11), ids(4));
+    expect(stepped(scene.push()).map((each) => numbers.get(each))).toEqual(["pod-2", "pod-3"]);
+    scene.ack();
+    const { HELD, DEGRADED, SYNCED } = AgentState;
+    expect(ids(4).map((id) => scene.bench.state(id))).toEqual([HELD, DEGRADED, SYNCED, SYNCED]);
+  });
+
+  it("names a new guest by the number of one that has left", async () => {
+    const scene = sceneWith(1);
+    const agent = await SceneAgent.connect(scene);
+    scene.deregister("pod-0");
+    scene.admit("next");
+    for (const peers of [10, 11]) {
+      change(scene, policy(peers), ["next"]);
+      await agent.exchange();
+    }
+    expect(stepped(scene.push())).toEqual([1]);
+    expect(agent.guests.get("next")?.digest).toBe(bodyDigest(policy(11)));
+  });
+});
+
+describe("any series of changes", () => {
+  const guest = fc.constantFrom(...ids(10));
+  // Small sizes make sets coincide, swap places and become empty.
+  const size = fc.nat(3);
+  const body = fc.tuple(size, size, size, fc.constantFrom(443, 443, 443, 80));
+  const event = fc.oneof(
+    { weight: 4, arbitrary: fc.record({ body, guests: fc.subarray(ids(10)) }) },
+    { weight: 2, arbitrary: fc.constant("exchange" as const) },
+    fc.record({ admit: guest, instance: fc.constantFrom("a", "b"), network: fc.nat(1) }),
+    fc.record({ deregister: guest }),
+  );
+  type Event = typeof event extends fc.Arbitrary<infer Value> ? Value : never;
+
+  async function play(events: readonly Event[], withoutSteps: boolean) {
+    const scene = sceneWith(10, policy(2));
+    const agent = await SceneAgent.connect(scene, { withoutSteps });
+    const states: SceneAgent["guests"][] = [];
+    for (const next of [...events, "exchange" as const]) {
+      if (next === "exchange") {
+        await agent.exchange();
+        states.push(agent.guests);
+      } else if ("body" in next) {
+        change(scene, policy(...next.body), next.guests);
+      } else if ("admit" in next) {
+        const addresses = `10.245.${next.network}.${next.admit.at(-1)}`;
+        scene.admit(next.admit, { instance: next.instance, addresses });
+      } else {
+        scene.deregister(next.deregister);
+      }
+    }
+    const pushes = scene.pushes();
+    const heads = pushes.map((push) => push.heads.length + stepped(push).length);
+    return { outcome: { states, heads }, steps: pushes.flatMap(({ steps }) => steps).length };
+  }
+
+  it("leaves an agent with the same guests, with steps or with a gateway that has none", async () => {
+    let steps = 0;
+    const isEquivalent = async (events: readonly Event[]) => {
+      const [short, ordinary] = [await play(events, false), await play(events, true)];
+      expect(short.outcome).toEqual(ordinary.outcome);
+      expect(ordinary.steps).toBe(0);
+      steps += short.steps;
+    };
+    const series = fc.array(event, { minLength: 6, maxLength: 24 });
+    await fc.assert(fc.asyncProperty(series, isEquivalent), { numRuns: 50 });
+    expect(steps).toBeGreaterThan(20);
+  });
+});

@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer, type Server } from "node:https";
@@ -48,6 +49,8 @@ const KINDS: Readonly<Record<string, string>> = {
 
 const CUSTOM_KINDS = ["ClusterNetworkPolicy", "AdminNetworkPolicy", "BaselineAdminNetworkPolicy"];
 
+const MAX_CONTINUATIONS = 256;
+
 const CUSTOM_GROUP = "policy.networking.k8s.io";
 const EVENT = /^\/api\/v1\/namespaces\/[^/]+\/events(?:\/([^/]+))?$/;
 const DISCOVERY = /^\/apis(?:\/policy\.networking\.k8s\.io\/(\w+))?\/?$/;
@@ -64,6 +67,8 @@ export class ClusterServer {
   readonly #objects = new Map<string, Stored>();
   readonly #events: LoggedEvent[] = [];
   readonly #watchers = new Map<ServerResponse, { readonly kind: string; readonly from: number }>();
+  /** By continue token. As in Kubernetes, all pages of a list come from one snapshot. */
+  readonly #continuations = new Map<string, { all: Stored[]; version: number; start: number }>();
   #server: Server | undefined;
   /** Issues and reviews service account tokens. */
   readonly tokens = new PodTokens((namespace, name) => this.#pod(namespace, name)?.metadata.uid);
@@ -321,16 +326,25 @@ export class ClusterServer {
   }
 
   #list(kind: string, query: URLSearchParams, response: ServerResponse): void {
-    const all = [...this.#objects.values()].filter((each) => each.kind === kind);
-    const start = Number(query.get("continue") ?? 0);
+    const token = query.get("continue");
+    const { all, version, start } = this.#continuations.get(token ?? "") ?? {
+      all: [...this.#objects.values()].filter((each) => each.kind === kind),
+      version: this.#version,
+      start: 0,
+    };
+    if (token !== null && start === 0) {
+      send(response, 410, { kind: "Status", code: 410, reason: "Expired" });
+      return;
+    }
     const end = start + Number(query.get("limit") ?? all.length);
     this.lists +=
       (kind === "Pod" || kind === "Service") && start === 0 && query.get("limit") !== "1" ? 1 : 0;
     const items = all.slice(start, end).map(({ kind: _, ...item }) => item);
-    const metadata = {
-      resourceVersion: String(this.#version),
-      ...(end < all.length ? { continue: String(end) } : {}),
-    };
+    const next = end < all.length ? randomUUID() : undefined;
+    if (next !== undefined) this.#continuations.set(next, { all, version, start: end });
+    const [oldest = ""] = this.#continuations.keys();
+    if (this.#continuations.size > MAX_CONTINUATIONS) this.#continuations.delete(oldest);
+    const metadata = { resourceVersion: String(version), continue: next };
     send(response, 200, { kind: `${kind}List`, apiVersion: "v1", metadata, items });
   }
 }

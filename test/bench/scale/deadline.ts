@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 const POLL_INTERVAL_MS = 250;
 const PROGRESS_INTERVAL_MS = 15_000;
 /** The longest wait for one step. */
-export const DEADLINE_MS = 600_000;
+const DEADLINE_MS = 600_000;
 
 /** Polls until `findProblem` returns "". Throws with the last problem after the deadline. */
 export async function until(

@@ -6,10 +6,21 @@ export const PODS_PER_NODE = 100;
 export const PODS_PER_APP = 20;
 const APPS_PER_NAMESPACE = 5;
 
-/** The application that may reach every pod's metrics port. Its pods are never replaced. */
-const MONITOR = 0;
-const PORTS = { next: 443, previous: 8443, metrics: 9100 } as const;
+const LARGE_NAMESPACE_APPS = 100;
+/** One rule takes at most 65,536 peers, so the DNS policy has a rule for each zone. */
+const MAX_PODS_PER_ZONE = 50_000;
+
+/** The application that may reach every pod's metrics port. */
+export const MONITOR = 0;
+/** The application whose first pods serve DNS. */
+const DNS = 1;
+export const DNS_SLOTS: readonly number[] = slotsOf(DNS).slice(0, 2);
+export const PORTS = { next: 443, previous: 8443, metrics: 9100, dns: 53, mesh: 7000 } as const;
+const LARGE_NAMESPACE = "large";
 const OFFICE = "192.168.0.0/16";
+
+/** The slots from `first` to just before `end`. */
+export type SlotRange = readonly [first: number, end: number];
 
 /** Everything that changes during a run. */
 export interface Revisions {
@@ -25,13 +36,19 @@ export interface Revisions {
  * A Kubernetes cluster of applications in a ring. Each has 20 pods on different nodes, a Service,
  * and a ruleset that admits both neighbours. Five applications share a namespace, whose
  * NetworkPolicy admits the monitor. One more ruleset applies to every pod, and all are enforced.
+ * Two DNS pods admit every pod. The last 2,000 pods, or the last fifth if that is less, share one
+ * namespace that admits itself.
+ *
  * A slot is the place of one pod, and of the pods that replace it.
  */
 export class Estate {
   readonly pods: number;
   readonly nodes: number;
   readonly apps: number;
+  /** The first application of the large namespace. */
+  readonly firstLargeApp: number;
   readonly revisions: Revisions;
+  readonly #zones: number;
 
   constructor(pods: number, revisions?: Revisions) {
     const step = PODS_PER_NODE * PODS_PER_APP;
@@ -39,6 +56,8 @@ export class Estate {
     this.pods = pods;
     this.nodes = pods / PODS_PER_NODE;
     this.apps = pods / PODS_PER_APP;
+    this.firstLargeApp = this.apps - Math.min(LARGE_NAMESPACE_APPS, this.apps / 5);
+    this.#zones = Math.max(2, Math.ceil(pods / MAX_PODS_PER_ZONE));
     this.revisions = revisions ?? { pods: new Array(pods).fill(0), appPorts: {}, sharedPort: 9200 };
   }
 
@@ -49,14 +68,20 @@ export class Estate {
       yield { kind: "Node", metadata: { name: nodeName(node) }, spec };
     }
     for (let app = 0; app < this.apps; app += 1) {
-      const namespace = namespaceOf(app);
-      if (app % APPS_PER_NAMESPACE === 0) {
+      const namespace = this.#namespaceOf(app);
+      if (app % APPS_PER_NAMESPACE === 0 && app <= this.firstLargeApp) {
         yield { kind: "Namespace", metadata: { name: namespace } };
         yield monitorPolicy(namespace);
       }
       const spec = { selector: { app: appName(app) }, ports: [{ port: PORTS.next }] };
       yield { kind: "Service", metadata: { namespace, name: appName(app) }, spec };
     }
+    yield networkPolicy(LARGE_NAMESPACE, "mesh", {}, [{ podSelector: {} }]);
+    const zones = Array.from({ length: this.#zones }, (_, zone) => ({
+      namespaceSelector: {},
+      podSelector: { matchLabels: { zone: `z${zone}` } },
+    }));
+    yield networkPolicy(teamOf(DNS), "dns", { matchLabels: { role: "dns" } }, zones);
     for (let slot = 0; slot < this.pods; slot += 1) yield this.pod(slot);
   }
 
@@ -68,10 +93,16 @@ export class Estate {
       { name: "https", containerPort: PORTS.next },
       { name: "metrics", containerPort: PORTS.metrics },
     ];
-    const labels = { app: appName(app), team: namespaceOf(app), "pod-template-hash": `h${app}` };
+    const labels = {
+      app: appName(app),
+      team: this.#namespaceOf(app),
+      "pod-template-hash": `h${app}`,
+      zone: `z${app % this.#zones}`,
+      ...(DNS_SLOTS.includes(slot) && { role: "dns" }),
+    };
     return {
       kind: "Pod",
-      metadata: { namespace: namespaceOf(app), name, uid: `uid-${name}`, labels },
+      metadata: { namespace: this.#namespaceOf(app), name, uid: `uid-${name}`, labels },
       spec: { nodeName: nodeName(this.nodeOf(slot)), containers: [{ name: "main", ports }] },
       status: {
         phase: "Running",
@@ -109,26 +140,30 @@ export class Estate {
     return document("ruleset", "shared", { kind: "Ruleset", scope, rules });
   }
 
-  /** Returns the sorted peers that an application must admit on each port. */
-  expectedPeers(app: number): Map<number, string[]> {
+  /** Returns the peers that a pod must admit on each port: a prefix, or a range of slots. */
+  expectedPeers(slot: number): Map<number, string | SlotRange> {
+    const app = appOf(slot);
     const [next, previous] = this.neighbours(app);
-    const addresses = (of: number) =>
-      slotsOf(of)
-        .map((slot) => `${this.address(slot)}/32`)
-        .sort();
-    const port = this.revisions.appPorts[app];
-    const peers = new Map<number, string[]>([
-      [PORTS.next, addresses(next)],
-      [PORTS.previous, addresses(previous)],
-      [PORTS.metrics, addresses(MONITOR)],
-      [this.revisions.sharedPort, [OFFICE]],
+    const peers = new Map<number, string | SlotRange>([
+      [PORTS.next, rangeOf(next)],
+      [PORTS.previous, rangeOf(previous)],
+      [PORTS.metrics, rangeOf(MONITOR)],
+      [this.revisions.sharedPort, OFFICE],
     ]);
-    return port === undefined ? peers : peers.set(port, [OFFICE]);
+    if (DNS_SLOTS.includes(slot)) peers.set(PORTS.dns, rangeOf(0, this.apps));
+    if (app >= this.firstLargeApp) peers.set(PORTS.mesh, rangeOf(this.firstLargeApp, this.apps));
+    const port = this.revisions.appPorts[app];
+    return port === undefined ? peers : peers.set(port, OFFICE);
   }
 
-  /** Returns the application for the change with this number. Consecutive ones are far apart. */
+  /** Returns an ordinary application for the change with this number. Consecutive ones are far apart. */
   appToChange(change: number): number {
-    return MONITOR + 1 + ((change * 37) % (this.apps - 1));
+    return DNS + 1 + ((change * 37) % (this.firstLargeApp - DNS - 1));
+  }
+
+  /** Returns the text with which the workload id of each pod of an application starts. */
+  idPrefixOf(app: number): string {
+    return podWorkloadId(this.#namespaceOf(app), `${appName(app)}-`);
   }
 
   neighbours(app: number): [next: number, previous: number] {
@@ -150,7 +185,11 @@ export class Estate {
   }
 
   workloadId(slot: number): string {
-    return podWorkloadId(namespaceOf(appOf(slot)), this.#podName(slot));
+    return podWorkloadId(this.#namespaceOf(appOf(slot)), this.#podName(slot));
+  }
+
+  #namespaceOf(app: number): string {
+    return app < this.firstLargeApp ? teamOf(app) : LARGE_NAMESPACE;
   }
 
   #podName(slot: number): string {
@@ -170,16 +209,15 @@ export function slotsOf(app: number): number[] {
   return Array.from({ length: PODS_PER_APP }, (_, replica) => app * PODS_PER_APP + replica);
 }
 
-/** Returns the text with which the workload id of each pod of an application starts. */
-export function idPrefixOf(app: number): string {
-  return podWorkloadId(namespaceOf(app), `${appName(app)}-`);
+function rangeOf(firstApp: number, endApp = firstApp + 1): SlotRange {
+  return [firstApp * PODS_PER_APP, endApp * PODS_PER_APP];
 }
 
 function appName(app: number): string {
   return `app-${app}`;
 }
 
-function namespaceOf(app: number): string {
+function teamOf(app: number): string {
   return `team-${Math.floor(app / APPS_PER_NAMESPACE)}`;
 }
 
@@ -193,13 +231,24 @@ function rule(name: string, peer: object, port: number): object {
 
 function monitorPolicy(namespace: string): object {
   const monitor = {
-    namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": namespaceOf(MONITOR) } },
+    namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": teamOf(MONITOR) } },
     podSelector: { matchLabels: { app: appName(MONITOR) } },
   };
+  return networkPolicy(namespace, "metrics", {}, [monitor]);
+}
+
+/** Returns a policy with one rule for each peer, on the port with the policy's name. */
+function networkPolicy(
+  namespace: string,
+  name: keyof typeof PORTS,
+  podSelector: object,
+  peers: readonly object[],
+): object {
+  const ingress = peers.map((peer) => ({ from: [peer], ports: [{ port: PORTS[name] }] }));
   return {
     apiVersion: "networking.k8s.io/v1",
     kind: "NetworkPolicy",
-    metadata: { namespace, name: "monitor" },
-    spec: { podSelector: {}, ingress: [{ from: [monitor], ports: [{ port: PORTS.metrics }] }] },
+    metadata: { namespace, name },
+    spec: { podSelector, ingress },
   };
 }

@@ -19,7 +19,8 @@ import {
   type WorkloadPolicy,
 } from "@ringwall/wire";
 import { unixMs } from "../fanout/protocol.ts";
-import { appOf, Estate, nodeName, PODS_PER_NODE } from "./estate.ts";
+import { Estate, nodeName, PODS_PER_NODE } from "./estate.ts";
+import { PeerCheck } from "./peer-check.ts";
 import type { Expectation, NodesApi, Request, Response } from "./protocol.ts";
 
 /** Checks expectations whenever the agent saves its guests, which directly precedes its acknowledgement. */
@@ -55,9 +56,7 @@ class WatchedStore extends MemoryGuestStore {
 
   #meets({ idPrefix, count, admits }: Expectation): boolean {
     const matches = ({ peerCidrs, ports }: ResolvedRule) =>
-      typeof admits === "string"
-        ? peerCidrs.includes(admits)
-        : ports.some(({ start }) => start === admits);
+      ports[0]?.start === admits?.port && (!admits?.peer || peerCidrs.includes(admits.peer));
     let found = 0;
     for (const [id, { body }] of this.#guests) {
       if (!id.startsWith(idPrefix)) continue;
@@ -116,17 +115,15 @@ const api: NodesApi = {
       const bound = backend.table?.bindings.size ?? 0;
       if (bound !== PODS_PER_NODE) return `${nodeName(number)} has rules for ${bound} pods`;
     }
-    const expected = new Map<number, string>();
+    const check = new PeerCheck(estate);
     for (const [number, { backend }] of nodes) {
       for (const slot of estate.slotsOn(number)) {
-        const [id, app] = [estate.workloadId(slot), appOf(slot)];
+        const id = estate.workloadId(slot);
         const { workload, rules } = backend.table?.bindings.get(estate.address(slot)) ?? {};
         if (workload !== id || typeof rules !== "object") return `${id} has no policy`;
         if (rules.policy.mode !== EnforcementMode.ENFORCED) return `${id} is not enforced`;
-        const wanted = expected.get(app) ?? formatPeers(estate.expectedPeers(app));
-        expected.set(app, wanted);
-        const actual = formatPeers(admittedPeers(rules.policy));
-        if (actual !== wanted) return `${id} admits ${actual} instead of ${wanted}`;
+        const problem = check.findProblem(slot, inboundAllowRules(rules.policy));
+        if (problem !== "") return `${id} ${problem}`;
       }
     }
     return "";
@@ -146,20 +143,6 @@ function inboundAllowRules({ inboundRules, orderedRules }: WorkloadPolicy): Reso
       tier !== RuleTier.DEFAULT,
   );
   return [...inboundRules, ...ordered.flatMap(({ match }) => match ?? [])];
-}
-
-/** Returns the sorted peers that a policy admits on each port. Port 0 stands for all ports. */
-function admittedPeers(policy: WorkloadPolicy): Map<number, string[]> {
-  const peers = new Map<number, string[]>();
-  for (const { ports, peerCidrs } of inboundAllowRules(policy)) {
-    const port = ports[0]?.start ?? 0;
-    peers.set(port, [...(peers.get(port) ?? []), ...peerCidrs].sort());
-  }
-  return peers;
-}
-
-function formatPeers(peers: ReadonlyMap<number, readonly string[]>): string {
-  return JSON.stringify([...peers].sort(([a], [b]) => a - b));
 }
 
 process.on("message", async (message) => {

@@ -5,8 +5,8 @@ export interface Expectation {
   readonly node: number;
   readonly idPrefix: string;
   readonly count: number;
-  /** A peer or a port that a rule must name. If absent, any policy will do. */
-  readonly admits?: string | number;
+  /** The port, and optionally a peer, that a rule must name. If absent, any policy will do. */
+  readonly admits?: { readonly port: number; readonly peer?: string };
 }
 
 /** The requests to a process of nodes, with their results. Times are fractional Unix milliseconds. */

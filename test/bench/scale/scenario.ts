@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -8,20 +8,20 @@ import { stateName } from "@ringwall/client";
 import { KeyPair } from "@ringwall/keys";
 import type { ClusterServer, NatsServer } from "@ringwall/testkit";
 import { AgentState } from "@ringwall/wire";
+import { CpuLimit } from "../../support/cpu-limit.ts";
 import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { Operator } from "../../support/plane/operator.ts";
-import { cpuMs, statusKiB } from "../../support/process-figures.ts";
 import { program } from "../../support/programs.ts";
 import { percentiles } from "../harness.ts";
 import { Changes, UPDATES_PER_REPLACEMENT } from "./changes.ts";
-import { DEADLINE_MS, until } from "./deadline.ts";
+import { until } from "./deadline.ts";
 import { type Estate, nodeName } from "./estate.ts";
+import { type Figures, Meter } from "./figures.ts";
+import { LeaseWatch } from "./lease-watch.ts";
 import type { Nodes } from "./nodes.ts";
+import type { Settings } from "./settings.ts";
 
 const CLI = program("ringwall");
-const PROFILES = process.env.RINGWALL_BENCH_PROFILE;
-const REPLACEMENTS_PER_SECOND = Number(process.env.RINGWALL_BENCH_CHURN ?? 10);
-const CHURN_SECONDS = Number(process.env.RINGWALL_BENCH_SECONDS ?? 30);
 /** Churn that is not measured, so that the JIT compiler has seen its code. */
 const WARM_UP_SECONDS = 5;
 const COMMIT_INTERVAL_MS = 1000;
@@ -31,11 +31,8 @@ const SETTLE_MS = 10_000;
 const IDLE_MS = 10_000;
 /** The operator uploads all files at once, and a service takes 256 requests at a time. */
 const FILES_PER_COMMIT = 250;
-const AGENTS = "agents";
+const PROGRESS_INTERVAL_MS = 60_000;
 const DAY_MS = 86_400_000;
-
-/** The figures of one size, by section and row. */
-export type Figures = Map<string, Map<string, number>>;
 
 interface ScenarioDeps {
   readonly estate: Estate;
@@ -44,6 +41,7 @@ interface ScenarioDeps {
   readonly bus: Bus;
   readonly plane: ControlPlane;
   readonly nodes: Nodes;
+  readonly settings: Settings;
 }
 
 /** The steps of the benchmark for one size. Throws unless each leaves every workload in sync. */
@@ -51,56 +49,50 @@ export class Scenario {
   readonly #deps: ScenarioDeps;
   readonly #operator: Operator;
   readonly #changes: Changes;
-  readonly #figures: Figures = new Map();
-  readonly #peakMiB = new Map<string, number>();
+  readonly #meter: Meter;
+  readonly #leases: LeaseWatch;
 
   constructor(deps: ScenarioDeps) {
     this.#deps = deps;
+    this.#meter = new Meter(deps);
+    this.#leases = new LeaseWatch(deps.plane);
     this.#operator = new Operator(deps.bus);
     this.#changes = new Changes({ ...deps, operator: this.#operator });
   }
 
   async run(): Promise<Figures> {
+    const { steps, cpuLimit } = this.#deps.settings;
+    using limit = cpuLimit === undefined ? undefined : new CpuLimit(cpuLimit);
+    const measure = {
+      idle: () => this.#meter.measureCpu("idle", () => delay(IDLE_MS)),
+      churn: () => this.#measureChurn(),
+      status: () => this.#measureStatus(),
+      wide: () => this.#measureWideChanges(),
+      restart: () => this.#measureRecovery(),
+    };
     await this.#step("converge", () => this.#converge());
-    await delay(SETTLE_MS);
-    await this.#step("idle", () => this.#measureCpu("idle", () => delay(IDLE_MS)));
-    await this.#step("churn", () => this.#measureChurn());
-    await this.#step("status", () => this.#measureStatus());
-    await this.#step("everybody", () => this.#changeEveryPod());
-    await this.#checkLeases();
-    await this.#stop();
-    await this.#step(
-      "restart",
-      () => this.#restart(),
-      () => {
-        for (const service of this.#deps.plane.all) service.start();
-      },
-    );
-    await this.#checkLeases();
-    this.#notePeaks();
-    this.#recordProcesses("peak memory (MiB)", this.#peakMiB);
-    for await (const { config, state } of this.#deps.bus.jsm.streams.list()) {
-      const section = "store (MiB)";
-      const row = config.storage === "file" ? "on disk" : "in memory";
-      const before = this.#figures.get(section)?.get(row) ?? 0;
-      this.#record(section, row, before + state.bytes / 2 ** 20);
+    for (const step of steps) {
+      if (step === "idle") await delay(SETTLE_MS);
+      if (step === "restart") await this.#restart(limit);
+      await this.#step(step, measure[step]);
     }
-    return this.#figures;
+    await this.#meter.recordTotals();
+    return this.#meter.figures;
   }
 
   /** Installs Ringwall in a running cluster: the nodes join, and the tree is committed. */
   async #converge(): Promise<void> {
-    const { estate, nodes, plane } = this.#deps;
+    const { estate, nodes } = this.#deps;
     const startMs = performance.now();
     await this.#registerNodes();
     const tree = estate.tree();
     for (let first = 0; first < tree.length; first += FILES_PER_COMMIT) {
       await this.#operator.commit(tree.slice(first, first + FILES_PER_COMMIT), `from ${first}`);
     }
-    await plane.ready(DEADLINE_MS);
+    await this.#awaitReady();
     await nodes.connect();
     await this.#verify();
-    this.#record("time (s)", "converge from empty", secondsSince(startMs));
+    this.#meter.record("time (s)", "converge from empty", secondsSince(startMs));
   }
 
   /** A token for pods marks its namespace as that of nodes, whose agents then take their pods. */
@@ -121,28 +113,31 @@ export class Scenario {
 
   async #measureChurn(): Promise<void> {
     await this.#churn(WARM_UP_SECONDS);
-    await this.#measureCpu("under churn", async () => {
-      const { pods, commits } = await this.#churn(CHURN_SECONDS);
-      for (const [name, times] of [
-        ["a pod is replaced", pods],
-        ["a rule for 20 pods", commits],
+    await this.#meter.measureCpu("under churn", async () => {
+      const { pods, commits } = await this.#churn(this.#deps.settings.churnSeconds);
+      for (const [width, name, times] of [
+        ["narrow", "a pod is replaced", pods.map(({ narrow }) => narrow)],
+        ["narrow", "a rule for 20 pods", commits],
+        ["wide", "DNS admits a new pod", pods.map(({ dns }) => dns)],
       ] as const) {
         const { p50, p99 } = percentiles(times);
-        this.#record("small changes under churn (ms)", `${name}, median`, p50);
-        this.#record("small changes under churn (ms)", `${name}, p99`, p99);
-        this.#record("samples", name, times.length);
+        this.#meter.record(`${width} changes under churn (ms)`, `${name}, median`, p50);
+        this.#meter.record(`${width} changes under churn (ms)`, `${name}, p99`, p99);
+        this.#meter.record("samples", name, times.length);
       }
     });
-    const resident = [...this.#pids()].map(([name, pid]) => [name, mibOf(pid, "VmRSS")] as const);
-    this.#recordProcesses("memory after churn (MiB)", new Map(resident));
+    this.#meter.recordMemory("after churn");
     await this.#verify();
   }
 
   /** Replaces pods on a fixed schedule, however long each takes, and commits rules meanwhile. */
-  async #churn(seconds: number): Promise<{ pods: number[]; commits: number[] }> {
+  async #churn(
+    seconds: number,
+  ): Promise<{ pods: { narrow: number; dns: number }[]; commits: number[] }> {
+    const { replacementsPerSecond } = this.#deps.settings;
     const startMs = performance.now();
     const replace = async (index: number) => {
-      await delay((index * 1000) / REPLACEMENTS_PER_SECOND);
+      await delay((index * 1000) / replacementsPerSecond);
       return this.#changes.replacePod();
     };
     const commit = async () => {
@@ -153,7 +148,7 @@ export class Scenario {
       }
       return times;
     };
-    const length = seconds * REPLACEMENTS_PER_SECOND;
+    const length = seconds * replacementsPerSecond;
     const replacements = Promise.all(Array.from({ length }, (_, index) => replace(index)));
     const [pods, commits] = await Promise.all([replacements, commit()]);
     return { pods, commits };
@@ -166,51 +161,81 @@ export class Scenario {
     try {
       const { stdout } = await promisify(execFile)(process.execPath, args);
       if (!/\bconverged\b/.test(stdout)) throw new Error(stdout);
-      this.#record("time (s)", "ringwall status", secondsSince(startMs));
+      this.#meter.record("time (s)", "ringwall status", secondsSince(startMs));
     } catch (error) {
       // The remaining figures are still worth having after a long run.
       process.stderr.write(`ringwall status FAILED: ${error}\n`);
-      this.#record("time (s)", "ringwall status", Number.NaN);
+      this.#meter.record("time (s)", "ringwall status", Number.NaN);
       process.exitCode = 1;
     }
   }
 
-  async #changeEveryPod(): Promise<void> {
-    this.#record("time (s)", "a rule for every pod", (await this.#changes.changeEveryPod()) / 1000);
-    await this.#verify();
+  async #measureWideChanges(): Promise<void> {
+    for (const [name, change] of [
+      ["a pod of the large namespace is replaced", () => this.#changes.replaceInLargeNamespace()],
+      ["a monitor is replaced", () => this.#changes.replaceMonitor()],
+      ["a rule for every pod", () => this.#changes.changeEveryPod()],
+    ] as const) {
+      this.#meter.record("single wide changes (s)", name, (await change()) / 1000);
+      await this.#verify();
+    }
   }
 
-  async #stop(): Promise<void> {
-    this.#notePeaks();
-    await this.#deps.plane.stop();
-    await this.#deps.nats.restart();
+  async #restart(limit: CpuLimit | undefined): Promise<void> {
+    const { plane, nats } = this.#deps;
+    await this.#meter.recordTotals();
+    await plane.stop();
+    await nats.restart();
+    for (const service of plane.all) {
+      service.start();
+      if (service.pid !== undefined) limit?.add(service.pid);
+    }
   }
 
   /** Measures from the start of the services, while the agents reconnect to a restarted NATS. */
-  async #restart(): Promise<void> {
-    const { plane, nodes } = this.#deps;
+  async #measureRecovery(): Promise<void> {
+    const { nodes } = this.#deps;
     const startMs = performance.now();
     const before = await nodes.updates();
-    const record = (row: string) => this.#record("after a restart (s)", row, secondsSince(startMs));
+    const record = (row: string) =>
+      this.#meter.record("after a restart (s)", row, secondsSince(startMs));
     await Promise.all([
-      plane.ready(DEADLINE_MS).then(() => record("services are ready")),
+      this.#awaitReady().then(() => record("services are ready")),
       this.#changes.replacePod().then(() => record("a pod is replaced")),
     ]);
     await this.#awaitSynced();
     record("every pod is SYNCED");
+    // The first pod was in the registrar's list. This one arrives through its watch.
+    await this.#changes.replacePod();
+    record("a second pod is replaced");
     await this.#verify();
     // The removal and the arrival may each cause an update.
     const updates = (await nodes.updates()) - before;
-    if (updates > 2 * UPDATES_PER_REPLACEMENT) {
-      throw new Error(`a restart and one replaced pod caused ${updates} updates of pods`);
+    if (updates > 2 * 2 * UPDATES_PER_REPLACEMENT) {
+      throw new Error(`a restart and two replaced pods caused ${updates} updates of pods`);
     }
   }
 
-  async #checkLeases(): Promise<void> {
-    const lapses = await this.#deps.plane
-      .process("registrar")
-      .metric("ringwall_registrar_lapses_total");
-    if (lapses > 0) throw new Error(`${lapses} leases lapsed, although every node was running`);
+  #awaitReady(): Promise<void> {
+    const findProblem = async () => (await this.#deps.plane.problems()).join("; ");
+    return until("not every service is ready", findProblem, 1000);
+  }
+
+  /** Prints how far the newest pod has come, which shows the service that holds up a change. */
+  async #printProgress(): Promise<void> {
+    const { bus, plane } = this.#deps;
+    const id = this.#changes.newestPod;
+    if (id === undefined) return;
+    const registered = await api(bus)
+      .call("workload.list", { filter: { ids: [id] } })
+      .then(({ workloads }) => workloads.length > 0, String);
+    const queues = await Promise.all(
+      plane.all.map(async (each) => `${each.name} ${await each.metric("ringwall_mailbox_depth")}`),
+    );
+    const unsynced = (await this.#findUnsynced().catch(String)) || "all SYNCED";
+    process.stderr.write(
+      `${id} is registered: ${registered}; workloads: ${unsynced}; queued messages: ${queues.join(", ")}\n`,
+    );
   }
 
   /** Checks each pod's rules on its node against the estate, and its state in the control plane. */
@@ -219,35 +244,41 @@ export class Scenario {
     await this.#awaitSynced();
   }
 
-  async #awaitSynced(): Promise<void> {
+  async #findUnsynced(): Promise<string> {
     const { bus, estate } = this.#deps;
-    const findProblem = async () => {
-      const { counts } = await api(bus).call("status.list", { limit: 1 }, { timeoutMs: 10_000 });
-      const synced = counts.find(({ state }) => state === AgentState.SYNCED)?.workloads;
-      if (synced === estate.pods + estate.nodes) return "";
-      return counts.map(({ state, workloads }) => `${workloads} ${stateName(state)}`).join() || "0";
-    };
-    await until("not every workload is SYNCED", () => findProblem().catch(String), 1000);
+    const { counts } = await api(bus).call("status.list", { limit: 1 }, { timeoutMs: 10_000 });
+    const synced = counts.find(({ state }) => state === AgentState.SYNCED)?.workloads;
+    if (synced === estate.pods + estate.nodes) return "";
+    return counts.map(({ state, workloads }) => `${workloads} ${stateName(state)}`).join() || "0";
+  }
+
+  async #awaitSynced(): Promise<void> {
+    await until("not every workload is SYNCED", () => this.#findUnsynced().catch(String), 1000);
   }
 
   /** Runs a step, with CPU profiles of the services if RINGWALL_BENCH_PROFILE names a directory. */
-  async #step(name: string, run: () => Promise<void>, prepare?: () => void): Promise<void> {
+  async #step(name: string, run: () => Promise<void>): Promise<void> {
     const { estate, plane } = this.#deps;
-    prepare?.();
+    const { profileDirectory } = this.#deps.settings;
+    if (profileDirectory !== undefined) await mkdir(profileDirectory, { recursive: true });
     const startMs = performance.now();
-    const profiled = PROFILES === undefined ? [] : plane.all;
+    const profiled = profileDirectory === undefined ? [] : plane.all;
     await Promise.all(profiled.map((service) => service.profile("start")));
-    const before = this.#cpuMs();
-    await run();
-    const used = [...this.#cpuMs()].map(([of, ms]) =>
-      ((ms - (before.get(of) ?? 0)) / 1000).toFixed(0),
+    const before = this.#meter.cpuMs();
+    const progress = setInterval(() => void this.#printProgress(), PROGRESS_INTERVAL_MS);
+    await this.#leases.during(run()).finally(() => clearInterval(progress));
+    const used = [...this.#meter.cpuMs()].map(
+      ([of, ms]) => `${of} ${((ms - (before.get(of) ?? 0)) / 1000).toFixed(0)}`,
     );
     const seconds = secondsSince(startMs).toFixed(0);
     process.stderr.write(
-      `${estate.pods} pods, ${name}: ${seconds} s (CPU ${used.join(" + ")} s)\n`,
+      `${estate.pods} pods, ${name}: ${seconds} s (CPU seconds: ${used.join(", ")})\n`,
     );
     for (const service of profiled) {
-      const file = join(PROFILES ?? "", `${estate.pods}-${name}-${service.name}.cpuprofile`);
+      const file = join(
+        profileDirectory ?? "",
+        `${estate.pods}-${name}-${service.name}.cpuprofile`,
+      );
       await writeFile(file, await service.profile("stop"));
       const { heapUsed, external, rss } = await service.memory();
       const [live, resident] = [heapUsed + external, rss].map((bytes) =>
@@ -256,64 +287,8 @@ export class Scenario {
       process.stderr.write(`  ${service.name}: ${live} MiB live, ${resident} MiB resident\n`);
     }
   }
-
-  async #measureCpu(when: string, run: () => Promise<void>): Promise<void> {
-    const [startMs, before] = [performance.now(), this.#cpuMs()];
-    await run();
-    const elapsedMs = performance.now() - startMs;
-    const percents = new Map(
-      [...this.#cpuMs()].map(([name, ms]) => [
-        name,
-        (100 * (ms - (before.get(name) ?? 0))) / elapsedMs,
-      ]),
-    );
-    const agents = percents.get(AGENTS) ?? Number.NaN;
-    percents.delete(AGENTS);
-    const section = `CPU ${when} (% of a core)`;
-    this.#recordProcesses(section, percents);
-    this.#record(section, "all agents, not in the total", agents);
-  }
-
-  /** Returns the CPU time so far of each service, of NATS, and of all agents together. */
-  #cpuMs(): Map<string, number> {
-    const agentsMs = this.#deps.nodes.pids.reduce((sum, pid) => sum + cpuMs(pid), 0);
-    return new Map([...this.#pids()].map(([name, pid]) => [name, cpuMs(pid)])).set(
-      AGENTS,
-      agentsMs,
-    );
-  }
-
-  #notePeaks(): void {
-    for (const [name, pid] of this.#pids()) {
-      this.#peakMiB.set(name, Math.max(this.#peakMiB.get(name) ?? 0, mibOf(pid, "VmHWM")));
-    }
-  }
-
-  #pids(): Map<string, number> {
-    const { plane, nats } = this.#deps;
-    return new Map(
-      [...plane.all, { name: "nats-server", pid: nats.pid }].map(({ name, pid }) => {
-        if (pid === undefined) throw new Error(`${name} has exited`);
-        return [name, pid];
-      }),
-    );
-  }
-
-  #recordProcesses(section: string, values: ReadonlyMap<string, number>): void {
-    for (const [name, value] of values) this.#record(section, name, value);
-    const total = [...values.values()].reduce((sum, value) => sum + value, 0);
-    this.#record(section, "total", total);
-  }
-
-  #record(section: string, row: string, value: number): void {
-    this.#figures.set(section, (this.#figures.get(section) ?? new Map()).set(row, value));
-  }
 }
 
 function secondsSince(startMs: number): number {
   return (performance.now() - startMs) / 1000;
-}
-
-function mibOf(pid: number, field: "VmRSS" | "VmHWM"): number {
-  return statusKiB(pid, field) / 1024;
 }

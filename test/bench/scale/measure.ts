@@ -1,0 +1,54 @@
+import { startNats } from "@ringwall/testkit";
+import { startCluster } from "../../support/plane/cluster.ts";
+import { ControlPlane, type PlaneOptions } from "../../support/plane/control-plane.ts";
+import type { Estate } from "./estate.ts";
+import type { Figures } from "./figures.ts";
+import { Nodes } from "./nodes.ts";
+import { Scenario } from "./scenario.ts";
+import type { Settings } from "./settings.ts";
+
+/** The JetStream settings of deploy/nats/nats.conf. */
+const JETSTREAM = "sync_interval: always\nmax_memory_store: 256MB\nmax_file_store: 8GB";
+
+/** The Node settings of docs/sizing.md. */
+const SETTINGS = {
+  registrar: { nodeArgs: ["--max-semi-space-size=8"] },
+  renderer: {
+    nodeArgs: ["--max-semi-space-size=4"],
+    environment: { GLIBC_TUNABLES: "glibc.malloc.hugetlb=1" },
+  },
+  "version-keeper": { nodeArgs: ["--max-semi-space-size=8"] },
+  "agent-gateway": { nodeArgs: ["--max-semi-space-size=8"] },
+  "flow-keeper": { nodeArgs: ["--max-semi-space-size=16"] },
+} satisfies PlaneOptions["settings"];
+
+/** Starts a cluster, a control plane and the nodes, and runs the scenario on them. */
+export async function measure(estate: Estate, settings: Settings): Promise<Figures> {
+  process.setMaxListeners(0);
+  await using stack = new AsyncDisposableStack();
+  const { server: cluster, environment } = stack.use(await startCluster());
+  cluster.forbidden.clear();
+  for (const object of estate.objects()) cluster.put(object);
+  const nats = stack.adopt(await startNats({ jetstream: JETSTREAM }), (each) => each.stop());
+  const plane = await ControlPlane.start({ nats, environment, separate: true, settings: SETTINGS });
+  let keepLogs = false;
+  stack.defer(() => plane.close(keepLogs));
+  const nodes = stack.use(new Nodes(estate));
+  await nodes.start(nats.url);
+  try {
+    return await new Scenario({
+      estate,
+      cluster,
+      nats,
+      bus: plane.bus,
+      plane,
+      nodes,
+      settings,
+    }).run();
+  } catch (cause) {
+    keepLogs = true;
+    throw new Error(`the run with ${estate.pods} pods failed; see the logs in ${plane.directory}`, {
+      cause,
+    });
+  }
+}

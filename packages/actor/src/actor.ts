@@ -5,6 +5,7 @@ import type { Effect, TimerEffect } from "./effect.ts";
 import { Mailbox } from "./mailbox.ts";
 import type { Message } from "./message.ts";
 import type { Reducer, StepClock } from "./reducer.ts";
+import { isUrgent } from "./urgent.ts";
 
 /** High-water mark of the mailbox, in messages. Stream readers pause when it is reached. */
 export const MAILBOX_HIGH_WATER_MARK = 4096;
@@ -31,6 +32,7 @@ export interface ActorDeps {
 export class Actor implements Inbox {
   readonly #deps: ActorDeps;
   readonly #mailbox = new Mailbox();
+  readonly #urgent = new Mailbox();
   readonly #timers = new Map<string, () => void>();
   readonly #waiting: (() => void)[] = [];
   /** The callbacks shared by all of this actor's chains. */
@@ -50,7 +52,7 @@ export class Actor implements Inbox {
 
   /** Number of messages in the mailbox. */
   get depth(): number {
-    return this.#mailbox.depth;
+    return this.#mailbox.depth + this.#urgent.depth;
   }
 
   /** Number of chains that are waiting for an effect to complete. */
@@ -80,23 +82,23 @@ export class Actor implements Inbox {
     }
   }
 
-  /** Puts a message at the end of the mailbox. */
+  /** Puts a message at the end of the mailbox, or behind the other urgent ones if it is urgent. */
   deliver(message: Message): void {
     if (this.#closed) return;
-    if (message.kind === "delivery" && this.#mailbox.depth >= MAILBOX_LIMIT) {
+    if (message.kind === "delivery" && this.depth >= MAILBOX_LIMIT) {
       this.#dropped += 1;
       return;
     }
-    this.#mailbox.push(message);
-    if (this.#mailbox.depth === 1) this.#deps.wake?.();
+    (isUrgent(message) ? this.#urgent : this.#mailbox).push(message);
+    if (this.depth === 1) this.#deps.wake?.();
   }
 
   /**
-   * Passes the oldest message to the reducer. Returns the message's kind, or undefined if the
+   * Passes the next message to the reducer. Returns the message's kind, or undefined if the
    * mailbox is empty. The reducer's exceptions propagate.
    */
   stepOnce(): Message["kind"] | undefined {
-    const message = this.#mailbox.takeOldest();
+    const message = this.#takeNext();
     if (message === undefined) return undefined;
     this.#startChain(this.#deps.reducer.step(message, this.#readClock()));
     while (this.#waiting.length > 0 && !this.full) this.#waiting.shift()?.();
@@ -110,9 +112,13 @@ export class Actor implements Inbox {
     this.#closed = true;
     for (const cancel of this.#timers.values()) cancel();
     this.#timers.clear();
-    while (this.#mailbox.takeOldest() !== undefined) {
+    while (this.#takeNext() !== undefined) {
       // Drain the mailbox so that its messages can be garbage-collected.
     }
+  }
+
+  #takeNext(): Message | undefined {
+    return this.#urgent.takeOldest() ?? this.#mailbox.takeOldest();
   }
 
   #readClock(): StepClock {

@@ -7,6 +7,7 @@ export type * from "./effect.ts";
 export type * from "./message.ts";
 export type * from "./reducer.ts";
 export { type RunningActor, runActor } from "./run.ts";
+export { StallTracker } from "./stall-tracker.ts";
 export {
   Context,
   type Delivery,
@@ -24,3 +25,4 @@ export { TaskQueue } from "./tasks/task-queue.ts";
 export { Tasks } from "./tasks/tasks.ts";
 export * from "./trace.ts";
 export { type CoalescedTraces, SPAN_LINKS_LIMIT, TraceCoalescer } from "./trace-coalescer.ts";
+export { urgent } from "./urgent.ts";

@@ -8,9 +8,11 @@ import {
   type Subscription,
   TimeoutError,
 } from "@nats-io/nats-core";
+import { StallTracker } from "@ringwall/actor";
 
 /** Timeout for a stream's acknowledgement. */
 export const ACK_TIMEOUT_MS = 5000;
+const CHECK_INTERVAL_MS = 1000;
 
 interface PendingAck {
   readonly subject: string;
@@ -30,6 +32,8 @@ export class Acknowledgements {
   readonly #inbox: string;
   /** Outstanding publishes by the last token of their reply subject, oldest first. */
   readonly #waiting = new Map<string, PendingAck>();
+  /** After a stall, timers run before the socket is read, where the answers may be waiting. */
+  readonly #stalls = new StallTracker(CHECK_INTERVAL_MS);
   #subscription: Subscription | undefined;
   #sent = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -49,7 +53,7 @@ export class Acknowledgements {
     const token = this.#sent.toString(36);
     this.#nc.publish(subject, payload, { ...options, reply: `${this.#inbox}.${token}` });
     return new Promise((resolve, reject) => {
-      const untilMs = performance.now() + ACK_TIMEOUT_MS;
+      const untilMs = this.#stalls.runningMs(performance.now()) + ACK_TIMEOUT_MS;
       this.#waiting.set(token, { subject, untilMs, resolve, reject });
       this.#timer ??= this.#expireIn(ACK_TIMEOUT_MS);
     });
@@ -97,13 +101,17 @@ export class Acknowledgements {
   }
 
   #expire(): void {
-    const nowMs = performance.now();
+    const nowMs = this.#stalls.runningMs(performance.now());
     this.#reject(({ untilMs }) => untilMs <= nowMs, new TimeoutError());
     const [next] = this.#waiting.values();
     this.#timer = next && this.#expireIn(Math.max(1, next.untilMs - nowMs));
   }
 
   #expireIn(delayMs: number): NodeJS.Timeout {
-    return setTimeout(() => this.#expire(), Math.ceil(delayMs)).unref();
+    this.#stalls.tick(performance.now());
+    return setTimeout(
+      () => this.#expire(),
+      Math.min(Math.ceil(delayMs), CHECK_INTERVAL_MS),
+    ).unref();
   }
 }

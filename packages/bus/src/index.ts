@@ -25,5 +25,5 @@ export { runServices, type ServicePart, servicePart } from "./run-services.ts";
 export { type RunningService, SERVICE_VERSION, STARTUP_GRACE_MS, startService } from "./service.ts";
 export { type ServiceContext, serviceContext } from "./service-context.ts";
 export type { InfrastructureHealth, ServiceEnv, ServiceReducer } from "./service-definition.ts";
-export { partitionOfSlot, Slots } from "./slots.ts";
+export { partitionOfSlot, SLOTS_CONTEXT, Slots } from "./slots.ts";
 export { WATCH_LIMIT, WATCH_SILENCE_MS, type WatchNext, WatchServer } from "./watch-server.ts";

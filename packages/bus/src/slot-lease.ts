@@ -1,10 +1,17 @@
-import { attempt, EffectFailed, type StepClock, type Task } from "@ringwall/actor";
+import {
+  attempt,
+  EffectFailed,
+  type StallTracker,
+  type StepClock,
+  type Task,
+} from "@ringwall/actor";
 import { append, HEADER, purgeHeaders } from "@ringwall/streams";
 
 /** An instance gives up its slots if it has not renewed its lease for this long. */
 const OWN_LEASE_MS = 5000;
 /** TTL of an instance's key, which removes the keys of crashed instances. */
-const INSTANCE_TTL = "60s";
+const INSTANCE_TTL_MS = 60_000;
+const INSTANCE_TTL = `${INSTANCE_TTL_MS / 1000}s`;
 
 /**
  * One instance's liveness lease: its key in OWNERS. Only this instance writes the key, so each
@@ -34,6 +41,15 @@ export class SlotLease {
   /** True while the lease is recent enough for the other instances to consider this one alive. */
   isFresh({ monotonicMs: now }: StepClock): boolean {
     return now - this.#renewedMs <= OWN_LEASE_MS;
+  }
+
+  /**
+   * True if the instance must give up its slots. Its own stalls do not count while its key exists:
+   * OWNERS shows whether another instance has taken over, and loading the slots again would cause
+   * the next stall.
+   */
+  hasLapsed({ monotonicMs: now }: StepClock, stalls: StallTracker): boolean {
+    return now - this.#renewedMs > Math.min(stalls.extend(OWN_LEASE_MS, now), INSTANCE_TTL_MS);
   }
 
   /** Makes the next renewal unfenced. */

@@ -5,7 +5,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
 import { WorkloadPolicySchema } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type Bus, connectBus, LEASE_MS } from "./index.ts";
+import { type Bus, connectBus } from "./index.ts";
 
 interface Writer {
   readonly child: ChildProcess;
@@ -94,10 +94,7 @@ describe("slots", () => {
     const two = startWriter("two");
     await shareEvenly(one, two);
     one.child.kill("SIGKILL");
-    const killedMs = performance.now();
     await owns(two, 8);
-    // A dead process has no subscription, so the takeover need not wait for its lease to expire.
-    expect(performance.now() - killedMs).toBeLessThan(LEASE_MS - 500);
     await checkCounters();
   });
 

@@ -7,18 +7,21 @@ import {
   Outbox,
   pause,
   request,
+  StallTracker,
   type StepClock,
   type StoredRecord,
   type Task,
+  urgent,
 } from "@ringwall/actor";
 import { append, HEADER, type Names } from "@ringwall/streams";
 import { LEASE_MS, PeerLiveness, RENEW_MS } from "./peer-liveness.ts";
 import { SlotLease } from "./slot-lease.ts";
 import { planRebalance } from "./slot-rebalance.ts";
 
+/** Prefix of the tags of `Slots`. Its messages are urgent, so that no backlog delays a renewal. */
+export const SLOTS_CONTEXT: string = urgent("slots");
+
 const POLL_INTERVAL_MS = 500;
-/** A gap this long between two polls means that this process itself was frozen. */
-const FROZEN_MS = 2000;
 const REFOLLOW_DELAY_MS = 200;
 /** If the record that beat a claim has not arrived within this time, OWNERS is read again. */
 const CONFLICT_TIMEOUT_MS = 5000;
@@ -65,8 +68,9 @@ export class Slots {
   readonly #known: ReadonlySet<string>;
   readonly #lease: SlotLease;
   readonly #peers = new PeerLiveness();
+  readonly #stalls = new StallTracker(POLL_INTERVAL_MS);
   readonly #outbox = new Outbox();
-  readonly #tasks = new Context(this.#outbox, () => this.#moment, "slots");
+  readonly #tasks = new Context(this.#outbox, () => this.#moment, SLOTS_CONTEXT);
   readonly #slots = new Map<string, Slot>();
   readonly #owned = new Set<string>();
   readonly #pending = new Map<string, "claim" | "release">();
@@ -80,7 +84,6 @@ export class Slots {
   #phase: "waiting" | "sharing" | "stopped" = "waiting";
   /** Stops the OWNERS reader; undefined while there is none. */
   #endReading: (() => void) | undefined;
-  #polledMs = Number.NEGATIVE_INFINITY;
   #isRenewing = false;
   #writes = 0;
 
@@ -99,7 +102,8 @@ export class Slots {
   }
 
   /** True if every slot is owned by this instance or by one that is known to be alive. */
-  areAllOwned({ monotonicMs: now }: StepClock): boolean {
+  areAllOwned({ monotonicMs }: StepClock): boolean {
+    const now = this.#stalls.runningMs(monotonicMs);
     const isOwned = (slot: string) =>
       this.#owned.has(slot) || this.#peers.isKnownAlive(this.#slots.get(slot)?.owner ?? "", now);
     return this.#phase === "sharing" && this.#deps.slots.every(isOwned);
@@ -130,7 +134,7 @@ export class Slots {
         break;
       case "reconnected":
         // Give the other instances time to reconnect too.
-        this.#peers.resetLeases(moment.monotonicMs);
+        this.#peers.resetLeases(this.#runningMs);
         this.#renew();
         break;
       default:
@@ -139,7 +143,13 @@ export class Slots {
     return this.#outbox.takeEffects();
   }
 
+  /** The clock for other instances' silence. It stands still while this process is stalled. */
+  get #runningMs(): number {
+    return this.#stalls.runningMs(this.#moment.monotonicMs);
+  }
+
   #start(): void {
+    this.#stalls.tick(this.#moment.monotonicMs);
     this.#tasks.listen(this.#subjectOf(this.#deps.instance), ({ replyTo }) => {
       if (replyTo !== undefined)
         this.#outbox.add({ kind: "reply", to: replyTo, payload: EMPTY_PAYLOAD });
@@ -242,10 +252,8 @@ export class Slots {
   }
 
   #poll(): void {
-    const { monotonicMs: now } = this.#moment;
-    if (now - this.#polledMs > FROZEN_MS) this.#peers.resetLeases(now);
-    this.#polledMs = now;
-    if (this.#owned.size > 0 && !this.#lease.isFresh(this.#moment)) {
+    this.#stalls.tick(this.#moment.monotonicMs);
+    if (this.#owned.size > 0 && this.#lease.hasLapsed(this.#moment, this.#stalls)) {
       for (const slot of this.#owned) this.#lose(slot);
       this.#outbox.log(
         "warn",
@@ -258,7 +266,7 @@ export class Slots {
   }
 
   #probePeers(all: boolean): void {
-    for (const id of this.#peers.startProbes(this.#moment.monotonicMs, all)) {
+    for (const id of this.#peers.startProbes(this.#runningMs, all)) {
       this.#tasks.start(this.#probe(id));
     }
   }
@@ -278,7 +286,7 @@ export class Slots {
       if (record.headers[HEADER.kvOperation] !== undefined) {
         this.#peers.remove(id);
       } else if (id !== this.#deps.instance) {
-        this.#peers.recordRenewal(id, this.#moment.monotonicMs);
+        this.#peers.recordRenewal(id, this.#runningMs);
       }
       this.#rebalance();
     } else if (this.#known.has(key) && record.sequence > (this.#slots.get(key)?.sequence ?? 0)) {
@@ -309,7 +317,7 @@ export class Slots {
       instance,
       owned: this.#owned,
       pending: this.#pending,
-      live: [...this.#peers.live(this.#moment.monotonicMs), instance].sort(),
+      live: [...this.#peers.live(this.#runningMs), instance].sort(),
       ownerOf: (slot) => this.#slots.get(slot)?.owner ?? "",
     });
     for (const slot of release) {
@@ -352,7 +360,7 @@ export class Slots {
    * OWNERS is wrong and is read again.
    */
   #handleConflict(slot: string): void {
-    const { monotonicMs: now } = this.#moment;
+    const now = this.#runningMs;
     const sinceMs = this.#conflicts.get(slot) ?? now;
     this.#conflicts.set(slot, sinceMs);
     if (now - sinceMs >= CONFLICT_TIMEOUT_MS) this.#reload();

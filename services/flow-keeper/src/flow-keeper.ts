@@ -4,6 +4,7 @@ import {
   partitionOfSlot,
   type ServiceEnv,
   type ServiceReducer,
+  SLOTS_CONTEXT,
   Slots,
   serviceContext,
 } from "@ringwall/bus";
@@ -105,7 +106,7 @@ class FlowKeeper implements ServiceReducer {
       this.#log.start();
       this.#trimmer.start();
       tasks.every(GAUGE_MS, () => this.#updateGauges());
-    } else if (message.kind === "failed" && !message.tag.startsWith("slots/")) {
+    } else if (message.kind === "failed" && !message.tag.startsWith(`${SLOTS_CONTEXT}/`)) {
       const { tag, effect, code, detail } = message;
       outbox.log("error", `${effect} failed: ${detail}`, { tag, code });
     }

@@ -4,6 +4,7 @@ import {
   partitionOfSlot,
   type ServiceEnv,
   type ServiceReducer,
+  SLOTS_CONTEXT,
   Slots,
   serviceContext,
 } from "@ringwall/bus";
@@ -213,7 +214,7 @@ class Keeper implements ServiceReducer {
         for (const owner of this.#owners) owner.reconnected();
         break;
       case "failed":
-        if (!message.tag.startsWith("slots/")) {
+        if (!message.tag.startsWith(`${SLOTS_CONTEXT}/`)) {
           const { tag, effect, code, detail } = message;
           this.#context.outbox.log("error", `${effect} failed: ${detail}`, { tag, code });
         }

@@ -10,8 +10,6 @@ import { toStreamState } from "./read.ts";
 import { RollbackDetector } from "./rollback-detector.ts";
 
 const HEARTBEAT_MS = 1000;
-/** The consumer is recreated after this long without a message or heartbeat. */
-const SILENCE_MS = 3500;
 const INACTIVE_MS = 30_000;
 const RETRY_MIN_MS = 50;
 const RETRY_MAX_MS = 2000;
@@ -103,10 +101,9 @@ export class OrderedReader {
     }
   }
 
-  /** Replaces the consumer if it has been silent for longer than `SILENCE_MS`. */
-  checkSilence(nowMs: number): void {
-    if (this.#state.kind === "following" && nowMs - this.#lastReceivedMs > SILENCE_MS)
-      this.restart();
+  /** Replaces the consumer if it has been silent since before `sinceMs`. */
+  restartIfSilent(sinceMs: number): void {
+    if (this.#state.kind === "following" && this.#lastReceivedMs < sinceMs) this.restart();
   }
 
   /** Ends the reader without notifying the actor. */

@@ -1,8 +1,10 @@
-import type { FollowEffect, Inbox } from "@ringwall/actor";
+import { type FollowEffect, type Inbox, StallTracker } from "@ringwall/actor";
 import type { Bus } from "../connect.ts";
 import { OrderedReader } from "./reader.ts";
 
 const SILENCE_CHECK_MS = 500;
+/** A consumer is recreated after this long without a message or heartbeat. */
+const SILENCE_MS = 3500;
 
 /** Manages one actor's ordered readers. */
 export class Readers {
@@ -20,8 +22,13 @@ export class Readers {
     this.#onLost = onLost;
     this.#inbox = inbox;
     this.#consumerPrefix = `${bus.names.prefix}-${owner}`.replace(/[^A-Za-z0-9_-]/g, "_");
+    const stalls = new StallTracker(SILENCE_CHECK_MS);
+    stalls.tick(performance.now());
     this.#check = setInterval(() => {
-      for (const reader of this.#readers.values()) reader.checkSilence(performance.now());
+      const nowMs = performance.now();
+      stalls.tick(nowMs);
+      const sinceMs = nowMs - stalls.extend(SILENCE_MS, nowMs);
+      for (const reader of this.#readers.values()) reader.restartIfSilent(sinceMs);
     }, SILENCE_CHECK_MS);
   }
 

@@ -1,4 +1,4 @@
-import type { Context, Outbox, StepClock } from "@ringwall/actor";
+import type { Context, Outbox, StallTracker, StepClock } from "@ringwall/actor";
 import type { Names } from "@ringwall/streams";
 
 /** Dependencies shared by all components of the gateway. */
@@ -9,6 +9,10 @@ export interface GatewayContext {
   readonly heartbeatMs: number;
   readonly outbox: Outbox;
   readonly tasks: Context;
+  /** Sends the signs that this gateway is alive, ahead of any backlog. */
+  readonly keepalives: Context;
+  /** The gateway's own delays. They extend every timeout on an agent or another gateway. */
+  readonly stalls: StallTracker;
   /** Returns the clock readings and random source of the current step. */
   readonly moment: () => StepClock;
 }

@@ -1,4 +1,12 @@
-import { Context, type Effect, type Message, Outbox, type StepClock } from "@ringwall/actor";
+import {
+  Context,
+  type Effect,
+  type Message,
+  Outbox,
+  StallTracker,
+  type StepClock,
+  urgent,
+} from "@ringwall/actor";
 import type { Operations, ServiceEnv, ServiceReducer } from "@ringwall/bus";
 import { isBelow } from "@ringwall/streams";
 import { PolicyCaches } from "./content/policy-caches.ts";
@@ -9,7 +17,7 @@ import { HelloListener } from "./gateways/hello-listener.ts";
 import { OtherGateways } from "./gateways/other-gateways.ts";
 import { UnansweredHellos } from "./gateways/unanswered-hellos.ts";
 import { Gauges } from "./gauges.ts";
-import { HEARTBEAT_MS } from "./limits.ts";
+import { HEARTBEAT_MS, STALL_TICK_MS } from "./limits.ts";
 import { Logs } from "./logs/logs.ts";
 import { createOperations } from "./operations.ts";
 import type { GatewayOptions } from "./options.ts";
@@ -48,7 +56,9 @@ class Gateway implements ServiceReducer {
     const moment = () => this.#moment;
     const { heartbeatMs = HEARTBEAT_MS } = options;
     const tasks = new Context(outbox, moment);
-    const context = { names, instance, heartbeatMs, outbox, tasks, moment };
+    const keepalives = new Context(outbox, moment, urgent("keepalive"));
+    const stalls = new StallTracker(STALL_TICK_MS);
+    const context = { names, instance, heartbeatMs, outbox, tasks, keepalives, stalls, moment };
     const logs = new Logs(context, environment, {
       moved: () => sessions.queue.addAll(sessions.reconciler.blocked),
       registered: (workload) => changes.onRegistryChange(workload),
@@ -101,9 +111,10 @@ class Gateway implements ServiceReducer {
   }
 
   step(message: Message, moment: StepClock): readonly Effect[] {
-    const { outbox, tasks } = this.#context;
+    const { outbox, tasks, keepalives } = this.#context;
     this.#moment = moment;
-    if (!tasks.handleMessage(message)) this.#handleMessage(message);
+    const isHandled = tasks.handleMessage(message) || keepalives.handleMessage(message);
+    if (!isHandled) this.#handleMessage(message);
     this.#hellos.update();
     this.#sessions.queue.work();
     this.#events.send();

@@ -4,6 +4,9 @@ export const HEARTBEAT_MS = 10_000;
 /** Heartbeat intervals of silence after which an agent is considered offline. */
 export const DEAD_INTERVALS = 3;
 
+/** Interval at which the gateway measures its own delay. */
+export const STALL_TICK_MS = 1000;
+
 /**
  * Maximum number of unacknowledged pushes per agent. Further changes are coalesced into one push.
  */

@@ -29,8 +29,8 @@ export class GatewayInbox {
 
   /** Subscribes to the announcements, and starts publishing a beacon every second. */
   start(): void {
-    const { tasks, names } = this.#deps.context;
-    tasks.every(BEACON_INTERVAL_MS, () => this.#sendBeacon());
+    const { tasks, keepalives, names } = this.#deps.context;
+    keepalives.every(BEACON_INTERVAL_MS, () => this.#sendBeacon());
     tasks.listen(names.gatewaySession, ({ payload }) => this.#handleAnnouncement(payload));
   }
 

@@ -175,7 +175,9 @@ export class OtherGateways {
 
   /** True if the entry's agent has been silent for so long that it counts as offline. */
   isSilent(entry: ListedAgent): boolean {
-    return this.silentMs(entry) > this.#context.heartbeatMs * DEAD_INTERVALS + PAGE_SLACK_MS;
+    const { heartbeatMs, stalls, moment } = this.#context;
+    const timeoutMs = heartbeatMs * DEAD_INTERVALS + PAGE_SLACK_MS;
+    return this.silentMs(entry) > stalls.extend(timeoutMs, moment().monotonicMs);
   }
 
   /** True if the workload's agent has a live session on another gateway. */

@@ -69,7 +69,9 @@ export class GuestAcks {
   handleHeartbeat(hosted: HostedGuests): void {
     const { context, downs } = this.#deps;
     const { link, inFlight } = hosted;
-    const overdueMs = context.moment().monotonicMs - Math.max(MIN_PATIENCE_MS, context.heartbeatMs);
+    const nowMs = context.moment().monotonicMs;
+    const patienceMs = Math.max(MIN_PATIENCE_MS, context.heartbeatMs);
+    const overdueMs = nowMs - context.stalls.extend(patienceMs, nowMs);
     if (hosted.claimsDue > 0 && hosted.claimedMs < overdueMs) {
       downs.requestReconnectAll([link], "some claims for guests did not arrive");
     }

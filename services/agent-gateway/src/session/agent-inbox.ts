@@ -82,8 +82,8 @@ export class AgentInbox {
     const former = table.get(speaker.workload);
     if (former?.agent.nonce === hello.nonce) {
       // An agent sends nothing else until it is answered, so `seenMs` is when the session opened.
-      const sinceMs = context.moment().monotonicMs - former.presence.seenMs;
-      if (isLate || sinceMs < REPEAT_MS) {
+      const nowMs = context.moment().monotonicMs;
+      if (isLate || nowMs - former.presence.seenMs < context.stalls.extend(REPEAT_MS, nowMs)) {
         // The repeat may have crossed our answer. If the answer was lost, the agent repeats again.
         former.sync.repeatHello(hello);
         context.outbox.count("ringwall_repeated_hellos_total");
@@ -296,7 +296,10 @@ export class AgentInbox {
   #dispatch(session: Session, body: Up["body"], moment: StepClock): void {
     const { context, logs, reconciler, reports, flows } = this.#deps;
     const { sync, status } = session;
-    const patienceMs = context.heartbeatMs * DEAD_INTERVALS;
+    const patienceMs = context.stalls.extend(
+      context.heartbeatMs * DEAD_INTERVALS,
+      moment.monotonicMs,
+    );
     switch (body.case) {
       case "ack":
         this.#handleAck(session, body.value, moment);

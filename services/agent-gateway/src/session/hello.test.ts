@@ -49,9 +49,9 @@ describe("a Hello", () => {
     bench.hello();
     bench.hello();
     expect(bench.downs()).toHaveLength(2);
-    bench.monotonicMs += 3000;
+    bench.wait(3000);
     bench.hello();
-    expect(bench.downs()).toHaveLength(4);
+    expect(bench.downs().filter(({ body }) => body.case !== "pulse")).toHaveLength(4);
   });
 
   it("opens no second session when its repeat is delayed by a backlog", () => {

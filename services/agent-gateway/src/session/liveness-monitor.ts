@@ -1,8 +1,9 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { LeaseBatchSchema } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
-import { DEAD_INTERVALS } from "../limits.ts";
+import { DEAD_INTERVALS, STALL_TICK_MS } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
+import { SWEEP_GROUPS } from "./session-table.ts";
 import type { Sessions } from "./sessions.ts";
 
 /** Maximum number of workloads per lease batch. Keeps a batch well below the message size limit. */
@@ -11,6 +12,8 @@ const LEASES_PER_BATCH = 5000;
 /** Interval at which blocked sessions are re-evaluated. */
 const RECHECK_INTERVAL_MS = 1000;
 const LEASE_MS = 1000;
+/** The largest value of LeaseBatch.stalled_ms. */
+const MAX_STALLED_MS = 2 ** 32 - 1;
 const CLEANUP_INTERVAL_MS = 10 * 60_000;
 
 /**
@@ -21,6 +24,9 @@ export class LivenessMonitor {
   readonly #context: GatewayContext;
   readonly #logs: Logs;
   readonly #sessions: Sessions;
+  #sweptMs = 0;
+  /** The monotonic and the running time of the last renewal. */
+  #renewed = { nowMs: 0, runningMs: 0 };
 
   constructor(context: GatewayContext, logs: Logs, sessions: Sessions) {
     this.#context = context;
@@ -30,12 +36,26 @@ export class LivenessMonitor {
 
   /** Starts the periodic sweeps. */
   start(): void {
-    const { tasks, heartbeatMs, moment } = this.#context;
+    const { tasks, keepalives, stalls, heartbeatMs, moment } = this.#context;
     const { queue, reconciler, table } = this.#sessions;
-    tasks.every(Math.ceil(heartbeatMs / 10), () => this.#sweep());
+    const nowMs = moment().monotonicMs;
+    const sweepMs = Math.ceil(heartbeatMs / SWEEP_GROUPS);
+    this.#sweptMs = nowMs;
+    this.#renewed = { nowMs, runningMs: stalls.runningMs(nowMs) };
+    stalls.tick(nowMs);
+    tasks.every(STALL_TICK_MS, () => stalls.tick(moment().monotonicMs));
+    keepalives.every(sweepMs, () => this.#sweepDueGroups(sweepMs));
     tasks.every(RECHECK_INTERVAL_MS, () => queue.addAll(reconciler.blocked));
-    tasks.every(LEASE_MS, () => this.#renewLeases());
+    keepalives.every(LEASE_MS, () => this.#renewLeases());
     tasks.every(CLEANUP_INTERVAL_MS, () => table.pruneOffline(moment().monotonicMs));
+  }
+
+  /** Makes up for late timers. An agent without pulses would reconnect, and add to the load. */
+  #sweepDueGroups(intervalMs: number): void {
+    const nowMs = this.#context.moment().monotonicMs;
+    const due = Math.round((nowMs - this.#sweptMs) / intervalMs);
+    this.#sweptMs += due * intervalMs;
+    for (let group = 0; group < Math.min(due, SWEEP_GROUPS); group += 1) this.#sweep();
   }
 
   /**
@@ -43,12 +63,13 @@ export class LivenessMonitor {
    * an agent that has just acknowledged all its pushes, since it knows that the gateway is alive.
    */
   #sweep(): void {
-    const { heartbeatMs, outbox, moment } = this.#context;
+    const { heartbeatMs, outbox, stalls, moment } = this.#context;
     const { table, downs } = this.#sessions;
     const { monotonicMs, wallMs } = moment();
+    const patienceMs = stalls.extend(heartbeatMs * DEAD_INTERVALS, monotonicMs);
     for (const session of table.nextSweepGroup()) {
       const { agent, sync, presence } = session;
-      if (monotonicMs - presence.seenMs > heartbeatMs * DEAD_INTERVALS) {
+      if (monotonicMs - presence.seenMs > patienceMs) {
         outbox.count("ringwall_sessions_dead_total");
         // A workload that has a head stays listed as offline. Any other is forgotten.
         if (this.#logs.partition(agent.partition).heads.has(agent.workload)) {
@@ -69,11 +90,24 @@ export class LivenessMonitor {
       if (presence.takeActivity()) workloads.push(agent.workload);
     }
     const { outbox, names, instance } = this.#context;
-    for (let at = 0; at < workloads.length; at += LEASES_PER_BATCH) {
+    let stalledMs = this.#takeStalledMs();
+    for (let at = 0; at < workloads.length || stalledMs > 0; at += LEASES_PER_BATCH) {
       const heard = workloads.slice(at, at + LEASES_PER_BATCH);
-      const batch = create(LeaseBatchSchema, { gateway: instance, workloads: heard });
+      const batch = create(LeaseBatchSchema, { gateway: instance, workloads: heard, stalledMs });
       const payload = toBinary(LeaseBatchSchema, batch);
       outbox.add({ kind: "publish", subject: names.lease, payload });
+      stalledMs = 0;
     }
+  }
+
+  /** Returns for how long since the last call this gateway could not receive from agents. */
+  #takeStalledMs(): number {
+    const { stalls, moment } = this.#context;
+    const nowMs = moment().monotonicMs;
+    const runningMs = stalls.runningMs(nowMs);
+    const last = this.#renewed;
+    this.#renewed = { nowMs, runningMs };
+    const receivingMs = this.#logs.loading === "" ? runningMs - last.runningMs : 0;
+    return Math.min(Math.max(0, Math.round(nowMs - last.nowMs - receivingMs)), MAX_STALLED_MS);
   }
 }

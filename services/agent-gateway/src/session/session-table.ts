@@ -3,7 +3,7 @@ import type { StatusPageWriter } from "../status/page-writer.ts";
 import type { Session } from "./session.ts";
 
 /** Number of groups that the liveness sweep splits the sessions into, per heartbeat interval. */
-const SWEEP_GROUPS = 10;
+export const SWEEP_GROUPS = 10;
 
 /** Callbacks for the end of a session. */
 interface SessionEvents {

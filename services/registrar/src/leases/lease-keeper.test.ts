@@ -26,6 +26,8 @@ class Fleet {
   readonly effects: Effect[] = [];
   nowMs = 1_000_000;
   wallMs = 1_700_000_000_000;
+  /** The part of each second in which the gateway cannot receive. */
+  stalledMs = 0;
   #sequence = 0;
 
   constructor(size: number) {
@@ -50,7 +52,11 @@ class Fleet {
   }
 
   hear(workloads: readonly string[], keeper = this.keeper): void {
-    const batch = create(LeaseBatchSchema, { gateway: "g1", workloads: [...workloads] });
+    const batch = create(LeaseBatchSchema, {
+      gateway: "g1",
+      workloads: [...workloads],
+      stalledMs: this.stalledMs,
+    });
     keeper.handleHeartbeats(toBinary(LeaseBatchSchema, batch), this.nowMs);
   }
 
@@ -260,6 +266,25 @@ describe("the lease keeper", () => {
     expect(fleet.presences()).toEqual({ LIVE: 100 });
     fleet.run(3 * SECOND, ids(97));
     expect(fleet.presences()).toEqual({ LIVE: 97, STALE: 3 });
+  });
+
+  it("takes no workload for silent while the gateway is loading", () => {
+    const fleet = new Fleet(100);
+    fleet.stalledMs = SECOND;
+    fleet.run(3 * MINUTE, []);
+    fleet.stalledMs = 0;
+    fleet.run(40 * SECOND, ids(99));
+    expect(fleet.effects.filter(({ kind }) => kind === "log")).toEqual([]);
+    expect(fleet.presences()).toEqual({ LIVE: 100 });
+    fleet.run(10 * SECOND, ids(99));
+    expect(fleet.presences()).toEqual({ LIVE: 99, STALE: 1 });
+  });
+
+  it("expires a dead workload on time, although a gateway never stops loading", () => {
+    const fleet = new Fleet(100);
+    fleet.stalledMs = SECOND;
+    fleet.run(10 * MINUTE + 2 * SECOND, ids(99));
+    expect(fleet.presences()).toEqual({ LIVE: 99, EXPIRED: 1 });
   });
 
   it("expires no workload when the wall clock jumps", () => {

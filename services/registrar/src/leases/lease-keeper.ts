@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { pause, type Task } from "@ringwall/actor";
+import { pause, StallTracker, type Task } from "@ringwall/actor";
 import {
   type GetLeasesResponse,
   GetLeasesResponseSchema,
@@ -46,6 +46,11 @@ export class LeaseKeeper {
     expired: new MassExpiryGuard(),
   };
   readonly #marks: PresenceReconciler;
+  /**
+   * The delays of this registrar and of the gateways. They postpone only the stale stage, so that a
+   * gateway that never recovers cannot keep a dead host among its peers.
+   */
+  readonly #stalls = new StallTracker(TICK_MS);
   #clock: LeaseClock | undefined;
   #ticking: number | undefined;
   #nowMs = 0;
@@ -62,6 +67,7 @@ export class LeaseKeeper {
     if (this.#clock !== undefined) return;
     this.#nowMs = nowMs;
     this.#clock = new LeaseClock(nowMs);
+    this.#stalls.tick(nowMs);
     for (const { record } of this.#settings.registry.workloads()) {
       if (record.leased) this.#table.grant(record.id, stageOf(record), nowMs);
     }
@@ -114,6 +120,7 @@ export class LeaseKeeper {
   handleHeartbeats(payload: Uint8Array, nowMs: number): boolean {
     const batch = readMessage(LeaseBatchSchema, payload);
     if (batch === undefined) return false;
+    this.#stalls.add(batch.stalledMs, nowMs);
     for (const id of batch.workloads) {
       const before = this.#table.stage(id);
       if (before === "live") {
@@ -130,6 +137,7 @@ export class LeaseKeeper {
   tick(nowMs: number): void {
     const { outbox } = this.#settings.context;
     this.#nowMs = nowMs;
+    this.#stalls.tick(nowMs);
     const verdict = this.#clock?.tick(nowMs) ?? { kind: "blind" };
     if (verdict.kind === "blind") return;
     if (verdict.kind === "regrant") {
@@ -201,13 +209,12 @@ export class LeaseKeeper {
     const guard = this.#guards[stage];
     const due: string[] = [];
     let near = 0;
-    for (const [id, lease] of this.#table.silent(
-      this.#nowMs,
-      afterMs - imminentWindowMs(afterMs),
-    )) {
+    const nearMs = this.#extend(stage, afterMs - imminentWindowMs(afterMs));
+    const dueMs = this.#extend(stage, afterMs);
+    for (const [id, lease] of this.#table.silent(this.#nowMs, nearMs)) {
       if (stage === "expired" || lease.stage === "live") {
         near += 1;
-        if (this.#nowMs - lease.lastSeenMs > afterMs) due.push(id);
+        if (this.#nowMs - lease.lastSeenMs > dueMs) due.push(id);
       }
     }
     const live = this.#table.count("live");
@@ -217,6 +224,10 @@ export class LeaseKeeper {
     if (change === "thawed" || LAPSES.some((each) => this.#guards[each].frozen)) return;
     guard.recordLapses(this.#nowMs, due.length);
     for (const id of due) this.#move(id, stage);
+  }
+
+  #extend(stage: Lapse, timeoutMs: number): number {
+    return stage === "stale" ? this.#stalls.extend(timeoutMs, this.#nowMs) : timeoutMs;
   }
 
   #move(id: string, stage: Lapse): void {

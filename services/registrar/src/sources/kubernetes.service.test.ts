@@ -101,6 +101,19 @@ describe("the Kubernetes adapter", () => {
     await settled(["shop_b"]);
   });
 
+  it("reports a pod that is new after a restart first, and then checks all others", async () => {
+    for (let at = 0; at < 100; at += 1) cluster.put(pod(`old-${at}`));
+    await startAdapter();
+    await eventually("all pods", async () => (await ids()).length === 100);
+    await stopAdapters();
+    cluster.put(pod("old-7", { labels: { app: "db" } }));
+    cluster.put(pod("young"));
+    const calls = vi.spyOn(await startAdapter(), "call");
+    await eventually("the new label", async () => (await labelsOf("shop_old-7")).app === "db");
+    const first = calls.mock.calls.find(([name]) => name === "workload.report");
+    expect(first?.[1]).toMatchObject({ id: "shop_young", more: [] });
+  });
+
   it("hands pods, labels and pod CIDRs to a node that joins after they were read", async () => {
     const node = (zone: string) => ({
       kind: "Node",

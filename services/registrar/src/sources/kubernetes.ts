@@ -8,8 +8,13 @@ import { MissingPods, type MissingPodsDeps } from "./missing-pods.ts";
 import { NodeSync } from "./node-sync.ts";
 import { pause } from "./pause.ts";
 import { PolicySync, type PolicySyncDeps } from "./policy-sync.ts";
-import { type RegisteredWorkloads, readRegistered } from "./registered-workloads.ts";
-import { RegistryWriter } from "./registry-writer.ts";
+import {
+  isRegisteredAs,
+  type Registered,
+  type RegisteredWorkloads,
+  readRegistered,
+} from "./registered-workloads.ts";
+import { RegistryWriter, type WriteResult } from "./registry-writer.ts";
 import type { StartupTaintDeps } from "./startup-taint.ts";
 
 /** Changes within this time are written together. */
@@ -78,6 +83,8 @@ class KubernetesSync {
   readonly #writer: PolicySync;
   readonly #unlisted = new Set<Kind>(KINDS);
   readonly #identity: ClusterIdentity;
+  /** The reports from a list whose pods are registered already. */
+  readonly #resyncs = new WeakSet<ReportWorkloadRequest>();
   /** The pods that the latest list lacks. */
   #missing: MissingPods | undefined;
   #lastTurn: Promise<void> = Promise.resolve();
@@ -87,12 +94,16 @@ class KubernetesSync {
     this.#deps = deps;
     this.#signal = signal;
     this.#identity = new ClusterIdentity(deps.cluster);
-    const writer = new RegistryWriter(deps.api, signal, ({ id, error, problems }) => {
+    const onWritten = ({ id, error, problems }: WriteResult): void => {
       if (error !== undefined || problems.length > 0) {
         const codes = problems.map((problem) => problem.code);
         const fields = { workload: id, problems: codes, error: error?.message ?? "" };
         deps.log("warn", "a pod's registration has problems", fields);
       }
+    };
+    const writer = new RegistryWriter(deps.api, signal, onWritten, {
+      isResync: (report) => this.#resyncs.has(report),
+      onStuck: () => deps.log("warn", "pods can't be written to the registry; trying again", {}),
     });
     this.#writer = new PolicySync(deps, { writer, takePods: () => this.#takePods() }, signal);
   }
@@ -152,10 +163,11 @@ class KubernetesSync {
     const registered = isLast && mayLackPods ? await this.#identifyCluster() : undefined;
     if (this.#signal.aborted) return;
     // `MissingPods` decides about registered pods. Any other pod's report may still be queued.
-    const guarded = new Set(registered?.pods.map(({ id }) => id));
+    const guarded = new Map(registered?.pods.map((pod) => [pod.id, pod]));
     while (isLast && this.#model.hasChanges) {
       const { reports, removes } = this.#model.takeChanges(OBJECTS_PER_SLICE);
-      this.#report(reports);
+      // Only the first list repeats pods. The model yields just the changes of a later one.
+      this.#report(reports, wasComplete ? undefined : guarded);
       for (const id of removes) if (!guarded.has(id)) this.#writer.remove(id);
       if (this.#model.hasChanges && !(await this.#yield())) return;
     }
@@ -211,10 +223,15 @@ class KubernetesSync {
     for (const id of removes) this.#writer.remove(id);
   }
 
-  #report(reports: readonly ReportWorkloadRequest[]): void {
+  #report(
+    reports: readonly ReportWorkloadRequest[],
+    stored?: ReadonlyMap<string, Registered>,
+  ): void {
     for (const report of reports) {
       this.#missing?.podReported(report);
-      this.#writer.report(this.#identity.stamp(report));
+      const stamped = this.#identity.stamp(report);
+      if (isRegisteredAs(stored?.get(report.id), report)) this.#resyncs.add(stamped);
+      this.#writer.report(stamped);
     }
   }
 }

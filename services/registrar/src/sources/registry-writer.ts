@@ -1,7 +1,6 @@
-import { create, toBinary } from "@bufbuild/protobuf";
+import { create } from "@bufbuild/protobuf";
 import { type Deferred, deferred } from "@ringwall/actor";
 import { type Api, BusError } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/streams";
 import {
   type ApiError,
   ApiErrorSchema,
@@ -10,13 +9,19 @@ import {
   type RowProblem,
 } from "@ringwall/wire";
 import { pause } from "./pause.ts";
+import { type DesiredState, sizeOf, WriteQueue } from "./write-queue.ts";
 
 /** Maximum concurrent requests, each for a different partition. */
 const CONCURRENCY = 8;
 
-/** A request with several workloads has at most this many, and this many bytes. */
+/** Resyncs are sent only while fewer requests are in flight, so that they leave room for changes. */
+const RESYNC_CONCURRENCY = 2;
+
+/** Maximum workloads in one request. */
 const MAX_BATCH_REPORTS = 256;
-const MAX_BATCH_BYTES = 256 * 1024;
+
+/** `onStuck` is called once this many requests in a row have written nothing. */
+const STUCK_AFTER_REQUESTS = 8 * CONCURRENCY;
 
 /** A larger report does not fit in a NATS message, so it would be retried forever. */
 const MAX_REPORT_BYTES = 900 * 1024;
@@ -31,19 +36,28 @@ export interface WriteResult {
   readonly problems: readonly RowProblem[];
 }
 
-/** A workload's desired state: a report, or undefined to remove it. */
-type DesiredState = ReportWorkloadRequest | undefined;
+interface WriterOptions {
+  /** True for a report that probably repeats what is stored. It is sent after all other writes. */
+  readonly isResync?: (report: ReportWorkloadRequest) => boolean;
+  /** Called when the registrar keeps failing to answer. The writer goes on trying. */
+  readonly onStuck?: () => void;
+}
 
 /**
  * Writes each workload's latest desired state, retrying until the registrar responds. A newer state
- * replaces a queued one. Reports queued for the same partition are batched.
+ * replaces a queued one. Reports queued for the same partition are batched. Batches shrink
+ * while requests fail, because a busy registrar may never answer a full one in time.
  */
 export class RegistryWriter {
   readonly #api: Pick<Api, "call">;
   readonly #onWritten: (written: WriteResult) => void;
   readonly #signal: AbortSignal;
-  readonly #pending = new Map<number, Map<string, DesiredState>>();
+  readonly #options: WriterOptions;
+  readonly #changes = new WriteQueue();
+  readonly #resyncs = new WriteQueue();
   readonly #busy = new Set<number>();
+  #batchLimit = MAX_BATCH_REPORTS;
+  #failures = 0;
   #running = 0;
   #idle: Deferred<void> | undefined;
 
@@ -51,7 +65,9 @@ export class RegistryWriter {
     api: Pick<Api, "call">,
     signal: AbortSignal,
     onWritten: (written: WriteResult) => void,
+    options: WriterOptions = {},
   ) {
+    this.#options = options;
     this.#api = api;
     this.#signal = signal;
     this.#onWritten = onWritten;
@@ -77,12 +93,14 @@ export class RegistryWriter {
     this.#enqueue(id, undefined);
   }
 
-  #enqueue(id: string, wish: DesiredState): void {
-    const partition = partitionOf(id);
-    const wishes = this.#pending.get(partition) ?? new Map<string, DesiredState>();
-    this.#pending.set(partition, wishes);
-    wishes.delete(id);
-    wishes.set(id, wish);
+  #isQueued(id: string): boolean {
+    return this.#changes.has(id) || this.#resyncs.has(id);
+  }
+
+  #enqueue(id: string, state: DesiredState): void {
+    const isResync = state && this.#options.isResync?.(state) && !this.#changes.has(id);
+    if (!isResync) this.#resyncs.delete(id);
+    (isResync ? this.#resyncs : this.#changes).add(id, state);
     if (this.#running < CONCURRENCY) {
       this.#running += 1;
       // Defer, so that writes queued in the same tick are batched.
@@ -92,8 +110,11 @@ export class RegistryWriter {
 
   async #work(): Promise<void> {
     for (;;) {
-      const partition = [...this.#pending.keys()].find((each) => !this.#busy.has(each));
-      if (partition === undefined || this.#signal.aborted) {
+      const hasRoom = this.#busy.size < RESYNC_CONCURRENCY;
+      const batch =
+        this.#changes.take(this.#busy, this.#batchLimit) ??
+        (hasRoom ? this.#resyncs.take(this.#busy, this.#batchLimit) : undefined);
+      if (batch === undefined || this.#signal.aborted) {
         this.#running -= 1;
         if (this.isIdle) {
           this.#idle?.resolve();
@@ -101,38 +122,29 @@ export class RegistryWriter {
         }
         return;
       }
+      const { partition, states: taken } = batch;
       this.#busy.add(partition);
-      const taken = this.#dequeueBatch(partition);
       const written = await this.#write(partition, taken);
+      this.#adapt(written.length);
       for (const each of written) {
         taken.delete(each.id);
         this.#onWritten(each);
       }
       if (taken.size > 0) {
         // Requeue the unanswered writes. A newer state for the same workload takes precedence.
-        const newer = this.#pending.get(partition) ?? [];
-        this.#pending.set(partition, new Map([...taken, ...newer]));
+        for (const [id, state] of taken) if (!this.#isQueued(id)) this.#enqueue(id, state);
         await pause(RETRY_MS, this.#signal);
       }
       this.#busy.delete(partition);
     }
   }
 
-  /** Dequeues one request's worth of writes for a partition: several reports, or one removal. */
-  #dequeueBatch(partition: number): Map<string, DesiredState> {
-    const wishes = this.#pending.get(partition) ?? new Map<string, DesiredState>();
-    const taken = new Map<string, DesiredState>();
-    let bytes = 0;
-    for (const [id, wish] of wishes) {
-      bytes += wish === undefined ? 0 : sizeOf(wish);
-      if (taken.size > 0 && (wish === undefined || bytes > MAX_BATCH_BYTES)) break;
-      taken.set(id, wish);
-      wishes.delete(id);
-      if (wish === undefined || taken.size === MAX_BATCH_REPORTS) break;
-    }
-    this.#pending.delete(partition);
-    if (wishes.size > 0) this.#pending.set(partition, wishes);
-    return taken;
+  /** Halves the batches after a request that wrote nothing, and lets them grow with each write. */
+  #adapt(written: number): void {
+    const limit = written === 0 ? this.#batchLimit / 2 : this.#batchLimit + written / CONCURRENCY;
+    this.#batchLimit = Math.min(Math.ceil(limit), MAX_BATCH_REPORTS);
+    this.#failures = written === 0 ? this.#failures + 1 : 0;
+    if (this.#failures === STUCK_AFTER_REQUESTS) this.#options.onStuck?.();
   }
 
   /** Sends the writes and returns those with a final outcome. The rest must be retried. */
@@ -182,7 +194,7 @@ export class RegistryWriter {
   #retryWithoutServices(report: ReportWorkloadRequest): void {
     const { id, services, annotations } = report;
     if (services.length + Object.keys(annotations).length === 0) return;
-    if (this.#pending.get(partitionOf(id))?.has(id) === true) return;
+    if (this.#isQueued(id)) return;
     this.#enqueue(id, { ...report, services: [], annotations: {}, serviceAnnotations: [] });
   }
 
@@ -194,8 +206,4 @@ export class RegistryWriter {
     );
     return { error, problems: [] };
   }
-}
-
-function sizeOf(report: ReportWorkloadRequest): number {
-  return toBinary(ReportWorkloadRequestSchema, report).length;
 }

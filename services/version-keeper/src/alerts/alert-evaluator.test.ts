@@ -40,6 +40,10 @@ class Sender {
     return this.state.queue.splice(0).map(({ body, sinks }) => ({ ...JSON.parse(body), sinks }));
   }
 
+  stall(seconds: number): void {
+    this.#nowMs += seconds * 1000;
+  }
+
   restart(): void {
     this.state = fromBinary(AlertStateSchema, toBinary(AlertStateSchema, this.state));
     this.#evaluator = new AlertEvaluator("prod", DELAY_MS);
@@ -52,6 +56,17 @@ describe("the alert evaluator", () => {
     for (let pod = 0; pod < 50; pod += 1) {
       expect(sender.run(20, { offline: [`pod-${pod % 2}`] })).toEqual([]);
     }
+  });
+
+  it("neither fires nor resolves an alert because the sender was stalled", () => {
+    const sender = new Sender();
+    const facts = { offline: ["a"] };
+    sender.run(2, facts);
+    sender.stall(120);
+    expect(sender.run(20, facts)).toEqual([]);
+    expect(sender.run(60, facts)).toMatchObject([{ status: "firing" }]);
+    sender.stall(120);
+    expect(sender.run(10)).toEqual([]);
   });
 
   it("sends one message for an outage of 2,000 hosts, and one when it ends", () => {

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
+import { StallTracker } from "@ringwall/actor";
 import {
   type AlertEvent,
   type AlertState,
@@ -9,6 +10,8 @@ import {
 import { enqueue, subscribers } from "./alert-queue.ts";
 import { encodeNotification, type Subjects } from "./notification.ts";
 
+/** The longest interval between observations. Time beyond it does not count towards any delay. */
+export const MAX_POLL_INTERVAL_MS = 2000;
 /** An alert resolves after this many delays without its condition. */
 const RESOLVE_DELAYS = 2;
 /** The minimum interval between two firing notifications of one event, in delays. */
@@ -47,6 +50,7 @@ export class AlertEvaluator {
   readonly #sightings = new Map<AlertEvent, Map<string, Sighting>>();
   readonly #groupedSinceMs = new Map<AlertEvent, number>();
   readonly #zeroSinceMs = new Map<string, number>();
+  readonly #stalls = new StallTracker(MAX_POLL_INTERVAL_MS);
   #driftReportedMs = Number.NEGATIVE_INFINITY;
   #firstMs: number | undefined;
   #wallMs = 0;
@@ -64,7 +68,8 @@ export class AlertEvaluator {
     clock: { readonly wallMs: number; readonly monotonicMs: number },
   ): void {
     this.#wallMs = Math.trunc(clock.wallMs);
-    this.#nowMs = clock.monotonicMs;
+    this.#stalls.tick(clock.monotonicMs);
+    this.#nowMs = this.#stalls.runningMs(clock.monotonicMs);
     this.#firstMs ??= this.#nowMs;
     if (!state.hasBaseline) {
       // What happened before there was a sink is not news.

@@ -12,7 +12,7 @@ import { ApiFailure, Operations } from "@ringwall/bus";
 import type { HeadTree } from "@ringwall/config-tree";
 import type { AlertSinkSpec } from "@ringwall/policy";
 import { type AlertStatus, AlertStatusSchema, type CallResponseInit } from "@ringwall/wire";
-import { AlertEvaluator } from "./alert-evaluator.ts";
+import { AlertEvaluator, MAX_POLL_INTERVAL_MS } from "./alert-evaluator.ts";
 import { setSinks, trimQueue } from "./alert-queue.ts";
 import { AlertStore } from "./alert-store.ts";
 import { FleetObserver } from "./fleet-observer.ts";
@@ -21,7 +21,6 @@ import { type ObserverDeps, observe } from "./observe.ts";
 import { ALERTS_SIGNAL, SinkDispatcher } from "./sink-dispatcher.ts";
 import type { Webhooks } from "./webhooks.ts";
 
-const MAX_POLL_INTERVAL_MS = 2000;
 const RETRY_MS = 1000;
 const RESTART_MS = 10_000;
 const HEAD_POLL_INTERVAL_MS = 50;

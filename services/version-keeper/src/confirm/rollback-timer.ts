@@ -7,6 +7,9 @@ import type { KeeperLogs } from "../context.ts";
 /** Delay before retrying a failed rollback. */
 const RETRY_MS = 2_000;
 
+/** A keeper that reaches a deadline this late first handles its waiting requests for as long. */
+const LATE_MS = 500;
+
 type RollBack = (waiting: UnconfirmedCommit) => Task<CommitResponse>;
 
 /**
@@ -44,6 +47,8 @@ export class RollbackTimer {
       if (waiting === undefined || restMs === undefined || restMs > 0) {
         this.#problem = "";
         yield* waitForSignal(CONFIG_SIGNAL, restMs);
+        // After a stall, timers run before the socket is read, where a confirmation may be waiting.
+        if (waiting !== undefined && this.#remainingMs(waiting) < -LATE_MS) yield* pause(LATE_MS);
         continue;
       }
       const problem = yield* this.#tryRollback(waiting);

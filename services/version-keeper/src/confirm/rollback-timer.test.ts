@@ -1,0 +1,42 @@
+import { pause, type Task } from "@ringwall/actor";
+import { serviceContext } from "@ringwall/bus";
+import { names } from "@ringwall/streams";
+import { expect, it } from "vitest";
+import type { KeeperLogs } from "../context.ts";
+import { RollbackTimer } from "./rollback-timer.ts";
+
+const WITHIN_MS = 5000;
+
+it.each([
+  ["rolls back at the deadline", 0, true, 1],
+  ["lets a confirmation that waited during its stall go first", 20_000, true, 0],
+  ["rolls back after its stall if no confirmation waited", 20_000, false, 1],
+])("the rollback timer %s", (_, stallMs, isConfirmedNext, expected) => {
+  let nowMs = 0;
+  let rollbacks = 0;
+  const env = { names: names(), instance: "one", environment: "prod" };
+  const context = serviceContext(env, {}, () => ({
+    wallMs: nowMs,
+    monotonicMs: nowMs,
+    random: () => 0,
+  }));
+  const log: { unconfirmed?: object } = {
+    unconfirmed: { commit: { id: "a" }, storedUnixMs: 0, withinMs: WITHIN_MS },
+  };
+  const fireTimers = () => {
+    for (const effect of context.outbox.takeEffects()) {
+      if (effect.kind === "timer") context.tasks.handleMessage({ kind: "timer", id: effect.id });
+    }
+  };
+  // The timer reads no other part of the logs.
+  const logs = { ...context, config: { isCaughtUp: true, log } } as KeeperLogs;
+  new RollbackTimer(logs, function* (): Task<never> {
+    rollbacks += 1;
+    for (;;) yield* pause(WITHIN_MS);
+  }).start();
+  nowMs = WITHIN_MS + stallMs;
+  fireTimers();
+  if (isConfirmedNext) delete log.unconfirmed;
+  fireTimers();
+  expect(rollbacks).toBe(expected);
+});

@@ -23,6 +23,7 @@ import {
 } from "./digest.ts";
 import { RenderedError } from "./errors.ts";
 import { matchOf } from "./ordered-rule.ts";
+import type { RulePool } from "./rule-pool.ts";
 import { endpointSet, peerSet } from "./sets.ts";
 
 /** A policy body as the content-addressed objects that the CONTENT stream stores. */
@@ -132,25 +133,37 @@ export function assembleFromSets(
   version: bigint,
 ): Canonical<WorkloadPolicy> {
   const manifest = decodeManifest(manifestBytes);
-  const readRule = (rule: RuleManifest): ResolvedRule => ({
-    $typeName: "ringwall.v1.ResolvedRule",
-    ruleId: rule.id,
-    peerCidrs: getSet(toHex(rule.peers), "peers"),
-    protocol: rule.protocol,
-    ports: rule.ports,
-  });
+  return assembleManifest(manifest, manifestDigest(manifestBytes), getSet, version);
+}
+
+/** Like `assembleFromSets`, for a decoded manifest. The policy must have the digest `wanted`. */
+export function assembleManifest(
+  manifest: BodyManifest,
+  wanted: string,
+  getSet: (digest: string, kind: SetKind) => Canonical<string[]>,
+  version: bigint,
+  pool?: RulePool,
+): Canonical<WorkloadPolicy> {
+  const readRule = ({ id, peers, protocol, ports }: RuleManifest): ResolvedRule => {
+    const rule: ResolvedRule = {
+      $typeName: "ringwall.v1.ResolvedRule",
+      ruleId: id,
+      peerCidrs: getSet(toHex(peers), "peers"),
+      protocol,
+      ports,
+    };
+    return pool?.intern(rule) ?? rule;
+  };
   const policy = canonical({
     $typeName: "ringwall.v1.WorkloadPolicy",
     version,
     mode: manifest.mode,
     inboundRules: manifest.rules.map(readRule),
-    orderedRules: manifest.orderedRules.map(
-      (rule): OrderedRule => ({
-        ...rule,
-        $typeName: "ringwall.v1.OrderedRule",
-        match: rule.match && readRule(rule.match),
-      }),
-    ),
+    orderedRules: manifest.orderedRules.map((entry) => {
+      const match = entry.match && readRule(entry.match);
+      const rule: OrderedRule = { ...entry, $typeName: "ringwall.v1.OrderedRule", match };
+      return pool?.internOrdered(rule) ?? rule;
+    }),
     outboundRoutes: manifest.routes.map(
       (route): OutboundRoute => ({
         $typeName: "ringwall.v1.OutboundRoute",
@@ -167,7 +180,6 @@ export function assembleFromSets(
       }),
     ),
   });
-  const wanted = manifestDigest(manifestBytes);
   if (bodyDigest(policy) !== wanted) {
     throw new RenderedError(
       "corrupt-content",

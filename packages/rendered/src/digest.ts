@@ -1,5 +1,14 @@
 import { hash } from "node:crypto";
-import type { BodyDigest, OutboundRoute, ResolvedRule, WorkloadPolicy } from "@ringwall/wire";
+import {
+  type BodyDigest,
+  type BodyManifest,
+  type OutboundRoute,
+  type ResolvedRule,
+  type RouteManifest,
+  type RuleManifest,
+  toHex,
+  type WorkloadPolicy,
+} from "@ringwall/wire";
 import {
   messageDigest,
   rememberMessageDigest,
@@ -10,7 +19,6 @@ import {
 import { canonical, type PolicyInput } from "./canonical.ts";
 import { ChangingSet } from "./changing-set.ts";
 import { writeOrdering, writePorts } from "./marshal.ts";
-import { matchOf } from "./ordered-rule.ts";
 import { WireWriter } from "./wire-writer.ts";
 
 /** Type byte that prefixes a content object when hashed, so that no two kinds share a digest. */
@@ -52,6 +60,11 @@ export function bodyDigest(policy: PolicyInput | undefined): BodyDigest {
   rememberMessageDigest(body, digest);
   // The cast is safe: this is the hash of a body.
   return digest as BodyDigest;
+}
+
+/** Returns the digest of a decoded manifest. Unknown fields do not count. */
+export function digestOfManifest(manifest: BodyManifest): string {
+  return hashWritten(writer, CONTENT_TYPES.body, () => writeManifest(manifest));
 }
 
 /** Returns the encoded BodyManifest of a canonical policy, with its digest. */
@@ -98,28 +111,34 @@ function hashWritten(to: WireWriter, type: number, write: () => void): string {
   return digest;
 }
 
-function writeManifest(body: WorkloadPolicy): void {
+function writeManifest(body: WorkloadPolicy | BodyManifest): void {
   if (body.mode !== 0) writer.int32(BODY.mode, body.mode);
-  for (const rule of body.inboundRules) writeRule(BODY.rule, rule);
-  for (const route of body.outboundRoutes) writeRoute(route);
+  for (const rule of "rules" in body ? body.rules : body.inboundRules) writeRule(BODY.rule, rule);
+  for (const route of "routes" in body ? body.routes : body.outboundRoutes) writeRoute(route);
   for (const rule of body.orderedRules) {
     const begun = writer.begin(BODY.orderedRule);
-    writeRule(ORDERED.match, matchOf(rule));
+    if (rule.match !== undefined) writeRule(ORDERED.match, rule.match);
     writeOrdering(writer, rule);
     writer.end(begun);
   }
 }
 
-function writeRule(tag: number, rule: ResolvedRule): void {
+function writeRule(tag: number, rule: ResolvedRule | RuleManifest): void {
   const begun = writer.begin(tag);
-  if (rule.ruleId !== "") writer.text(RULE.id, rule.ruleId);
+  const id = "id" in rule ? rule.id : rule.ruleId;
+  if (id !== "") writer.text(RULE.id, id);
   if (rule.protocol !== 0) writer.int32(RULE.protocol, rule.protocol);
   writePorts(writer, RULE.port, rule.ports);
-  writer.hex(RULE.peers, digestOfSet(rule.peerCidrs, "peers"));
+  writeSetDigest(RULE.peers, "peers" in rule ? rule.peers : rule.peerCidrs, "peers");
   writer.end(begun);
 }
 
-function writeRoute(route: OutboundRoute): void {
+/** `set` is a canonical set or its digest. */
+function writeSetDigest(tag: number, set: string[] | Uint8Array, kind: SetKind): void {
+  writer.hex(tag, Array.isArray(set) ? digestOfSet(set, kind) : toHex(set));
+}
+
+function writeRoute(route: OutboundRoute | RouteManifest): void {
   const begun = writer.begin(BODY.route);
   if (route.outbound !== "") writer.text(ROUTE.outbound, route.outbound);
   if (route.route !== "") writer.text(ROUTE.route, route.route);
@@ -129,7 +148,7 @@ function writeRoute(route: OutboundRoute): void {
     const inner = writer.begin(ROUTE.split);
     if (split.key !== "") writer.text(SPLIT.key, split.key);
     if (split.weight !== 0) writer.uint32(SPLIT.weight, split.weight);
-    writer.hex(SPLIT.endpoints, digestOfSet(split.endpoints, "endpoints"));
+    writeSetDigest(SPLIT.endpoints, split.endpoints, "endpoints");
     writer.end(inner);
   }
   writer.end(begun);

@@ -15,6 +15,7 @@ export { changeSet } from "./change-set.ts";
 export {
   assemble,
   assembleFromSets,
+  assembleManifest,
   type Content,
   type ContentLookup,
   type ContentSet,
@@ -26,11 +27,13 @@ export {
 export * from "./decide/index.ts";
 export { describe, describeChanges } from "./describe.ts";
 export { delta, diff } from "./diff.ts";
-export { bodyDigest } from "./digest.ts";
+export { bodyDigest, digestOfManifest } from "./digest.ts";
 export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { guestBitmap, type SteppedHead, steppedGuests, stepsDigest } from "./guest-steps.ts";
+export { manifestOf } from "./manifest-of.ts";
 export { marshal, unmarshal } from "./marshal.ts";
+export { RulePool } from "./rule-pool.ts";
 export { hasOrderedRules, SCHEMA_LEVEL, schemaLevelOf } from "./schema-level.ts";
 export { knownDifference, setDifference } from "./set-difference.ts";
 export { endpointSet, peerSet } from "./sets.ts";

@@ -76,7 +76,10 @@ export function writePorts(to: WireWriter, tag: number, ports: readonly PortRang
 }
 
 /** Writes the fields after `match`, which OrderedRule and OrderedRuleManifest have in common. */
-export function writeOrdering(to: WireWriter, rule: OrderedRule): void {
+export function writeOrdering(
+  to: WireWriter,
+  rule: Omit<OrderedRule, "$typeName" | "match">,
+): void {
   to.int32(ORDERED.direction, rule.direction);
   to.int32(ORDERED.action, rule.action);
   to.int32(ORDERED.tier, rule.tier);

@@ -77,7 +77,7 @@ export async function syncDirectory(path: string): Promise<void> {
 /**
  * Closes a file in the background. Errors are ignored, because the sync reports any write error.
  */
-function release(file: FileHandle): void {
+export function release(file: FileHandle): void {
   file.close().catch(() => undefined);
 }
 

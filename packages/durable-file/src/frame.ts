@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 
 /** Bytes before the payload: magic (8), payload length (4, big-endian), SHA-256 of the payload. */
 const HEADER_BYTES = 44;
@@ -16,7 +16,7 @@ export function frame(magic: string, payload: Uint8Array): Uint8Array {
   const bytes = Buffer.alloc(HEADER_BYTES + payload.length);
   bytes.write(magic, 0, 8, "latin1");
   bytes.writeUInt32BE(payload.length, 8);
-  createHash("sha256").update(payload).digest().copy(bytes, 12);
+  checksumOf(payload).copy(bytes, 12);
   bytes.set(payload, HEADER_BYTES);
   return bytes;
 }
@@ -38,9 +38,31 @@ export function unframe(magic: string, bytes: Uint8Array): Unframed {
   if (length > PAYLOAD_LIMIT || view.length !== HEADER_BYTES + length) {
     return { ok: false, why: `it has ${view.length - HEADER_BYTES} payload bytes, not ${length}` };
   }
-  const payload = view.subarray(HEADER_BYTES);
-  if (!createHash("sha256").update(payload).digest().equals(view.subarray(12, HEADER_BYTES))) {
-    return { ok: false, why: "its SHA-256 does not match" };
-  }
-  return { ok: true, payload };
+  if (!hasValidChecksum(view)) return { ok: false, why: "its SHA-256 does not match" };
+  return { ok: true, payload: view.subarray(HEADER_BYTES) };
+}
+
+/** One of several frames in a file. `end` is the offset of the next one. */
+interface FoundFrame {
+  readonly magic: string;
+  readonly payload: Uint8Array;
+  readonly end: number;
+}
+
+/** Returns the frame that starts at `offset`, or undefined if it is incomplete or invalid. */
+export function readFrameAt(bytes: Buffer, offset: number): FoundFrame | undefined {
+  const start = offset + HEADER_BYTES;
+  if (start > bytes.length) return undefined;
+  const end = start + bytes.readUInt32BE(offset + 8);
+  if (end > bytes.length || !hasValidChecksum(bytes.subarray(offset, end))) return undefined;
+  const magic = bytes.toString("latin1", offset, offset + 8);
+  return { magic, payload: bytes.subarray(start, end), end };
+}
+
+function hasValidChecksum(framed: Buffer): boolean {
+  return checksumOf(framed.subarray(HEADER_BYTES)).equals(framed.subarray(12, HEADER_BYTES));
+}
+
+function checksumOf(payload: Uint8Array): Buffer {
+  return hash("sha256", payload, "buffer");
 }

@@ -7,3 +7,4 @@ export {
   syncDirectory,
 } from "./durable-file.ts";
 export { frame, unframe } from "./frame.ts";
+export { decodeJournal, JournalFile } from "./journal-file.ts";

@@ -1,13 +1,15 @@
-import { toBinary } from "@bufbuild/protobuf";
 import {
-  assembleFromSets,
+  assembleManifest,
   type Canonical,
   changeSet,
-  manifestDigest,
+  digestOfManifest,
   RenderedError,
+  RulePool,
 } from "@ringwall/rendered";
-import { BodyManifestSchema, type GuestPush, type SetChange, SetKind, toHex } from "@ringwall/wire";
+import { type BodyManifest, type GuestPush, type SetChange, SetKind, toHex } from "@ringwall/wire";
 import { createHeldBody, type HeldBody } from "./guest-record.ts";
+
+const RULES = new RulePool();
 
 /**
  * Assembles the bodies of one push from its objects and those that the agent holds. Each set and
@@ -17,7 +19,7 @@ export class BodyAssembler {
   /** By hex digest: the object, or the reason why it could not be built. */
   readonly #bodies = new Map<string, HeldBody | string>();
   readonly #sets = new Map<string, Canonical<string[]> | string>();
-  readonly #manifests = new Map<string, Uint8Array>();
+  readonly #manifests = new Map<string, BodyManifest>();
 
   constructor(held: Iterable<HeldBody>, push: GuestPush) {
     for (const body of held) {
@@ -26,10 +28,8 @@ export class BodyAssembler {
       if (push.manifests.length === 0) continue;
       for (const [digest, set] of body.sets) this.#sets.set(digest, set);
     }
-    for (const manifest of push.manifests) {
-      const bytes = toBinary(BodyManifestSchema, manifest);
-      this.#manifests.set(manifestDigest(bytes), bytes);
-    }
+    for (const manifest of push.manifests)
+      this.#manifests.set(digestOfManifest(manifest), manifest);
     if (push.manifests.length > 0) for (const change of push.sets) this.#addSet(change);
   }
 
@@ -61,12 +61,9 @@ export class BodyAssembler {
   }
 
   #assemble(digest: string): HeldBody | string {
-    const bytes = this.#manifests.get(digest);
-    if (bytes === undefined) return `the agent does not have body ${digest}`;
-    return createHeldBody(
-      assembleFromSets(bytes, (set) => this.#set(set), 0n),
-      bytes,
-    );
+    const manifest = this.#manifests.get(digest);
+    if (manifest === undefined) return `the agent does not have body ${digest}`;
+    return createHeldBody(assembleManifest(manifest, digest, (set) => this.#set(set), 0n, RULES));
   }
 }
 

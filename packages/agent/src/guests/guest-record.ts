@@ -1,7 +1,6 @@
-import { create, fromBinary } from "@bufbuild/protobuf";
-import { bodyDigest, type Canonical, canonical, content, contentSets } from "@ringwall/rendered";
+import { create } from "@bufbuild/protobuf";
+import { bodyDigest, type Canonical, canonical, contentSets, manifestOf } from "@ringwall/rendered";
 import {
-  BodyManifestSchema,
   EnforcementMode,
   Protocol,
   RuleAction,
@@ -38,11 +37,9 @@ export interface GuestState {
 export const NO_GUESTS: GuestState = { guests: new Map(), networks: [] };
 
 /** Indexes the sets of a policy by digest. */
-export function createHeldBody(
-  policy: Canonical<WorkloadPolicy>,
-  manifestBytes: Uint8Array,
-): HeldBody {
-  const manifest = fromBinary(BodyManifestSchema, manifestBytes);
+export function createHeldBody(policy: Canonical<WorkloadPolicy>): HeldBody {
+  // A decoded manifest would keep the buffer of its whole push in memory.
+  const manifest = manifestOf(policy);
   const sets = new Map([...contentSets(policy).values()].map((set) => [set.digest, set.members]));
   return { digest: bodyDigest(policy), manifest, policy, sets };
 }
@@ -60,8 +57,7 @@ export function createStandIn(mode: EnforcementMode): HeldBody {
     order: 1,
   };
   const policy = canonical(create(WorkloadPolicySchema, { mode, orderedRules: [closesOutbound] }));
-  const { digest, objects } = content(policy);
-  return createHeldBody(policy, objects.get(digest) ?? new Uint8Array());
+  return createHeldBody(policy);
 }
 
 /** True if the guest has a stand-in instead of its own body. */

@@ -180,7 +180,12 @@ export class AgentDriver {
     this.#timers.clear();
     // Wait for any apply in progress, so that the kernel and the disk agree.
     await this.#hostMutex.run(() => Promise.resolve());
-    await this.#guests?.stop();
+    await this.#guests?.stop().catch((thrown: unknown) => {
+      this.#deps.log("warn", "cannot write the guests' snapshot; their journal is kept", {
+        workload: this.#deps.env.workload,
+        detail: thrown instanceof Error ? thrown.message : String(thrown),
+      });
+    });
     await Promise.all([this.#recorder?.stop(), this.#guestRecorder?.stop()]);
   }
 

@@ -55,6 +55,8 @@ export class GuestDriver implements GuestLink {
   #policies = { of: NO_GUESTS, records: new Map<string, PolicyRecord>() };
   /** The effect in progress. */
   #running: Promise<void> | undefined;
+  #isStopped = false;
+  #closed: Promise<void> | undefined;
   #unwatch: readonly (() => void)[] = [];
 
   constructor(guests: HostedGuests, session: AgentSession, step: (message: AgentMessage) => void) {
@@ -103,10 +105,13 @@ export class GuestDriver implements GuestLink {
     });
   }
 
-  /** Waits for the effect in progress. The guests' rules stay installed. */
+  /** Waits for the effect in progress, and closes the store. The guests' rules stay installed. */
   async stop(): Promise<void> {
+    this.#isStopped = true;
     for (const unwatch of this.#unwatch) unwatch();
     await this.#idle();
+    this.#closed ??= this.#store.close?.();
+    await this.#closed;
   }
 
   policies(): ReadonlyMap<string, PolicyRecord> {
@@ -116,8 +121,10 @@ export class GuestDriver implements GuestLink {
       for (const guest of state.guests.values()) {
         if (hasStandIn(guest)) continue;
         const { workload, epoch, digest, inputs } = guest;
-        const policy = withVersion(guest.body.policy, guest.version);
-        records.set(workload, { workload, epoch, digest, inputs, policy });
+        const isSame = this.#policies.of.guests.get(workload) === guest;
+        const known = isSame ? this.#policies.records.get(workload) : undefined;
+        const policy = known?.policy ?? withVersion(guest.body.policy, guest.version);
+        records.set(workload, known ?? { workload, epoch, digest, inputs, policy });
       }
       this.#policies = { of: state, records };
     }
@@ -159,6 +166,8 @@ export class GuestDriver implements GuestLink {
       // Listed again, because a departed guest may have started in the meantime.
       const list = listToInstall(effect, enforcer);
       outcome = installOutcome(list, await enforcer.apply(list), enforcer);
+      // A stopped session asks for no save, without which the store would write no snapshot.
+      if (this.#isStopped && outcome.kind === "installed" && !effect.isLost) await this.#save(list);
     } catch (thrown) {
       outcome = failedInstall(thrown);
     }

@@ -1,229 +1,114 @@
-import { readdir, readFile, rename, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { isCode, prepareFile, syncDirectory } from "@ringwall/durable-file";
-import { assemble, RenderedError } from "@ringwall/rendered";
-import {
-  createHeldBody,
-  createStandIn,
-  type GuestRecord,
-  type GuestState,
-  type HeldBody,
-  hasStandIn,
-} from "../guests/guest-record.ts";
-import { decodeHeadsFile, encodeHeadsFile, type StoredHeads } from "./guest-heads-file.ts";
-import { ObjectPacks, PACK_NAME } from "./object-packs.ts";
+import { isCode, syncDirectory } from "@ringwall/durable-file";
+import { type GuestState, hasStandIn } from "../guests/guest-record.ts";
+import { isStoredAlike } from "./guest-change.ts";
+import { GuestJournal, type ReplayedGuests, replayJournal } from "./guest-journal.ts";
+import { type DirectoryContent, describeLostBody, GuestSnapshot } from "./guest-snapshot.ts";
 
-/** `heads.next` is written before an install, and `heads` after it. Each backs up the other. */
-type HeadsFile = "heads" | "heads.next";
+type Files =
+  /** The files hold the saved guests and nothing newer. They stay as they are until a change. */
+  | { readonly kind: "settled"; readonly isSnapshot: boolean; isDirectorySynced: boolean }
+  | { readonly kind: "appending"; readonly journal: GuestJournal }
+  /** The files may be missing, torn or not durable, so the next write starts a new journal. */
+  | { readonly kind: "unsettled" };
 
-/** The usable content of a directory. */
-export interface DirectoryContent {
-  readonly saved: GuestState | undefined;
-  readonly prepared: GuestState | undefined;
-  /** True if the directory has files, or can't be listed. */
-  readonly wasUsed: boolean;
-}
-
-/** A list of guests as a file of heads has it, with the bodies that it refers to. */
-interface EncodedHeads {
-  readonly bytes: Uint8Array;
-  readonly bodies: ReadonlySet<HeldBody>;
-}
-
-/** One directory with the heads of a host's guests and the objects that they refer to. */
+/**
+ * A host's guests on disk: a journal while they change, and a snapshot once the agent has stopped.
+ *
+ * Older agents read only the snapshot, and would install an outdated one over newer rules. So the
+ * snapshot is deleted before the journal counts, and such an agent takes the guests for lost. For
+ * the same reason, a journal beside a snapshot is ignored: an older agent may have run since.
+ */
 export class GuestDirectory {
   readonly #host: string;
   readonly #path: string;
-  #packs: ObjectPacks;
-  /** What each file of heads holds. */
-  readonly #files = new Map<HeadsFile, EncodedHeads>();
-  /** What `heads.tmp` holds, once it is synced. */
-  #staged: EncodedHeads | undefined;
-  /** False while a power cut could undo a rename, also one by a process that was killed. */
-  #isSynced = false;
-  #encoded: (EncodedHeads & { readonly state: GuestState }) | undefined;
+  readonly #journalPath: string;
+  readonly #snapshot: GuestSnapshot;
+  #files: Files = { kind: "unsettled" };
+  #saved: GuestState | undefined;
+  #prepared: GuestState | undefined;
 
   constructor(host: string, path: string) {
     this.#host = host;
     this.#path = path;
-    this.#packs = new ObjectPacks(path);
+    this.#journalPath = join(path, "journal");
+    this.#snapshot = new GuestSnapshot(host, path);
   }
 
-  /** Reads the directory. Damage is added to `faults`. */
+  /** Reads the directory and changes nothing in it. Damage is added to `faults`. */
   async load(faults: string[]): Promise<DirectoryContent> {
-    let names: string[];
-    try {
-      names = await readdir(this.#path);
-    } catch (thrown) {
-      const isMissing = isCode(thrown, "ENOENT");
-      if (!isMissing) faults.push(`${this.#path} can't be read: ${String(thrown)}`);
-      return { saved: undefined, prepared: undefined, wasUsed: !isMissing };
-    }
-    const packs = names.filter((name) => PACK_NAME.test(name));
-    const objects = await this.#packs.load(packs, faults);
-    const bodies = new Map<string, HeldBody | undefined>();
-    const read = async (file: HeadsFile) => {
-      const found = names.includes(file) ? await this.#readHeads(file, faults) : undefined;
-      if (found === undefined) return undefined;
-      const state = assembleState(found.heads, objects, bodies, faults);
-      this.#files.set(file, { bytes: found.bytes, bodies: bodiesOf(state) });
-      return state;
-    };
-    const wasUsed = names.some((name) => !name.endsWith(".tmp"));
-    return { saved: await read("heads"), prepared: await read("heads.next"), wasUsed };
+    const snapshot = await this.#snapshot.load(faults);
+    const isSnapshot = snapshot.mayHaveHeads;
+    const found = isSnapshot ? { ...snapshot, isSynced: true } : await this.#replay(faults);
+    this.#saved = found?.saved;
+    this.#prepared = found?.prepared;
+    this.#files =
+      found?.isSynced && this.#isSaved(found.prepared) && faults.length === 0
+        ? { kind: "settled", isSnapshot, isDirectorySynced: false }
+        : { kind: "unsettled" };
+    return { saved: this.#saved, prepared: this.#prepared, wasUsed: snapshot.wasUsed };
   }
 
   /**
-   * Replaces `heads.next`, after the objects that it needs. That is enough for a killed process. A
-   * power cut may undo it until `save`, but also clears the kernel's rules.
+   * Records guests that are about to be installed. That is enough for a killed process. A power cut
+   * may undo it until `save`, but also clears the kernel's rules.
    */
-  async prepare(state: GuestState): Promise<void> {
-    const heads = this.#encode(state);
-    if (isSame(this.#files.get("heads.next"), heads)) return;
-    const wasSynced = this.#isSynced;
-    // A file system can commit concurrent syncs together.
-    await settleAll([
-      this.#packs.write(heads.bodies),
-      prepareFile(join(this.#path, "heads.next"), heads.bytes),
-      this.#stage(heads),
-    ]);
-    await this.#commit("heads.next", heads);
-    // Otherwise packs would pile up while every install fails.
-    if (!wasSynced) await this.#sync();
+  prepare(state: GuestState): Promise<void> {
+    return this.#write(state, false);
   }
 
-  /** Replaces both files of heads durably. Skips what is up to date. */
-  async save(state: GuestState): Promise<void> {
-    await this.prepare(state);
-    const heads = this.#encode(state);
-    if (!isSame(this.#files.get("heads"), heads)) {
-      await this.#stage(heads);
-      this.#staged = undefined;
-      await this.#commit("heads", heads);
-    }
-    if (!this.#isSynced) await this.#sync();
+  /** Records the installed guests durably. */
+  save(state: GuestState): Promise<void> {
+    return this.#write(state, true);
   }
 
-  async remove(): Promise<void> {
-    this.#files.clear();
-    this.#staged = undefined;
-    this.#packs = new ObjectPacks(this.#path);
-    await rm(this.#path, { recursive: true, force: true });
+  /** Replaces the journal with a snapshot, unless it ends with guests that were not installed. */
+  async close(): Promise<void> {
+    const state = this.#prepared;
+    if ((this.#files.kind === "settled" && this.#files.isSnapshot) || !this.#isSaved(state)) return;
+    this.#files = { kind: "unsettled" };
+    await this.#snapshot.save(state);
+    await rm(this.#journalPath, { force: true });
+    this.#files = { kind: "settled", isSnapshot: true, isDirectorySynced: true };
   }
 
-  #encode(state: GuestState): EncodedHeads {
-    if (this.#encoded === undefined || !hasSameRecords(this.#encoded.state, state)) {
-      this.#encoded = { state, bytes: encodeHeadsFile(this.#host, state), bodies: bodiesOf(state) };
-    }
-    return this.#encoded;
+  #isSaved(state: GuestState | undefined): state is GuestState {
+    return state !== undefined && isStoredAlike(this.#saved, state);
   }
 
-  async #stage(heads: EncodedHeads): Promise<void> {
-    if (isSame(this.#staged, heads)) return;
-    this.#staged = undefined;
-    await prepareFile(join(this.#path, "heads"), heads.bytes);
-    this.#staged = heads;
+  async #write(state: GuestState, isInstalled: boolean): Promise<void> {
+    const isWritten = await this.#update(state, isInstalled).catch(() => false);
+    this.#prepared = state;
+    if (isInstalled) this.#saved = state;
+    if (isWritten) return;
+    this.#files = { kind: "unsettled" };
+    const journal = await GuestJournal.create(this.#host, this.#journalPath, this.#saved, state);
+    await this.#snapshot.clear();
+    this.#files = { kind: "appending", journal };
   }
 
-  async #commit(file: HeadsFile, heads: EncodedHeads): Promise<void> {
-    const path = join(this.#path, file);
-    this.#isSynced = false;
-    await rename(`${path}.tmp`, path).catch((thrown: unknown) => this.#distrust(thrown, heads));
-    this.#files.set(file, heads);
+  /** Brings the existing files to `state`. Returns false if that takes a new journal. */
+  async #update(state: GuestState, isInstalled: boolean): Promise<boolean> {
+    const files = this.#files;
+    if (files.kind === "appending") return files.journal.append(state, isInstalled);
+    if (files.kind === "unsettled" || !this.#isSaved(state)) return false;
+    // The previous process may have been killed after a rename.
+    if (!files.isDirectorySynced) await syncDirectory(this.#path);
+    files.isDirectorySynced = true;
+    return true;
   }
 
-  /** Packs are deleted only here, when no power cut can bring back heads that need them. */
-  async #sync(): Promise<void> {
-    await syncDirectory(this.#path).catch((thrown: unknown) => this.#distrust(thrown));
-    this.#isSynced = true;
-    await this.#packs.collectGarbage(new Set(this.#liveBodies()));
-  }
-
-  /** After a failure the files may have any recent content, so both must be written again. */
-  #distrust(thrown: unknown, attempted?: EncodedHeads): never {
-    const bodies = new Set([...this.#liveBodies(), ...(attempted?.bodies ?? [])]);
-    const unknown = { bytes: new Uint8Array(), bodies };
-    this.#files.set("heads", unknown).set("heads.next", unknown);
-    throw thrown;
-  }
-
-  #liveBodies(): HeldBody[] {
-    return [...this.#files.values()].flatMap(({ bodies }) => [...bodies]);
-  }
-
-  async #readHeads(file: HeadsFile, faults: string[]) {
-    const path = join(this.#path, file);
-    const bytes = await readFile(path).catch(String);
-    const heads = typeof bytes === "string" ? bytes : decodeHeadsFile(bytes);
-    if (typeof bytes === "string" || typeof heads === "string") {
-      faults.push(`${path} is damaged: ${String(heads)}`);
+  async #replay(faults: string[]): Promise<ReplayedGuests | undefined> {
+    try {
+      const found = await replayJournal(this.#host, this.#journalPath);
+      const lost = [...(found.prepared?.guests.values() ?? [])].find(hasStandIn);
+      if (lost) faults.push(describeLostBody(lost.workload, `body ${lost.digest} is missing`));
+      return found;
+    } catch (thrown) {
+      const why = thrown instanceof Error ? thrown.message : String(thrown);
+      if (!isCode(thrown, "ENOENT")) faults.push(`${this.#journalPath} can't be used: ${why}`);
       return undefined;
     }
-    if (heads.host === this.#host) return { bytes, heads };
-    faults.push(`${path} is ignored: it belongs to workload "${heads.host}"`);
-    return undefined;
-  }
-}
-
-/** Equal heads still need their objects if a stand-in was replaced by the real body. */
-function isSame(known: EncodedHeads | undefined, heads: EncodedHeads): boolean {
-  return known?.bodies.size === heads.bodies.size && Buffer.compare(known.bytes, heads.bytes) === 0;
-}
-
-function hasSameRecords(one: GuestState, other: GuestState): boolean {
-  return (
-    one.networks === other.networks &&
-    one.guests.size === other.guests.size &&
-    [...one.guests.values()].every((record) => other.guests.get(record.workload) === record)
-  );
-}
-
-/** Like `Promise.all`, but waits for all writes, so that none overlaps with the next attempt. */
-async function settleAll(writes: readonly Promise<void>[]): Promise<void> {
-  await Promise.allSettled(writes);
-  await Promise.all(writes);
-}
-
-function bodiesOf({ guests }: GuestState): Set<HeldBody> {
-  return new Set([...guests.values()].flatMap((guest) => (hasStandIn(guest) ? [] : guest.body)));
-}
-
-/** `bodies` caches the result for each digest, which is undefined if the body is damaged. */
-function assembleState(
-  { heads, networks }: StoredHeads,
-  objects: ReadonlyMap<string, Uint8Array>,
-  bodies: Map<string, HeldBody | undefined>,
-  faults: string[],
-): GuestState {
-  const guests = new Map<string, GuestRecord>();
-  for (const { mode, ...head } of heads) {
-    if (!bodies.has(head.digest)) {
-      const found = assembleBody(head.digest, objects);
-      bodies.set(head.digest, typeof found === "string" ? undefined : found);
-      if (typeof found === "string") {
-        faults.push(
-          `the stored policy of guest "${head.workload}" is damaged (${found}); ` +
-            "enforced guests with that policy are closed until a gateway sends it again",
-        );
-      }
-    }
-    const body = bodies.get(head.digest) ?? createStandIn(mode);
-    guests.set(head.workload, { ...head, body, addresses: [], isDeparted: false });
-  }
-  return { guests, networks };
-}
-
-function assembleBody(digest: string, objects: ReadonlyMap<string, Uint8Array>): HeldBody | string {
-  const manifest = objects.get(digest);
-  if (manifest === undefined) return `body ${digest} is missing`;
-  try {
-    const body = createHeldBody(
-      assemble(manifest, (set) => objects.get(set), 0n),
-      manifest,
-    );
-    return body.digest === digest ? body : `body ${digest} does not match its digest`;
-  } catch (thrown) {
-    if (thrown instanceof RenderedError) return thrown.message;
-    throw thrown;
   }
 }

@@ -7,6 +7,7 @@ import { type GuestState, hasStandIn } from "../guests/guest-record.ts";
 import { body, stateWith } from "../guests/testing/pushes.ts";
 import { FileStore } from "./file-store.ts";
 import { GuestFileStore } from "./guest-file-store.ts";
+import { GuestSnapshot } from "./guest-snapshot.ts";
 
 const WIDE = body(80, ["10.0.0.0/8"]);
 const NARROW = body(80, ["10.0.0.1/32"]);
@@ -20,17 +21,19 @@ beforeEach(async () => {
 
 const open = (host = "node-1") => new GuestFileStore(host, join(root, "state"), join(root, "run"));
 const path = (name = "") => join(root, "state", "guests", name);
+const openSnapshot = () => new GuestSnapshot("node-1", path());
 const packs = async () => (await readdir(path())).filter((name) => name.includes(".pack"));
 const policies = ({ guests }: GuestState) =>
   Object.fromEntries([...guests].map(([id, guest]) => [id, guest.body.policy]));
 
-/** Stores guest `a` with a wide policy and then with a narrow one. */
+/** Stores guest `a` with a wide policy and then with a narrow one, and leaves a snapshot. */
 async function storeHistory(): Promise<GuestState> {
   const store = open();
   const first = stateWith(1n, { a: WIDE });
   await store.save(first);
   const second = stateWith(2n, { a: NARROW }, first);
   await store.save(second);
+  await store.close();
   return second;
 }
 
@@ -46,7 +49,7 @@ describe("GuestFileStore", () => {
       [...state.guests.values()].map((guest) => ({ ...guest, addresses: [] })),
     );
     expect(latest.guests.get("a")?.body).toBe(latest.guests.get("b")?.body);
-    expect(await readFile(path("heads"), "latin1")).not.toContain("10.244.0.2");
+    expect(await readFile(path("journal"), "latin1")).not.toContain("10.244.0.2");
   });
 
   it("leaves the state directory usable for an agent without guests", async () => {
@@ -56,7 +59,7 @@ describe("GuestFileStore", () => {
     expect(stored).toEqual({ record: undefined, faults: [] });
   });
 
-  it("writes one pack for an update, and nothing if only addresses have changed", async () => {
+  it("writes one file for an update, and nothing if only addresses have changed", async () => {
     const store = open();
     const bodies = Array.from({ length: 110 }, (_, n) => [
       `g${n}`,
@@ -65,26 +68,26 @@ describe("GuestFileStore", () => {
     const state = stateWith(1n, Object.fromEntries(bodies));
     await store.prepare(state);
     await store.save(state);
-    expect(await packs()).toHaveLength(1);
-    const before = await stat(path("heads"), { bigint: true });
+    expect(await readdir(path())).toEqual(["journal"]);
+    const before = await stat(path("journal"), { bigint: true });
     const moved = [...state.guests].map(
       ([id, guest]) => [id, { ...guest, addresses: [] }] as const,
     );
     await store.save({ ...state, guests: new Map(moved) });
-    expect(await stat(path("heads"), { bigint: true })).toEqual(before);
+    expect(await stat(path("journal"), { bigint: true })).toEqual(before);
   });
 
-  it("deletes unused objects, also those that share a pack with used ones", async () => {
+  it("deletes a snapshot's unused objects, also those that share a pack with used ones", async () => {
     const large = (n: number) =>
       body(
         80,
         Array.from({ length: 250 }, (_, at) => `10.${n}.0.${at}/32`),
       );
     let state = stateWith(1n, { small: OTHER, large: large(0) });
-    await open().save(state);
+    await openSnapshot().save(state);
     await writeFile(path(`${"0".repeat(32)}.pack.tmp`), "left by a killed process");
-    const store = open();
-    state = (await store.load()).latest;
+    const store = openSnapshot();
+    await store.load([]);
     for (let n = 1; n <= 5; n += 1) {
       state = stateWith(BigInt(n + 1), { large: large(n) }, state);
       await store.save(state);
@@ -102,8 +105,8 @@ describe("GuestFileStore", () => {
     expect([policies(saved), policies(latest)]).toEqual([{ a: WIDE }, { a: NARROW }]);
   });
 
-  it("keeps the saved objects and deletes the others while no install succeeds", async () => {
-    const store = open();
+  it("keeps a snapshot's saved objects and deletes the others while no install succeeds", async () => {
+    const store = openSnapshot();
     const first = stateWith(1n, { a: WIDE });
     await store.save(first);
     for (let n = 2; n <= 7; n += 1) {
@@ -126,8 +129,7 @@ describe("GuestFileStore", () => {
     const store = open();
     const state = stateWith(1n, { a: NARROW });
     await store.prepare(state);
-    await rm(path("heads.tmp"));
-    await expect(store.save(state)).rejects.toMatchObject({ code: "store-unwritable" });
+    await rm(path(), { recursive: true });
     await store.save(state);
     expect(policies((await open().load()).saved)).toEqual({ a: NARROW });
   });
@@ -136,14 +138,15 @@ describe("GuestFileStore", () => {
     const store = open();
     const first = stateWith(1n, { a: WIDE });
     await store.save(first);
-    await mkdir(path("heads.next.tmp"));
+    await store.close();
+    await mkdir(path("journal.tmp"));
     const second = stateWith(2n, { a: NARROW }, first);
     await expect(store.save(second)).rejects.toMatchObject({ code: "store-unwritable" });
     const restarted = open();
     const { latest } = await restarted.load();
     expect(policies(latest)).toEqual({ a: NARROW });
 
-    await rm(path("heads.next.tmp"), { recursive: true });
+    await rm(path("journal.tmp"), { recursive: true });
     await restarted.save(latest);
     expect(await readdir(join(root, "run"))).toEqual([]);
     expect(policies((await open().load()).saved)).toEqual({ a: NARROW });
@@ -187,14 +190,16 @@ describe("GuestFileStore", () => {
         orderedRules: [{ direction: RuleDirection.OUTBOUND, action: RuleAction.DENY }],
       });
       await store.save(latest);
+      expect((await open().load()).latest).toEqual(latest);
       await store.save(state);
       const repaired = await open().load();
       expect([policies(repaired.latest), repaired.faults]).toEqual([{ a: NARROW }, []]);
     });
   });
 
-  it("never restores the guests of another host", async () => {
-    await storeHistory();
+  it.each(["snapshot", "journal"])("never restores another host's %s", async (form) => {
+    const state = await storeHistory();
+    if (form === "journal") await open().save(state);
     const { latest, isLost, faults } = await open("node-2").load();
     expect([latest.guests.size, isLost]).toEqual([0, true]);
     expect(faults[0]).toContain('it belongs to workload "node-1"');

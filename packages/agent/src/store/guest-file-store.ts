@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { staleReason } from "../policy-position.ts";
 import { GuestDirectory } from "./guest-directory.ts";
+import { GuestSnapshot } from "./guest-snapshot.ts";
 import type { GuestStore, StoredGuests } from "./guest-store.ts";
 import { unwritableError } from "./unwritable.ts";
 
@@ -15,14 +16,15 @@ const SUBDIRECTORY = "guests";
 export class GuestFileStore implements GuestStore {
   readonly #directory: string;
   readonly #disk: GuestDirectory;
-  readonly #spare: GuestDirectory | undefined;
+  /** Never a journal: an older agent would ignore it, and trust an outdated snapshot on the disk. */
+  readonly #spare: GuestSnapshot | undefined;
   #isSpareUsed = false;
 
   constructor(workload: string, directory: string, spare?: string) {
     this.#directory = directory;
     this.#disk = new GuestDirectory(workload, join(directory, SUBDIRECTORY));
     this.#spare =
-      spare === undefined ? undefined : new GuestDirectory(workload, join(spare, SUBDIRECTORY));
+      spare === undefined ? undefined : new GuestSnapshot(workload, join(spare, SUBDIRECTORY));
   }
 
   async load(): Promise<StoredGuests> {
@@ -48,17 +50,31 @@ export class GuestFileStore implements GuestStore {
   async save(state: GuestState): Promise<void> {
     await this.#write((directory) => directory.save(state));
     if (!this.#isSpareUsed) return;
-    this.#isSpareUsed = false;
-    await this.#spare?.remove().catch(() => undefined);
+    try {
+      await this.#spare?.remove();
+      this.#isSpareUsed = false;
+    } catch {
+      // The next save tries again.
+    }
   }
 
-  async #write(write: (directory: GuestDirectory) => Promise<void>): Promise<void> {
+  async close(): Promise<void> {
+    // After a failed write, the disk may be behind the spare directory.
+    if (this.#isSpareUsed) return;
+    await this.#disk.close().catch((thrown: unknown) => {
+      throw unwritableError(this.#directory, thrown);
+    });
+  }
+
+  async #write(write: (directory: GuestDirectory | GuestSnapshot) => Promise<void>): Promise<void> {
     try {
       await write(this.#disk);
     } catch (thrown) {
       this.#isSpareUsed = true;
-      if (this.#spare !== undefined) await write(this.#spare).catch(() => undefined);
       throw unwritableError(this.#directory, thrown);
+    } finally {
+      // Kept current for as long as it exists, because it may be all that the next agent can read.
+      if (this.#isSpareUsed && this.#spare) await write(this.#spare).catch(() => undefined);
     }
   }
 }

@@ -3,7 +3,12 @@ import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { frame, unframe } from "@ringwall/durable-file";
 import { EnforcementMode, GuestPushSchema, type Inputs } from "@ringwall/wire";
 import { digestBytes, digestToHex } from "../digest.ts";
-import type { GuestState } from "../guests/guest-record.ts";
+import {
+  createStandIn,
+  type GuestRecord,
+  type GuestState,
+  type HeldBody,
+} from "../guests/guest-record.ts";
 import type { PolicyPosition } from "../policy-position.ts";
 
 const HEADS_MAGIC = "RWGUEST1";
@@ -20,6 +25,14 @@ export interface StoredHeads {
   readonly host: string;
   readonly heads: readonly StoredHead[];
   readonly networks: readonly string[];
+}
+
+/** Returns the guest for a stored head, with a stand-in if its body is lost. */
+export function restoreHead(
+  { mode, ...head }: StoredHead,
+  body: HeldBody | undefined,
+): GuestRecord {
+  return { ...head, body: body ?? createStandIn(mode), addresses: [], isDeparted: false };
 }
 
 /**

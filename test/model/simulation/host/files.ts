@@ -17,6 +17,21 @@ class FileHandle {
     return at(this.#path, (disk) => disk.write(this.#path, bytes));
   }
 
+  write(
+    bytes: Uint8Array,
+    offset: number,
+    length: number,
+    position: number,
+  ): Promise<{ bytesWritten: number }> {
+    return at(this.#path, (disk) => {
+      const before = disk.read(this.#path);
+      const after = Buffer.concat([before], Math.max(before.length, position + length));
+      after.set(bytes.subarray(offset, offset + length), position);
+      disk.write(this.#path, after);
+      return { bytesWritten: length };
+    });
+  }
+
   /** The only file call that takes virtual time, so the process can crash before or after it. */
   sync(): Promise<void> {
     return this.#host.process.wait(() => undefined);
@@ -27,9 +42,10 @@ class FileHandle {
   }
 }
 
-export function open(path: string, flags: "r" | "w"): Promise<FileHandle> {
+export function open(path: string, flags: "r" | "r+" | "w"): Promise<FileHandle> {
   return at(path, (disk) => {
     if (flags === "w") disk.truncate(path);
+    if (flags === "r+") disk.read(path);
     return new FileHandle(hostOf(path), path);
   });
 }

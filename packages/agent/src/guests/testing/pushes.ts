@@ -1,5 +1,5 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
-import { bodyDigest, type Canonical, canonical, content } from "@ringwall/rendered";
+import { bodyDigest, type Canonical, canonical, content, contentSets } from "@ringwall/rendered";
 import {
   BodyManifestSchema,
   EnforcementMode,
@@ -54,9 +54,10 @@ export function wholePush(
         push.manifests.push(fromBinary(BodyManifestSchema, bytes));
         continue;
       }
+      const set = [...contentSets(policy).values()].find((each) => each.digest === name);
       push.sets.push({
         $typeName: "ringwall.v1.SetChange",
-        kind: SetKind.PEERS,
+        kind: set?.kind === "endpoints" ? SetKind.ENDPOINTS : SetKind.PEERS,
         from: new Uint8Array(),
         to: Buffer.from(name, "hex"),
         added: fromBinary(PeerSetSchema, bytes).cidrs,

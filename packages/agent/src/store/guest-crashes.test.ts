@@ -1,0 +1,180 @@
+import { bodyDigest } from "@ringwall/rendered";
+import { describe, expect, it, vi } from "vitest";
+import { type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
+import { body, stateWith } from "../guests/testing/pushes.ts";
+import { GuestFileStore } from "./guest-file-store.ts";
+import type { StoredGuests } from "./guest-store.ts";
+import { type DiskImage, disk, MEMORY } from "./testing/crash-disk.ts";
+
+vi.mock("node:fs/promises", async () => (await import("./testing/crash-disk.ts")).disk.fs);
+
+const JOURNAL = "/state/guests/journal";
+const open = () => new GuestFileStore("node-1", "/state", MEMORY);
+const FIRST = stateWith(1n, { a: body(80, ["10.0.0.0/8"]), b: body(443, ["10.9.0.0/16"]) });
+const version = (n: number) =>
+  stateWith(BigInt(n), { a: body(80, ["10.1.0.0/16", "10.2.0.0/16", `10.0.0.${n}/32`]) }, FIRST);
+
+type Step = readonly ["prepare" | "save", number] | readonly ["close" | "restart"];
+const push = (n: number): Step[] => [
+  ["prepare", n],
+  ["save", n],
+];
+const HISTORY: readonly Step[] = [
+  ...push(2),
+  ...push(3),
+  // The host refuses version 4.
+  ["prepare", 4],
+  ...push(3),
+  ["close"],
+  ["restart"],
+  ...push(3),
+  ...push(5),
+  ["prepare", 6],
+  ["close"],
+  ["restart"],
+  ...push(6),
+  ["restart"],
+  ...push(7),
+  ["close"],
+];
+
+/** Files after a crash, and the versions that they may hold. 0 stands for no guests. */
+interface Crash {
+  readonly image: DiskImage;
+  readonly title: string;
+  readonly oldest: number;
+  readonly newest: number;
+  readonly oldestSaved: number;
+}
+
+/** Runs the history, and returns what a crash at each point leaves. */
+async function collectCrashes(withTornWrites: boolean): Promise<Crash[]> {
+  const crashes: Crash[] = [];
+  let [kernel, acknowledged, newest] = [0, 0, 0];
+  let store = open();
+  for (const [index, step] of HISTORY.entries()) {
+    const add = (image: DiskImage, kind: string, oldest: number) => {
+      const title = `${kind} in step ${index} at operation ${disk.counts.operations}`;
+      crashes.push({ image, title, oldest, newest, oldestSaved: acknowledged });
+    };
+    disk.onStep = (isTorn) => {
+      if (!isTorn || withTornWrites) add(disk.afterKill(), "kill", kernel);
+      if (!isTorn) for (const image of disk.afterPowerCut()) add(image, "power cut", acknowledged);
+    };
+    try {
+      if (step.length === 2) {
+        newest = Math.max(newest, step[1]);
+        kernel = Math.min(kernel, step[1]);
+        await store[step[0]](version(step[1]));
+        if (step[0] === "save") acknowledged = step[1];
+      } else if (step[0] === "close") await store.close();
+      else {
+        store = open();
+        await store.load();
+      }
+    } catch (thrown) {
+      expect([disk.fails !== undefined, thrown]).toMatchObject([
+        true,
+        { code: "store-unwritable" },
+      ]);
+    }
+    // The agent installs a policy even if it could not store it.
+    kernel = step[1] ?? kernel;
+    disk.onStep(false);
+  }
+  return crashes;
+}
+
+function load(image: DiskImage): Promise<StoredGuests> {
+  disk.reset(image);
+  return open().load();
+}
+
+function summarize({ guests }: GuestState): string {
+  return [...guests]
+    .map(([id, guest]) => [id, guest.version, bodyDigest(guest.body.policy)])
+    .join();
+}
+
+const VERSIONS = new Map(
+  [0, 2, 3, 4, 5, 6, 7, 8].map((n) => [summarize(n === 0 ? NO_GUESTS : version(n)), n]),
+);
+const versionOf = (state: GuestState) => VERSIONS.get(summarize(state)) ?? -1;
+
+/** Checks each crash that differs from those in `seen`. No agent reads a temporary file. */
+async function checkCrashes(crashes: readonly Crash[], seen: Set<string>): Promise<void> {
+  for (const { image, title, oldest, newest, oldestSaved } of crashes) {
+    const files = [...image].map(([path, data]) =>
+      path.endsWith(".tmp") ? path : path + data.toString("latin1"),
+    );
+    const key = [oldest, newest, oldestSaved, ...files].join();
+    if (seen.has(key)) continue;
+    seen.add(key);
+
+    const older = await load(image.has(JOURNAL) ? new Map(image).set(JOURNAL, Buffer.of()) : image);
+    expect(older.isLost || versionOf(older.latest) >= oldest, `older agent, ${title}`).toBe(true);
+
+    disk.reset(image);
+    const store = open();
+    const { saved, latest, isLost, faults } = await store.load();
+    expect([isLost, faults], title).toEqual([false, []]);
+    expect(versionOf(latest), title).toBeGreaterThanOrEqual(oldest);
+    expect(versionOf(latest), title).toBeLessThanOrEqual(newest);
+    expect(versionOf(saved), title).toBeGreaterThanOrEqual(oldestSaved);
+
+    await store.save(latest);
+    await store.save(version(8));
+    const [afterPowerCut = new Map()] = disk.afterPowerCut();
+    expect(versionOf((await load(afterPowerCut)).saved), `recovery, ${title}`).toBe(8);
+  }
+}
+
+describe("the stored guests", { timeout: 300_000 }, () => {
+  it("survive a crash after every file operation and every written byte", async () => {
+    disk.reset();
+    const seen = new Set<string>();
+    await checkCrashes(await collectCrashes(true), seen);
+    expect(seen.size).toBeGreaterThan(1_000);
+  });
+
+  it.each([1, 2, 8, 1_000])(
+    "survive any crash after %i operations in a row have failed, at any point",
+    async (failures) => {
+      disk.reset();
+      await collectCrashes(false);
+      const { operations } = disk.counts;
+      const seen = new Set<string>();
+      for (let first = 1; first <= operations; first += 1) {
+        disk.reset();
+        disk.fails = (operation) => operation >= first && operation < first + failures;
+        await checkCrashes(await collectCrashes(false), seen);
+      }
+    },
+  );
+
+  it("are the latest or lost, never older, whichever byte of the journal is damaged", async () => {
+    disk.reset();
+    const store = open();
+    for (const n of [2, 3, 4]) await store.save(version(n));
+    const journal = disk.afterKill().get(JOURNAL) ?? Buffer.of();
+    const outcomes = new Set<number | "lost">();
+    for (const [at, byte] of journal.entries()) {
+      const damaged = Buffer.from(journal).fill(byte ^ 1, at, at + 1);
+      const { saved, isLost } = await load(new Map([[JOURNAL, damaged]]));
+      outcomes.add(isLost ? "lost" : versionOf(saved));
+    }
+    expect([...outcomes]).toEqual(["lost", 4]);
+  });
+
+  it.each([true, false])("need no write after a restart (clean stop: %s)", async (isClean) => {
+    disk.reset();
+    const first = open();
+    await first.save(version(2));
+    if (isClean) await first.close();
+    disk.reset(disk.afterKill());
+    const store = open();
+    await store.save((await store.load()).latest);
+    await store.save(version(2));
+    expect(disk.counts.bytes).toBe(0);
+  });
+});

@@ -1,0 +1,259 @@
+import { readdir, readFile, rename, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { isCode, prepareFile, syncDirectory } from "@ringwall/durable-file";
+import { assemble, RenderedError } from "@ringwall/rendered";
+import {
+  createHeldBody,
+  type GuestRecord,
+  type GuestState,
+  type HeldBody,
+  hasStandIn,
+} from "../guests/guest-record.ts";
+import {
+  decodeHeadsFile,
+  encodeHeadsFile,
+  restoreHead,
+  type StoredHeads,
+} from "./guest-heads-file.ts";
+import { ObjectPacks, PACK_NAME } from "./object-packs.ts";
+
+/** `heads.next` is written before an install, and `heads` after it. Each backs up the other. */
+const HEADS_FILES = ["heads", "heads.next"] as const;
+type HeadsFile = (typeof HEADS_FILES)[number];
+
+/** The usable content of a directory. */
+export interface DirectoryContent {
+  readonly saved: GuestState | undefined;
+  readonly prepared: GuestState | undefined;
+  /** True if the directory has files, or can't be listed. */
+  readonly wasUsed: boolean;
+}
+
+/** A list of guests as a file of heads has it, with the bodies that it refers to. */
+interface EncodedHeads {
+  readonly bytes: Uint8Array;
+  readonly bodies: ReadonlySet<HeldBody>;
+}
+
+/** The heads of all of a host's guests and their objects, in the files that every release reads. */
+export class GuestSnapshot {
+  readonly #host: string;
+  readonly #path: string;
+  #packs: ObjectPacks;
+  /** What each file of heads holds. */
+  readonly #files = new Map<HeadsFile, EncodedHeads>();
+  /** What `heads.tmp` holds, once it is synced. */
+  #staged: EncodedHeads | undefined;
+  /** False while a power cut could undo a rename, also one by a process that was killed. */
+  #isSynced = false;
+  #encoded: (EncodedHeads & { readonly state: GuestState }) | undefined;
+
+  constructor(host: string, path: string) {
+    this.#host = host;
+    this.#path = path;
+    this.#packs = new ObjectPacks(path);
+  }
+
+  /** Reads the directory. Damage is added to `faults`. */
+  async load(faults: string[]): Promise<DirectoryContent & { readonly mayHaveHeads: boolean }> {
+    let names: string[];
+    try {
+      names = await readdir(this.#path);
+    } catch (thrown) {
+      const isMissing = isCode(thrown, "ENOENT");
+      if (!isMissing) faults.push(`${this.#path} can't be read: ${String(thrown)}`);
+      return {
+        saved: undefined,
+        prepared: undefined,
+        wasUsed: !isMissing,
+        mayHaveHeads: !isMissing,
+      };
+    }
+    const packs = names.filter((name) => PACK_NAME.test(name));
+    const objects = await this.#packs.load(packs, faults);
+    const bodies = new Map<string, HeldBody | undefined>();
+    const read = async (file: HeadsFile) => {
+      const found = names.includes(file) ? await this.#readHeads(file, faults) : undefined;
+      if (found === undefined) return undefined;
+      const state = assembleState(found.heads, objects, bodies, faults);
+      this.#files.set(file, { bytes: found.bytes, bodies: bodiesOf(state) });
+      return state;
+    };
+    const wasUsed = names.some((name) => !name.endsWith(".tmp"));
+    const mayHaveHeads = HEADS_FILES.some((file) => names.includes(file));
+    return {
+      saved: await read("heads"),
+      prepared: await read("heads.next"),
+      wasUsed,
+      mayHaveHeads,
+    };
+  }
+
+  /**
+   * Replaces `heads.next`, after the objects that it needs. That is enough for a killed process. A
+   * power cut may undo it until `save`, but also clears the kernel's rules.
+   */
+  async prepare(state: GuestState): Promise<void> {
+    const heads = this.#encode(state);
+    if (isSame(this.#files.get("heads.next"), heads)) return;
+    const wasSynced = this.#isSynced;
+    // A file system can commit concurrent syncs together.
+    await settleAll([
+      this.#packs.write(heads.bodies),
+      prepareFile(join(this.#path, "heads.next"), heads.bytes),
+      this.#stage(heads),
+    ]);
+    await this.#commit("heads.next", heads);
+    // Otherwise packs would pile up while every install fails.
+    if (!wasSynced) await this.#sync();
+  }
+
+  /** Replaces both files of heads durably. Skips what is up to date. */
+  async save(state: GuestState): Promise<void> {
+    await this.prepare(state);
+    const heads = this.#encode(state);
+    if (!isSame(this.#files.get("heads"), heads)) {
+      await this.#stage(heads);
+      this.#staged = undefined;
+      await this.#commit("heads", heads);
+    }
+    if (!this.#isSynced) await this.#sync();
+  }
+
+  /** Deletes the snapshot durably. At each step, the files that remain have the newest heads or none. */
+  async clear(): Promise<void> {
+    this.#files.clear();
+    this.#staged = undefined;
+    this.#encoded = undefined;
+    this.#packs = new ObjectPacks(this.#path);
+    const names = await readdir(this.#path).catch((thrown: unknown): string[] => {
+      if (isCode(thrown, "ENOENT")) return [];
+      throw thrown;
+    });
+    const heads = HEADS_FILES.filter((file) => names.includes(file));
+    for (const file of heads) await rm(join(this.#path, file));
+    if (heads.length > 0) await syncDirectory(this.#path);
+    for (const name of names) if (PACK_NAME.test(name)) await rm(join(this.#path, name));
+  }
+
+  /** Deletes the snapshot and its directory. */
+  async remove(): Promise<void> {
+    await this.clear();
+    await rm(this.#path, { recursive: true, force: true });
+  }
+
+  #encode(state: GuestState): EncodedHeads {
+    if (this.#encoded === undefined || !hasSameRecords(this.#encoded.state, state)) {
+      this.#encoded = { state, bytes: encodeHeadsFile(this.#host, state), bodies: bodiesOf(state) };
+    }
+    return this.#encoded;
+  }
+
+  async #stage(heads: EncodedHeads): Promise<void> {
+    if (isSame(this.#staged, heads)) return;
+    this.#staged = undefined;
+    await prepareFile(join(this.#path, "heads"), heads.bytes);
+    this.#staged = heads;
+  }
+
+  async #commit(file: HeadsFile, heads: EncodedHeads): Promise<void> {
+    const path = join(this.#path, file);
+    this.#isSynced = false;
+    await rename(`${path}.tmp`, path).catch((thrown: unknown) => this.#distrust(thrown, heads));
+    this.#files.set(file, heads);
+  }
+
+  /** Packs are deleted only here, when no power cut can bring back heads that need them. */
+  async #sync(): Promise<void> {
+    await syncDirectory(this.#path).catch((thrown: unknown) => this.#distrust(thrown));
+    this.#isSynced = true;
+    await this.#packs.collectGarbage(new Set(this.#liveBodies()));
+  }
+
+  /** After a failure the files may have any recent content, so both must be written again. */
+  #distrust(thrown: unknown, attempted?: EncodedHeads): never {
+    const bodies = new Set([...this.#liveBodies(), ...(attempted?.bodies ?? [])]);
+    const unknown = { bytes: new Uint8Array(), bodies };
+    this.#files.set("heads", unknown).set("heads.next", unknown);
+    throw thrown;
+  }
+
+  #liveBodies(): HeldBody[] {
+    return [...this.#files.values()].flatMap(({ bodies }) => [...bodies]);
+  }
+
+  async #readHeads(file: HeadsFile, faults: string[]) {
+    const path = join(this.#path, file);
+    const bytes = await readFile(path).catch(String);
+    const heads = typeof bytes === "string" ? bytes : decodeHeadsFile(bytes);
+    if (typeof bytes === "string" || typeof heads === "string") {
+      faults.push(`${path} is damaged: ${String(heads)}`);
+      return undefined;
+    }
+    if (heads.host === this.#host) return { bytes, heads };
+    faults.push(`${path} is ignored: it belongs to workload "${heads.host}"`);
+    return undefined;
+  }
+}
+
+/** Equal heads still need their objects if a stand-in was replaced by the real body. */
+function isSame(known: EncodedHeads | undefined, heads: EncodedHeads): boolean {
+  return known?.bodies.size === heads.bodies.size && Buffer.compare(known.bytes, heads.bytes) === 0;
+}
+
+function hasSameRecords(one: GuestState, other: GuestState): boolean {
+  return (
+    one.networks === other.networks &&
+    one.guests.size === other.guests.size &&
+    [...one.guests.values()].every((record) => other.guests.get(record.workload) === record)
+  );
+}
+
+/** Like `Promise.all`, but waits for all writes, so that none overlaps with the next attempt. */
+async function settleAll(writes: readonly Promise<void>[]): Promise<void> {
+  await Promise.allSettled(writes);
+  await Promise.all(writes);
+}
+
+function bodiesOf({ guests }: GuestState): Set<HeldBody> {
+  return new Set([...guests.values()].flatMap((guest) => (hasStandIn(guest) ? [] : guest.body)));
+}
+
+/** `bodies` caches the result for each digest, which is undefined if the body is damaged. */
+function assembleState(
+  { heads, networks }: StoredHeads,
+  objects: ReadonlyMap<string, Uint8Array>,
+  bodies: Map<string, HeldBody | undefined>,
+  faults: string[],
+): GuestState {
+  const guests = new Map<string, GuestRecord>();
+  for (const head of heads) {
+    if (!bodies.has(head.digest)) {
+      const found = assembleBody(head.digest, objects);
+      bodies.set(head.digest, typeof found === "string" ? undefined : found);
+      if (typeof found === "string") faults.push(describeLostBody(head.workload, found));
+    }
+    guests.set(head.workload, restoreHead(head, bodies.get(head.digest)));
+  }
+  return { guests, networks };
+}
+
+/** Returns the fault for a guest that is restored with a stand-in. */
+export function describeLostBody(workload: string, reason: string): string {
+  return (
+    `the stored policy of guest "${workload}" is damaged (${reason}); ` +
+    "enforced guests with that policy are closed until a gateway sends it again"
+  );
+}
+
+function assembleBody(digest: string, objects: ReadonlyMap<string, Uint8Array>): HeldBody | string {
+  const manifest = objects.get(digest);
+  if (manifest === undefined) return `body ${digest} is missing`;
+  try {
+    const body = createHeldBody(assemble(manifest, (set) => objects.get(set), 0n));
+    return body.digest === digest ? body : `body ${digest} does not match its digest`;
+  } catch (thrown) {
+    if (thrown instanceof RenderedError) return thrown.message;
+    throw thrown;
+  }
+}

@@ -1,0 +1,56 @@
+import type { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { content } from "@ringwall/rendered";
+import { fromHex, toHex } from "@ringwall/wire";
+import type { HeldBody } from "../guests/guest-record.ts";
+
+/**
+ * Writes a body's manifest as a patch of `base`, so that its size does not grow with the number of
+ * rules. A patch names its base and the set digests to replace in it. Whatever still differs follows
+ * as the lengths of the common prefix and suffix, and the bytes between them.
+ */
+export function writeManifestPatch(
+  writer: BinaryWriter,
+  body: HeldBody,
+  base: HeldBody | undefined,
+  replacedSets: ReadonlyMap<string, string>,
+): void {
+  const [before, after] = [encodeManifest(base), encodeManifest(body)];
+  writer.bytes(fromHex(base?.digest ?? "")).uint32(replacedSets.size);
+  for (const [fromDigest, toDigest] of replacedSets) {
+    const [from, to] = [fromHex(fromDigest), fromHex(toDigest)];
+    writer.bytes(from).bytes(to);
+    replaceAll(before, from, to);
+  }
+  const shorter = Math.min(before.length, after.length);
+  let prefix = before.equals(after) ? shorter : 0;
+  while (prefix < shorter && before[prefix] === after[prefix]) prefix += 1;
+  let suffix = 0;
+  while (prefix + suffix < shorter && before.at(-1 - suffix) === after.at(-1 - suffix)) suffix += 1;
+  writer.uint32(prefix).uint32(suffix);
+  writer.bytes(after.subarray(prefix, after.length - suffix));
+}
+
+/** Reads a patch and returns the encoded manifest. `bodies` holds its base, by digest. */
+export function readManifestPatch(
+  reader: BinaryReader,
+  bodies: ReadonlyMap<string, HeldBody>,
+): Uint8Array {
+  const base = encodeManifest(bodies.get(toHex(reader.bytes())));
+  for (let left = reader.uint32(); left > 0; left -= 1) {
+    replaceAll(base, reader.bytes(), reader.bytes());
+  }
+  const prefix = base.subarray(0, reader.uint32());
+  const suffix = base.subarray(base.length - reader.uint32());
+  return Buffer.concat([prefix, reader.bytes(), suffix]);
+}
+
+function encodeManifest(body: HeldBody | undefined): Buffer {
+  const objects = body && content(body.policy, (digest) => digest !== body.digest).objects;
+  return Buffer.concat([...(objects?.values() ?? [])]);
+}
+
+function replaceAll(bytes: Buffer, from: Uint8Array, to: Uint8Array): void {
+  for (let at = bytes.indexOf(from); at >= 0; at = bytes.indexOf(from, at + to.length)) {
+    bytes.set(to, at);
+  }
+}

@@ -35,8 +35,9 @@ export {
   type LocalGuest,
   NRI_SOCKET,
 } from "./guests/bindings.ts";
-export { type GuestProgress, TableEnforcer } from "./guests/enforcer.ts";
+export { TableEnforcer } from "./guests/enforcer.ts";
 export type { TableEnforcerOptions } from "./guests/enforcer-options.ts";
+export type { GuestProgress } from "./guests/guest-binder.ts";
 export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";
 export { MemoryGuestBackend } from "./guests/table/memory-guest-backend.ts";

@@ -47,6 +47,8 @@ export class Guests {
   /** The guests in the file. Undefined until a valid file has been read. */
   #listed: readonly Placement[] | undefined;
   #reported: ReadonlyMap<string, Placement> = new Map();
+  /** The lists that `#reported` follows from. A change of rules alone keeps both. */
+  #reportedLists: readonly [readonly Placement[], readonly string[]] | undefined;
   #report: AddressReporter | undefined;
   #plugin: NriPlugin | undefined;
   #lacksNetworks = false;
@@ -124,6 +126,12 @@ export class Guests {
     });
   }
 
+  /** The networks in which an address without a binding is closed. */
+  get closedNetworks(): readonly string[] {
+    const { table } = this.enforcer;
+    return table?.closesUnbound ? table.networks : [];
+  }
+
   view(): GuestsView {
     const { table, openNamespaces } = this.enforcer;
     const addresses = { bound: 0, open: 0, closed: 0 };
@@ -131,11 +139,10 @@ export class Guests {
       addresses[typeof rules === "string" ? rules : "bound"] += 1;
     }
     const { unbound, problem, gaps } = this.enforcer.status();
-    const closedNetworks = table?.closesUnbound ? table.networks : [];
     return {
       source: this.source,
       addresses,
-      closedNetworks,
+      closedNetworks: this.closedNetworks,
       openNamespaces,
       unbound,
       problem,
@@ -165,6 +172,9 @@ export class Guests {
   #reportAddresses(): void {
     const running = this.source === "nri" ? this.enforcer.bound()?.guests : this.#listed;
     if (running === undefined || this.#report === undefined) return;
+    const { unbound } = this.enforcer.status();
+    if (this.#reportedLists?.[0] === running && this.#reportedLists[1] === unbound) return;
+    this.#reportedLists = [running, unbound];
     const before = this.#reported;
     const stopped = (workload: string): Placement => ({
       workload,
@@ -172,8 +182,7 @@ export class Guests {
       instance: before.get(workload)?.instance ?? "",
     });
     const next = new Map<string, Placement>(running.map((each) => [each.workload, each]));
-    for (const guest of this.enforcer.status().unbound)
-      next.set(guest, next.get(guest) ?? stopped(guest));
+    for (const guest of unbound) next.set(guest, next.get(guest) ?? stopped(guest));
     this.#reported = next;
     for (const guest of new Set([...before.keys(), ...next.keys()])) {
       const { addresses, instance } = next.get(guest) ?? stopped(guest);

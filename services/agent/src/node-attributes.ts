@@ -31,10 +31,10 @@ function whyUnprotected(guests: Guests, status: NodeState["status"]): string | u
   if (!status?.installed || status.version === 0n || status.detail !== "") {
     return "its agent has not installed the node's policy";
   }
-  const { problem, closedNetworks } = guests.view();
+  const { problem } = guests.enforcer.status();
   if (guests.enforcer.table === undefined || problem !== "") {
     return "its pods' rules are not in force; see its agent's log";
   }
-  const startsOpen = guests.source === "registry" && closedNetworks.length === 0;
+  const startsOpen = guests.source === "registry" && guests.closedNetworks.length === 0;
   return startsOpen ? "its container runtime reports no pod addresses over NRI" : undefined;
 }

@@ -31,8 +31,8 @@ export interface BindingInputs {
   readonly networks: readonly string[];
   /** Closes guests without a policy even if no guest is enforced. */
   readonly alwaysCloses: boolean;
-  /** The guests that are open without a policy although they are not exempt. Default: none. */
-  readonly open?: Pick<ReadonlySet<LocalGuest>, "has"> | undefined;
+  /** The keys of guests that are open without a policy although they are not exempt. Default: none. */
+  readonly open?: ReadonlySet<string> | undefined;
   /** The table that this process found in the kernel. Undefined after a reboot. */
   readonly found: FoundTable | undefined;
   /** Guests that came from the store, so that their registered addresses are unknown. */
@@ -45,6 +45,10 @@ export interface BindingInputs {
 export interface Bindings {
   readonly table: GuestTable;
   readonly bound: BoundGuests;
+  /** The running guests, with canonical addresses. */
+  readonly running: readonly LocalGuest[];
+  /** True if two running guests claim one address. */
+  readonly hasSharedAddress: boolean;
   /** The body of each running guest that has one, by key. */
   readonly bodies: ReadonlyMap<string, GuestBody>;
   /** Guests of the list whose policy does not apply to all of their addresses, or to none. Sorted. */
@@ -85,25 +89,27 @@ export function bindGuests(inputs: BindingInputs): Bindings {
     const body = listedBody(list, guest) ?? previous.get(guest.key);
     if (body !== undefined) bodies.set(guest.key, body);
   }
-  const all = [...[...list.guests.values()].map(({ body }) => body), ...bodies.values()];
+  const loaded = loadedBodies(list, bodies);
   // The registry cannot name the exempt pods while the control plane is down. Closing unknown
   // addresses without a local source would keep a control plane in the cluster from starting.
-  const hasEnforced = list.hasEnforced === true || all.some(isEnforced);
+  const hasEnforced = list.hasEnforced === true || loaded.some(isEnforced);
   const closesUnbound = inputs.alwaysCloses || (inputs.running !== undefined && hasEnforced);
 
   const bindings = new Map<string, GuestBinding>();
   const rulesOf = (guest: LocalGuest): GuestBinding["rules"] => {
     const body = bodies.get(guest.key);
-    const startsOpen = guest.isExempt || inputs.open?.has(guest);
+    const startsOpen = guest.isExempt || inputs.open?.has(guest.key);
     if (body === undefined && list.closedForeign?.has(guest.workload)) return "closed";
     if (body === undefined) return closesUnbound && !startsOpen ? "closed" : "open";
     if (!refused.has(body.digest)) return body;
     return isEnforced(body) ? "closed" : "open";
   };
+  let hasSharedAddress = false;
   for (const guest of running) {
     const binding = { workload: guest.workload, instance: guest.instance, rules: rulesOf(guest) };
     for (const address of guest.addresses) {
       const rival = bindings.get(address);
+      hasSharedAddress ||= rival !== undefined;
       bindings.set(address, rival === undefined ? binding : resolveConflict(rival, binding));
     }
   }
@@ -123,16 +129,17 @@ export function bindGuests(inputs: BindingInputs): Bindings {
     const applies = rules.every((each) => typeof each === "object" && each.digest === body?.digest);
     if (rules.length > 0 && applies) bound.add(guest.workload);
   }
-  const loaded = new Map(all.map((body) => [body.digest, body]));
   const networks =
     inputs.networks.length > 0 ? inputs.networks : trustedNetworks(list, bindings.keys());
   const unbound = [...list.guests.keys()].filter((workload) => !bound.has(workload)).sort();
   const named = new Set(running.map(({ workload }) => workload));
   return {
     bound: { guests: running.filter(({ addresses }) => addresses.length > 0), networks },
+    running,
+    hasSharedAddress,
     table: {
       bindings,
-      bodies: [...loaded.values()].filter(({ digest }) => !refused.has(digest)),
+      bodies: loaded.filter(({ digest }) => !refused.has(digest)),
       networks,
       closesUnbound,
     },
@@ -141,6 +148,14 @@ export function bindGuests(inputs: BindingInputs): Bindings {
     unlisted: unbound.filter((id) => !named.has(id) && list.guests.get(id)?.instance === ""),
     lost,
   };
+}
+
+/** Returns the distinct bodies of the listed guests and of the running ones. */
+export function loadedBodies(list: GuestList, running: Bindings["bodies"]): GuestBody[] {
+  const loaded = new Map<BodyDigest, GuestBody>();
+  for (const { body } of list.guests.values()) loaded.set(body.digest, body);
+  for (const body of running.values()) loaded.set(body.digest, body);
+  return [...loaded.values()];
 }
 
 /** Returns the addresses that an enforcing table has for workloads that the stored list lacks. */

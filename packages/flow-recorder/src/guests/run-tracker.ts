@@ -16,6 +16,8 @@ export class RunTracker {
   #recorded: ReadonlyMap<string, number> = new Map();
   /** Those of the prefixes that are not single addresses. */
   #recordedNetworks: readonly string[] = [];
+  /** The guests of the last update, if each of them had a run afterwards. */
+  #tracked: readonly BoundGuest[] | undefined;
 
   constructor(ledger: GuestLedger, boot: string) {
     this.#ledger = ledger;
@@ -43,6 +45,7 @@ export class RunTracker {
    * records. Returns true if a guest has come or gone.
    */
   update(guests: readonly BoundGuest[], nowS: number): boolean {
+    if (guests === this.#tracked) return false;
     const ledger = this.#ledger;
     const fresh = new Map(guests.map((guest) => [keyOf(guest), guest]));
     let hasEnded = false;
@@ -56,6 +59,7 @@ export class RunTracker {
     }
     const begun = [...fresh.values()].flatMap((guest) => this.#begin(guest, nowS) ?? []);
     if (begun.length > 0) ledger.runs = [...ledger.runs, ...begun];
+    this.#tracked = begun.length === fresh.size ? guests : undefined;
     return hasEnded || fresh.size > 0;
   }
 

@@ -18,16 +18,23 @@ interface GapMonitorDeps {
   readonly changed: () => void;
 }
 
+/** The port table closes only filtered guests, so a change of mode can change their gaps. */
+interface AddressUse {
+  readonly workload: string;
+  readonly isFiltered: boolean;
+}
+
 const UNLISTED = "it is registered on this host, but the guests file does not list it";
 
 /** Finds where an installed table falls short, builds the guests' status, and logs its changes. */
 export class GapMonitor {
   readonly #deps: GapMonitorDeps;
-  #bindings: GuestTable["bindings"] | undefined;
+  #bindings: ReadonlyMap<string, AddressUse> | undefined;
   #bypass = "";
   #links: AddressGaps = new Map();
   #masquerades: AddressGaps = new Map();
   #natSearch: "idle" | "running" | "outdated" = "idle";
+  #reported: { readonly inputs: readonly unknown[]; readonly status: GuestStatus } | undefined;
   #logged = { problem: "", gaps: new Map<string, GuestGap>() };
 
   constructor(deps: GapMonitorDeps) {
@@ -35,8 +42,9 @@ export class GapMonitor {
   }
 
   /** Takes a newly installed table. A mere change of rules causes no search. */
-  async follow({ bindings }: GuestTable): Promise<void> {
+  async follow(table: GuestTable): Promise<void> {
     const before = this.#bindings;
+    const bindings = new Map([...table.bindings].map(([address, each]) => [address, useOf(each)]));
     this.#bindings = bindings;
     const isSame =
       before?.size === bindings.size &&
@@ -59,8 +67,20 @@ export class GapMonitor {
 
   /** Returns the status. `outdated` says why the table is out of date, if it is. */
   report(unbound: readonly string[], unlisted: readonly string[], outdated: string): GuestStatus {
-    const bindings = this.#bindings ?? new Map();
     const problem = outdated || this.#bypass;
+    const inputs = [unbound, unlisted, problem, this.#bindings, this.#links, this.#masquerades];
+    if (!this.#reported?.inputs.every((input, at) => input === inputs[at])) {
+      this.#reported = { inputs, status: this.#buildStatus(unbound, unlisted, problem) };
+    }
+    return this.#reported.status;
+  }
+
+  #buildStatus(
+    unbound: readonly string[],
+    unlisted: readonly string[],
+    problem: string,
+  ): GuestStatus {
+    const bindings = this.#bindings ?? new Map();
     const gaps = [
       ...unlisted.map((workload) => createGuestGap({ workload, kind: GuestGapKind.UNLISTED })),
       ...toGuestGaps(this.#links, bindings),
@@ -109,9 +129,13 @@ export class GapMonitor {
   }
 }
 
-/** The port table closes only filtered guests, so a change of mode can change their gaps. */
-function isSameUse(now: GuestBinding, before: GuestBinding | undefined): boolean {
-  const filters = ({ rules }: GuestBinding) =>
-    typeof rules === "string" ? rules === "closed" : isEnforced(rules);
-  return now.workload === before?.workload && filters(now) === filters(before);
+function useOf({ workload, rules }: GuestBinding): AddressUse {
+  return {
+    workload,
+    isFiltered: typeof rules === "string" ? rules === "closed" : isEnforced(rules),
+  };
+}
+
+function isSameUse(now: AddressUse, before: AddressUse | undefined): boolean {
+  return now.workload === before?.workload && now.isFiltered === before.isFiltered;
 }

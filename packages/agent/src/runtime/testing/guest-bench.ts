@@ -132,10 +132,12 @@ export class GuestBench {
   }
 
   /** Answers the last Hello. */
-  async accept(): Promise<void> {
+  async accept(heartbeatIntervalMs = 0): Promise<void> {
     this.#session += 1n;
     this.#seq = 0n;
-    await this.send({ body: { case: "helloAck", value: { nonce: this.hello.nonce } } });
+    await this.send({
+      body: { case: "helloAck", value: { nonce: this.hello.nonce, heartbeatIntervalMs } },
+    });
   }
 
   async send(init: MessageInitShape<typeof DownSchema>, trace?: string): Promise<void> {

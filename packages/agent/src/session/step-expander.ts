@@ -1,8 +1,6 @@
-import { toBinary } from "@bufbuild/protobuf";
-import { manifestDigest, type SteppedHead, steppedGuests, stepsDigest } from "@ringwall/rendered";
+import { digestOfManifest, type SteppedHead, steppedGuests, stepsDigest } from "@ringwall/rendered";
 import {
   type BodyManifest,
-  BodyManifestSchema,
   fromHex,
   type GuestPush,
   type RuleManifest,
@@ -88,6 +86,6 @@ function stepBody(before: BodyManifest, swaps: Swaps): SteppedBody {
       })),
     })),
   };
-  const digest = manifestDigest(toBinary(BodyManifestSchema, manifest));
+  const digest = digestOfManifest(manifest);
   return { manifest, digest, digestBytes: fromHex(digest) };
 }

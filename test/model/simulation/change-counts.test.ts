@@ -9,8 +9,8 @@ import { Ring } from "../../bench/peer/estate.ts";
 
 const HOSTS = 10;
 const KIB = 1024;
-/** A pack of objects, two files of heads, and their directory. */
-const FSYNCS_PER_PUSH = 4;
+/** The journal is synced once. */
+const FSYNCS_PER_PUSH = 1;
 /** Each of the four pages is written once, and a periodic refresh may coincide with the change. */
 const STATUS_RECORDS = 8;
 

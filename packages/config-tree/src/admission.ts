@@ -1,7 +1,7 @@
 import { Mutex, parallel, type Task, type Tasks, yieldToMailbox } from "@ringwall/actor";
 import {
-  admitTree,
   type Configuration,
+  diffLists,
   documentCostFinding,
   downgradeUnlessWritten,
   type Finding,
@@ -10,6 +10,7 @@ import {
   isDocumentPath,
   type ParsedTree,
   PolicyTree,
+  TreeValidator,
 } from "@ringwall/policy";
 import { type FileEntry, layerName } from "@ringwall/streams";
 import type { BlobSource } from "./blob-source.ts";
@@ -20,9 +21,6 @@ const READ_BATCH_SIZE = 256;
 /** Maximum number of concurrent blob reads. */
 const MAX_CONCURRENT_READS = 32;
 
-/** Number of files compared before yielding to other tasks. */
-const FILES_PER_STEP = 20_000;
-
 /**
  * The most recent instances in this process. Services that share a process read the same documents,
  * so they reuse each other's parse results.
@@ -32,7 +30,7 @@ const MAX_RECENT_INSTANCES = 4;
 
 /** Result of validating a tree. */
 export type AdmissionResult =
-  | (Pick<ParsedTree, "configuration" | "sources" | "edits"> & {
+  | (Pick<ParsedTree, "configuration" | "sources"> & {
       readonly kind: "admitted";
       readonly warnings: readonly Finding[];
     })
@@ -42,7 +40,7 @@ export type AdmissionResult =
 
 /**
  * Validates whole configuration trees. Caches the previous tree's parsed documents, so only changed
- * files are read again. The cache never affects the result.
+ * files are read and checked again. The cache never affects the result.
  */
 export class Admission {
   readonly #blobs: BlobSource;
@@ -50,6 +48,9 @@ export class Admission {
   readonly #mutex: Mutex;
   readonly #tree = new PolicyTree();
   readonly #loaded = new Map<string, FileEntry>();
+  /** The files in `#loaded`, as they were last given. Undefined after an incomplete load. */
+  #files: readonly FileEntry[] | undefined;
+  readonly #validator = new TreeValidator();
   readonly #notText = new Map<string, Finding>();
 
   constructor(tasks: Tasks, blobs: BlobSource) {
@@ -82,16 +83,16 @@ export class Admission {
     if (failure !== undefined) return failure;
     yield* yieldToMailbox();
     const tree = this.#tree.effective();
-    const { configuration, sources, edits } = tree;
+    const { configuration, sources } = tree;
     const names = new Set(written.map((file) => `${layerName(file)}/${file.path}`));
     const findings = [
       ...this.#notText.values(),
-      ...downgradeUnlessWritten(admitTree(tree), names),
+      ...downgradeUnlessWritten(this.#validator.findings(tree), names),
       ...(before === undefined ? [] : findInUse(before, configuration)),
     ];
     return hasErrors(findings)
       ? { kind: "refused", findings }
-      : { kind: "admitted", configuration, sources, edits, warnings: findings };
+      : { kind: "admitted", configuration, sources, warnings: findings };
   }
 
   /** Returns a result only if loading fails. `written` has the keys of the new files. */
@@ -99,25 +100,21 @@ export class Admission {
     files: readonly FileEntry[],
     written: ReadonlySet<string>,
   ): Task<AdmissionResult | undefined> {
-    const wanted = new Set<string>();
-    const missing: FileEntry[] = [];
-    for (const file of files) {
-      wanted.add(file.key);
-      if (wanted.size % FILES_PER_STEP === 0) yield* yieldToMailbox();
-      if (this.#loaded.get(file.key)?.sha256 !== file.sha256) missing.push(file);
-    }
+    const { removed, added } = diffLists(this.#files ?? [...this.#loaded.values()], files);
+    this.#files = undefined;
+    const missing = added.filter(({ key, sha256 }) => this.#loaded.get(key)?.sha256 !== sha256);
     for (let start = 0; start < missing.length; start += READ_BATCH_SIZE) {
       const some = missing.slice(start, start + READ_BATCH_SIZE);
       const failure = yield* this.#putAll(some, written);
       if (failure !== undefined) return failure;
     }
-    for (const [key, file] of this.#loaded) {
-      if (!wanted.has(key)) {
-        this.#tree.remove(layerName(file), file.path);
-        this.#loaded.delete(key);
-        this.#notText.delete(key);
-      }
+    const replaced = new Set(added.map(({ key }) => key));
+    for (const file of removed.filter(({ key }) => !replaced.has(key))) {
+      this.#tree.remove(layerName(file), file.path);
+      this.#loaded.delete(file.key);
+      this.#notText.delete(file.key);
     }
+    this.#files = files;
     return undefined;
   }
 

@@ -1,5 +1,5 @@
 import { attempt, EffectFailed, type Task, waitForSignal } from "@ringwall/actor";
-import type { Configuration, ParsedTree } from "@ringwall/policy";
+import type { Configuration } from "@ringwall/policy";
 import {
   CONFIG_SIGNAL,
   type CommitEntry,
@@ -12,7 +12,7 @@ import type { AdmissionResult } from "./admission.ts";
 export type HeadState =
   /** The tree is still loading, or there is no commit. */
   | { readonly kind: "pending" }
-  | ({ readonly kind: "admitted" } & Pick<ParsedTree, "configuration" | "edits">)
+  | { readonly kind: "admitted"; readonly configuration: Configuration }
   | { readonly kind: "bad"; readonly reason: string };
 
 /** Dependencies of a `HeadTree`. */
@@ -27,6 +27,11 @@ interface HeadTreeDeps {
   readonly changed: () => void;
 }
 
+interface CommitState {
+  readonly commit: string;
+  readonly state: HeadState;
+}
+
 const PENDING: HeadState = { kind: "pending" };
 
 /**
@@ -35,7 +40,9 @@ const PENDING: HeadState = { kind: "pending" };
  */
 export class HeadTree {
   readonly #deps: HeadTreeDeps;
-  #last: { readonly commit: string; readonly state: HeadState } = { commit: "", state: PENDING };
+  #last: CommitState = { commit: "", state: PENDING };
+  /** The commit that this instance last tried to append. */
+  #proposed: CommitState = this.#last;
   #isReading = false;
 
   constructor(deps: HeadTreeDeps) {
@@ -44,7 +51,9 @@ export class HeadTree {
 
   /** Load state of the current head. */
   get state(): HeadState {
-    return this.#deps.config.log.head?.id === this.#last.commit ? this.#last.state : PENDING;
+    const id = this.#deps.config.log.head?.id;
+    if (id === this.#proposed.commit) return this.#proposed.state;
+    return id === this.#last.commit ? this.#last.state : PENDING;
   }
 
   /** The current head's configuration; undefined until it has passed validation. */
@@ -53,9 +62,13 @@ export class HeadTree {
     return state.kind === "admitted" ? state.configuration : undefined;
   }
 
-  /** Records a configuration that other code in this instance has already validated. */
-  setAdmitted(commit: string, configuration: Configuration): void {
-    this.#last = { commit, state: { kind: "admitted", configuration, edits: undefined } };
+  /**
+   * Records the validated configuration of a commit that is about to be appended, so that it is not
+   * loaded again. It has no effect unless that commit becomes the head.
+   */
+  propose(commit: string, configuration: Configuration): void {
+    if (this.#deps.config.log.head?.id === this.#proposed.commit) this.#last = this.#proposed;
+    this.#proposed = { commit, state: { kind: "admitted", configuration } };
   }
 
   /** Starts loading the head's tree, unless it is already loaded or loading. */
@@ -103,10 +116,7 @@ function stateOf(head: CommitEntry, result: AdmissionResult | EffectFailed): Hea
     const why = result instanceof EffectFailed ? result.message : result.detail;
     return { kind: "bad", reason: `${name} can't be read: ${why}` };
   }
-  if (result.kind === "admitted") {
-    const { configuration, edits } = result;
-    return { kind: "admitted", configuration, edits };
-  }
+  if (result.kind === "admitted") return { kind: "admitted", configuration: result.configuration };
   const refusing = result.findings.filter(({ warning }) => warning !== true);
   const [{ file, line, path, message, rule } = {}] = refusing;
   const more = refusing.length > 1 ? ` (and ${refusing.length - 1} more)` : "";

@@ -1,15 +1,13 @@
-import type { Configuration, ConfigurationEdits, ModeName, WorkloadSpec } from "@ringwall/policy";
+import type { Configuration, ModeName, WorkloadSpec } from "@ringwall/policy";
 import type { Refusal } from "./bodies/refusal.ts";
 
 /** A change to the inputs that policy bodies are rendered from. Applying it is idempotent. */
 export type SourceChange =
-  /** Replaces the whole configuration, which must already have passed admission. */
-  | {
-      readonly kind: "configuration";
-      readonly configuration: Configuration;
-      /** Lets the engine skip a full comparison with the previous configuration. */
-      readonly edits?: ConfigurationEdits | undefined;
-    }
+  /**
+   * Replaces the whole configuration, which must already have passed admission. Units that are the
+   * same objects as before are skipped.
+   */
+  | { readonly kind: "configuration"; readonly configuration: Configuration }
   /** Adds or replaces a workload. */
   | { readonly kind: "workload"; readonly workload: WorkloadSpec }
   /** Removes a workload. An unknown id is ignored. */

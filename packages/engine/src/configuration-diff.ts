@@ -1,5 +1,28 @@
-import type { Configuration } from "@ringwall/policy";
+import { type Configuration, diffLists } from "@ringwall/policy";
 import { deepEqual } from "./store/deep-equal.ts";
+
+/** The parts of two configurations that may differ. */
+export interface Comparison {
+  readonly before: Configuration;
+  readonly after: Configuration;
+}
+
+/** Leaves out the units that are the same objects in both configurations. */
+export function compareConfigurations(older: Configuration, newer: Configuration): Comparison {
+  const rulesets = diffLists(older.rulesets, newer.rulesets);
+  const services = diffLists(older.services, newer.services);
+  const addressGroups = diffLists(older.addressGroups, newer.addressGroups);
+  const routes = diffLists(older.routes, newer.routes);
+  const inventory = diffLists(older.inventory, newer.inventory);
+  const pick = (side: "removed" | "added"): Configuration => ({
+    rulesets: rulesets[side],
+    services: services[side],
+    addressGroups: addressGroups[side],
+    routes: routes[side],
+    inventory: inventory[side],
+  });
+  return { before: pick("removed"), after: pick("added") };
+}
 
 /** The units that were added, changed or removed in one configuration list. */
 interface UnitChanges<T> {
@@ -15,14 +38,9 @@ export function changedUnits<T>(
   after: readonly T[],
   nameOf: (spec: T) => string,
 ): UnitChanges<T> {
-  if (before === after || before.length === 0) {
-    return { gone: [], put: before === after ? [] : after };
-  }
-  const [former, latter] = [new Set(before), new Set(after)];
-  const left = before.filter((spec) => !latter.has(spec));
-  const gone = new Map(left.map((spec) => [nameOf(spec), spec]));
-  const came = after.filter((spec) => !former.has(spec));
-  const put = came.filter((spec) => {
+  if (before.length === 0) return { gone: [], put: after };
+  const gone = new Map(before.map((spec) => [nameOf(spec), spec]));
+  const put = after.filter((spec) => {
     const name = nameOf(spec);
     const known = gone.get(name);
     gone.delete(name);

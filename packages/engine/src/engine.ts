@@ -95,9 +95,8 @@ export class Engine {
   *#flush(pending: PendingChanges): Generator<void, BodyChanges> {
     const state = this.#state;
     yield* state.collectGarbage();
-    const { configuration, edits, workloads } = pending;
-    const comparison =
-      configuration === undefined ? undefined : state.comparisonFor(configuration, edits);
+    const { configuration, workloads } = pending;
+    const comparison = configuration === undefined ? undefined : state.comparisonFor(configuration);
     if (comparison !== undefined) {
       yield* state.applyInventory(comparison);
       yield* state.fleet.applyInventory(WORKLOADS_PER_STEP);

@@ -1,4 +1,4 @@
-import type { Configuration, ConfigurationEdits, WorkloadSpec } from "@ringwall/policy";
+import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import type { SourceChange } from "./body-source.ts";
 
 /** Changes queued for the next flush, in order. Only the latest configuration is kept. */
@@ -6,12 +6,9 @@ export class PendingChanges {
   /** Each item is a workload's new spec, or the id of a removed workload. */
   readonly workloads: (WorkloadSpec | string)[] = [];
   configuration: Configuration | undefined;
-  /** The configuration's edits. Undefined if several configurations were queued. */
-  edits: ConfigurationEdits | undefined;
 
   add(change: SourceChange): void {
     if (change.kind === "configuration") {
-      this.edits = this.configuration === undefined ? change.edits : undefined;
       this.configuration = change.configuration;
     } else {
       this.workloads.push(change.kind === "removal" ? change.id : change.workload);

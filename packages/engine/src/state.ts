@@ -1,9 +1,14 @@
-import type { Configuration, ConfigurationEdits, WorkloadSpec } from "@ringwall/policy";
+import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import { WireWriter } from "@ringwall/rendered";
 import { routeName } from "@ringwall/routes";
 import { Bodies } from "./bodies/bodies.ts";
 import { PolicyClasses } from "./bodies/classes.ts";
-import { changedUnits, EMPTY_CONFIGURATION } from "./configuration-diff.ts";
+import {
+  type Comparison,
+  changedUnits,
+  compareConfigurations,
+  EMPTY_CONFIGURATION,
+} from "./configuration-diff.ts";
 import { LabelIndex } from "./labels/label-index.ts";
 import { PeerSets } from "./peers/peer-sets.ts";
 import { PeerSources } from "./peers/peer-sources.ts";
@@ -25,12 +30,6 @@ const SWEPT_PER_STEP = 500;
 
 /** Units of a configuration between two yields. */
 const UNITS_PER_STEP = 500;
-
-/** Two configurations to diff, or just the parts of them that may differ. */
-interface Comparison {
-  readonly before: Configuration;
-  readonly after: Configuration;
-}
 
 /**
  * All engine state, from labels and addresses up to rendered classes. Each component depends
@@ -80,12 +79,9 @@ export class EngineState {
     this.peers.moved(set, texts);
   }
 
-  /**
-   * Returns what to diff: `edits` if they are based on the current configuration, else everything.
-   */
-  comparisonFor(after: Configuration, edits: ConfigurationEdits | undefined): Comparison {
-    const before = this.#configuration;
-    return edits?.since === before ? edits : { before, after };
+  /** Returns the units in which `after` may differ from the current configuration. */
+  comparisonFor(after: Configuration): Comparison {
+    return compareConfigurations(this.#configuration, after);
   }
 
   /** Applies changes to inventory units. */

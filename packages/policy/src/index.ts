@@ -7,6 +7,7 @@ export {
 export { type AdmitOptions, admit, admitTree } from "./admission/admit.ts";
 export { authoredPeerFindings } from "./admission/authored-peers.ts";
 export { findInUse } from "./admission/in-use.ts";
+export { TreeValidator } from "./admission/tree-validator.ts";
 export { append } from "./append.ts";
 export { type AuthoredRule, authoredRules, type RuleList } from "./authored-rules.ts";
 export { containsCidr, isAddress, isCidr } from "./cidr.ts";
@@ -26,7 +27,7 @@ export {
   withClusterPolicies,
   withHeldPodsIsolated,
 } from "./cluster/merge.ts";
-export { decideNewPods } from "./cluster/new-pods.ts";
+export { NewPodDecider } from "./cluster/new-pods.ts";
 export {
   CLUSTER_FORMAT,
   isIntact,
@@ -45,7 +46,7 @@ export {
   joinPolicyRules,
   type PolicyRule,
 } from "./compile-ruleset.ts";
-export type { ConfigurationEdits } from "./configuration-edits.ts";
+export { diffLists } from "./diff-lists.ts";
 export {
   type AssembledConfiguration,
   assembleConfiguration,
@@ -55,6 +56,7 @@ export {
   DOCUMENT_TYPES,
   type Document,
   type DocumentKind,
+  documentPath,
   folderOf,
   isDocumentKind,
   isDocumentPath,

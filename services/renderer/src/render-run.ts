@@ -288,10 +288,9 @@ export class RenderRun {
     }
     const merged = this.#cluster.merge(state.configuration);
     const configuration = this.#registry.newPods.addTo(merged, this.#cluster.namespaces);
-    const edits = configuration === state.configuration ? state.edits : undefined;
     if (configuration !== this.#applied) {
       this.#applied = configuration;
-      this.#engine.apply([{ kind: "configuration", configuration, edits }]);
+      this.#engine.apply([{ kind: "configuration", configuration }]);
     }
     this.#engine.begin();
     let changes = this.#engine.work();

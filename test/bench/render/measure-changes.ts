@@ -20,14 +20,6 @@ const ROUTED = 100;
 const FEW = { warmUp: 1_000, samples: 3_000 };
 const MANY = { warmUp: 100, samples: 400 };
 
-const NOTHING: Configuration = {
-  rulesets: [],
-  services: [],
-  addressGroups: [],
-  routes: [],
-  inventory: [],
-};
-
 /** Returns the change for a step. Every call changes the fleet, even with the same step number. */
 type ChangeMaker = (step: number) => SourceChange;
 
@@ -150,9 +142,7 @@ class LiveEstate {
     rulesets[app] = edited;
     const configuration = { ...since, rulesets };
     this.#configuration = configuration;
-    const only = (unit: typeof ruleset) => ({ ...NOTHING, rulesets: [unit] });
-    const edits = { since, before: only(ruleset), after: only(edited) };
-    return { kind: "configuration", configuration, edits };
+    return { kind: "configuration", configuration };
   }
 
   /** Toggles whether one workload is an endpoint of the application's service. */

@@ -50,7 +50,7 @@ export function checkHistory(seed: number): void {
   const history = writer.begin();
   const edits = chance.between(2, 8);
   for (let edit = 0; edit < edits; edit++) history.push(writer.next());
-  if (chance.happens(0.5)) nameEdits(history);
+  if (chance.happens(0.5)) shareUnits(history);
   const outcomes = new Outcomes(history);
   for (const expansion of expansionsOf(history, chance)) {
     try {
@@ -61,36 +61,28 @@ export function checkHistory(seed: number): void {
   }
 }
 
-/**
- * Annotates each configuration change with its edits relative to the previous configuration. The
- * engine must ignore these hints when a reordering gives it a different predecessor, or none.
- */
-function nameEdits(history: SourceChange[]): void {
-  let since = EMPTY_STATE.configuration;
+/** Makes equal units of the configurations the same objects, which the engine skips. */
+function shareUnits(history: SourceChange[]): void {
+  const known = new Map<string, unknown>();
+  const share = <T>(units: readonly T[]): T[] =>
+    units.map((unit) => {
+      const text = JSON.stringify(unit);
+      if (!known.has(text)) known.set(text, unit);
+      return known.get(text) as T; // It has the same JSON.
+    });
   history.forEach((change, index) => {
-    if (change.kind === "configuration") {
-      const { configuration } = change;
-      const before = unitsNotIn(since, configuration);
-      const after = unitsNotIn(configuration, since);
-      history[index] = { ...change, edits: { since, before, after } };
-      since = configuration;
-    }
+    if (change.kind !== "configuration") return;
+    const { rulesets, services, addressGroups, routes, inventory } = change.configuration;
+    const configuration: Configuration = {
+      ...change.configuration,
+      rulesets: share(rulesets),
+      services: share(services),
+      addressGroups: share(addressGroups),
+      routes: share(routes),
+      inventory: share(inventory),
+    };
+    history[index] = { ...change, configuration };
   });
-}
-
-/** Returns the units of `one` that are missing or different in `other`. */
-function unitsNotIn(one: Configuration, other: Configuration): Configuration {
-  const without = <T>(units: readonly T[], others: readonly T[]) => {
-    const texts = new Set(others.map((each) => JSON.stringify(each)));
-    return units.filter((unit) => !texts.has(JSON.stringify(unit)));
-  };
-  return {
-    rulesets: without(one.rulesets, other.rulesets),
-    services: without(one.services, other.services),
-    addressGroups: without(one.addressGroups, other.addressGroups),
-    routes: without(one.routes, other.routes),
-    inventory: without(one.inventory, other.inventory),
-  };
 }
 
 function expansionsOf(history: readonly SourceChange[], chance: SeededRandom): Expansion[] {

@@ -2,9 +2,9 @@ import { renderPolicies } from "@ringwall/engine/testing";
 import { kubernetesReports, podWorkloadId } from "@ringwall/kubernetes";
 import {
   type Configuration,
-  decideNewPods,
   type InventorySpec,
   NAMESPACE_LABEL,
+  NewPodDecider,
   NODE_LABEL,
   quarantineRulesets,
   type RuleSpec,
@@ -50,6 +50,7 @@ const FOLLOWED: Configuration = {
   kubernetesPolicies: [{ name: "cluster", scope: PODS }],
 };
 
+const decideNewPods: NewPodDecider["decide"] = (...inputs) => new NewPodDecider().decide(...inputs);
 const inNamespace = (name: string) => ({ [NAMESPACE_LABEL]: [name] });
 
 function workload(
@@ -195,6 +196,63 @@ describe("the decision for new pods", () => {
     },
     60_000 + RUNS * 100,
   );
+
+  it("equals that of a fresh start after any changes", () => {
+    const step = fc.tuple(
+      fc.nat(5),
+      fc.constantFrom(0, 0, 0, 1),
+      fc.subarray(NAMESPACES),
+      fc.subarray(NAMESPACES, { minLength: 2 }),
+    );
+    const [allowing = [], holding = []] = [
+      merged({}),
+      withClusterPolicies(FOLLOWED, { index: undefined, rulesets: new Map() }),
+    ].map(({ rulesets }) => rulesets.slice(-1));
+    fc.assert(
+      fc.property(
+        named(ruleset, 4),
+        named(unit, 3),
+        fc.array(step, { minLength: 20 }),
+        (drawn, units, steps) => {
+          const pool = [...drawn, ...allowing, ...holding];
+          const present = new Set(allowing);
+          const decider = new NewPodDecider();
+          for (const [at, enforcesAll, marked, namespaces] of steps) {
+            const toggled = pool[at];
+            if (toggled !== undefined && !present.delete(toggled)) present.add(toggled);
+            const inventory = enforcesAll ? FOLLOWED.inventory : units;
+            const inputs = [
+              { ...FOLLOWED, rulesets: [...present], inventory },
+              namespaces,
+              new Set(marked),
+            ] as const;
+            expect(decider.decide(...inputs)).toEqual(decideNewPods(...inputs));
+          }
+        },
+      ),
+    );
+  });
+
+  it.each([20, 200])("reads only the rulesets of the changed one of %i namespaces", (length) => {
+    const namespaces = Array.from({ length }, (_, at) => `n${at}`);
+    const read = new Set<string>();
+    const watched = (name: string): RulesetSpec => ({
+      name,
+      rules: [],
+      get scope() {
+        read.add(name);
+        return inNamespace(name);
+      },
+    });
+    const configuration = { ...FOLLOWED, rulesets: namespaces.map(watched) };
+    const decider = new NewPodDecider();
+    decider.decide(configuration, namespaces, new Set());
+    read.clear();
+    decider.decide(configuration, namespaces, new Set(["n3"]));
+    const rulesets = configuration.rulesets.with(7, watched("n7"));
+    decider.decide({ ...configuration, rulesets }, [...namespaces], new Set(["n3"]));
+    expect([...read]).toEqual(["n3", "n7"]);
+  });
 
   const isolating = (scope: SelectorSpec): { rulesets: RulesetSpec[] } => ({
     rulesets: [{ name: "r", scope, rules: [] }],

@@ -1,6 +1,6 @@
 import { validateRoute } from "@ringwall/routes";
 import { locateFindings } from "../documents/assemble.ts";
-import { DOCUMENT_TYPES, POLICY_MODULE } from "../documents/document.ts";
+import { documentPath } from "../documents/document.ts";
 import type { ParsedTree } from "../documents/policy-tree.ts";
 import { type Finding, sortFindings } from "../finding.ts";
 import type { Configuration, TrafficRouteSpec } from "../model.ts";
@@ -11,7 +11,7 @@ import { findEmptyLists } from "./empty-lists.ts";
 import { checkEntries } from "./entries.ts";
 import { checkName, checkSelector } from "./grammar.ts";
 import { checkInventory } from "./inventory.ts";
-import { checkCidr, checkRuleset } from "./ruleset.ts";
+import { checkCidr, checkRuleset, type KnownNames } from "./ruleset.ts";
 
 /** Options of `admit`. */
 export interface AdmitOptions {
@@ -27,18 +27,31 @@ export interface AdmitOptions {
  * `routes[2]`, `inventory[1]`). If there is exactly one ruleset, its paths are relative to it.
  */
 export function admit(configuration: Configuration, options: AdmitOptions = {}): Finding[] {
+  const { services, addressGroups } = configuration;
+  const known = {
+    hasService: createNameLookup("Service", services, options.unreadable),
+    hasAddressGroup: createNameLookup("AddressGroup", addressGroups, options.unreadable),
+  };
+  return checkDocuments(configuration, known, options.fullPaths ?? false).findings;
+}
+
+/**
+ * Validates some or all documents of a configuration. `TreeValidator` passes one at a time, so it
+ * must know of every check that compares documents.
+ */
+export function checkDocuments(
+  configuration: Configuration,
+  known: KnownNames,
+  fullPaths: boolean,
+): { findings: Finding[]; ruleIds: Iterable<string> } {
   const findings: Finding[] = [];
   const note: AddFinding = (path, rule, message) => {
     findings.push({ path, rule, message });
   };
   const { rulesets, services, addressGroups, routes, inventory } = configuration;
   const { kubernetesPolicies = [], alertSinks = [], connectionTests = [] } = configuration;
-  const known = {
-    hasService: createNameLookup("Service", services, options.unreadable),
-    hasAddressGroup: createNameLookup("AddressGroup", addressGroups, options.unreadable),
-  };
   const prefixOf = (index: number) =>
-    rulesets.length === 1 && !options.fullPaths ? "" : `rulesets[${index}]`;
+    rulesets.length === 1 && !fullPaths ? "" : `rulesets[${index}]`;
   const seenIds = new Map<string, string>();
   rulesets.forEach((ruleset, index) => {
     checkRuleset(ruleset, prefixOf(index), known, seenIds, note);
@@ -74,7 +87,7 @@ export function admit(configuration: Configuration, options: AdmitOptions = {}):
   for (const [list, specs] of Object.entries<readonly Named[]>({ ...configuration })) {
     checkDuplicates(list, specs, note);
   }
-  return sortFindings(findings);
+  return { findings: sortFindings(findings), ruleIds: seenIds.keys() };
 }
 
 /** Returns a tree's parse findings and admission findings, each with file, line and path. */
@@ -92,10 +105,7 @@ function createNameLookup(
   unreadable: ReadonlySet<string> = new Set(),
 ): (name: string) => boolean {
   const names = new Set(specs.map(({ name }) => name));
-  const type = DOCUMENT_TYPES[kind];
-  return (name) =>
-    name !== "" &&
-    (names.has(name) || unreadable.has(`${POLICY_MODULE}/${type}/${name}/${type}.yaml`));
+  return (name) => name !== "" && (names.has(name) || unreadable.has(documentPath(kind, name)));
 }
 
 function checkRoute(route: TrafficRouteSpec, prefix: string, note: AddFinding): void {

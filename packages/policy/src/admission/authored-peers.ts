@@ -1,8 +1,9 @@
+import { memoize } from "@ringwall/wire";
 import { authoredRules } from "../authored-rules.ts";
 import { peerPrefixes } from "../except.ts";
 import type { Finding } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
-import type { Configuration, PeerSpec } from "../model.ts";
+import type { AddressGroupSpec, Configuration, PeerSpec, RulesetSpec } from "../model.ts";
 
 /** The first rule of a ruleset whose prefixes alone exceed the limit on peers. */
 interface OversizedRule {
@@ -29,19 +30,28 @@ export function authoredPeerFindings(after: Configuration, before?: Configuratio
 }
 
 function oversizedRules({ rulesets, addressGroups }: Configuration): Map<string, OversizedRule> {
-  const groups = new Map(addressGroups.map(({ name, cidrs }) => [name, cidrs]));
+  const oversizedRuleOf = createRuleFinder(addressGroups);
   const found = new Map<string, OversizedRule>();
-  for (const [index, ruleset] of rulesets.entries()) {
-    if (ruleset.enabled === false) continue;
-    for (const { rule, list, position } of authoredRules(ruleset)) {
-      const prefixes = rule.enabled === false ? 0 : countIfOversized(rule.peers, groups);
-      if (prefixes === 0) continue;
-      found.set(ruleset.name, { path: `rulesets[${index}].${list}[${position}].peers`, prefixes });
-      break;
-    }
-  }
+  rulesets.forEach((ruleset, index) => {
+    const rule = oversizedRuleOf(ruleset);
+    if (rule !== null)
+      found.set(ruleset.name, { ...rule, path: `rulesets[${index}].${rule.path}` });
+  });
   return found;
 }
+
+/** Counts each ruleset's prefixes once, until an address group changes. */
+const createRuleFinder = memoize((addressGroups: readonly AddressGroupSpec[]) => {
+  const groups = new Map(addressGroups.map(({ name, cidrs }) => [name, cidrs]));
+  return memoize((ruleset: RulesetSpec): OversizedRule | null => {
+    if (ruleset.enabled === false) return null;
+    for (const { rule, list, position } of authoredRules(ruleset)) {
+      const prefixes = rule.enabled === false ? 0 : countIfOversized(rule.peers, groups);
+      if (prefixes > 0) return { path: `${list}[${position}].peers`, prefixes };
+    }
+    return null;
+  });
+});
 
 /** Returns the number of distinct prefixes in `peers` if it exceeds the limit, otherwise 0. */
 function countIfOversized(

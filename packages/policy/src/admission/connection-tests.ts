@@ -10,7 +10,7 @@ export function checkConnectionTests(
   documents: readonly ConnectionTestsSpec[],
   note: AddFinding,
 ): void {
-  const count = documents.reduce((sum, { tests }) => sum + tests.length, 0);
+  const count = countTests(documents);
   if (count > LIMITS.connectionTests) {
     const message = `there are ${count} tests in all documents, but the limit is ${LIMITS.connectionTests}`;
     note("connectionTests[0].tests", "limit", message);
@@ -31,6 +31,10 @@ export function checkConnectionTests(
       checkTargets(denied, `${at}.denied`, note);
     });
   });
+}
+
+export function countTests(documents: readonly ConnectionTestsSpec[]): number {
+  return documents.reduce((sum, { tests }) => sum + tests.length, 0);
 }
 
 function checkParty({ workloads, cidr }: PartySpec, path: string, note: AddFinding): void {

@@ -1,4 +1,5 @@
 import { authoredRules } from "../authored-rules.ts";
+import { diffLists } from "../diff-lists.ts";
 import { type Finding, sortFindings } from "../finding.ts";
 import type { Configuration } from "../model.ts";
 
@@ -10,6 +11,7 @@ import type { Configuration } from "../model.ts";
 export function findInUse(before: Configuration, after: Configuration): Finding[] {
   const services = removedNames(before.services, after.services);
   const groups = removedNames(before.addressGroups, after.addressGroups);
+  if (services.size + groups.size === 0) return [];
   const findings = new Map<string, Finding>();
   const note = (what: string, user: string) => {
     if (findings.has(what)) return;
@@ -34,6 +36,7 @@ export function findInUse(before: Configuration, after: Configuration): Finding[
 
 /** Returns the names that are in `before` but not in `after`. */
 function removedNames(before: readonly { name: string }[], after: readonly { name: string }[]) {
-  const kept = new Set(after.map(({ name }) => name));
-  return new Set(before.flatMap(({ name }) => (kept.has(name) ? [] : [name])));
+  const { removed, added } = diffLists(before, after);
+  const kept = new Set(added.map(({ name }) => name));
+  return new Set(removed.flatMap(({ name }) => (kept.has(name) ? [] : [name])));
 }

@@ -8,7 +8,7 @@ import { checkEntries } from "./entries.ts";
 import { checkName, checkSelector } from "./grammar.ts";
 
 /** Lookups for the services and address groups that rules may refer to. */
-interface KnownNames {
+export interface KnownNames {
   readonly hasService: (name: string) => boolean;
   readonly hasAddressGroup: (name: string) => boolean;
 }
@@ -40,12 +40,7 @@ export function checkRuleset(
       const message = `an ordinary ruleset can only allow; set tier to admin or baseline to use ${rule.action}`;
       note(`${path}.action`, "action", message);
     }
-    if (!isStillValid(rule, known)) {
-      const findings: Parameters<AddFinding>[] = [];
-      checkRule(rule, path, known, (...finding) => findings.push(finding));
-      for (const finding of findings) note(...finding);
-      if (findings.length === 0) validRules.add(rule);
-    }
+    checkRule(rule, path, known, note);
     checkRuleId(ruleset.name, authored, prefix, seenIds, note);
   }
 }
@@ -74,20 +69,6 @@ function checkSizes(ruleset: RulesetSpec, prefix: string, note: AddFinding): voi
     const message = `${excepts} prefixes under except, but the limit is ${LIMITS.exceptsPerRuleset}`;
     note(prefix, "limit", `${message}; split the ruleset`);
   }
-}
-
-/**
- * Cache of rules that passed validation, since a commit leaves most rules unchanged. Their
- * references are still rechecked, because the commit may delete a service or address group.
- */
-const validRules = new WeakSet<RuleSpec>();
-
-function isStillValid(rule: RuleSpec, known: KnownNames): boolean {
-  return (
-    validRules.has(rule) &&
-    (rule.services ?? []).every(known.hasService) &&
-    rule.peers.every(({ addressGroup: name }) => name === undefined || known.hasAddressGroup(name))
-  );
 }
 
 function checkRule(rule: RuleSpec, path: string, known: KnownNames, note: AddFinding): void {

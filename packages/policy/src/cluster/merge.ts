@@ -1,4 +1,5 @@
 /** Merges a Kubernetes cluster's policies into the configuration. Every reader uses this merge. */
+import { memoize } from "@ringwall/wire";
 import { authoredRules } from "../authored-rules.ts";
 import { DEFAULT_PRIORITY } from "../compile-ruleset.ts";
 import { LIMITS } from "../limits.ts";
@@ -39,7 +40,27 @@ interface HoldingRuleset extends RulesetSpec {
 }
 
 /** Each cluster ruleset as limited to a document's scope; null if it selects nothing there. */
-const limited = new WeakMap<KubernetesPoliciesSpec, WeakMap<RulesetSpec, RulesetSpec | null>>();
+const limiterOf = memoize((document: KubernetesPoliciesSpec) =>
+  memoize((spec: RulesetSpec) => limitToScope(spec, document)),
+);
+
+/** The authored rulesets of a list, and the ids that their rules set explicitly. */
+const authoredPartOf = memoize((rulesets: readonly RulesetSpec[]) => {
+  const authored = rulesets.filter((spec) => !isClusterRuleset(spec));
+  const explicitIds = new Set<string>();
+  for (const spec of authored) for (const id of explicitIdsOf(spec)) explicitIds.add(id);
+  return { authored, explicitIds };
+});
+
+const explicitIdsOf = memoize((spec: RulesetSpec) =>
+  authoredRules(spec).flatMap(({ rule }) => rule.id?.toLowerCase() ?? []),
+);
+
+const ruleIdsOf = memoize((spec: RulesetSpec) =>
+  authoredRules(spec).map(({ rule, list }) => authoredRuleId(spec.name, rule, list)),
+);
+
+const rename = memoize((spec: RulesetSpec): RulesetSpec => ({ ...spec, name: `${spec.name}+` }));
 
 /** True if a configuration has a KubernetesPolicies document. */
 export function followsCluster({ kubernetesPolicies = [] }: Configuration): boolean {
@@ -56,6 +77,7 @@ export function isClusterRuleset({ name }: Pick<RulesetSpec, "name">): boolean {
  * KubernetesPolicies document, replacing those of an earlier call. Without such a document, it
  * returns `configuration` itself. If the cluster's policies are unavailable, it also adds a ruleset
  * with a `holdReasonOf`. The result is for rendering and analysis: admission would refuse it.
+ * A ruleset that did not change stays the same object, so readers find an edit with `diffLists`.
  */
 export function withClusterPolicies(
   configuration: Configuration,
@@ -64,17 +86,16 @@ export function withClusterPolicies(
   if (!followsCluster(configuration)) return configuration;
   const { rulesets, unavailable } = readClusterRulesets(stored);
   const isUpdating = stored.index?.updating === true;
-  const authored = configuration.rulesets.filter((spec) => !isClusterRuleset(spec));
-  const explicitIds = new Set(
-    authored.flatMap(authoredRules).flatMap(({ rule }) => rule.id?.toLowerCase() ?? []),
-  );
-  const added = (configuration.kubernetesPolicies ?? []).flatMap((document) => [
-    ...[...rulesets, DEFAULT_ALLOW]
-      .flatMap((spec) => limitToScope(spec, document) ?? [])
+  const { authored, explicitIds } = authoredPartOf(configuration.rulesets);
+  const added = (configuration.kubernetesPolicies ?? []).map((document) => [
+    ...rulesets
+      .concat(DEFAULT_ALLOW)
+      .map(limiterOf(document))
+      .filter((spec) => spec !== null)
       .map((spec) => withFreeRuleIds(spec, explicitIds)),
     ...(unavailable === undefined ? [] : [holdingRuleset(document, unavailable, isUpdating)]),
   ]);
-  return { ...configuration, rulesets: [...authored, ...added] };
+  return { ...configuration, rulesets: authored.concat(...added) };
 }
 
 /** Returns why the workloads in a ruleset's scope must keep their version, if they must. */
@@ -123,20 +144,16 @@ function holdingRuleset(
 }
 
 function limitToScope(spec: RulesetSpec, document: KubernetesPoliciesSpec): RulesetSpec | null {
-  const known = limited.get(document) ?? new WeakMap<RulesetSpec, RulesetSpec | null>();
-  limited.set(document, known);
-  const cached = known.get(spec);
-  if (cached !== undefined) return cached;
   const scope = intersect(spec.scope, document.scope, PODS);
   const isRanked = spec.tier === "admin" || spec.tier === "baseline";
-  const result = scope && {
-    ...spec,
-    name: `${document.name}${SEPARATOR}${spec.name}`,
-    scope,
-    ...(isRanked && { priority: PRIORITY_OFFSET + (spec.priority ?? DEFAULT_PRIORITY) }),
-  };
-  known.set(spec, result);
-  return result;
+  return (
+    scope && {
+      ...spec,
+      name: `${document.name}${SEPARATOR}${spec.name}`,
+      scope,
+      ...(isRanked && { priority: PRIORITY_OFFSET + (spec.priority ?? DEFAULT_PRIORITY) }),
+    }
+  );
 }
 
 /** Returns the selector that matches what all selectors match, or null if no value is common. */
@@ -166,8 +183,6 @@ function intersect(...selectors: readonly SelectorSpec[]): SelectorSpec | null {
  * thus displace a cluster's denial, so the cluster's ruleset is renamed, which changes its ids.
  */
 function withFreeRuleIds(spec: RulesetSpec, taken: ReadonlySet<string>): RulesetSpec {
-  const collides =
-    taken.size > 0 &&
-    authoredRules(spec).some(({ rule, list }) => taken.has(authoredRuleId(spec.name, rule, list)));
-  return collides ? withFreeRuleIds({ ...spec, name: `${spec.name}+` }, taken) : spec;
+  const collides = taken.size > 0 && ruleIdsOf(spec).some((id) => taken.has(id));
+  return collides ? withFreeRuleIds(rename(spec), taken) : spec;
 }

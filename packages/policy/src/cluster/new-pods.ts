@@ -2,6 +2,7 @@
 import { hasPositiveTerm, type SelectorTerm, selectorTerms } from "@ringwall/labels";
 import type { NewPodDecision } from "@ringwall/rendered/decide";
 import { memoize } from "@ringwall/wire";
+import { diffLists } from "../diff-lists.ts";
 import { groupBy } from "../group-by.ts";
 import type {
   Configuration,
@@ -30,48 +31,101 @@ type Coverage = "none" | "some" | "all";
 
 const termsOf = memoize(selectorTerms);
 
+/** What inventory units may do to the pods of one namespace. */
+interface InventoryEffect {
+  /** The keys of the labels that they may set. */
+  readonly keys: ReadonlySet<string>;
+  readonly enforces: boolean;
+}
+
 /**
- * Decides what nodes do with pods whose policies have not arrived.
- *
- * @param configuration The result of `withClusterPolicies`.
- * @param namespaces Those that the cluster's policies were translated for. No other can be open,
- * because a policy may select it by its labels.
- * @param enforced The namespaces of the pods that the registry marks as enforced. A new pod with the
- * same name inherits the mark.
+ * Decides what nodes do with pods whose policies have not arrived. A namespace is decided again only
+ * if the inventory, its enforcement or a ruleset that could select its pods has changed.
  */
-export function decideNewPods(
-  { rulesets, inventory }: Configuration,
-  namespaces: readonly string[],
-  enforced: ReadonlySet<string>,
-): NewPodDecision {
-  const rulesetsOf = indexByNamespace(rulesets.filter(isRelevant), ({ scope }) => scope);
-  const selectingUnitsOf = indexByNamespace(inventory, ({ selector }) => selector);
+export class NewPodDecider {
+  #rulesets: readonly RulesetSpec[] = [];
+  #inventory: readonly InventorySpec[] = [];
+  readonly #holding = new NamespaceIndex<RulesetSpec>();
+  readonly #restricting = new NamespaceIndex<RulesetSpec>();
+  readonly #allowingAll = new NamespaceIndex<RulesetSpec>();
+  #decided = new Map<string, { readonly isEnforced: boolean; readonly isOpen: boolean }>();
+
+  /**
+   * @param configuration The result of `withClusterPolicies`.
+   * @param namespaces Those that the cluster's policies were translated for. No other can be open,
+   * because a policy may select it by its labels.
+   * @param enforced The namespaces of the pods that the registry marks as enforced. A new pod with
+   * the same name inherits the mark.
+   */
+  decide(
+    { rulesets, inventory }: Configuration,
+    namespaces: readonly string[],
+    enforced: Pick<ReadonlySet<string>, "has" | "size">,
+  ): NewPodDecision {
+    const { removed, added } = diffLists(this.#rulesets, rulesets);
+    for (const spec of removed) this.#track(spec, "delete");
+    for (const spec of added) this.#track(spec, "add");
+    if (inventory !== this.#inventory) this.#decided.clear();
+    [this.#rulesets, this.#inventory] = [rulesets, inventory];
+    const { enforcesPods, effectOn } = readInventory(inventory);
+    const previous = this.#decided;
+    this.#decided = new Map();
+    const open = namespaces.filter((namespace) => {
+      const [known, isEnforced] = [previous.get(namespace), enforced.has(namespace)];
+      const isOpen =
+        known?.isEnforced === isEnforced
+          ? known.isOpen
+          : this.#isOpen(namespace, isEnforced, effectOn(namespace));
+      this.#decided.set(namespace, { isEnforced, isOpen });
+      return isOpen;
+    });
+    return {
+      enforcesPods: enforced.size > 0 || enforcesPods,
+      openNamespaces: new Set(open.slice(0, OPEN_NAMESPACES_MAX)),
+    };
+  }
+
+  #track(spec: RulesetSpec, action: "add" | "delete"): void {
+    if (!isRelevant(spec)) return;
+    const { scope, rules = [] } = spec;
+    if (holdReasonOf(spec) !== undefined) this.#holding[action](scope, spec);
+    if (mayRestrict(spec)) this.#restricting[action](scope, spec);
+    if (allowsAll(rules)) this.#allowingAll[action](scope, spec);
+    for (const namespace of namespacesOf(scope)) {
+      if (namespace === undefined) this.#decided.clear();
+      else this.#decided.delete(namespace);
+    }
+  }
+
+  #isOpen(namespace: string, isEnforced: boolean, { keys, enforces }: InventoryEffect): boolean {
+    const covers = (index: NamespaceIndex<RulesetSpec>, ...wanted: readonly Coverage[]) => {
+      for (const { scope } of index.of(namespace)) {
+        if (wanted.includes(coverageOf(scope, namespace, keys))) return true;
+      }
+      return false;
+    };
+    if (keys.has(NAMESPACE_LABEL) || covers(this.#holding, "some", "all")) return false;
+    if (!isEnforced && !enforces) return true;
+    // Inbound connections are denied by default.
+    return !covers(this.#restricting, "some", "all") && covers(this.#allowingAll, "all");
+  }
+}
+
+const readInventory = memoize((inventory: readonly InventorySpec[]) => {
+  const selectingUnits = new NamespaceIndex<InventorySpec>();
+  for (const unit of inventory) if (unit.selector) selectingUnits.add(unit.selector, unit);
   const ownUnits = groupBy(inventory, ({ workload }) => workload && idPrefix(workload));
-  const isOpen = (namespace: string): boolean => {
+  const effectOn = (namespace: string): InventoryEffect => {
     const own = ownUnits.get(idPrefix(namespace)) ?? [];
     const ownKeys = keysSetBy(own);
-    const selecting = selectingUnitsOf(namespace).filter(
+    const selecting = [...selectingUnits.of(namespace)].filter(
       ({ selector = {} }) => coverageOf(selector, namespace, ownKeys) !== "none",
     );
     const units = [...own, ...selecting];
-    const keys = keysSetBy(units);
-    if (keys.has(NAMESPACE_LABEL)) return false;
-    const mayEnforce = enforced.has(namespace) || units.some(({ mode }) => mode === "enforced");
-    let acceptsAll = !mayEnforce;
-    for (const spec of rulesetsOf(namespace)) {
-      const coverage = coverageOf(spec.scope, namespace, keys);
-      if (coverage === "none") continue;
-      if (holdReasonOf(spec) !== undefined || (mayEnforce && mayRestrict(spec))) return false;
-      // Inbound connections are denied by default.
-      acceptsAll ||= coverage === "all" && allowsAll(spec.rules ?? []);
-    }
-    return acceptsAll;
+    return { keys: keysSetBy(units), enforces: units.some(({ mode }) => mode === "enforced") };
   };
-  return {
-    enforcesPods: enforced.size > 0 || inventory.some(enforcesNamespaces),
-    openNamespaces: new Set(namespaces.filter(isOpen).slice(0, OPEN_NAMESPACES_MAX)),
-  };
-}
+  return { enforcesPods: inventory.some(enforcesNamespaces), effectOn };
+});
 
 /** A cluster's ruleset that lists pods by digest names no namespace, but its policy's main one does. */
 function isRelevant(spec: RulesetSpec): boolean {
@@ -79,22 +133,32 @@ function isRelevant(spec: RulesetSpec): boolean {
   return spec.enabled !== false && !isByDigest;
 }
 
-/** Returns a lookup that skips the items whose selector lists only other namespaces, or excludes pods. */
-function indexByNamespace<Item>(
-  items: readonly Item[],
-  selectorOf: (item: Item) => SelectorSpec | undefined,
-): (namespace: string) => Item[] {
-  const lists = new Map<string | undefined, Item[]>();
-  for (const item of items) {
-    const selector = selectorOf(item);
-    if (selector === undefined || hasNamespaceTerm(selector, "absent")) continue;
-    for (const namespace of selector[NAMESPACE_LABEL] ?? [undefined]) {
-      const list = lists.get(namespace) ?? [];
-      list.push(item);
-      lists.set(namespace, list);
+/** A lookup that skips the items whose selector lists only other namespaces, or excludes pods. */
+class NamespaceIndex<Item> {
+  readonly #items = new Map<string | undefined, Set<Item>>();
+
+  add(selector: SelectorSpec, item: Item): void {
+    for (const namespace of namespacesOf(selector)) {
+      this.#items.set(namespace, (this.#items.get(namespace) ?? new Set<Item>()).add(item));
     }
   }
-  return (namespace) => [...(lists.get(namespace) ?? []), ...(lists.get(undefined) ?? [])];
+
+  delete(selector: SelectorSpec, item: Item): void {
+    for (const namespace of namespacesOf(selector)) {
+      const items = this.#items.get(namespace);
+      if (items?.delete(item) && items.size === 0) this.#items.delete(namespace);
+    }
+  }
+
+  *of(namespace: string): Iterable<Item> {
+    yield* this.#items.get(namespace) ?? [];
+    yield* this.#items.get(undefined) ?? [];
+  }
+}
+
+/** Returns the namespaces in which a selector could match pods. `undefined` stands for all. */
+function namespacesOf(selector: SelectorSpec): readonly (string | undefined)[] {
+  return hasNamespaceTerm(selector, "absent") ? [] : (selector[NAMESPACE_LABEL] ?? [undefined]);
 }
 
 function idPrefix(id: string): string | undefined {

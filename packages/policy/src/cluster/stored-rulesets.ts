@@ -49,7 +49,9 @@ export function readClusterRulesets({ index, rulesets }: StoredClusterPolicies):
   if (index.format !== CLUSTER_FORMAT) {
     return { rulesets: [], unavailable: "this version of Ringwall cannot read them" };
   }
-  const found = index.rulesets.flatMap((digest) => decode(rulesets.get(digest)) ?? []);
+  const found = index.rulesets
+    .map((digest) => decode(rulesets.get(digest)))
+    .filter((spec) => spec !== undefined);
   const isDamaged = found.length < index.rulesets.length;
   const damage = isDamaged ? "some are missing from the registry or damaged" : undefined;
   return { rulesets: found, unavailable: index.unavailable || damage };

@@ -8,7 +8,15 @@ import type { LocatedDocument } from "./read-document.ts";
 export interface AssembledConfiguration {
   readonly configuration: Configuration;
   /** Source documents, keyed by their path in the configuration, such as `rulesets[2]`. */
-  readonly sources: ReadonlyMap<string, LocatedDocument>;
+  readonly sources: Pick<ReadonlyMap<string, LocatedDocument>, "get" | "size">;
+}
+
+/** The source documents of each list of a configuration, in the same order. */
+export type DocumentLists = Readonly<Record<keyof Configuration, readonly LocatedDocument[]>>;
+
+/** An assembled configuration to which edits can be applied. */
+export interface AssembledDocuments extends AssembledConfiguration {
+  readonly documents: DocumentLists;
 }
 
 /**
@@ -19,23 +27,52 @@ export interface AssembledConfiguration {
 export function assembleConfiguration(
   documents: readonly LocatedDocument[],
 ): AssembledConfiguration {
-  const sorted = [...documents].sort(
-    (a, b) =>
-      compareBytes(nameOf(a.document), nameOf(b.document)) ||
-      compareBytes(a.file, b.file) ||
-      (a.lines.get("") ?? 0) - (b.lines.get("") ?? 0),
-  );
-  const lists: Record<string, unknown[]> = Object.fromEntries(
-    Object.values(LISTS).map((name) => [name, []]),
-  );
-  const sources = new Map<string, LocatedDocument>();
-  for (const located of sorted) {
-    const name = LISTS[located.document.kind];
-    sources.set(`${name}[${lists[name]?.length}]`, located);
-    lists[name]?.push(located.document.spec);
+  return replaceDocuments(NO_DOCUMENTS, [], documents);
+}
+
+/** Returns the result of an edit. The lists that it does not touch stay the same objects. */
+export function replaceDocuments(
+  base: AssembledDocuments,
+  removed: readonly LocatedDocument[],
+  added: readonly LocatedDocument[],
+): AssembledDocuments {
+  const listOf = ({ document }: LocatedDocument) => LISTS[document.kind];
+  const gone = new Set(removed);
+  const documents = { ...base.documents };
+  const configuration = { ...base.configuration };
+  for (const list of new Set([...removed, ...added].map(listOf))) {
+    documents[list] = insertSorted(
+      documents[list].filter((located) => !gone.has(located)),
+      added.filter((located) => listOf(located) === list),
+    );
+    Object.assign(configuration, { [list]: documents[list].map(({ document }) => document.spec) });
   }
-  // The cast is safe because `LISTS` puts each spec in the list for its kind.
-  return { configuration: lists as unknown as Configuration, sources };
+  return { configuration, documents, sources: sourcesOf(documents) };
+}
+
+/** The sort finds the run that is already in order, and merges the additions into it. */
+function insertSorted(
+  sorted: readonly LocatedDocument[],
+  added: readonly LocatedDocument[],
+): LocatedDocument[] {
+  return sorted
+    .concat(added)
+    .sort(
+      (a, b) =>
+        compareBytes(nameOf(a.document), nameOf(b.document)) ||
+        compareBytes(a.file, b.file) ||
+        (a.lines.get("") ?? 0) - (b.lines.get("") ?? 0),
+    );
+}
+
+function sourcesOf(documents: DocumentLists): AssembledConfiguration["sources"] {
+  return {
+    size: LIST_NAMES.reduce((sum, list) => sum + documents[list].length, 0),
+    get: (path) => {
+      const list = LIST_NAMES.find((name) => path.startsWith(`${name}[`));
+      return list && documents[list][Number(path.slice(list.length + 1, -1))];
+    },
+  };
 }
 
 /** Maps each document kind to its list in a `Configuration`. */
@@ -50,6 +87,25 @@ const LISTS: Readonly<Record<DocumentKind, keyof Configuration>> = {
   ConnectionTests: "connectionTests",
 };
 
+export const LIST_NAMES: readonly (keyof Configuration)[] = Object.values(LISTS);
+
+const EMPTY_LISTS: Readonly<Record<keyof Configuration, readonly never[]>> = {
+  rulesets: [],
+  services: [],
+  addressGroups: [],
+  routes: [],
+  inventory: [],
+  kubernetesPolicies: [],
+  alertSinks: [],
+  connectionTests: [],
+};
+
+export const NO_DOCUMENTS: AssembledDocuments = {
+  configuration: EMPTY_LISTS,
+  documents: EMPTY_LISTS,
+  sources: new Map(),
+};
+
 const DOCUMENT_PATH = /^([a-zA-Z]+\[\d+\])\.?(.*)$/s;
 
 /**
@@ -58,7 +114,7 @@ const DOCUMENT_PATH = /^([a-zA-Z]+\[\d+\])\.?(.*)$/s;
  */
 export function locateFindings(
   findings: readonly Finding[],
-  sources: ReadonlyMap<string, LocatedDocument>,
+  sources: AssembledConfiguration["sources"],
 ): Finding[] {
   return findings.map((finding) => {
     const match = DOCUMENT_PATH.exec(finding.path);

@@ -71,8 +71,12 @@ export function nameOf(document: Document): string {
 
 /** Path of a document in a layer, `policy/<type>/<name>/<type>.yaml`. */
 export function pathOf(document: Document): string {
-  const { kind } = document;
-  return `${folderOf(kind)}/${nameOf(document)}/${DOCUMENT_TYPES[kind]}.yaml`;
+  return documentPath(document.kind, nameOf(document));
+}
+
+/** Path that a document with this kind and name would have. */
+export function documentPath(kind: DocumentKind, name: string): string {
+  return `${folderOf(kind)}/${name}/${DOCUMENT_TYPES[kind]}.yaml`;
 }
 
 /** Parses a tree path into kind and name. Undefined if it is not a valid document path. */

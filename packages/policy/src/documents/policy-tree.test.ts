@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { admitTree } from "../admission/admit.ts";
+import { diffLists } from "../diff-lists.ts";
 import { PolicyTree, readTree, type TreeFile } from "./policy-tree.ts";
 
 const service = (name: string, port = 5432) =>
@@ -39,27 +40,25 @@ describe("PolicyTree", () => {
     expect(configuration.services).toEqual([]);
   });
 
-  it("reports the documents changed since the previous read, before and after", () => {
+  it("keeps unchanged documents and lists as the same objects", () => {
     const path = (name: string) => `policy/service/${name}/service.yaml`;
     const tree = new PolicyTree();
     for (const name of ["kept", "edited", "gone", "overlaid"]) {
       tree.put("core", path(name), service(name, 1));
     }
     const first = tree.effective();
-    expect(first.edits).toBeUndefined();
     tree.put("core", path("edited"), service("edited", 2));
     tree.put("core", path("edited"), service("edited", 3));
     tree.remove("core", path("gone"));
     tree.put("core", path("came"), service("came", 1));
     tree.put("environment", path("overlaid"), service("overlaid", 4));
-    const { edits } = tree.effective();
-    const ports = (configuration = first.configuration) =>
-      configuration.services.map(({ name, entries }) => `${name} ${entries[0]?.ports}`);
-    expect(edits?.since).toBe(first.configuration);
-    expect(ports(edits?.before)).toEqual(["edited 1", "gone 1", "overlaid 1"]);
-    expect(ports(edits?.after)).toEqual(["came 1", "edited 3", "overlaid 4"]);
-    const { edits: none } = tree.effective();
-    expect([ports(none?.before), ports(none?.after)]).toEqual([[], []]);
+    const { services } = tree.effective().configuration;
+    const { removed, added } = diffLists(first.configuration.services, services);
+    const ports = (some: typeof services) =>
+      some.map(({ name, entries }) => `${name} ${entries[0]?.ports}`);
+    expect(ports(removed)).toEqual(["edited 1", "gone 1", "overlaid 1"]);
+    expect(ports(added)).toEqual(["came 1", "edited 3", "overlaid 4"]);
+    expect(tree.effective().configuration.services).toBe(services);
   });
 
   it("does not depend on the order of files", () => {

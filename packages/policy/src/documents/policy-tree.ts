@@ -1,9 +1,7 @@
 import { compareBytes } from "@ringwall/byte-order";
-import type { ConfigurationEdits } from "../configuration-edits.ts";
 import type { Finding } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
-import type { Configuration } from "../model.ts";
-import { type AssembledConfiguration, assembleConfiguration } from "./assemble.ts";
+import { type AssembledDocuments, NO_DOCUMENTS, replaceDocuments } from "./assemble.ts";
 import { isDocumentPath, POLICY_MODULE, pathOf, readPath } from "./document.ts";
 import { type LocatedDocument, readDocument } from "./read-document.ts";
 
@@ -18,12 +16,10 @@ export interface TreeFile {
 }
 
 /** The effective configuration of a tree, after its layers are merged. */
-export interface ParsedTree extends AssembledConfiguration {
+export interface ParsedTree extends AssembledDocuments {
   readonly findings: readonly Finding[];
   /** Paths of unreadable documents, so that admission does not also report them as missing. */
   readonly unreadable: ReadonlySet<string>;
-  /** Changes since the previous `effective()` call. Undefined for the first call. */
-  readonly edits: ConfigurationEdits | undefined;
 }
 
 interface TreeEntry {
@@ -41,8 +37,10 @@ export class PolicyTree {
     environment: new Map(),
   };
   /** The last effective configuration. `#previousDocuments` has its documents at paths changed since. */
-  #last: Configuration | undefined;
-  #previousDocuments = new Map<string, LocatedDocument | undefined>();
+  #last: AssembledDocuments = NO_DOCUMENTS;
+  readonly #previousDocuments = new Map<string, LocatedDocument | undefined>();
+  /** The effective files that have findings, by path. */
+  readonly #withFindings = new Map<string, TreeEntry>();
 
   /** Number of files over both layers. */
   get size(): number {
@@ -71,54 +69,45 @@ export class PolicyTree {
 
   /** The effective configuration with the findings of every effective file. */
   effective(): ParsedTree {
-    const { core, environment } = this.#layers;
-    const documents: LocatedDocument[] = [];
+    this.#applyChanges();
     const findings: Finding[] = [];
     const unreadable = new Set<string>();
-    for (const [path, entry] of [...environment, ...core]) {
-      if (environment.has(path) && environment.get(path) !== entry) continue;
+    for (const [path, entry] of this.#withFindings) {
       for (const finding of entry.findings) findings.push(finding);
-      if (entry.located !== undefined) {
-        documents.push(entry.located);
-      } else if (entry.findings.length > 0) {
-        unreadable.add(path);
-      }
+      if (entry.located === undefined) unreadable.add(path);
     }
     if (this.size > LIMITS.treeFiles) {
       const message = `the tree has ${this.size} files, but the limit is ${LIMITS.treeFiles}`;
       findings.push({ path: "", rule: "limit", message });
     }
     findings.sort((a, b) => compareBytes(a.file ?? "", b.file ?? ""));
-    const assembled = assembleConfiguration(documents);
-    const edits = this.#takeEdits(assembled.configuration);
-    return { ...assembled, findings, unreadable, edits };
+    return { ...this.#last, findings, unreadable };
   }
 
   #touch(path: string): void {
-    if (this.#last !== undefined && !this.#previousDocuments.has(path)) {
-      this.#previousDocuments.set(path, this.#documentAt(path));
+    if (!this.#previousDocuments.has(path)) {
+      this.#previousDocuments.set(path, this.#entryAt(path)?.located);
     }
   }
 
-  #takeEdits(configuration: Configuration): ConfigurationEdits | undefined {
-    const since = this.#last;
-    const formers = this.#previousDocuments;
-    this.#last = configuration;
-    this.#previousDocuments = new Map();
-    if (since === undefined) return undefined;
-    const before = [...formers.values()].flatMap((located) => located ?? []);
-    const after = [...formers.keys()].flatMap((path) => this.#documentAt(path) ?? []);
-    return {
-      since,
-      before: assembleConfiguration(before).configuration,
-      after: assembleConfiguration(after).configuration,
-    };
+  #applyChanges(): void {
+    const removed: LocatedDocument[] = [];
+    const added: LocatedDocument[] = [];
+    for (const [path, previous] of this.#previousDocuments) {
+      const entry = this.#entryAt(path);
+      if (entry !== undefined && entry.findings.length > 0) this.#withFindings.set(path, entry);
+      else this.#withFindings.delete(path);
+      if (previous !== undefined) removed.push(previous);
+      if (entry?.located !== undefined) added.push(entry.located);
+    }
+    this.#previousDocuments.clear();
+    this.#last = replaceDocuments(this.#last, removed, added);
   }
 
-  /** The effective document at a path. */
-  #documentAt(path: string): LocatedDocument | undefined {
+  /** The effective file at a path. */
+  #entryAt(path: string): TreeEntry | undefined {
     const { core, environment } = this.#layers;
-    return (environment.get(path) ?? core.get(path))?.located;
+    return environment.get(path) ?? core.get(path);
   }
 }
 

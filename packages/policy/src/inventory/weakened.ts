@@ -24,7 +24,10 @@ export function modeChange(
   after: Configuration,
   workloads: Iterable<WorkloadSpec>,
 ): ModeChange {
-  if (JSON.stringify(before.inventory) === JSON.stringify(after.inventory)) {
+  if (
+    before.inventory === after.inventory ||
+    JSON.stringify(before.inventory) === JSON.stringify(after.inventory)
+  ) {
     return { weakened: [], kept: [] };
   }
   const weakened: string[] = [];

@@ -1,7 +1,7 @@
 import {
   type Configuration,
-  decideNewPods,
   NAMESPACE_LABEL,
+  NewPodDecider,
   NODE_LABEL,
   type WorkloadSpec,
   withNewPodDecision,
@@ -18,7 +18,9 @@ export class NewPodInput {
   #nodes = 0;
   /** The number of pods that are marked as enforced, by namespace. */
   readonly #enforced = new Map<string, number>();
+  readonly #decider = new NewPodDecider();
   #last: Decided | undefined;
+  #hasEnforcementChanged = false;
 
   /** Records that a workload has appeared, changed or gone. */
   workloadChanged(before: WorkloadSpec | undefined, after: WorkloadSpec | undefined): void {
@@ -30,9 +32,15 @@ export class NewPodInput {
   /** Returns the configuration with the decision. It is the same object until an input changes. */
   addTo(merged: Configuration, namespaces: readonly string[] | undefined): Configuration {
     if (this.#nodes === 0) return merged;
-    if (this.#last?.merged !== merged || this.#last.namespaces !== namespaces) {
-      const decision = decideNewPods(merged, namespaces ?? [], new Set(this.#enforced.keys()));
-      this.#last = { merged, namespaces, result: withNewPodDecision(merged, decision) };
+    if (
+      this.#hasEnforcementChanged ||
+      this.#last?.merged !== merged ||
+      this.#last.namespaces !== namespaces
+    ) {
+      const decision = this.#decider.decide(merged, namespaces ?? [], this.#enforced);
+      const result = withNewPodDecision(merged, decision, this.#last?.result);
+      this.#last = { merged, namespaces, result };
+      this.#hasEnforcementChanged = false;
     }
     return this.#last.result;
   }
@@ -45,6 +53,6 @@ export class NewPodInput {
     const count = (this.#enforced.get(namespace) ?? 0) + step;
     if (count === 0) this.#enforced.delete(namespace);
     else this.#enforced.set(namespace, count);
-    if (this.#enforced.size !== size) this.#last = undefined;
+    if (this.#enforced.size !== size) this.#hasEnforcementChanged = true;
   }
 }

@@ -321,6 +321,7 @@ export class Committer {
     const { config } = context;
     const own = sampledTrace(origin.trace, context.traceRatio, context.moment().random);
     const record = create(ConfigRecordSchema, { record: { case: "commit", value: commit } });
+    this.#deps.head.propose(toHex(commit.id), admitted);
     const sequence = yield* append({
       stream: "CONFIG",
       subject: context.names.configCommit,
@@ -336,7 +337,6 @@ export class Committer {
       const detail = `CONFIG was rolled back: its record ${sequence} does not follow the head`;
       throw new EffectFailed("append", "fence-lost", detail);
     }
-    this.#deps.head.setAdmitted(toHex(commit.id), admitted);
     if (own !== undefined) this.#span(commit, sequence, origin, own);
     context.outbox.count("ringwall_commits_total");
     context.outbox.log(

@@ -9,9 +9,8 @@ import type { Admission, BlobSource, HeadTree } from "@ringwall/config-tree";
 import {
   authoredRules,
   type Configuration,
-  DOCUMENT_TYPES,
   type DocumentKind,
-  folderOf,
+  documentPath,
   type RulesetSpec,
   readPath,
   readTree,
@@ -163,8 +162,4 @@ function addRulesets(guardrails: Guardrails, rulesets: readonly RulesetSpec[]): 
       }
     }
   }
-}
-
-function documentPath(kind: DocumentKind, name: string): string {
-  return `${folderOf(kind)}/${name}/${DOCUMENT_TYPES[kind]}.yaml`;
 }

@@ -38,8 +38,11 @@ export function checkRestorable(
   weakens: readonly string[],
 ): void {
   const named = new Set(weakens);
-  const lost = effectiveWorkloads(before, fleet)
-    .filter(({ workload, declaredMode }) => named.has(workload.id) && declaredMode !== "enforced")
+  const lost = effectiveWorkloads(
+    before,
+    fleet.filter(({ id }) => named.has(id)),
+  )
+    .filter(({ declaredMode }) => declaredMode !== "enforced")
     .filter(({ workload }) => workload.enforced)
     .map(({ workload }) => workload.id);
   if (lost.length > 0) {

@@ -29,6 +29,14 @@ export { CLOCK_SKEW_MS, TakeoverHistory } from "./registry/takeover-history.ts";
 export { BatchAssembler, type CompleteBatch } from "./rendered/batch-assembler.ts";
 export { type BatchContent, encodeBatch } from "./rendered/render-batches.ts";
 export { UnchangedLog } from "./rendered/unchanged.ts";
+export { parseStatusKey, STATUS_FORMAT } from "./status/status-key.ts";
+export {
+  type AgentLink,
+  flowsUntilS,
+  type StatusRow,
+  type StoredStatusPage,
+} from "./status/status-row.ts";
+export { StatusView } from "./status/status-view.ts";
 export * from "./streams.ts";
 export { encodeCheckpointParts } from "./versions/checkpoint-parts.ts";
 export {

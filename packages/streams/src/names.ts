@@ -72,6 +72,8 @@ export function names(prefix: string = DEFAULT_PREFIX) {
     /** Subject of the OWNERS key under which the registrar reports a mass expiry freeze. */
     leaseFreeze: `${bucket("OWNERS")}.lease-freeze`,
     status: (gateway: string, page: number) => `${bucket("STATUS")}.${gateway}.${page}`,
+    guestStatus: (gateway: string, position: number) =>
+      `${bucket("STATUS")}.${gateway}.g${position}`,
     statusAll: `${bucket("STATUS")}.>`,
     /** `<prefix>.api.<noun>.<verb>[.<partition>]` */
     api: request("api"),

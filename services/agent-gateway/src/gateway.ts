@@ -27,9 +27,11 @@ import { JoinProxy } from "./session/join-proxy.ts";
 import { LivenessMonitor } from "./session/liveness-monitor.ts";
 import { LogChanges } from "./session/log-changes.ts";
 import { createSessions, type Sessions } from "./session/sessions.ts";
+import { DeliveryStates } from "./status/delivery-states.ts";
 import { createHeadLookup } from "./status/head-view.ts";
-import { StatusPageWriter } from "./status/page-writer.ts";
 import { StatusQueries } from "./status/queries.ts";
+import { StatusIndex } from "./status/status-index.ts";
+import { StatusWriter } from "./status/status-writer.ts";
 import { VersionEvents } from "./watch/version-events.ts";
 
 /** Creates a gateway's reducer. Any number of gateways can serve one control plane. */
@@ -44,6 +46,7 @@ class Gateway implements ServiceReducer {
   readonly #context: GatewayContext;
   readonly #logs: Logs;
   readonly #sessions: Sessions;
+  readonly #index: StatusIndex;
   readonly #events: VersionEvents;
   readonly #hellos: HelloListener;
   readonly #operations: Operations;
@@ -70,7 +73,15 @@ class Gateway implements ServiceReducer {
       isAwaited: (digest) => sessions.reconciler.awaits(digest),
     });
     const heads = createHeadLookup(logs, content.bodies);
-    const pages = new StatusPageWriter(context, heads);
+    const pages: StatusWriter = new StatusWriter({
+      context,
+      heads,
+      guest: (workload) => sessions.guests.listed.get(workload),
+      changed: (workload) => {
+        index.touch(workload);
+        gauges.recount(workload);
+      },
+    });
     const events = new VersionEvents(context, content);
     const watch = new GatewayFailureDetector(instance);
     const others: OtherGateways = new OtherGateways(context, logs, {
@@ -81,18 +92,26 @@ class Gateway implements ServiceReducer {
         if (withPolicy !== undefined) logs.noteAgentPolicy(withPolicy.status.workload);
       },
       onListing: (guest) => sessions.guests.reevaluate(guest),
-      lost: () => pages.touchAll(),
+      onRow: (workload) => index.touch(workload),
+      onSilence: (host) => index.touchWithGuests(host),
+      onOwnLogPage: (position) => pages.guestLog.noteStored(position),
+      lost: () => pages.rewrite(),
     });
     const sessions = createSessions(context, logs, content, pages, others);
-    const changes = new LogChanges({ context, logs, events, ...sessions });
+    const states = new DeliveryStates({ context, logs, others, heads, ...sessions });
+    const index: StatusIndex = new StatusIndex(context, logs, states);
+    const gauges = new Gauges({ context, logs, content, ...sessions });
+    const { oldReaders } = pages;
+    const changes = new LogChanges({ context, logs, index, events, ...sessions });
     const authorizer = new AgentAuthorizer(context, logs.registry);
     const inbox = new AgentInbox({ context, logs, authorizer, others, events, ...sessions });
     const unanswered = new UnansweredHellos();
-    const queries = new StatusQueries({ context, logs, others, heads, ...sessions });
+    const queries = new StatusQueries({ logs, states, index });
     this.#operations = createOperations(context, queries, events);
     this.#context = context;
     this.#logs = logs;
     this.#sessions = sessions;
+    this.#index = index;
     this.#events = events;
     this.#hellos = new HelloListener({ context, logs, authorizer, inbox, watch, unanswered });
     this.#components = [
@@ -101,12 +120,13 @@ class Gateway implements ServiceReducer {
       pages,
       others,
       inbox,
-      new GatewayInbox({ context, logs, others, watch, unanswered, ...sessions }),
+      new GatewayInbox({ context, logs, others, oldReaders, watch, unanswered, ...sessions }),
       this.#hellos,
       new JoinProxy(context),
       new LivenessMonitor(context, logs, sessions),
       events.server,
-      new Gauges({ context, logs, content, ...sessions }),
+      index,
+      gauges,
     ];
   }
 
@@ -121,6 +141,7 @@ class Gateway implements ServiceReducer {
     const { loading, held } = this.#logs;
     // Serve operations only once the logs are fully read, or the answers would miss versions.
     if (loading === "") this.#operations.open();
+    else this.#index.invalidate();
     outbox.setReadiness(loading || (held && `held: ${held}`));
     return outbox.takeEffects();
   }

@@ -3,6 +3,7 @@ import type { PolicyCaches } from "./content/policy-caches.ts";
 import type { GatewayContext } from "./context.ts";
 import type { Logs } from "./logs/logs.ts";
 import type { Sessions } from "./session/sessions.ts";
+import { Tally } from "./status/tally.ts";
 
 const STATES = [
   ["synced", AgentState.SYNCED],
@@ -24,6 +25,8 @@ interface GaugesDeps extends Sessions {
 /** Publishes the gateway's gauges: agents by state, pending work and cache sizes. */
 export class Gauges {
   readonly #deps: GaugesDeps;
+  readonly #guestStates = new Tally<AgentState>();
+  readonly #notEnforced = new Set<string>();
 
   constructor(deps: GaugesDeps) {
     this.#deps = deps;
@@ -34,8 +37,16 @@ export class Gauges {
     this.#deps.context.tasks.every(MEASURE_MS, () => this.#measure());
   }
 
+  /** Updates the counts of guests after a member was added, changed or removed. */
+  recount(workload: string): void {
+    const status = this.#deps.guests.get(workload)?.status;
+    this.#guestStates.set(workload, status?.state);
+    if (status?.isEnforceable === false) this.#notEnforced.add(workload);
+    else this.#notEnforced.delete(workload);
+  }
+
   #measure(): void {
-    const { logs, content, table, guests, reports } = this.#deps;
+    const { logs, content, table, reports } = this.#deps;
     const { outbox } = this.#deps.context;
     const counts = new Map<AgentState, number>();
     let pending = 0;
@@ -45,16 +56,9 @@ export class Gauges {
       pending += sync.pending.length;
       if (status.hasDuplicate) duplicates += 1;
     }
-    const guestCounts = new Map<AgentState, number>();
-    let notEnforced = 0;
-    for (const { status, presence } of guests.listed.values()) {
-      if (!presence.isOpen) continue;
-      guestCounts.set(status.state, (guestCounts.get(status.state) ?? 0) + 1);
-      if (!status.isEnforceable) notEnforced += 1;
-    }
-    outbox.gauge("ringwall_guests_not_enforced", notEnforced);
+    outbox.gauge("ringwall_guests_not_enforced", this.#notEnforced.size);
     for (const [state, value] of STATES) {
-      outbox.gauge("ringwall_guests", guestCounts.get(value) ?? 0, { state });
+      outbox.gauge("ringwall_guests", this.#guestStates.count(value), { state });
       outbox.gauge("ringwall_agents", counts.get(value) ?? 0, { state });
     }
     const { objects, bodies, deltas, sets } = content;

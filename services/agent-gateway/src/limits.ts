@@ -57,6 +57,12 @@ export const MAX_PARKED_DIGESTS = 8;
 /** Maximum number of workloads on one STATUS page. */
 export const PAGE_SIZE = 256;
 
+/** Interval at which the rows of hosts are rewritten in STATUS. */
+export const STATUS_REFRESH_MS = 10_000;
+
+/** How long the marker of a deleted STATUS page is kept. */
+export const PURGE_MARKER_TTL = "5m";
+
 /** Maximum length of the `detail` text in STATUS, in characters. */
 export const DETAIL_LIMIT = 256;
 

@@ -1,8 +1,10 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import { STATUS_FORMAT } from "@ringwall/streams";
 import { readMessage, type SessionTaken, SessionTakenSchema } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Sessions } from "../session/sessions.ts";
+import type { OldReaders } from "../status/old-readers.ts";
 import type { GatewayFailureDetector } from "./failure-detector.ts";
 import type { OtherGateways } from "./other-gateways.ts";
 import type { UnansweredHellos } from "./unanswered-hellos.ts";
@@ -14,6 +16,7 @@ interface GatewayInboxDeps extends Sessions {
   readonly context: GatewayContext;
   readonly logs: Logs;
   readonly others: OtherGateways;
+  readonly oldReaders: OldReaders;
   readonly watch: GatewayFailureDetector;
   readonly unanswered: UnansweredHellos;
 }
@@ -40,7 +43,7 @@ export class GatewayInbox {
    */
   #sendBeacon(): void {
     const { outbox, names, instance } = this.#deps.context;
-    const sign = create(SessionTakenSchema, { gateway: instance });
+    const sign = create(SessionTakenSchema, { gateway: instance, statusFormat: STATUS_FORMAT });
     const payload = toBinary(SessionTakenSchema, sign);
     outbox.add({ kind: "publish", subject: names.gatewaySession, payload });
   }
@@ -53,6 +56,7 @@ export class GatewayInbox {
       return;
     }
     if (taken.workload === "") {
+      this.#deps.oldReaders.noteReader(taken.statusFormat);
       this.#handleBeacon(taken.gateway);
       return;
     }
@@ -96,8 +100,8 @@ export class GatewayInbox {
     for (const gone of watch.recordBeacon(gateway, context.moment().monotonicMs)) {
       context.outbox.count("ringwall_gateways_gone_total");
       const sessions = this.#unlisted.take(gone);
-      for (const [workload, { session, host }] of others.entriesOf(gone)) {
-        if (host === "" && !sessions.has(workload)) sessions.set(workload, session);
+      for (const [workload, session] of others.sessionsOf(gone)) {
+        if (!sessions.has(workload)) sessions.set(workload, session);
       }
       for (const [workload, session] of sessions) {
         if (table.get(workload) === undefined) {

@@ -1,21 +1,24 @@
 import { attempt, type StoredRecord } from "@ringwall/actor";
-import { append, purgeHeaders, readStatusPage } from "@ringwall/streams";
 import {
-  AgentState,
-  decodeReason,
-  EnforcementMode,
-  StatusReason,
-  toHex,
-  type WorkloadStatus,
-} from "@ringwall/wire";
+  type AgentLink,
+  append,
+  flowsUntilS,
+  parseStatusKey,
+  purgeHeaders,
+  readStatusPage,
+  type StatusRow,
+  StatusView,
+  type StoredStatusPage,
+} from "@ringwall/streams";
+import { AgentState, type WorkloadStatus } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import { ListingIndex } from "../guests/listing-index.ts";
-import { DEAD_INTERVALS } from "../limits.ts";
+import { DEAD_INTERVALS, PURGE_MARKER_TTL } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 
 const NO_DIGESTS: readonly string[] = [];
 
-/** A page that is not rewritten for this long belongs to a dead gateway and is purged. */
+/** A gateway that writes nothing for this long is dead, and its pages are purged. */
 const DEAD_PAGE_MS = 24 * 3600 * 1000;
 
 /** Added to the agents' silence timeout, because another gateway's page can be this stale. */
@@ -23,71 +26,47 @@ const PAGE_SLACK_MS = 12_000;
 
 /** Interval at which decoded pages are dropped from memory. */
 const DECODED_PAGE_TTL_MS = 5000;
+const SILENCE_CHECK_INTERVAL_MS = 1000;
 const CLEANUP_INTERVAL_MS = 10 * 60_000;
 
 /** Callbacks for changes in STATUS. */
 interface OtherGatewaysEvents {
   /** Called when another gateway has written a page. */
   readonly onPage: (gateway: string, listed: readonly StatusUpdate[]) => void;
+  /** Called when a workload's row may have changed. */
+  readonly onRow: (workload: string) => void;
+  /** Called when a host's agent has fallen silent or is back, which affects its guests too. */
+  readonly onSilence: (host: string) => void;
+  /** Called for each page of a guest log under this gateway's own name. */
+  readonly onOwnLogPage: (position: number) => void;
   /** Called when a host on another gateway may have started or stopped listing a foreign guest. */
   readonly onListing: (guest: string) => void;
   /** Called when STATUS was recreated or rolled back, which loses this gateway's pages. */
   readonly lost: () => void;
 }
 
-/** The frequently needed fields of a workload's status, as reported by another gateway. */
-export interface ListedAgent {
-  readonly page: string;
-  readonly session: number;
-  /** The host of a guest; empty for any other workload. */
-  readonly host: string;
-  readonly parked: readonly string[];
-  readonly state: AgentState;
-  readonly reason: StatusReason;
-  /** Empty if synced. */
-  readonly detail: string;
-  readonly ackedVersion: number;
-  /** False if a guest's own host does not enforce it. */
-  readonly isEnforceable: boolean;
-  /** How long the agent had been silent when the page was written. */
-  readonly silentMs: number;
-}
-
 /** A workload's status on a newly read page, with its previous entry. */
 export interface StatusUpdate {
   readonly status: WorkloadStatus;
-  readonly former: ListedAgent | undefined;
+  readonly former: StatusRow | undefined;
 }
 
-interface CachedPage {
-  readonly payload: Uint8Array;
-  readonly ids: readonly string[];
-  /** Estimated time at which the page was written, on this process's monotonic clock. */
-  readonly writtenMs: number;
-  /** The decoded page, cached briefly for repeated queries. */
-  decoded: ReadonlyMap<string, WorkloadStatus> | undefined;
-}
-
-/**
- * A view of the other gateways' STATUS pages. Pages stay encoded; only the fields that determine a
- * workload's state are indexed.
- */
+/** The workloads that the other gateways list in STATUS, and whether their agents are alive. */
 export class OtherGateways {
-  /** The foreign guests that the hosts in `entries` list. */
+  /** The foreign guests that the other gateways' hosts list. */
   readonly listings = new ListingIndex();
   readonly #context: GatewayContext;
   readonly #logs: Logs;
   readonly #events: OtherGatewaysEvents;
-  /** The common prefix of STATUS subjects. */
-  readonly #prefix: string;
-  readonly #pages = new Map<string, CachedPage>();
-  readonly #entries = new Map<string, ListedAgent>();
+  readonly #view = new StatusView();
+  readonly #silent = new WeakSet<AgentLink>();
+  /** Decoded pages, cached briefly for repeated queries. */
+  readonly #decoded = new Map<StoredStatusPage, ReadonlyMap<string, WorkloadStatus>>();
 
   constructor(context: GatewayContext, logs: Logs, events: OtherGatewaysEvents) {
     this.#context = context;
     this.#logs = logs;
     this.#events = events;
-    this.#prefix = context.names.statusAll.slice(0, -1);
   }
 
   /** Starts following STATUS. */
@@ -101,88 +80,96 @@ export class OtherGateways {
     this.#logs.read(what, "STATUS", {
       record: (record) => this.#handlePage(record),
       lost: () => {
-        this.#pages.clear();
-        this.#entries.clear();
+        this.#view.clear();
         this.listings.clear();
         this.#events.lost();
       },
     });
-    tasks.every(DECODED_PAGE_TTL_MS, () => this.#dropDecodedPages());
+    tasks.every(DECODED_PAGE_TTL_MS, () => this.#decoded.clear());
+    tasks.every(SILENCE_CHECK_INTERVAL_MS, () => {
+      for (const link of this.#view.links) if (!this.#silent.has(link)) this.#checkSilence(link);
+    });
     tasks.every(CLEANUP_INTERVAL_MS, () => this.#purgeDeadPages());
   }
 
-  /** The entries of all other gateways, by workload. */
-  get entries(): ReadonlyMap<string, ListedAgent> {
-    return this.#entries;
+  /** Includes every workload that has a row. */
+  get workloads(): Iterable<string> {
+    return this.#view.workloads;
   }
 
-  /** Yields the workloads that a gateway lists, except those that another one has taken over. */
-  *entriesOf(gateway: string): Iterable<readonly [string, ListedAgent]> {
-    for (const [key, page] of this.#pages) {
-      if (key.startsWith(`${gateway}.`)) {
-        for (const id of page.ids) {
-          const entry = this.#entries.get(id);
-          if (entry?.page === key) yield [id, entry];
-        }
-      }
+  /** Returns the row of a workload's latest session on another gateway. */
+  get(workload: string): StatusRow | undefined {
+    return this.#view.get(workload);
+  }
+
+  /** Yields a gateway's hosts and session numbers, except those that another one has taken over. */
+  *sessionsOf(gateway: string): Iterable<readonly [string, number]> {
+    for (const { workload } of this.#view.links) {
+      const row = this.get(workload);
+      if (row?.page.gateway === gateway && row.host === "") yield [workload, row.session];
     }
   }
 
   #handlePage(record: StoredRecord): void {
-    const key = record.subject.slice(this.#prefix.length);
-    const [gateway = "", page = ""] = key.split(".");
-    if (gateway === this.#context.instance || page === "") return;
-    const read = record.payload.length === 0 ? undefined : readStatusPage(record);
-    const listed = (read?.workloads ?? []).map((status) => ({
-      status,
-      former: this.#entries.get(status.workload),
-    }));
-    this.#drop(key);
-    if (read === undefined) return;
-    const ids: string[] = [];
-    for (const status of read.workloads) {
-      const session = Number(status.session);
-      if ((this.#entries.get(status.workload)?.session ?? -1) <= session) {
-        this.#entries.set(status.workload, entryOf(key, status, read.seenUnixMs));
-        this.#setListings(status.workload, status.foreignGuests);
-        ids.push(status.workload);
-      }
+    const { gateway, logPosition } = parseStatusKey(record.subject);
+    if (gateway === this.#context.instance) {
+      if (logPosition > 0 && record.payload.length > 0) this.#events.onOwnLogPage(logPosition);
+      return;
     }
-    const { monotonicMs, wallMs } = this.#context.moment();
-    const writtenMs = monotonicMs - Math.max(0, wallMs - record.timeUnixMs);
-    const payload = new Uint8Array(record.payload);
-    this.#pages.set(key, { payload, ids, writtenMs, decoded: undefined });
-    this.#events.onPage(read.gateway, listed);
+    this.#view.add(record, this.#context.moment());
+    const change = this.#view.applyNext();
+    if (change === undefined) return;
+    const { page, former } = change;
+    for (const workload of former.keys()) {
+      const row = this.get(workload);
+      if (row !== undefined) this.#checkSilence(row.link);
+      const listings = row?.hasForeignGuests ? this.status(workload)?.foreignGuests : undefined;
+      this.#setListings(workload, listings ?? []);
+      this.#events.onRow(workload);
+    }
+    if (page === undefined) return;
+    const listed = page.workloads.map((status) => ({
+      status,
+      former: former.get(status.workload),
+    }));
+    this.#events.onPage(page.gateway, listed);
+  }
+
+  #checkSilence(link: AgentLink): void {
+    const { heartbeatMs, stalls, moment } = this.#context;
+    const timeoutMs = heartbeatMs * DEAD_INTERVALS + PAGE_SLACK_MS;
+    const isSilent = this.silentMs({ link }) > stalls.extend(timeoutMs, moment().monotonicMs);
+    if (isSilent === this.#silent.has(link)) return;
+    if (isSilent) this.#silent.add(link);
+    else this.#silent.delete(link);
+    this.#events.onSilence(link.workload);
   }
 
   /** Returns the workload's highest session number on another gateway, or 0 if there is none. */
   sessionOf(workload: string): number {
-    return this.#entries.get(workload)?.session ?? 0;
+    return this.get(workload)?.session ?? 0;
   }
 
   /**
    * Returns the digests of the bodies that another gateway lists as parked (refused by the host).
    */
   parkedOf(workload: string): readonly string[] {
-    return this.#entries.get(workload)?.parked ?? NO_DIGESTS;
+    return this.get(workload)?.parked ?? NO_DIGESTS;
   }
 
   /** Returns the time since the entry's gateway last received a message from the agent. */
-  silentMs(entry: ListedAgent): number {
-    const writtenMs = this.#pages.get(entry.page)?.writtenMs ?? Number.NEGATIVE_INFINITY;
-    return entry.silentMs + this.#context.moment().monotonicMs - writtenMs;
+  silentMs({ link }: Pick<StatusRow, "link">): number {
+    return this.#context.moment().monotonicMs - link.seenMs;
   }
 
   /** True if the entry's agent has been silent for so long that it counts as offline. */
-  isSilent(entry: ListedAgent): boolean {
-    const { heartbeatMs, stalls, moment } = this.#context;
-    const timeoutMs = heartbeatMs * DEAD_INTERVALS + PAGE_SLACK_MS;
-    return this.silentMs(entry) > stalls.extend(timeoutMs, moment().monotonicMs);
+  isSilent({ link }: StatusRow): boolean {
+    return this.#silent.has(link);
   }
 
   /** True if the workload's agent has a live session on another gateway. */
   isConnected(workload: string): boolean {
-    const entry = this.#entries.get(workload);
+    const entry = this.get(workload);
     return entry !== undefined && entry.state !== AgentState.OFFLINE && !this.isSilent(entry);
   }
 
@@ -190,29 +177,32 @@ export class OtherGateways {
    * Returns a workload's full status as another gateway reported it. Decodes the page if needed.
    */
   status(workload: string): WorkloadStatus | undefined {
-    const page = this.#pages.get(this.#entries.get(workload)?.page ?? "");
-    if (page === undefined) return undefined;
-    page.decoded ??= new Map(
-      readStatusPage(page)?.workloads.map((status) => [status.workload, status]),
-    );
-    return page.decoded.get(workload);
-  }
-
-  /** Drops the decoded form of every page. */
-  #dropDecodedPages(): void {
-    for (const page of this.#pages.values()) page.decoded = undefined;
+    const row = this.get(workload);
+    if (row === undefined) return undefined;
+    const { page, link } = row;
+    const decoded =
+      this.#decoded.get(page) ??
+      new Map(readStatusPage(page)?.workloads.map((status) => [status.workload, status]));
+    this.#decoded.set(page, decoded);
+    const status = decoded.get(workload);
+    if (status === undefined) return undefined;
+    // An agent can report a time that rounds up beyond the range of the field.
+    const flowsUntilUnixS = BigInt(Math.min(flowsUntilS(row), Number.MAX_SAFE_INTEGER));
+    return { ...status, seenUnixMs: BigInt(link.seenUnixMs), flowsUntilUnixS };
   }
 
   /** Purges the pages of long-dead gateways from STATUS. */
   #purgeDeadPages(): void {
     const { tasks, moment } = this.#context;
-    for (const [key, page] of this.#pages) {
-      if (moment().monotonicMs - page.writtenMs > DEAD_PAGE_MS) {
-        const subject = `${this.#prefix}${key}`;
-        const purge = { payload: new Uint8Array(), headers: purgeHeaders() };
-        // A failure is ignored: the next cleanup by any gateway tries again.
-        tasks.start(attempt(append({ stream: "STATUS", subject, ...purge })));
-      }
+    const { pages } = this.#view;
+    const isRecent = (page: StoredStatusPage) =>
+      moment().monotonicMs - page.writtenMs <= DEAD_PAGE_MS;
+    const alive = new Set(pages.filter(isRecent).map(({ gateway }) => gateway));
+    for (const page of pages) {
+      if (page.logPosition > 0 ? alive.has(page.gateway) : isRecent(page)) continue;
+      const purge = { payload: new Uint8Array(), headers: purgeHeaders(PURGE_MARKER_TTL) };
+      // A failure is ignored: the next cleanup by any gateway tries again.
+      tasks.start(attempt(append({ stream: "STATUS", subject: page.subject, ...purge })));
     }
   }
 
@@ -226,31 +216,4 @@ export class OtherGateways {
       this.#events.onListing(listing.workload);
     }
   }
-
-  #drop(key: string): void {
-    for (const id of this.#pages.get(key)?.ids ?? []) {
-      if (this.#entries.get(id)?.page !== key) continue;
-      this.#entries.delete(id);
-      this.#setListings(id, []);
-    }
-    this.#pages.delete(key);
-  }
-}
-
-function entryOf(page: string, status: WorkloadStatus, seenUnixMs: bigint): ListedAgent {
-  const { reason } = decodeReason(status);
-  // A guest keeps its mode if the only doubt about it comes from another host.
-  const isOnlyListed = status.guestGaps.length > 0 && status.mode !== EnforcementMode.UNSPECIFIED;
-  return {
-    page,
-    session: Number(status.session),
-    host: status.host,
-    parked: status.parkedDigests.length === 0 ? NO_DIGESTS : status.parkedDigests.map(toHex),
-    state: status.state,
-    reason,
-    isEnforceable: reason !== StatusReason.NOT_ENFORCED || isOnlyListed,
-    detail: status.state === AgentState.SYNCED ? "" : status.detail,
-    ackedVersion: Number(status.ackedVersion),
-    silentMs: Number(seenUnixMs - status.seenUnixMs),
-  };
 }

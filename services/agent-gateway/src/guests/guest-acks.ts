@@ -1,5 +1,6 @@
 import {
   AckStatus,
+  AgentState,
   type GuestAck,
   type GuestGap,
   GuestGapKind,
@@ -9,9 +10,12 @@ import {
 } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import { GAPS_PER_GUEST } from "../limits.ts";
+import type { Logs } from "../logs/logs.ts";
+import { sharedConditions } from "../session/decision.ts";
 import type { DownSender } from "../session/down-sender.ts";
 import type { Reconciler } from "../session/reconciler.ts";
 import type { VersionEvents } from "../watch/version-events.ts";
+import type { GuestListings } from "./guest-listings.ts";
 import type { HostedGuests, PushInFlight, SentHead } from "./hosted-guests.ts";
 
 /** A host gets one heartbeat interval to answer a push or send its claims, and at least this long. */
@@ -21,6 +25,8 @@ const STEPS_REJECTED_DETAIL = "a change of peers does not fit the policy that th
 
 interface GuestAcksDeps {
   readonly context: GatewayContext;
+  readonly logs: Logs;
+  readonly listings: GuestListings;
   readonly downs: DownSender;
   readonly reconciler: Reconciler;
   readonly events: VersionEvents;
@@ -32,6 +38,8 @@ interface GuestAcksDeps {
  */
 export class GuestAcks {
   readonly #deps: GuestAcksDeps;
+  /** The `sharedConditions` under which all guests of each host were last evaluated. */
+  readonly #conditions = new WeakMap<HostedGuests, string>();
 
   constructor(deps: GuestAcksDeps) {
     this.#deps = deps;
@@ -78,8 +86,28 @@ export class GuestAcks {
     if (inFlight !== undefined && Number.isFinite(inFlight.seq) && inFlight.sentMs < overdueMs) {
       this.#abandon(hosted, inFlight);
     }
-    // As for hosts, each heartbeat refreshes the shown state and keeps the bodies cached.
-    for (const guest of hosted.all) hosted.dirty.add(guest);
+    this.#markDoubtful(hosted);
+  }
+
+  /** Shows the guests of an agent that has stopped as offline. */
+  handleFarewell(hosted: HostedGuests): void {
+    this.#conditions.delete(hosted);
+    for (const { status } of hosted.members.values()) {
+      status.setState(AgentState.OFFLINE, "its host's agent was stopped");
+    }
+  }
+
+  /** Marks the guests as dirty whose state can change without an event of their own. */
+  #markDoubtful(hosted: HostedGuests): void {
+    const { logs, listings } = this.#deps;
+    const conditions = sharedConditions(logs);
+    const isSame = this.#conditions.get(hosted) === conditions;
+    this.#conditions.set(hosted, conditions);
+    for (const guest of isSame ? hosted.unassigned.values() : hosted.all) hosted.dirty.add(guest);
+    for (const workload of listings.takeContested(hosted.link.agent.workload)) {
+      const guest = hosted.members.get(workload);
+      if (guest !== undefined) hosted.dirty.add(guest);
+    }
   }
 
   #settle(hosted: HostedGuests, { guest, body, record }: SentHead, ack: PolicyAck): void {
@@ -107,6 +135,7 @@ export class GuestAcks {
       reconciler.recordOutcome(guest, guest.sync.handleTimeout(context.moment()));
       hosted.setHeld(guest, undefined);
       guest.placement.delivered = undefined;
+      hosted.dirty.add(guest);
     }
     for (const guest of gone) {
       const { workload } = guest.agent;

@@ -32,6 +32,8 @@ export class GuestListings {
   readonly #deps: GuestListingsDeps;
   /** Includes each host's own guests, because the registry may give them to another. */
   readonly #index = new ListingIndex();
+  /** By their own host: the guests that `find` saw listed by another. */
+  readonly #contested = new Map<string, Set<string>>();
 
   constructor(deps: GuestListingsDeps) {
     this.#deps = deps;
@@ -60,11 +62,26 @@ export class GuestListings {
   /** Drops the listings of a session that has left STATUS. The next session repeats them. */
   forget(host: string): void {
     for (const guest of this.#index.ofHost(host).keys()) this.#index.delete(host, guest);
+    this.#contested.delete(host);
+  }
+
+  /**
+   * Removes and returns a host's guests that another host lists. They need polling, because a listing
+   * counts only while that other host is connected and has a key.
+   */
+  takeContested(host: string): Iterable<string> {
+    const guests = this.#contested.get(host) ?? [];
+    this.#contested.delete(host);
+    return guests;
   }
 
   /** Returns the listing of a guest by another host, on any gateway. Of several, the first by host. */
   find(guest: string): GuestGap | undefined {
     const { logs, table, others } = this.#deps;
+    const [local, remote] = [this.#index.ofGuest(guest), others.listings.ofGuest(guest)];
+    const owner = logs.registry.guests.get(guest)?.host ?? "";
+    if ([...local.keys(), ...remote.keys()].every((host) => host === owner)) return undefined;
+    this.#contested.set(owner, (this.#contested.get(owner) ?? new Set<string>()).add(guest));
     const isHere = (host: string) =>
       (table.last(host)?.agent.session ?? 0) >= others.sessionOf(host);
     // After a failover, the failed host cannot withdraw its listing of a guest that runs elsewhere.
@@ -72,8 +89,8 @@ export class GuestListings {
       logs.registry.guests.get(guest)?.addresses === "" ||
       (isHere(host) ? table.get(host) !== undefined : others.isConnected(host));
     return [
-      ...[...this.#index.ofGuest(guest).values()].filter(({ host }) => isHere(host)),
-      ...[...others.listings.ofGuest(guest).values()].filter(({ host }) => !isHere(host)),
+      ...[...local.values()].filter(({ host }) => isHere(host)),
+      ...[...remote.values()].filter(({ host }) => !isHere(host)),
     ]
       .filter(({ host }) => this.#isForeign(host, guest) && counts(host))
       .sort((a, b) => (a.host < b.host ? -1 : 1))[0];

@@ -7,8 +7,8 @@ import type { Logs } from "../logs/logs.ts";
 import { initialSyncState } from "../session/initial-sync-state.ts";
 import { NO_REFUSALS } from "../session/refusals.ts";
 import type { Guest, Session } from "../session/session.ts";
-import type { StatusPageWriter } from "../status/page-writer.ts";
 import { SessionStatus } from "../status/session-status.ts";
+import type { StatusWriter } from "../status/status-writer.ts";
 import { HostedGuests } from "./hosted-guests.ts";
 
 const NO_CLAIM = create(HelloSchema);
@@ -17,7 +17,7 @@ interface GuestTableDeps {
   readonly context: GatewayContext;
   readonly logs: Logs;
   readonly bodies: BodyCache;
-  readonly pages: StatusPageWriter;
+  readonly pages: StatusWriter;
   /** Returns the highest session number under which another gateway lists a workload. */
   readonly listedSession: (workload: string) => number;
   /** Called when a host's guests need to be evaluated or pushed. */

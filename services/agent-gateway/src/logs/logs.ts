@@ -61,6 +61,7 @@ export class Logs {
   #renderedRevision = 0n;
   #isRegistryBehind = false;
   #isRereading = false;
+  #discontinuities = 0;
   #config = new ConfigLog("ids");
   /** Evidence that a commit once existed, to distinguish a lost store from a new one. May be empty. */
   #commitEvidence = "";
@@ -83,6 +84,7 @@ export class Logs {
       },
       caughtUp: () => {
         this.registry.guests.markCaughtUp();
+        this.#discontinuities += 1;
         events.moved();
       },
       lost: () => {
@@ -129,6 +131,7 @@ export class Logs {
     this.read({ ...registry, filters: [names.registryOwners] }, "owners of REGISTRY", {
       record: (record) => {
         this.registry.owners.add(record);
+        this.#discontinuities += 1;
         this.#knownInputs = new WeakSet();
       },
       lost: () => this.registry.owners.clear(),
@@ -165,6 +168,11 @@ export class Logs {
     const { isCaughtUp } = this.#follower;
     if (isCaughtUp && this.#unread.size === 0) return "";
     return `reading ${[...this.#unread, ...(isCaughtUp ? [] : ["REGISTRY"])].join(", ")}`;
+  }
+
+  /** Counts the reads of a whole log and the registrars' takeovers, which can affect any member. */
+  get discontinuities(): number {
+    return this.#discontinuities;
   }
 
   /** The REGISTRY sequence read so far. */
@@ -248,6 +256,7 @@ export class Logs {
 
   #markCaughtUp(name: string): void {
     this.#unread.delete(name);
+    this.#discontinuities += 1;
     this.#events.moved();
   }
 

@@ -14,8 +14,8 @@ export class WorkloadKeyIndex {
   readonly #hostNetwork = new Set<string>();
 
   /**
-   * Applies a workload's record. Returns true if it was added or removed, or if its keys or its
-   * entry in `guests` changed.
+   * Applies a workload's record. Returns true if it was added or removed, or if its keys, its
+   * network or its entry in `guests` changed.
    */
   apply(id: string, record: StoredRecord): boolean {
     const retired = record.headers[HEADER.retiredKeys];
@@ -24,6 +24,7 @@ export class WorkloadKeyIndex {
     } else {
       this.#retired.set(copyString(id), copyString(retired));
     }
+    const wasOnHostNetwork = this.isOnHostNetwork(id);
     if (record.headers[HEADER.hostNetwork] === undefined) {
       this.#hostNetwork.delete(id);
     } else {
@@ -32,7 +33,8 @@ export class WorkloadKeyIndex {
     const hasGuestChange = this.guests.apply(id, record);
     if (isRemoval(record)) return this.#keys.delete(id);
     const keys = record.headers[HEADER.keys] ?? "";
-    if (this.#keys.get(id) === keys) return hasGuestChange;
+    if (this.#keys.get(id) === keys)
+      return hasGuestChange || wasOnHostNetwork !== this.isOnHostNetwork(id);
     this.#keys.set(copyString(id), copyString(keys));
     return true;
   }

@@ -16,6 +16,7 @@ import type { OtherGateways } from "../gateways/other-gateways.ts";
 import { GuestAcks } from "../guests/guest-acks.ts";
 import { DEAD_INTERVALS, SESSION_LIMIT } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
+import { applyGuestWatermarks } from "../status/guest-watermarks.ts";
 import { SessionStatus } from "../status/session-status.ts";
 import type { VersionEvents } from "../watch/version-events.ts";
 import type { AgentAuthorizer, AgentIdentity } from "./agent-authorizer.ts";
@@ -272,19 +273,15 @@ export class AgentInbox {
 
   /** Passes a message to the session's guests, if its agent takes guests or has any. */
   #dispatchForGuests(session: Session, body: Up["body"]): void {
-    const { guests, queue } = this.#deps;
+    const { context, guests, queue } = this.#deps;
     const hosted = guests.of(session);
     if (hosted === undefined) return;
     if (body.case === "farewell") {
-      for (const { status } of hosted.members.values()) {
-        status.setState(AgentState.OFFLINE, "its host's agent was stopped");
-      }
+      this.#guestAcks.handleFarewell(hosted);
       return;
     }
     if (body.case === "guestFlows") {
-      for (const watermark of body.value.guests) {
-        hosted.members.get(watermark.workload)?.status.setFlowPosition(watermark);
-      }
+      applyGuestWatermarks(hosted, body.value.guests, context.moment().monotonicMs);
       return;
     }
     if (body.case === "guestsAck") this.#guestAcks.handleAck(hosted, body.value);

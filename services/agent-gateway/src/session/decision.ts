@@ -57,6 +57,18 @@ export function decideAction(member: Member, logs: Logs): Decision {
 }
 
 /**
+ * Returns a text that changes whenever a condition changes that `decideAction` checks for all members
+ * of a partition. While it stays the same, a synced member needs no new decision until its own
+ * record or head changes.
+ */
+export function sharedConditions(logs: Logs): string {
+  const doubts = logs.partitions.map(
+    ({ blocked, inputs }) => blocked || (logs.hasInputs(inputs) ? "" : "unknown inputs"),
+  );
+  return [logs.discontinuities, logs.loading, logs.held, logs.config.generation, ...doubts].join();
+}
+
+/**
  * After the store is lost, the hold lasts until the first commit, and hosts must be admitted before
  * that commit. The operator therefore needs their keys during the hold.
  */

@@ -93,7 +93,7 @@ export class IdentityProbes {
     if (own !== undefined && own.agent.session > lastSession) {
       if (own.status.state !== AgentState.OFFLINE) return true;
     }
-    const other = others.entries.get(workload);
+    const other = others.get(workload);
     return (
       other !== undefined &&
       other.session > Math.max(Number(lastSession), own?.agent.session ?? 0) &&

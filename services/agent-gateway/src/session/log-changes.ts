@@ -4,6 +4,7 @@ import { DirectiveKind, toHex } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
+import type { StatusIndex } from "../status/status-index.ts";
 import type { VersionEvents } from "../watch/version-events.ts";
 import type { Sessions } from "./sessions.ts";
 import type { ChangeTrace } from "./trace-state.ts";
@@ -18,6 +19,7 @@ const GUEST_REASON = "this workload is now a guest: the agent of its host enforc
 interface LogChangesDeps extends Sessions {
   readonly context: GatewayContext;
   readonly logs: Logs;
+  readonly index: StatusIndex;
   readonly events: VersionEvents;
 }
 
@@ -31,7 +33,8 @@ export class LogChanges {
 
   /** Handles a workload that was added to or removed from the registry, or whose headers changed. */
   onRegistryChange(workload: string): void {
-    const { logs, table, guests, listings } = this.#deps;
+    const { logs, table, guests, listings, index } = this.#deps;
+    index.touchWithGuests(workload);
     this.#reviewSession(workload);
     listings.review(workload);
     const session = table.get(workload);
@@ -80,12 +83,16 @@ export class LogChanges {
     record: StoredRecord,
     { partition, log, change }: AppliedVersionRecord<Partition>,
   ): void {
-    const { table, guests, traces, reconciler, queue, events, gatherer } = this.#deps;
+    const { table, guests, traces, reconciler, queue, events, gatherer, index } = this.#deps;
     events.reached(record.sequence);
     if (change === undefined) return;
+    if (change.all) index.invalidate();
     gatherer.onVersionRecord(partition);
     const trace = this.#trace(record, partition, log);
     for (const advance of change.advances) {
+      index.touch(advance.workload);
+      // The row shows the mode of the head, even if the state stays the same.
+      guests.listed.get(advance.workload)?.status.touch();
       const member = table.get(advance.workload) ?? guests.get(advance.workload);
       if (member !== undefined) {
         traces.assign(member, trace);
@@ -94,6 +101,7 @@ export class LogChanges {
       events.addAdvance(advance, log.epoch);
     }
     for (const workload of change.touched) {
+      index.touch(workload);
       const member = table.get(workload) ?? guests.get(workload);
       if (member !== undefined) queue.add(member);
     }

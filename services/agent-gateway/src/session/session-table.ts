@@ -1,5 +1,5 @@
 import { OFFLINE_RETENTION_MS, UNREGISTERED_LIMIT } from "../limits.ts";
-import type { StatusPageWriter } from "../status/page-writer.ts";
+import type { StatusWriter } from "../status/status-writer.ts";
 import type { Session } from "./session.ts";
 
 /** Number of groups that the liveness sweep splits the sessions into, per heartbeat interval. */
@@ -18,14 +18,14 @@ interface SessionEvents {
  * refused.
  */
 export class SessionTable {
-  readonly #pages: StatusPageWriter;
+  readonly #pages: StatusWriter;
   readonly #events: SessionEvents;
   readonly #listed = new Map<string, Session>();
   /** Workloads with an open session that have been unregistered since their Hello. */
   readonly #unregistered = new Set<string>();
   #sweepGroup = 0;
 
-  constructor(pages: StatusPageWriter, events: SessionEvents) {
+  constructor(pages: StatusWriter, events: SessionEvents) {
     this.#pages = pages;
     this.#events = events;
   }

@@ -7,7 +7,7 @@ import { GuestPusher } from "../guests/guest-pusher.ts";
 import { GuestTable } from "../guests/guest-table.ts";
 import type { HostedGuests } from "../guests/hosted-guests.ts";
 import type { Logs } from "../logs/logs.ts";
-import type { StatusPageWriter } from "../status/page-writer.ts";
+import type { StatusWriter } from "../status/status-writer.ts";
 import { ChangeTraces } from "./change-traces.ts";
 import { ChunkedSender } from "./chunked-sender.ts";
 import { DownSender } from "./down-sender.ts";
@@ -34,7 +34,7 @@ export function createSessions(
   context: GatewayContext,
   logs: Logs,
   content: PolicyCaches,
-  pages: StatusPageWriter,
+  pages: StatusWriter,
   others: OtherGateways,
 ) {
   const table: SessionTable = new SessionTable(pages, {
@@ -42,6 +42,7 @@ export function createSessions(
       for (const member of [session, ...(guests.of(session)?.all ?? [])]) {
         reconciler.forget(member);
         reports.forget(member);
+        member.status.touch();
       }
     },
     unlisted: (session) => {

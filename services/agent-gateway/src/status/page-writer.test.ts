@@ -40,7 +40,12 @@ class Bench {
     this.#sessions = Array.from({ length: sessions }, (_, index) => session(`web-${index}`));
     const own = { names: names(), instance: "gw", heartbeatMs: 10_000 };
     const context = { ...own, outbox: this.#out, tasks: this.#tasks, moment: this.#moment };
-    const pages = new StatusPageWriter(context, () => HEAD);
+    const pages = new StatusPageWriter({
+      context,
+      heads: () => HEAD,
+      guestLog: { storedBeforeMs: 0 },
+      changed: () => {},
+    });
     pages.start();
     for (const each of this.#sessions) pages.add(each);
     this.#perform();

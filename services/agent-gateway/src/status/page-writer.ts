@@ -1,25 +1,12 @@
-import { create, toBinary } from "@bufbuild/protobuf";
 import { attempt, EffectFailed, pause, type Task, yieldToMailbox } from "@ringwall/actor";
 import { append, purgeHeaders } from "@ringwall/streams";
-import {
-  AgentState,
-  EnforcementMode,
-  fromHex,
-  StatusPageSchema,
-  StatusReason,
-  type WorkloadStatus,
-  WorkloadStatusSchema,
-} from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
-import { DETAIL_LIMIT, PAGE_SIZE } from "../limits.ts";
-import { parkedOf } from "../session/refusals.ts";
+import { PAGE_SIZE, STATUS_REFRESH_MS } from "../limits.ts";
 import type { Member } from "../session/session.ts";
-import { fitGaps } from "./fit-gaps.ts";
-import type { HeadLookup, HeadView } from "./head-view.ts";
+import type { GuestLog } from "./guest-log.ts";
+import type { HeadLookup } from "./head-view.ts";
+import { encodePage, statusOf } from "./rows.ts";
 import type { Listing } from "./session-status.ts";
-
-/** A non-empty page is rewritten at least this often. */
-const REFRESH_MS = 10_000;
 
 /** Maximum number of page writes started in one step. */
 const PAGES_PER_STEP = 2;
@@ -39,11 +26,19 @@ const MIN_WRITE_INTERVAL_MS = 900;
  */
 const EARLY_WRITES_PER_ROUND = 8;
 
+interface PageWriterDeps {
+  readonly context: GatewayContext;
+  readonly heads: HeadLookup;
+  readonly guestLog: Pick<GuestLog, "storedBeforeMs">;
+  /** Called when a host was added, changed or removed. */
+  readonly changed: (workload: string) => void;
+}
+
 /** One STATUS page: up to 256 members, and the timestamps that schedule its next write. */
 class Page implements Listing {
   readonly index: number;
   readonly members = new Array<Member | undefined>(PAGE_SIZE).fill(undefined);
-  readonly #nowMs: () => number;
+  readonly #deps: PageWriterDeps;
   used = 0;
   isWriting = false;
   writtenMs = Number.NEGATIVE_INFINITY;
@@ -51,13 +46,18 @@ class Page implements Listing {
   #dirtyMs: number | undefined;
   #touchedMs = 0;
 
-  constructor(index: number, nowMs: () => number) {
+  constructor(index: number, deps: PageWriterDeps) {
     this.index = index;
-    this.#nowMs = nowMs;
+    this.#deps = deps;
   }
 
-  touch(): void {
-    this.#touchedMs = this.#nowMs();
+  touch(workload: string): void {
+    this.markDirty();
+    this.#deps.changed(workload);
+  }
+
+  markDirty(): void {
+    this.#touchedMs = this.#deps.context.moment().monotonicMs;
     this.#dirtyMs ??= this.#touchedMs;
   }
 
@@ -68,7 +68,7 @@ class Page implements Listing {
   }
 
   needsRefresh(nowMs: number): boolean {
-    return nowMs - this.writtenMs >= REFRESH_MS;
+    return nowMs - this.writtenMs >= STATUS_REFRESH_MS;
   }
 
   isDue(nowMs: number): boolean {
@@ -80,19 +80,19 @@ class Page implements Listing {
 }
 
 /**
- * Writes this gateway's members to STATUS, in pages of up to 256 workloads. Writes are debounced,
+ * Writes this gateway's hosts to STATUS, in pages of up to 256 workloads. Writes are debounced,
  * so a fleet-wide change does not rewrite pages while it is being delivered. Each page has at most
  * one write in flight.
  */
 export class StatusPageWriter {
   readonly #context: GatewayContext;
-  readonly #heads: HeadLookup;
+  readonly #deps: PageWriterDeps;
   readonly #pages: Page[] = [];
   readonly #free: number[] = [];
 
-  constructor(context: GatewayContext, heads: HeadLookup) {
-    this.#context = context;
-    this.#heads = heads;
+  constructor(deps: PageWriterDeps) {
+    this.#context = deps.context;
+    this.#deps = deps;
   }
 
   /** Starts the write loop. */
@@ -107,8 +107,7 @@ export class StatusPageWriter {
     if (page !== undefined) {
       page.members[place % PAGE_SIZE] = member;
       page.used += 1;
-      page.touch();
-      member.status.setPage(page, place);
+      member.status.list(page, member.agent.workload, place);
     }
   }
 
@@ -118,15 +117,14 @@ export class StatusPageWriter {
     if (page !== undefined) {
       page.members[status.place % PAGE_SIZE] = undefined;
       page.used -= 1;
-      page.touch();
       this.#free.push(status.place);
-      status.setPage(undefined, -1);
+      status.unlist();
     }
   }
 
   /** Marks every page as dirty, after STATUS was lost. */
   touchAll(): void {
-    for (const page of this.#pages) page.touch();
+    for (const page of this.#pages) page.markDirty();
   }
 
   *#run(): Task<never> {
@@ -152,7 +150,7 @@ export class StatusPageWriter {
 
   *#write(page: Page): Task<void> {
     const { names, instance, moment } = this.#context;
-    const { monotonicMs, wallMs } = moment();
+    const { monotonicMs } = moment();
     const members = page.members.filter((member) => member !== undefined);
     const isEmpty = members.length === 0;
     page.clean(monotonicMs);
@@ -160,87 +158,26 @@ export class StatusPageWriter {
     const write = append({
       stream: "STATUS",
       subject: names.status(instance, page.index),
-      payload: isEmpty ? new Uint8Array() : this.#encodePage(members, wallMs),
+      payload: isEmpty ? new Uint8Array() : this.#encodePage(members),
       headers: isEmpty ? purgeHeaders() : {},
     });
-    if ((yield* attempt(write)) instanceof EffectFailed) page.touch();
+    if ((yield* attempt(write)) instanceof EffectFailed) page.markDirty();
     page.isWriting = false;
   }
 
-  #encodePage(members: readonly Member[], wallMs: number): Uint8Array {
-    const { instance: gateway } = this.#context;
-    const rows = members.map((member) => {
-      const { workload, partition } = member.agent;
-      return statusOf(member, gateway, this.#heads(workload, partition));
-    });
-    const workloads = fitGaps(rows);
-    const seenUnixMs = BigInt(Math.trunc(wallMs));
-    return toBinary(StatusPageSchema, create(StatusPageSchema, { gateway, seenUnixMs, workloads }));
+  #encodePage(members: readonly Member[]): Uint8Array {
+    const { context, heads, guestLog } = this.#deps;
+    for (const { status } of members) status.releaseGuestFlowsUntil(guestLog.storedBeforeMs);
+    return encodePage(
+      context,
+      members.map((member) => statusOf(member, context.instance, heads)),
+    );
   }
 
   #grow(): number {
     const first = this.#pages.length * PAGE_SIZE;
-    const nowMs = () => this.#context.moment().monotonicMs;
-    this.#pages.push(new Page(this.#pages.length, nowMs));
+    this.#pages.push(new Page(this.#pages.length, this.#deps));
     for (let place = first + PAGE_SIZE - 1; place > first; place -= 1) this.#free.push(place);
     return first;
   }
-}
-
-const NO_POLICY = { version: 0, digest: "" };
-
-/** Returns the policy that the agent has for a member. A guest's new instance starts without one. */
-export function ackedOf({ sync, status }: Member): { version: number; digest: string } {
-  return status.hasOutdatedInstance ? NO_POLICY : sync.has;
-}
-
-/** Builds a member's STATUS entry. */
-export function statusOf(member: Member, gateway: string, head: HeadView): WorkloadStatus {
-  const { agent, sync, presence, status, link } = member;
-  const acked = ackedOf(member);
-  const { reason, cause, detail } = status.reasonFields;
-  // A plain literal is faster than `create`, which looks up each field by name. This runs for every
-  // member after every change.
-  return {
-    $typeName: "ringwall.v1.WorkloadStatus",
-    workload: agent.workload,
-    state: status.state,
-    reason,
-    cause: cause.slice(0, DETAIL_LIMIT),
-    detail: detail.slice(0, DETAIL_LIMIT),
-    epoch: head.epoch,
-    headVersion: BigInt(head.version),
-    ackedVersion: BigInt(acked.version),
-    ackedDigest: fromHex(acked.digest),
-    parkedDigests: parkedOf(sync.refusals).map(fromHex),
-    seenUnixMs: BigInt(Math.trunc(presence.seenUnixMs)),
-    gateway,
-    session: BigInt(agent.session),
-    agentVersion: agent.profile.version,
-    facts: link === undefined ? agent.profile.facts : {},
-    driftCount: status.driftCount,
-    mode: status.isEnforceable ? head.mode : EnforcementMode.UNSPECIFIED,
-    ackedUnixMs: BigInt(Math.trunc(sync.ackedUnixMs)),
-    flowsId: status.flowsId,
-    flowsUntilUnixS: status.flowsUntilUnixS,
-    schemaLevel: agent.profile.schemaLevel,
-    host: link?.agent.workload ?? "",
-    inputs: sync.inputs,
-    guestGaps: [...status.guestGaps],
-    foreignGuests: status.foreignGuests,
-  };
-}
-
-/** Builds the status of a workload that has no session on any gateway. */
-export function offlineStatus(workload: string, host: string, head: HeadView): WorkloadStatus {
-  return create(WorkloadStatusSchema, {
-    workload,
-    host,
-    state: AgentState.OFFLINE,
-    reason: StatusReason.OTHER,
-    detail: host === "" ? "no session" : `its host ${host} has no session`,
-    epoch: head.epoch,
-    headVersion: BigInt(head.version),
-    mode: head.mode,
-  });
 }

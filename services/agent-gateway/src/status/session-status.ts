@@ -26,13 +26,15 @@ export interface GuestCoverage {
 
 const COVERED: GuestCoverage = { cause: "", isEnforceable: true, gaps: [] };
 
-/** A page of STATUS that lists sessions. */
+/** The part of STATUS that lists a member. */
 export interface Listing {
-  /** Marks the page as dirty. */
-  touch(): void;
+  /** Notes that a member's row has changed. */
+  touch(workload: string): void;
 }
 
-/** A session's state as shown in STATUS. Visible changes mark the session's page as dirty. */
+type FlowPosition = Pick<Heartbeat, "flowsId" | "flowsUntilUnixS">;
+
+/** A member's state as shown in STATUS. Visible changes are reported to its listing. */
 export class SessionStatus {
   #state: AgentState = AgentState.PENDING;
   #reason: StatusReason = StatusReason.OTHER;
@@ -50,10 +52,15 @@ export class SessionStatus {
    */
   flowsId = 0n;
   flowsUntilUnixS = 0n;
+  /** For a guest: true if `flowsUntilUnixS` advances with its host's `guestFlowsUntilUnixS`. */
+  sharesFlowsUntil = false;
+  guestFlowsUntilUnixS = 0n;
+  #nextGuestFlows: { readonly untilUnixS: bigint; readonly reportedMs: number } | undefined;
   /** Why the registrar refused the last report; empty if it did not. */
   reportProblem = "";
-  #page: Listing | undefined;
-  /** The session's position across this gateway's STATUS pages; -1 if it is not listed. */
+  #listing: Listing | undefined;
+  #workload = "";
+  /** A host's position across this gateway's STATUS pages; -1 if it has none. */
   place = -1;
 
   /** A workload that is otherwise synced is DEGRADED while it has a duplicate, or is not enforced. */
@@ -148,12 +155,35 @@ export class SessionStatus {
   }
 
   /** Stores the heartbeat's flow position. It is published with the page's ten-second refresh. */
-  setFlowPosition({
-    flowsId,
-    flowsUntilUnixS,
-  }: Pick<Heartbeat, "flowsId" | "flowsUntilUnixS">): void {
+  setFlowPosition({ flowsId, flowsUntilUnixS }: FlowPosition): void {
     this.flowsId = flowsId;
     this.flowsUntilUnixS = flowsUntilUnixS;
+  }
+
+  /** Stores a guest's flow position. Its row stays as it is if its host's row implies the change. */
+  setGuestFlowPosition(position: FlowPosition, isShared: boolean): void {
+    const advance = position.flowsUntilUnixS - this.flowsUntilUnixS;
+    const isSamePage = position.flowsId === this.flowsId && isShared === this.sharesFlowsUntil;
+    const isImplied = isSamePage && (isShared ? advance >= 0n : advance === 0n);
+    this.setFlowPosition(position);
+    this.sharesFlowsUntil = isShared;
+    if (!isImplied) this.touch();
+  }
+
+  /** Stores the watermark that a host's guests share. A later time waits for its release. */
+  setGuestFlowsUntil(untilUnixS: bigint, reportedMs: number): void {
+    if (untilUnixS < this.guestFlowsUntilUnixS) this.guestFlowsUntilUnixS = untilUnixS;
+    if (untilUnixS === this.#nextGuestFlows?.untilUnixS) return;
+    this.#nextGuestFlows = { untilUnixS, reportedMs };
+  }
+
+  /**
+   * Shows the shared watermark once STATUS has the guests' rows from the same report. Before that,
+   * readers would apply it to guests whose new flows they do not know of.
+   */
+  releaseGuestFlowsUntil(storedBeforeMs: number): void {
+    const next = this.#nextGuestFlows;
+    if (next && next.reportedMs < storedBeforeMs) this.guestFlowsUntilUnixS = next.untilUnixS;
   }
 
   /** Sets the registrar's reason for refusing a report, or "". It is shown only while synced. */
@@ -161,14 +191,21 @@ export class SessionStatus {
     this.reportProblem = problem;
   }
 
-  /** Marks the session's page as dirty, for changes outside this object such as a new version. */
+  /** Marks the row as changed, for changes outside this object such as a new version. */
   touch(): void {
-    this.#page?.touch();
+    this.#listing?.touch(this.#workload);
   }
 
-  /** Sets or clears the page and position at which the session is listed. */
-  setPage(page: Listing | undefined, place: number): void {
-    this.#page = page;
+  list(listing: Listing, workload: string, place = -1): void {
+    this.#listing = listing;
+    this.#workload = workload;
     this.place = place;
+    this.touch();
+  }
+
+  unlist(): void {
+    this.touch();
+    this.#listing = undefined;
+    this.place = -1;
   }
 }

@@ -134,7 +134,7 @@ export class AlertSender {
   }
 
   *#run(active: Active): Task<never> {
-    const { names, environment, options, outbox } = this.#deps.context;
+    const { names, environment, options, outbox, moment } = this.#deps.context;
     const intervalMs = Math.min(options.alertDelayMs / 4, MAX_POLL_INTERVAL_MS);
     while ((yield* attempt(this.#store.load())) instanceof EffectFailed) yield* pause(RETRY_MS);
     active.isLoaded = true;
@@ -143,7 +143,7 @@ export class AlertSender {
       this.#applySinks();
       if (this.#store.state.sinks.length > 0) {
         watching ??= {
-          fleet: new FleetObserver(this.#readers, names),
+          fleet: new FleetObserver(this.#readers, names, moment),
           evaluator: new AlertEvaluator(environment, options.alertDelayMs),
         };
         // After a failed read, queued notifications are still delivered.

@@ -1,9 +1,20 @@
-import { type Context, type StoredRecord, type Task, yieldToMailbox } from "@ringwall/actor";
+import {
+  type Context,
+  type StepClock,
+  type StoredRecord,
+  type Task,
+  yieldToMailbox,
+} from "@ringwall/actor";
 import { presenceName } from "@ringwall/policy";
-import { type Names, RegistryFollower, readStatusPage, readWorkload } from "@ringwall/streams";
+import {
+  type Names,
+  RegistryFollower,
+  readWorkload,
+  type StatusRow,
+  StatusView,
+} from "@ringwall/streams";
 import {
   AgentState,
-  decodeReason,
   Presence,
   type WorkloadRecord,
   WorkloadSource,
@@ -11,7 +22,7 @@ import {
 } from "@ringwall/wire";
 import type { Subjects } from "./notification.ts";
 
-/** Gateways rewrite their pages every 10 s. An older page is from a gateway that has stopped. */
+/** Gateways rewrite hosts' rows every 10 s. An older one is from a gateway that has stopped. */
 const PAGE_MAX_AGE_MS = 60_000;
 /** An agent that is not in REGISTRY has no lease. It counts as gone after this much silence. */
 const UNREGISTERED_SILENCE_MS = 60_000;
@@ -19,7 +30,7 @@ const UNREGISTERED_SILENCE_MS = 60_000;
 /** The part of a workload's delivery state that alerts use. */
 export type AgentSummary = Pick<
   WorkloadStatus,
-  "workload" | "host" | "session" | "state" | "reason" | "detail" | "driftCount" | "seenUnixMs"
+  "workload" | "state" | "reason" | "detail" | "driftCount"
 >;
 
 /** Follows what the registrar (in REGISTRY) and the gateways (in STATUS) have found about hosts. */
@@ -27,14 +38,16 @@ export class FleetObserver {
   readonly #offline = new Map<string, string>();
   /** For each registered workload, whether it is neither stale nor expired. */
   readonly #isPresent = new Map<string, boolean>();
-  /** Pages are decoded on demand, because a rollout rewrites them often. */
-  readonly #undecoded = new Map<string, StoredRecord>();
-  readonly #pages = new Map<string, { storedMs: number; agents: readonly AgentSummary[] }>();
+  readonly #status = new StatusView();
+  /** The workloads that can cause an alert: all hosts, and the guests that are degraded or held. */
+  readonly #watched = new Set<string>();
+  readonly #moment: () => StepClock;
   readonly #registry: RegistryFollower;
   #isStatusRead = false;
 
   /** Starts readers that end with `tasks.dropAll()`. */
-  constructor(tasks: Context, names: Names) {
+  constructor(tasks: Context, names: Names, moment: () => StepClock) {
+    this.#moment = moment;
     this.#registry = new RegistryFollower(
       { tasks, names },
       {
@@ -49,14 +62,14 @@ export class FleetObserver {
     tasks.keepFollowing(
       { stream: "STATUS", from: "last-per-subject" },
       {
-        record: (stored) => this.#undecoded.set(stored.subject, stored),
+        record: (stored) => this.#status.add(stored, moment()),
         caughtUp: () => {
           this.#isStatusRead = true;
         },
         lost: () => {
           this.#isStatusRead = false;
-          this.#undecoded.clear();
-          this.#pages.clear();
+          this.#status.clear();
+          this.#watched.clear();
         },
       },
     );
@@ -71,50 +84,37 @@ export class FleetObserver {
     return this.#offline;
   }
 
-  /** Returns the state of each workload whose agent is connected. The latest session wins. */
-  *connectedAgents(wallMs: number): Task<AgentSummary[]> {
-    for (const subject of [...this.#undecoded.keys()]) {
-      this.#decodePage(subject);
+  /** Returns the connected hosts, and their guests that are degraded or held. */
+  *connectedAgents(): Task<AgentSummary[]> {
+    for (let left = this.#status.queued; left > 0; left -= 1) {
+      this.#applyPage();
       yield* yieldToMailbox();
     }
-    const latest = new Map<string, AgentSummary>();
-    for (const [subject, { storedMs, agents }] of this.#pages) {
-      if (wallMs - storedMs > PAGE_MAX_AGE_MS) {
-        this.#pages.delete(subject);
-        continue;
-      }
-      for (const agent of agents) {
-        const other = latest.get(agent.workload);
-        if (other === undefined || agent.session >= other.session)
-          latest.set(agent.workload, agent);
-      }
-    }
-    return [...latest.values()].filter((agent) => this.#isConnected(agent, wallMs));
+    // The rows of a page that was replaced meanwhile are on pages that arrived meanwhile.
+    while (this.#status.queued > 0) this.#applyPage();
+    return [...this.#watched].flatMap((workload) => {
+      const row = this.#status.get(workload);
+      if (row === undefined || !this.#isConnected(workload, row)) return [];
+      const { state, reason, detail, driftCount } = row;
+      return { workload, state, reason, detail, driftCount };
+    });
   }
 
   /** STATUS keeps the last state of an ended session, so the lease tells whether its agent is gone. */
-  #isConnected({ workload, host, state, seenUnixMs }: AgentSummary, wallMs: number): boolean {
+  #isConnected(workload: string, { host, state, link }: StatusRow): boolean {
+    const { monotonicMs } = this.#moment();
+    if (monotonicMs - link.writtenMs > PAGE_MAX_AGE_MS) return false;
     if (state === AgentState.OFFLINE || this.#isPresent.get(host) === false) return false;
-    return this.#isPresent.get(workload) ?? wallMs - Number(seenUnixMs) <= UNREGISTERED_SILENCE_MS;
+    return this.#isPresent.get(workload) ?? monotonicMs - link.seenMs <= UNREGISTERED_SILENCE_MS;
   }
 
-  #decodePage(subject: string): void {
-    const stored = this.#undecoded.get(subject);
-    if (stored === undefined) return;
-    this.#undecoded.delete(subject);
-    const agents = (readStatusPage(stored)?.workloads ?? []).map(
-      ({ workload, host, session, state, reason, detail, driftCount, seenUnixMs }) => ({
-        workload,
-        host,
-        session,
-        state,
-        reason: decodeReason({ reason, detail }).reason,
-        detail,
-        driftCount,
-        seenUnixMs,
-      }),
-    );
-    this.#pages.set(subject, { storedMs: stored.timeUnixMs, agents });
+  #applyPage(): void {
+    for (const workload of this.#status.applyNext()?.former.keys() ?? []) {
+      const { host, state } = this.#status.get(workload) ?? {};
+      const isWatched = host === "" || state === AgentState.DEGRADED || state === AgentState.HELD;
+      if (isWatched) this.#watched.add(workload);
+      else this.#watched.delete(workload);
+    }
   }
 
   #applyWorkload(id: string, stored: StoredRecord): void {

@@ -19,7 +19,7 @@ export interface ObserverDeps {
 export function* observe(deps: ObserverDeps, fleet: FleetObserver): Task<Observation> {
   const { names, config, moment } = deps.context;
   const freezeRecord = yield* readLast("OWNERS", names.leaseFreeze);
-  const agents = yield* fleet.connectedAgents(moment().wallMs);
+  const agents = yield* fleet.connectedAgents();
   const { storeProblems = [], expiries = [] } = deps.infrastructure?.() ?? {};
   const freezes = (freezeRecord && readLeaseFreeze(freezeRecord))?.frozen ?? [];
   const silent = Math.max(0, ...freezes.map(({ held }) => held));

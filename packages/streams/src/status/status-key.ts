@@ -1,0 +1,12 @@
+/**
+ * The form of STATUS that this build reads. Instances announce it in their leases and beacons. One
+ * that does not takes a guest for offline unless the guest's row is rewritten every ten seconds.
+ */
+export const STATUS_FORMAT = 2;
+
+/** Parses the subject of a STATUS page. `logPosition` is 0 unless it is a page of a guest log. */
+export function parseStatusKey(subject: string): { gateway: string; logPosition: number } {
+  // $KV.<bucket>.<gateway>.<page>
+  const [, , gateway = "", page = ""] = subject.split(".");
+  return { gateway, logPosition: /^g\d{1,15}$/.test(page) ? Number(page.slice(1)) : 0 };
+}

@@ -1,0 +1,151 @@
+import { partitionOf, type StatusRow } from "@ringwall/streams";
+import {
+  AgentState,
+  decodeReason,
+  encodeReason,
+  StatusReason,
+  type WorkloadStatus,
+} from "@ringwall/wire";
+import type { GatewayContext } from "../context.ts";
+import type { OtherGateways } from "../gateways/other-gateways.ts";
+import type { GuestTable } from "../guests/guest-table.ts";
+import type { Logs } from "../logs/logs.ts";
+import type { Partition } from "../logs/partition.ts";
+import type { Member } from "../session/session.ts";
+import type { SessionTable } from "../session/session-table.ts";
+import type { HeadLookup, HeadView } from "./head-view.ts";
+import { ackedOf, offlineStatus, statusOf } from "./rows.ts";
+
+const OFFLINE = { state: AgentState.OFFLINE, ...encodeReason(StatusReason.OTHER, "no heartbeat") };
+
+/** States of agents that run a policy of which the control plane has no record. */
+const UNKNOWN_POLICY_STATES: ReadonlySet<AgentState> = new Set([
+  AgentState.UNKNOWN,
+  AgentState.HELD,
+]);
+
+interface DeliveryStatesDeps {
+  readonly context: GatewayContext;
+  readonly logs: Logs;
+  readonly table: SessionTable;
+  readonly guests: GuestTable;
+  readonly others: OtherGateways;
+  readonly heads: HeadLookup;
+}
+
+/** The latest known delivery state of a workload's agent. */
+export interface DeliveryState {
+  readonly state: AgentState;
+  readonly reason: StatusReason;
+  readonly detail: string;
+  /** 0 for a guest whose rules are not in force, whatever its host has acknowledged. */
+  readonly ackedVersion: number;
+}
+
+/** Derives one workload's state from this gateway's sessions and the other gateways' rows. */
+export class DeliveryStates {
+  readonly #deps: DeliveryStatesDeps;
+
+  constructor(deps: DeliveryStatesDeps) {
+    this.#deps = deps;
+  }
+
+  #head(workload: string): HeadView {
+    return this.#deps.heads(workload, partitionOf(workload));
+  }
+
+  partition(workload: string): Partition {
+    const { logs, table, guests } = this.#deps;
+    const member = guests.listed.get(workload) ?? table.last(workload);
+    return logs.partition(member?.agent.partition ?? partitionOf(workload));
+  }
+
+  of(workload: string): DeliveryState {
+    const session = this.#session(workload);
+    if (session !== undefined) {
+      const { status, presence } = session;
+      const ackedVersion = status.isEnforceable ? ackedOf(session).version : 0;
+      if (!presence.isOpen) return { ...OFFLINE, ackedVersion };
+      const { reason, detail } = status.reasonFields;
+      return { state: status.state, reason, detail, ackedVersion };
+    }
+    const entry = this.#entry(workload);
+    if (entry === undefined) return { ...OFFLINE, ackedVersion: 0 };
+    const { state, reason, detail } = this.#deps.others.isSilent(entry) ? OFFLINE : entry;
+    return { state, reason, detail, ackedVersion: entry.isEnforceable ? entry.ackedVersion : 0 };
+  }
+
+  status(workload: string): WorkloadStatus {
+    const { context, others } = this.#deps;
+    const head = this.#head(workload);
+    const session = this.#session(workload);
+    if (session !== undefined) {
+      const status = statusOf(session, context.instance, this.#deps.heads);
+      return session.presence.isOpen ? status : { ...status, ...OFFLINE };
+    }
+    const entry = this.#entry(workload);
+    const told = others.status(workload);
+    if (entry === undefined || told === undefined) {
+      return offlineStatus(workload, this.hostOf(workload), head);
+    }
+    const status = { ...told, ...(told.detail !== "" && decodeReason(told)) };
+    status.headVersion = BigInt(head.version);
+    status.epoch = head.epoch;
+    return others.isSilent(entry) ? { ...status, ...OFFLINE } : status;
+  }
+
+  /** Returns our open or ended session of a workload, unless another gateway has a newer one. */
+  #session(workload: string): Member | undefined {
+    const { table, guests } = this.#deps;
+    const member = guests.listed.get(workload) ?? table.last(workload);
+    return (this.#entry(workload)?.session ?? 0) > (member?.agent.session ?? 0)
+      ? undefined
+      : member;
+  }
+
+  /**
+   * Returns another gateway's entry, unless it is from a host that the workload has left or that
+   * was revoked. A gateway that has stopped leaves its entries behind.
+   */
+  #entry(workload: string): StatusRow | undefined {
+    const entry = this.#deps.others.get(workload);
+    const host = this.hostOf(workload);
+    const isRevoked = host !== "" && this.#deps.logs.registry.keysOf(host).length === 0;
+    return entry?.host === host && !isRevoked ? entry : undefined;
+  }
+
+  hostOf(workload: string): string {
+    return this.#deps.logs.registry.guests.get(workload)?.host ?? "";
+  }
+
+  /**
+   * True if the workload has a head or a connected agent. A removed, offline workload has neither.
+   * A host-network pod has no state of its own.
+   */
+  isListed(workload: string, state: AgentState): boolean {
+    if (this.#deps.logs.registry.isOnHostNetwork(workload)) return false;
+    return state !== AgentState.OFFLINE || this.#head(workload).version > 0;
+  }
+
+  /**
+   * True if any commit may affect the workload, because its policy cannot be rendered or its agent
+   * runs an unknown one.
+   */
+  isAlwaysAffected(workload: string, state: AgentState): boolean {
+    const { heads, refused } = this.partition(workload);
+    if (UNKNOWN_POLICY_STATES.has(state) && !heads.has(workload)) return true;
+    return refused.has(workload) && !this.#deps.logs.registry.isOnHostNetwork(workload);
+  }
+
+  /** Returns every workload that has a session, a head or a refusal. */
+  all(): Set<string> {
+    const { logs, table, guests, others } = this.#deps;
+    const ids = new Set([...table.workloads, ...guests.listed.keys()]);
+    for (const { heads, refused } of logs.partitions) {
+      for (const [workload, { digest }] of heads) if (digest !== "") ids.add(workload);
+      for (const workload of refused.keys()) ids.add(workload);
+    }
+    for (const workload of others.workloads) ids.add(workload);
+    return ids;
+  }
+}

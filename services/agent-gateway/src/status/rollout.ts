@@ -1,0 +1,109 @@
+import { AgentState, type MissingAgent, StatusReason } from "@ringwall/wire";
+import type { Logs } from "../logs/logs.ts";
+import type { Partition } from "../logs/partition.ts";
+import type { DeliveryState, DeliveryStates } from "./delivery-states.ts";
+import { SortedIds } from "./sorted-ids.ts";
+import { Tally } from "./tally.ts";
+
+const MISSING_LIMIT = 1000;
+
+/** Stands in for the reason of a workload that is not missing. */
+const ACKED = "acked";
+
+/** The fields of a ConvergenceResponse that concern workloads. */
+export interface RolloutProgress {
+  readonly agents: number;
+  readonly acked: number;
+  readonly offline: number;
+  readonly hasGuests: boolean;
+  readonly missing: Pick<MissingAgent, "workload" | "reason" | "detail">[];
+}
+
+/**
+ * Tracks the workloads that one commit affects, and which of them lack its policy. Sequence 0 checks
+ * all workloads against their current heads, as does a commit too old for its changes to be known.
+ */
+export class Rollout {
+  readonly #logs: Logs;
+  readonly #states: DeliveryStates;
+  readonly #sequence: bigint;
+  /** The reasons of the affected workloads. */
+  readonly #guests = new Tally<string>();
+  readonly #others = new Tally<string>();
+  readonly #missing = new SortedIds();
+  /** For each partition, the map whose keys were taken as the affected workloads. */
+  readonly #sources = new Map<Partition, ReadonlyMap<string, unknown>>();
+
+  constructor(logs: Logs, states: DeliveryStates, sequence: bigint) {
+    this.#logs = logs;
+    this.#states = states;
+    this.#sequence = sequence;
+    // The index passes every workload to the rollout of all heads.
+    if (sequence === 0n) for (const each of logs.partitions) this.#sources.set(each, each.heads);
+  }
+
+  /** Takes a workload's current state. Call it after every change of that state or of its head. */
+  update(workload: string, delivery: DeliveryState = this.#states.of(workload)): void {
+    const reason = this.#reasonOf(workload, delivery);
+    const isGuest = this.#states.hostOf(workload) !== "";
+    this.#guests.set(workload, isGuest ? reason : undefined);
+    this.#others.set(workload, isGuest ? undefined : reason);
+    if (reason === undefined || reason === ACKED) this.#missing.delete(workload);
+    else this.#missing.add(workload);
+  }
+
+  progress(): RolloutProgress {
+    this.#reviewSources();
+    const count = (reason: string) => this.#guests.count(reason) + this.#others.count(reason);
+    return {
+      agents: this.#guests.size + this.#others.size,
+      acked: count(ACKED),
+      offline: count("offline"),
+      hasGuests: this.#guests.size > 0,
+      missing: this.#missing.after("", MISSING_LIMIT).map((workload) => {
+        const delivery = this.#states.of(workload);
+        const detail = this.#states.partition(workload).refused.get(workload) ?? delivery.detail;
+        return { workload, reason: this.#reasonOf(workload, delivery) ?? "", detail };
+      }),
+    };
+  }
+
+  /** Catches up with the partitions that have learned or forgotten what the commit changed. */
+  #reviewSources(): void {
+    for (const partition of this.#logs.partitions) {
+      const source = this.#changesIn(partition) ?? partition.heads;
+      const former = this.#sources.get(partition);
+      if (source === former) continue;
+      this.#sources.set(partition, source);
+      for (const workload of [...(former?.keys() ?? []), ...source.keys()]) this.update(workload);
+    }
+  }
+
+  #changesIn({ changes }: Partition): ReadonlyMap<string, number> | undefined {
+    return this.#sequence === 0n ? undefined : changes.of(this.#sequence);
+  }
+
+  /** Returns undefined if the commit does not affect the workload. */
+  #reasonOf(workload: string, delivery: DeliveryState): string | undefined {
+    const partition = this.#states.partition(workload);
+    if (this.#states.isAlwaysAffected(workload, delivery.state)) {
+      return partition.refused.has(workload) ? "refused" : missingReason(delivery, 0);
+    }
+    const head = partition.heads.get(workload);
+    if (!head?.digest || this.#logs.registry.isOnHostNetwork(workload)) return undefined;
+    const changes = this.#changesIn(partition);
+    const version = changes === undefined ? head.version : changes.get(workload);
+    return version === undefined ? undefined : missingReason(delivery, version);
+  }
+}
+
+/** Returns why an agent does not count as having `version`, or `ACKED` if it has it. */
+function missingReason({ state, reason, ackedVersion }: DeliveryState, version: number): string {
+  if (state === AgentState.HELD) return "held";
+  if (state === AgentState.UNKNOWN) return "unknown";
+  if (version > 0 && ackedVersion >= version) return ACKED;
+  if (state === AgentState.OFFLINE) return "offline";
+  if (state !== AgentState.DEGRADED) return "behind";
+  if (reason === StatusReason.AGENT_TOO_OLD) return "agent too old";
+  return reason === StatusReason.PARKED ? "parked" : "degraded";
+}

@@ -1,0 +1,90 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import {
+  AgentState,
+  EnforcementMode,
+  fromHex,
+  type StatusPage,
+  StatusPageSchema,
+  StatusReason,
+  type WorkloadStatus,
+  WorkloadStatusSchema,
+} from "@ringwall/wire";
+import type { GatewayContext } from "../context.ts";
+import { DETAIL_LIMIT } from "../limits.ts";
+import { parkedOf } from "../session/refusals.ts";
+import type { Member } from "../session/session.ts";
+import { fitGaps } from "./fit-gaps.ts";
+import type { HeadLookup, HeadView } from "./head-view.ts";
+
+const NO_POLICY = { version: 0, digest: "" };
+
+/** Returns the policy that the agent has for a member. A guest's new instance starts without one. */
+export function ackedOf({ sync, status }: Member): { version: number; digest: string } {
+  return status.hasOutdatedInstance ? NO_POLICY : sync.has;
+}
+
+/** Builds a member's STATUS entry. */
+export function statusOf(member: Member, gateway: string, heads: HeadLookup): WorkloadStatus {
+  const { agent, sync, presence, status, link } = member;
+  const head = heads(agent.workload, agent.partition);
+  const acked = ackedOf(member);
+  const { reason, cause, detail } = status.reasonFields;
+  // A plain literal is faster than `create`, which looks up each field by name. This runs for every
+  // member after every change.
+  return {
+    $typeName: "ringwall.v1.WorkloadStatus",
+    workload: agent.workload,
+    state: status.state,
+    reason,
+    cause: cause.slice(0, DETAIL_LIMIT),
+    detail: detail.slice(0, DETAIL_LIMIT),
+    epoch: head.epoch,
+    headVersion: BigInt(head.version),
+    ackedVersion: BigInt(acked.version),
+    ackedDigest: fromHex(acked.digest),
+    parkedDigests: parkedOf(sync.refusals).map(fromHex),
+    seenUnixMs: BigInt(Math.trunc(presence.seenUnixMs)),
+    gateway,
+    session: BigInt(agent.session),
+    agentVersion: agent.profile.version,
+    facts: link === undefined ? agent.profile.facts : {},
+    driftCount: status.driftCount,
+    mode: status.isEnforceable ? head.mode : EnforcementMode.UNSPECIFIED,
+    ackedUnixMs: BigInt(Math.trunc(sync.ackedUnixMs)),
+    flowsId: status.flowsId,
+    flowsUntilUnixS: status.flowsUntilUnixS,
+    schemaLevel: agent.profile.schemaLevel,
+    host: link?.agent.workload ?? "",
+    inputs: sync.inputs,
+    guestGaps: [...status.guestGaps],
+    foreignGuests: status.foreignGuests,
+    hostSession: BigInt(link?.agent.session ?? 0),
+    sharesFlowsUntil: status.sharesFlowsUntil,
+    guestFlowsUntilUnixS: status.guestFlowsUntilUnixS,
+  };
+}
+
+/** Builds the status of a workload that has no session on any gateway. */
+export function offlineStatus(workload: string, host: string, head: HeadView): WorkloadStatus {
+  return create(WorkloadStatusSchema, {
+    workload,
+    host,
+    state: AgentState.OFFLINE,
+    reason: StatusReason.OTHER,
+    detail: host === "" ? "no session" : `its host ${host} has no session`,
+    epoch: head.epoch,
+    headVersion: BigInt(head.version),
+    mode: head.mode,
+  });
+}
+
+/** Encodes a page of STATUS. `log` has the fields that only a page of the guest log has. */
+export function encodePage(
+  { instance: gateway, moment }: GatewayContext,
+  rows: WorkloadStatus[],
+  log?: Pick<StatusPage, "removed" | "logStart">,
+): Uint8Array {
+  const seenUnixMs = BigInt(Math.trunc(moment().wallMs));
+  const page = create(StatusPageSchema, { gateway, seenUnixMs, workloads: fitGaps(rows), ...log });
+  return toBinary(StatusPageSchema, page);
+}

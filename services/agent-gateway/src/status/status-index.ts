@@ -1,0 +1,158 @@
+import { pause, type Task, yieldToMailbox } from "@ringwall/actor";
+import { copyString } from "@ringwall/streams";
+import type { AgentState } from "@ringwall/wire";
+import type { GatewayContext } from "../context.ts";
+import type { Logs } from "../logs/logs.ts";
+import type { DeliveryStates } from "./delivery-states.ts";
+import { Rollout, type RolloutProgress } from "./rollout.ts";
+import { SortedIds } from "./sorted-ids.ts";
+
+/** Interval at which changes are indexed without a query, so that a query finds few of them. */
+const UPDATE_INTERVAL_MS = 1000;
+const WORKLOADS_PER_STEP = 2000;
+
+/** Maximum number of commits that are tracked, and how long each is tracked after its last query. */
+const MAX_ROLLOUTS = 16;
+const ROLLOUT_TTL_MS = 30_000;
+
+/**
+ * Indexes the fleet by state, and tracks the rollouts that clients ask about. Whatever changes an
+ * input of `DeliveryStates` must call `touch`, or `invalidate` if it cannot name the workloads.
+ */
+export class StatusIndex {
+  readonly #context: GatewayContext;
+  readonly #logs: Logs;
+  readonly #states: DeliveryStates;
+  readonly #listed = new Map<string, AgentState>();
+  readonly #byState = new Map<AgentState, SortedIds>();
+  readonly #alwaysAffected = new Set<string>();
+  /** By commit sequence, least recently queried first. */
+  readonly #commits = new Map<bigint, { readonly rollout: Rollout; readonly askedMs: number }>();
+  #heads: Rollout;
+  #changed: Set<string> | "all" = "all";
+
+  constructor(context: GatewayContext, logs: Logs, states: DeliveryStates) {
+    this.#context = context;
+    this.#logs = logs;
+    this.#states = states;
+    this.#heads = new Rollout(logs, states, 0n);
+  }
+
+  start(): void {
+    this.#context.tasks.start(this.#run());
+  }
+
+  /** Notes that a workload's state, head or record may have changed. */
+  touch(workload: string): void {
+    if (this.#changed !== "all") this.#changed.add(workload);
+  }
+
+  /** Like `touch`, and includes the workload's guests. The id may be a slice of a longer string. */
+  touchWithGuests(workload: string): void {
+    if (this.#changed === "all") return;
+    this.touch(copyString(workload));
+    for (const guest of this.#logs.registry.guests.of(workload)) this.touch(guest);
+  }
+
+  /** Has the index rebuilt before its next use. */
+  invalidate(): void {
+    this.#changed = "all";
+  }
+
+  /** Returns the listed workloads by state: those among `ids`, or all if `ids` is empty. */
+  byState(ids: readonly string[]): ReadonlyMap<AgentState, SortedIds> {
+    if (ids.length === 0) {
+      this.#update();
+      return this.#byState;
+    }
+    const groups = new Map<AgentState, SortedIds>();
+    for (const id of ids) {
+      const { state } = this.#states.of(id);
+      if (this.#states.isListed(id, state)) addTo(groups, state, id);
+    }
+    return groups;
+  }
+
+  /** Returns the progress of a commit, or with sequence 0 that of all current heads. */
+  progress(sequence: bigint): RolloutProgress {
+    this.#update();
+    if (sequence === 0n) return this.#heads.progress();
+    const rollout = this.#commits.get(sequence)?.rollout ?? this.#createRollout(sequence);
+    this.#commits.delete(sequence);
+    this.#commits.set(sequence, { rollout, askedMs: this.#context.moment().monotonicMs });
+    this.#evictRollouts();
+    return rollout.progress();
+  }
+
+  #createRollout(sequence: bigint): Rollout {
+    const rollout = new Rollout(this.#logs, this.#states, sequence);
+    for (const workload of this.#alwaysAffected) rollout.update(workload);
+    return rollout;
+  }
+
+  #evictRollouts(): void {
+    const { monotonicMs } = this.#context.moment();
+    for (const [sequence, { askedMs }] of this.#commits) {
+      if (this.#commits.size <= MAX_ROLLOUTS && monotonicMs - askedMs < ROLLOUT_TTL_MS) return;
+      this.#commits.delete(sequence);
+    }
+  }
+
+  *#run(): Task<never> {
+    for (;;) {
+      yield* pause(UPDATE_INTERVAL_MS);
+      this.#evictRollouts();
+      while (this.#logs.loading === "" && !this.#update(WORKLOADS_PER_STEP)) {
+        yield* yieldToMailbox();
+        // A new epoch invalidates the index once per partition.
+        if (this.#changed === "all") break;
+      }
+    }
+  }
+
+  /** Indexes up to `limit` changed workloads. Returns true if none is left. */
+  #update(limit = Number.POSITIVE_INFINITY): boolean {
+    if (this.#changed === "all") {
+      for (const part of [this.#listed, this.#byState, this.#alwaysAffected, this.#commits])
+        part.clear();
+      this.#heads = new Rollout(this.#logs, this.#states, 0n);
+      this.#changed = this.#states.all();
+    }
+    let left = limit;
+    for (const workload of this.#changed) {
+      if (left === 0) return false;
+      left -= 1;
+      this.#changed.delete(workload);
+      this.#index(workload);
+    }
+    return true;
+  }
+
+  #index(workload: string): void {
+    const delivery = this.#states.of(workload);
+    const { state } = delivery;
+    this.#list(workload, this.#states.isListed(workload, state) ? state : undefined);
+    if (this.#states.isAlwaysAffected(workload, state)) this.#alwaysAffected.add(workload);
+    else this.#alwaysAffected.delete(workload);
+    this.#heads.update(workload, delivery);
+    for (const { rollout } of this.#commits.values()) rollout.update(workload, delivery);
+  }
+
+  #list(workload: string, state: AgentState | undefined): void {
+    const former = this.#listed.get(workload);
+    if (former === state) return;
+    if (former !== undefined) this.#byState.get(former)?.delete(workload);
+    if (state === undefined) {
+      this.#listed.delete(workload);
+    } else {
+      this.#listed.set(workload, state);
+      addTo(this.#byState, state, workload);
+    }
+  }
+}
+
+function addTo(groups: Map<AgentState, SortedIds>, state: AgentState, workload: string): void {
+  const ids = groups.get(state) ?? new SortedIds();
+  ids.add(workload);
+  groups.set(state, ids);
+}

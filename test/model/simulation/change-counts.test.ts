@@ -11,8 +11,8 @@ const HOSTS = 10;
 const KIB = 1024;
 /** The journal is synced once. */
 const FSYNCS_PER_PUSH = 1;
-/** Each of the four pages is written once, and a periodic refresh may coincide with the change. */
-const STATUS_RECORDS = 8;
+/** Four new pages of guests, the deletion of up to five old ones, and a refresh of the hosts. */
+const STATUS_RECORDS = 10;
 
 const COMMIT = { BLOBS: 1, CONFIG: 1 };
 const REPORT = { REGISTRY: 1 };

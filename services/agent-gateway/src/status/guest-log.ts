@@ -85,8 +85,11 @@ export class GuestLog {
 
   /** Takes note of a page in STATUS under this gateway's name, which an earlier run may have left. */
   noteStored(position: number): void {
-    this.#lastPosition = Math.max(this.#lastPosition, position);
     if (!this.#pages.has(position)) this.#obsolete.add(position);
+    if (position <= this.#lastPosition) return;
+    // Readers rank that page above all of ours.
+    this.#lastPosition = position;
+    this.rewrite();
   }
 
   *#run(): Task<never> {

@@ -14,6 +14,7 @@ import { AGENT_KEY, subjectMatches } from "@ringwall/testkit";
 import {
   AckStatus,
   type AgentState,
+  ConvergenceRequestSchema,
   type ConvergenceResponse,
   ConvergenceResponseSchema,
   type Down,
@@ -316,9 +317,11 @@ export class Bench {
     return fromBinary(ListStatusResponseSchema, this.#ask("list", payload));
   }
 
-  /** Calls `status.convergence` for all workloads. */
-  convergence(): ConvergenceResponse {
-    return fromBinary(ConvergenceResponseSchema, this.#ask("convergence", new Uint8Array()));
+  /** Calls `status.convergence`, by default for all workloads. */
+  convergence(configSequence = 0n): ConvergenceResponse {
+    const request = create(ConvergenceRequestSchema, { configSequence });
+    const payload = toBinary(ConvergenceRequestSchema, request);
+    return fromBinary(ConvergenceResponseSchema, this.#ask("convergence", payload));
   }
 
   #ask(verb: string, payload: Uint8Array): Uint8Array {

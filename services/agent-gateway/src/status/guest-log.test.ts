@@ -1,0 +1,226 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import type { StoredRecord } from "@ringwall/actor";
+import { flowsUntilS, HEADER, readStatusPage, STATUS_FORMAT, StatusView } from "@ringwall/streams";
+import { AgentState, SessionTakenSchema, StatusPageSchema } from "@ringwall/wire";
+import { afterEach, describe, expect, it, vi } from "vitest";
+import { PAGE_SIZE } from "../limits.ts";
+import { Reconciler } from "../session/reconciler.ts";
+import type { Bench } from "../testing/bench.ts";
+import { GatewayPair } from "../testing/gateway-pair.ts";
+import { body, commit } from "../testing/records.ts";
+import { A, B } from "../testing/scenes.ts";
+import { DeliveryStates } from "./delivery-states.ts";
+
+const GUESTS_PER_HOST = 50;
+
+const guestsOf = (host: string) =>
+  Array.from({ length: GUESTS_PER_HOST }, (_, at) => `${host}-pod-${at}`);
+
+/** Returns two gateways that each serve half of the hosts `n0`, `n1`, …, whose guests are synced. */
+function syncedFleet(hosts = 2): GatewayPair {
+  const pair = new GatewayPair();
+  const ids = Array.from({ length: hosts }, (_, at) => `n${at}`);
+  pair.both((scene) => {
+    for (const host of ids) {
+      scene.register(host);
+      for (const guest of guestsOf(host)) scene.admit(guest, { host });
+    }
+    scene.render(A, ids.flatMap(guestsOf));
+  });
+  for (const [at, host] of ids.entries()) pair.connect(host, pair.scenes[at % 2 === 0 ? 0 : 1]);
+  pair.settle();
+  reportFlows(pair, 100n);
+  pair.run(5);
+  pair.written = [];
+  return pair;
+}
+
+/** Sends every guest's watermark. `newPages` has the page ids that are not 1; 0 omits a guest. */
+function reportFlows(
+  pair: GatewayPair,
+  flowsUntilUnixS: bigint,
+  newPages: Record<string, bigint> = {},
+): void {
+  for (const [host, scene] of pair.hosts) {
+    const guests = guestsOf(host)
+      .map((workload) => ({ workload, flowsId: newPages[workload] ?? 1n, flowsUntilUnixS }))
+      .filter(({ flowsId }) => flowsId !== 0n);
+    scene.up({ case: "guestFlows", value: { guests } }, host);
+  }
+}
+
+function guestRows(records: Iterable<StoredRecord>) {
+  return [...records]
+    .flatMap((record) => readStatusPage(record)?.workloads ?? [])
+    .filter(({ host }) => host !== "");
+}
+
+function commitChange(pair: GatewayPair, guests: readonly string[]): void {
+  pair.both((scene) => {
+    scene.commit = 2;
+    scene.bench.feed(commit("rw", 2));
+    scene.render(B, guests);
+  });
+}
+
+afterEach(() => vi.restoreAllMocks());
+
+describe.each([2, 20])("two gateways with %i hosts", (hosts) => {
+  const guests = hosts * GUESTS_PER_HOST;
+
+  it("evaluate, index and write no guest in an idle minute, and still show each as alive", () => {
+    const pair = syncedFleet(hosts);
+    const evaluate = vi.spyOn(Reconciler.prototype, "evaluate");
+    const derive = vi.spyOn(DeliveryStates.prototype, "of");
+    reportFlows(pair, 160n);
+    pair.run(60);
+    expect(evaluate.mock.calls.filter(([{ link }]) => link !== undefined).length).toBe(0);
+    expect(derive.mock.calls.filter(([id]) => id.includes("pod")).length).toBe(0);
+    expect(guestRows(pair.written).length).toBe(0);
+    pair.both(({ bench }) => {
+      expect(bench.list({ states: [AgentState.SYNCED], limit: 1000 }).workloads.length).toBe(
+        guests,
+      );
+      expect(bench.status("n0-pod-0").flowsUntilUnixS).toBe(160n);
+      expect(bench.status("n0-pod-0").seenUnixMs).toBe(bench.status("n0").seenUnixMs);
+    });
+  });
+
+  it("write only the rows of a narrow change", () => {
+    const pair = syncedFleet(hosts);
+    commitChange(pair, ["n0-pod-3", "n1-pod-7"]);
+    pair.settle();
+    pair.run(2);
+    expect(guestRows(pair.written).map(({ workload }) => workload)).toEqual([
+      "n0-pod-3",
+      "n1-pod-7",
+    ]);
+    expect(pair.written.reduce((sum, { payload }) => sum + payload.length, 0)).toBeLessThan(512);
+    pair.both(({ bench }) => expect(bench.convergence(2n)).toMatchObject({ agents: 2, acked: 2 }));
+  });
+
+  it("answer `status` and `--wait` without looking at unaffected workloads", () => {
+    const pair = syncedFleet(hosts);
+    commitChange(pair, ["n0-pod-3", "n1-pod-7"]);
+    pair.settle();
+    pair.run(2);
+    const derive = vi.spyOn(DeliveryStates.prototype, "of");
+    pair.both(({ bench }) => {
+      derive.mockClear();
+      expect(bench.list({ limit: 1 }).counts[0]).toMatchObject({ workloads: guests });
+      expect(bench.list({ states: [AgentState.DEGRADED] }).workloads).toEqual([]);
+      expect(bench.convergence().acked).toBe(guests);
+      for (let poll = 0; poll < 5; poll += 1) bench.convergence(2n);
+      expect(derive.mock.calls.flat().sort()).toEqual(["n0-pod-3", "n1-pod-7"]);
+    });
+  });
+});
+
+describe("the guest log", () => {
+  it("stays bounded under churn, and a reader that misses all deletions sees no removed guest", () => {
+    const pair = syncedFleet();
+    const first = [...pair.stored.values()];
+    pair.both((scene) => scene.deregister("n0-pod-49"));
+    pair.settle();
+    for (let round = 0; round < 100; round += 1) {
+      pair.both((scene) => scene.clear());
+      pair.both((scene) => scene.render(body(`10.1.0.${round}/32`), guestsOf("n0").slice(0, 20)));
+      pair.settle();
+      pair.run(0.5);
+    }
+    expect(guestRows(pair.written).length).toBeLessThan(1.2 * 100 * 20);
+    expect(guestRows(pair.stored.values()).length).toBeLessThan(2 * (GUESTS_PER_HOST + PAGE_SIZE));
+    const view = new StatusView();
+    for (const record of [...first, ...pair.stored.values()]) {
+      view.add(record, { wallMs: 0, monotonicMs: 0, random: () => 0 });
+      view.applyNext();
+    }
+    const versions = [0, 48, 49].map((at) => view.get(`n0-pod-${at}`)?.ackedVersion);
+    expect(versions).toEqual([101, 1, undefined]);
+  });
+
+  it("is written again after the stream was purged", () => {
+    const pair = syncedFleet();
+    pair.stored.clear();
+    pair.run(12);
+    expect(guestRows(pair.stored.values()).length).toBe(2 * GUESTS_PER_HOST);
+  });
+
+  it("replaces the log of an earlier run under the same name, whose clock was ahead", () => {
+    const pair = syncedFleet();
+    const { names, wallMs } = pair.scenes[0].bench;
+    const position = wallMs + 3_600_000;
+    const workloads = [{ workload: "left-over", host: "n0" }];
+    const page = create(StatusPageSchema, {
+      gateway: "gw1",
+      workloads,
+      logStart: BigInt(position),
+    });
+    pair.store(names.guestStatus("gw1", position), toBinary(StatusPageSchema, page));
+    pair.run(2);
+    expect(pair.readStatus().get("left-over")).toBeUndefined();
+    expect(pair.scenes[1].bench.state("n0-pod-0")).toBe(AgentState.SYNCED);
+  });
+
+  it("does not keep the guests of a gateway alive that has stopped writing", () => {
+    const pair = syncedFleet();
+    pair.outcome = (subject) => (subject.includes(".gw1.") ? "lost" : "stored");
+    pair.run(45);
+    const offline = pair.scenes[1].bench.list({ states: [AgentState.OFFLINE] }).workloads;
+    expect(offline.map(({ workload }) => workload)).toEqual(guestsOf("n0").sort());
+  });
+
+  it("never advances the watermark of a guest whose new flows it lacks, or that was not reported", () => {
+    const pair = syncedFleet();
+    const watermarks = () =>
+      [0, 1, 2]
+        .map((at) => pair.readStatus().get(`n0-pod-${at}`))
+        .map((row) => row && `${row.flowsId} until ${flowsUntilS(row)}`);
+    pair.outcome = (subject) => (/\.g\d+$/.test(subject) ? "lost" : "stored");
+    reportFlows(pair, 160n, { "n0-pod-0": 2n, "n0-pod-1": 0n });
+    pair.run(25);
+    expect(watermarks()).toEqual(["1 until 100", "1 until 100", "1 until 100"]);
+    pair.outcome = () => "stored";
+    pair.run(12);
+    expect(watermarks()).toEqual(["2 until 160", "1 until 100", "1 until 160"]);
+    reportFlows(pair, 50n);
+    pair.run(12);
+    expect(watermarks()).toEqual(["1 until 50", "1 until 50", "1 until 50"]);
+  });
+});
+
+describe.each(["agent-gateway", "version-keeper", "flow-keeper"])("beside the %s", (service) => {
+  const announce = (bench: Bench, statusFormat: number) => {
+    const { names } = bench;
+    const beacon = create(SessionTakenSchema, { gateway: "other", statusFormat });
+    const headers = statusFormat === 0 ? {} : { [HEADER.statusFormat]: `${statusFormat}` };
+    const lease = {
+      subject: names.owner(`instance.${service}.other`),
+      payload: Buffer.from("other"),
+      headers,
+    };
+    if (service === "agent-gateway")
+      bench.deliver(names.gatewaySession, toBinary(SessionTakenSchema, beacon));
+    else bench.record("OWNERS", lease);
+  };
+
+  it("guests are refreshed only while that service is of an older release", () => {
+    const pair = syncedFleet();
+    pair.both(({ bench }) => announce(bench, STATUS_FORMAT));
+    pair.run(60);
+    expect(guestRows(pair.written).length).toBe(0);
+    for (const seconds of [2, 30]) {
+      pair.both(({ bench }) => announce(bench, 0));
+      pair.run(seconds);
+      const ages = guestRows(pair.stored.values()).map(
+        ({ seenUnixMs }) => pair.scenes[0].bench.wallMs - Number(seenUnixMs),
+      );
+      expect(ages.length).toBe(2 * GUESTS_PER_HOST);
+      expect(Math.max(...ages)).toBeLessThan(21_000);
+    }
+    pair.run(31);
+    pair.written = [];
+    pair.run(30);
+    expect(guestRows(pair.written).length).toBe(0);
+  });
+});

@@ -39,9 +39,14 @@ function follow(budgets: Budgets, objects: readonly object[]) {
   const modelOf = (object: object) => ("kind" in object && object.kind === "Pod" ? pods : policies);
   const change = (method: "put" | "delete", some: readonly object[]): ClusterTranslation => {
     for (const object of some) modelOf(object)[method](object);
-    return policies.latest ?? policies.translate(pods.pods());
+    return policies.current(() => pods.pods());
   };
-  return { policies, change, first: change("put", objects) };
+  const preview = (object: object): ClusterTranslation => {
+    const draft = policies.copy();
+    draft.put(object);
+    return draft.current(() => pods.pods());
+  };
+  return { policies, change, preview, first: change("put", objects) };
 }
 
 function named({ problems }: ClusterTranslation): string[] {
@@ -176,40 +181,75 @@ it("counts the prefixes that exceptions leave towards the size of a cluster's po
   expect(first.references.get("Namespace tenant")).toMatchObject({ namespace: "tenant" });
 });
 
-it("gives the result of a fresh start after any changes", () => {
+it("gives the result of a fresh start after any changes and previews", () => {
   const namespace = fc.constantFrom("a", "b", "c");
   const labels = fc.record({ app: fc.constantFrom("x", "y", "z") });
   const pods = fc
-    .tuple(namespace, fc.nat(5), fc.constantFrom("n1", "n2", ""), labels, fc.nat(300))
-    .map(([ns, number, node, own, ips]) => ({
+    .tuple(namespace, fc.nat(5), fc.constantFrom("n1", "n2", ""), labels, fc.nat(300), fc.nat(2))
+    .map(([ns, number, node, own, ips, port]) => ({
       ...pod(ns, `p${number}`, node, own),
+      spec: {
+        nodeName: node,
+        containers: [{ ports: port === 0 ? [] : [{ name: "sql", containerPort: port }] }],
+      },
       status: { podIPs: times(ips, (at) => ({ ip: address4(at) })) },
     }));
   const policies = fc
     .tuple(namespace, fc.nat(2), labels, labels, fc.nat(12))
     .map(([ns, number, own, peer, count]) => {
-      const from = [{ namespaceSelector: {}, podSelector: { matchLabels: peer } }];
-      const ingress = times(count, (at) => ({ from, ports: [{ port: 1 + at }] }));
-      const spec = { podSelector: number === 0 ? {} : { matchLabels: own }, ingress };
+      const from = [
+        {
+          ...(count % 2 === 0 && {
+            namespaceSelector: { matchLabels: count % 4 === 0 ? {} : own },
+          }),
+          podSelector: { matchLabels: peer },
+        },
+      ];
+      const ingress = times(count, (at) => ({
+        from,
+        ports: [{ port: at === 5 ? "sql" : 1 + at }],
+      }));
+      const egress = ingress.slice(5, 6).map(({ ports }) => ({ to: from, ports }));
+      const spec = { podSelector: number === 0 ? {} : { matchLabels: own }, ingress, egress };
       return { kind: "NetworkPolicy", metadata: { namespace: ns, name: `l${number}` }, spec };
     });
   const clusterWide = fc.tuple(labels, fc.nat(15)).map(([matchLabels, count]) => {
     const subject = { pods: { namespaceSelector: {}, podSelector: { matchLabels } } };
     return admin(matchLabels.app, { subject, ingress: denials(count) });
   });
-  const changes = fc.array(fc.oneof(pods, pods, pods, policies, policies, clusterWide), {
-    minLength: 30,
-    maxLength: 40,
+  const namespaces = fc.record({
+    kind: fc.constant("Namespace"),
+    metadata: fc.record({ name: namespace, labels }),
   });
+  const anyObject = fc.oneof(pods, pods, pods, policies, policies, clusterWide, namespaces);
+  const changes = fc.array(
+    fc.tuple(anyObject, fc.constantFrom("put", "put", "toggle", "preview")),
+    {
+      minLength: 30,
+      maxLength: 40,
+    },
+  );
   const budgets = { namespaceMib: 1, nodeMib: 3 };
   let closed = 0;
   const property = fc.property(changes, (objects) => {
-    const { change } = follow(budgets, []);
+    const { change, preview } = follow(budgets, []);
     const present = new Map<string, object>();
-    for (const object of objects) {
-      present.set(JSON.stringify(object.metadata, ["namespace", "name"]), object);
-      const result = change("put", [object]);
-      expect(result).toEqual(follow(budgets, [...present.values()].reverse()).first);
+    const afresh = (all: typeof present) => follow(budgets, [...all.values()].reverse()).first;
+    const deleted: string[] = [];
+    for (const [drawn, action] of objects) {
+      const key = JSON.stringify(drawn.metadata, ["namespace", "name"]);
+      // A deleted pod can only come back with a new uid.
+      const uid = `${key} ${deleted.lastIndexOf(key)}`;
+      const object = { ...drawn, metadata: { ...drawn.metadata, uid } };
+      if (action === "preview" && object.kind !== "Pod") {
+        expect(preview(object)).toEqual(afresh(new Map(present).set(key, object)));
+        continue;
+      }
+      const isDeleted = action === "toggle" && present.delete(key);
+      if (isDeleted) deleted.push(key);
+      else present.set(key, object);
+      const result = change(isDeleted ? "delete" : "put", [object]);
+      expect(result).toEqual(afresh(present));
       closed += result.problems.length;
     }
     const { rulesets } = change("put", []);
@@ -217,6 +257,6 @@ it("gives the result of a fresh start after any changes", () => {
       [],
     );
   });
-  fc.assert(property, { numRuns: 12 });
+  fc.assert(property, { numRuns: 20 });
   expect(closed).toBeGreaterThan(0);
 }, 60_000);

@@ -1,6 +1,5 @@
 import { matches } from "@ringwall/labels";
-import { groupBy, type SelectorSpec } from "@ringwall/policy";
-import type { Pod } from "../workloads/pod.ts";
+import type { SelectorSpec } from "@ringwall/policy";
 import {
   digestOf,
   HOST_NETWORK_LABEL,
@@ -8,10 +7,9 @@ import {
   mapLabelValue,
   NAMESPACE_LABEL,
   OVERFLOW_LABEL,
-  type PodLabels,
-  podLabels,
 } from "../workloads/pod-labels.ts";
 import { mergeRequirements, type Requirement } from "./label-selector.ts";
+import { type LabelledPod, labelledPod, type PodAspect, type PodGroups } from "./pod-groups.ts";
 import { NAMESPACE_NAME_LABEL, type PodSelection } from "./read-peers.ts";
 
 type Labels = Readonly<Record<string, string>>;
@@ -19,18 +17,14 @@ type Labels = Readonly<Record<string, string>>;
 /** A part of the cluster's state that is copied into rulesets, which are outdated if it changes. */
 export type Dependency = "namespaces" | "named-ports" | "pod-addresses" | "pod-labels";
 
-/** Records that the policy being translated depends on a part of the cluster's state. */
-export type Depend = (dependency: Dependency) => void;
+/** Something whose state a translation is valid for. */
+export type Aspect = "namespaces" | PodAspect;
 
-/** A pod with its workload labels. */
-export interface LabelledPod extends PodLabels {
-  readonly pod: Pod;
-  /** Equal for pods with the same complete labels. */
-  readonly key: string;
-}
-
-/** Most pods stay the same object from one translation to the next. */
-const labelled = new WeakMap<Pod, LabelledPod>();
+/**
+ * Records that the policy being translated depends on a part of the cluster's state: on all of it, or
+ * only on the given aspects.
+ */
+export type Depend = (dependency: Dependency, aspects?: readonly Aspect[]) => void;
 
 /** Every selector includes these, so it matches only pods, and none on the host's network. */
 const POD_NETWORK: readonly Requirement[] = [
@@ -41,12 +35,10 @@ const POD_NETWORK: readonly Requirement[] = [
 /** Resolves the selections of policies against a cluster's namespaces and pods. */
 export class ClusterIndex {
   readonly #namespaces: readonly Labels[];
-  /** The pods, grouped by equal labels. Selectors are matched once for each group. */
-  readonly #groups: readonly { readonly first: LabelledPod; readonly all: LabelledPod[] }[];
-  readonly #overflowing: readonly LabelledPod[];
-  readonly #states = new Map<Dependency, string>();
+  readonly #namespacesDigest: string;
+  readonly #pods: PodGroups;
 
-  constructor(namespaces: ReadonlyMap<string, Labels>, pods: readonly Pod[]) {
+  constructor(namespaces: ReadonlyMap<string, Labels>, pods: PodGroups) {
     this.#namespaces = [...namespaces].map(([name, labels]) => ({
       ...Object.fromEntries(
         Object.entries(labels).map(([key, value]) => [mapLabelKey(key), mapLabelValue(value)]),
@@ -54,44 +46,31 @@ export class ClusterIndex {
       [NAMESPACE_NAME_LABEL]: mapLabelValue(name),
       [NAMESPACE_LABEL]: mapLabelValue(name),
     }));
-    this.#groups = [...groupBy(pods.map(labelledPod), ({ key }) => key).values()].flatMap((all) =>
-      all[0] === undefined ? [] : [{ first: all[0], all }],
+    this.#namespacesDigest = digestOf(
+      this.#namespaces
+        .map((labels) => JSON.stringify(labels))
+        .sort()
+        .join("\n"),
     );
-    this.#overflowing = this.#groups
-      .map(({ first }) => first)
-      .filter(({ dropped }) => dropped.length > 0);
+    this.#pods = pods;
   }
 
-  /** Returns a digest that changes whenever a part of the cluster changes in a relevant way. */
-  stateOf(part: Dependency): string {
-    const state =
-      this.#states.get(part) ?? digestOf([...new Set(this.#describe(part))].sort().join("\n"));
-    this.#states.set(part, state);
-    return state;
+  /** Returns a value that changes whenever an aspect of the cluster changes in a relevant way. */
+  stateOf(aspect: Aspect): string | number {
+    return aspect === "namespaces" ? this.#namespacesDigest : this.#pods.versionOf(aspect);
   }
 
-  #describe(part: Dependency): string[] {
-    const withNames = () => this.#groups.filter(({ first }) => hasNamedPort(first.pod));
-    switch (part) {
-      case "namespaces":
-        return this.#namespaces.map((labels) => JSON.stringify(labels));
-      case "named-ports":
-        return withNames().map(({ first }) => first.key);
-      case "pod-addresses":
-        return withNames().flatMap(({ all }) => all.map(({ key, pod }) => `${key} ${pod.ips}`));
-      case "pod-labels":
-        return this.#overflowing.map(({ key }) => key);
-      default:
-        return part satisfies never;
-    }
-  }
-
-  /** Returns the selected pods. */
+  /** Returns the selected pods that have a named port, in no particular order. */
   pods(selection: PodSelection, depend: Depend): LabelledPod[] {
     const selector = this.#selector(selection, depend);
-    return this.#groups
-      .filter(({ first }) => matches(selector, first.complete))
-      .flatMap(({ all }) => all);
+    if (selector === undefined) return [];
+    depend(
+      "named-ports",
+      selector[NAMESPACE_LABEL]?.map((name): Aspect => `named-ports ${name}`),
+    );
+    return [...this.#pods.candidates([selector])]
+      .filter(({ hasNamedPort, complete }) => hasNamedPort && matches(selector, complete))
+      .flatMap(({ pods }) => Array.from(pods, labelledPod));
   }
 
   /**
@@ -103,7 +82,7 @@ export class ClusterIndex {
     if (selector === undefined) return [];
     const extra = new Set<string>();
     const missed = new Set<string>();
-    for (const { labels, complete } of this.#overflowing) {
+    for (const { labels, complete } of this.#pods.overflowing) {
       const isSelected = matches(selector, complete);
       if (isSelected === matches(selector, labels)) continue;
       (isSelected ? missed : extra).add(labels[OVERFLOW_LABEL] ?? "");
@@ -130,18 +109,4 @@ export class ClusterIndex {
       .flatMap((labels) => labels[NAMESPACE_LABEL] ?? []);
     return [{ key: NAMESPACE_LABEL, operator: "In", values }];
   }
-}
-
-export function hasNamedPort({ ports }: Pod): boolean {
-  return ports.some(({ name }) => name !== "");
-}
-
-/** Returns a pod with its workload labels, which are computed once. */
-export function labelledPod(pod: Pod): LabelledPod {
-  const known = labelled.get(pod);
-  if (known !== undefined) return known;
-  const labels = podLabels(pod);
-  const result = { pod, ...labels, key: digestOf(JSON.stringify(labels.complete)) };
-  labelled.set(pod, result);
-  return result;
 }

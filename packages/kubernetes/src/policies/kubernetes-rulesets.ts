@@ -1,6 +1,7 @@
 import { LIMITS, type RulesetSpec } from "@ringwall/policy";
 import { NAMESPACE_LABEL } from "../workloads/pod-labels.ts";
-import type { Dependency } from "./cluster-index.ts";
+import { ClusterIndex, type Dependency } from "./cluster-index.ts";
+import { PodGroups } from "./pod-groups.ts";
 import { PolicyTranslator } from "./policy-translator.ts";
 import { type ClusterObjects, type PolicyProblem, readCluster } from "./read-cluster.ts";
 import { EVERY_ADDRESS } from "./read-peers.ts";
@@ -41,7 +42,8 @@ const DEFAULT_ALLOW: RulesetSpec = {
  */
 export function kubernetesRulesets(document: unknown): KubernetesRulesets {
   const objects = readCluster(document);
-  const policies = new PolicyTranslator().translate(objects);
+  const cluster = new ClusterIndex(objects.namespaces, new PodGroups(objects.pods));
+  const policies = new PolicyTranslator().translate(objects.policies, cluster);
   const rulesets = policies.flatMap((policy) => policy.rulesets);
   const problems = [...objects.problems, ...policies.flatMap((policy) => policy.problems)];
   const dependencies: Partial<Record<Dependency, string[]>> = {};

@@ -1,12 +1,12 @@
-import { groupBy, type RulesetSpec } from "@ringwall/policy";
+import { diffLists, groupBy, type RulesetSpec } from "@ringwall/policy";
 import { memoize } from "@ringwall/wire";
 import type { Pod } from "../workloads/pod.ts";
 import { mapLabelValue } from "../workloads/pod-labels.ts";
 import { BudgetTracker, type NodeExcess } from "./budget/budget-tracker.ts";
 import { type Budgets, DEFAULT_BUDGETS } from "./budget/budgets.ts";
 import { ADDED_RULESETS_MAX, closeExcess } from "./budget/close-excess.ts";
-import { ClusterIndex, type Dependency, labelledPod } from "./cluster-index.ts";
-import { PodDependencies } from "./pod-dependencies.ts";
+import { type Aspect, ClusterIndex } from "./cluster-index.ts";
+import { labelledPod, PodGroups } from "./pod-groups.ts";
 import { PolicyTranslator, type TranslatedPolicy } from "./policy-translator.ts";
 import {
   type PolicyObject,
@@ -33,22 +33,34 @@ export interface ClusterTranslation {
   readonly references: ReadonlyMap<string, PolicyReference>;
 }
 
+/** The state that follows the pods, which a model shares with its copies. */
+interface SharedState {
+  readonly translator: PolicyTranslator;
+  readonly pods: PodGroups;
+  readonly tracker: BudgetTracker;
+  /** False until a policy first needs the pods, so that a cluster without policies pays nothing. */
+  hasPods: boolean;
+}
+
 /** The policies and namespaces of a cluster, kept current by lists and watch events. */
 export class PolicyModel {
   readonly #policies = new Map<string, PolicyObject>();
   readonly #namespaces = new Map<string, Readonly<Record<string, string>>>();
-  #translator = new PolicyTranslator();
+  #shared: SharedState;
   readonly #budgets: Budgets;
-  #latest: { translation: () => ClusterTranslation; pods: PodDependencies } | undefined;
-  /** Belongs to the last `translate`. */
-  #tracker: BudgetTracker | undefined;
+  #latest: { translation: () => ClusterTranslation; aspects: ReadonlySet<Aspect> } | undefined;
+  /** Undefined after a change of the namespaces. */
+  #cluster: ClusterIndex | undefined;
 
   constructor(budgets: Budgets = DEFAULT_BUDGETS) {
     this.#budgets = budgets;
+    const pods = new PodGroups();
+    const tracker = new BudgetTracker(pods, budgets);
+    this.#shared = { translator: new PolicyTranslator(), pods, tracker, hasPods: false };
   }
 
   /**
-   * The result of the last `translate`, with the budgets applied to the present pods, or undefined if
+   * The result of the last translation, with the budgets applied to the present pods, or undefined if
    * a change since may have outdated it. Valid only if `podChanged` is told of every change of a pod.
    */
   get latest(): ClusterTranslation | undefined {
@@ -57,10 +69,13 @@ export class PolicyModel {
 
   /** Records that a pod has appeared, changed or gone. */
   podChanged(before: Pod | undefined, after: Pod | undefined): void {
-    // Computing the labels of all pods in `translate` would block a large cluster's registrar.
-    if (after !== undefined && this.#policies.size > 0) labelledPod(after);
-    if (this.#latest?.pods.update(before, after) === false) this.#latest = undefined;
-    if (this.#latest !== undefined) this.#tracker?.podChanged(before, after);
+    if (this.#shared.hasPods) {
+      const changed = this.#shared.tracker.replacePod(before, after);
+      if (changed.some((aspect) => this.#latest?.aspects.has(aspect))) this.#latest = undefined;
+    } else if (after !== undefined && this.#policies.size > 0) {
+      // Computing the labels of all pods at once would block a large cluster's registrar.
+      labelledPod(after);
+    }
   }
 
   hasNamespace(name: string): boolean {
@@ -76,11 +91,13 @@ export class PolicyModel {
     return this.#policies.get(name);
   }
 
-  /** Returns a model to try an edit on. It shares the cache, so only the edit is translated. */
+  /**
+   * Returns a model to try an edit on, until a pod changes. It shares the pods and the caches, so only
+   * the edit is translated.
+   */
   copy(): PolicyModel {
     const copy = new PolicyModel(this.#budgets);
-    copy.#translator = this.#translator;
-    copy.#tracker = this.#tracker;
+    copy.#shared = this.#shared;
     for (const [name, policy] of this.#policies) copy.#policies.set(name, policy);
     for (const [name, labels] of this.#namespaces) copy.#namespaces.set(name, labels);
     return copy;
@@ -91,6 +108,7 @@ export class PolicyModel {
     this.#latest = undefined;
     const { policies, namespaces } = readCluster(object);
     for (const policy of policies) this.#policies.set(policy.name, policy);
+    if (namespaces.size > 0) this.#cluster = undefined;
     for (const [name, labels] of namespaces) this.#namespaces.set(name, labels);
   }
 
@@ -98,13 +116,17 @@ export class PolicyModel {
     this.#latest = undefined;
     const { policies, namespaces } = readCluster(object);
     for (const { name } of policies) this.#policies.delete(name);
+    if (namespaces.size > 0) this.#cluster = undefined;
     for (const name of namespaces.keys()) this.#namespaces.delete(name);
   }
 
   /** Replaces all objects of a kind, such as `Namespace` or `NetworkPolicy`. */
   replace(kind: string, items: readonly unknown[]): void {
     const size = this.#policies.size + this.#namespaces.size;
-    if (kind === "Namespace") this.#namespaces.clear();
+    if (kind === "Namespace") {
+      this.#namespaces.clear();
+      this.#cluster = undefined;
+    }
     for (const [name, policy] of this.#policies) {
       if (policy.kind === kind) this.#policies.delete(name);
     }
@@ -113,25 +135,50 @@ export class PolicyModel {
     for (const item of items) this.put(item);
   }
 
-  /** Does the slow part of the next `translate` in steps, between which the model may change. */
+  /** Does the slow part of the next translation in steps, between which the model may change. */
   prepare(listPods: () => readonly Pod[]): Iterable<void> {
-    const indexCluster = () => new ClusterIndex(this.#namespaces, listPods());
-    return this.#translator.prepare([...this.#policies.values()], indexCluster);
+    return this.#shared.translator.prepare([...this.#policies.values()], () =>
+      this.#indexCluster(listPods),
+    );
+  }
+
+  /** Translates the policies for exactly these pods. The result is wrong for a pod that is left out. */
+  translate(pods: readonly Pod[], maxRulesets?: number, maxBytes?: number): ClusterTranslation {
+    const { removed, added } = diffLists(this.#shared.pods.allPods(), pods);
+    for (const pod of added) this.podChanged(undefined, pod);
+    for (const pod of removed) this.podChanged(pod, undefined);
+    this.#latest = undefined;
+    return this.current(() => pods, maxRulesets, maxBytes);
   }
 
   /**
-   * Translates the policies for these pods. The result is wrong for a pod that is left out. Beyond
-   * `maxRulesets` or `maxBytes`, the namespaces that need the most are isolated instead, so that the
-   * users of one namespace cannot use up a limit for all others. Policies over a budget are closed.
+   * Returns `latest`, or translates what has changed. The pods are listed only once; from then on,
+   * `podChanged` must be told of every change. Beyond `maxRulesets` or `maxBytes`, the namespaces that
+   * need the most are isolated instead, so that the users of one namespace cannot use up a limit for
+   * all others. Policies over a budget are closed.
    */
-  translate(
-    pods: readonly Pod[],
+  current(
+    listPods: () => readonly Pod[],
     maxRulesets = Number.POSITIVE_INFINITY,
     maxBytes = CLUSTER_BYTES_MAX,
   ): ClusterTranslation {
+    return this.latest ?? this.#translate(this.#indexCluster(listPods), maxRulesets, maxBytes);
+  }
+
+  #indexCluster(listPods: () => readonly Pod[]): ClusterIndex {
+    const shared = this.#shared;
+    if (!shared.hasPods && this.#policies.size > 0) {
+      for (const pod of listPods()) shared.tracker.replacePod(undefined, pod);
+      shared.hasPods = true;
+    }
+    this.#cluster ??= new ClusterIndex(this.#namespaces, shared.pods);
+    return this.#cluster;
+  }
+
+  #translate(cluster: ClusterIndex, maxRulesets: number, maxBytes: number): ClusterTranslation {
+    const { translator, tracker } = this.#shared;
     const policies = [...this.#policies.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-    const translate = (some: readonly PolicyObject[]) =>
-      this.#translator.translate({ policies: some, namespaces: this.#namespaces, pods });
+    const translate = (some: readonly PolicyObject[]) => translator.translate(some, cluster);
     const all = translate(policies);
     const large = new Set(crowdedNamespaces(all, maxBytes, ({ bytes }) => bytes, ISOLATION_BYTES));
     const countOf = ({ rulesets }: TranslatedPolicy) => rulesets.length;
@@ -161,8 +208,6 @@ export class PolicyModel {
     const namespaces = [...this.#namespaces.keys()]
       .filter((name) => mapLabelValue(name) === name)
       .sort();
-    const tracker = new BudgetTracker(translated, pods, this.#budgets, this.#tracker);
-    this.#tracker = tracker;
     const withinBudgets = memoize((excess: readonly NodeExcess[]): ClusterTranslation => {
       const closed = closeExcess(translated, excess, this.#budgets);
       return {
@@ -173,13 +218,14 @@ export class PolicyModel {
         references,
       };
     });
-    const translation = () => withinBudgets(tracker.excess());
-    // Any selector may need a correction once a pod has too many labels.
-    const dependencies = [...all, ...translated].flatMap((each): Dependency[] => [
-      ...each.dependencies,
-      "pod-labels",
-    ]);
-    this.#latest = { translation, pods: new PodDependencies(new Set(dependencies), pods) };
+    const translation = () => {
+      // A copy may have given the tracker other policies.
+      tracker.setPolicies(translated);
+      return withinBudgets(tracker.excess());
+    };
+    const aspects = new Set<Aspect>();
+    for (const policy of all) for (const aspect of policy.aspects) aspects.add(aspect);
+    this.#latest = { translation, aspects };
     return translation();
   }
 }

@@ -10,7 +10,8 @@ import {
 } from "@ringwall/policy";
 import type { ContainerPort } from "../workloads/pod.ts";
 import { digestOf, portLabel } from "../workloads/pod-labels.ts";
-import type { ClusterIndex, Depend, LabelledPod } from "./cluster-index.ts";
+import type { ClusterIndex, Depend } from "./cluster-index.ts";
+import type { LabelledPod } from "./pod-groups.ts";
 import { EVERY_ADDRESS, type IpBlock, type Peer, type PodSelection } from "./read-peers.ts";
 import type { Policy, Rule } from "./read-policy.ts";
 
@@ -173,7 +174,8 @@ function resolveNames(
   { depend }: PolicyContext,
 ): ContainerPort[] {
   if (!rules.some(hasPortName)) return [];
-  depend("named-ports");
+  // Listing the pods records the namespaces that matter.
+  depend("named-ports", []);
   const ports = listPods()
     .flatMap(({ pod }) => pod.ports)
     .filter((port) => rules.some((rule) => namesPort(rule, port)));

@@ -8,11 +8,11 @@ import {
   rulesetDocument,
 } from "@ringwall/policy";
 import { rulesetCost } from "./budget/ruleset-cost.ts";
-import { ClusterIndex, type Dependency } from "./cluster-index.ts";
+import type { Aspect, ClusterIndex, Depend, Dependency } from "./cluster-index.ts";
 import { countPrefixes } from "./count-prefixes.ts";
 import { withoutExcessPorts } from "./excess-ports.ts";
 import { type PolicyContext, policyRulesets } from "./policy-rulesets.ts";
-import type { ClusterObjects, PolicyObject, PolicyProblem } from "./read-cluster.ts";
+import type { PolicyObject, PolicyProblem } from "./read-cluster.ts";
 import {
   DENY_ALL,
   type Policy,
@@ -40,6 +40,7 @@ const LARGE_POLICY_BYTES = 32 * 1024;
 
 /** The result of translating one policy. */
 export interface TranslatedPolicy {
+  readonly name: string;
   readonly title: string;
   /** Undefined for the cluster-wide kinds. */
   readonly namespace: string | undefined;
@@ -50,6 +51,8 @@ export interface TranslatedPolicy {
   readonly prefixes: number;
   readonly problems: readonly PolicyProblem[];
   readonly dependencies: ReadonlySet<Dependency>;
+  /** The result is outdated once one of these changes. */
+  readonly aspects: readonly Aspect[];
 }
 
 /** A policy that has been read, with its latest translation. */
@@ -59,22 +62,21 @@ interface KnownPolicy {
   latest?: {
     readonly result: TranslatedPolicy;
     readonly priority: number | undefined;
-    /** The state of each part of the cluster that the result is valid for. */
-    readonly states: ReadonlyMap<Dependency, string>;
+    /** The state of each of the result's aspects. */
+    readonly states: readonly (string | number)[];
   };
 }
 
 /**
  * Translates policies into rulesets. Anything that cannot be translated fails closed. A policy is
- * translated again only if it, or a part of the cluster that it depends on, has changed.
+ * translated again only if it, or a part of the cluster that it depends on, has changed. Every call
+ * must use the same `PodGroups`.
  */
 export class PolicyTranslator {
   readonly #known = new WeakMap<PolicyObject, KnownPolicy>();
 
   /** Returns a result for each policy, in order. An unchanged result is the same object. */
-  translate({ policies, namespaces, pods }: Omit<ClusterObjects, "problems">): TranslatedPolicy[] {
-    if (policies.length === 0) return [];
-    const cluster = new ClusterIndex(namespaces, pods);
+  translate(policies: readonly PolicyObject[], cluster: ClusterIndex): TranslatedPolicy[] {
     const priorities = baselinePriorities(policies.map((object) => this.#read(object).policy));
     return policies.map((object) => this.#translateOne(object, priorities, cluster));
   }
@@ -109,12 +111,10 @@ export class PolicyTranslator {
     const isCurrent =
       latest !== undefined &&
       latest.priority === priority &&
-      [...latest.states].every(([part, state]) => cluster.stateOf(part) === state);
+      latest.result.aspects.every((aspect, at) => cluster.stateOf(aspect) === latest.states[at]);
     if (isCurrent) return latest.result;
     const result = translatePolicy(object, known, priorities, cluster);
-    // Any selector may need a correction once a pod has too many labels.
-    const parts = [...result.dependencies, "pod-labels" as const];
-    const states = new Map(parts.map((part) => [part, cluster.stateOf(part)]));
+    const states = result.aspects.map((aspect) => cluster.stateOf(aspect));
     known.latest = { result, priority, states };
     return result;
   }
@@ -144,7 +144,12 @@ function translatePolicy(
   const messages = [...warnings];
   const dependencies = new Set<Dependency>();
   const warn: Warn = (message) => messages.push(message);
-  const depend = (dependency: Dependency) => dependencies.add(dependency);
+  // Any selector may need a correction once a pod has too many labels.
+  const aspects = new Set<Aspect>(["pod-labels"]);
+  const depend: Depend = (dependency, some = [dependency]) => {
+    dependencies.add(dependency);
+    for (const aspect of some) aspects.add(aspect);
+  };
   const context = { name, description: title, cluster, depend };
   const rulesets = storableRulesets(placeBeforeDefault(policy, priorities, warn), context, warn);
   const problems = messages.map(
@@ -153,7 +158,17 @@ function translatePolicy(
   const split = peerLists(rulesets).flatMap((peers) => peers.filter(({ except }) => except));
   const bytes = sum(rulesets, bytesOf) + REMAINING_PREFIX_BYTES * sum(split, countPrefixes);
   const prefixes = sum(peerLists(rulesets).flat(), countPrefixes);
-  return { title, namespace, rulesets, bytes, prefixes, problems, dependencies };
+  return {
+    name,
+    title,
+    namespace,
+    rulesets,
+    bytes,
+    prefixes,
+    problems,
+    dependencies,
+    aspects: [...aspects],
+  };
 }
 
 /** Renumbers baseline priorities to free the last one, keeping their order and changing few. */

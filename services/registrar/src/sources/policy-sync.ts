@@ -159,11 +159,7 @@ export class PolicySync {
         state.kind === "current" ? "the registrar is still listing the pods" : state.reason;
       return { error: { code: "unavailable", message } };
     }
-    return translateEdit(
-      model,
-      edit,
-      (each) => each.latest ?? each.translate(pods.pods(), RULESETS_MAX),
-    );
+    return translateEdit(model, edit, (each) => each.current(() => pods.pods(), RULESETS_MAX));
   }
 
   async #waitForChange(): Promise<void> {
@@ -203,7 +199,7 @@ export class PolicySync {
     if (state.kind === "current") {
       if (pods === undefined) return;
       const { model } = this.#feed;
-      const translation = model.latest ?? model.translate(pods.pods(), RULESETS_MAX);
+      const translation = model.current(() => pods.pods(), RULESETS_MAX);
       this.#events.update(translation.problems, translation.references);
       const services = pods.selectorlessServices().slice(0, SERVICE_ADDRESSES_LISTED);
       await this.#sync(store, translation, Object.fromEntries(services));

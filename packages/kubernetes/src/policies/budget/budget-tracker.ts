@@ -1,7 +1,8 @@
-import { groupBy, LIMITS } from "@ringwall/policy";
+import { diffLists, LIMITS } from "@ringwall/policy";
+import { memoize } from "@ringwall/wire";
 import type { Pod } from "../../workloads/pod.ts";
 import { digestOf } from "../../workloads/pod-labels.ts";
-import { labelledPod } from "../cluster-index.ts";
+import type { PodAspect, PodGroup, PodGroups } from "../pod-groups.ts";
 import type { TranslatedPolicy } from "../policy-translator.ts";
 import { sum } from "../sum.ts";
 import type { Budgets } from "./budgets.ts";
@@ -20,77 +21,88 @@ export interface NodeExcess extends Excess {
   readonly node: string;
 }
 
-/** The pods that have the same labels. */
-interface PodGroup extends Body {
-  /** The keys of the selectors that match them. */
-  readonly selectors: readonly string[];
-  pods: number;
+/** The rulesets of the pods that have the same labels. */
+interface GroupBody extends Body {
+  /** The selectors that match those pods. */
+  readonly selectors: readonly TrackedSelector[];
 }
 
 interface TrackedSelector extends KeyedSelector {
+  /** The number of times that rulesets have it as their scope or as a peer. */
+  uses: number;
+  /** The rulesets that have it as their scope. */
+  readonly rulesets: Set<CostedRuleset>;
   /** The number of addresses of the pods that it matches. */
   addresses: number;
   /** The nodes whose results depend on that number. */
   readonly nodes: Set<string>;
 }
 
+/** A longer key of a list is replaced by its digest. */
+const LIST_KEY_CHARACTERS = 128;
+
 /**
- * Tracks which of a fixed list of policies exceed a budget while pods come and go. The result depends
- * only on the present pods. A pod's change evaluates its own node again, and now and then the nodes
- * on which it is a peer.
+ * Tracks which policies exceed a budget while pods and policies come and go. The result depends only
+ * on the present ones. A pod's change evaluates its own node again, and now and then the nodes on
+ * which it is a peer. A policy's change evaluates the nodes of the pods that it selects.
  */
 export class BudgetTracker {
   readonly #budgets: Budgets;
-  readonly #byScope: ReadonlyMap<string, readonly CostedRuleset[]>;
+  readonly #pods: PodGroups;
+  #policies: readonly TranslatedPolicy[] = [];
   readonly #selectors = new Map<string, TrackedSelector>();
-  readonly #index: SelectorIndex;
-  readonly #groups = new Map<string, PodGroup>();
+  readonly #index = new SelectorIndex<TrackedSelector>();
+  readonly #bodies = new Map<PodGroup, GroupBody>();
   /** The number of pods of each group on each node. */
   readonly #nodes = new Map<string, Map<PodGroup, number>>();
   readonly #dirtyNodes = new Set<string>();
   readonly #excessByNode = new Map<string, readonly Excess[]>();
   #excess: readonly NodeExcess[] = [];
 
-  /** `previous` saves matching the selectors and pods that it knows, and is not changed. */
-  constructor(
-    policies: readonly TranslatedPolicy[],
-    pods: readonly Pod[],
-    budgets: Budgets,
-    previous?: BudgetTracker,
-  ) {
-    const rulesets = policies
-      .flatMap((policy) => policy.rulesets.map((spec) => ({ policy, cost: rulesetCost(spec) })))
-      .filter(({ cost }) => cost.peers.length > 0)
-      .map(({ policy, cost }, id): CostedRuleset => ({ ...cost, policy, id }));
-    for (const { scope, peers } of rulesets) {
-      for (const { key, spec } of [scope, ...peers.flatMap(({ selectors }) => selectors)]) {
-        this.#selectors.set(key, { key, spec, addresses: 0, nodes: new Set() });
-      }
-    }
+  /** `pods` must be empty, and may only be changed through `replacePod`. */
+  constructor(pods: PodGroups, budgets: Budgets) {
+    this.#pods = pods;
     this.#budgets = budgets;
-    this.#byScope = groupBy(rulesets, ({ scope }) => scope.key);
-    this.#index = new SelectorIndex(this.#selectors.values());
-    if (rulesets.length === 0) return;
-    if (previous !== undefined) this.#inheritGroups(previous, pods);
-    for (const pod of pods) this.#count(pod, 1);
   }
 
-  /** Records that a pod has appeared, changed or gone. */
-  podChanged(before: Pod | undefined, after: Pod | undefined): void {
-    if (this.#selectors.size === 0) return;
-    const [was, is] = [before, after].map(
-      (pod) => pod && `${labelledPod(pod).key} ${pod.node} ${addressCount(pod)}`,
-    );
-    if (was === is) return;
-    if (after !== undefined) this.#count(after, 1);
-    if (before !== undefined) this.#count(before, -1);
+  /** Records that a pod has appeared, changed or gone. Returns the aspects that this changes. */
+  replacePod(before: Pod | undefined, after: Pod | undefined): readonly PodAspect[] {
+    const { left, joined, aspects } = this.#pods.replace(before, after);
+    const [was, is] = [before, after].map((pod) => pod && `${pod.node} ${addressCount(pod)}`);
+    if (left === joined && was === is) return aspects;
+    if (after && joined) this.#count(after, joined, 1);
+    if (before && left) this.#count(before, left, -1);
+    if (left?.pods.size === 0) this.#bodies.delete(left);
+    return aspects;
+  }
+
+  /** Replaces the policies. Those that are the same objects as before cost nothing. */
+  setPolicies(policies: readonly TranslatedPolicy[]): void {
+    const { removed, added } = diffLists(this.#policies, policies);
+    this.#policies = policies;
+    const [gone, come] = [removed.flatMap(costedRulesets), added.flatMap(costedRulesets)];
+    // Adding first keeps the selectors that an edit leaves alone.
+    const created = come.flatMap(selectorsOf).flatMap((selector) => this.#hold(selector) ?? []);
+    for (const ruleset of come) this.#selectors.get(ruleset.scope.key)?.rulesets.add(ruleset);
+    for (const ruleset of gone) this.#selectors.get(ruleset.scope.key)?.rulesets.delete(ruleset);
+    const dropped = gone.flatMap(selectorsOf).filter((selector) => this.#release(selector));
+    const scopes = [...gone, ...come].map(({ scope }) => scope);
+    const scopeKeys = new Set(scopes.map(({ key }) => key));
+    const index = new SelectorIndex<TrackedSelector>();
+    for (const selector of created) index.add(selector);
+    const changed = [...created, ...dropped, ...scopes].map(({ spec }) => spec);
+    for (const group of this.#pods.candidates(changed)) {
+      this.#updateGroup(group, index.matching(group.labels), scopeKeys);
+    }
   }
 
   /** Returns what exceeds a budget. While every node fits, the result stays the same object. */
   excess(): readonly NodeExcess[] {
     let mayDiffer = false;
     for (const node of this.#dirtyNodes) {
-      const bodies = [...(this.#nodes.get(node)?.keys() ?? [])];
+      const bodies = Array.from(this.#nodes.get(node)?.keys() ?? [], (group) =>
+        this.#bodyOf(group),
+      );
       const excess = fitNode(bodies, (peers) => this.#peerKib(peers, node), this.#budgets);
       if (this.#excessByNode.delete(node) || excess.length > 0) mayDiffer = true;
       if (excess.length > 0) this.#excessByNode.set(node, excess);
@@ -108,40 +120,71 @@ export class BudgetTracker {
     return this.#excess;
   }
 
-  #inheritGroups(previous: BudgetTracker, pods: readonly Pod[]): void {
-    const added = [...this.#selectors.values()].filter(({ key }) => !previous.#selectors.has(key));
-    const index = new SelectorIndex(added);
-    for (const pod of pods) {
-      const { key, labels } = labelledPod(pod);
-      const known = previous.#groups.get(key);
-      if (known === undefined || this.#groups.has(key)) continue;
-      const kept = known.selectors.filter((selector) => this.#selectors.has(selector));
-      this.#addGroup(pod, [...kept, ...index.matching(labels)]);
+  /** Returns the selector if this is its first use. */
+  #hold({ key, spec }: KeyedSelector): TrackedSelector | undefined {
+    const known = this.#selectors.get(key);
+    if (known !== undefined) {
+      known.uses += 1;
+      return undefined;
     }
-  }
-
-  #addGroup(pod: Pod, selectors: readonly string[]): PodGroup {
-    const all = selectors
-      .flatMap((key) => this.#byScope.get(key) ?? [])
-      .sort((a, b) => a.id - b.id);
-    const group = {
-      namespace: pod.namespace,
-      own: listOf(all.filter(({ policy }) => policy.namespace !== undefined)),
-      clusterWide: listOf(all.filter(({ policy }) => policy.namespace === undefined)),
-      selectors,
-      pods: 0,
+    const selector: TrackedSelector = {
+      key,
+      spec,
+      uses: 1,
+      rulesets: new Set(),
+      addresses: 0,
+      nodes: new Set(),
     };
-    this.#groups.set(labelledPod(pod).key, group);
-    return group;
+    this.#selectors.set(key, selector);
+    this.#index.add(selector);
+    return selector;
   }
 
-  #count(pod: Pod, step: 1 | -1): void {
-    const { key, labels } = labelledPod(pod);
-    const group = this.#groups.get(key) ?? this.#addGroup(pod, this.#index.matching(labels));
-    group.pods += step;
-    if (group.pods === 0) this.#groups.delete(key);
+  /** Returns true if this was the selector's last use. */
+  #release({ key }: KeyedSelector): boolean {
+    const selector = this.#selectors.get(key);
+    if (selector === undefined) return false;
+    selector.uses -= 1;
+    if (selector.uses > 0) return false;
+    this.#index.delete(selector);
+    return this.#selectors.delete(key);
+  }
+
+  /** `created` are the new selectors that match the group. `scopes` have gained or lost rulesets. */
+  #updateGroup(
+    group: PodGroup,
+    created: readonly TrackedSelector[],
+    scopes: ReadonlySet<string>,
+  ): void {
+    const all = [...this.#bodyOf(group).selectors, ...created];
+    const isSelected = all.some(({ key }) => scopes.has(key));
+    if (!isSelected && created.length === 0 && all.every(({ uses }) => uses > 0)) return;
+    this.#bodies.set(
+      group,
+      createBody(
+        group,
+        all.filter(({ uses }) => uses > 0),
+      ),
+    );
+    const scheduled = [...group.pods].filter(({ node }) => node !== "");
+    const addresses = sum(scheduled, addressCount);
+    for (const selector of created) selector.addresses += addresses;
+    if (isSelected) for (const { node } of scheduled) this.#dirtyNodes.add(node);
+  }
+
+  #bodyOf(group: PodGroup): GroupBody {
+    let body = this.#bodies.get(group);
+    if (body === undefined) {
+      body = createBody(group, this.#index.matching(group.labels));
+      this.#bodies.set(group, body);
+    }
+    return body;
+  }
+
+  #count(pod: Pod, group: PodGroup, step: 1 | -1): void {
+    const { selectors } = this.#bodyOf(group);
     if (pod.node === "") return;
-    for (const selector of group.selectors) this.#countPeer(selector, step * addressCount(pod));
+    for (const selector of selectors) this.#countPeer(selector, step * addressCount(pod));
     const groups = this.#nodes.get(pod.node) ?? new Map<PodGroup, number>();
     const count = (groups.get(group) ?? 0) + step;
     if (count === 0 || !groups.has(group)) this.#dirtyNodes.add(pod.node);
@@ -151,9 +194,7 @@ export class BudgetTracker {
     else this.#nodes.set(pod.node, groups);
   }
 
-  #countPeer(key: string, addresses: number): void {
-    const selector = this.#selectors.get(key);
-    if (selector === undefined) return;
+  #countPeer(selector: TrackedSelector, addresses: number): void {
     const before = selector.addresses;
     selector.addresses += addresses;
     if (selector.nodes.size === 0 || roundUp(before) === roundUp(selector.addresses)) return;
@@ -171,9 +212,36 @@ export class BudgetTracker {
   }
 }
 
+/** Returns those of a policy's rulesets that have rules. */
+const costedRulesets = memoize((policy: TranslatedPolicy): CostedRuleset[] =>
+  policy.rulesets
+    .map((spec, at) => ({
+      ...rulesetCost(spec),
+      policy,
+      id: `${policy.name} ${String(at).padStart(3, "0")}`,
+    }))
+    .filter(({ peers }) => peers.length > 0),
+);
+
+function selectorsOf({ scope, peers }: CostedRuleset): KeyedSelector[] {
+  return [scope, ...peers.flatMap(({ selectors }) => selectors)];
+}
+
+function createBody({ namespace }: PodGroup, selectors: readonly TrackedSelector[]): GroupBody {
+  const all = selectors
+    .flatMap(({ rulesets }) => [...rulesets])
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
+  return {
+    namespace,
+    own: listOf(all.filter(({ policy }) => policy.namespace !== undefined)),
+    clusterWide: listOf(all.filter(({ policy }) => policy.namespace === undefined)),
+    selectors,
+  };
+}
+
 function listOf(rulesets: readonly CostedRuleset[]): RulesetList {
   const ids = rulesets.map(({ id }) => id).join();
-  return { key: rulesets.length > 8 ? digestOf(ids) : ids, rulesets };
+  return { key: ids.length > LIST_KEY_CHARACTERS ? digestOf(ids) : ids, rulesets };
 }
 
 /** A scheduled pod that has no address yet is about to get one. */

@@ -14,8 +14,8 @@ const NAMESPACES_SHARE_MIN = 1 / 4;
 
 /** A ruleset that has rules. */
 export interface CostedRuleset extends RulesetCost {
-  /** Its position among all rulesets. */
-  readonly id: number;
+  /** Sorts rulesets by policy and position. It does not depend on the other policies. */
+  readonly id: string;
   readonly policy: TranslatedPolicy;
 }
 
@@ -131,7 +131,7 @@ function policyClaims(
     }
   }
   const claims = new Map<TranslatedPolicy, Parts>();
-  for (const [ruleset, list] of [...users].sort(([a], [b]) => a.id - b.id)) {
+  for (const [ruleset, list] of [...users].sort(([a], [b]) => (a.id < b.id ? -1 : 1))) {
     const parts: Parts = claims.get(ruleset.policy) ?? new Map();
     claims.set(ruleset.policy, parts);
     for (const peers of ruleset.peers) parts.set(peers.key, peerKib(peers));

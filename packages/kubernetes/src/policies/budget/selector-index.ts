@@ -3,28 +3,31 @@ import { NAMESPACE_LABEL } from "../../workloads/pod-labels.ts";
 import type { KeyedSelector } from "./ruleset-cost.ts";
 
 /** Finds the translated selectors that match a pod, without trying most of the others. */
-export class SelectorIndex {
+export class SelectorIndex<Selector extends KeyedSelector> {
   /** By the namespace and one label that a selector requires. Either can be empty. */
-  readonly #buckets = new Map<string, KeyedSelector[]>();
+  readonly #buckets = new Map<string, Set<Selector>>();
 
-  constructor(selectors: Iterable<KeyedSelector>) {
-    for (const selector of selectors) {
-      for (const name of bucketsOf(selector)) {
-        const bucket = this.#buckets.get(name) ?? [];
-        this.#buckets.set(name, bucket);
-        bucket.push(selector);
-      }
+  add(selector: Selector): void {
+    for (const name of bucketsOf(selector)) {
+      this.#buckets.set(name, (this.#buckets.get(name) ?? new Set<Selector>()).add(selector));
     }
   }
 
-  /** Returns the keys of the selectors that match these labels. */
-  matching(labels: Readonly<Record<string, string>>): string[] {
-    const found: string[] = [];
+  delete(selector: Selector): void {
+    for (const name of bucketsOf(selector)) {
+      const bucket = this.#buckets.get(name);
+      if (bucket?.delete(selector) && bucket.size === 0) this.#buckets.delete(name);
+    }
+  }
+
+  /** Returns the selectors that match these labels. */
+  matching(labels: Readonly<Record<string, string>>): Selector[] {
+    const found: Selector[] = [];
     if (this.#buckets.size === 0) return found;
     for (const label of ["", ...Object.entries(labels).map((pair) => pair.join("="))]) {
       for (const namespace of ["", labels[NAMESPACE_LABEL]]) {
-        for (const { key, spec } of this.#buckets.get(`${namespace} ${label}`) ?? []) {
-          if (matches(spec, labels)) found.push(key);
+        for (const selector of this.#buckets.get(`${namespace} ${label}`) ?? []) {
+          if (matches(selector.spec, labels)) found.push(selector);
         }
       }
     }

@@ -1,4 +1,5 @@
 export { type FailedTest, failedTests } from "./connection-tests/failed-tests.ts";
+export { surelyPassesTests } from "./connection-tests/passes-tests.ts";
 export { testFindings } from "./connection-tests/test-findings.ts";
 export type { Callers, PrefixPart } from "./connections/address-classes.ts";
 export { FleetTooLargeError, hasOutboundRules } from "./connections/compared-fleet.ts";

@@ -69,7 +69,9 @@ export class Fleet {
     const { log } = this.#context.config;
     return (yield* this.workloads()).map((record) => {
       const enforced = isStillEnforced(record, log.weakenedBy(record.id));
-      return { ...record, enforced, enforcedAt: enforced ? record.enforcedAt : undefined };
+      const enforcedAt = enforced ? record.enforcedAt : undefined;
+      if (enforced === record.enforced && enforcedAt === record.enforcedAt) return record;
+      return { ...record, enforced, enforcedAt };
     });
   }
 

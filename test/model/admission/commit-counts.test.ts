@@ -6,6 +6,7 @@ import {
   type RulesetSpec,
 } from "@ringwall/policy";
 import { describe, expect, it, vi } from "vitest";
+import { admitHead } from "../../../services/version-keeper/src/config/tree-digest.ts";
 import { times } from "../../support/kubernetes/heavy-tenants.ts";
 import { SimulatedCommits } from "../../support/plane/simulated-commits.ts";
 
@@ -29,6 +30,8 @@ vi.mock(import("../../../packages/policy/src/compile-ruleset.ts"), async (origin
   };
   return { ...real, compileRuleset };
 });
+
+vi.mock("../../../services/version-keeper/src/config/tree-digest.ts", { spy: true });
 
 function around<Result>(service: string, step: () => Result): Result {
   work.service = service;
@@ -129,6 +132,27 @@ it.each([20, 200])("an edit of one of %i Kubernetes policies compiles only that 
     checked: [],
     compiled: ["renderer k:r5"],
   });
+});
+
+it.each([20, 200])("the flow guard and connection tests skip the others of %i rulesets", (size) => {
+  const plane = start(size, true, { guard: 3_600_000 });
+  const tests = [{ from: "app=a9", to: "app=a8", allowed: ["80/tcp"] }];
+  const document = { kind: "ConnectionTests" as const, spec: { name: "t", tests } };
+  expect(plane.commit(plane.draft([document]))).toEqual(["accepted"]);
+  const { compiled } = workOf(() => {
+    expect(plane.commit(plane.draft([ruleset(5, tcp("80-81"))]))).toEqual(["accepted"]);
+  });
+  const names = new Set(compiled.map((each) => each.split(" ")[1]));
+  expect(names).toEqual(new Set(["r5", "k:r5", "r8", "k:r8", "k:default-allow"]));
+  expect(plane.commit(plane.draft([ruleset(8, tcp("80-81"))], [FOLLOW]))).toEqual(["accepted"]);
+  expect(plane.commit(plane.draft([ruleset(8, tcp("81"))]))).toEqual(["test-failed"]);
+});
+
+it("a keeper does not load a commit of its own again", () => {
+  const plane = start(20, false);
+  vi.mocked(admitHead).mockClear();
+  for (let at = 0; at < 10; at += 1) plane.commit(plane.draft([ruleset(at, tcp("81"))]));
+  expect(admitHead).not.toHaveBeenCalled();
 });
 
 it("dry runs, refused commits and lost races neither take nor free a rule id", () => {

@@ -4,8 +4,8 @@ import type { Reducer } from "@ringwall/actor";
 import { createFlowKeeper } from "@ringwall/flow-keeper";
 import {
   CLUSTER_FORMAT,
-  type Document,
-  pathOf,
+  type DocumentKind,
+  documentPath,
   type RulesetSpec,
   storedRuleset,
 } from "@ringwall/policy";
@@ -28,6 +28,12 @@ import { BusWriter } from "../../../services/flow-keeper/src/testing/bus-writer.
 
 /** Virtual time in which the services finish with a change. */
 const SETTLE_MS = 2_000;
+
+/** A document in the form that its file has. */
+interface AuthoredDocument {
+  readonly kind: DocumentKind;
+  readonly spec: { readonly name: string };
+}
 
 interface CommitPlaneOptions {
   /** Wraps each step of a service, to attribute its work. */
@@ -107,16 +113,27 @@ export class SimulatedCommits {
   }
 
   /** Uploads documents, and returns a request that puts them on top of the head. */
-  draft(documents: readonly Document[], deleted: readonly Document[] = []): CommitRequest {
+  draft(
+    documents: readonly AuthoredDocument[],
+    deleted: readonly AuthoredDocument[] = [],
+  ): CommitRequest {
     const puts = documents.map((document) => {
       const payload = Buffer.from(JSON.stringify({ kind: document.kind, ...document.spec }));
       const sha256 = createHash("sha256").update(payload).digest();
       const subject = this.bus.names.blob(sha256.toString("hex"), 0);
       this.#writer.write({ stream: "BLOBS", subject, payload, headers: { "Rw-Count": "1" } });
-      return { layer: Layer.CORE, path: pathOf(document), sha256, size: BigInt(payload.length) };
+      return {
+        layer: Layer.CORE,
+        path: documentPath(document.kind, document.spec.name),
+        sha256,
+        size: BigInt(payload.length),
+      };
     });
     this.bus.run(SETTLE_MS);
-    const deletes = deleted.map((document) => ({ layer: Layer.CORE, path: pathOf(document) }));
+    const deletes = deleted.map((document) => ({
+      layer: Layer.CORE,
+      path: documentPath(document.kind, document.spec.name),
+    }));
     return create(CommitRequestSchema, {
       expectedParent: this.#head,
       message: "change",

@@ -5,6 +5,7 @@ import type { Callers } from "./address-classes.ts";
 import { type BitSet, EMPTY, memberTest } from "./bit-set.ts";
 import { ComparedFleet, type Endpoint, type RuleGroup } from "./compared-fleet.ts";
 import type { Grant } from "./grants.ts";
+import { narrowChange } from "./narrow-change.ts";
 import { type OutboundChanges, outboundChanges } from "./outbound-changes.ts";
 import { Senders } from "./senders.ts";
 import { type PortsByPeers, portsKey, subtractGrants, sweepPorts } from "./sweep-ports.ts";
@@ -113,7 +114,8 @@ export function closingWorkloads(
   workloads: readonly WorkloadSpec[],
   weakened: readonly string[] = [],
 ): { readonly inbound: string[]; readonly outbound: string[] } {
-  const fleet = new ComparedFleet(before, after, workloads, { weakened });
+  // Weakening closes nothing, so it does not matter if a weakened workload is left out.
+  const fleet = new ComparedFleet(...narrowChange(before, after, workloads), { weakened });
   const groups = fleet.ruleGroups();
   const closing = (direction: RuleDirection) =>
     groups.filter(fleet.touchedGroups(direction)).flatMap((group) => {

@@ -140,12 +140,14 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
     if (at % WORKLOADS_PER_STEP === 0) yield;
   }
   const parties = [...callers.list, ...standby.map(({ remote }) => remote)].map(recordedCaller);
-  const recorded = new RecordedConnections(before, after, workloads, parties, weakened);
+  // Most drafts close nothing and so replay no flow, which spares the model of the whole fleet.
+  let recorded: RecordedConnections | undefined;
   const outcomeOf = (
     { workload, direction }: Pick<RecordedEnd, "workload" | "direction">,
     party: number,
     flow: Pick<ObservedFlow, "protocol" | "port">,
   ) => {
+    recorded ??= new RecordedConnections(before, after, workloads, parties, weakened);
     const [protocol, port] = [protocolOf(flow.protocol), recordedPort(flow.protocol, flow.port)];
     return direction === "inbound"
       ? recorded.outcome(workload, party, protocol, port)

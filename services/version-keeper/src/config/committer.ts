@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { EffectFailed, Mutex, type Sender, sampledTrace, type Task } from "@ringwall/actor";
-import { FleetTooLargeError, testFindings } from "@ringwall/analysis";
+import { FleetTooLargeError, surelyPassesTests, testFindings } from "@ringwall/analysis";
 import { ApiFailure, readClaimedAuthor } from "@ringwall/bus";
 import {
   type Admission,
@@ -77,8 +77,9 @@ function asWarning(finding: Finding): Finding {
 
 /** Runs a tree's connection tests. Throws ApiFailure `too_large`. */
 function runTests(...given: Parameters<typeof testFindings>): readonly Finding[] {
+  const [{ configuration }, workloads] = given;
   try {
-    return testFindings(...given);
+    return surelyPassesTests(configuration, workloads) ? [] : testFindings(...given);
   } catch (error) {
     if (error instanceof FleetTooLargeError) {
       throw new ApiFailure("too_large", `connection tests can't run: ${error.message}`);

@@ -1,0 +1,72 @@
+/**
+ * Cheap filters that cut a fleet and its rulesets down before an exact analysis. They keep everything
+ * that matches, and may keep more.
+ */
+import { selectorTerms } from "@ringwall/labels";
+import {
+  type Configuration,
+  groupBy,
+  type RulesetSpec,
+  type SelectorSpec,
+  type WorkloadSpec,
+  workloadRoles,
+} from "@ringwall/policy";
+import { memoize } from "@ringwall/wire";
+
+type Labels = WorkloadSpec["labels"];
+
+/** With more combinations of keys among the selectors, filtering costs more than it saves. */
+const KEY_COMBINATIONS_MAX = 64;
+
+/** The terms that list the values which a label must have. */
+const listingTerms = memoize((selector: SelectorSpec) =>
+  selectorTerms(selector).filter(({ operator }) => operator === "in"),
+);
+
+/** Returns each workload's effective labels. */
+export function effectiveLabels(
+  configuration: Configuration,
+  workloads: readonly WorkloadSpec[],
+): Labels[] {
+  const inventory = configuration.inventory.filter(
+    ({ workload, labels }) => workload !== undefined || labels !== undefined,
+  );
+  return workloadRoles({ ...configuration, inventory }, workloads).map(({ labels }) => labels);
+}
+
+/** Returns a test that is true for all labels that one of the selectors matches. */
+export function labelFilter(selectors: readonly SelectorSpec[]): (labels?: Labels) => boolean {
+  const byKeys = groupBy(selectors.map(listingTerms), (terms) =>
+    JSON.stringify(terms.map(({ key }) => key)),
+  );
+  if (byKeys.size > KEY_COMBINATIONS_MAX) return () => true;
+  const unions = Array.from(byKeys.values(), (lists) =>
+    Array.from(
+      groupBy(lists.flat(), ({ key }) => key),
+      ([key, terms]) => ({
+        key,
+        values: new Set<string | undefined>(terms.flatMap(({ values }) => values)),
+      }),
+    ),
+  );
+  return (labels) =>
+    unions.some((terms) => terms.every(({ key, values }) => values.has(labels?.[key])));
+}
+
+/**
+ * Returns a test that is true for the rulesets that select one of the label sets, and for those of
+ * quarantines, which also decide which addresses a workload has.
+ */
+export function rulesetFilter(subjects: readonly Labels[]): (ruleset: RulesetSpec) => boolean {
+  const present = new Map<string, Set<string>>();
+  for (const labels of subjects) {
+    for (const [key, value] of Object.entries(labels)) {
+      present.set(key, (present.get(key) ?? new Set<string>()).add(value));
+    }
+  }
+  return ({ name, scope }) =>
+    name.startsWith("quarantine.") ||
+    listingTerms(scope).every(({ key, values }) =>
+      values.some((value) => present.get(key)?.has(value)),
+    );
+}

@@ -1,5 +1,6 @@
 import { KeysError } from "@ringwall/keys";
 import { BusError } from "./errors.ts";
+import { limitHeapGrowth } from "./heap-growth.ts";
 import { optionsHelp, type ServiceOptions, serviceOptions } from "./options.ts";
 import type { OwnOptions } from "./own-options.ts";
 import { type RunningService, startService } from "./service.ts";
@@ -40,6 +41,7 @@ export async function runProcess<Own extends object>(
     process.stdout.write(optionsHelp(name, own));
     return;
   }
+  limitHeapGrowth();
   const stop = new AbortController();
   try {
     const options = serviceOptions(process.argv.slice(2), process.env, own);

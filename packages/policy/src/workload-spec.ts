@@ -1,4 +1,9 @@
-import { Presence, readBridgeAddresses, type WorkloadRecord } from "@ringwall/wire";
+import {
+  type EndpointRow,
+  Presence,
+  readBridgeAddresses,
+  type WorkloadRecord,
+} from "@ringwall/wire";
 import { Interner } from "./interner.ts";
 import type { RowSpec, WorkloadSpec } from "./model.ts";
 
@@ -9,6 +14,9 @@ const stringMaps = new Interner<WorkloadSpec["labels"]>();
  * sharing, these maps are most of a service's memory. See https://v8.dev/blog/fast-properties.
  */
 const portClasses = new Interner<RowSpec["portClasses"]>();
+
+const rowLists = new Interner<WorkloadSpec["rows"]>();
+const stringLists = new Interner<readonly string[]>();
 
 const PRESENCES: Readonly<Record<Presence, WorkloadSpec["presence"]>> = {
   [Presence.UNSPECIFIED]: "live",
@@ -32,22 +40,31 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
   return {
     id: record.id,
     labels: shared(stringMaps, record.labels),
-    addresses: record.addresses,
-    rows: record.rows.map((row) => ({
-      service: row.service,
-      address: row.address,
-      port: row.port,
-      ports: row.ports,
-      portClasses: shared(portClasses, row.portClasses),
-      weight: row.weight,
-      metadata: shared(stringMaps, row.metadata),
-    })),
-    outbounds: record.outbounds,
+    // The copy drops the spare capacity of a decoded array.
+    addresses: record.addresses.slice(),
+    rows: rowSpecs(record.rows),
+    outbounds: stringLists.get(JSON.stringify(record.outbounds), () => record.outbounds.slice()),
     presence: presenceName(record.presence),
     enforced: record.enforced,
     ...(record.host !== "" && { host: record.host }),
     ...(bridgeAddresses.length > 0 && { bridgeAddresses }),
   };
+}
+
+/** Replicas share one list, unless a row has an address of its own. */
+function rowSpecs(rows: readonly EndpointRow[]): WorkloadSpec["rows"] {
+  const convert = () =>
+    rows.map((row) => ({
+      service: row.service,
+      address: row.address,
+      port: row.port,
+      ports: row.ports.slice(),
+      portClasses: shared(portClasses, row.portClasses),
+      weight: row.weight,
+      metadata: shared(stringMaps, row.metadata),
+    }));
+  const hasAddress = rows.some(({ address }) => address !== "");
+  return hasAddress ? convert() : rowLists.get(JSON.stringify(rows), convert);
 }
 
 /** Interns a copy, so that a later change of the record cannot affect other workloads. */

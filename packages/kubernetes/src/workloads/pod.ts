@@ -52,8 +52,9 @@ export function readPod(value: Json): Pod | undefined {
     deleting: asString(metadata.deletionTimestamp) !== "",
     finished: phase === "Succeeded" || phase === "Failed",
     ready: isReady(status),
-    ips: podIps(status),
-    ports: containerPorts(spec),
+    // The copies drop the spare capacity of arrays that have grown.
+    ips: podIps(status).slice(),
+    ports: containerPorts(spec).slice(),
   };
 }
 

@@ -43,7 +43,8 @@ export class AddressHistory {
       if (before.includes(route)) continue;
       const holdings = this.#assignments.get(route) ?? [];
       const kept = holdings.filter(({ endS }) => endS > nowS - RETENTION_S);
-      this.#assignments.set(route, [...kept, { id, sinceS: nowS, endS: Number.POSITIVE_INFINITY }]);
+      // Unlike a spread, `concat` leaves no spare capacity.
+      this.#assignments.set(route, kept.concat({ id, sinceS: nowS, endS: Infinity }));
     }
     if (record === undefined) this.#routes.delete(id);
     else this.#routes.set(id, routes);

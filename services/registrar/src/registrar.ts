@@ -95,6 +95,7 @@ export class Registrar implements Reducer {
         const operations = this.#writes[partition];
         if (serving) {
           operations?.open();
+          this.#guests.tookOver(partition);
         } else {
           operations?.close();
         }
@@ -180,7 +181,7 @@ export class Registrar implements Reducer {
       this.#context.tasks.start(this.#guests.sweep());
     });
     this.#revocations.start(() => this.#readState === "current");
-    this.#enrolment.start();
+    this.#enrolment.start(() => this.#guests.tokensChanged());
     this.#watches.start();
     this.#readiness.markReading("reading the registry");
     this.#registry.beginScan(this.#moment.wallMs);
@@ -227,6 +228,7 @@ export class Registrar implements Reducer {
     this.#registry.reset();
     this.#registry.beginScan(this.#moment.wallMs);
     this.#revocations.lost();
+    this.#guests.lost();
     this.#watches.changed();
     this.#metrics.publish();
     this.#readState = "reading";

@@ -62,9 +62,9 @@ export class Enrolment {
   }
 
   /** Starts following tokens and serving requests. Runs on every instance. */
-  start(): void {
+  start(tokensChanged: () => void): void {
     const { names, tasks } = this.#context;
-    this.#tokens.follow();
+    this.#tokens.follow(tokensChanged);
     const operations = new Operations({ names, context: tasks, queue: READ_QUEUE });
     operations.add("token.create", (request) => this.#create(request));
     operations.addDirect("token.list", (_request, reply) =>

@@ -24,12 +24,18 @@ export class TokenStore {
     this.#context = context;
   }
 
-  /** Starts following TOKENS. */
-  follow(): void {
+  /** Starts following TOKENS, and calls `changed` after each record. */
+  follow(changed: () => void): void {
     const { names, tasks } = this.#context;
     tasks.keepFollowing(
       { stream: "TOKENS", filters: [names.tokensAll], from: "last-per-subject" },
-      { record: (record) => this.#handleRecord(record), lost: () => this.#known.clear() },
+      {
+        record: (record) => {
+          this.#handleRecord(record);
+          changed();
+        },
+        lost: () => this.#known.clear(),
+      },
     );
   }
 

@@ -1,9 +1,12 @@
 import { type Task, yieldToMailbox } from "@ringwall/actor";
 import { partitionOf } from "@ringwall/streams";
+import type { WorkloadRecord } from "@ringwall/wire";
+import { InvertedIndex } from "../registry/inverted-index.ts";
 import type { Registry, RegistryChange } from "../registry/registry.ts";
 import type { Job } from "../writes/job.ts";
 import type { HostDirectory } from "./host-directory.ts";
 import { reconcile } from "./node-rules.ts";
+import { isProvisional } from "./pod-addresses.ts";
 
 /** A sweep lets other messages through after this many checks, so that it delays no report. */
 const CHECKS_PER_STEP = 1000;
@@ -18,11 +21,17 @@ interface ReconcilerDeps {
 
 /**
  * Rewrites guests when their host's record changes, such as the pods of a node that joins after
- * they were reported. Each instance does so for the partitions that it writes.
+ * they were reported. Each instance does so for the partitions that it writes. No periodic pass
+ * covers the fleet, so a change of any input of `reconcile` must lead to a check here.
  */
 export class GuestReconciler {
   readonly #deps: ReconcilerDeps;
   readonly #inFlight = new Set<string>();
+  /** The workloads for the next sweep. */
+  readonly #due = new Set<string>();
+  /** Pods by their provisional addresses. */
+  readonly #provisional = new InvertedIndex();
+  #areHostsDue = false;
   #isSweeping = false;
 
   constructor(deps: ReconcilerDeps) {
@@ -31,31 +40,46 @@ export class GuestReconciler {
 
   /** Call for each change of the registry. */
   changed({ id, before, after }: RegistryChange): void {
-    const { hosts, addresses } = this.#deps.registry.indexes;
     const [was, is] = [before?.record, after?.record];
-    if (is !== undefined && (is.host !== "" || is.node !== "")) this.#check(id);
+    this.#provisional.move(id, provisionalAddresses(was), provisionalAddresses(is));
+    this.#check(id);
+    // A pod can prove that its host is a node.
+    if (is !== undefined && is.node !== "") this.#due.add(is.node);
+    // A pod loses a provisional address as soon as that gets a second holder.
     for (const address of is?.addresses ?? []) {
-      // A pod loses a provisional address as soon as that gets a second holder.
-      if (!addresses.shared.has(address) || addresses.of(address).size > 2) continue;
-      for (const holder of addresses.of(address)) this.#check(holder);
+      for (const pod of this.#provisional.of(address)) this.#check(pod);
     }
-    if (was?.nodeRole === is?.nodeRole && was?.presence === is?.presence) return;
-    for (const guest of hosts.of(id)) this.#check(guest);
+    if (isSameHost(was, is)) return;
+    for (const guest of this.#deps.registry.indexes.hosts.of(id)) this.#check(guest);
   }
 
-  /** Checks every host and guest. Run periodically, to retry failed writes and after takeovers. */
+  /** Call when this instance starts to write a partition. */
+  tookOver(partition: number): void {
+    for (const id of this.#deps.registry.idsOf(partition)) this.#due.add(id);
+  }
+
+  /** Call when a join token changes, because tokens say into which namespaces nodes join. */
+  tokensChanged(): void {
+    this.#areHostsDue = true;
+  }
+
+  /** Call when the registry is reset. */
+  lost(): void {
+    this.#provisional.clear();
+  }
+
+  /** Checks the workloads that have become due since the last sweep. Run periodically. */
   *sweep(): Task<void> {
     if (this.#isSweeping) return;
     this.#isSweeping = true;
     try {
-      const { hosts } = this.#deps.registry.indexes;
-      let checks = 0;
-      for (const host of [...hosts.terms()]) {
-        for (const id of [host, ...hosts.of(host)]) {
-          this.#check(id);
-          checks += 1;
-          if (checks % CHECKS_PER_STEP === 0) yield* yieldToMailbox();
-        }
+      const hosts = this.#areHostsDue ? this.#deps.registry.indexes.hosts.terms() : [];
+      const ids = [...hosts, ...this.#due];
+      this.#areHostsDue = false;
+      this.#due.clear();
+      for (const [index, id] of ids.entries()) {
+        this.#check(id);
+        if ((index + 1) % CHECKS_PER_STEP === 0) yield* yieldToMailbox();
       }
     } finally {
       this.#isSweeping = false;
@@ -74,7 +98,22 @@ export class GuestReconciler {
     submit(partition, {
       id,
       operation: { kind: "reconcile" },
-      settle: () => this.#inFlight.delete(id),
+      settle: () => {
+        this.#inFlight.delete(id);
+        // The write may have failed, or its inputs may have changed while it was in flight.
+        this.#due.add(id);
+      },
     });
   }
+}
+
+function provisionalAddresses(record: WorkloadRecord | undefined): readonly string[] {
+  return record !== undefined && isProvisional(record) ? record.addresses : [];
+}
+
+/** Compares the fields of a host that its guests' records depend on. */
+function isSameHost(a: WorkloadRecord | undefined, b: WorkloadRecord | undefined): boolean {
+  return (
+    a?.nodeRole === b?.nodeRole && a?.presence === b?.presence && a?.keys.length === b?.keys.length
+  );
 }

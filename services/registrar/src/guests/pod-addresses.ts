@@ -56,7 +56,7 @@ export function reviewProvisional(pod: WorkloadRecord, hosts: HostDirectory): Wo
 }
 
 /** True for a pod whose addresses come from its node. */
-function isProvisional({ node, attributes }: WorkloadRecord): boolean {
+export function isProvisional({ node, attributes }: WorkloadRecord): boolean {
   return node !== "" && attributes[PROVISIONAL] !== undefined;
 }
 

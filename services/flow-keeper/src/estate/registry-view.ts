@@ -35,6 +35,7 @@ export class RegistryView {
   readonly formerGuests = new FormerGuests();
   readonly #follower: RegistryFollower;
   readonly #members = new Map<string, Member>();
+  #removals = 0;
 
   constructor(context: FlowContext, caughtUp: () => void) {
     this.cluster = new ClusterRecords(context.names);
@@ -45,6 +46,7 @@ export class RegistryView {
       },
       caughtUp,
       lost: () => {
+        this.#removals += this.#members.size;
         this.#members.clear();
         this.addresses.clear();
         this.cluster.clear();
@@ -55,6 +57,11 @@ export class RegistryView {
   /** True once the records that existed at the start of the read have been applied. */
   get isCurrent(): boolean {
     return this.#follower.isCaughtUp;
+  }
+
+  /** The number of workloads that have left this view so far. It never decreases. */
+  get removals(): number {
+    return this.#removals;
   }
 
   /**
@@ -138,6 +145,7 @@ export class RegistryView {
     }
     if (present === undefined || spec === undefined) {
       this.#members.delete(id);
+      this.#removals += 1;
     } else {
       const { host, hostNetwork, keys, enforcedAt, node } = present;
       const isOnHostNetwork = hostNetwork && keys.length === 0;

@@ -24,9 +24,12 @@ export class FlowLog {
   readonly tables = { inbound: new FlowTable("inbound"), outbound: new FlowTable("outbound") };
   readonly #context: FlowContext;
   readonly #caughtUp: () => void;
-  /** By subject. */
+  /** By subject, in the order of their sequences. */
   readonly #positions = new Map<string, PagePosition>();
   #bytes = 0;
+  /** No page is of an earlier day. */
+  #firstDay = Infinity;
+  #guestPagesRead = 0;
   #isCurrent = false;
 
   constructor(context: FlowContext, caughtUp: () => void) {
@@ -42,6 +45,11 @@ export class FlowLog {
   /** Bytes of all pages. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** The number of guests' pages read so far. It never decreases. */
+  get guestPagesRead(): number {
+    return this.#guestPagesRead;
   }
 
   /** Starts reading FLOWS. */
@@ -68,12 +76,11 @@ export class FlowLog {
   purgeBoundary(mostBytes: number): number {
     let excess = this.#bytes - mostBytes;
     if (excess <= 0) return 0;
-    const places = [...this.#positions.values()].sort((a, b) => a.sequence - b.sequence);
-    const end = places.find(({ bytes }) => {
+    for (const { bytes, sequence } of this.#positions.values()) {
       excess -= bytes;
-      return excess <= 0;
-    });
-    return (end?.sequence ?? 0) + 1;
+      if (excess <= 0) return sequence + 1;
+    }
+    return 0;
   }
 
   /** Evicts pages that the stream has dropped: those below its first sequence, or expired. */
@@ -82,7 +89,9 @@ export class FlowLog {
     const oldest = Math.floor(wallMs / 1_000 / DAY_S) - FLOW_DAYS;
     for (const [subject, place] of this.#positions) {
       if (place.sequence < firstSequence || place.day < oldest) this.remove(subject);
+      else if (this.#firstDay >= oldest) break;
     }
+    this.#firstDay = Math.max(this.#firstDay, oldest);
   }
 
   /** Removes a page from memory. */
@@ -97,9 +106,9 @@ export class FlowLog {
 
   /** Returns the pages of guests that have ended or were deleted, by subject, oldest first. */
   formerGuestPages(isRegistered: (workload: string) => boolean): readonly [string, PagePosition][] {
-    return [...this.#positions]
-      .filter(([, page]) => page.runS !== 0 && (page.hasEnded || !isRegistered(page.workload)))
-      .sort(([, a], [, b]) => a.sequence - b.sequence);
+    return [...this.#positions].filter(
+      ([, page]) => page.runS !== 0 && (page.hasEnded || !isRegistered(page.workload)),
+    );
   }
 
   /**
@@ -129,6 +138,9 @@ export class FlowLog {
     // The server also stores the subject and headers.
     const bytes = stored.payload.length + subject.length + 128;
     this.#bytes += bytes - (this.#positions.get(subject)?.bytes ?? 0);
+    this.#firstDay = Math.min(this.#firstDay, page.day);
+    if (page.run !== undefined) this.#guestPagesRead += 1;
+    this.#positions.delete(subject);
     this.#positions.set(subject, {
       workload: record.workload,
       day: page.day,

@@ -12,6 +12,8 @@ export class FlowTrimmer {
   readonly #log: FlowLog;
   readonly #registry: RegistryView;
   readonly #isOwner: () => boolean;
+  /** The changes that the last complete purge of former guests covered. */
+  #trimmedChanges = 0;
 
   /** Only the instance for which `isOwner` is true purges by size. Every instance evicts purged pages. */
   constructor(context: FlowContext, log: FlowLog, registry: RegistryView, isOwner: () => boolean) {
@@ -34,13 +36,16 @@ export class FlowTrimmer {
    * Every instance does this, because none would notice another's purge of a single subject.
    */
   *#trimFormerGuests(): Task<void> {
-    if (!this.#registry.isCurrent) return;
+    // Only these two events can add to the pages of former guests.
+    const changes = this.#log.guestPagesRead + this.#registry.removals;
+    if (!this.#registry.isCurrent || changes === this.#trimmedChanges) return;
     const pages = this.#log.formerGuestPages((id) => this.#registry.get(id) !== undefined);
     for (const [subject] of pages.slice(0, -this.#context.options.flowGuestRecords)) {
       const trim = ask((tag) => ({ kind: "trim", tag, stream: "FLOWS", subject, all: true }));
       if ((yield* attempt(trim)) instanceof EffectFailed) return;
       this.#log.remove(subject);
     }
+    this.#trimmedChanges = changes;
   }
 
   *#trim(): Task<void> {

@@ -1,6 +1,7 @@
 import { startNats } from "@ringwall/testkit";
 import { startCluster } from "../../support/plane/cluster.ts";
 import { ControlPlane, type PlaneOptions } from "../../support/plane/control-plane.ts";
+import { reportHeaps } from "../heap/report-heaps.ts";
 import type { Estate } from "./estate.ts";
 import type { Figures } from "./figures.ts";
 import { Nodes } from "./nodes.ts";
@@ -36,7 +37,7 @@ export async function measure(estate: Estate, settings: Settings): Promise<Figur
   const nodes = stack.use(new Nodes(estate));
   await nodes.start(nats.url);
   try {
-    return await new Scenario({
+    const figures = await new Scenario({
       estate,
       cluster,
       nats,
@@ -45,6 +46,9 @@ export async function measure(estate: Estate, settings: Settings): Promise<Figur
       nodes,
       settings,
     }).run();
+    const { heapDirectory } = settings;
+    if (heapDirectory !== undefined) await reportHeaps(plane.all, estate.pods, heapDirectory);
+    return figures;
   } catch (cause) {
     keepLogs = true;
     throw new Error(`the run with ${estate.pods} pods failed; see the logs in ${plane.directory}`, {

@@ -8,6 +8,7 @@ export interface Settings {
   /** The cores that each service may use from the restart on; undefined for no limit. */
   readonly cpuLimit: number | undefined;
   readonly profileDirectory: string | undefined;
+  readonly heapDirectory: string | undefined;
   readonly replacementsPerSecond: number;
   readonly churnSeconds: number;
 }
@@ -29,6 +30,7 @@ export function readSettings(environment: NodeJS.ProcessEnv): Settings {
     steps,
     cpuLimit: numbers("RINGWALL_BENCH_CPU_LIMIT")?.[0],
     profileDirectory: environment.RINGWALL_BENCH_PROFILE,
+    heapDirectory: environment.RINGWALL_BENCH_HEAP,
     replacementsPerSecond: numbers("RINGWALL_BENCH_CHURN")?.[0] ?? 10,
     churnSeconds: numbers("RINGWALL_BENCH_SECONDS")?.[0] ?? 30,
   };

@@ -38,6 +38,11 @@ export interface Memory {
   readonly rss: number;
 }
 
+interface CollectedMemory {
+  readonly before: NodeJS.MemoryUsage;
+  readonly after: Memory;
+}
+
 /** Runs a service's main file in a child process, which is killed when this process exits. */
 export class ServiceProcess {
   readonly name: string;
@@ -147,7 +152,13 @@ export class ServiceProcess {
     return String(await this.#ask(`profile-${what}`));
   }
 
-  #ask(what: string): Promise<unknown> {
+  /** Writes a heap snapshot. Returns the memory use before and after collecting garbage. */
+  async heapSnapshot(file: string): Promise<CollectedMemory> {
+    // The probe answers with exactly this shape.
+    return (await this.#ask({ heapSnapshot: file })) as CollectedMemory;
+  }
+
+  #ask(what: string | object): Promise<unknown> {
     const child = this.#child;
     if (child === undefined) throw new Error(`${this.name} does not run`);
     const answer = Promise.withResolvers<unknown>();

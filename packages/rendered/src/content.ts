@@ -25,6 +25,7 @@ import { RenderedError } from "./errors.ts";
 import { matchOf } from "./ordered-rule.ts";
 import type { RulePool } from "./rule-pool.ts";
 import { endpointSet, peerSet } from "./sets.ts";
+import { SimilarSets } from "./similar-sets.ts";
 
 /** A policy body as the content-addressed objects that the CONTENT stream stores. */
 export interface Content {
@@ -46,6 +47,7 @@ export interface ContentSet {
 
 /** Caches decoded sets by buffer identity, so that bodies read from one buffer share the set. */
 const decodedSets = new WeakMap<Uint8Array, ContentSet>();
+const similarSets = new SimilarSets();
 
 /**
  * Splits a policy's body into content objects. Objects for which `isStored` returns true are
@@ -209,12 +211,14 @@ function readSet(digest: string, kind: SetKind, lookup: ContentLookup): Canonica
     );
   }
   const texts =
-    kind === "peers" ? peerSet(decodePeers(bytes)) : endpointSet(decodeEndpoints(bytes));
+    similarSets.derive(kind, bytes, digest) ??
+    (kind === "peers" ? peerSet(decodePeers(bytes)) : endpointSet(decodeEndpoints(bytes)));
   // Re-encoding gives a different digest if the list was not canonical or had extra fields.
   if (digestOfSet(texts, kind) !== digest) {
     throw new RenderedError("corrupt-content", `content object ${digest} (${kind}) not canonical`);
   }
   decodedSets.set(bytes, { kind, digest, members: texts });
+  similarSets.add(kind, bytes, texts);
   return texts;
 }
 

@@ -48,7 +48,8 @@ export class Gatherer {
     const { tasks, moment } = this.#context;
     const nowMs = moment().monotonicMs;
     const sinceMs = this.#waits.get(hosted)?.sinceMs ?? nowMs;
-    const wait = hosted.ready.size === 0 ? undefined : this.#findWait(hosted, sinceMs, nowMs);
+    const hasHeads = hosted.ready.size + hosted.advanced.size > 0;
+    const wait = hasHeads ? this.#findWait(hosted, sinceMs, nowMs) : undefined;
     if (wait === undefined) {
       this.#waits.delete(hosted);
       return false;
@@ -68,9 +69,8 @@ export class Gatherer {
     // Later changes count only at first. Under steady change, one is always incomplete.
     const isEarly = nowMs - sinceMs < GATHER_MS;
     for (const missing of this.#batches.missing(nowMs, isEarly ? nowMs : sinceMs)) {
-      // Batches tend to arrive in order, so waiting for the last one wakes the host only once.
-      const partition = [...missing].findLast((each) => hosted.hasMemberIn(each));
-      if (partition !== undefined) return { sinceMs, partition };
+      for (const partition of missing)
+        if (hosted.hasMemberIn(partition)) return { sinceMs, partition };
     }
     return isEarly && hosted.loading.size > 0 ? { sinceMs, partition: undefined } : undefined;
   }

@@ -1,4 +1,4 @@
-import { EnforcementMode } from "@ringwall/wire";
+import { AgentState, EnforcementMode } from "@ringwall/wire";
 import { objectsOf } from "../content/body-objects.ts";
 import type { PolicyCaches } from "../content/policy-caches.ts";
 import type { GatewayContext } from "../context.ts";
@@ -47,26 +47,43 @@ export class GuestPusher {
     if (!hosted.link.presence.isOpen || hosted.claimsDue > 0) return;
     const evaluated = new Set<Guest>();
     for (const guest of hosted.dirty) {
-      this.#evaluate(hosted, guest);
+      if (this.#hasAdvanced(hosted, guest)) {
+        guest.status.setState(AgentState.PENDING, "");
+        hosted.advanced.add(guest);
+      } else {
+        this.#evaluate(hosted, guest);
+        evaluated.add(guest);
+      }
       hosted.dirty.delete(guest);
-      evaluated.add(guest);
     }
     const { gatherer } = this.#deps;
     if (!this.#maySend(hosted)) {
+      for (const guest of hosted.advanced) this.#evaluate(hosted, guest);
       gatherer.forget(hosted);
       return;
     }
     if (gatherer.shouldWait(hosted)) return;
     // A decision from an earlier step may no longer hold.
-    for (const guest of [...hosted.ready.keys(), ...hosted.departed]) {
+    for (const guest of [...hosted.ready.keys(), ...hosted.advanced, ...hosted.departed]) {
       if (!evaluated.has(guest)) this.#evaluate(hosted, guest);
     }
     this.#send(hosted);
   }
 
+  /** True if a synced member has a new head whose body is loaded. */
+  #hasAdvanced(hosted: HostedGuests, guest: Guest): boolean {
+    const { logs, content } = this.#deps;
+    const { agent, status, sync } = guest;
+    if (status.state !== AgentState.SYNCED || hosted.members.get(agent.workload) !== guest)
+      return false;
+    const digest = logs.partition(agent.partition).heads.get(agent.workload)?.digest ?? "";
+    return digest !== "" && digest !== sync.sent.digest && content.bodies.get(digest) !== undefined;
+  }
+
   #evaluate(hosted: HostedGuests, guest: Guest): void {
     const { logs, reconciler, listings } = this.#deps;
     const { workload } = guest.agent;
+    hosted.advanced.delete(guest);
     hosted.loading.delete(guest);
     if (hosted.members.get(workload) === guest) {
       const record = guest.placement.delivered ?? logs.registry.guests.get(workload);

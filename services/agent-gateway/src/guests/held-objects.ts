@@ -48,7 +48,10 @@ export class HeldObjects {
     this.#bodies.pin(body);
     for (const digest of digests) addCount(this.#objects, digest, 1);
     for (const [key, set] of sets) {
-      this.#latest.set(key, { bodies: (this.#latest.get(key)?.bodies ?? 0) + 1, set });
+      const entry = this.#latest.get(key) ?? { bodies: 0, set };
+      entry.bodies += 1;
+      entry.set = set;
+      if (entry.bodies === 1) this.#latest.set(key, entry);
     }
   }
 

@@ -50,6 +50,8 @@ export class HostedGuests {
   readonly unassigned = new Map<string, Guest>();
   /** Guests whose state must be evaluated again. */
   readonly dirty = new Set<Guest>();
+  /** Members whose new head is evaluated only once the whole change has arrived. */
+  readonly advanced = new Set<Guest>();
   /** Members whose heads will be ready once a body has been read from CONTENT. */
   readonly loading = new Set<Guest>();
   /** Unassigned guests that the next push lists as `gone`. */
@@ -110,6 +112,7 @@ export class HostedGuests {
     const { workload, partition } = guest.agent;
     if (this.#members.delete(workload)) addCount(this.#membersByPartition, partition, -1);
     this.#ready.delete(guest);
+    this.advanced.delete(guest);
     this.loading.delete(guest);
   }
 

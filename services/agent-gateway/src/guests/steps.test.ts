@@ -85,17 +85,23 @@ describe.each([100, 400])("on a host with %i guests", (size) => {
     expect(scene.bench.state("pod-7")).toBe(AgentState.SYNCED);
   });
 
-  it("one peer for two evaluates no other guest", async () => {
-    const scene = sceneWith(size);
-    const agent = await SceneAgent.connect(scene);
-    const evaluate = vi.spyOn(Reconciler.prototype, "evaluate");
-    onTestFinished(() => evaluate.mockRestore());
-    change(scene, policy(11), ids(2));
-    await agent.exchange();
-    const guests = evaluate.mock.calls.flatMap(([each]) => (each.link ? each.agent.workload : []));
-    expect(new Set(guests)).toEqual(new Set(ids(2)));
-    expect(agent.guests.get("pod-2")?.digest).toBe(bodyDigest(policy(10)));
-  });
+  it.each([2, size])(
+    "one peer for %i evaluates only them, before the push and after it",
+    async (count) => {
+      const scene = sceneWith(size);
+      const agent = await SceneAgent.connect(scene);
+      const evaluate = vi.spyOn(Reconciler.prototype, "evaluate");
+      onTestFinished(() => evaluate.mockRestore());
+      change(scene, policy(11), ids(count));
+      await agent.exchange();
+      const guests = evaluate.mock.calls.flatMap(([each]) =>
+        each.link ? each.agent.workload : [],
+      );
+      expect(guests.sort()).toEqual([...ids(count), ...ids(count)].sort());
+      const changed = [...agent.guests.values()].filter(({ version }) => version === 2n);
+      expect(changed).toHaveLength(count);
+    },
+  );
 });
 
 describe("a step", () => {

@@ -297,10 +297,11 @@ export class Reconciler {
   #wouldWeaken(member: Member, { policy }: Body): boolean {
     const { agent, sync } = member;
     const { logs } = this.#deps;
+    if (!WEAKER.has(policy.mode)) return false;
     if (member.link !== undefined && hasEarlierInstance(member, logs)) return false;
     const enforces = sync.enforces || sync.pending.some((push) => push.enforces);
     const weakened = logs.config.weakenedBy(agent.workload);
-    if (!enforces || !WEAKER.has(policy.mode)) return false;
+    if (!enforces) return false;
     return isStillEnforced({ enforced: true, enforcedAt: this.#enforcedAt(member) }, weakened);
   }
 

@@ -1,39 +1,62 @@
 /**
- * Counts what each change of `pnpm bench peer` costs on 10 hosts with 100 guests each: messages,
- * stored records, synced writes, bytes and nft transactions. The services run in virtual time, so
- * every run prints the same table. test/model/simulation/change-counts.test.ts holds the limits.
+ * Counts what changes cost: messages, stored records, synced writes, bytes, compiled tables and nft
+ * transactions. The services run in virtual time, so every run prints the same tables.
+ * test/model/simulation/change-counts.test.ts holds the limits.
  *
- * With COUNTS_NATS=1, the services run as processes on a real nats-server. Only then do several
- * records share one synced write.
+ * COUNTS_PODS sets the size of the fleet with wide rules, a multiple of 400 (default 2000).
+ * With COUNTS_NATS=1, the changes of `pnpm bench peer` run on a real nats-server. Only then do
+ * several records share one synced write.
  */
 import { countChanges } from "./counts/count-changes.ts";
+import { hostEstate } from "./counts/host-estate.ts";
 import { startNatsFleet } from "./counts/nats-fleet.ts";
-import { SimulatedFleet } from "./counts/simulated-fleet.ts";
+import { peerEstate, wideEstate } from "./counts/ring-estates.ts";
+import { simulateFleet } from "./counts/simulated-fleet.ts";
 import { COUNTED_STREAMS, type HostCounts, type Tally } from "./counts/tally.ts";
-import { Ring } from "./peer/estate.ts";
 
 const LABEL_WIDTH = 26;
-const COLUMN_WIDTH = 9;
+const COLUMN_WIDTH = 12;
 
 const HOST_ROWS: readonly (readonly [string, keyof HostCounts])[] = [
   ["messages received", "down"],
   ["messages sent", "up"],
   ["bytes of messages", "bytes"],
   ["nft transactions", "nftTransactions"],
+  ["tables compiled", "tablesCompiled"],
   ["fsyncs", "fsyncs"],
+  ["bytes written", "bytesWritten"],
 ];
 
-/** Prints a table with one column for each change. */
+/** Prints a table for each fleet. */
 export async function bench(): Promise<void> {
-  const simulate = async (directory: string) => new SimulatedFleet(directory);
-  const start = process.env.COUNTS_NATS === "1" ? startNatsFleet : simulate;
-  const tallies = await countChanges(new Ring(1000, 10), start);
+  const start = process.env.COUNTS_NATS === "1" ? startNatsFleet : simulateFleet;
+  const pods = Number(process.env.COUNTS_PODS ?? 2000);
+  if (pods <= 0 || pods % 400 !== 0) throw new Error("COUNTS_PODS must be a multiple of 400");
+  print("10 hosts with 100 guests each", await countChanges(peerEstate(1000), start));
+  print(
+    `A new address for one of ${pods} pods`,
+    await countChanges(wideEstate(pods), simulateFleet),
+  );
+  for (const source of ["rulesets", "NetworkPolicies"] as const) {
+    const columns = new Map<string, Tally>();
+    for (const size of [100, 400]) {
+      const tallies = await countChanges(hostEstate(size, source), simulateFleet);
+      for (const [name, tally] of tallies) columns.set(`${name} of ${size}`, tally);
+    }
+    print(`A new peer for a host's guests, under ${source}`, columns);
+  }
+}
+
+/** Prints a table with one column for each change. */
+function print(title: string, tallies: ReadonlyMap<string, Tally>): void {
   const all = [...tallies.values()];
   const row = (label: string, value: (tally: Tally) => number) => line(label, all.map(value));
   const written = COUNTED_STREAMS.filter((name) => all.some(({ streams }) => streams.has(name)));
   const lines = [
+    title,
     line("", [...tallies.keys()]),
     row("guests with a new policy", (tally) => tally.guests),
+    row("bytes of all messages", (tally) => tally.totalOfHosts("bytes")),
     "per host (highest)",
     ...HOST_ROWS.map(([label, field]) =>
       row(`  ${label}`, (tally) => tally.highest((host) => host[field])),
@@ -46,7 +69,7 @@ export async function bench(): Promise<void> {
     row("  bytes in other streams", (tally) => tally.total("bytes") - statusBytes(tally)),
     row("  synced writes", (tally) => tally.total("syncedWrites")),
   ];
-  process.stdout.write(`${lines.join("\n")}\n`);
+  process.stdout.write(`${lines.join("\n")}\n\n`);
 }
 
 function statusBytes({ streams }: Tally): number {

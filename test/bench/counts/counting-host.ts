@@ -11,43 +11,41 @@ import {
   TableEnforcer,
 } from "@ringwall/agent";
 import { MemoryBackend, MemoryStore } from "@ringwall/agent/testing";
-import { planFullLoad, planUpdate } from "@ringwall/nftables";
+import { planFullLoad } from "@ringwall/nftables";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
 import type { BodyDigest } from "@ringwall/wire";
 import type { GuestTable } from "../../../packages/agent/src/guests/guest-backend.ts";
-import {
-  type CompiledTable,
-  compileTable,
-} from "../../../packages/agent/src/guests/table/compile-table.ts";
-import { Tally } from "./tally.ts";
+import type { CompiledTable } from "../../../packages/agent/src/guests/table/compile-table.ts";
+import { planTable } from "../../../packages/agent/src/guests/table/plan-table.ts";
+import { type HostCounts, Tally } from "./tally.ts";
 
 const NO_LINKS = { uplinks: [], guestBridges: [] };
 
-/** Plans each install as the nftables backend does, and reports its number of transactions. */
+/** Plans each install as the nftables backend does, and counts its compilation and transactions. */
 class PlanningBackend extends MemoryGuestBackend {
-  readonly #planned: (transactions: number) => void;
+  readonly #counts: () => HostCounts;
   #compiled: CompiledTable | undefined;
 
-  constructor(planned: (transactions: number) => void) {
+  constructor(counts: () => HostCounts) {
     super();
-    this.#planned = planned;
+    this.#counts = counts;
   }
 
   override install(source: GuestTable): Promise<ReadonlyMap<BodyDigest, string>> {
-    const before = this.#compiled;
-    const compiled = compileTable(source, NO_LINKS, before);
-    if (!compiled.ok) return Promise.resolve(compiled.refused);
-    const plan = (before && planUpdate(before, compiled.table)) ?? planFullLoad(compiled.table);
-    this.#compiled = compiled.table;
-    this.#planned(plan.transactions.length);
+    const plan = planTable(source, NO_LINKS, this.#compiled);
+    if (!plan.ok) return Promise.resolve(plan.refused);
+    this.#compiled = plan.table;
+    const counts = this.#counts();
+    counts.nftTransactions += (plan.update ?? planFullLoad(plan.table)).transactions.length;
+    if (plan.isCompiled) counts.tablesCompiled += 1;
     return super.install(source);
   }
 }
 
 /**
  * Agents with guests that run in this process, with their real sessions, enforcers and stores. They
- * add their messages, nft transactions and fsyncs to `tally`.
+ * add their messages, table updates and disk writes to `tally`.
  */
 export class CountingHosts implements AsyncDisposable {
   tally = new Tally();
@@ -57,7 +55,7 @@ export class CountingHosts implements AsyncDisposable {
   /** The host on whose behalf a file system call is made. */
   readonly #writer = new AsyncLocalStorage<string>();
   readonly #writes = new Set<Promise<unknown>>();
-  #restoreSync: (() => void) | undefined;
+  #stopCounting: (() => void) | undefined;
 
   /** Each host keeps its state below `directory`. */
   constructor(directory: string, clock: Clock) {
@@ -67,13 +65,11 @@ export class CountingHosts implements AsyncDisposable {
 
   /** Starts a host's agent. */
   async add(id: string, transport: AgentTransport): Promise<void> {
-    this.#restoreSync ??= await this.#countSyncs();
+    this.#stopCounting ??= await this.#countWrites();
     const clock = this.#clock;
     const subjects = (workload: string) => names().agent(AGENT_KEY, workload);
     const agents = new AgentRuntime({ agentVersion: "counts", subjects, clock });
-    const backend = new PlanningBackend((transactions) => {
-      this.tally.host(id).nftTransactions += transactions;
-    });
+    const backend = new PlanningBackend(() => this.tally.host(id));
     const enforcer = new TableEnforcer({ backend, source: "registry" });
     this.#running.push({ agents, enforcer });
     const guests = { enforcer, store: this.#createStore(id) };
@@ -99,7 +95,7 @@ export class CountingHosts implements AsyncDisposable {
       await agents.stop();
       await enforcer.stop();
     }
-    this.#restoreSync?.();
+    this.#stopCounting?.();
   }
 
   #countMessages(id: string, transport: AgentTransport): AgentTransport {
@@ -131,21 +127,26 @@ export class CountingHosts implements AsyncDisposable {
     };
   }
 
-  /** Wraps `FileHandle.sync`, whose class Node does not export. Returns a function that undoes it. */
-  async #countSyncs(): Promise<() => void> {
+  /** Wraps methods of `FileHandle`, whose class Node does not export. Returns a function that undoes it. */
+  async #countWrites(): Promise<() => void> {
     await using handle = await open(this.#directory, "r");
     const prototype: FileHandle = Object.getPrototypeOf(handle);
-    const { sync } = prototype;
-    const count = () => {
-      const id = this.#writer.getStore();
-      if (id !== undefined) this.tally.host(id).fsyncs += 1;
-    };
-    prototype.sync = function countedSync() {
-      count();
-      return sync.call(this);
-    };
-    return () => {
-      prototype.sync = sync;
-    };
+    const { sync, datasync, write, writeFile } = prototype;
+    const wrap = (method: (...args: never) => unknown, field: "fsyncs" | "bytesWritten") =>
+      new Proxy(method, {
+        apply: (target, file, args) => {
+          const id = this.#writer.getStore();
+          const amount = field === "fsyncs" ? 1 : Buffer.byteLength(args[0]);
+          if (id !== undefined) this.tally.host(id)[field] += amount;
+          return Reflect.apply(target, file, args);
+        },
+      });
+    Object.assign(prototype, {
+      sync: wrap(sync, "fsyncs"),
+      datasync: wrap(datasync, "fsyncs"),
+      write: wrap(write, "bytesWritten"),
+      writeFile: wrap(writeFile, "bytesWritten"),
+    });
+    return () => Object.assign(prototype, { sync, datasync, write, writeFile });
   }
 }

@@ -1,8 +1,11 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { Clock } from "@ringwall/actor";
-import { partitionOf, type StreamName } from "@ringwall/streams";
+import { PolicyModel } from "@ringwall/kubernetes/policies";
+import { CLUSTER_FORMAT, storedRuleset } from "@ringwall/policy";
+import { HEADER, partitionOf, type StreamName } from "@ringwall/streams";
 import { AGENT_KEY, SimBus } from "@ringwall/testkit";
 import {
+  ClusterPolicyIndexSchema,
   ReportWorkloadRequestSchema,
   ReportWorkloadResponseSchema,
   WorkloadSource,
@@ -10,13 +13,19 @@ import {
 import { Operator } from "../../model/simulation/world/operator.ts";
 import { createService, SERVICES } from "../../model/simulation/world/services.ts";
 import type { Document, Reported } from "../../support/plane/operator.ts";
-import type { CountedFleet, FleetOperator } from "./count-changes.ts";
+import type { CountedFleet } from "./count-changes.ts";
+import type { CountedEstate, FleetOperator } from "./counted-estate.ts";
 import { CountingHosts } from "./counting-host.ts";
 import type { Tally } from "./tally.ts";
 
 /** Times are virtual. */
 const POLL_INTERVAL_MS = 20;
 const DEADLINE_MS = 120_000;
+
+/** Starts a fleet in virtual time. */
+export function simulateFleet(directory: string, estate: CountedEstate): Promise<CountedFleet> {
+  return Promise.resolve(new SimulatedFleet(directory, estate.cluster));
+}
 
 /**
  * The production reducers on a simulated bus. Virtual time stands still while an agent works, so the
@@ -34,7 +43,8 @@ export class SimulatedFleet implements CountedFleet {
   /** True if an agent was called, so that its promises must run before time advances. */
   #isAgentBusy = false;
 
-  constructor(directory: string) {
+  constructor(directory: string, cluster?: CountedEstate["cluster"]) {
+    if (cluster !== undefined) this.#storePolicies(cluster);
     const bus = this.#bus;
     for (const service of SERVICES) {
       bus.spawn(service, { create: () => createService(service, service, bus.names, false) });
@@ -85,6 +95,22 @@ export class SimulatedFleet implements CountedFleet {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.hosts[Symbol.asyncDispose]();
+  }
+
+  /** Translates and stores a cluster's policies as the registrar does, before any service reads. */
+  #storePolicies(objects: readonly object[]): void {
+    const { names, wallMs } = this.#bus;
+    const append = (subject: string, type: string, payload: Uint8Array) =>
+      this.#bus.stream("REGISTRY").append(subject, payload, { [HEADER.type]: type }, wallMs);
+    const model = new PolicyModel();
+    for (const object of objects) model.put(object);
+    const stored = model.translate([]).rulesets.map(storedRuleset);
+    for (const { digest, text } of stored) {
+      append(names.clusterRuleset(digest), "ClusterRuleset", Buffer.from(text));
+    }
+    const rulesets = stored.map(({ digest }) => digest);
+    const index = create(ClusterPolicyIndexSchema, { format: CLUSTER_FORMAT, rulesets });
+    append(names.clusterIndex, "ClusterPolicyIndex", toBinary(ClusterPolicyIndexSchema, index));
   }
 
   #callAgent(call: () => void): void {

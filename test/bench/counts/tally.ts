@@ -13,7 +13,10 @@ export interface HostCounts {
   /** Guests whose policy was pushed. */
   guests: number;
   nftTransactions: number;
+  tablesCompiled: number;
   fsyncs: number;
+  /** Bytes written to the store of guests. */
+  bytesWritten: number;
 }
 
 /** What one change wrote to one stream. */
@@ -40,7 +43,16 @@ export class Tally {
 
   /** Returns a host's counts, which the caller may add to. */
   host(id: string): HostCounts {
-    const zero = { down: 0, up: 0, bytes: 0, guests: 0, nftTransactions: 0, fsyncs: 0 };
+    const zero = {
+      down: 0,
+      up: 0,
+      bytes: 0,
+      guests: 0,
+      nftTransactions: 0,
+      tablesCompiled: 0,
+      fsyncs: 0,
+      bytesWritten: 0,
+    };
     const counts = this.hosts.get(id) ?? zero;
     this.hosts.set(id, counts);
     return counts;
@@ -48,7 +60,12 @@ export class Tally {
 
   /** The number of guest policies that were pushed to all hosts. */
   get guests(): number {
-    return [...this.hosts.values()].reduce((sum, { guests }) => sum + guests, 0);
+    return this.totalOfHosts("guests");
+  }
+
+  /** Returns the sum over all hosts. */
+  totalOfHosts(field: keyof HostCounts): number {
+    return [...this.hosts.values()].reduce((sum, counts) => sum + counts[field], 0);
   }
 
   /** Returns the highest value among the hosts. */

@@ -2,7 +2,7 @@ import { document } from "../../support/chaos/estate.ts";
 import type { Document, Operator, Reported } from "../../support/plane/operator.ts";
 
 /** Workloads per application. */
-const APP = 20;
+export const APP = 20;
 /** Maximum number of workloads that allow the monitors. */
 const MONITORED = 1000;
 /** The distance between the workloads that join a set in turn. It is coprime to round sizes. */
@@ -170,10 +170,10 @@ function forNobody(port: number): Document {
   return ruleset("unused", { fleet: ["none"] }, [rule("in", [{ cidr: "10.250.0.0/16" }], port)]);
 }
 
-function ruleset(name: string, scope: object, rules: readonly object[]): Document {
+export function ruleset(name: string, scope: object, rules: readonly object[]): Document {
   return document("ruleset", name, { kind: "Ruleset", scope, rules });
 }
 
-function rule(name: string, peers: readonly object[], port: number): object {
+export function rule(name: string, peers: readonly object[], port: number): object {
   return { name, peers, entries: [{ protocol: "tcp", ports: [String(port)] }] };
 }

@@ -1,11 +1,12 @@
-// Holds the cost of the changes of `pnpm bench peer`, on 10 hosts with 100 guests each. Everything
-// runs in virtual time, so the counts do not depend on the machine. `pnpm bench counts` prints them.
+// Holds the cost of changes, from the operator's request to the hosts' disks. Everything runs in
+// virtual time, so the counts do not depend on the machine. `pnpm bench counts` prints them.
 import { beforeAll, describe, expect, it, vi } from "vitest";
 import { FencedAppender } from "../../../services/version-keeper/src/versions/fenced-appender.ts";
 import { countChanges } from "../../bench/counts/count-changes.ts";
-import { SimulatedFleet } from "../../bench/counts/simulated-fleet.ts";
+import { hostEstate } from "../../bench/counts/host-estate.ts";
+import { peerEstate, wideEstate } from "../../bench/counts/ring-estates.ts";
+import { simulateFleet } from "../../bench/counts/simulated-fleet.ts";
 import type { Tally } from "../../bench/counts/tally.ts";
-import { Ring } from "../../bench/peer/estate.ts";
 
 const HOSTS = 10;
 const KIB = 1024;
@@ -25,14 +26,14 @@ const LIMITS = [
   {
     change: "peer20",
     guests: 20,
-    host: { nftTransactions: 1, bytes: KIB },
+    host: { nftTransactions: 1, tablesCompiled: 0, bytes: KIB / 2 },
     records: { ...REPORT, CONTENT: 2, RENDERED: 16, VERSIONS: 16 },
     stored: { syncedWrites: 33, bytes: 12 * KIB },
   },
   {
     change: "peer1000",
     guests: 1000,
-    host: { nftTransactions: 1, bytes: 30 * KIB },
+    host: { nftTransactions: 1, tablesCompiled: 0, bytes: KIB / 2 },
     records: { ...REPORT, CONTENT: 51, RENDERED: 64, VERSIONS: 64 },
     stored: { syncedWrites: 129, bytes: 180 * KIB },
   },
@@ -40,14 +41,14 @@ const LIMITS = [
     change: "move",
     guests: 81,
     // The guest switches chains, so sets get stricter before that and more permissive after it.
-    host: { nftTransactions: 3, bytes: 3 * KIB },
+    host: { nftTransactions: 3, tablesCompiled: 1, bytes: KIB },
     records: { ...REPORT, CONTENT: 6, RENDERED: 44, VERSIONS: 44 },
     stored: { syncedWrites: 89, bytes: 30 * KIB },
   },
   {
     change: "all",
     guests: 1000,
-    host: { nftTransactions: 1, bytes: 30 * KIB },
+    host: { nftTransactions: 1, tablesCompiled: 1, bytes: 30 * KIB },
     records: { ...COMMIT, CONTENT: 50, RENDERED: 64, VERSIONS: 64 },
     stored: { syncedWrites: 130, bytes: 180 * KIB },
   },
@@ -55,7 +56,7 @@ const LIMITS = [
     change: "added",
     guests: 1000,
     // Every guest gets new chains: they are declared, switched to, and the old ones are deleted.
-    host: { nftTransactions: 3, bytes: 34 * KIB },
+    host: { nftTransactions: 3, tablesCompiled: 1, bytes: 34 * KIB },
     records: { ...COMMIT, CONTENT: 51, RENDERED: 64, VERSIONS: 64 },
     stored: { syncedWrites: 130, bytes: 180 * KIB },
   },
@@ -67,8 +68,7 @@ let groupSizes: readonly (number | undefined)[];
 
 beforeAll(async () => {
   const store = vi.spyOn(FencedAppender.prototype, "store");
-  const start = async (directory: string) => new SimulatedFleet(directory);
-  tallies = await countChanges(new Ring(100 * HOSTS, HOSTS), start);
+  tallies = await countChanges(peerEstate(100 * HOSTS), simulateFleet);
   groupSizes = store.mock.calls.map(([{ groupSize }]) => groupSize);
   store.mockRestore();
 }, 600_000);
@@ -94,7 +94,8 @@ describe.each(LIMITS)("the change $change", ({ change, guests, host, records, st
     }
   });
 
-  it("stays within its number of nft transactions", () => {
+  it("stays within its number of nft transactions and compiled tables", () => {
+    expect(tallyOf(change).highest((counts) => counts.tablesCompiled)).toBe(host.tablesCompiled);
     expect(tallyOf(change).highest((counts) => counts.nftTransactions)).toBe(host.nftTransactions);
   });
 
@@ -119,3 +120,38 @@ it("announces each change's records in VERSIONS as one group, for a server to sy
   const expected = LIMITS.flatMap(({ records }) => Array(records.VERSIONS).fill(records.VERSIONS));
   expect(groupSizes.slice(-expected.length)).toEqual(expected);
 });
+
+describe.each([
+  { size: 100, source: "rulesets" },
+  { size: 400, source: "rulesets" },
+  { size: 100, source: "NetworkPolicies" },
+  { size: 400, source: "NetworkPolicies" },
+] as const)("on a host with $size guests under $source", ({ size, source }) => {
+  let changes: ReadonlyMap<string, Tally>;
+  beforeAll(async () => {
+    changes = await countChanges(hostEstate(size, source), simulateFleet);
+  }, 600_000);
+
+  it("one peer for two guests costs one fsync, under 2 KB written and no compiled table", () => {
+    const [counts] = changes.get("two")?.hosts.values() ?? [];
+    expect(counts).toMatchObject({ guests: 2, fsyncs: 1, tablesCompiled: 0, nftTransactions: 1 });
+    expect(counts?.bytesWritten).toBeGreaterThan(0);
+    expect(counts?.bytesWritten).toBeLessThan(2000);
+  });
+
+  it("one peer for all guests sends under 1 KB", () => {
+    const [counts] = changes.get("all")?.hosts.values() ?? [];
+    expect(counts).toMatchObject({ guests: size, down: 1, tablesCompiled: 0, nftTransactions: 1 });
+    expect(counts?.bytes).toBeLessThan(1000);
+  });
+});
+
+it("a pod's new address sends each host under 1 KB, however wide the rules that admit it", async () => {
+  const changes = await countChanges(wideEstate(400), simulateFleet);
+  expect([...changes.values()].map(({ guests }) => guests)).toEqual([41, 61, 101, 401]);
+  for (const [name, tally] of changes)
+    expect(
+      tally.highest(({ bytes }) => bytes),
+      name,
+    ).toBeLessThan(1000);
+}, 600_000);

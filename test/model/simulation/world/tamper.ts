@@ -1,7 +1,10 @@
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type Down, DownSchema } from "@ringwall/wire";
 
-/** Corrupts a push by adding a peer to its first rule or set. Returns undefined if it has none. */
+/**
+ * Corrupts a push by adding a peer to its first rule or set, or a version to its first step. Returns
+ * undefined if it has none.
+ */
 export function garbled(payload: Uint8Array): Uint8Array | undefined {
   const down = fromBinary(DownSchema, payload);
   const { body } = down;
@@ -12,6 +15,11 @@ export function garbled(payload: Uint8Array): Uint8Array | undefined {
     return toBinary(DownSchema, down);
   }
   if (body.case === "guests") {
+    const step = body.value.steps[0];
+    if (step !== undefined && down.seq % 2n === 0n) {
+      step.advance += 1n;
+      return toBinary(DownSchema, down);
+    }
     const set = body.value.sets[0];
     set?.added.push("198.51.100.1/32");
     return set && toBinary(DownSchema, down);

@@ -103,7 +103,7 @@ export function inputChains(mode: EnforcementMode, options: CompileOptions): rea
     ...(hasGuests ? deferServiceCalls(input, AFTER_IPVS) : [input]),
     { ...ADDRESSED_CHAIN, rules: [...ADDRESSED_CHAIN.rules, LABEL_HANDSHAKE] },
     regularChain("published", [...EVALUATED_CONNECTION_RULES, ...dialledRules, ...publishedDenial]),
-    forwardChain(),
+    ...forwardChains(),
   ];
 }
 
@@ -116,21 +116,26 @@ function ownClientChain({ alwaysSend = DNS }: CompileOptions): Chain {
   ]);
 }
 
-/** Builds the base chain for ports that the host publishes for containers or other machines. */
-function forwardChain(): Chain {
-  return {
-    name: "forward",
-    hook: "type filter hook forward priority filter; policy accept;",
-    rules: [
-      ...FAMILIES.flatMap((family) =>
-        WITH_PORTS.map(
-          (protocol) =>
-            `ct state established ct status dnat meta l4proto ${protocol} ${family} saddr . meta l4proto . th sport . ${DIALLED_PORT} @${CUT_SETS[family]} counter drop comment "cut off"`,
-        ),
+/** Builds the chains for ports that the host publishes for containers or other machines. */
+function forwardChains(): Chain[] {
+  // A chain of its own, so that packets that the host only routes skip it.
+  const cut = regularChain(
+    "forward_cut",
+    FAMILIES.flatMap((family) =>
+      WITH_PORTS.map(
+        (protocol) =>
+          `meta l4proto ${protocol} ${family} saddr . meta l4proto . th sport . ${DIALLED_PORT} @${CUT_SETS[family]} counter drop comment "cut off"`,
       ),
-      `ct direction original ${ADDRESSED_HERE} jump published comment "published"`,
-    ],
-  };
+    ),
+  );
+  const rules = [
+    `ct status dnat ct state established jump ${cut.name} comment "translated"`,
+    `ct direction original ${ADDRESSED_HERE} jump published comment "published"`,
+  ];
+  return [
+    cut,
+    { name: "forward", hook: "type filter hook forward priority filter; policy accept;", rules },
+  ];
 }
 
 /** Returns the rules that record a denied connection to a published port, by the dialled port. */

@@ -46,10 +46,12 @@ export {
   connectionRules,
   EVALUATED_CONNECTION_RULES,
   GUEST_LABELS,
+  HANDSHAKE_SEEN,
   REDIRECTED_HERE,
   REPLY_LABELS,
   SET_EVALUATED_LABEL,
   SET_SENT_LABEL,
+  SETTLED_LABELS,
   TO_GUEST,
   TO_SERVICE,
 } from "./rules/conntrack-labels.ts";
@@ -84,6 +86,7 @@ export {
   SKIP_KNOWN_DIRECTION,
   serverMatches,
   TO_CLIENT_PORT,
+  WITHOUT_SYN,
 } from "./rules/reversed.ts";
 export { UNTRACKED_DNS_ANSWERS, UNTRACKED_DNS_QUERY } from "./rules/untracked-dns.ts";
 export { findDifferences, matchesModel } from "./table/compare.ts";

@@ -51,6 +51,7 @@ const ROUTE: RouteText = {
 
 const ON_IPVS_NODE: TableOptions = {
   uplinks: ["eth0"],
+  gatewayLinks: ["flannel.1"],
   guestBridges: ["cni0"],
   ipvs: { ownAddresses: ADDRESSES.node },
 };

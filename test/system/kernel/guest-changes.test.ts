@@ -1,4 +1,5 @@
 import { spawn } from "node:child_process";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import type { NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns } from "@ringwall/devenv";
@@ -7,7 +8,7 @@ import { canonical, decideOne, rulesInOrder } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
 import { Protocol, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import fc from "fast-check";
-import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import {
   type CompiledTable,
   compileTable,
@@ -183,6 +184,17 @@ kernelSuite("changes to the table of guests", () => {
           const bodies = step % 10 < 5 ? [] : [1, 2, 3].map((port) => variant(policy, port));
           await backend.install({ ...table, bodies });
         }
+        // Only sets change here, and any other order of their changes would admit the sender.
+        for (let step = 0; step < STEPS; step++) {
+          const [passed, others] = step % 2 ? [peersOf("far"), []] : [[], peersOf("far")];
+          const routed1 = withOrdered(enforced([]), [
+            ["in", "admin", "pass", "udp", passed],
+            ["in", "admin", "deny", "udp", others],
+            ["in", "admin", "allow", "udp", EVERYBODY],
+            ["in", "ordinary", "allow", "udp", others],
+          ]);
+          await backend.install(tableOf({ routed1 }));
+        }
         expect(await counted("arrived")).toBeGreaterThan(before);
       } finally {
         flood.kill();
@@ -221,6 +233,54 @@ kernelSuite("changes to the table of guests", () => {
     expect(await bindings()).toBe(before);
     expect(await backend.repairDrift()).toEqual({ repaired: 0, detail: "" });
   });
+
+  it.each([100, 400])(
+    "changes the peers of 2 of %i guests with no new chain, set or process",
+    async (count) => {
+      const others = Array.from({ length: count - 2 }, (_, at) => {
+        const address = `10.245.${at >> 8}.${at & 255}`;
+        const rules = guestBody(enforced([{ to: "tcp 80", from: [`${address}/32`] }]));
+        return [address, { workload: `pod-${at}`, instance: "uid", rules }] as const;
+      });
+      const tableWith = (...names: Name[]) => {
+        const changing = ["10.9.0.1/32", ...peersOf(...names)];
+        const policy = withOrdered(enforced([]), [
+          ["in", "admin", "pass", "udp/80", changing],
+          ["in", "admin", "deny", "udp/80-90", changing],
+          ["in", "ordinary", "allow", "udp/80", changing],
+          ["in", "ordinary", "allow", "udp/90", EVERYBODY],
+        ]);
+        const table = tableOf({ routed1: policy, routed2: policy });
+        return { ...table, bindings: new Map([...table.bindings, ...others]) };
+      };
+      const structure = async () =>
+        (await lab.sh("node", `nft -a -t list table ${TABLE}`)).match(/# handle \d+/g)?.join();
+      const calls = (port: number) =>
+        (["routed1", "routed2"] as const).map((to): Probe => ({ from: "far", to, port }));
+      restart();
+      onTestFinished(() => backend.remove());
+      await backend.install(tableWith("node"));
+      // nft is restarted after a large load.
+      await backend.install(tableWith());
+      expect(await backend.repairDrift()).toEqual({ repaired: 0, detail: "" });
+      const before = await structure();
+      const spawned = vi.fn();
+      for (const [table, open, closed] of [
+        [tableWith("far"), 80, 90],
+        [tableWith(), 90, 80],
+      ] as const) {
+        subscribe("child_process", spawned);
+        await backend.install(table).finally(() => unsubscribe("child_process", spawned));
+        expect(await lab.unexpected(calls(open), calls(closed))).toEqual([]);
+        expect(await backend.repairDrift()).toEqual({ repaired: 0, detail: "" });
+      }
+      expect(spawned).not.toHaveBeenCalled();
+      expect(await structure()).toBe(before);
+      await lab.nft("node", `add element ${TABLE} s0_hosts4 { 10.9.0.2 }`);
+      await backend.install(tableWith("far"));
+      expect((await backend.repairDrift()).detail).toContain("set s0_hosts4 differs");
+    },
+  );
 
   it("commits exactly the transactions that an update plans", async () => {
     const tableWith = (port: number, peer: Name, last: "open" | "closed") => {

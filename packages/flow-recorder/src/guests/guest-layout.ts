@@ -7,6 +7,7 @@ import {
   GUEST_HOOKS,
   HOST_TRAFFIC,
   regularChain,
+  WITHOUT_SYN,
 } from "@ringwall/nftables";
 import {
   baseChain,
@@ -133,6 +134,7 @@ function hookChains(): Chain[] {
     ...more: string[]
   ) =>
     baseChain(name, `${priority - 1}`, [
+      `${WITHOUT_SYN} accept`,
       `ct state new,untracked jump ${target}`,
       `${LONG_LIVED} jump ${target}`,
       ...more,
@@ -160,5 +162,8 @@ export const GUEST_FLOW_LAYOUT: RecordingLayout = {
     ...FAMILIES.flatMap((family) => DIRECTIONS.flatMap((each) => recordingChains(each, family))),
     ...hookChains(),
   ]),
-  upgradesFrom: [{ hash: "765d834d", rules: 78, hooks: 2 }],
+  upgradesFrom: [
+    { hash: "765d834d", rules: 78, hooks: 2 },
+    { hash: "fb6ad126", rules: 80, hooks: 2 },
+  ],
 };

@@ -7,7 +7,8 @@ const LAYOUTS = [INBOUND_LAYOUT, outboundTableLayout(["udp dport 53"]), GUEST_FL
 
 // If a layout has to change, add the released one to its `upgradesFrom`.
 it("keeps the released layouts, so that an upgrade leaves no gap", () => {
-  expect(LAYOUTS.map(({ hash }) => hash)).toEqual(["3fbe839f", "b2e71c79", "fb6ad126"]);
+  expect(LAYOUTS.map(({ hash }) => hash)).toEqual(["3fbe839f", "b2e71c79", "acd4b7de"]);
+  expect(GUEST_FLOW_LAYOUT.upgradesFrom?.map(({ hash }) => hash)).toEqual(["765d834d", "fb6ad126"]);
 });
 
 it("has no typed set or anonymous map, which crash an older nft on the same host", () => {

@@ -10,6 +10,7 @@
  * - `handshake`: a table saw the connection's TCP handshake, so conntrack has its true direction.
  * - `replyFromGuest`, `replyIntoGuest`: a guest's outbound or inbound rules evaluated one of its replies.
  * - `replyDenied`: those rules denied that reply.
+ * - `callerSettled`, `calleeSettled`: the guests' outbound or inbound rules need not see the connection again.
  */
 const LABELS = {
   evaluated: 127,
@@ -23,6 +24,8 @@ const LABELS = {
   replyFromGuest: 119,
   replyIntoGuest: 118,
   replyDenied: 117,
+  callerSettled: 116,
+  calleeSettled: 115,
 } as const;
 
 /** A conntrack label, as an nft match and as the statement that sets it. */
@@ -37,6 +40,12 @@ function label(bit: number): ConntrackLabel {
 
 /** The labels of connections that a guest's rules have evaluated, by direction. */
 export const GUEST_LABELS = { outbound: label(LABELS.fromGuest), inbound: label(LABELS.intoGuest) };
+
+/** The labels of connections that skip the guests' chain of that direction. */
+export const SETTLED_LABELS = {
+  outbound: label(LABELS.callerSettled),
+  inbound: label(LABELS.calleeSettled),
+};
 
 /** The label of a connection from this host to one of its guests. The guests' table sets it. */
 export const TO_GUEST = label(LABELS.toOwnGuest);

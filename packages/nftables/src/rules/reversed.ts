@@ -13,6 +13,9 @@ export const FIRST_EPHEMERAL_PORT = 32_768;
 /** Labels a connection at its SYN or SYN+ACK. Such a connection is never reversed. */
 export const LABEL_HANDSHAKE = `tcp flags & syn == syn ${HANDSHAKE_SEEN.set} comment "handshake"`;
 
+/** Matches a TCP segment that is neither a SYN nor a SYN+ACK. */
+export const WITHOUT_SYN = "tcp flags & syn == 0";
+
 /** Leaves the chain unless the connection can be reversed. */
 export const SKIP_KNOWN_DIRECTION = `${HANDSHAKE_SEEN.match} return comment "direction known"`;
 

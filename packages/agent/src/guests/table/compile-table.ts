@@ -33,7 +33,7 @@ export interface CompiledTable extends Table {
 }
 
 /** What compilation needs to know about the host. */
-export interface TableOptions extends Pick<Perimeter, "uplinks" | "guestBridges" | "ipvs"> {
+export interface TableOptions extends Omit<Perimeter, "isEnforcing" | "closedNetworks"> {
   /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
   readonly logPerSecond?: number | undefined;
   /** The TCP ports on which this agent reaches NATS. */

@@ -31,17 +31,16 @@ import {
   REVERSED_CHAIN,
   reversedPrologue,
 } from "./reversed.ts";
+import { type RemoteLinks, settleChains, settledRule, settleRule } from "./settled.ts";
 
 /** The settings that shape the fixed chains. */
-export interface Perimeter {
+export interface Perimeter extends RemoteLinks {
   /** True if any guest can be denied traffic. Otherwise the table drops nothing at all. */
   readonly isEnforcing: boolean;
   /** Prefixes in which an address without a binding is closed. */
   readonly closedNetworks: readonly string[];
   /** Bridges that serve only `closedNetworks`. */
   readonly guestBridges: readonly string[];
-  /** Interfaces with a default route. */
-  readonly uplinks: readonly string[];
   /** Present if kube-proxy uses IPVS. Every other local address then belongs to a Service. */
   readonly ipvs?: { readonly ownAddresses: readonly string[] } | undefined;
 }
@@ -101,7 +100,8 @@ export function fixedChains(perimeter: Perimeter, logPerSecond: number | undefin
       regularChain(`unbound_${direction}`, unboundRules(direction, perimeter)),
       ...(direction === "outbound" ? [regularChain("dhcp_client", lookupRules(direction))] : []),
       checkReplyChain(direction, lookupRules(direction)),
-      baseChain(direction, dispatchRules(direction)),
+      ...settleChains(direction, perimeter, guestMatches("daddr", perimeter)),
+      baseChain(direction, dispatchRules(direction, settleRule(direction))),
     ]),
     ...(perimeter.ipvs ? [baseChain("services", serviceRules(perimeter.ipvs.ownAddresses))] : []),
     baseChain("to_host", dispatchRules("outbound")),
@@ -122,12 +122,14 @@ export function fixedChains(perimeter: Perimeter, logPerSecond: number | undefin
   ];
 }
 
-function dispatchRules(direction: Direction): string[] {
+function dispatchRules(direction: Direction, ...settle: readonly string[]): string[] {
   const [, established] = connectionRules(GUEST_LABELS[direction], "established");
   const neverReplies = direction === "outbound" ? FROM_DHCP_CLIENT : [];
   return [
+    settledRule(direction),
     ...neverReplies.map((match) => `${match} goto dhcp_client comment "DHCP"`),
     ...(direction === "outbound" ? [LABEL_HANDSHAKE] : []),
+    ...settle,
     checkRepliesRule(direction),
     'ct state established,related ct direction reply accept comment "reply"',
     established,

@@ -37,16 +37,17 @@ const DEVICE_NAME = /^\w[\w.@+-]*$/;
 /** The names of the switches that pass a bridge's packets to netfilter end in these. */
 export const BRIDGE_SWITCH = { ip: "iptables", ip6: "ip6tables" } as const;
 
-/** Finds the uplinks, and the bridges that serve only `networks`. */
+/** Finds the links to other hosts, and the bridges that serve only `networks`. */
 export async function readLinks(
   read: ReadHostFile,
   networks: readonly string[],
-): Promise<Pick<Perimeter, "uplinks" | "guestBridges">> {
+): Promise<Pick<Perimeter, "uplinks" | "gatewayLinks" | "guestBridges">> {
   const routes = await readRoutes(read);
   // A guest could send a router advertisement, so a route learned from one makes no uplink.
   const uplinks = devicesOf(
     routes.filter(({ length, flags }) => length === 0 && (flags & RTF_ADDRCONF) === 0),
   );
+  const gatewayLinks = devicesOf(routes.filter(isRemote)).filter((each) => !uplinks.includes(each));
   const prefixes = networks.map(prefixOf);
   const serving = devicesOf(
     routes.filter(
@@ -60,7 +61,7 @@ export async function readLinks(
   for (const device of serving.filter((each) => !uplinks.includes(each))) {
     if ((await bridgeSwitch(read, device, "ip")) !== undefined) guestBridges.push(device);
   }
-  return { uplinks, guestBridges };
+  return { uplinks, gatewayLinks, guestBridges };
 }
 
 /** A snapshot of the host's routes. */
@@ -98,11 +99,7 @@ export async function findForeignNetworks(
   networks: readonly string[],
 ): Promise<readonly string[]> {
   if (networks.length === 0) return [];
-  // A guest could cause a route with a router advertisement, or a host route with a redirect.
-  const remote = (await readRoutes(read)).filter(
-    ({ family, length, flags }) =>
-      (flags & (RTF_GATEWAY | RTF_ADDRCONF)) === RTF_GATEWAY && length < BITS[family],
-  );
+  const remote = (await readRoutes(read)).filter(isRemote);
   return networks.filter((network) => {
     const [address = "", length = ""] = network.split("/");
     const bits = (parseIp(address)?.length ?? 0) * 16;
@@ -190,6 +187,11 @@ export function prefixOf(text: string): Prefix {
 /** True if `inner` lies within `outer`. */
 export function contains(outer: Prefix, inner: Prefix): boolean {
   return outer.family === inner.family && outer.first <= inner.first && inner.last <= outer.last;
+}
+
+/** A guest could cause a route with a router advertisement, or a host route with a redirect. */
+function isRemote({ family, length, flags }: Route): boolean {
+  return (flags & (RTF_GATEWAY | RTF_ADDRCONF)) === RTF_GATEWAY && length < BITS[family];
 }
 
 function isDirect({ flags, length }: Route): boolean {

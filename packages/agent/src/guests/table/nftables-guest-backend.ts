@@ -25,7 +25,6 @@ import {
   type CompiledTable,
   closedNetworks,
   compileTable,
-  isEnforcing,
   isSameNetwork,
   type TableOptions,
 } from "./compile-table.ts";
@@ -75,7 +74,6 @@ const NO_IP: AddressGap = {
   kind: GuestGapKind.UNKNOWN_LINK,
   detail: "its host's agent cannot run `ip link`, so the guest's link is unknown: install iproute2",
 };
-const NO_LINKS = { uplinks: [], guestBridges: [] };
 const NONE_REFUSED: ReadonlyMap<BodyDigest, string> = new Map();
 
 /** Enforces the policies of guests in the tables `inet ringwall_guests` and `bridge ringwall_ports`. */
@@ -237,9 +235,7 @@ export class NftablesGuestBackend implements GuestBackend {
   }
 
   async #tableOptions(source: GuestTable): Promise<TableOptions> {
-    const links = isEnforcing(source)
-      ? await readLinks(this.#read, closedNetworks(source))
-      : NO_LINKS;
+    const links = await readLinks(this.#read, closedNetworks(source));
     const ipvs = await readIpvsHost(this.#read, this.#options.listInterfaces);
     return { ...links, ipvs, logPerSecond: this.#options.logPerSecond };
   }

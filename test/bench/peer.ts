@@ -1,19 +1,18 @@
 /**
- * Measures changes that comparable systems also support, on hosts that each run the real agent with
- * real nftables in a network namespace. Needs root.
+ * Makes the same changes in Ringwall and in OVN. Each Ringwall host runs the real agent with real
+ * nftables in a network namespace. Needs root, and Debian for the download of OVN.
  *
  * - `noop`: a commit that changes no policy
- * - `peer20`, `peer1000`: a peer joins a set that 20 or 1,000 workloads allow
+ * - `peer20`, `peer1000`: a peer joins or leaves a set that 20 or 1,000 workloads allow
  * - `move`: a workload moves to another application
  * - `all`: a rule changes for all workloads
  *
- * Each round prints the milliseconds until the change is stored (`commit`), until the last host is
- * sent it (`pushed`) and until the last host has acknowledged it (`hv`), and the CPU time of each
- * process. For `noop`, `hv` is the time until the control plane reports the commit as converged.
+ * It prints the idle CPU time, and then each change's median wall time and CPU time above idle: for
+ * the first PEER_ROUNDS rounds (cold), and for as many after PEER_WARM_UP more (warm).
  *
- * PEER_N sets the number of guests (default 1,000) and PEER_HOSTS that of hosts (default 10). Each
- * case in PEER_CHANGES runs PEER_ROUNDS times. RINGWALL_BENCH_SYNCED=1 makes NATS sync every write,
- * and RINGWALL_BENCH_PROFILE names a directory for CPU profiles.
+ * PEER_N sets the number of guests (default 1,000), PEER_HOSTS that of hosts (default 10, at most
+ * 20), and PEER_CHANGES the changes. PEER_OVN=0 leaves out OVN. RINGWALL_BENCH_SYNCED=1 makes NATS
+ * sync every write, and RINGWALL_BENCH_PROFILE names a directory for profiles of the warm rounds.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -21,11 +20,13 @@ import { join } from "node:path";
 import { inNetns, Netlab } from "@ringwall/devenv";
 import { reportMachine } from "./harness.ts";
 import { Ring } from "./peer/estate.ts";
-import { addHosts, HOSTS, SIZE } from "./peer/network.ts";
+import { addHosts, HOSTS, IS_WITH_OVN, SIZE } from "./peer/network.ts";
+import { fetchOvn } from "./peer/ovn/programs.ts";
 
 /** Builds the network, and runs the rounds in the namespace of its switch. */
 export async function bench(): Promise<void> {
   reportMachine("peer");
+  if (IS_WITH_OVN) fetchOvn();
   await using lab = await Netlab.open();
   const namespaces = await addHosts(lab, new Ring(SIZE, HOSTS));
   const rounds = [process.execPath, join(import.meta.dirname, "peer", "rounds.ts"), ...namespaces];

@@ -7,6 +7,8 @@ export const APP = 20;
 const MONITORED = 1000;
 /** The distance between the workloads that join a set in turn. It is coprime to round sizes. */
 const STRIDE = 7;
+/** The network that every workload allows. */
+export const SHARED_NETWORK = "10.250.0.0/16";
 
 /** What one round changes: a workload's labels, or the port of a rule for all workloads or none. */
 export type Edit =
@@ -146,11 +148,11 @@ export class Ring {
 export function makeEdit(operator: Operator, edit: Edit): Promise<void> {
   if (edit.kind === "relabel") return operator.report(edit.after);
   const ruleset = edit.scope === "all" ? forEverybody(edit.port) : forNobody(edit.port);
-  return operator.commit([ruleset], `port ${edit.port}`);
+  return operator.commit([ruleset], `port ${edit.port} for ${edit.scope}`);
 }
 
 /** The port that a round of `all` opens. */
-export function portOf(round: number): number {
+function portOf(round: number): number {
   return 9200 + round;
 }
 
@@ -163,11 +165,11 @@ function addressOf(index: number): string {
 }
 
 function forEverybody(port: number): Document {
-  return ruleset("every", { fleet: ["all"] }, [rule("in", [{ cidr: "10.250.0.0/16" }], port)]);
+  return ruleset("every", { fleet: ["all"] }, [rule("in", [{ cidr: SHARED_NETWORK }], port)]);
 }
 
 function forNobody(port: number): Document {
-  return ruleset("unused", { fleet: ["none"] }, [rule("in", [{ cidr: "10.250.0.0/16" }], port)]);
+  return ruleset("unused", { fleet: ["none"] }, [rule("in", [{ cidr: SHARED_NETWORK }], port)]);
 }
 
 export function ruleset(name: string, scope: object, rules: readonly object[]): Document {

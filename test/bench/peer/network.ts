@@ -3,6 +3,7 @@ import type { Ring } from "./estate.ts";
 
 export const SIZE = Number(process.env.PEER_N ?? 1000);
 export const HOSTS = Number(process.env.PEER_HOSTS ?? 10);
+export const IS_WITH_OVN = process.env.PEER_OVN !== "0";
 
 /** The switch's address, where the hosts reach NATS. */
 export const SWITCH_ADDRESS = "10.255.255.254";

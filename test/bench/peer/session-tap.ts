@@ -1,7 +1,6 @@
 import { setTimeout } from "node:timers/promises";
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Bus } from "@ringwall/bus";
-import { steppedGuests } from "@ringwall/rendered";
 import { DownSchema, UpSchema } from "@ringwall/wire";
 
 /** Decoding waits for this much silence, so that it takes no CPU time from the change. */
@@ -12,13 +11,6 @@ interface Tapped {
   readonly subject: string;
   readonly data: Uint8Array;
   readonly atMs: number;
-}
-
-/** When a change reached the hosts, on the clock of `performance.now()`. */
-export interface Delivery {
-  readonly pushedMs: number;
-  readonly ackedMs: number;
-  readonly pushes: number;
 }
 
 /** Listens to the messages between the gateway and the agents. */
@@ -37,44 +29,30 @@ export class SessionTap {
     }
   }
 
-  clear(): void {
+  /** Makes a change. Returns the milliseconds until `hosts` hosts had acknowledged all its pushes. */
+  async time(hosts: number, change: () => Promise<void>): Promise<number> {
     this.#messages = [];
-  }
-
-  /** Waits until hosts have acknowledged new policies for exactly `guests` guests since `clear`. */
-  async delivery(guests: number): Promise<Delivery> {
-    const until = performance.now() + DEADLINE_MS;
-    while (performance.now() < until) {
+    const sinceMs = performance.now();
+    await change();
+    while (performance.now() < sinceMs + DEADLINE_MS) {
       const before = this.#messages.length;
       await setTimeout(SILENCE_MS);
       if (this.#messages.length > before) continue;
-      const { applied, ...delivery } = summarize(this.#messages);
-      if (applied > guests) throw new Error(`${applied} guests changed instead of ${guests}`);
-      if (applied === guests) return delivery;
+      const times = acknowledgementTimes(this.#messages);
+      if (times.length >= hosts) return Math.max(...times) - sinceMs;
     }
-    throw new Error(`the hosts did not acknowledge policies for ${guests} guests`);
+    throw new Error(`fewer than ${hosts} hosts acknowledged the change`);
   }
 }
 
-function summarize(messages: readonly Tapped[]): Delivery & { readonly applied: number } {
-  const pushes = new Map<string, readonly string[]>();
-  const applied = new Set<string>();
-  let pushedMs = 0;
-  let ackedMs = 0;
+/** Returns when each host acknowledged its last push, or nothing while a push is unanswered. */
+function acknowledgementTimes(messages: readonly Tapped[]): readonly number[] {
+  const unanswered = new Set<string>();
+  const times = new Map<string, number>();
   for (const { subject, data, atMs } of messages) {
     if (subject.endsWith(".down")) {
       const { session, seq, body } = fromBinary(DownSchema, data);
-      if (body.case !== "guests") continue;
-      const { heads, steps } = body.value;
-      const guests = [
-        ...heads.map((head) => head.number || head.workload),
-        ...steps.flatMap(steppedGuests),
-      ];
-      pushes.set(
-        `${session}.${seq}`,
-        guests.map((guest) => `${subject} ${guest}`),
-      );
-      pushedMs = atMs;
+      if (body.case === "guests") unanswered.add(`${session}.${seq}`);
       continue;
     }
     const { session, body } = fromBinary(UpSchema, data);
@@ -82,9 +60,7 @@ function summarize(messages: readonly Tapped[]): Delivery & { readonly applied: 
     const { seq, exceptions, problem } = body.value;
     const failure = exceptions[0]?.ack?.detail ?? problem;
     if (exceptions.length > 0 || problem !== "") throw new Error(`${subject}: ${failure}`);
-    const guests = pushes.get(`${session}.${seq}`);
-    for (const guest of guests ?? []) applied.add(guest);
-    if (guests !== undefined) ackedMs = atMs;
+    if (unanswered.delete(`${session}.${seq}`)) times.set(`${session}`, atMs);
   }
-  return { applied: applied.size, pushedMs, ackedMs, pushes: pushes.size };
+  return unanswered.size === 0 ? [...times.values()] : [];
 }

@@ -1,0 +1,84 @@
+import { setTimeout } from "node:timers/promises";
+import { percentiles, report } from "../harness.ts";
+import type { Edit } from "./estate.ts";
+import type { Cpu, System } from "./system.ts";
+
+/** The shortest round. It includes work that follows the acknowledgements, such as writing STATUS. */
+const ROUND_MS = 1200;
+/** Enough rounds to include the hosts' periodic listings. */
+const IDLE_ROUNDS = 50;
+
+/** What one round cost one system. */
+export interface Sample extends Cpu {
+  readonly wall: number;
+}
+
+/** Measures several systems in the same rounds, so that a noisy machine affects them alike. */
+export class Meter {
+  readonly #systems: readonly System[];
+  /** Each system's CPU time per millisecond in a typical idle round. */
+  readonly #idle = new Map<System, Cpu>();
+
+  constructor(systems: readonly System[]) {
+    this.#systems = systems;
+  }
+
+  /** Prints the idle cost. Later rounds subtract it. */
+  async measureIdle(): Promise<void> {
+    const rounds: (readonly Sample[])[] = [];
+    while (rounds.length < IDLE_ROUNDS) rounds.push(await this.#round(async () => 0));
+    for (const [index, system] of this.#systems.entries()) {
+      const rates = (part: keyof Cpu) => rounds.map((all) => (all[index]?.[part] ?? 0) / ROUND_MS);
+      const mean = (part: keyof Cpu) =>
+        Math.round((1000 * rates(part).reduce((sum, rate) => sum + rate)) / IDLE_ROUNDS);
+      const figures = { centralCpu: mean("central"), hostsCpu: mean("hosts") };
+      report({ bench: "peer", case: "idle", system: system.name, unit: "ms/s", ...figures });
+      this.#idle.set(system, { central: median(rates("central")), hosts: median(rates("hosts")) });
+    }
+  }
+
+  /** Makes an edit in each system in turn. Returns one sample for each. */
+  measure(edit: Edit, hosts: number): Promise<readonly Sample[]> {
+    return this.#round((system) => system.make(edit, hosts));
+  }
+
+  /** Prints the medians of some rounds. The ratios divide Ringwall's figures by another system's. */
+  print(name: string, state: string, rounds: readonly (readonly Sample[])[]): void {
+    const medians = this.#systems.map((system, index) => {
+      const samples = rounds.flatMap((all) => all[index] ?? []);
+      const of = (value: (sample: Sample) => number) => Math.round(median(samples.map(value)));
+      return {
+        system: system.name,
+        wall: of(({ wall }) => wall),
+        cpu: of(({ central, hosts }) => central + hosts),
+        centralCpu: of(({ central }) => central),
+        hostsCpu: of(({ hosts }) => hosts),
+      };
+    });
+    for (const figures of medians) {
+      const [own = figures] = medians;
+      const ratio = (key: "wall" | "cpu") => Number((own[key] / figures[key]).toFixed(1));
+      const ratios = figures !== own && { wallRatio: ratio("wall"), cpuRatio: ratio("cpu") };
+      report({ bench: "peer", case: name, state, unit: "ms", ...figures, ...ratios });
+    }
+  }
+
+  async #round(act: (system: System) => Promise<number>): Promise<readonly Sample[]> {
+    const runs = this.#systems.map((system) => ({ system, before: system.cpu(), wall: 0 }));
+    const sinceMs = performance.now();
+    const shortest = setTimeout(ROUND_MS);
+    for (const run of runs) run.wall = await act(run.system);
+    await shortest;
+    const lengthMs = performance.now() - sinceMs;
+    return runs.map(({ system, before, wall }) => {
+      const after = system.cpu();
+      const used = (part: keyof Cpu) =>
+        after[part] - before[part] - (this.#idle.get(system)?.[part] ?? 0) * lengthMs;
+      return { wall, central: used("central"), hosts: used("hosts") };
+    });
+  }
+}
+
+function median(values: readonly number[]): number {
+  return percentiles(values).p50;
+}

@@ -1,0 +1,103 @@
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { api, connectBus } from "@ringwall/bus";
+import { inNetns, runTool } from "@ringwall/devenv";
+import { accessTo, eventually, type NatsServer, startNats } from "@ringwall/testkit";
+import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
+import { ServiceProcess } from "../../support/plane/service-process.ts";
+import { profileAll } from "../fanout/processes.ts";
+import { type Edit, makeEdit, type Ring } from "./estate.ts";
+import { HOSTS, SIZE, SWITCH_ADDRESS } from "./network.ts";
+import { SessionTap } from "./session-tap.ts";
+import { type System, totalCpuMs } from "./system.ts";
+
+const IS_SYNCED = process.env.RINGWALL_BENCH_SYNCED === "1";
+const NATS_PORT = 4222;
+const AGENT_HTTP_PORT = 9464;
+const DEADLINE_MS = 180_000;
+
+/** Starts a process for each service, and an agent in each of the hosts' network namespaces. */
+export async function startRingwall(
+  ring: Ring,
+  namespaces: readonly string[],
+  directory: string,
+  cleanup: AsyncDisposableStack,
+): Promise<System> {
+  const server = await startNats({
+    port: NATS_PORT,
+    // All addresses of the switch's namespace.
+    config: `listen: "0.0.0.0:${NATS_PORT}"`,
+    jetstream: IS_SYNCED ? "sync_interval: always" : "",
+  });
+  cleanup.defer(() => server.stop());
+  const plane = await ControlPlane.start({ nats: server, separate: DELIVERY_SERVICES });
+  cleanup.defer(() => plane.close());
+  await plane.operator.commit(ring.tree(), "the tree");
+  await plane.operator.reportAll(ring.hosts());
+  await plane.operator.reportAll(ring.workloads());
+  await plane.ready();
+
+  const services = DELIVERY_SERVICES.map((name) => plane.process(name));
+  const agents = ring
+    .hosts()
+    .map(({ id }, index) => agentOf(id, namespaces[index] ?? "", directory, server));
+  for (const agent of agents) {
+    agent.start();
+    cleanup.defer(() => agent.kill());
+  }
+  await eventually(
+    "every workload has its policy",
+    () => api(plane.bus).call("status.convergence", {}),
+    ({ converged, acked }) => converged && acked === SIZE + HOSTS,
+    DEADLINE_MS,
+  );
+  const sessions = await connectBus({ ...(await accessTo(server.url, "agents")), name: "tap" });
+  cleanup.defer(() => sessions.close());
+  const tap = new SessionTap(sessions);
+
+  const list = ["nft", "--stateless", "list", "table", "inet", "ringwall_guests"];
+  const [command = "ip", ...args] = inNetns(namespaces[0] ?? "", list);
+  const byName = new Map([...services, ...agents].map((each) => [each.name, each]));
+  return {
+    name: "Ringwall",
+    make: (edit, hosts) =>
+      hosts === 0
+        ? timeConvergence(plane, edit)
+        : tap.time(hosts, () => makeEdit(plane.operator, edit)),
+    cpu: () => ({
+      central: totalCpuMs([server, ...services].map(({ pid }) => pid)),
+      hosts: totalCpuMs(agents.map(({ pid }) => pid)),
+    }),
+    listRules: () => runTool(command, args),
+    profile: (what) => profileAll(byName, what),
+  };
+}
+
+function agentOf(id: string, netns: string, directory: string, server: NatsServer): ServiceProcess {
+  return new ServiceProcess({
+    service: "agent",
+    name: id,
+    wrapper: inNetns(netns, []),
+    httpPort: AGENT_HTTP_PORT,
+    logFile: join(directory, `${id}.log`),
+    args: [
+      ["--workload", id],
+      ["--state-dir", join(directory, id)],
+      ["--backend", "nftables"],
+      ["--pods", "registry"],
+      ["--nats-url", `nats://${SWITCH_ADDRESS}:${NATS_PORT}`],
+      ["--keys", server.keysOf("everything")],
+    ].flat(),
+  });
+}
+
+/** Times a commit that reaches no host, until the control plane reports it as converged. */
+async function timeConvergence({ operator, bus }: ControlPlane, edit: Edit): Promise<number> {
+  const configSequence = ((await operator.head())?.inputs?.configSequence ?? 0n) + 1n;
+  const sinceMs = performance.now();
+  await makeEdit(operator, edit);
+  while (!(await api(bus).call("status.convergence", { configSequence })).converged) {
+    await setTimeout(1);
+  }
+  return performance.now() - sinceMs;
+}

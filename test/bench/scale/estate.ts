@@ -86,7 +86,7 @@ export class Estate {
   }
 
   /** Returns the Pod object that is in a slot now. */
-  pod(slot: number): object {
+  pod(slot: number, moreLabels: Readonly<Record<string, string>> = {}): object {
     const app = appOf(slot);
     const name = this.#podName(slot);
     const ports = [
@@ -99,6 +99,7 @@ export class Estate {
       "pod-template-hash": `h${app}`,
       zone: `z${app % this.#zones}`,
       ...(DNS_SLOTS.includes(slot) && { role: "dns" }),
+      ...moreLabels,
     };
     return {
       kind: "Pod",

@@ -200,11 +200,13 @@ export class Scenario {
     const record = (row: string) =>
       this.#meter.record("after a restart (s)", row, secondsSince(startMs));
     await Promise.all([
-      this.#awaitReady().then(() => record("services are ready")),
+      this.#awaitReady()
+        .then(() => record("services are ready"))
+        .then(() => this.#awaitSynced())
+        .then(() => record("every pod is SYNCED")),
       this.#changes.replacePod().then(() => record("a pod is replaced")),
+      this.#relabelLastPod().then(() => record("the last pod's new label is registered")),
     ]);
-    await this.#awaitSynced();
-    record("every pod is SYNCED");
     // The first pod was in the registrar's list. This one arrives through its watch.
     await this.#changes.replacePod();
     record("a second pod is replaced");
@@ -214,6 +216,18 @@ export class Scenario {
     if (updates > 2 * 2 * UPDATES_PER_REPLACEMENT) {
       throw new Error(`a restart and two replaced pods caused ${updates} updates of pods`);
     }
+  }
+
+  /** The registrar finds this change only near the end of its comparison of all pods. */
+  #relabelLastPod(): Promise<void> {
+    const { bus, cluster, estate } = this.#deps;
+    const id = estate.workloadId(estate.pods - 1);
+    cluster.put(estate.pod(estate.pods - 1, { restarted: "yes" }));
+    const findProblem = async () => {
+      const { workloads } = await api(bus).call("workload.list", { filter: { ids: [id] } });
+      return workloads[0]?.labels.restarted === "yes" ? "" : `${id} has its old labels`;
+    };
+    return until("a new label is not registered", () => findProblem().catch(String), 1000);
   }
 
   #awaitReady(): Promise<void> {

@@ -59,18 +59,24 @@ export function content(
 ): Content {
   const body = canonical(policy);
   const objects = new Map<string, Uint8Array>();
-  const addSet = (texts: readonly string[], kind: SetKind) => {
-    const digest = digestOfSet(texts, kind);
-    if (!objects.has(digest) && !isStored(digest)) objects.set(digest, bytesOfSet(texts));
-  };
-  for (const rule of body.inboundRules) addSet(rule.peerCidrs, "peers");
-  for (const route of body.outboundRoutes) {
-    for (const split of route.splits) addSet(split.endpoints, "endpoints");
+  for (const [digest, texts] of setsByDigest(body)) {
+    if (!isStored(digest)) objects.set(digest, bytesOfSet(texts));
   }
-  for (const rule of body.orderedRules) addSet(matchOf(rule).peerCidrs, "peers");
   const digest = bodyDigest(body);
   if (!isStored(digest)) objects.set(digest, bodyObject(body).bytes);
   return { digest, objects };
+}
+
+/** Returns the distinct sets of a policy, by hex digest. */
+export function setsByDigest(body: Canonical<WorkloadPolicy>): Map<string, Canonical<string[]>> {
+  const sets = new Map<string, Canonical<string[]>>();
+  const add = (set: Canonical<string[]>, kind: SetKind) => sets.set(digestOfSet(set, kind), set);
+  for (const rule of body.inboundRules) add(peerSet(rule.peerCidrs), "peers");
+  for (const route of body.outboundRoutes) {
+    for (const split of route.splits) add(endpointSet(split.endpoints), "endpoints");
+  }
+  for (const rule of body.orderedRules) add(peerSet(matchOf(rule).peerCidrs), "peers");
+  return sets;
 }
 
 /** Returns the set of each rule and route split. Equal keys in two bodies mean the same rule or split. */

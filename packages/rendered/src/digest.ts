@@ -67,6 +67,13 @@ export function digestOfManifest(manifest: BodyManifest): string {
   return hashWritten(writer, CONTENT_TYPES.body, () => writeManifest(manifest));
 }
 
+/** Encodes a policy's BodyManifest into a pooled buffer, for brief use. Empty without a policy. */
+export function encodeManifest(policy: PolicyInput | undefined): Buffer {
+  writer.reset();
+  if (policy !== undefined) writeManifest(canonical(policy));
+  return Buffer.from(writer.view());
+}
+
 /** Returns the encoded BodyManifest of a canonical policy, with its digest. */
 export function bodyObject(body: WorkloadPolicy): ContentObject {
   const digest = bodyDigest(body);

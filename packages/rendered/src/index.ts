@@ -23,11 +23,12 @@ export {
   contentSets,
   manifestDigest,
   references,
+  setsByDigest,
 } from "./content.ts";
 export * from "./decide/index.ts";
 export { describe, describeChanges } from "./describe.ts";
 export { delta, diff } from "./diff.ts";
-export { bodyDigest, digestOfManifest } from "./digest.ts";
+export { bodyDigest, digestOfManifest, encodeManifest } from "./digest.ts";
 export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { guestBitmap, type SteppedHead, steppedGuests, stepsDigest } from "./guest-steps.ts";

@@ -1,5 +1,11 @@
 import { create } from "@bufbuild/protobuf";
-import { bodyDigest, type Canonical, canonical, contentSets, manifestOf } from "@ringwall/rendered";
+import {
+  bodyDigest,
+  type Canonical,
+  canonical,
+  manifestOf,
+  setsByDigest,
+} from "@ringwall/rendered";
 import {
   EnforcementMode,
   Protocol,
@@ -40,8 +46,7 @@ export const NO_GUESTS: GuestState = { guests: new Map(), networks: [] };
 export function createHeldBody(policy: Canonical<WorkloadPolicy>): HeldBody {
   // A decoded manifest would keep the buffer of its whole push in memory.
   const manifest = manifestOf(policy);
-  const sets = new Map([...contentSets(policy).values()].map((set) => [set.digest, set.members]));
-  return { digest: bodyDigest(policy), manifest, policy, sets };
+  return { digest: bodyDigest(policy), manifest, policy, sets: setsByDigest(policy) };
 }
 
 /**

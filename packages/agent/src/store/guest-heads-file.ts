@@ -1,8 +1,9 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { frame, unframe } from "@ringwall/durable-file";
+import { WireWriter } from "@ringwall/rendered";
 import { EnforcementMode, GuestPushSchema, type Inputs } from "@ringwall/wire";
-import { digestBytes, digestToHex } from "../digest.ts";
+import { digestToHex } from "../digest.ts";
 import {
   createStandIn,
   type GuestRecord,
@@ -12,6 +13,19 @@ import {
 import type { PolicyPosition } from "../policy-position.ts";
 
 const HEADS_MAGIC = "RWGUEST1";
+
+/** Protobuf tags of `GuestPush.heads`. The generated codec is slow for a change to all guests. */
+const HEADS_TAG = 0x1a;
+const HEAD = {
+  workload: 0x0a,
+  epoch: 0x10,
+  version: 0x18,
+  digest: 0x22,
+  inputsIndex: 0x28,
+  instance: 0x3a,
+};
+
+const writer = new WireWriter();
 
 /** A guest as the file of heads has it. The mode is repeated here in case the body is lost. */
 export interface StoredHead extends PolicyPosition {
@@ -46,20 +60,24 @@ export function encodeHeadsFile(host: string, { guests, networks }: GuestState):
   for (const { inputs } of records) {
     if (inputs !== undefined && !indexes.has(inputs)) indexes.set(inputs, indexes.size);
   }
-  const push = create(GuestPushSchema, {
-    heads: records.map(({ workload, epoch, version, digest, inputs, instance }) => ({
-      workload,
-      epoch,
-      version,
-      digest: digestBytes(digest),
-      inputsIndex: (inputs && indexes.get(inputs)) ?? indexes.size,
-      instance,
-    })),
+  writer.reset();
+  for (const { workload, epoch, version, digest, inputs, instance } of records) {
+    const begun = writer.begin(HEADS_TAG);
+    writer.text(HEAD.workload, workload);
+    writer.uint64(HEAD.epoch, epoch);
+    writer.uint64(HEAD.version, version);
+    writer.hex(HEAD.digest, digest);
+    writer.uint32(HEAD.inputsIndex, (inputs && indexes.get(inputs)) ?? indexes.size);
+    writer.text(HEAD.instance, instance);
+    writer.end(begun);
+  }
+  const rest = create(GuestPushSchema, {
     inputs: [...indexes.keys()],
     networks: { cidrs: [...networks] },
   });
+  writer.fields(toBinary(GuestPushSchema, rest));
   const modes = Uint8Array.from(records, ({ body }) => body.policy.mode);
-  const payload = new BinaryWriter().string(host).bytes(toBinary(GuestPushSchema, push));
+  const payload = new BinaryWriter().string(host).bytes(writer.takeBytes());
   return frame(HEADS_MAGIC, payload.bytes(modes).finish());
 }
 

@@ -1,6 +1,6 @@
 import type { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
-import { content } from "@ringwall/rendered";
-import { fromHex, toHex } from "@ringwall/wire";
+import { encodeManifest } from "@ringwall/rendered";
+import { toHex } from "@ringwall/wire";
 import type { HeldBody } from "../guests/guest-record.ts";
 
 /**
@@ -14,10 +14,10 @@ export function writeManifestPatch(
   base: HeldBody | undefined,
   replacedSets: ReadonlyMap<string, string>,
 ): void {
-  const [before, after] = [encodeManifest(base), encodeManifest(body)];
-  writer.bytes(fromHex(base?.digest ?? "")).uint32(replacedSets.size);
+  const [before, after] = [encodeManifest(base?.policy), encodeManifest(body.policy)];
+  writer.bytes(Buffer.from(base?.digest ?? "", "hex")).uint32(replacedSets.size);
   for (const [fromDigest, toDigest] of replacedSets) {
-    const [from, to] = [fromHex(fromDigest), fromHex(toDigest)];
+    const [from, to] = [Buffer.from(fromDigest, "hex"), Buffer.from(toDigest, "hex")];
     writer.bytes(from).bytes(to);
     replaceAll(before, from, to);
   }
@@ -35,18 +35,13 @@ export function readManifestPatch(
   reader: BinaryReader,
   bodies: ReadonlyMap<string, HeldBody>,
 ): Uint8Array {
-  const base = encodeManifest(bodies.get(toHex(reader.bytes())));
+  const base = encodeManifest(bodies.get(toHex(reader.bytes()))?.policy);
   for (let left = reader.uint32(); left > 0; left -= 1) {
     replaceAll(base, reader.bytes(), reader.bytes());
   }
   const prefix = base.subarray(0, reader.uint32());
   const suffix = base.subarray(base.length - reader.uint32());
   return Buffer.concat([prefix, reader.bytes(), suffix]);
-}
-
-function encodeManifest(body: HeldBody | undefined): Buffer {
-  const objects = body && content(body.policy, (digest) => digest !== body.digest).objects;
-  return Buffer.concat([...(objects?.values() ?? [])]);
 }
 
 function replaceAll(bytes: Buffer, from: Uint8Array, to: Uint8Array): void {

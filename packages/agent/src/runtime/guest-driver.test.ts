@@ -271,6 +271,19 @@ describe("an agent with guests", () => {
     expect(reported()).toBe(3);
   });
 
+  it("saves an install that a stop interrupts, and then closes the store", async () => {
+    const node = await GuestBench.with({ a: WIDE });
+    const sent = node.send({ body: { case: "guests", value: wholePush(2n, { a: NARROW }) } });
+    await Promise.all([node.agent?.stop(), sent]);
+    expect(node.store.closedWith?.guests.get("a")?.body.policy).toEqual(NARROW);
+  });
+
+  it("stops although its store can't be closed", async () => {
+    const node = await GuestBench.with({ a: WIDE });
+    node.store.isFull = true;
+    await expect(node.agent?.stop()).resolves.toBeUndefined();
+  });
+
   it("repeats a pod's report only while the registry lacks its addresses", async () => {
     const node = await GuestBench.with({});
     const reported = () => node.ups.filter(({ body }) => body.case === "inventory").length;

@@ -55,7 +55,8 @@ export class GuestDriver implements GuestLink {
   #policies = { of: NO_GUESTS, records: new Map<string, PolicyRecord>() };
   /** The effect in progress. */
   #running: Promise<void> | undefined;
-  #isStopped = false;
+  /** The guests that were just installed, until the session asks to save them. */
+  #unsaved: GuestState | undefined;
   #closed: Promise<void> | undefined;
   #unwatch: readonly (() => void)[] = [];
 
@@ -107,10 +108,9 @@ export class GuestDriver implements GuestLink {
 
   /** Waits for the effect in progress, and closes the store. The guests' rules stay installed. */
   async stop(): Promise<void> {
-    this.#isStopped = true;
     for (const unwatch of this.#unwatch) unwatch();
     await this.#idle();
-    this.#closed ??= this.#store.close?.();
+    this.#closed ??= this.#closeStore();
     await this.#closed;
   }
 
@@ -166,15 +166,21 @@ export class GuestDriver implements GuestLink {
       // Listed again, because a departed guest may have started in the meantime.
       const list = listToInstall(effect, enforcer);
       outcome = installOutcome(list, await enforcer.apply(list), enforcer);
-      // A stopped session asks for no save, without which the store would write no snapshot.
-      if (this.#isStopped && outcome.kind === "installed" && !effect.isLost) await this.#save(list);
+      if (outcome.kind === "installed" && !effect.isLost) this.#unsaved = list;
     } catch (thrown) {
       outcome = failedInstall(thrown);
     }
     return { kind: "guests-installed", outcome };
   }
 
+  async #closeStore(): Promise<void> {
+    // A stopped session asks for no save, without which the store would write no snapshot.
+    if (this.#unsaved !== undefined) await this.#store.save(this.#unsaved);
+    await this.#store.close?.();
+  }
+
   async #save(state: GuestState): Promise<GuestMessage> {
+    this.#unsaved = undefined;
     try {
       await this.#store.save(state);
       return { kind: "guests-saved", error: undefined };

@@ -130,7 +130,7 @@ export class PolicyModel {
     for (const [name, policy] of this.#policies) {
       if (policy.kind === kind) this.#policies.delete(name);
     }
-    // A kind that the cluster does not have is listed as empty every few seconds.
+    // A kind that the cluster does not have is listed as empty again after each outage.
     if (this.#policies.size + this.#namespaces.size < size) this.#latest = undefined;
     for (const item of items) this.put(item);
   }

@@ -16,6 +16,8 @@ const HEALTHY_WATCH_MS = 1_000;
 interface FeedEvents {
   /** If true, a kind is listed again after a failure, instead of resuming its watch. */
   readonly relistsAfterFailure?: boolean;
+  /** The kinds that a cluster may lack. After `missing`, only API discovery is polled for them. */
+  readonly optionalKinds?: readonly Kind[];
   /** Delivers the complete list of a kind, which replaces all earlier state. The watch waits for it. */
   listed(kind: Kind, items: readonly unknown[]): unknown;
   /** Delivers a change to one object after the list. */
@@ -45,6 +47,7 @@ class KindFeed {
   readonly #events: FeedEvents;
   readonly #kind: Kind;
   #backoffMs = BACKOFF_FIRST_MS;
+  #isAbsent = false;
 
   constructor(cluster: Cluster, events: FeedEvents, kind: Kind) {
     this.#cluster = cluster;
@@ -67,7 +70,17 @@ class KindFeed {
         if (statusOf(error) === NOT_FOUND)
           this.#backoffMs = Math.min(this.#backoffMs, ABSENT_KIND_MS);
         await this.#pause(signal);
+        await this.#waitWhileAbsent(signal);
       }
+    }
+  }
+
+  /** Also returns if discovery fails, so that the next list reports the failure. */
+  async #waitWhileAbsent(signal: AbortSignal): Promise<void> {
+    while (this.#isAbsent && !signal.aborted) {
+      const served = await this.#cluster.servedVersions(this.#kind, signal).catch(() => undefined);
+      this.#isAbsent = served?.length === 0;
+      if (this.#isAbsent) await pause(ABSENT_KIND_MS, signal);
     }
   }
 
@@ -77,7 +90,10 @@ class KindFeed {
       return this.#events.failed(this.#kind, detailOf(error), status);
     }
     try {
-      this.#events.missing(this.#kind, await this.#cluster.servedVersions(this.#kind, signal));
+      const served = await this.#cluster.servedVersions(this.#kind, signal);
+      this.#events.missing(this.#kind, served);
+      this.#isAbsent =
+        served.length === 0 && this.#events.optionalKinds?.includes(this.#kind) === true;
     } catch (cause) {
       if (signal.aborted) return;
       this.#events.failed(this.#kind, `API discovery failed: ${detailOf(cause)}`, undefined);

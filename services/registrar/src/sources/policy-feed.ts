@@ -78,6 +78,7 @@ export class PolicyFeed {
       {
         // The list shows when the model has caught up again, which a resumed watch does not.
         relistsAfterFailure: true,
+        optionalKinds: OPTIONAL_KINDS,
         listed: replace,
         changed: ({ type, object }) => {
           if (type === "DELETED") this.model.delete(object);

@@ -6,6 +6,7 @@ import {
   type RulesetSpec,
 } from "@ringwall/policy";
 import { describe, expect, it, vi } from "vitest";
+import { profilesOf } from "../../../packages/analysis/src/connections/profiles.ts";
 import { admitHead } from "../../../services/version-keeper/src/config/tree-digest.ts";
 import { times } from "../../support/kubernetes/heavy-tenants.ts";
 import { SimulatedCommits } from "../../support/plane/simulated-commits.ts";
@@ -31,6 +32,7 @@ vi.mock(import("../../../packages/policy/src/compile-ruleset.ts"), async (origin
   return { ...real, compileRuleset };
 });
 
+vi.mock("../../../packages/analysis/src/connections/profiles.ts", { spy: true });
 vi.mock("../../../services/version-keeper/src/config/tree-digest.ts", { spy: true });
 
 function around<Result>(service: string, step: () => Result): Result {
@@ -139,9 +141,12 @@ it.each([20, 200])("the flow guard and connection tests skip the others of %i ru
   const tests = [{ from: "app=a9", to: "app=a8", allowed: ["80/tcp"] }];
   const document = { kind: "ConnectionTests" as const, spec: { name: "t", tests } };
   expect(plane.commit(plane.draft([document]))).toEqual(["accepted"]);
+  vi.mocked(profilesOf).mockClear();
   const { compiled } = workOf(() => {
     expect(plane.commit(plane.draft([ruleset(5, tcp("80-81"))]))).toEqual(["accepted"]);
   });
+  const modelled = vi.mocked(profilesOf).mock.calls.map(([, workloads]) => workloads.length);
+  expect(modelled).toEqual([2, 2]);
   const names = new Set(compiled.map((each) => each.split(" ")[1]));
   expect(names).toEqual(new Set(["r5", "k:r5", "r8", "k:r8", "k:default-allow"]));
   expect(plane.commit(plane.draft([ruleset(8, tcp("80-81"))], [FOLLOW]))).toEqual(["accepted"]);

@@ -47,6 +47,14 @@ export interface BodyStep {
   readonly workloads: readonly string[];
 }
 
+/** The widest effect of a flush's changes to the members of existing sets. */
+export interface ChangeWidth {
+  /** Encoded size of the largest changed set. */
+  readonly bytes: number;
+  /** The highest number of workloads that use one changed peer set or list of routes. */
+  readonly workloads: number;
+}
+
 /** The net difference between two flushes. Changes that cancel out are omitted. */
 export interface BodyChanges {
   /** One step per distinct head. */

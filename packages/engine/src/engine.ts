@@ -1,5 +1,5 @@
 import { StepCollector } from "./bodies/steps.ts";
-import type { BodyChanges, ContentObject, SourceChange } from "./body-source.ts";
+import type { BodyChanges, ChangeWidth, ContentObject, SourceChange } from "./body-source.ts";
 import { type EngineSizes, sizesOf } from "./engine-sizes.ts";
 import { PendingChanges } from "./pending.ts";
 import { EngineState } from "./state.ts";
@@ -29,6 +29,12 @@ export class Engine {
   /** Label sets and workloads that the current flush has already visited. */
   readonly #rescopedSets = new MarkSet();
   readonly #placed = new MarkSet();
+  #width: ChangeWidth = { bytes: 0, workloads: 0 };
+
+  /** The width of the last flush. */
+  get width(): ChangeWidth {
+    return this.#width;
+  }
 
   /** Queues changes for the next flush. */
   apply(changes: Iterable<SourceChange>): void {
@@ -110,8 +116,7 @@ export class Engine {
     yield* state.fleet.applyQuarantines(WORKLOADS_PER_STEP);
     const rerouted = yield* state.routes.applyEdits(CALLERS_PER_STEP);
     yield* this.#classify(rerouted);
-    for (const source of yield* state.peers.update()) state.classes.peersChanged(source);
-    for (const list of state.decisions.update()) state.classes.routesChanged(list);
+    this.#width = yield* this.#updateSets();
     yield* this.#render();
     return yield* this.#steps.collect(new YieldBudget(MOVES_PER_STEP));
   }
@@ -161,6 +166,20 @@ export class Engine {
       }
     }
     return found;
+  }
+
+  /** Brings peer sets and routes up to date, and marks the classes that use them as dirty. */
+  *#updateSets(): Generator<void, ChangeWidth> {
+    const { buckets, classes, decisions, peers } = this.#state;
+    let workloads = 0;
+    for (const source of yield* peers.update()) {
+      workloads = Math.max(workloads, classes.peersChanged(source));
+    }
+    for (const list of decisions.update()) {
+      workloads = Math.max(workloads, classes.routesChanged(list));
+    }
+    const bytes = Math.max(peers.sets.largestChange(), buckets.sets.largestChange());
+    return { bytes, workloads };
   }
 
   /** Renders the dirty classes. */

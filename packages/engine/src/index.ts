@@ -2,6 +2,7 @@ export { type Refusal, refusalText } from "./bodies/refusal.ts";
 export type {
   BodyChanges,
   BodyStep,
+  ChangeWidth,
   ContentObject,
   Head,
   SourceChange,

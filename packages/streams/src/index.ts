@@ -18,7 +18,7 @@ export { GenerationalCache } from "./generational-cache.ts";
 export { HEADER, purgeHeaders } from "./headers.ts";
 export { type CommitPosition, commitName, isBelow, isLaterCommit, sameInputs } from "./inputs.ts";
 export { ALL_PARTITIONS, DEFAULT_PREFIX, type Names, names, PARTITIONS } from "./names.ts";
-export { PART_BYTES, partCount, readObject, splitObject } from "./objects.ts";
+export { CONTENT_REUSE_MS, PART_BYTES, partCount, readObject, splitObject } from "./objects.ts";
 export { countPartitions, fromPartitionMask, partitionOf, toPartitionMask } from "./partition.ts";
 export * from "./records.ts";
 export { ClusterRecords } from "./registry/cluster-records.ts";

@@ -4,6 +4,9 @@ import { HEADER } from "./headers.ts";
 /** Maximum size of one part of an object that is stored as several messages. */
 export const PART_BYTES = 512 * 1024;
 
+/** How long after storing a CONTENT object a renderer refers to it without storing it again. */
+export const CONTENT_REUSE_MS = 60_000;
+
 /** Maximum number of parts per object, which limits an object to 128 MiB. */
 const MAX_PARTS = 256;
 

@@ -23,12 +23,14 @@ export class ContentStore {
   }
 
   /**
-   * Ensures that each object was written within the last `maxAgeMs` (default 1 h). A batch may
+   * Ensures that each object was written within the last `maxAgeMs`. A batch may
    * refer to the objects only after this returns. Throws EffectFailed.
    */
   *ensure(objects: Objects, maxAgeMs: number = this.#context.options.contentAgeMs): Task<void> {
+    let missing = [...objects];
     for (;;) {
-      const missing = [...objects].filter(([digest]) => !this.isFresh(digest, maxAgeMs));
+      // Objects that were found fresh are not checked again, or a slow write would never finish.
+      missing = missing.filter(([digest]) => !this.isFresh(digest, maxAgeMs));
       if (missing.length === 0) return;
       const mine = missing.filter(([digest]) => !this.#inFlight.has(digest));
       if (mine.length > 0) {
@@ -45,7 +47,7 @@ export class ContentStore {
     return this.#inFlight.get(digest);
   }
 
-  /** True if the object was put within the last `maxAgeMs` (default 1 h). */
+  /** True if the object was put within the last `maxAgeMs`. */
   isFresh(digest: string, maxAgeMs: number = this.#context.options.contentAgeMs): boolean {
     const storedMs = this.#stored.get(digest);
     return storedMs !== undefined && this.#context.moment().monotonicMs - storedMs <= maxAgeMs;

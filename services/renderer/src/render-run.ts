@@ -34,6 +34,7 @@ import { PartitionWriter } from "./partition/partition-writer.ts";
 import { UnchangedWriter } from "./partition/unchanged-writer.ts";
 import { ClusterInput } from "./registry/cluster-input.ts";
 import { RegistryFeed } from "./registry/registry-feed.ts";
+import { Throttle } from "./throttle.ts";
 
 const WAKE = "wake";
 
@@ -60,6 +61,11 @@ export class RenderRun {
   readonly #marks = new EnforcementMarks();
   readonly #oversized: OversizedWorkloads;
   readonly #debounce: Debounce;
+  readonly #throttle: Throttle;
+  /** True if a change that skips the throttle is not rendered yet. */
+  #isUrgent = false;
+  /** Partitions that cannot emit a render until a further one has read their `enforced` marks. */
+  #awaitingMarks: readonly number[] = [];
   readonly #writers: readonly PartitionWriter[];
   readonly #unchanged: UnchangedWriter;
   #applied: Configuration | undefined;
@@ -73,6 +79,7 @@ export class RenderRun {
     this.#cluster = new ClusterInput(context.names);
     this.#content = new ContentStore(context);
     this.#debounce = new Debounce(context.options.quietMs, context.options.windowMs);
+    this.#throttle = new Throttle(context.options.restMs);
     const wake = () => context.tasks.signal(WAKE);
     this.#follower = new RegistryFollower(context, {
       apply: (record, key) => this.#handleRegistryRecord(record, key),
@@ -173,7 +180,7 @@ export class RenderRun {
 
   #handleRegistryRecord(record: StoredRecord, key: RegistryKey | undefined): void {
     const { outbox, moment } = this.#context;
-    if (this.#cluster.apply(record)) this.#noteChange(moment().monotonicMs);
+    if (this.#cluster.apply(record)) this.#noteChange(moment().monotonicMs, true);
     if (key?.kind !== "workload") return;
     const { id, partition } = key;
     this.#engine.apply([this.#registry.apply(id, partition, record)]);
@@ -184,7 +191,9 @@ export class RenderRun {
     }
     if (this.#review(partition, id)) this.#writers[partition]?.wake();
     this.#addTrace(record);
-    this.#noteChange(moment().monotonicMs);
+    // A revocation is stored as an expiry.
+    this.#noteChange(moment().monotonicMs, this.#registry.get(id)?.presence === "expired");
+    if (this.#awaitingMarks.includes(partition)) this.#context.tasks.signal(WAKE);
   }
 
   /** Returns a workload that was never readable, if rendering without it could lift a denial. */
@@ -202,11 +211,12 @@ export class RenderRun {
     return mayDeny ? id : undefined;
   }
 
-  /** Records a change. Only the first change of a window wakes the render loop. */
-  #noteChange(nowMs: number): void {
+  /** Records a change. Only an urgent one, or the first of a window, wakes the render loop. */
+  #noteChange(nowMs: number, isUrgent = false): void {
     const first = this.#debounce.waitMs(nowMs) === undefined;
     this.#debounce.note(nowMs);
-    if (first && this.#current) this.#context.tasks.signal(WAKE);
+    this.#isUrgent ||= isUrgent;
+    if ((first || isUrgent) && this.#current) this.#context.tasks.signal(WAKE);
   }
 
   /** Adds a record's trace, starting from its store time so that spans leave no gap. */
@@ -219,6 +229,7 @@ export class RenderRun {
     const { tasks, moment } = this.#context;
     this.#addTrace(record);
     this.#debounce.note(moment().monotonicMs);
+    this.#isUrgent = true;
     this.#tree.refresh();
     tasks.signal(WAKE);
   }
@@ -244,10 +255,13 @@ export class RenderRun {
       }
       this.#reportReadiness();
       const waitMs = this.#debounce.waitMs(moment().monotonicMs);
+      const restMs = this.#restMs();
       if (this.#gate.reason !== undefined) {
         yield* waitForSignal(WAKE, options.heldCheckMs);
       } else if (waitMs === undefined || !this.#follower.isConsistent) {
         yield* waitForSignal(WAKE, 60_000);
+      } else if (restMs > 0 && !this.#awaitingMarks.some((each) => this.#hasNewMark(each))) {
+        yield* waitForSignal(WAKE, restMs);
       } else if (waitMs > 0) {
         yield* pause(waitMs);
       } else if (this.#cluster.shouldWait(this.#tree.configuration, moment().monotonicMs)) {
@@ -256,6 +270,15 @@ export class RenderRun {
         yield* this.#flush();
       }
     }
+  }
+
+  #restMs(): number {
+    return this.#isUrgent ? 0 : this.#throttle.waitMs(this.#context.moment().monotonicMs);
+  }
+
+  /** True if a partition has an `enforced` mark that the last render did not read. */
+  #hasNewMark(partition: number): boolean {
+    return this.#registry.markedAt(partition) > Number(this.#heads.inputs?.registryRevision ?? 0n);
   }
 
   /** Returns the current read position in CONFIG and REGISTRY. Undefined if there is no commit. */
@@ -281,6 +304,10 @@ export class RenderRun {
     const joined = this.#traces.take();
     const withInstances = this.#registry.takeInstanceChanges();
     this.#debounce.close(beganMs);
+    // A render that interrupts a rest to read marks also takes in new workloads. Their marks must
+    // not interrupt it again, or a steady flow of new pods would prevent every rest.
+    const mayAwaitMarks = this.#restMs() > 0 ? this.#awaitingMarks : ALL_PARTITIONS;
+    this.#isUrgent = false;
     const weakened = this.#config.log.takeWeakened();
     for (const [id, commit] of weakened) {
       const change = this.#registry.weaken(id, commit);
@@ -310,6 +337,10 @@ export class RenderRun {
       for (const id of ids) this.#review(partition, id);
     }
     for (const id of weakened.keys()) this.#review(partitionOf(id), id);
+    this.#throttle.charge(this.#engine.width, beganMs);
+    this.#awaitingMarks = mayAwaitMarks.filter(
+      (partition) => this.#marks.hasPending(partition) || this.#hasNewMark(partition),
+    );
     const trace = joined === undefined ? undefined : this.#span(joined, inputs, changed);
     for (const [partition, writer] of this.#writers.entries()) {
       const needsBatch = isAccepted || withInstances.has(partition);

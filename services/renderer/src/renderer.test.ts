@@ -106,7 +106,7 @@ describe("Renderer", () => {
     expect(put).toBeLessThan(named);
   });
 
-  it("stores content again when it references it more than an hour later", () => {
+  it("stores content again when it references it more than a minute later", () => {
     const bus = begin((each) => {
       storeCommit(each);
       storeWorkload(each, "db");
@@ -116,7 +116,7 @@ describe("Renderer", () => {
     storeWorkload(bus, "db2");
     bus.advance(200);
     expect(puts()).toBe(1);
-    bus.advance(3_600_000);
+    bus.advance(60_000);
     storeWorkload(bus, "db3");
     bus.advance(200);
     expect(puts()).toBe(2);

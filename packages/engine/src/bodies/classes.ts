@@ -6,7 +6,7 @@ import type { RulesetStore } from "../rules/ruleset-store.ts";
 import { DirtySet } from "../store/dirty-set.ts";
 import { itemAt } from "../store/item-at.ts";
 import { Links } from "../store/links.ts";
-import type { MarkSet } from "../store/mark-set.ts";
+import { MarkSet } from "../store/mark-set.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
 import { SequenceInterner } from "../store/sequence-interner.ts";
 import type { Fleet } from "../workloads/fleet.ts";
@@ -36,6 +36,8 @@ export class PolicyClasses {
   readonly #dirty = new DirtySet();
   readonly #emptied = new DirtySet();
   readonly #key = new Int32Array(3);
+  /** The classes that were already counted as users of one changed set. */
+  readonly #counted = new MarkSet();
 
   constructor(deps: PolicyClassesDeps) {
     this.#deps = deps;
@@ -102,17 +104,21 @@ export class PolicyClasses {
     return this.count(policyClass) > 0;
   }
 
-  /** Marks every class that uses a peer set as dirty. */
-  peersChanged(source: number): void {
+  /** Marks every class that uses a peer set as dirty. Returns the number of their workloads. */
+  peersChanged(source: number): number {
     const { rulesetStore } = this.#deps;
+    this.#counted.clear();
+    let workloads = 0;
     for (let rule = rulesetStore.countOfSource(source) - 1; rule >= 0; rule--) {
-      this.#markAll(this.#byRuleset, rulesetStore.ofSourceAt(source, rule));
+      workloads += this.#markAll(this.#byRuleset, rulesetStore.ofSourceAt(source, rule));
     }
+    return workloads;
   }
 
-  /** Marks every class that uses a route list as dirty. */
-  routesChanged(list: number): void {
-    this.#markAll(this.#byRoutes, list);
+  /** Marks every class that uses a route list as dirty. Returns the number of their workloads. */
+  routesChanged(list: number): number {
+    this.#counted.clear();
+    return this.#markAll(this.#byRoutes, list);
   }
 
   /** Returns and clears the set of dirty classes. */
@@ -131,10 +137,14 @@ export class PolicyClasses {
     return gone;
   }
 
-  #markAll(links: Links, part: number): void {
+  #markAll(links: Links, part: number): number {
+    let workloads = 0;
     for (let index = links.countOfLeft(part) - 1; index >= 0; index--) {
-      this.#dirty.add(links.rightAt(part, index));
+      const policyClass = links.rightAt(part, index);
+      this.#dirty.add(policyClass);
+      if (this.#counted.add(policyClass)) workloads += this.#members.count(policyClass);
     }
+    return workloads;
   }
 
   #intern(list: RuleList, mode: ModeName, routes: RouteList): PolicyClass {

@@ -57,6 +57,13 @@ export class StringSets {
     return this.#bytes.at(set);
   }
 
+  /** Returns the encoded size of the largest set that was in use and changed in this flush. */
+  largestChange(): number {
+    let largest = 0;
+    for (const set of this.#former.keys()) largest = Math.max(largest, this.bytes(set));
+    return largest;
+  }
+
   /** True if a text is in a set. */
   has(set: number, text: number): boolean {
     return this.#find(set, text) >= 0;

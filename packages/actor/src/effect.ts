@@ -173,7 +173,7 @@ export interface StreamInfoEffect {
 
 /**
  * Deletes the messages of `subject` whose sequence is less than `below`, but never the last one.
- * With `all`, deletes every message of `subject`. Answers `trimmed`.
+ * With `all`, the last one is not spared, and `below` is optional. Answers `trimmed`.
  */
 export interface TrimEffect {
   readonly kind: "trim";

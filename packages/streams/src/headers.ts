@@ -34,6 +34,8 @@ export const HEADER = {
   /** Position in an atomic batch, starting at 1. */
   batchSequence: "Nats-Batch-Sequence",
   batchCommit: "Nats-Batch-Commit",
+  /** Size of the payload, on a record that was read without it. */
+  payloadSize: "Nats-Msg-Size",
   ttl: "Nats-TTL",
   rollup: "Nats-Rollup",
   kvOperation: "KV-Operation",

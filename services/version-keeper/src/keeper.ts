@@ -155,9 +155,12 @@ class Keeper implements ServiceReducer {
       config: this.#slots.owned.has(CONFIG_SLOT),
     }));
     const content = new ContentStore(context);
-    this.#collector = new GarbageCollector(context, content, held, () =>
-      this.#slots.owned.has(COLLECTOR_SLOT),
-    );
+    this.#collector = new GarbageCollector({
+      context,
+      content,
+      mayCollect: () => this.#slots.owned.has(COLLECTOR_SLOT) && this.#isCaughtUp && held.isClear,
+      isLowOnSpace: () => (env.infrastructure?.().storeProblems.length ?? 0) > 0,
+    });
     const fleet = new Fleet(context);
     const committer = new Committer({ context, blobs, admission, fleet, held, head });
     const confirming = new RollbackTimer(context, (waiting) => committer.rollBack(waiting));

@@ -32,7 +32,11 @@ const SIZES_AND_TIMES = ownOptions("RINGWALL_KEEPER_", {
     "new stream records per partition between checkpoints (state snapshots)",
   ),
   checkpointMs: ms(10 * 60 * SECOND_MS, AGE, "time between checkpoints (state snapshots)"),
-  checkpointLookMs: ms(10 * SECOND_MS, POSITIVE, "how often to check whether a checkpoint is due"),
+  checkpointLookMs: ms(
+    10 * SECOND_MS,
+    POSITIVE,
+    "how often to check whether a checkpoint is due or a stream is too large",
+  ),
   trimAfterMs: ms(7 * DAY_MS, AGE, "age after which VERSIONS records are trimmed"),
   versionsBytes: count(
     256 * MIB,
@@ -56,7 +60,7 @@ const SIZES_AND_TIMES = ownOptions("RINGWALL_KEEPER_", {
   contentBytes: count(
     1024 * MIB,
     POSITIVE,
-    "size of CONTENT above which its retention times are shortened",
+    "size of CONTENT above which replaced policies are deleted regardless of age",
   ),
 });
 

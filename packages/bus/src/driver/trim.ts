@@ -8,7 +8,10 @@ export async function trim(bus: Bus, effect: TrimEffect): Promise<Outcome> {
   const trimmed: Outcome = { ok: true, message: { kind: "trimmed", tag: effect.tag } };
   try {
     if (effect.all === true) {
-      await bus.jsm.streams.purge(stream, { filter: effect.subject });
+      const { subject: filter, below: seq } = effect;
+      if (seq === undefined) await bus.jsm.streams.purge(stream, { filter });
+      // The server would take a lower sequence to mean every message.
+      else if (seq > 1) await bus.jsm.streams.purge(stream, { filter, seq });
       return trimmed;
     }
     if (effect.below === undefined) {

@@ -172,7 +172,9 @@ class Conformance implements Reducer {
       case "trim": {
         const { below, all } = operation;
         const subject = this.#subject(operation.subject);
-        return [{ kind: "trim", tag, stream, subject, ...(all ? { all } : { below }) }];
+        return [
+          { kind: "trim", tag, stream, subject, all, ...(all && below > 12 ? {} : { below }) },
+        ];
       }
       default:
         return operation satisfies never;

@@ -151,7 +151,7 @@ export class SimDriver implements Driver {
             return failure("unavailable", `stream ${effect.stream} may not be purged`);
           }
           if (effect.all === true) {
-            stream.purge(effect.subject);
+            stream.purge(effect.subject, effect.below);
           } else {
             const last = stream.lastOf(effect.subject);
             stream.purge(effect.subject, Math.min(effect.below ?? 0, last));

@@ -22,6 +22,7 @@ const READ_CONCURRENCY = 32;
 
 /** Delays between retries after requesting a missing object. */
 const WANT_WAITS_MS = [100, 400, 1_500] as const;
+const WANTS_PER_MESSAGE = 1_000;
 
 /** A policy, or the digests of its missing objects. */
 export type PolicyReadResult =
@@ -49,7 +50,7 @@ export class ContentStore {
     let reading = yield* this.#read(digest, version);
     for (const waitMs of want ? WANT_WAITS_MS : []) {
       if (reading.ok) break;
-      this.#requestMissing(reading.missing);
+      this.requestMissing(reading.missing);
       yield* pause(waitMs);
       reading = yield* this.#read(digest, version);
     }
@@ -123,11 +124,15 @@ export class ContentStore {
     return bytes;
   }
 
-  #requestMissing(digests: readonly string[]): void {
+  /** Asks the renderers to store these objects again. */
+  requestMissing(digests: readonly string[]): void {
     const { names, outbox } = this.#context;
-    this.#context.outbox.count("ringwall_content_wanted_total");
-    const want = create(ContentWantSchema, { digests: digests.map(fromHex) });
-    const payload = toBinary(ContentWantSchema, want);
-    outbox.add({ kind: "publish", subject: names.internal("content.want"), payload });
+    for (let at = 0; at < digests.length; at += WANTS_PER_MESSAGE) {
+      outbox.count("ringwall_content_wanted_total");
+      const some = digests.slice(at, at + WANTS_PER_MESSAGE);
+      const want = create(ContentWantSchema, { digests: some.map(fromHex) });
+      const payload = toBinary(ContentWantSchema, want);
+      outbox.add({ kind: "publish", subject: names.internal("content.want"), payload });
+    }
   }
 }

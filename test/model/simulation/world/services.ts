@@ -20,6 +20,7 @@ const HURRIED_KEEPER = {
   collectMs: 5000,
   collectAfterMs: 20_000,
   keepBodiesMs: 30_000,
+  contentBytes: 4000,
 };
 
 /** Creates the reducer for one incarnation of a service instance. */

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { peerSet, WireWriter } from "@ringwall/rendered";
-import { PeerSetSchema } from "@ringwall/wire";
+import { PeerSetSchema, toHex } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { StringInterner } from "./string-interner.ts";
@@ -11,6 +11,7 @@ const peers = fc.uniqueArray(
   fc.oneof(
     fc.integer({ min: 0, max: 40 }).map((each) => `10.0.0.${each}/32`),
     fc.integer({ min: 0, max: 20 }).map((each) => `2001:db8:1:2:3:4:5:${each.toString(16)}/128`),
+    fc.integer({ min: 126, max: 129 }).map((length) => "1".repeat(length)),
   ),
   { maxLength: 40 },
 );
@@ -24,38 +25,47 @@ function digestOf(texts: readonly string[]): string {
 }
 
 describe("StringSets", () => {
-  it("tracks toggles and replacements, and keeps the previous state until it settles", () => {
-    fc.assert(
-      fc.property(fc.array(fc.tuple(peers, fc.boolean()), { minLength: 1 }), (states) => {
-        const table = new StringInterner();
-        const sets = new StringSets({ type: 1, texts: table, writer: new WireWriter() });
-        let before: readonly string[] = [];
-        sets.digest(0);
-        for (const [now, isWhole] of states) {
-          const hold = (texts: readonly string[]) => texts.map((each) => table.hold(each));
-          const moved = [...now, ...before].filter(
-            (each) => now.includes(each) !== before.includes(each),
-          );
-          if (isWhole) {
-            expect(sets.fill(0, hold(peerSet(now)))).toBe(moved.length > 0);
-          } else if (moved.length > 0) {
-            sets.toggle(0, hold(moved));
+  it.each([0, 990])(
+    "tracks toggles, replacements and the previous state, among %i other members",
+    (others) => {
+      const fixed = Array.from({ length: others }, (_, n) => `11.0.${n >> 8}.${n & 255}/32`);
+      fc.assert(
+        fc.property(fc.array(fc.tuple(peers, fc.boolean()), { minLength: 1 }), (states) => {
+          const table = new StringInterner();
+          const sets = new StringSets({ type: 1, texts: table, writer: new WireWriter() });
+          let before: readonly string[] = [];
+          sets.digest(0);
+          for (const [own, isWhole] of states) {
+            const now = [...own, ...fixed];
+            const [inNow, inBefore] = [new Set(now), new Set(before)];
+            const hold = (texts: readonly string[]) => texts.map((each) => table.hold(each));
+            const moved = [...now, ...before].filter(
+              (each) => inNow.has(each) !== inBefore.has(each),
+            );
+            if (isWhole) {
+              expect(sets.fill(0, hold(peerSet(now)))).toBe(moved.length > 0);
+            } else if (moved.length > 0) {
+              sets.toggle(0, hold(moved));
+            }
+            expect(sets.size(0)).toBe(now.length);
+            expect(sets.bytes(0)).toBe(bytesOf(now).length);
+            expect(sets.digest(0)).toBe(digestOf(now));
+            expect(toHex(sets.encode(0))).toBe(toHex(bytesOf(now)));
+            expect(sets.digest(0, "before")).toBe(digestOf(before));
+            expect(toHex(sets.encode(0, "before"))).toBe(toHex(bytesOf(before)));
+            const digests = new Set([digestOf(now), digestOf(before)]);
+            const found = Array.from(sets.find(digests), ({ encode }) => toHex(encode()));
+            expect(found).toEqual(
+              (moved.length > 0 ? [before, now] : [now]).map(bytesOf).map(toHex),
+            );
+            sets.discardPrevious();
+            before = now;
           }
-          expect(sets.size(0)).toBe(now.length);
-          expect(sets.bytes(0)).toBe(bytesOf(now).length);
-          expect(sets.digest(0)).toBe(digestOf(now));
-          expect(Uint8Array.from(sets.encode(0))).toEqual(bytesOf(now));
-          expect(sets.digest(0, "before")).toBe(digestOf(before));
-          expect(Uint8Array.from(sets.encode(0, "before"))).toEqual(bytesOf(before));
-          const digests = new Set([digestOf(now), digestOf(before)]);
-          const found = Array.from(sets.find(digests), ({ encode }) => Uint8Array.from(encode()));
-          expect(found).toEqual((moved.length > 0 ? [before, now] : [now]).map(bytesOf));
-          sets.discardPrevious();
-          before = now;
-        }
-        sets.drop(0);
-        expect([...sets.find(new Set([digestOf(before)]))]).toEqual([]);
-      }),
-    );
-  });
+          sets.drop(0);
+          expect([...sets.find(new Set([digestOf(before)]))]).toEqual([]);
+        }),
+        { numRuns: others === 0 ? 100 : 30 },
+      );
+    },
+  );
 });

@@ -9,12 +9,16 @@ import type { StringInterner } from "./string-interner.ts";
 /** Tag of the one field of PeerSet and EndpointSet. */
 const TEXT_TAG = 0x0a;
 
+/** The bytes of sets with this many members are kept and patched, for at most `KEPT_SETS` sets. */
+const LARGE_SET = 1_000;
+const KEPT_SETS = 32;
+
 /** Selects a set's state before the current flush, or its current state. */
 export type FlushPhase = "before" | "now";
 
 /** A set's contents before the current flush. */
 interface FormerSet {
-  readonly members: readonly number[];
+  readonly members: ArrayLike<number>;
   readonly digest: string;
 }
 
@@ -40,6 +44,8 @@ export class StringSets {
   /** Cached digest of each set. */
   readonly #digests: (string | undefined)[] = [];
   readonly #former = new Map<number, FormerSet>();
+  /** The type byte and the encoding of the large sets that changed last. Never modified in place. */
+  readonly #encoded = new Map<number, Uint8Array>();
   readonly #toggled = new ScratchBuffer();
 
   constructor({ type, texts, writer }: StringSetsOptions) {
@@ -86,16 +92,21 @@ export class StringSets {
     after.clear();
     let bytes = this.bytes(set);
     let read = 0;
+    const { items } = this.#lists;
+    const start = this.#lists.start(set);
+    const size = this.size(set);
     for (const text of texts.sort((a, b) => this.#texts.compare(a, b))) {
       const found = this.#find(set, text);
       const place = found < 0 ? -1 - found : found;
-      while (read < place) after.push(this.#lists.at(set, read++));
+      while (read < place) after.push(items[start + read++] ?? 0);
       if (found < 0) after.push(text);
       else read += 1;
       bytes += (found < 0 ? 1 : -1) * this.#texts.fieldBytes(text);
     }
-    while (read < this.size(set)) after.push(this.#lists.at(set, read++));
+    while (read < size) after.push(items[start + read++] ?? 0);
+    const patched = this.#patch(set, texts, bytes);
     this.#put(set, after.items, after.length, bytes);
+    if (patched !== undefined) this.#keep(set, patched);
   }
 
   /** Digest of a set before or after the present flush, in hex. */
@@ -104,10 +115,7 @@ export class StringSets {
     if (former !== undefined) return former.digest;
     let digest = this.#digests[set];
     if (digest === undefined) {
-      this.#writer.reset();
-      this.#writer.byte(this.#type);
-      this.#write(this.#lists.items, this.#lists.start(set), this.#lists.length(set));
-      digest = hash("sha256", this.#writer.view(), "hex");
+      digest = hash("sha256", this.#encoded.get(set) ?? this.#writeTyped(set), "hex");
       this.#writer.reset();
       this.#digests[set] = digest;
     }
@@ -117,6 +125,8 @@ export class StringSets {
   /** Bytes of a set before or after the present flush. */
   encode(set: number, moment: FlushPhase = "now"): Uint8Array {
     const former = moment === "before" ? this.#former.get(set) : undefined;
+    const encoded = former === undefined ? this.#encoded.get(set) : undefined;
+    if (encoded !== undefined) return encoded.subarray(1);
     this.#writer.reset();
     if (former !== undefined) this.#write(former.members, 0, former.members.length);
     else this.#write(this.#lists.items, this.#lists.start(set), this.#lists.length(set));
@@ -141,6 +151,7 @@ export class StringSets {
   /** Empties a set and drops its cached digest. */
   drop(set: number): void {
     this.#digests[set] = undefined;
+    this.#encoded.delete(set);
     this.#lists.clear(set);
     this.#bytes.put(set, 0);
   }
@@ -156,11 +167,62 @@ export class StringSets {
     while (this.#digests.length <= set) this.#digests.push(undefined);
     const digest = this.#digests[set];
     if (digest !== undefined) {
-      this.#former.set(set, { members: this.#lists.toArray(set), digest });
+      const [start, size] = [this.#lists.start(set), this.size(set)];
+      // A typed array is faster to fill, but slower to allocate.
+      const members =
+        size < LARGE_SET ? this.#lists.toArray(set) : this.#lists.items.slice(start, start + size);
+      this.#former.set(set, { members, digest });
       this.#digests[set] = undefined;
     }
+    this.#encoded.delete(set);
     this.#lists.fill(set, texts, length);
     this.#bytes.put(set, bytes);
+  }
+
+  /** Returns the type byte and a set's encoding, which are valid until the writer is used again. */
+  #writeTyped(set: number): Uint8Array {
+    this.#writer.reset();
+    this.#writer.byte(this.#type);
+    this.#write(this.#lists.items, this.#lists.start(set), this.size(set));
+    if (this.size(set) >= LARGE_SET && this.#former.has(set))
+      this.#keep(set, this.#writer.view().slice());
+    return this.#writer.view();
+  }
+
+  #keep(set: number, encoded: Uint8Array): void {
+    const [oldest = set] = this.#encoded.set(set, encoded).keys();
+    if (this.#encoded.size > KEPT_SETS) this.#encoded.delete(oldest);
+  }
+
+  /** Returns a set's kept bytes, if any, with the sorted `texts` toggled. `bytes` is its new size. */
+  #patch(set: number, texts: readonly number[], bytes: number): Uint8Array | undefined {
+    const before = this.#encoded.get(set);
+    if (before === undefined) return undefined;
+    const after = new Uint8Array(1 + bytes);
+    let written = 0;
+    const append = (part: Uint8Array) => {
+      after.set(part, written);
+      written += part.length;
+    };
+    // The member at `index` begins at `offset`.
+    let index = 0;
+    let offset = 1;
+    let copied = 0;
+    for (const text of texts) {
+      const found = this.#find(set, text);
+      for (const place = found < 0 ? -1 - found : found; index < place; index++) {
+        const length = before[offset + 1] ?? 0;
+        offset += length < 0x80 ? 2 + length : this.#texts.fieldBytes(this.#lists.at(set, index));
+      }
+      append(before.subarray(copied, offset));
+      copied = found < 0 ? offset : offset + this.#texts.fieldBytes(text);
+      if (found >= 0) continue;
+      this.#writer.reset();
+      this.#texts.writeField(text, TEXT_TAG, this.#writer);
+      append(this.#writer.view());
+    }
+    append(before.subarray(copied));
+    return after;
   }
 
   #consistsOf(set: number, texts: ArrayLike<number>, length: number): boolean {

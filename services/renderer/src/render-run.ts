@@ -173,9 +173,11 @@ export class RenderRun {
     this.#writers[partition]?.requestFullBatch();
   }
 
-  /** Handles a request for missing content by rewriting the objects that the engine still has. */
+  /** Handles a request for missing content by rewriting the objects that this run still has. */
   requestContent(digests: readonly Uint8Array[]): void {
-    this.#context.tasks.start(this.#rewriteContent(this.#engine.find(digests.map(toHex))));
+    const wanted = digests.map(toHex);
+    const objects = new Map([...this.#engine.find(wanted), ...this.#oversized.find(wanted)]);
+    this.#context.tasks.start(this.#rewriteContent(objects));
   }
 
   #handleRegistryRecord(record: StoredRecord, key: RegistryKey | undefined): void {

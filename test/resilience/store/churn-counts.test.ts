@@ -189,3 +189,24 @@ it.each([30, 120])("every stream stays bounded while %i bodies share a changing 
   for (const { written } of sizes.slice(0, 3)) expect(written).toBeGreaterThan(2 * limit);
   for (const { peak } of sizes) expect(peak).toBeLessThan(2 * limit);
 });
+
+it("a revocation reaches a policy that exceeds a limit after its content was deleted", () => {
+  const plane = start(0, 0);
+  const peers = (app: string) => [{ workloads: { app: [app] } }];
+  const rules = ["web", "pod"].map((name) => ({
+    name,
+    peers: peers(name),
+    entries: [{ protocol: "tcp" }],
+  }));
+  plane.commit([document("ruleset", "db", { kind: "Ruleset", scope: { app: ["db"] }, rules })]);
+  for (const n of [1, 2]) plane.report(workload(`web-${n}`, "web", newAddress(n)));
+  plane.bus.run(1_000);
+  for (const each of crowd(66_000)) plane.report(each);
+  plane.bus.run(10_000);
+  plane.bus.stream("CONTENT").purge(">");
+  plane.call("agent.revoke", { id: "web-1" }, partitionOf("web-1"));
+  plane.bus.run(PROMPT_MS);
+  const left = plane.peersOf("db");
+  expect(left).toContain(`${newAddress(2)}/32`);
+  expect(left).not.toContain(`${newAddress(1)}/32`);
+});

@@ -17,7 +17,10 @@ export function workload(id: string, app: string, ...addresses: string[]): Repor
 /** A few workloads of the app `pod` whose addresses stand in for `pods` pods. */
 export function crowd(pods: number): Reported[] {
   return Array.from({ length: pods / ADDRESSES_PER_WORKLOAD }, (_, net) => {
-    const hosts = Array.from({ length: ADDRESSES_PER_WORKLOAD }, (_, n) => `10.1.${net}.${n + 1}`);
+    const hosts = Array.from(
+      { length: ADDRESSES_PER_WORKLOAD },
+      (_, n) => `10.${net >> 8}.${net & 255}.${n + 1}`,
+    );
     return workload(`crowd-${net}`, "pod", ...hosts);
   });
 }

@@ -22,13 +22,17 @@ export class OversizedBody {
 
   /**
    * Returns the stored body `last` without whatever this body does not allow, or undefined if `last`
-   * is missing or damaged. Throws EffectFailed.
+   * is missing or damaged. It is read from CONTENT unless it is `kept`. Throws EffectFailed.
    */
-  *narrow(context: RendererContext, last: string): Task<Content | undefined> {
+  *narrow(
+    context: RendererContext,
+    last: string,
+    kept: Content | undefined,
+  ): Task<Content | undefined> {
     const known = this.#narrowed.get(last);
     if (known !== undefined) return known;
     try {
-      const stored = yield* this.#readBody(context, last);
+      const stored = kept?.digest === last ? kept.objects : yield* this.#readBody(context, last);
       // Another partition may have finished the same work during the read.
       const narrowed =
         this.#narrowed.get(last) ??

@@ -1,4 +1,6 @@
+import type { Task } from "@ringwall/actor";
 import type { BodyChanges, ContentObject, Engine } from "@ringwall/engine";
+import type { Content } from "@ringwall/rendered";
 import {
   Checkpoints,
   PartitionLog,
@@ -17,6 +19,8 @@ export class OversizedWorkloads {
   readonly #context: RendererContext;
   readonly #revisit: (workloads: readonly string[]) => void;
   readonly #bodies = new Map<string, OversizedBody | undefined>();
+  /** Each workload's last narrowed body. The engine could not restore it if CONTENT lost it. */
+  readonly #narrowed = new Map<string, Content>();
   /** Read only once a workload needs it: a healthy fleet never does. */
   #versions: { log: VersionLog<PartitionLog>; reader: VersionReader<PartitionLog> } | undefined;
 
@@ -31,6 +35,21 @@ export class OversizedWorkloads {
     return this.#bodies.get(workload);
   }
 
+  /** Narrows a workload's body `last` to `wanted`, and keeps the result. Throws EffectFailed. */
+  *narrow(workload: string, wanted: OversizedBody, last: string): Task<Content | undefined> {
+    const narrowed = yield* wanted.narrow(this.#context, last, this.#narrowed.get(workload));
+    if (narrowed !== undefined) this.#narrowed.set(workload, narrowed);
+    return narrowed;
+  }
+
+  /** Returns the objects of narrowed bodies that have these digests. */
+  find(digests: readonly string[]): [string, Uint8Array][] {
+    const wanted = new Set(digests);
+    return [...new Set(this.#narrowed.values())].flatMap(({ objects }) =>
+      [...objects].filter(([digest]) => wanted.has(digest)),
+    );
+  }
+
   /** Call right after a flush. Returns the workloads whose oversized body changed. */
   update({ steps, removed }: BodyChanges, engine: Engine): readonly string[] {
     for (const { to, workloads } of steps) {
@@ -42,6 +61,7 @@ export class OversizedWorkloads {
       }
     }
     for (const id of removed) this.#bodies.delete(id);
+    for (const id of this.#narrowed.keys()) if (!this.#bodies.has(id)) this.#narrowed.delete(id);
     return this.#bodies.size === 0 ? [] : this.#refresh(engine);
   }
 

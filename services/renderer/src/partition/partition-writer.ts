@@ -363,7 +363,7 @@ export class PartitionWriter {
     const narrowed =
       wanted === undefined || last === undefined
         ? undefined
-        : yield* wanted.narrow(this.#deps.context, last);
+        : yield* this.#deps.oversized.narrow(id, wanted, last);
     const said = `${narrowed?.digest ?? ""} ${reason}`;
     if (emitted.get(id) === said) return;
     emitted.set(id, said);

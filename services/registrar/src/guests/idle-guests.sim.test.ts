@@ -29,6 +29,9 @@ function fleetWith(guests: number): SimulatedFleet {
 
 it.each([20, 200])("reads none of %i guests in an idle minute", (guests) => {
   const fleet = fleetWith(guests);
+  // A takeover makes guests due, but only once.
+  fleet.addRegistrar("second");
+  fleet.bus.run(MINUTE_MS);
   const methods = ["get", "workloads", "idsOf"] as const;
   const reads = methods.map((method) => vi.spyOn(Registry.prototype, method));
   fleet.bus.run(MINUTE_MS);

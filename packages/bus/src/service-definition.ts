@@ -1,7 +1,7 @@
 import type { Reducer } from "@ringwall/actor";
 import type { Names } from "@ringwall/streams";
 import type { TelemetryOptions } from "@ringwall/telemetry";
-import type { AlertStatus, Inputs, MissingPodsStatus } from "@ringwall/wire";
+import type { AlertStatus, Inputs, MissingPodsStatus, RenderSummary } from "@ringwall/wire";
 import type { Expiry } from "./expiry.ts";
 import type { HealthView } from "./health.ts";
 import type { ServiceOptions } from "./options.ts";
@@ -38,6 +38,7 @@ export interface ServiceReducer extends Reducer {
     readonly alerts?: AlertStatus | undefined;
     readonly missingPods?: MissingPodsStatus | undefined;
     readonly marksQuarantines?: boolean;
+    readonly renderSummary?: RenderSummary | undefined;
   };
 }
 

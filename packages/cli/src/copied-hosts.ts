@@ -1,5 +1,5 @@
 import { listStatus, type Operator } from "@ringwall/client";
-import { AgentState, decodeReason, StatusReason } from "@ringwall/wire";
+import { AgentState, decodeReason, StatusReason, type WorkloadStatus } from "@ringwall/wire";
 
 /** Maximum number of copied hosts listed by name; the rest are only counted. */
 const MAX_LISTED = 5;
@@ -13,7 +13,11 @@ export interface CopiedHost {
 
 /** Returns the workloads for which gateways are refusing a second agent. */
 export async function listCopiedHosts(operator: Operator): Promise<CopiedHost[]> {
-  const degraded = await listStatus(operator, [], [AgentState.DEGRADED]);
+  return copiedHosts(await listStatus(operator, [], [AgentState.DEGRADED]));
+}
+
+/** Like `listCopiedHosts`, for statuses that are already loaded. */
+export function copiedHosts(degraded: readonly WorkloadStatus[]): CopiedHost[] {
   return degraded.flatMap((status) => {
     const { reason, cause } = decodeReason(status);
     return reason === StatusReason.DUPLICATE ? { id: status.workload, copyAt: cause } : [];

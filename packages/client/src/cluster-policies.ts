@@ -27,6 +27,13 @@ export async function readClusterIndex(
   return (await query(operator, []))?.index;
 }
 
+/** Like `readClusterIndex`, but without the lists that grow with the cluster. */
+export async function readClusterSummary(
+  operator: Operator,
+): Promise<Pick<ClusterPolicyIndex, "policies" | "problems" | "problemCount"> | undefined> {
+  return (await query(operator, [], true))?.index;
+}
+
 /** Reads the index and the rulesets that it lists. Throws OperatorError. */
 export async function readClusterPolicies(operator: Operator): Promise<StoredClusterPolicies> {
   const known = new Map(fetched.get(operator));
@@ -87,8 +94,11 @@ async function fetchRulesets(
   }
 }
 
-async function query(operator: Operator, digests: string[]) {
+async function query(operator: Operator, digests: string[], summary = false) {
   // An older registrar ignores the query and lists workloads, so the limit keeps its answer small.
-  const answer = await operator.call("workload.list", { clusterPolicies: { digests }, limit: 1 });
+  const answer = await operator.call("workload.list", {
+    clusterPolicies: { digests, summary },
+    limit: 1,
+  });
   return unwrapResponse("workload.list", answer).clusterPolicies;
 }

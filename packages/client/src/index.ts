@@ -11,7 +11,12 @@ export { getBlob, mapParallel, restoreLostBlobs, sha256 } from "./blobs.ts";
 export { ByteOperator } from "./byte-operator.ts";
 export type { Change, FrozenAgents, ModeEffect, Put, Removal } from "./change.ts";
 export { type ClusterEdit, type ClusterEditSides, readClusterEdit } from "./cluster-edit.ts";
-export { readClusterIndex, readClusterPolicies, withLivePolicies } from "./cluster-policies.ts";
+export {
+  readClusterIndex,
+  readClusterPolicies,
+  readClusterSummary,
+  withLivePolicies,
+} from "./cluster-policies.ts";
 export {
   type CommitOutcome,
   conflictError,
@@ -137,6 +142,7 @@ export {
   stateName,
   tryListStatus,
 } from "./status.ts";
+export { type FleetSummary, readFleetSummary, readHeadSummary } from "./summaries.ts";
 export { clockText, timeText } from "./time.ts";
 export {
   effectiveFile,

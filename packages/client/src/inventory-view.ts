@@ -75,8 +75,12 @@ export function sourceName(source: WorkloadSource): string {
 }
 
 function keptThough({ modeOrigin, declaredMode }: EffectiveWorkload): string {
-  if (modeOrigin.kind !== "kept") return "";
-  return declaredMode === undefined
+  return modeOrigin.kind === "kept" ? keptReason(declaredMode) : "";
+}
+
+/** Describes what the inventory says about a workload that stays enforced. */
+export function keptReason(declaredMode = ""): string {
+  return declaredMode === ""
     ? "no inventory document sets its mode"
     : `its labels now select ${declaredMode}`;
 }

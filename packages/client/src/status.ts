@@ -4,7 +4,7 @@ import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
 const PAGES_LIMIT = 10_000;
-/** The gateway's maximum page size. Large pages are cheaper, since each one scans all workloads. */
+/** The gateway's maximum page size. */
 const PAGE = 1_000;
 
 /** Every state except SYNCED, which is the state of nearly all agents. */

@@ -5,6 +5,7 @@ import { PendingChanges } from "./pending.ts";
 import { EngineState } from "./state.ts";
 import { MarkSet } from "./store/mark-set.ts";
 import { YieldBudget } from "./store/yield-budget.ts";
+import type { KeptWorkload } from "./workloads/roles.ts";
 
 /** Units of work between two yields: a few milliseconds. */
 const WORKLOADS_PER_STEP = 1_000;
@@ -56,6 +57,11 @@ export class Engine {
     if (step === undefined || !step.done) return undefined;
     this.#running = undefined;
     return step.value;
+  }
+
+  /** The workloads that stay enforced although the inventory gives them a weaker mode. */
+  get keptEnforced(): ReadonlyMap<unknown, KeptWorkload> {
+    return this.#state.roles.keptEnforced;
   }
 
   /** Returns counts of the objects that the engine holds. */

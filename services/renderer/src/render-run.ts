@@ -22,7 +22,7 @@ import {
   type RegistryKey,
   readBlob,
 } from "@ringwall/streams";
-import { fromHex, type Inputs, InputsSchema, toHex } from "@ringwall/wire";
+import { fromHex, type Inputs, InputsSchema, type RenderSummary, toHex } from "@ringwall/wire";
 import { ContentStore } from "./content-store.ts";
 import type { RendererContext } from "./context.ts";
 import { Debounce } from "./debounce.ts";
@@ -34,6 +34,7 @@ import { PartitionWriter } from "./partition/partition-writer.ts";
 import { UnchangedWriter } from "./partition/unchanged-writer.ts";
 import { ClusterInput } from "./registry/cluster-input.ts";
 import { RegistryFeed } from "./registry/registry-feed.ts";
+import { renderSummary } from "./render-summary.ts";
 import { Throttle } from "./throttle.ts";
 
 const WAKE = "wake";
@@ -142,6 +143,11 @@ export class RenderRun {
   /** Inputs of the last render. */
   get inputs(): Inputs | undefined {
     return this.#heads.inputs;
+  }
+
+  /** Summary of the last render. */
+  get summary(): RenderSummary | undefined {
+    return this.inputs && this.#applied && renderSummary(this.#engine, this.#applied);
   }
 
   /** Starts reading the streams and rendering. */

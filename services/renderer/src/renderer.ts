@@ -8,7 +8,13 @@ import {
   serviceContext,
 } from "@ringwall/bus";
 import { ALL_PARTITIONS } from "@ringwall/streams";
-import { ContentWantSchema, FullBatchWantSchema, type Inputs, readMessage } from "@ringwall/wire";
+import {
+  ContentWantSchema,
+  FullBatchWantSchema,
+  type Inputs,
+  type RenderSummary,
+  readMessage,
+} from "@ringwall/wire";
 import type { RendererContext } from "./context.ts";
 import type { RendererHistory } from "./held/render-gate.ts";
 import { DEFAULT_OPTIONS, type RendererOptions } from "./options.ts";
@@ -43,11 +49,13 @@ class Renderer implements ServiceReducer {
     readonly slots: readonly string[];
     readonly inputs: Inputs | undefined;
     readonly marksQuarantines: true;
+    readonly renderSummary: RenderSummary | undefined;
   } {
     return {
       slots: [...this.#slots.owned].sort(),
       inputs: this.#run.inputs,
       marksQuarantines: true,
+      renderSummary: this.#run.summary,
     };
   }
 

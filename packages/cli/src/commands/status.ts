@@ -11,16 +11,15 @@ import {
   OperatorError,
   pendingCommitJson,
   pendingCommitText,
-  readFleet,
-  readLiveTree,
+  readFleetSummary,
+  readHeadSummary,
   shortHex,
   timeText,
-  workloadViews,
 } from "@ringwall/client";
 import { groupBy } from "@ringwall/policy";
 import { AgentState, decodeReason, type ServiceStatusResponse, StatusReason } from "@ringwall/wire";
 import { Command } from "commander";
-import { type CopiedHost, copiedLines, listCopiedHosts } from "../copied-hosts.ts";
+import { type CopiedHost, copiedHosts, copiedLines } from "../copied-hosts.ts";
 import { type AlertsJson, alertLines, alertsJson } from "../output/alerts.ts";
 import {
   type ClusterStatus,
@@ -63,18 +62,17 @@ async function status(session: Session): Promise<void> {
       hint: "start it (`ringwall dev`), or check --context and --prefix",
     });
   }
-  const tree = await readLiveTree(operator);
+  const tree = await readHeadSummary(operator);
   const sequence = tree.head?.inputs?.configSequence ?? 0n;
-  const [agents, { kept, kubernetes }, convergence, copied, { frozen, unfiltered }, unconfirmed] =
+  const [agents, { kept, kubernetes }, convergence, { copied, frozen, unfiltered }, unconfirmed] =
     await Promise.all([
       countStates(operator),
-      fleetStatus(operator),
+      fleetStatus(operator, services, sequence),
       convergenceOf(operator),
-      listCopiedHosts(operator),
       listDegraded(operator),
       readUnconfirmedPeers(operator, services),
     ]);
-  const alerts = alertsJson(services, tree.files);
+  const alerts = alertsJson(services, tree.hasAlertSinks);
   const document = {
     environment: tree.environment,
     services: services.map(serviceJson),
@@ -88,7 +86,7 @@ async function status(session: Session): Promise<void> {
             claimedAuthor: tree.head.claimedAuthor,
             message: tree.head.message,
             time: new Date(Number(tree.head.timeUnixMs)).toISOString(),
-            files: tree.files.length,
+            files: tree.fileCount,
           },
     waiting: pendingCommitJson(tree.waiting),
     convergence:
@@ -121,25 +119,27 @@ async function status(session: Session): Promise<void> {
  * Returns the hosts that stay enforced although the inventory gives them a weaker mode, and the state
  * of the Kubernetes policies. Both are undefined if the registry or the tree cannot be read.
  */
-async function fleetStatus(operator: Operator) {
+async function fleetStatus(
+  operator: Operator,
+  services: readonly ServiceStatusResponse[],
+  sequence: bigint,
+) {
   try {
-    const fleet = await readFleet(operator);
-    const kept = workloadViews(fleet, [])
-      .filter((view) => view.keptThough !== "")
-      .map(({ id, keptThough }) => ({ id, keptThough }));
-    return { kept, kubernetes: await readClusterStatus(operator, fleet) };
+    const fleet = await readFleetSummary(operator, services, sequence);
+    return { kept: fleet.kept, kubernetes: await readClusterStatus(operator, fleet) };
   } catch (error) {
     if (error instanceof OperatorError) return { kept: undefined, kubernetes: undefined };
     throw error;
   }
 }
 
-/** Returns the workloads whose agent is too old for its policy, and the guests that may be unfiltered. */
+/** Returns the copied hosts, those whose agent is too old, and the guests that may be unfiltered. */
 async function listDegraded(operator: Operator) {
   const degraded = await listStatus(operator, [], [AgentState.DEGRADED]);
   const having = (reason: StatusReason) =>
     degraded.filter((status) => decodeReason(status).reason === reason);
   return {
+    copied: copiedHosts(degraded),
     frozen: having(StatusReason.AGENT_TOO_OLD).map(({ workload }) => workload),
     unfiltered: having(StatusReason.NOT_ENFORCED).map((status) => ({
       id: status.workload,

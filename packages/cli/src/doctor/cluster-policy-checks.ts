@@ -1,5 +1,5 @@
 import { count, type Operator, readConfiguration } from "@ringwall/client";
-import { folderOf } from "@ringwall/policy";
+import { clusterHoldReason, folderOf, followsCluster } from "@ringwall/policy";
 import { readClusterStatus } from "../output/cluster-policies.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 
@@ -11,7 +11,11 @@ export async function checkClusterPolicies(
   files: readonly { readonly path: string }[],
 ): Promise<Check[]> {
   if (!files.some(({ path }) => path.startsWith(`${folderOf("KubernetesPolicies")}/`))) return [];
-  const status = await readClusterStatus(operator, await readConfiguration(operator));
+  const { configuration } = await readConfiguration(operator);
+  const status = await readClusterStatus(operator, {
+    followsCluster: followsCluster(configuration),
+    clusterHoldReason: clusterHoldReason(configuration) ?? "",
+  });
   if (status === undefined) return [];
   const { heldReason, policies, problemCount } = status;
   if (heldReason !== "") {

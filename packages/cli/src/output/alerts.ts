@@ -1,9 +1,7 @@
 import { count, timeText } from "@ringwall/client";
-import { DOCUMENT_TYPES, POLICY_MODULE } from "@ringwall/policy";
 import type { ServiceStatusResponse } from "@ringwall/wire";
 import type { Out } from "./out.ts";
 
-const SINK_FOLDER = `${POLICY_MODULE}/${DOCUMENT_TYPES.AlertSink}/`;
 const NO_SENDER = "no version-keeper is sending alerts yet";
 
 /** The `alerts` field of `status --json`. */
@@ -26,11 +24,10 @@ export interface AlertsJson {
 /** Returns the sender's report, or undefined if neither the sender nor the tree has a sink. */
 export function alertsJson(
   services: readonly ServiceStatusResponse[],
-  files: readonly { readonly path: string }[],
+  hasSinks: boolean,
 ): AlertsJson | undefined {
   const sender = services.find(({ alerts }) => alerts !== undefined);
   if (sender?.alerts === undefined) {
-    const hasSinks = files.some(({ path }) => path.startsWith(SINK_FOLDER));
     return hasSinks ? { sender: null, problem: NO_SENDER, firing: [], sinks: [] } : undefined;
   }
   const { problem, firing, sinks } = sender.alerts;

@@ -1,11 +1,11 @@
 import {
   count,
-  type LiveConfiguration,
+  type FleetSummary,
   type Operator,
   OperatorError,
-  readClusterIndex,
+  readClusterSummary,
 } from "@ringwall/client";
-import { type Configuration, clusterHoldReason, followsCluster } from "@ringwall/policy";
+import { type Configuration, clusterHoldReason } from "@ringwall/policy";
 import type { Out } from "./out.ts";
 
 /** The state of the Kubernetes policies that the configuration follows. */
@@ -27,16 +27,17 @@ export function warnIfClusterHeld(out: Out, configuration: Configuration): void 
 /** Returns undefined if the configuration has no KubernetesPolicies document. */
 export async function readClusterStatus(
   operator: Operator,
-  { configuration }: LiveConfiguration,
+  fleet: Omit<FleetSummary, "kept">,
 ): Promise<ClusterStatus | undefined> {
-  if (!followsCluster(configuration)) return undefined;
-  const index = await readClusterIndex(operator).catch((error: unknown) => {
-    // The configuration's hold reason already tells that the registrar did not answer.
+  if (!fleet.followsCluster) return undefined;
+  let heldReason = fleet.clusterHoldReason;
+  const index = await readClusterSummary(operator).catch((error: unknown) => {
     if (!(error instanceof OperatorError)) throw error;
+    heldReason ||= `the Kubernetes policies are unavailable: ${error.message}`;
   });
   return {
     policies: index?.policies ?? 0,
-    heldReason: clusterHoldReason(configuration) ?? "",
+    heldReason,
     problems: (index?.problems ?? []).map(({ object, message }) => ({ object, message })),
     problemCount: index?.problemCount ?? 0,
   };

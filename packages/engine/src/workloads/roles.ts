@@ -12,10 +12,17 @@ interface RolesDeps {
   readonly routes: RouteStore;
 }
 
+/** A workload that stays enforced although the inventory declares another mode, or none. */
+export interface KeptWorkload {
+  readonly id: string;
+  readonly declaredMode: ModeName | undefined;
+}
+
 /** Tracks each workload's role: its effective labels, mode and outbound services. */
 export class Roles {
   /** Workloads by their effective label set. */
   readonly sets = new Membership();
+  readonly keptEnforced = new Map<number, KeptWorkload>();
   readonly #deps: RolesDeps;
   /** Each workload's base label set, plus 1. Selector units are matched against it. */
   readonly #bases = new Column();
@@ -48,6 +55,9 @@ export class Roles {
     const overlay = inventory.overlay(base, own);
     const set = overlay.set ?? base;
     const mode = enforced ? "enforced" : (overlay.mode ?? "visibility");
+    const isKept = enforced && overlay.mode !== "enforced";
+    if (isKept) this.keptEnforced.set(workload, { id, declaredMode: overlay.mode });
+    else this.keptEnforced.delete(workload);
     index.keepSet(set);
     const called = routes.enter(workload, set, mergeOutbounds(outbounds, overlay.outbounds), rows);
     if (called || set !== this.sets.of(workload) || mode !== this.#modes[workload]) {
@@ -60,6 +70,7 @@ export class Roles {
   /** Removes a workload. */
   remove(workload: number): void {
     this.#deps.routes.leave(workload);
+    this.keptEnforced.delete(workload);
     this.#move(workload, NO_LIST, NO_LIST);
     this.#modes[workload] = undefined;
     this.#touched.push(workload);

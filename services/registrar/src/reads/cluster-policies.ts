@@ -10,9 +10,10 @@ import { PAGE_BYTES } from "./page.ts";
 /** Returns the index, or as many of the requested rulesets as fit in a response. */
 export function answerClusterQuery(
   cluster: ClusterRecords,
-  { digests }: ClusterPolicyQuery,
+  { digests, summary }: ClusterPolicyQuery,
 ): ClusterPolicyRecords {
-  const { index } = cluster;
+  const omitted = summary && { rulesets: [], selectorlessServices: {}, namespaces: [] };
+  const index = cluster.index && { ...cluster.index, ...omitted };
   if (digests.length === 0) return create(ClusterPolicyRecordsSchema, index && { index });
   const found = digests.flatMap((digest) => cluster.rulesets.get(digest) ?? []);
   let bytes = 0;

@@ -7,6 +7,7 @@ import {
   encodeFilePut,
   type FileEntry,
   firstIndex,
+  keyOf,
   LiveTree,
   PART_BYTES,
 } from "@ringwall/streams";
@@ -15,11 +16,13 @@ import {
   type CallResponseInit,
   type FilePut,
   fromHex,
+  Layer,
   toHex,
 } from "@ringwall/wire";
 import type { KeeperLogs } from "../context.ts";
 import { commitSummary } from "./summaries.ts";
 
+const MAX_COUNTED_PREFIXES = 16;
 const DEFAULT_FILES = 2_000;
 const DEFAULT_COMMITS = 50;
 const MAX_COMMITS = 1_000;
@@ -46,6 +49,13 @@ export class TreeReader {
 
   /** Handles `config.tree`: returns one page of a commit's files. */
   *tree(request: CallRequest<"config.tree">): Task<CallResponseInit<"config.tree">> {
+    const { countPrefixes } = request;
+    if (countPrefixes.length > MAX_COUNTED_PREFIXES) {
+      throw new ApiFailure(
+        "invalid",
+        `count_prefixes has ${countPrefixes.length} entries; at most ${MAX_COUNTED_PREFIXES} are allowed`,
+      );
+    }
     const { config } = this.#context;
     yield* config.catchUp();
     const { log } = config;
@@ -61,6 +71,7 @@ export class TreeReader {
     const waits = log.unconfirmed?.commit;
     return {
       ...page,
+      counts: countPrefixes.map((prefix) => countFiles(files, prefix)),
       commit: commitSummary(log, commit),
       environment,
       ledgerSha256: fromHex(commit.ledgerSha256),
@@ -105,6 +116,21 @@ export class TreeReader {
     this.#older = { commit, files };
     return files;
   }
+}
+
+/** Counts the files whose path has a prefix, by binary search in the sorted list. */
+function countFiles(files: readonly FileEntry[], pathPrefix: string): number {
+  let count = 0;
+  for (const layer of [Layer.CORE, Layer.ENVIRONMENT]) {
+    const prefix = keyOf(layer, pathPrefix);
+    const start = firstIndex(files, ({ key }) => compareBytes(key, prefix) >= 0);
+    const end = firstIndex(
+      files,
+      ({ key }) => compareBytes(key, prefix) > 0 && !key.startsWith(prefix),
+    );
+    count += end - start;
+  }
+  return count;
 }
 
 function pageOf(files: readonly FileEntry[], after: string, limit: number) {

@@ -1,0 +1,86 @@
+/** Reads what `ringwall status` shows from the services' summaries, or in full if they have none. */
+import { clusterHoldReason, DOCUMENT_TYPES, followsCluster, POLICY_MODULE } from "@ringwall/policy";
+import type { RenderSummary, ServiceStatusResponse } from "@ringwall/wire";
+import { readFleet } from "./fleet.ts";
+import { keptReason, type WorkloadView } from "./inventory-view.ts";
+import { type Operator, unwrapResponse } from "./operator.ts";
+import { listServices } from "./services.ts";
+import { type LiveTree, readLiveTree } from "./tree.ts";
+
+const SINK_FOLDER = `${POLICY_MODULE}/${DOCUMENT_TYPES.AlertSink}/`;
+
+/** The head commit, without the list of its files. */
+export interface HeadSummary extends Omit<LiveTree, "files"> {
+  readonly fileCount: number;
+  readonly hasAlertSinks: boolean;
+}
+
+/** What follows from the configuration and the registry together. */
+export interface FleetSummary extends Pick<RenderSummary, "followsCluster" | "clusterHoldReason"> {
+  /** The workloads that stay enforced although the inventory gives them a weaker mode, by id. */
+  readonly kept: readonly Pick<WorkloadView, "id" | "keptThough">[];
+}
+
+/** Throws OperatorError. */
+export async function readHeadSummary(operator: Operator): Promise<HeadSummary> {
+  const answer = await operator.call("config.tree", { limit: 1, countPrefixes: ["", SINK_FOLDER] });
+  const { commit: head, environment, waiting, counts } = unwrapResponse("config.tree", answer);
+  const [fileCount, sinks = 0] = counts;
+  if (fileCount !== undefined)
+    return { head, environment, waiting, fileCount, hasAlertSinks: sinks > 0 };
+  const { files, ...tree } = await readLiveTree(operator);
+  const hasAlertSinks = files.some(({ path }) => path.startsWith(SINK_FOLDER));
+  return { ...tree, fileCount: files.length, hasAlertSinks };
+}
+
+/**
+ * Takes the summary from a ready renderer among `services`. Asks once more if none has rendered the
+ * commit `sequence` yet, and then accepts an earlier render. Throws OperatorError.
+ */
+export async function readFleetSummary(
+  operator: Operator,
+  services: readonly ServiceStatusResponse[],
+  sequence: bigint,
+): Promise<FleetSummary> {
+  const first = latestRenderer(services);
+  const renderer =
+    sequenceOf(first) >= sequence
+      ? first
+      : latestRenderer([...(await listServices(operator)), ...services]);
+  const summary = renderer?.renderSummary;
+  if (summary === undefined) return scanFleet(operator);
+  const kept = summary.keptEnforced
+    .map(({ workload, declaredMode }) => ({ id: workload, keptThough: keptReason(declaredMode) }))
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
+  return {
+    kept,
+    followsCluster: summary.followsCluster,
+    clusterHoldReason: summary.clusterHoldReason,
+  };
+}
+
+function latestRenderer(
+  services: readonly ServiceStatusResponse[],
+): ServiceStatusResponse | undefined {
+  return services
+    .filter(({ ready, renderSummary }) => ready && renderSummary !== undefined)
+    .sort((a, b) => Number(sequenceOf(b) - sequenceOf(a)))[0];
+}
+
+function sequenceOf(service: ServiceStatusResponse | undefined): bigint {
+  return service?.inputs?.configSequence ?? 0n;
+}
+
+async function scanFleet(operator: Operator): Promise<FleetSummary> {
+  const { workloads, configuration } = await readFleet(operator);
+  return {
+    kept: workloads
+      .filter(({ modeOrigin }) => modeOrigin.kind === "kept")
+      .map(({ workload, declaredMode }) => ({
+        id: workload.id,
+        keptThough: keptReason(declaredMode),
+      })),
+    followsCluster: followsCluster(configuration),
+    clusterHoldReason: clusterHoldReason(configuration) ?? "",
+  };
+}

@@ -1,0 +1,28 @@
+import { create } from "@bufbuild/protobuf";
+import type { Engine } from "@ringwall/engine";
+import { type Configuration, clusterHoldReason, followsCluster } from "@ringwall/policy";
+import { type RenderSummary, RenderSummarySchema } from "@ringwall/wire";
+
+/** Keeps the answer to `service.status` well below the message size limit. */
+const MAX_KEPT_ENFORCED = 5000;
+
+/** Cached, because finding a reason visits every ruleset. */
+const holdReasons = new WeakMap<Configuration, string>();
+
+/** Summarizes a render for `ringwall status`. Returns undefined if it would not fit in a message. */
+export function renderSummary(
+  { keptEnforced }: Engine,
+  configuration: Configuration,
+): RenderSummary | undefined {
+  if (keptEnforced.size > MAX_KEPT_ENFORCED) return undefined;
+  const holdReason = holdReasons.get(configuration) ?? clusterHoldReason(configuration) ?? "";
+  holdReasons.set(configuration, holdReason);
+  return create(RenderSummarySchema, {
+    keptEnforced: Array.from(keptEnforced.values(), ({ id, declaredMode = "" }) => ({
+      workload: id,
+      declaredMode,
+    })),
+    followsCluster: followsCluster(configuration),
+    clusterHoldReason: holdReason,
+  });
+}

@@ -73,7 +73,7 @@ export function toStatusRow(
     reason,
     detail: status.state === AgentState.SYNCED ? "" : status.detail,
     ackedVersion: Number(status.ackedVersion),
-    isEnforceable: reason !== StatusReason.NOT_ENFORCED || isOnlyListed,
+    isEnforceable: !status.notEnforced && (reason !== StatusReason.NOT_ENFORCED || isOnlyListed),
     driftCount: status.driftCount,
     hasForeignGuests: status.foreignGuests.length > 0,
     flowsId: Number(status.flowsId),

@@ -170,6 +170,28 @@ describe("the guest log", () => {
     expect(offline.map(({ workload }) => workload)).toEqual(guestsOf("n0").sort());
   });
 
+  it("does not let a guest that was not enforced converge when its host's agent stops", () => {
+    const pair = syncedFleet();
+    pair.scenes[0].ack({ problem: "no hook" }, "n0");
+    pair.scenes[0].up({ case: "farewell", value: {} }, "n0");
+    pair.hosts.delete("n0");
+    pair.run(2);
+    pair.both(({ bench }) => expect(bench.convergence().acked).toBe(GUESTS_PER_HOST));
+  });
+
+  it("shows an idle guest as synced again once another host that lists it has fallen silent", () => {
+    const pair = syncedFleet();
+    const addresses = "10.9.0.1";
+    pair.both((scene) => scene.admit("n0-pod-0", { host: "n0", addresses }));
+    pair.settle();
+    pair.scenes[1].up({ case: "inventory", value: { addresses: [addresses] } }, "n1", "n0-pod-0");
+    pair.run(3);
+    pair.both(({ bench }) => expect(bench.state("n0-pod-0")).toBe(AgentState.DEGRADED));
+    pair.outcome = (subject) => (subject.includes(".gw2.") ? "lost" : "stored");
+    pair.run(55);
+    pair.both(({ bench }) => expect(bench.state("n0-pod-0")).toBe(AgentState.SYNCED));
+  });
+
   it("never advances the watermark of a guest whose new flows it lacks, or that was not reported", () => {
     const pair = syncedFleet();
     const watermarks = () =>

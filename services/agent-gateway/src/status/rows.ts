@@ -58,6 +58,7 @@ export function statusOf(member: Member, gateway: string, heads: HeadLookup): Wo
     inputs: sync.inputs,
     guestGaps: [...status.guestGaps],
     foreignGuests: status.foreignGuests,
+    notEnforced: !status.isEnforceable,
     hostSession: BigInt(link?.agent.session ?? 0),
     sharesFlowsUntil: status.sharesFlowsUntil,
     guestFlowsUntilUnixS: status.guestFlowsUntilUnixS,

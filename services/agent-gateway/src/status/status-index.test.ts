@@ -135,10 +135,9 @@ function checkIndex(
 
   for (const [sequence, due] of [[0n, versions] as const, ...random.some([...commits], 2)]) {
     const affected = rows.filter(({ workload }) => due.has(workload) || refused.has(workload));
-    // A guest that its host does not enforce shows no mode.
     const missing = affected.filter(
-      ({ workload, ackedVersion, mode }) =>
-        refused.has(workload) || mode === 0 || ackedVersion < (due.get(workload) ?? 0),
+      ({ workload, ackedVersion, notEnforced }) =>
+        refused.has(workload) || notEnforced || ackedVersion < (due.get(workload) ?? 0),
     );
     const answer = bench.convergence(sequence);
     expect({ ...answer, missing: idsOf(answer.missing) }).toMatchObject({

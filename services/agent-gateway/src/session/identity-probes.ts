@@ -98,7 +98,11 @@ export class IdentityProbes {
       other !== undefined &&
       other.session > Math.max(Number(lastSession), own?.agent.session ?? 0) &&
       other.state !== AgentState.OFFLINE &&
-      others.silentMs(other) < 2 * context.heartbeatMs * DEAD_INTERVALS
+      others.silentMs(other) <
+        context.stalls.extend(
+          2 * context.heartbeatMs * DEAD_INTERVALS,
+          context.moment().monotonicMs,
+        )
     );
   }
 

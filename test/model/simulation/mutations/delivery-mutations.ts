@@ -169,8 +169,8 @@ export const DELIVERY: readonly Mutation[] = [
     patches: [
       {
         file: `${GATEWAY}/session/reconciler.ts`,
-        find: "if (!enforces ||",
-        replace: "if (enforces ||",
+        find: "if (!enforces)",
+        replace: "if (enforces)",
       },
     ],
   },
@@ -185,8 +185,8 @@ export const DELIVERY: readonly Mutation[] = [
       },
       {
         file: `${GATEWAY}/session/reconciler.ts`,
-        find: "if (!enforces ||",
-        replace: "if (enforces ||",
+        find: "if (!enforces)",
+        replace: "if (enforces)",
       },
     ],
   },

@@ -31,9 +31,11 @@ it("a store that pod churn has filled recovers, and then outlasts more churn tha
   // The default size of CONTENT is far above this store's, so nothing is collected.
   const moves = [...MOVES];
   let last = "";
+  let reported: Promise<void>;
   do {
     last = moves.shift() ?? "";
-    await move(last);
+    // The store may refuse the report itself, which is then repeated until there is room.
+    reported = move(last);
     await eventually(
       "a delivery or a full store",
       async () => isAdmitted(last) || isFull(),
@@ -46,6 +48,7 @@ it("a store that pod churn has filled recovers, and then outlasts more churn tha
   await plane.stop(["version-keeper"]);
   await plane.add("version-keeper", ["--content-bytes", "1000000", "--checkpoint-look-ms", "200"]);
   await eventually("the change that was waiting", () => isAdmitted(last), Boolean, 60_000);
+  await reported;
   for (const address of moves) {
     await move(address);
     await eventually(`DNS admits ${address}`, () => isAdmitted(address), Boolean, 60_000);

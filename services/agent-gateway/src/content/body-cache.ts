@@ -29,6 +29,8 @@ export class BodyCache {
   readonly #modes = new GenerationalCache<EnforcementMode>(Number.POSITIVE_INFINITY, () => 1);
   readonly #assemblies = new Map<string, Assembly>();
   readonly #waiting = new Map<string, Set<string>>();
+  /** The bodies that were given up as bases since the last cleanup. */
+  readonly #lost = new Set<string>();
   #corrupt = 0;
   #newModes = 0;
 
@@ -146,15 +148,27 @@ export class BodyCache {
     return assembly !== undefined && this.#objects.areMissing(assembly.missing);
   }
 
+  /** True if the body was recently given up as a base, so that another read would be in vain. */
+  isLost(digest: string): boolean {
+    return this.#lost.has(digest);
+  }
+
+  /** Gives up on a missing body as the base of deltas. Its assembly goes on if it `isNeeded`. */
+  markLost(digest: string, isNeeded: boolean): void {
+    this.#lost.add(digest);
+    if (!isNeeded) this.#abandon(digest);
+  }
+
   /** Abandons assemblies that have a missing part and are not `needed`. */
   abandonUnneeded(needed: (digest: string) => boolean): void {
+    this.#lost.clear();
     for (const digest of [...this.#assemblies.keys()]) {
-      if (this.isMissing(digest) && !needed(digest)) this.abandon(digest);
+      if (this.isMissing(digest) && !needed(digest)) this.#abandon(digest);
     }
   }
 
   /** Cancels a body's assembly, and the reads of parts that no other assembly needs. */
-  abandon(digest: string): void {
+  #abandon(digest: string): void {
     const assembly = this.#assemblies.get(digest);
     this.#assemblies.delete(digest);
     for (const object of assembly?.missing ?? []) {
@@ -212,6 +226,7 @@ export class BodyCache {
     for (const part of assembly.parts.values()) weight += part.length * MEMORY_PER_BYTE;
     const body = { digest, policy, manifest, parts: assembly.parts, weight, snapshot: undefined };
     if (!this.#pinned.offer(body)) this.#cache.set(digest, body);
+    this.#lost.delete(digest);
     this.#newModes += 1;
     this.#modes.set(digest, policy.mode);
     this.#assemblies.delete(digest);

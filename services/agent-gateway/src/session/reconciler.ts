@@ -165,10 +165,12 @@ export class Reconciler {
    */
   loadBase(member: Member, digest: string): Body | "wait" | "none" {
     const { bodies } = this.#deps;
+    if (bodies.isLost(digest)) return "none";
     const body = bodies.get(digest);
     if (body !== undefined) return body;
     if (bodies.isMissing(digest)) {
-      bodies.abandon(digest);
+      // The body may be the head of a guest, which nothing else would wake.
+      bodies.markLost(digest, this.awaits(digest));
       return "none";
     }
     this.#await(member, digest);

@@ -1,7 +1,8 @@
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { Rig } from "../testing/rig.ts";
 import { body, inputsAt, StubRenderer, workloadsOf } from "../testing/stub-renderer.ts";
+import { HistoryIndex } from "../versions/history-index.ts";
 
 const PARTITION = 11;
 const [A = "", B = ""] = workloadsOf(PARTITION, 2);
@@ -118,6 +119,22 @@ describe("checkpoints, trimming and epochs", () => {
     expect(await head(A)).toEqual(before);
     await change(1);
     await stepsTo(revision);
+  });
+
+  it("drops a removed workload's history from memory once it is trimmed, but keeps its version", async () => {
+    const lookUp = vi.spyOn(HistoryIndex.prototype, "newestFirst");
+    onTestFinished(() => lookUp.mockRestore());
+    await running();
+    await change(1, true);
+    const inputs = await rig.headInputs();
+    await renderer.emit(PARTITION, { inputs: inputsAt(inputs, ++revision), removed: [B] });
+    await eventually("an empty index", async () => {
+      await change(8);
+      await rig.history(B);
+      return lookUp.mock.results.at(-1)?.value.length === 0;
+    });
+    await change(1, true);
+    expect((await head(B)).version).toBe(2);
   });
 
   /** Waits until the log's last step reaches `version`, then returns the steps still in the log. */

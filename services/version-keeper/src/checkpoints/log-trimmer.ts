@@ -1,4 +1,5 @@
 import { ask, type StreamState, scan, streamState, type Task } from "@ringwall/actor";
+import type { CompleteCheckpoint } from "@ringwall/streams";
 import type { KeeperLogs } from "../context.ts";
 import type { KeeperPartition } from "../versions/keeper-partition.ts";
 
@@ -36,9 +37,9 @@ export class LogTrimmer {
     this.#needsRoom = true;
   }
 
-  /** Computes the size and age cut-offs for the following `trim` calls. */
+  /** Computes the size and age cut-offs for the following `trim` calls, and prunes the history index. */
   *measure(): Task<void> {
-    const { options, tasks, moment } = this.#context;
+    const { options, tasks, moment, versions } = this.#context;
     const state = yield* streamState("VERSIONS");
     this.#sizeCut = this.#needsRoom
       ? Number.POSITIVE_INFINITY
@@ -48,21 +49,32 @@ export class LogTrimmer {
     const young = { stream: "VERSIONS", from, headersOnly: true } as const;
     const first = yield* scan(tasks, young, () => true);
     this.#ageCut = first > state.firstSequence ? first : 0;
+    for (const [partition, log] of versions.partitions.entries()) {
+      // Another instance may have trimmed already, and an idle partition holds back the stream's start.
+      const cut = this.#versionsCut(this.#olderCheckpoint(partition, log));
+      log.history.forgetRemovedBefore(Math.max(state.firstSequence, cut));
+    }
   }
 
   /** Removes the records that a partition does not need. */
   *trim(partition: number, log: KeeperPartition): Task<void> {
-    const { names, checkpoints } = this.#context;
-    const whole = checkpoints.ofPartition(partition);
-    const older = whole.some(({ epoch }) => epoch !== log.epoch) ? undefined : whole[1];
+    const { names } = this.#context;
+    const older = this.#olderCheckpoint(partition, log);
     const taken = this.isOverLimit ? log.rendered : older?.rendered;
     if (taken !== undefined && taken.streamCreatedUnixNs === log.rendered?.streamCreatedUnixNs) {
       yield* this.#trimBelow("RENDERED", names.rendered(partition), Number(taken.sequence));
     }
-    if (older !== undefined) {
-      const below = Math.min(older.coveredSequence, Math.max(this.#ageCut, this.#sizeCut));
-      yield* this.#trimBelow("VERSIONS", names.version(partition), below);
-    }
+    yield* this.#trimBelow("VERSIONS", names.version(partition), this.#versionsCut(older));
+  }
+
+  #olderCheckpoint(partition: number, log: KeeperPartition): CompleteCheckpoint | undefined {
+    const whole = this.#context.checkpoints.ofPartition(partition);
+    return whole.some(({ epoch }) => epoch !== log.epoch) ? undefined : whole[1];
+  }
+
+  /** Returns the VERSIONS sequence below which a partition is trimmed, or 0. */
+  #versionsCut(older: CompleteCheckpoint | undefined): number {
+    return Math.min(older?.coveredSequence ?? 0, Math.max(this.#ageCut, this.#sizeCut));
   }
 
   *#trimBelow(stream: "VERSIONS" | "RENDERED", subject: string, below: number): Task<void> {

@@ -9,13 +9,28 @@ export const HISTORY_VERSIONS = 64;
  */
 export class HistoryIndex {
   readonly #sequences = new Map<string, number[]>();
+  /** The sequence of each workload's last removal, oldest first. It may have returned since. */
+  readonly #removals = new Map<string, number>();
 
   /** Indexes the workloads that the batch at `sequence` advanced or removed. */
   addBatch({ steps, tombstones }: VersionBatch, sequence: number): void {
     for (const { advances } of steps) {
       for (const { workload } of advances) this.#add(workload, sequence);
     }
-    for (const { workload } of tombstones) this.#add(workload, sequence);
+    for (const { workload } of tombstones) {
+      this.#add(workload, sequence);
+      this.#removals.delete(workload);
+      this.#removals.set(workload, sequence);
+    }
+  }
+
+  /** Forgets the removed workloads whose records all precede the log's first sequence. */
+  forgetRemovedBefore(firstSequence: number): void {
+    for (const [workload, sequence] of this.#removals) {
+      if (sequence >= firstSequence) return;
+      this.#removals.delete(workload);
+      if (this.#sequences.get(workload)?.at(-1) === sequence) this.#sequences.delete(workload);
+    }
   }
 
   /** Sequences of a workload's records, newest first. */
@@ -26,6 +41,7 @@ export class HistoryIndex {
   /** Empties the index. Call when the log has been replaced. */
   clear(): void {
     this.#sequences.clear();
+    this.#removals.clear();
   }
 
   /** Ignores a sequence that is not above the last one, so each list stays sorted. */

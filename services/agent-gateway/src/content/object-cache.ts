@@ -1,7 +1,5 @@
-import { create, toBinary } from "@bufbuild/protobuf";
 import { attempt, pause, type StoredRecord, type Task, TaskQueue } from "@ringwall/actor";
-import { GenerationalCache, partCount, readObject } from "@ringwall/streams";
-import { ContentWantSchema, fromHex } from "@ringwall/wire";
+import { GenerationalCache, partCount, readObject, requestContent } from "@ringwall/streams";
 import type { GatewayContext } from "../context.ts";
 
 /** Size limit of the object cache, in bytes. */
@@ -19,7 +17,6 @@ const RETRY_CAP_MS = 5000;
  * everything that it holds.
  */
 const BATCH_WINDOW_MS = 50;
-const WANTS_PER_MESSAGE = 1000;
 
 /** Maximum number of multi-part objects that are buffered while their parts arrive. */
 const PARTIAL_LIMIT = 64;
@@ -50,7 +47,7 @@ export class ObjectCache {
   readonly #reads = new Map<string, Read>();
   readonly #queue: TaskQueue;
   readonly #partial = new Map<string, Uint8Array[]>();
-  /** Digests to request in the next `content.load` batch. */
+  /** Digests to request in the next `content.want` batch. */
   #wanted: string[] = [];
 
   constructor(context: GatewayContext, events: ObjectEvents) {
@@ -143,13 +140,8 @@ export class ObjectCache {
     yield* pause(BATCH_WINDOW_MS);
     const wanted = this.#wanted;
     this.#wanted = [];
-    const { outbox, names } = this.#context;
-    outbox.count("ringwall_content_wants_total", undefined, wanted.length);
-    for (let at = 0; at < wanted.length; at += WANTS_PER_MESSAGE) {
-      const digests = wanted.slice(at, at + WANTS_PER_MESSAGE).map(fromHex);
-      const payload = toBinary(ContentWantSchema, create(ContentWantSchema, { digests }));
-      outbox.add({ kind: "publish", subject: names.internal("content.want"), payload });
-    }
+    this.#context.outbox.count("ringwall_content_wants_total", undefined, wanted.length);
+    requestContent(this.#context, wanted);
   }
 
   /** Caches a newly written CONTENT record, reassembling objects that span several records. */

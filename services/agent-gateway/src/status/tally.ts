@@ -1,3 +1,5 @@
+import { addCount } from "../add-count.ts";
+
 /** Keeps at most one value for each workload, and counts the workloads that have each value. */
 export class Tally<Value> {
   readonly #values = new Map<string, Value>();
@@ -15,12 +17,12 @@ export class Tally<Value> {
   set(workload: string, value: Value | undefined): void {
     const former = this.#values.get(workload);
     if (former === value) return;
-    if (former !== undefined) this.#counts.set(former, this.count(former) - 1);
+    if (former !== undefined) addCount(this.#counts, former, -1);
     if (value === undefined) {
       this.#values.delete(workload);
     } else {
       this.#values.set(workload, value);
-      this.#counts.set(value, this.count(value) + 1);
+      addCount(this.#counts, value, 1);
     }
   }
 }

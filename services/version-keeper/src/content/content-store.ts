@@ -1,4 +1,3 @@
-import { create, toBinary } from "@bufbuild/protobuf";
 import { parallel, pause, type Task } from "@ringwall/actor";
 import {
   assemble,
@@ -7,8 +6,8 @@ import {
   RenderedError,
   references,
 } from "@ringwall/rendered";
-import { GenerationalCache, readObject } from "@ringwall/streams";
-import { ContentWantSchema, fromHex, type WorkloadPolicy } from "@ringwall/wire";
+import { GenerationalCache, readObject, requestContent } from "@ringwall/streams";
+import type { WorkloadPolicy } from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
 
 /** Size of the object cache. */
@@ -22,7 +21,6 @@ const READ_CONCURRENCY = 32;
 
 /** Delays between retries after requesting a missing object. */
 const WANT_WAITS_MS = [100, 400, 1_500] as const;
-const WANTS_PER_MESSAGE = 1_000;
 
 /** A policy, or the digests of its missing objects. */
 export type PolicyReadResult =
@@ -126,13 +124,7 @@ export class ContentStore {
 
   /** Asks the renderers to store these objects again. */
   requestMissing(digests: readonly string[]): void {
-    const { names, outbox } = this.#context;
-    for (let at = 0; at < digests.length; at += WANTS_PER_MESSAGE) {
-      outbox.count("ringwall_content_wanted_total");
-      const some = digests.slice(at, at + WANTS_PER_MESSAGE);
-      const want = create(ContentWantSchema, { digests: some.map(fromHex) });
-      const payload = toBinary(ContentWantSchema, want);
-      outbox.add({ kind: "publish", subject: names.internal("content.want"), payload });
-    }
+    const sent = requestContent(this.#context, digests);
+    if (sent > 0) this.#context.outbox.count("ringwall_content_wanted_total", undefined, sent);
   }
 }

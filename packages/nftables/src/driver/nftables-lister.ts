@@ -40,6 +40,17 @@ export class NftLister {
     return dumped ? dumped.result : this.#list(`list table ${this.#table}`);
   }
 
+  /** Lists the elements of all sets. Undefined if the table does not exist. */
+  async listSets(): Promise<Pick<LiveTable, "members"> | undefined> {
+    const dumped = await this.#dump((table) => table.readTable("sets"));
+    return dumped ? dumped.result : this.listFull();
+  }
+
+  /** True if each of these sets is empty or missing. Always false on a host without the relay. */
+  async areKnownEmpty(sets: readonly string[]): Promise<boolean> {
+    return (await this.#dump((table) => table.areEmpty(sets)))?.result === true;
+  }
+
   /** Lists the elements of one set. Empty if the set does not exist. */
   async listElements(set: string): Promise<readonly unknown[]> {
     const dumped = await this.#dump((table) => table.readSet(set));

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { constants } from "node:os";
 import { createInterface } from "node:readline";
-import { followEvents } from "../netlink/events.ts";
+import { type EventRelay, followEvents } from "../netlink/events.ts";
 import { ExternalChangeTracker } from "./external-change-tracker.ts";
 import { type NftResponse, setReferenced } from "./nftables-session.ts";
 import { Signatures } from "./signatures.ts";
@@ -34,6 +34,8 @@ type TransactionState = "other tables" | "the table" | "a signature";
 export class NftMonitor {
   readonly #options: NftMonitorOptions;
   #child: ChildProcess | undefined;
+  /** The last relay that has opened its socket. */
+  #relay: EventRelay | undefined;
   #timer: NodeJS.Timeout | undefined;
   #notifyTimer: NodeJS.Timeout | undefined;
   #delayMs = RESTART_MIN_MS;
@@ -58,6 +60,11 @@ export class NftMonitor {
    */
   get tracker(): ExternalChangeTracker | undefined {
     return this.#tracker;
+  }
+
+  /** See `EventRelay.revision`. Undefined while no relay is listening. */
+  async revision(): Promise<symbol | undefined> {
+    return this.#relay?.child === this.#child ? this.#relay?.revision() : undefined;
   }
 
   /**
@@ -106,6 +113,7 @@ export class NftMonitor {
     relay?.isSupported.then(
       (isSupported) => {
         this.#hasRelay = isSupported;
+        if (isSupported && child === this.#child) this.#relay = relay;
       },
       // The restart tries again.
       () => undefined,

@@ -47,6 +47,8 @@ const MONITORED_LOAD = 1000;
 const CHECK_SAMPLE = 128;
 /** Maximum length of nft's error output or of a list of differences in a result. */
 export const DETAIL_LIMIT = 1024;
+/** An unchanged table is still listed after this many checks, in case the kernel omits an event. */
+const MAX_SKIPPED_LISTINGS = 120;
 const NOT_IN_FORCE = "the policy was not in force";
 
 /**
@@ -61,6 +63,8 @@ export class TableDriver<Model extends Table = Table> {
   readonly #loader: NftLoader;
   #monitor: NftMonitor | undefined;
   #loaded: { readonly table: Model; readonly reference: ReferenceListing } | undefined;
+  /** The last comparison, if it found no difference. */
+  #verified: { readonly table: Model; readonly revision: symbol; skipped: number } | undefined;
 
   constructor(options: TableDriverOptions) {
     const { table, directory, nft: command = ["nft"] } = options;
@@ -106,6 +110,7 @@ export class TableDriver<Model extends Table = Table> {
   async load(table: Model, update = planFullLoad(table)): Promise<LoadResult> {
     const { scope, transactions, size } = update;
     const before = this.#loaded;
+    if (transactions.length > 0) this.#verified = undefined;
     // The next drift check finds external changes made during the pause.
     const paused = size > MONITORED_LOAD ? this.#monitor : undefined;
     // Take any deferred listing now, while the monitor can still confirm it.
@@ -171,15 +176,30 @@ export class TableDriver<Model extends Table = Table> {
 
   /** Compares the kernel with `table`, and repairs any difference by a full load. */
   async repair(table: Model): Promise<DriftReport> {
-    const found =
-      table === this.installed
-        ? await this.differences(await this.lister.listFull())
-        : [NOT_IN_FORCE];
+    const found = table === this.installed ? await this.#compare(table) : [NOT_IN_FORCE];
     if (found.length > 0) {
       const { ok, errorText } = await this.load(table);
       if (!ok) throw new AgentError("backend-unavailable", `drift can't be repaired: ${errorText}`);
     }
     return { repaired: found.length, detail: found.join("; ").slice(0, DETAIL_LIMIT) };
+  }
+
+  /** Lists the table, unless no transaction has touched it since it last matched. */
+  async #compare(table: Model): Promise<readonly string[]> {
+    const revision = await this.#monitor?.revision();
+    const last = this.#verified;
+    if (
+      last?.table === table &&
+      last.revision === revision &&
+      last.skipped < MAX_SKIPPED_LISTINGS
+    ) {
+      last.skipped += 1;
+      return [];
+    }
+    this.#verified = undefined;
+    const found = await this.differences(await this.lister.listFull());
+    if (revision && found.length === 0) this.#verified = { table, revision, skipped: 0 };
+    return found;
   }
 
   /** Calls `changed` when another process modifies the table. Returns a function that stops this. */

@@ -4,6 +4,7 @@
  */
 
 export const MESSAGE = {
+  noop: 1,
   error: 2,
   done: 3,
   getTables: 0xa01,
@@ -26,6 +27,7 @@ export const HEADER_BYTES = 16;
 /** The attributes follow the header, the family, a version and the generation. */
 const ATTRIBUTES_OFFSET = 20;
 const DUMP_REQUEST = 0x301;
+const ACKNOWLEDGED_REQUEST = 0x5;
 const TYPE_MASK = 0x3fff;
 const EMPTY: Buffer = Buffer.alloc(0);
 
@@ -60,6 +62,15 @@ export function encodeDump(type: number, family: number, names: readonly string[
   message.writeUInt16LE(type, 4);
   message.writeUInt16LE(DUMP_REQUEST, 6);
   message.writeUInt8(family, HEADER_BYTES);
+  return message;
+}
+
+/** Encodes a request that does nothing. The kernel acknowledges it with an `error` message. */
+export function encodeNoop(): Buffer {
+  const message = Buffer.alloc(HEADER_BYTES);
+  message.writeUInt32LE(message.length, 0);
+  message.writeUInt16LE(MESSAGE.noop, 4);
+  message.writeUInt16LE(ACKNOWLEDGED_REQUEST, 6);
   return message;
 }
 

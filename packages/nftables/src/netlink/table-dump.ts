@@ -47,6 +47,9 @@ const MAX_ATTEMPTS = 20;
 const USUAL_DUPLICATES = 0.02;
 const MAX_ELEMENT_DUMPS = 3;
 
+/** `terse` leaves out the elements of named sets, and `sets` everything but those sets. */
+type Scope = "terse" | "sets" | "full";
+
 /**
  * Reads one table from the kernel. nft starts a listing again after any transaction in the network
  * namespace (`nft_cache_update` in its src/cache.c). This class does not: the kernel resumes a dump
@@ -62,7 +65,7 @@ export class TableDump {
   }
 
   /** Returns undefined if the table does not exist. Starts again if it is replaced meanwhile. */
-  async readTable(scope: "terse" | "full"): Promise<LiveTable | undefined> {
+  async readTable(scope: Scope): Promise<LiveTable | undefined> {
     let [table] = await this.#dumpFamily(MESSAGE.getTables);
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
       if (table === undefined) return undefined;
@@ -83,21 +86,31 @@ export class TableDump {
     return set === undefined ? [] : this.#readElements(set);
   }
 
+  /** True if each of these sets is empty or missing. It reads nothing else of the table. */
+  async areEmpty(sets: readonly string[]): Promise<boolean> {
+    for (const set of sets) {
+      if (serializeElements(await this.#dumpTable(MESSAGE.getElements, set)) !== "") return false;
+    }
+    return true;
+  }
+
   /** Reads the sets in the order of their declaration, and the rules' counters after them. */
-  async #readContents(scope: "terse" | "full"): Promise<ListedObject[]> {
+  async #readContents(scope: Scope): Promise<ListedObject[]> {
     const listed: ListedObject[] = [];
     const anonymous = new Map<string, string>();
     for (const set of (await this.#dumpTable(MESSAGE.getSets)).map(attributesOf)) {
       const name = readString(set[NAME]);
       const flags = readNumber(set[SET.flags]);
       if (flags & SET_FLAG.anonymous) {
+        if (scope === "sets") continue;
         anonymous.set(name, serializeElements(await this.#dumpTable(MESSAGE.getElements, name)));
         continue;
       }
-      const elem = scope === "full" ? await this.#readElements(set) : [];
+      const elem = scope === "terse" ? [] : await this.#readElements(set);
       const declaration = serialize(set, Object.values(SET));
       listed.push([flags & SET_FLAG.map ? "map" : "set", { name, declaration, elem }]);
     }
+    if (scope === "sets") return listed;
     for (const chain of await this.#dumpFamily(MESSAGE.getChains)) {
       const name = readString(chain[CHAIN.name]);
       const declaration = serialize(chain, Object.values(CHAIN));

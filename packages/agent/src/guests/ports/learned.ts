@@ -11,11 +11,14 @@ interface LearnedElement {
   readonly isStale: boolean;
 }
 
-/** The elements of each set, by its name. */
+/** The elements of each set that has any, by its name. */
 export type Learned = ReadonlyMap<string, readonly LearnedElement[]>;
 
 /** `indexes` has the index of each interface by name, and must be newer than the listing. */
-export function readLearned(live: LiveTable, indexes: ReadonlyMap<string, number>): Learned {
+export function readLearned(
+  live: Pick<LiveTable, "members">,
+  indexes: ReadonlyMap<string, number>,
+): Learned {
   const existing = new Set(indexes.values());
   const read = (listed: unknown): LearnedElement[] => {
     const timed = isJsonObject(listed) && isJsonObject(listed.elem) ? listed.elem : undefined;
@@ -27,7 +30,8 @@ export function readLearned(live: LiveTable, indexes: ReadonlyMap<string, number
     const isStale = timed === undefined && !existing.has(port);
     return [{ port, text: [port, ...rest].join(" . "), isStale }];
   };
-  return new Map([...live.members].map(([set, elements]) => [set, elements.flatMap(read)]));
+  const filled = [...live.members].filter(([, elements]) => elements.length > 0);
+  return new Map(filled.map(([set, elements]) => [set, elements.flatMap(read)]));
 }
 
 /** Returns the ports in a set, without the stale ones. */

@@ -12,7 +12,13 @@ import { type ReadHostFile, readRouteTable } from "../table/host-links.ts";
 import { type Link, listLinks, solicit } from "./ip-tool.ts";
 import { type Learned, learnedPorts, learnedScript, readLearned } from "./learned.ts";
 import { type Locations, locateGuests } from "./locate.ts";
-import { compilePortTable, PORT_TABLE, type PortTable, portsOf } from "./port-table.ts";
+import {
+  COMMON_SET_NAMES,
+  compilePortTable,
+  PORT_TABLE,
+  type PortTable,
+  portsOf,
+} from "./port-table.ts";
 import { watchNewLinks } from "./watch-new-links.ts";
 
 export interface PortGuardOptions {
@@ -58,6 +64,7 @@ export class PortGuard {
 
   /** Returns the bridge on one of whose ports an address has announced itself. */
   bridgeOf(address: string): string | undefined {
+    if (this.#learned.size === 0) return undefined;
     const listed = this.#table.listed.find((each) => each.address === address);
     const ports = listed === undefined ? [] : learnedPorts(this.#learned, portsOf(listed));
     return this.#links?.find(({ index, bridge }) => bridge && ports.includes(index))?.bridge;
@@ -83,7 +90,7 @@ export class PortGuard {
       const stale = learnedScript("delete", this.#table, this.#learned);
       if (stale !== "") await this.#driver.run(stale);
       report = await this.#driver.repair(this.#table);
-      await this.#locate();
+      await this.#locate({ isRead: report.repaired === 0 });
     });
     return report;
   }
@@ -145,24 +152,26 @@ export class PortGuard {
   }
 
   async #read(): Promise<void> {
-    const live = await this.#driver.lister.listFull();
+    const { lister } = this.#driver;
+    // A host that routes all its guests never learns anything.
+    const isEmpty = this.#learned.size === 0 && (await lister.areKnownEmpty(COMMON_SET_NAMES));
+    const live = isEmpty ? undefined : await lister.listSets();
     this.#links = await listLinks(this.#options.ip);
     const indexes = new Map(this.#links.map(({ name, index }) => [name, index]));
     if (live !== undefined) this.#learned = readLearned(live, indexes);
   }
 
-  async #locate(): Promise<void> {
+  async #locate({ isRead } = { isRead: false }): Promise<void> {
     const closed = this.#closed();
     const routes = await readRouteTable(this.#options.read);
-    const survey = async (): Promise<Locations> => {
-      if (closed.length > 0) await this.#read();
-      return locateGuests(closed, this.#learned, this.#links ?? [], routes);
-    };
-    let found = await survey();
+    const survey = (): Locations => locateGuests(closed, this.#learned, this.#links ?? [], routes);
+    if (closed.length > 0 && !isRead) await this.#read();
+    let found = survey();
     await solicit(this.#options.ip, found.targets);
     if (found.gaps.size > 0) {
       await delay(ANSWER_MS);
-      found = await survey();
+      await this.#read();
+      found = survey();
     }
     this.#gaps = found.gaps;
   }

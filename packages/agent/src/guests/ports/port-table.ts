@@ -51,6 +51,9 @@ const COMMON_SETS = [
   learnedSet(SHARED_PORTS, "iif", MAX_ELEMENTS, "5m"),
 ];
 
+/** A packet that adds to an address's own sets adds to one of these too. */
+export const COMMON_SET_NAMES: readonly string[] = COMMON_SETS.map(({ name }) => name);
+
 /** Returns the name of the set of ports on which an address has been announced. */
 export function portsOf({ id }: ListedAddress): string {
   return `ports_${id}`;

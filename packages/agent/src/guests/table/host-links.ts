@@ -79,13 +79,18 @@ export interface RouteTable {
 /** Reads the host's routes. For IPv4, only the main table is visible. */
 export async function readRouteTable(read: ReadHostFile): Promise<RouteTable> {
   const routes = (await readRoutes(read)).sort((a, b) => b.length - a.length);
+  const subnets = routes.filter(({ family, length }) => length > 0 && length < BITS[family]);
+  const keyOf = ({ family, first }: Prefix) => `${family} ${first}`;
+  const hosts = routes.filter(({ family, length }) => length === BITS[family]);
+  // The first of several routes to an address wins.
+  const hostRoutes = new Map(hosts.reverse().map((route) => [keyOf(route), route]));
   const linkScope = prefixOf("fe00::/7");
   return {
     uplinks: devicesOf(routes.filter(({ length }) => length === 0)),
     addressed: devicesOf(routes.filter((route) => isDirect(route) && !contains(linkScope, route))),
     lookUp(address) {
       const host = prefixOf(address);
-      const route = routes.find((each) => each.length > 0 && contains(each, host));
+      const route = hostRoutes.get(keyOf(host)) ?? subnets.find((each) => contains(each, host));
       if (route === undefined) return undefined;
       const isHostRoute = route.length === BITS[route.family];
       return { device: route.device, hasGateway: !isDirect(route), isHostRoute };

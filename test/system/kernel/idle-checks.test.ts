@@ -1,0 +1,128 @@
+/** What a drift check reads while nothing changes, and that it still finds every change. */
+import type { ChildProcess } from "node:child_process";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import type { Socket } from "node:net";
+import type { NftablesGuestBackend } from "@ringwall/agent";
+import { inNetns } from "@ringwall/devenv";
+import { GUEST_TABLE, NO_DRIFT, regularChain, TableDriver } from "@ringwall/nftables";
+import { eventually } from "@ringwall/testkit";
+import fc from "fast-check";
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
+import { PORT_TABLE } from "../../../packages/agent/src/guests/ports/port-table.ts";
+import { NftLister } from "../../../packages/nftables/src/driver/nftables-lister.ts";
+import { GuestLab, guestBody } from "../../support/kernel/guest-lab.ts";
+import { enforced } from "../../support/kernel/policies.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+const HARMLESS = [
+  "add table inet other; delete table inet other",
+  `add chain ${GUEST_TABLE} other; delete chain ${GUEST_TABLE} other`,
+];
+const OPENING = `insert rule ${GUEST_TABLE} inbound accept`;
+const HARMFUL = [
+  OPENING,
+  `add element ${GUEST_TABLE} s0_hosts4 { 192.0.2.1 }`,
+  `flush map ${GUEST_TABLE} inbound4`,
+  `add chain ${GUEST_TABLE} sources { policy drop; }`,
+  `add table ${GUEST_TABLE} { flags dormant; }`,
+  `flush set ${PORT_TABLE} bound4`,
+  "flush ruleset",
+];
+
+kernelSuite("drift checks on an idle host", () => {
+  let lab: GuestLab;
+  const children: ChildProcess[] = [];
+  const record = (event: unknown) => children.push((event as { process: ChildProcess }).process);
+  const relays = (purpose: "list" | "monitor") =>
+    children.filter(({ spawnargs }) => spawnargs.includes("perl") && spawnargs.at(-1) === purpose);
+  const listedBytes = () =>
+    relays("list").reduce((sum, { stdout }) => sum + (stdout as Socket).bytesRead, 0);
+
+  beforeAll(async () => {
+    lab = await GuestLab.open("ic");
+    await lab.sh("node", "ip link delete cni0", "ip route add 10.9.0.0/24 dev routed1");
+    subscribe("child_process", record);
+  });
+
+  afterAll(async () => {
+    unsubscribe("child_process", record);
+    await lab?.[Symbol.asyncDispose]();
+  });
+
+  /** Starts a watching backend with routed guests, each of which has a policy of its own. */
+  async function start(guests: number): Promise<NftablesGuestBackend> {
+    const backend = lab.backend();
+    onTestFinished(() => backend.close());
+    backend.watch(() => undefined);
+    const bindings = Array.from({ length: guests }, (_, at) => {
+      const rules = guestBody(enforced([{ to: `tcp ${1000 + at}`, from: [`10.8.0.${at}/32`] }]));
+      return [`10.9.0.${at + 1}`, { workload: `guest-${at}`, rules }] as const;
+    });
+    await backend.install({
+      bindings: new Map(bindings),
+      bodies: [],
+      networks: [],
+      closesUnbound: false,
+    });
+    await becomeIdle(() => backend.repairDrift());
+    return backend;
+  }
+
+  async function becomeIdle(check: () => Promise<unknown>): Promise<void> {
+    await eventually("a check lists no table", async () => {
+      using listFull = vi.spyOn(NftLister.prototype, "listFull");
+      await check();
+      return listFull.mock.calls.length === 0;
+    });
+  }
+
+  it("reads the same bytes for 5 and 50 guests, also while other tables change", async () => {
+    const costOf = async (guests: number) => {
+      const backend = await start(guests);
+      const [bytes, started] = [listedBytes(), relays("list").length];
+      await lab.nft("node", "table inet busy { chain input { counter; }; }");
+      expect(await backend.repairDrift()).toEqual(NO_DRIFT);
+      backend.close();
+      return { bytes: listedBytes() - bytes, started: relays("list").length - started };
+    };
+    const few = await costOf(5);
+    expect(few.bytes).toBeLessThan(1000);
+    expect(await costOf(50)).toEqual({ bytes: few.bytes, started: 0 });
+  });
+
+  it("repairs each harmful edit at the very next check, in any order", async () => {
+    const backend = await start(2);
+    const seed = Date.now() | 0;
+    const edits = [...HARMLESS, ...HARMFUL];
+    const orders = fc.shuffledSubarray(edits, { minLength: edits.length });
+    for (const edit of fc.sample(orders, { seed, numRuns: 1 }).flat()) {
+      await lab.nft("node", edit);
+      const { repaired } = await backend.repairDrift();
+      expect(repaired > 0, `seed ${seed}: ${edit}`).toBe(HARMFUL.includes(edit));
+      await becomeIdle(() => backend.repairDrift());
+    }
+  });
+
+  it.each([
+    ["monitor", "SIGSTOP"],
+    ["monitor", "SIGKILL"],
+    ["list", "SIGKILL"],
+  ] as const)("repairs an edit after the %s relays got %s", async (purpose, signal) => {
+    const backend = await start(2);
+    for (const relay of relays(purpose)) relay.kill(signal);
+    await lab.nft("node", OPENING);
+    expect((await backend.repairDrift()).detail).toBe("chains or rules differ");
+  });
+
+  it("still lists an untouched table once in 121 checks", async () => {
+    const chains = [regularChain("empty", [])];
+    const table = { name: "inet quiet", chains, addressSets: [], dynamicSets: [] };
+    const driver = new TableDriver({ table: table.name, nft: inNetns(lab.netns("node"), ["nft"]) });
+    onTestFinished(driver.watch(() => undefined));
+    await driver.install(table);
+    await becomeIdle(() => driver.repair(table));
+    using listFull = vi.spyOn(driver.lister, "listFull");
+    for (let check = 0; check < 121; check += 1) await driver.repair(table);
+    expect(listFull).toHaveBeenCalledOnce();
+  });
+});

@@ -17,6 +17,7 @@ import { type Configuration, groupBy, POLICY_MODULE } from "@ringwall/policy";
 import {
   ALL_PARTITIONS,
   ConfigReader,
+  HEADER,
   partitionOf,
   RegistryFollower,
   type RegistryKey,
@@ -28,6 +29,7 @@ import type { RendererContext } from "./context.ts";
 import { Debounce } from "./debounce.ts";
 import { type RendererHistory, RenderGate } from "./held/render-gate.ts";
 import { OversizedWorkloads } from "./oversized/oversized-workloads.ts";
+import { EarlyMarks } from "./partition/early-marks.ts";
 import { EnforcementMarks } from "./partition/enforcement-marks.ts";
 import { Heads } from "./partition/heads.ts";
 import { PartitionWriter } from "./partition/partition-writer.ts";
@@ -60,6 +62,7 @@ export class RenderRun {
   readonly #content: ContentStore;
   readonly #heads = new Heads();
   readonly #marks = new EnforcementMarks();
+  readonly #earlyMarks: EarlyMarks;
   readonly #oversized: OversizedWorkloads;
   readonly #debounce: Debounce;
   readonly #throttle: Throttle;
@@ -81,6 +84,7 @@ export class RenderRun {
     this.#content = new ContentStore(context);
     this.#debounce = new Debounce(context.options.quietMs, context.options.windowMs);
     this.#throttle = new Throttle(context.options.restMs);
+    this.#earlyMarks = new EarlyMarks(context);
     const wake = () => context.tasks.signal(WAKE);
     this.#follower = new RegistryFollower(context, {
       apply: (record, key) => this.#handleRegistryRecord(record, key),
@@ -199,9 +203,13 @@ export class RenderRun {
     }
     if (this.#review(partition, id)) this.#writers[partition]?.wake();
     this.#addTrace(record);
+    const wasLastAwaited = this.#earlyMarks.settle(id);
+    const isTrusted = this.#gate.reason === undefined && this.#follower.isConsistent;
+    const added = isTrusted && this.#writers[partition]?.isOpen && this.#registry.getIfNew(id);
+    if (added) this.#earlyMarks.request(partition, added, record.headers[HEADER.trace]);
     // A revocation is stored as an expiry.
     this.#noteChange(moment().monotonicMs, this.#registry.get(id)?.presence === "expired");
-    if (this.#awaitingMarks.includes(partition)) this.#context.tasks.signal(WAKE);
+    if (wasLastAwaited || this.#awaitingMarks.includes(partition)) this.#context.tasks.signal(WAKE);
   }
 
   /** Returns a workload that was never readable, if rendering without it could lift a denial. */
@@ -224,6 +232,7 @@ export class RenderRun {
     const first = this.#debounce.waitMs(nowMs) === undefined;
     this.#debounce.note(nowMs);
     this.#isUrgent ||= isUrgent;
+    if (isUrgent) this.#earlyMarks.suspend();
     if ((first || isUrgent) && this.#current) this.#context.tasks.signal(WAKE);
   }
 
@@ -238,6 +247,7 @@ export class RenderRun {
     this.#addTrace(record);
     this.#debounce.note(moment().monotonicMs);
     this.#isUrgent = true;
+    this.#earlyMarks.suspend();
     this.#tree.refresh();
     tasks.signal(WAKE);
   }
@@ -275,7 +285,8 @@ export class RenderRun {
       } else if (this.#cluster.shouldWait(this.#tree.configuration, moment().monotonicMs)) {
         yield* pause(options.quietMs);
       } else {
-        yield* this.#flush();
+        const marksMs = restMs > 0 ? 0 : this.#earlyMarks.waitMs(moment().monotonicMs);
+        yield* marksMs > 0 ? waitForSignal(WAKE, marksMs) : this.#flush();
       }
     }
   }
@@ -311,6 +322,8 @@ export class RenderRun {
     const { monotonicMs: beganMs } = moment();
     const joined = this.#traces.take();
     const withInstances = this.#registry.takeInstanceChanges();
+    this.#registry.beginRender();
+    this.#earlyMarks.reset();
     this.#debounce.close(beganMs);
     // A render that interrupts a rest to read marks also takes in new workloads. Their marks must
     // not interrupt it again, or a steady flow of new pods would prevent every rest.
@@ -345,6 +358,7 @@ export class RenderRun {
       for (const id of ids) this.#review(partition, id);
     }
     for (const id of weakened.keys()) this.#review(partitionOf(id), id);
+    if (!this.#isUrgent) this.#earlyMarks.resume(configuration, inputs);
     this.#throttle.charge(this.#engine.width, beganMs);
     this.#awaitingMarks = mayAwaitMarks.filter(
       (partition) => this.#marks.hasPending(partition) || this.#hasNewMark(partition),

@@ -8,7 +8,7 @@ import {
 } from "@ringwall/agent";
 import { MemoryBackend, MemoryGuestStore, MemoryStore } from "@ringwall/agent/testing";
 import { connectBus } from "@ringwall/bus";
-import { names } from "@ringwall/streams";
+import { firstIndex, names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
 import {
   EnforcementMode,
@@ -41,8 +41,8 @@ class WatchedStore extends MemoryGuestStore {
 
   reach(expectation: Expectation): Promise<number> {
     return new Promise((resolve) => {
-      this.#waiting.set(expectation, resolve);
-      this.#check();
+      if (this.#meets(expectation)) resolve(unixMs());
+      else this.#waiting.set(expectation, resolve);
     });
   }
 
@@ -56,7 +56,7 @@ class WatchedStore extends MemoryGuestStore {
 
   #meets({ idPrefix, count, admits }: Expectation): boolean {
     const matches = ({ peerCidrs, ports }: ResolvedRule) =>
-      ports[0]?.start === admits?.port && (!admits?.peer || peerCidrs.includes(admits.peer));
+      ports[0]?.start === admits?.port && (!admits?.peer || hasPeer(peerCidrs, admits.peer));
     let found = 0;
     for (const [id, { body }] of this.#guests) {
       if (!id.startsWith(idPrefix)) continue;
@@ -133,6 +133,11 @@ const api: NodesApi = {
     return [...nodes.values()].reduce((sum, { store }) => sum + store.updates, 0);
   },
 };
+
+/** A linear search of DNS's peers for each waiting change would stall this process's agents. */
+function hasPeer(sorted: readonly string[], peer: string): boolean {
+  return sorted[firstIndex(sorted, (each) => each >= peer)] === peer;
+}
 
 /** Leaves out Kubernetes' default, which an isolated pod never reaches. */
 function inboundAllowRules({ inboundRules, orderedRules }: WorkloadPolicy): ResolvedRule[] {

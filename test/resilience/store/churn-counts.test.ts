@@ -103,25 +103,45 @@ describe.each([2_000, 8_000])("while the renderer rests from a set of %i peers",
     expect(renders).toHaveLength(3);
   });
 
-  // Each rest ends with one render, and one or two more that read the new pods' marks.
-  it.each([100, 10])(
-    "a new enforced pod every %i ms causes at most 40 renders in 10 s",
-    (everyMs) => {
-      const plane = start(peers, 2);
-      plane.commit([enforce("pod")]);
-      plane.bus.run(2_000);
-      plane.renders.length = 0;
-      const count = 10_000 / everyMs;
-      for (let n = 0; n < count; n++) {
-        plane.report(workload(`new-${n}`, "pod", newAddress(n)));
-        plane.bus.run(everyMs);
-      }
-      plane.bus.run(1_000 + PROMPT_MS);
-      expect(plane.renders.length).toBeLessThanOrEqual(40);
-      expect(plane.peersOf("dns-0")).toHaveLength(peers + count);
-      expect(plane.peersOf(`new-${count - 1}`)).toEqual([]);
-    },
-  );
+  it("a pod that is registered after a commit ends enforcement is not marked as enforced", () => {
+    const plane = start(peers, 2);
+    plane.commit([enforce("job")]);
+    churn(plane, 3);
+    plane.report(workload("early", "other"));
+    plane.commit([
+      document("inventory", "job", {
+        kind: "Inventory",
+        selector: { app: ["none"] },
+        mode: "enforced",
+      }),
+    ]);
+    plane.report(workload("late", "job"));
+    plane.bus.run(2_000);
+    const { workloads } = plane.call("workload.list", { filter: { ids: ["early", "late"] } });
+    expect(workloads.map(({ enforced }) => enforced)).toEqual([false, false]);
+  });
+
+  // At the highest rate, some pod's mark is always on its way, and takes a further render.
+  it.each([
+    [100, 12],
+    [73, 12],
+    [10, 12],
+    [2, 40],
+  ])("a new enforced pod every %i ms causes at most %i renders in 10 s", (everyMs, renders) => {
+    const plane = start(peers, 2);
+    plane.commit([enforce("pod")]);
+    plane.bus.run(2_000);
+    plane.renders.length = 0;
+    const count = Math.floor(10_000 / everyMs);
+    for (let n = 0; n < count; n++) {
+      plane.report(workload(`new-${n}`, "pod", newAddress(n)));
+      plane.bus.run(everyMs);
+    }
+    plane.bus.run(1_000 + PROMPT_MS);
+    expect(plane.renders.length).toBeLessThanOrEqual(renders);
+    expect(plane.peersOf("dns-0")).toHaveLength(peers + count);
+    expect(plane.peersOf(`new-${count - 1}`)).toEqual([]);
+  });
 });
 
 describe.each([2_000, 8_000])("CONTENT under the churn of a set of %i peers", (peers) => {

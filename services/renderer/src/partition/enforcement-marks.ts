@@ -6,7 +6,7 @@ import type { CommitPlace } from "@ringwall/wire";
 import type { RegistryFeed } from "../registry/registry-feed.ts";
 
 /** Maximum number of workloads per request. */
-const PER_REQUEST = 2_000;
+export const MARKS_PER_REQUEST = 2_000;
 
 interface PendingMarks {
   readonly marks: Set<string>;
@@ -50,9 +50,9 @@ export class EnforcementMarks {
     return marks.size + clears.size > 0;
   }
 
-  /** Returns up to `PER_REQUEST` workloads that must be marked before the partition emits. */
+  /** Returns up to `MARKS_PER_REQUEST` workloads that must be marked before the partition emits. */
   marks(partition: number): readonly string[] {
-    return [...this.#of(partition).marks].slice(0, PER_REQUEST);
+    return [...this.#of(partition).marks].slice(0, MARKS_PER_REQUEST);
   }
 
   /** Returns the next group of marks to clear, all weakened by one commit. Undefined if none. */
@@ -60,7 +60,7 @@ export class EnforcementMarks {
     const clears = [...this.#of(partition).clears];
     const at = clears[0]?.[1];
     const workloads = clears.filter(([, commit]) => commit === at).map(([id]) => id);
-    return at === undefined ? undefined : { workloads: workloads.slice(0, PER_REQUEST), at };
+    return at === undefined ? undefined : { workloads: workloads.slice(0, MARKS_PER_REQUEST), at };
   }
 
   #of(partition: number): PendingMarks {

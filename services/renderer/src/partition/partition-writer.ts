@@ -105,6 +105,11 @@ export class PartitionWriter {
     return this.#isDue ? undefined : this.#idlePosition?.inputs;
   }
 
+  /** True while this instance owns the partition. */
+  get isOpen(): boolean {
+    return this.#task !== undefined;
+  }
+
   get #isDue(): boolean {
     return this.#requestFullBatch || this.#moveInputs || this.#dirty.size > 0;
   }

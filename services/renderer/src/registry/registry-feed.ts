@@ -15,10 +15,12 @@ export class RegistryFeed {
   readonly #weakened = new Map<string, CommitPlace>();
   /** Workloads whose latest record is unreadable, each with its partition. */
   readonly #unreadable = new Map<string, number>();
-  /** By partition, the sequence of the newest record that added a mark. */
+  /** By partition, the sequence of the newest record that added a mark to a rendered workload. */
   readonly #markedAt = new Map<number, number>();
   /** Partitions in which the record of a workload with an instance has changed. */
   #withInstances = new Set<number>();
+  /** The workloads that have changed since the last render began: true for those that it lacks. */
+  readonly #isNew = new Map<string, boolean>();
 
   get size(): number {
     return this.#workloads.size;
@@ -26,6 +28,15 @@ export class RegistryFeed {
 
   get(id: string): WorkloadSpec | undefined {
     return this.#workloads.get(id);
+  }
+
+  /** Returns a workload that was registered after the last render began. */
+  getIfNew(id: string): WorkloadSpec | undefined {
+    return this.#isNew.get(id) === true ? this.get(id) : undefined;
+  }
+
+  beginRender(): void {
+    this.#isNew.clear();
   }
 
   /**
@@ -67,7 +78,7 @@ export class RegistryFeed {
     return this.#unreadable;
   }
 
-  /** Returns the REGISTRY sequence of the partition's newest `enforced` mark, or 0 if none. */
+  /** Returns the REGISTRY sequence of the newest mark that a render of the partition needs, or 0. */
   markedAt(partition: number): number {
     return this.#markedAt.get(partition) ?? 0;
   }
@@ -79,6 +90,8 @@ export class RegistryFeed {
     else this.#unreadable.delete(id);
     if (value !== "unreadable") this.#marks.delete(id);
     const known = this.#workloads.get(id);
+    const isNew = this.#isNew.get(id) ?? known === undefined;
+    this.#isNew.set(id, isNew);
     const workload = nextWorkload(known, value, (record) => {
       if (record.instance !== "") this.#withInstances.add(partition);
       if (record.enforced) this.#marks.set(id, record.enforcedAt);
@@ -89,7 +102,8 @@ export class RegistryFeed {
       this.#workloads.delete(id);
       return { kind: "removal", id };
     }
-    if (workload.enforced && !known?.enforced) this.#markedAt.set(partition, stored.sequence);
+    if (workload.enforced && !known?.enforced && !isNew)
+      this.#markedAt.set(partition, stored.sequence);
     this.#workloads.set(id, workload);
     return { kind: "workload", workload };
   }

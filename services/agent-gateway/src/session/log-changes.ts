@@ -107,7 +107,7 @@ export class LogChanges {
     }
     const affected = change.all
       ? [...table.sessions, ...guests.listed.values()]
-      : reconciler.blocked;
+      : reconciler.blockedIn(partition);
     for (const member of affected) {
       if (member.agent.partition === partition) queue.add(member);
     }

@@ -1,6 +1,6 @@
 import { childTrace } from "@ringwall/actor";
 import { schemaLevelOf } from "@ringwall/rendered";
-import { type CommitPosition, isStillEnforced } from "@ringwall/streams";
+import { ALL_PARTITIONS, type CommitPosition, isStillEnforced } from "@ringwall/streams";
 import { AgentState, EnforcementMode, StatusReason } from "@ringwall/wire";
 import type { Body } from "../content/body.ts";
 import type { BodyCache } from "../content/body-cache.ts";
@@ -58,7 +58,8 @@ export class Reconciler {
   readonly #deps: ReconcilerDeps;
   /** Members that are waiting for a body to load, by digest. */
   readonly #awaiting = new Map<string, Set<Member>>();
-  readonly #blocked = new Set<Member>();
+  /** By partition. */
+  readonly #blocked = ALL_PARTITIONS.map(() => new Set<Member>());
   readonly #deadline: ConfirmDeadline;
   /** Monotonic time at which each session was last asked to reconnect. */
   readonly #reconnectedMs = new WeakMap<Session, number>();
@@ -70,8 +71,12 @@ export class Reconciler {
   }
 
   /** Members that are waiting for an external change, or for a retry delay to pass. */
-  get blocked(): ReadonlySet<Member> {
-    return this.#blocked;
+  get blocked(): readonly Member[] {
+    return this.#blocked.flatMap((members) => [...members]);
+  }
+
+  blockedIn(partition: number): Iterable<Member> {
+    return this.#blocked[partition] ?? [];
   }
 
   /** True after `stop`. */
@@ -103,7 +108,7 @@ export class Reconciler {
 
   /** Forgets what a member is waiting for. Its pending pushes can still be acknowledged. */
   stopWaiting(member: Member): void {
-    this.#blocked.delete(member);
+    this.#blocked[member.agent.partition]?.delete(member);
     this.#deps.traces.unassign(member);
     for (const [digest, members] of this.#awaiting) {
       members.delete(member);
@@ -132,11 +137,11 @@ export class Reconciler {
     const { logs, traces, bodies, conflicts } = this.#deps;
     const { sync, status } = member;
     const decision = decideAction(member, logs);
-    this.#blocked.delete(member);
+    this.#blocked[member.agent.partition]?.delete(member);
     switch (decision.kind) {
       case "silent":
         if (sync.pending.length === 0 && decision.state !== AgentState.DEGRADED) {
-          this.#blocked.add(member);
+          this.#blocked[member.agent.partition]?.add(member);
         }
         status.setState(decision.state, decision.detail, decision.reason);
         return undefined;
@@ -235,7 +240,7 @@ export class Reconciler {
     if (body === undefined) {
       this.#await(member, head.digest);
     } else if (context.moment().monotonicMs < sync.retryAtMs) {
-      this.#blocked.add(member);
+      this.#blocked[member.agent.partition]?.add(member);
     } else if (sync.pending.length < window && !sync.isSending) {
       if (sync.refusals.get(head.digest) !== "tried") return { head, body, as };
       this.#forceReconnect(member);
@@ -321,7 +326,7 @@ export class Reconciler {
     const { monotonicMs } = context.moment();
     const link = member.link ?? member;
     member.sync.suspendUntil(monotonicMs + RECONNECT_DELAY_MS);
-    this.#blocked.add(member);
+    this.#blocked[member.agent.partition]?.add(member);
     const lastMs = this.#reconnectedMs.get(link) ?? Number.NEGATIVE_INFINITY;
     if (monotonicMs - lastMs < RECONNECT_DELAY_MS) return;
     this.#reconnectedMs.set(link, monotonicMs);
@@ -344,7 +349,7 @@ export class Reconciler {
 
   #block(member: Member, detail: string): void {
     member.status.setState(AgentState.PENDING, detail);
-    this.#blocked.add(member);
+    this.#blocked[member.agent.partition]?.add(member);
   }
 
   #await(member: Member, digest: string): void {

@@ -96,6 +96,7 @@ class Gateway implements ServiceReducer {
       onSilence: (host) => index.touchWithGuests(host),
       onOwnLogPage: (position) => pages.guestLog.noteStored(position),
       lost: () => pages.rewrite(),
+      servesGuest: (guest) => sessions.guests.get(guest) !== undefined,
     });
     const sessions = createSessions(context, logs, content, pages, others);
     const states = new DeliveryStates({ context, logs, others, heads, ...sessions });

@@ -104,6 +104,11 @@ export class StatusView {
     return Array.from(this.#pages.values(), ({ page }) => page);
   }
 
+  /** The workloads that have a row or a removal on a page. */
+  workloadsOn({ subject }: StoredStatusPage): readonly string[] {
+    return this.#pages.get(subject)?.workloads ?? [];
+  }
+
   #addPage(page: StoredStatusPage, read: StatusPage, former: FormerRows): void {
     for (const status of read.workloads) {
       const link = this.#holdLink(status, page, read.seenUnixMs);

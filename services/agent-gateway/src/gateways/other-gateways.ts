@@ -21,6 +21,9 @@ const NO_DIGESTS: readonly string[] = [];
 /** A gateway that writes nothing for this long is dead, and its pages are purged. */
 const DEAD_PAGE_MS = 24 * 3600 * 1000;
 
+/** After this much silence, a gateway's pages of guests go as soon as others have taken them over. */
+const REPLACED_PAGE_MS = 5 * 60_000;
+
 /** Added to the agents' silence timeout, because another gateway's page can be this stale. */
 const PAGE_SLACK_MS = 12_000;
 
@@ -43,6 +46,8 @@ interface OtherGatewaysEvents {
   readonly onListing: (guest: string) => void;
   /** Called when STATUS was recreated or rolled back, which loses this gateway's pages. */
   readonly lost: () => void;
+  /** True if the host of a guest has an open session on this gateway. */
+  readonly servesGuest: (guest: string) => boolean;
 }
 
 /** A workload's status on a newly read page, with its previous entry. */
@@ -191,19 +196,35 @@ export class OtherGateways {
     return { ...status, seenUnixMs: BigInt(link.seenUnixMs), flowsUntilUnixS };
   }
 
-  /** Purges the pages of long-dead gateways from STATUS. */
+  /** Purges dead gateways' pages. Each rollout would otherwise leave a copy of the fleet in memory. */
   #purgeDeadPages(): void {
     const { tasks, moment } = this.#context;
     const { pages } = this.#view;
-    const isRecent = (page: StoredStatusPage) =>
-      moment().monotonicMs - page.writtenMs <= DEAD_PAGE_MS;
-    const alive = new Set(pages.filter(isRecent).map(({ gateway }) => gateway));
+    const ageMs = (page: StoredStatusPage) => moment().monotonicMs - page.writtenMs;
+    const writersWithin = (limitMs: number) =>
+      new Set(pages.filter((page) => ageMs(page) <= limitMs).map(({ gateway }) => gateway));
+    const [alive, active] = [writersWithin(DEAD_PAGE_MS), writersWithin(REPLACED_PAGE_MS)];
     for (const page of pages) {
-      if (page.logPosition > 0 ? alive.has(page.gateway) : isRecent(page)) continue;
+      const isObsolete =
+        page.logPosition === 0
+          ? ageMs(page) > DEAD_PAGE_MS
+          : !alive.has(page.gateway) || (!active.has(page.gateway) && this.#isReplaced(page));
+      if (!isObsolete) continue;
       const purge = { payload: new Uint8Array(), headers: purgeHeaders(PURGE_MARKER_TTL) };
       // A failure is ignored: the next cleanup by any gateway tries again.
       tasks.start(attempt(append({ stream: "STATUS", subject: page.subject, ...purge })));
     }
+  }
+
+  /** True if each guest on a silent gateway's page is served by another gateway, or is gone. */
+  #isReplaced(page: StoredStatusPage): boolean {
+    const { loading, held, registry } = this.#logs;
+    const isGone = (guest: string) => loading === "" && held === "" && !registry.has(guest);
+    return this.#view
+      .workloadsOn(page)
+      .every(
+        (guest) => this.#events.servesGuest(guest) || this.isConnected(guest) || isGone(guest),
+      );
   }
 
   #setListings(host: string, listings: WorkloadStatus["foreignGuests"]): void {

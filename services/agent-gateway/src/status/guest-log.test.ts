@@ -170,6 +170,26 @@ describe("the guest log", () => {
     expect(offline.map(({ workload }) => workload)).toEqual(guestsOf("n0").sort());
   });
 
+  it("of a dead gateway is deleted where other gateways serve its guests, or they are gone", () => {
+    const pair = syncedFleet();
+    pair.both((scene) => scene.admit("stranded", { host: "n9" }));
+    const subjects = [
+      ["n0-pod-0", "n1-pod-0", "removed"],
+      ["n0-pod-1", "stranded"],
+    ].map((ids, at) => {
+      const subject = pair.scenes[0].bench.names.guestStatus("dead", at + 1);
+      const page = {
+        gateway: "dead",
+        workloads: ids.map((workload) => ({ workload, host: "n9" })),
+      };
+      pair.store(subject, toBinary(StatusPageSchema, create(StatusPageSchema, page)));
+      return subject;
+    });
+    pair.run(610);
+    expect(subjects.map((subject) => pair.stored.has(subject))).toEqual([false, true]);
+    expect(guestRows(pair.stored.values()).length).toBe(2 * GUESTS_PER_HOST + 2);
+  });
+
   it("does not let a guest that was not enforced converge when its host's agent stops", () => {
     const pair = syncedFleet();
     pair.scenes[0].ack({ problem: "no hook" }, "n0");

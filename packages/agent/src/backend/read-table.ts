@@ -28,7 +28,8 @@ export async function readCounters(
   }
   const newest = async (sets: DeniedSets) => {
     // nft 1.0 finds only the last set when one invocation names several.
-    const listed = await Promise.all(Object.values(sets).map((set) => lister.listElements(set)));
+    const listed: (readonly unknown[])[] = [];
+    for (const set of Object.values(sets)) listed.push(await lister.listElements(set));
     return readDenied(listed.flat()).slice(-WOULD_DROPS_LIMIT);
   };
   const hasOutbound = ruleset.dynamicSets.some(({ name }) => name === OUTBOUND_DENIED_SETS.ports4);

@@ -1,5 +1,5 @@
 import { copyInputs } from "@ringwall/streams";
-import type { GuestHead, GuestPush } from "@ringwall/wire";
+import type { GuestHead, GuestPush, Inputs } from "@ringwall/wire";
 import { digestToHex } from "../digest.ts";
 import { staleReason } from "../policy-position.ts";
 import { BodyAssembler } from "./body-assembler.ts";
@@ -31,8 +31,9 @@ export function acceptPush(
     // The registry may give a departed guest's addresses to another guest.
     if (record !== undefined) guests.set(workload, { ...record, addresses: [], isDeparted: true });
   }
+  const inputs = push.inputs.map(copyInputs);
   for (const head of push.heads) {
-    const record = acceptHead(guests.get(head.workload), head, push, assembler);
+    const record = acceptHead(guests.get(head.workload), head, inputs[head.inputsIndex], assembler);
     if (typeof record === "string") rejected.set(head.workload, record);
     else guests.set(head.workload, record);
   }
@@ -42,17 +43,16 @@ export function acceptPush(
 function acceptHead(
   have: GuestRecord | undefined,
   head: GuestHead,
-  push: GuestPush,
+  inputs: Inputs | undefined,
   assembler: BodyAssembler,
 ): GuestRecord | string {
   const { workload, epoch, version, instance, addresses } = head;
   if (workload === "") return "push names no guest";
   const digest = digestToHex(head.digest);
   if (digest === undefined) return `push has a digest of ${head.digest.length} bytes, expected 32`;
-  const position = { epoch, version, digest, inputs: copyInputs(push.inputs[head.inputsIndex]) };
-  const stale = have && staleReason(have, position);
+  const stale = have && staleReason(have, { epoch, version, digest, inputs });
   if (stale !== undefined) return stale;
   const body = assembler.body(digest);
   if (typeof body === "string") return body;
-  return { workload, ...position, body, instance, addresses, isDeparted: false };
+  return { workload, epoch, version, digest, inputs, body, instance, addresses, isDeparted: false };
 }

@@ -35,6 +35,8 @@ export interface PlaneOptions {
   readonly separate?: true | readonly ServiceName[];
   /** Instances of each separate service. Default: 1. */
   readonly instances?: number;
+  /** Another release's sources, which the first services run. `add` starts this release. */
+  readonly root?: string;
   readonly settings?: Readonly<Partial<Record<ProcessName, ProcessSettings>>>;
   /** A server that the caller stops. Default: a new one, which stops with the control plane. */
   readonly nats?: NatsServer;
@@ -78,7 +80,8 @@ export class ControlPlane implements AsyncDisposable {
     const { separate, instances = 1, workloads = [] } = options;
     const services = separate === true ? SERVICE_NAMES : (separate ?? ["control-plane" as const]);
     try {
-      for (const name of services) for (let n = 0; n < instances; n += 1) await plane.add(name);
+      for (const name of services)
+        for (let n = 0; n < instances; n += 1) await plane.#add(name, [], options.root);
       if (workloads.length > 0) await plane.#addAgents(workloads);
       await plane.answering();
       return plane;
@@ -89,7 +92,15 @@ export class ControlPlane implements AsyncDisposable {
   }
 
   /** Starts one more process, without waiting for it. */
-  async add(service: ProcessName, args: readonly string[] = []): Promise<ServiceProcess> {
+  add(service: ProcessName, args: readonly string[] = []): Promise<ServiceProcess> {
+    return this.#add(service, args);
+  }
+
+  async #add(
+    service: ProcessName,
+    args: readonly string[],
+    root?: string,
+  ): Promise<ServiceProcess> {
     const { environment, servicesUrl = this.#url, settings = {} } = this.#options;
     const own = settings[service] ?? {};
     const others = this.#processes.get(service) ?? [];
@@ -97,6 +108,7 @@ export class ControlPlane implements AsyncDisposable {
     const keys = service === "agent" ? "everything" : service === "control-plane" ? "" : service;
     const process = new ServiceProcess({
       ...own,
+      ...(root !== undefined && { root }),
       service,
       name,
       isInstance: true,

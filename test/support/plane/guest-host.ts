@@ -14,6 +14,23 @@ import { type Bus, connectBus } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
 import type { WorkloadPolicy } from "@ringwall/wire";
+import type { GuestFlowSource } from "../../../packages/flow-recorder/src/guests/guest-flow-source.ts";
+
+const CURRENT_AGENT = {
+  AgentRuntime,
+  FileStore,
+  GuestFileStore,
+  MemoryBackend,
+  MemoryGuestBackend,
+  TableEnforcer,
+};
+
+interface StartOptions {
+  /** The classes of another release's agent. */
+  readonly release?: typeof CURRENT_AGENT;
+  /** Default: the guests' flows are not recorded. */
+  readonly flowSource?: GuestFlowSource;
+}
 
 interface MemoryGuests {
   readonly enforcer: TableEnforcer;
@@ -42,21 +59,25 @@ export class GuestHost implements AsyncDisposable {
   }
 
   /** Restores the stored policies, without connecting. */
-  async start(): Promise<void> {
+  async start({ release = CURRENT_AGENT, flowSource }: StartOptions = {}): Promise<void> {
     await this[Symbol.asyncDispose]();
-    const runtime = new AgentRuntime({
+    const runtime = new release.AgentRuntime({
       agentVersion: "test",
       subjects: (workload) => names().agent(AGENT_KEY, workload),
     });
-    const backend = new MemoryGuestBackend();
-    const enforcer = new TableEnforcer({ backend, source: "local" });
-    const guests = { backend, enforcer, store: new GuestFileStore(this.id, this.#directory) };
-    const store = new FileStore(this.id, this.#directory);
+    const backend = new release.MemoryGuestBackend();
+    const enforcer = new release.TableEnforcer({ backend, source: "local" });
+    const guests = {
+      backend,
+      enforcer,
+      store: new release.GuestFileStore(this.id, this.#directory),
+    };
+    const store = new release.FileStore(this.id, this.#directory);
     const agent = await runtime.add({
       workload: this.id,
       store,
-      backend: new MemoryBackend(),
-      guests,
+      backend: new release.MemoryBackend(),
+      guests: { ...guests, ...(flowSource && { flows: { source: flowSource, enforcer } }) },
     });
     this.#process = { runtime, agent, guests };
     await this.#bind(this.#running.keys());

@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
-import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, readdir, readFile, symlink } from "node:fs/promises";
+import { existsSync, globSync } from "node:fs";
+import { mkdir, mkdtemp, readFile, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -8,19 +8,29 @@ import { promisify } from "node:util";
 import { ROOT } from "../../../support/plane/paths.ts";
 
 /** Unpacks a release's agent into a new temporary directory and links its dependencies. */
-export async function unpackRelease(release: "c95794e" | "0ebe184" = "c95794e"): Promise<string> {
-  const archive = fileURLToPath(new URL(`${release}.tar.gz`, import.meta.url));
+export function unpackRelease(release: "c95794e" | "0ebe184" = "c95794e"): Promise<string> {
+  return unpack([release]);
+}
+
+/** Unpacks the agent and the services of `0ebe184` into a new temporary directory. */
+export function unpackServices(): Promise<string> {
+  return unpack(["0ebe184", "0ebe184-services"]);
+}
+
+async function unpack(archives: readonly string[]): Promise<string> {
   const root = await mkdtemp(join(tmpdir(), "ringwall-released-"));
-  await promisify(execFile)("tar", ["-xzf", archive, "-C", root]);
+  for (const name of archives) {
+    const archive = fileURLToPath(new URL(`${name}.tar.gz`, import.meta.url));
+    await promisify(execFile)("tar", ["-xzf", archive, "-C", root]);
+  }
   const links = new Map<string, string>();
-  for (const name of await readdir(join(root, "packages"))) {
-    const folder = join(root, "packages", name);
-    links.set(`@ringwall/${name}`, folder);
-    const manifest: { dependencies?: Record<string, string> } = JSON.parse(
+  for (const folder of packageFolders(root)) {
+    const manifest: { name: string; dependencies?: Record<string, string> } = JSON.parse(
       await readFile(join(folder, "package.json"), "utf8"),
     );
+    links.set(manifest.name, folder);
     for (const dependency of Object.keys(manifest.dependencies ?? {})) {
-      if (!dependency.startsWith("@ringwall/")) links.set(dependency, await installed(dependency));
+      if (!dependency.startsWith("@ringwall/")) links.set(dependency, installed(dependency));
     }
   }
   for (const [name, target] of links) {
@@ -31,10 +41,14 @@ export async function unpackRelease(release: "c95794e" | "0ebe184" = "c95794e"):
   return root;
 }
 
-async function installed(dependency: string): Promise<string> {
-  const found = (await readdir(join(ROOT, "packages")))
-    .map((name) => join(ROOT, "packages", name, "node_modules", dependency))
+function packageFolders(root: string): string[] {
+  return globSync("{packages,services}/*", { cwd: root }).map((folder) => join(root, folder));
+}
+
+function installed(dependency: string): string {
+  const found = packageFolders(ROOT)
+    .map((folder) => join(folder, "node_modules", dependency))
     .find((folder) => existsSync(folder));
-  if (found === undefined) throw new Error(`the released agent needs ${dependency}; install it`);
+  if (found === undefined) throw new Error(`the release needs ${dependency}; install it`);
   return found;
 }

@@ -12,7 +12,8 @@
  *
  * PEER_N sets the number of guests (default 1,000), PEER_HOSTS that of hosts (default 10, at most
  * 20), and PEER_CHANGES the changes. PEER_OVN=0 leaves out OVN. RINGWALL_BENCH_SYNCED=1 makes NATS
- * sync every write, and RINGWALL_BENCH_PROFILE names a directory for profiles of the warm rounds.
+ * sync every write, and RINGWALL_BENCH_PROFILE names a directory for profiles of the warm rounds,
+ * whose figures then include the profiler.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

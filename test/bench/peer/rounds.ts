@@ -12,7 +12,9 @@ import { startRingwall } from "./ringwall.ts";
 const ROUNDS = Number(process.env.PEER_ROUNDS ?? 9);
 const WARM_UP_ROUNDS = Number(process.env.PEER_WARM_UP ?? 30);
 const NAMES = (process.env.PEER_CHANGES ?? "noop,peer20,peer1000,move,all").split(",");
-/** The pause before measurements, in which the work of the previous phase ends. */
+/** Lets the agents finish their first drift check, which is part of their start. */
+const START_MS = 35_000;
+/** Lets the work of the warm-up end. */
 const REST_MS = 3000;
 
 /** The rounds of one change. */
@@ -33,7 +35,7 @@ const systems = [await startRingwall(ring, process.argv.slice(2), directory, cle
 if (IS_WITH_OVN) systems.push(await startOvn(ring, join(directory, "ovn"), cleanup));
 const meter = new Meter(systems);
 
-await setTimeout(REST_MS);
+await setTimeout(START_MS);
 await meter.measureIdle();
 for (const series of allSeries) await measure(series, "cold");
 for (let round = 0; round < WARM_UP_ROUNDS; round += 1) {

@@ -265,10 +265,12 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
       const world = new World(seed, 2);
       world.change({ confirmWithinMs: 10_000n });
       const [first, second] = world.keepers;
+      // A keeper reads its wall clock when it first sees the commit, which can be after the answer.
+      world.bus.run(100);
       for (const keeper of world.keepers) {
         keeper.clockSkewMs = seed % 2 === 0 ? -3_600_000 : 3_600_000;
       }
-      world.bus.run(5_000);
+      world.bus.run(4_900);
       expect(world.takenBack()).toBe(0);
       world.bus.setFaults(FAULTS);
       world.bus.run(4_900);

@@ -36,8 +36,8 @@ import { PartitionWriter } from "./partition/partition-writer.ts";
 import { UnchangedWriter } from "./partition/unchanged-writer.ts";
 import { ClusterInput } from "./registry/cluster-input.ts";
 import { RegistryFeed } from "./registry/registry-feed.ts";
+import { RenderPace } from "./render-pace.ts";
 import { renderSummary } from "./render-summary.ts";
-import { Throttle } from "./throttle.ts";
 
 const WAKE = "wake";
 
@@ -65,11 +65,7 @@ export class RenderRun {
   readonly #earlyMarks: EarlyMarks;
   readonly #oversized: OversizedWorkloads;
   readonly #debounce: Debounce;
-  readonly #throttle: Throttle;
-  /** True if a change that skips the throttle is not rendered yet. */
-  #isUrgent = false;
-  /** Partitions that cannot emit a render until a further one has read their `enforced` marks. */
-  #awaitingMarks: readonly number[] = [];
+  readonly #pace: RenderPace;
   readonly #writers: readonly PartitionWriter[];
   readonly #unchanged: UnchangedWriter;
   #applied: Configuration | undefined;
@@ -83,7 +79,11 @@ export class RenderRun {
     this.#cluster = new ClusterInput(context.names);
     this.#content = new ContentStore(context);
     this.#debounce = new Debounce(context.options.quietMs, context.options.windowMs);
-    this.#throttle = new Throttle(context.options.restMs);
+    this.#pace = new RenderPace(context.options.restMs, {
+      isPending: (partition) => this.#marks.hasPending(partition),
+      isUnread: (partition) =>
+        this.#registry.markedAt(partition) > Number(this.inputs?.registryRevision ?? 0n),
+    });
     this.#earlyMarks = new EarlyMarks(context);
     const wake = () => context.tasks.signal(WAKE);
     this.#follower = new RegistryFollower(context, {
@@ -209,7 +209,7 @@ export class RenderRun {
     if (added) this.#earlyMarks.request(partition, added, record.headers[HEADER.trace]);
     // A revocation is stored as an expiry.
     this.#noteChange(moment().monotonicMs, this.#registry.get(id)?.presence === "expired");
-    if (wasLastAwaited || this.#awaitingMarks.includes(partition)) this.#context.tasks.signal(WAKE);
+    if (wasLastAwaited || this.#pace.awaitsMarks(partition)) this.#context.tasks.signal(WAKE);
   }
 
   /** Returns a workload that was never readable, if rendering without it could lift a denial. */
@@ -231,9 +231,13 @@ export class RenderRun {
   #noteChange(nowMs: number, isUrgent = false): void {
     const first = this.#debounce.waitMs(nowMs) === undefined;
     this.#debounce.note(nowMs);
-    this.#isUrgent ||= isUrgent;
-    if (isUrgent) this.#earlyMarks.suspend();
+    if (isUrgent) this.#noteUrgent();
     if ((first || isUrgent) && this.#current) this.#context.tasks.signal(WAKE);
+  }
+
+  #noteUrgent(): void {
+    this.#pace.noteUrgent();
+    this.#earlyMarks.suspend();
   }
 
   /** Adds a record's trace, starting from its store time so that spans leave no gap. */
@@ -246,8 +250,7 @@ export class RenderRun {
     const { tasks, moment } = this.#context;
     this.#addTrace(record);
     this.#debounce.note(moment().monotonicMs);
-    this.#isUrgent = true;
-    this.#earlyMarks.suspend();
+    this.#noteUrgent();
     this.#tree.refresh();
     tasks.signal(WAKE);
   }
@@ -273,12 +276,12 @@ export class RenderRun {
       }
       this.#reportReadiness();
       const waitMs = this.#debounce.waitMs(moment().monotonicMs);
-      const restMs = this.#restMs();
+      const restMs = this.#pace.restMs(moment().monotonicMs);
       if (this.#gate.reason !== undefined) {
         yield* waitForSignal(WAKE, options.heldCheckMs);
       } else if (waitMs === undefined || !this.#follower.isConsistent) {
         yield* waitForSignal(WAKE, 60_000);
-      } else if (restMs > 0 && !this.#awaitingMarks.some((each) => this.#hasNewMark(each))) {
+      } else if (restMs > 0 && !this.#pace.hasAwaitedMark) {
         yield* waitForSignal(WAKE, restMs);
       } else if (waitMs > 0) {
         yield* pause(waitMs);
@@ -289,15 +292,6 @@ export class RenderRun {
         yield* marksMs > 0 ? waitForSignal(WAKE, marksMs) : this.#flush();
       }
     }
-  }
-
-  #restMs(): number {
-    return this.#isUrgent ? 0 : this.#throttle.waitMs(this.#context.moment().monotonicMs);
-  }
-
-  /** True if a partition has an `enforced` mark that the last render did not read. */
-  #hasNewMark(partition: number): boolean {
-    return this.#registry.markedAt(partition) > Number(this.#heads.inputs?.registryRevision ?? 0n);
   }
 
   /** Returns the current read position in CONFIG and REGISTRY. Undefined if there is no commit. */
@@ -325,10 +319,7 @@ export class RenderRun {
     this.#registry.beginRender();
     this.#earlyMarks.reset();
     this.#debounce.close(beganMs);
-    // A render that interrupts a rest to read marks also takes in new workloads. Their marks must
-    // not interrupt it again, or a steady flow of new pods would prevent every rest.
-    const mayAwaitMarks = this.#restMs() > 0 ? this.#awaitingMarks : ALL_PARTITIONS;
-    this.#isUrgent = false;
+    this.#pace.beginRender(beganMs);
     const weakened = this.#config.log.takeWeakened();
     for (const [id, commit] of weakened) {
       const change = this.#registry.weaken(id, commit);
@@ -358,11 +349,8 @@ export class RenderRun {
       for (const id of ids) this.#review(partition, id);
     }
     for (const id of weakened.keys()) this.#review(partitionOf(id), id);
-    if (!this.#isUrgent) this.#earlyMarks.resume(configuration, inputs);
-    this.#throttle.charge(this.#engine.width, beganMs);
-    this.#awaitingMarks = mayAwaitMarks.filter(
-      (partition) => this.#marks.hasPending(partition) || this.#hasNewMark(partition),
-    );
+    if (!this.#pace.isUrgent) this.#earlyMarks.resume(configuration, inputs);
+    this.#pace.endRender(this.#engine.width, beganMs);
     const trace = joined === undefined ? undefined : this.#span(joined, inputs, changed);
     for (const [partition, writer] of this.#writers.entries()) {
       const needsBatch = isAccepted || withInstances.has(partition);

@@ -68,7 +68,7 @@ export function digestOfManifest(manifest: BodyManifest): string {
 }
 
 /** Encodes a policy's BodyManifest into a pooled buffer, for brief use. Empty without a policy. */
-export function encodeManifest(policy: PolicyInput | undefined): Buffer {
+export function encodeManifest(policy: PolicyInput | undefined): Uint8Array {
   writer.reset();
   if (policy !== undefined) writeManifest(canonical(policy));
   return Buffer.from(writer.view());

@@ -14,7 +14,7 @@ export function writeManifestPatch(
   base: HeldBody | undefined,
   replacedSets: ReadonlyMap<string, string>,
 ): void {
-  const [before, after] = [encodeManifest(base?.policy), encodeManifest(body.policy)];
+  const [before, after] = [bytesOf(base), bytesOf(body)];
   writer.bytes(Buffer.from(base?.digest ?? "", "hex")).uint32(replacedSets.size);
   for (const [fromDigest, toDigest] of replacedSets) {
     const [from, to] = [Buffer.from(fromDigest, "hex"), Buffer.from(toDigest, "hex")];
@@ -35,7 +35,7 @@ export function readManifestPatch(
   reader: BinaryReader,
   bodies: ReadonlyMap<string, HeldBody>,
 ): Uint8Array {
-  const base = encodeManifest(bodies.get(toHex(reader.bytes()))?.policy);
+  const base = bytesOf(bodies.get(toHex(reader.bytes())));
   for (let left = reader.uint32(); left > 0; left -= 1) {
     replaceAll(base, reader.bytes(), reader.bytes());
   }
@@ -48,4 +48,9 @@ function replaceAll(bytes: Buffer, from: Uint8Array, to: Uint8Array): void {
   for (let at = bytes.indexOf(from); at >= 0; at = bytes.indexOf(from, at + to.length)) {
     bytes.set(to, at);
   }
+}
+
+function bytesOf(body: HeldBody | undefined): Buffer {
+  const { buffer, byteOffset, byteLength } = encodeManifest(body?.policy);
+  return Buffer.from(buffer, byteOffset, byteLength);
 }

@@ -28,7 +28,7 @@ COPY --from=bundle /src/dist /opt/ringwall
 COPY --from=bundle /src/LICENSE /opt/ringwall/LICENSE
 COPY deploy/entrypoint.mjs deploy/health.sh /opt/ringwall/
 USER 10001:10001
-# Limit V8's young generation, which otherwise grows for hours with no gain in speed: docs/sizing.md
+# Limit V8's young generation, which otherwise grows for hours with no gain in speed: docs/setup/sizing.md
 ENV NODE_ENV=production RINGWALL_HTTP_PORT=8080 NODE_OPTIONS=--max-semi-space-size=8
 EXPOSE 8080
 HEALTHCHECK --interval=5s --timeout=10s --start-period=180s --retries=6 \

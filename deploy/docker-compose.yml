@@ -1,4 +1,4 @@
-# A whole control plane, its console and four enforcing example hosts on one machine: docs/compose.md
+# A whole control plane, its console and four enforcing example hosts on one machine: docs/setup/compose.md
 # compose.yaml in the repository's root includes this file, so `docker compose up` works there.
 # The service `keys` creates all keys once, and each service mounts only its own. Ports are published on loopback.
 name: ringwall
@@ -97,7 +97,7 @@ services:
     <<: *service
     environment:
       <<: *environment
-      # Outside the store, so that a restore does not undo revocations: docs/backup.md
+      # Outside the store, so that a restore does not undo revocations: docs/operations/backup.md
       RINGWALL_REVOCATIONS_DIR: /var/lib/ringwall
     command: [registrar]
     volumes: ["registrar-keys:/run/ringwall/keys:ro", "revocations:/var/lib/ringwall"]
@@ -108,7 +108,7 @@ services:
       <<: *environment
       # docs/adr/0004-large-pages-for-the-renderer.md
       GLIBC_TUNABLES: glibc.malloc.hugetlb=1
-      # V8's default young generation is 16 times larger, and no faster: docs/sizing.md
+      # V8's default young generation is 16 times larger, and no faster: docs/setup/sizing.md
       NODE_OPTIONS: --max-semi-space-size=4
     command: [renderer]
     volumes: ["renderer-keys:/run/ringwall/keys:ro"]
@@ -117,7 +117,7 @@ services:
     <<: *service
     environment:
       <<: *environment
-      # The hosts that alerts may be posted to, and the files with secret URLs: docs/alerts.md
+      # The hosts that alerts may be posted to, and the files with secret URLs: docs/operations/alerts.md
       RINGWALL_ALERT_HOSTS: ${RINGWALL_ALERT_HOSTS:-}
       RINGWALL_ALERT_SECRETS_DIR: /run/ringwall/alert-secrets
     command: [version-keeper]
@@ -135,7 +135,7 @@ services:
     <<: *service
     environment:
       <<: *environment
-      # V8's default young generation is 4 times larger, and no faster: docs/sizing.md
+      # V8's default young generation is 4 times larger, and no faster: docs/setup/sizing.md
       NODE_OPTIONS: --max-semi-space-size=16
     command: [flow-keeper]
     volumes: ["flow-keeper-keys:/run/ringwall/keys:ro"]
@@ -240,7 +240,7 @@ services:
     tmpfs: [/tmp]
     volumes: [*example, "admin-keys:/run/ringwall/keys:ro", "${RINGWALL_WORK_DIR:-..}:/work"]
 
-  # OTEL_SDK_DISABLED=false docker compose --profile observe up: docs/tracing.md
+  # OTEL_SDK_DISABLED=false docker compose --profile observe up: docs/operations/tracing.md
   collector:
     image: otel/opentelemetry-collector-contrib:0.140.0
     profiles: [observe]

@@ -30,7 +30,7 @@ const REQUIRE =
   'import{createRequire}from"node:module";const require=createRequire(import.meta.url);';
 /**
  * The renderer's environment in deploy/. See docs/adr/0004-large-pages-for-the-renderer.md and
- * docs/sizing.md.
+ * docs/setup/sizing.md.
  */
 const ENVIRONMENT = {
   GLIBC_TUNABLES: "glibc.malloc.hugetlb=1",

@@ -8,7 +8,7 @@ environment: prod
 
 setup:
   # Run a Job that creates the keys and the join token, and follows the cluster's NetworkPolicies.
-  # If false, you create them: see docs/kubernetes-install.md.
+  # If false, you create them: see docs/kubernetes/install.md.
   enabled: false
   # The mode of all pods in a new installation: visibility, simulation or enforced.
   # An upgrade never changes the mode.
@@ -33,7 +33,7 @@ image:
 storageClass: ""
 
 # The key of a taint that new nodes register with, such as ringwall.io/agent-not-ready. Ringwall
-# removes it once the node enforces: see docs/kubernetes-nodes.md.
+# removes it once the node enforces: see docs/kubernetes/nodes.md.
 startupTaint: ""
 
 nats:
@@ -52,7 +52,7 @@ revocations:
   # Keep the revocation journal on a PersistentVolume. If false, it lasts as long as its pod.
   persistent: true
 
-# See docs/alerts.md.
+# See docs/operations/alerts.md.
 alerts:
   # The hosts that alerts may be posted to, as HOST or HOST:PORT.
   hosts: []
@@ -95,12 +95,12 @@ agent:
   env: {}
   nodeSelector: {}
   # The limit fits the default budgets for network policies. If you change it, set
-  # RINGWALL_NODE_BUDGET_MIB and RINGWALL_NAMESPACE_BUDGET_MIB in controlPlane.env: see docs/sizing.md.
+  # RINGWALL_NODE_BUDGET_MIB and RINGWALL_NAMESPACE_BUDGET_MIB in controlPlane.env: see docs/setup/sizing.md.
   resources:
     requests: { cpu: 20m, memory: 160Mi }
     limits: { memory: 512Mi }
 
-# A web console with sign-in. docs/shared-console.md lists the Secrets that it needs.
+# A web console with sign-in. docs/operations/shared-console.md lists the Secrets that it needs.
 console:
   enabled: false
   # The console's address in browsers, such as https://console.example.com.

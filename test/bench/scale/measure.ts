@@ -11,7 +11,7 @@ import type { Settings } from "./settings.ts";
 /** The JetStream settings of deploy/nats/nats.conf. */
 const JETSTREAM = "sync_interval: always\nmax_memory_store: 256MB\nmax_file_store: 8GB";
 
-/** The Node settings of docs/sizing.md. */
+/** The Node settings of docs/setup/sizing.md. */
 const SETTINGS = {
   registrar: { nodeArgs: ["--max-semi-space-size=8"] },
   renderer: {

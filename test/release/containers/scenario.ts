@@ -45,7 +45,7 @@ const CHANGED_CONNECTIONS: readonly Connection[] = [
   ["api-1", "db-1", 5432, "dropped"],
 ];
 
-/** Follows the README, docs/compose.md and docs/tracing.md. Each part builds on the one before. */
+/** Follows the README, docs/setup/compose.md and docs/operations/tracing.md. Each part builds on the one before. */
 export async function runScenario(deps: ScenarioDeps): Promise<void> {
   if (!(await checkFirstStart(deps))) return;
   await checkExamples(deps);

@@ -10,11 +10,11 @@ export const FILES_WITH_RECEIVER = "compose.yaml:test/release/containers/tracing
 
 const EXPORT_TIMEOUT_MS = 60_000;
 
-/** Waits until the receiver has printed metrics, and the spans that the table in docs/tracing.md lists. */
+/** Waits until the receiver has printed metrics, and the spans that the table in docs/operations/tracing.md lists. */
 export async function expectDocumentedTrace(up: Terminal): Promise<void> {
-  const rows = readPage("docs/tracing.md").matchAll(/^\| (.+?) \| (ringwall-\S+) \|/gm);
+  const rows = readPage("docs/operations/tracing.md").matchAll(/^\| (.+?) \| (ringwall-\S+) \|/gm);
   const documented = Array.from(rows, ([, name, service]) => `${service}: ${name}`);
-  assert.notEqual(documented.length, 0, "docs/tracing.md lists no spans");
+  assert.notEqual(documented.length, 0, "docs/operations/tracing.md lists no spans");
   for (const workload of ["bastion-1", "db-1"]) {
     await eventually(
       `the trace from the CLI to ${workload}`,

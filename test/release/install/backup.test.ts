@@ -55,88 +55,93 @@ async function expectRestore(disaster?: () => Promise<void>): Promise<void> {
 }
 
 // Each test continues from the state that the one before it left.
-describe.skipIf(missingPrerequisites().length > 0)("docs/backup.md, pasted into a shell", () => {
-  beforeAll(async () => {
-    site = await Site.start();
-    server = site.server;
-    await site.install();
-    await site.handOverToken();
-    await site.host.run(documented("install=join"));
-    await server.run(documented("install=policy"));
-    await server.run(documented("install=enforce"));
-    await server.run(`mkdir '${VARIABLES.BACKUP}'`);
-  });
+describe.skipIf(missingPrerequisites().length > 0)(
+  "docs/operations/backup.md, pasted into a shell",
+  () => {
+    beforeAll(async () => {
+      site = await Site.start();
+      server = site.server;
+      await site.install();
+      await site.handOverToken();
+      await site.host.run(documented("install=join"));
+      await server.run(documented("install=policy"));
+      await server.run(documented("install=enforce"));
+      await server.run(`mkdir '${VARIABLES.BACKUP}'`);
+    });
 
-  afterAll(() => site?.[Symbol.asyncDispose]());
+    afterAll(() => site?.[Symbol.asyncDispose]());
 
-  it("stops NATS for a backup that only root can read", async () => {
-    const before = await server.run(FINGERPRINT);
-    await paste("backup");
-    expect(await server.run(FINGERPRINT)).not.toBe(before);
-    expect(await server.run(`systemctl is-active ringwall-nats; stat -c %a ${ARCHIVE}`)).toBe(
-      "active\n600\n",
-    );
-  });
+    it("stops NATS for a backup that only root can read", async () => {
+      const before = await server.run(FINGERPRINT);
+      await paste("backup");
+      expect(await server.run(FINGERPRINT)).not.toBe(before);
+      expect(await server.run(`systemctl is-active ringwall-nats; stat -c %a ${ARCHIVE}`)).toBe(
+        "active\n600\n",
+      );
+    });
 
-  it("keeps the previous backup and starts NATS again if the disk is full", async () => {
-    await server.run(
-      "mkdir /mnt/full; mount -t tmpfs -o size=8k tmpfs /mnt/full; echo old >/mnt/full/ringwall.tar",
-    );
-    await expect(paste("backup", { BACKUP: "/mnt/full" })).rejects.toThrow("tar: ringwall.tar");
-    expect(await server.run("systemctl is-active ringwall-nats; cat /mnt/full/ringwall.tar")).toBe(
-      "active\nold\n",
-    );
-  });
+    it("keeps the previous backup and starts NATS again if the disk is full", async () => {
+      await server.run(
+        "mkdir /mnt/full; mount -t tmpfs -o size=8k tmpfs /mnt/full; echo old >/mnt/full/ringwall.tar",
+      );
+      await expect(paste("backup", { BACKUP: "/mnt/full" })).rejects.toThrow("tar: ringwall.tar");
+      expect(
+        await server.run("systemctl is-active ringwall-nats; cat /mnt/full/ringwall.tar"),
+      ).toBe("active\nold\n");
+    });
 
-  it("changes nothing if the backup is not named, is missing or is cut short", async () => {
-    await expectHarmlessFailure("backup", "BACKUP: parameter", "");
-    await expectHarmlessFailure("restore", "BACKUP: parameter", "");
-    await expectHarmlessFailure("restore", "No such file", "/root/missing");
-    // tar accepts an archive that ends between two entries.
-    await server.run(`mkdir short; head -c 1024 ${ARCHIVE} >short/ringwall.tar`);
-    await expectHarmlessFailure("restore", "differ", "/root/short");
-  });
+    it("changes nothing if the backup is not named, is missing or is cut short", async () => {
+      await expectHarmlessFailure("backup", "BACKUP: parameter", "");
+      await expectHarmlessFailure("restore", "BACKUP: parameter", "");
+      await expectHarmlessFailure("restore", "No such file", "/root/missing");
+      // tar accepts an archive that ends between two entries.
+      await server.run(`mkdir short; head -c 1024 ${ARCHIVE} >short/ringwall.tar`);
+      await expectHarmlessFailure("restore", "differ", "/root/short");
+    });
 
-  it("changes nothing if NATS does not stop", async () => {
-    await server.waitFor("ringwall doctor");
-    const folder = "/run/systemd/system/ringwall-nats.service.d";
-    await server.run(`mkdir ${folder}; printf '[Unit]\\nRefuseManualStop=yes' >${folder}/test.conf
+    it("changes nothing if NATS does not stop", async () => {
+      await server.waitFor("ringwall doctor");
+      const folder = "/run/systemd/system/ringwall-nats.service.d";
+      await server.run(`mkdir ${folder}; printf '[Unit]\\nRefuseManualStop=yes' >${folder}/test.conf
       systemctl daemon-reload`);
-    for (const name of ["backup", "restore", "empty"])
-      await expectHarmlessFailure(name, "Failed to stop");
-    await server.run(`rm -r ${folder}; systemctl daemon-reload; systemctl start ${UNITS}`);
-  });
+      for (const name of ["backup", "restore", "empty"])
+        await expectHarmlessFailure(name, "Failed to stop");
+      await server.run(`rm -r ${folder}; systemctl daemon-reload; systemctl start ${UNITS}`);
+    });
 
-  it("restores files of another owner, holds the newer host, and keeps the replaced store", async () => {
-    // A dynamic user's id can differ between machines, and between starts.
-    await server.run(
-      `mkdir copy; tar -C copy -xf ${ARCHIVE}; tar -C copy --owner=12345 -cf ${ARCHIVE} .`,
-    );
-    await expectRestore();
-    await server.run(`test -d ${STORE}/jetstream.~1~/*/streams/rw-CONFIG`);
-  });
+    it("restores files of another owner, holds the newer host, and keeps the replaced store", async () => {
+      // A dynamic user's id can differ between machines, and between starts.
+      await server.run(
+        `mkdir copy; tar -C copy -xf ${ARCHIVE}; tar -C copy --owner=12345 -cf ${ARCHIVE} .`,
+      );
+      await expectRestore();
+      await server.run(`test -d ${STORE}/jetstream.~1~/*/streams/rw-CONFIG`);
+    });
 
-  if (IS_FULL_TIER) {
-    it("restores onto a server that has only the package and /etc/ringwall-server", () =>
-      expectRestore(async () => {
-        await server.run(`systemctl disable --now ${UNITS}; rm -r /var/lib/{,private/}ringwall-*`);
-        await server.run(documented("install=start"));
-        await untilListed("web-1 .*HELD");
-      }));
-  }
+    if (IS_FULL_TIER) {
+      it("restores onto a server that has only the package and /etc/ringwall-server", () =>
+        expectRestore(async () => {
+          await server.run(
+            `systemctl disable --now ${UNITS}; rm -r /var/lib/{,private/}ringwall-*`,
+          );
+          await server.run(documented("install=start"));
+          await untilListed("web-1 .*HELD");
+        }));
+    }
 
-  it("rebuilds an emptied store from the tree while the host keeps enforcing", async () => {
-    await paste("empty");
-    await server.run(`test -d ${STORE}/jetstream.damaged/*/streams/rw-CONFIG`);
-    await server.waitFor("ringwall keys apply /etc/ringwall-server/keys");
-    await untilListed("web-1 .*HELD");
-    await paste("accept-empty");
-    await paste("admit", { KEY: (await untilListed("U[A-Z2-7]{55}")).trim() });
-    await untilListed(HOST);
-    await site.expectEnforced();
-    await editTree(443, DENIED_PORT);
-    await paste("rebuild");
-    await site.expectOpen(DENIED_PORT);
-    await untilListed("web-1 .*enforced .*SYNCED");
-  });
-});
+    it("rebuilds an emptied store from the tree while the host keeps enforcing", async () => {
+      await paste("empty");
+      await server.run(`test -d ${STORE}/jetstream.damaged/*/streams/rw-CONFIG`);
+      await server.waitFor("ringwall keys apply /etc/ringwall-server/keys");
+      await untilListed("web-1 .*HELD");
+      await paste("accept-empty");
+      await paste("admit", { KEY: (await untilListed("U[A-Z2-7]{55}")).trim() });
+      await untilListed(HOST);
+      await site.expectEnforced();
+      await editTree(443, DENIED_PORT);
+      await paste("rebuild");
+      await site.expectOpen(DENIED_PORT);
+      await untilListed("web-1 .*enforced .*SYNCED");
+    });
+  },
+);

@@ -23,9 +23,9 @@ async function expectAgentConnected(): Promise<void> {
   await site.expectEnforced();
 }
 
-it("docs/install.md states the versions that doctor checks", () => {
+it("docs/setup/install.md states the versions that doctor checks", () => {
   for (const [component, version] of Object.entries(OLDEST_SUPPORTED)) {
-    expect(readPage("docs/install.md")).toContain(`| ${component} | ${version} |`);
+    expect(readPage("docs/setup/install.md")).toContain(`| ${component} | ${version} |`);
   }
 });
 
@@ -38,13 +38,13 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
 
   afterAll(() => site?.[Symbol.asyncDispose]());
 
-  it("docs/install.md: the control plane starts and issues a join token", async () => {
+  it("docs/setup/install.md: the control plane starts and issues a join token", async () => {
     await site.install();
     await site.handOverToken();
     expect(await server.waitFor("ringwall doctor")).toMatch(/systemd +systemd \d+/);
   });
 
-  it("docs/install.md: a host joins, enforces and drops a real packet", async () => {
+  it("docs/setup/install.md: a host joins, enforces and drops a real packet", async () => {
     await host.run(documented("install=join"));
     await site.expectOpen(DENIED_PORT);
     await server.run(documented("install=policy"));
@@ -88,14 +88,14 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     expect(search.output).toBe("");
   });
 
-  it("docs/routes.md: an unprivileged resolver can read the names, also after a change", async () => {
+  it("docs/policies/routes.md: an unprivileged resolver can read the names, also after a change", async () => {
     // A name has an address only while its service has an endpoint.
     await server.run("ringwall workload admit web-1 --namespace shop");
     await host.run(`echo RINGWALL_SERVICES=shop/database,shop/cache >>/etc/ringwall/agent.env
       systemctl restart ringwall-agent`);
     await server.waitFor("ringwall get workloads web-1 --json | grep shop/cache");
     await host.run(documented("install=names"));
-    const file = /`hosts (\/[\w/.-]+)/.exec(readPage("docs/routes.md"))?.[1];
+    const file = /`hosts (\/[\w/.-]+)/.exec(readPage("docs/policies/routes.md"))?.[1];
     for (const name of ["database", "cache"]) {
       // Replaces the document that `ringwall label` and `ringwall mode` wrote.
       const inventory = `{ kind: Inventory, name: web-1, workload: web-1,
@@ -107,8 +107,8 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     expect(original.output).toContain("Permission denied");
   });
 
-  it("docs/alerts.md: the control plane reads a secret that is private to root", async () => {
-    const page = readPage("docs/alerts.md").replaceAll(/^ {3}/gm, "");
+  it("docs/operations/alerts.md: the control plane reads a secret that is private to root", async () => {
+    const page = readPage("docs/operations/alerts.md").replaceAll(/^ {3}/gm, "");
     const quoted = (pattern: RegExp) => pattern.exec(page)?.[1];
     const receiver = `http.createServer((_, response) => response.end()).listen(80, "127.0.0.1")`;
     await server.run(`
@@ -229,7 +229,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     await host.run("rm -r /var/lib/ringwall /var/lib/private/ringwall; nft flush ruleset");
   });
 
-  it("docs/install.md: the tarball installs and enforces", async () => {
+  it("docs/setup/install.md: the tarball installs and enforces", async () => {
     host.upload(releaseFile("*.tar.gz"));
     await host.run(documented("install=tarball"));
     await site.handOverToken();

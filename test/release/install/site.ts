@@ -28,7 +28,7 @@ export function releaseFile(pattern: string): string {
   return file;
 }
 
-/** The server and the host `web-1` of docs/install.md. */
+/** The server and the host `web-1` of docs/setup/install.md. */
 export class Site implements AsyncDisposable {
   readonly server: Machine;
   readonly host: Machine;

@@ -19,7 +19,7 @@ async function startMachine(name: string): Promise<Machine> {
   return machine;
 }
 
-// The first two servers are also the hosts of docs/import.md. Each test continues from the last.
+// The first two servers are also the hosts of docs/setup/import.md. Each test continues from the last.
 describe.skipIf(missingPrerequisites().length > 0)("three servers, managed over SSH", () => {
   beforeAll(async () => {
     admin = await startMachine("admin");
@@ -43,7 +43,7 @@ describe.skipIf(missingPrerequisites().length > 0)("three servers, managed over 
 
   afterAll(() => stack.disposeAsync());
 
-  it("docs/install.md: the cluster starts and issues a join token", async () => {
+  it("docs/setup/install.md: the cluster starts and issues a join token", async () => {
     await admin.run(documented("install=cluster-init", SERVERS));
     await admin.run(documented("install=cluster-copy", SERVERS));
     expect(await admin.waitFor(`${documented("install=token")}ringwall token list`)).toContain(
@@ -51,15 +51,15 @@ describe.skipIf(missingPrerequisites().length > 0)("three servers, managed over 
     );
   });
 
-  it("docs/import.md: all hosts join unattended", async () => {
-    const csv = /```csv\n([^`]*)/.exec(readPage("docs/import.md"))?.[1] ?? "";
+  it("docs/setup/import.md: all hosts join unattended", async () => {
+    const csv = /```csv\n([^`]*)/.exec(readPage("docs/setup/import.md"))?.[1] ?? "";
     writeFileSync(admin.path("root/hosts.csv"), csv);
     expect(await admin.run(documented("import=join"))).not.toContain("failed:");
     await admin.run(documented("install=policy"));
     await admin.waitFor("ringwall get workloads | grep '2 synced'");
   });
 
-  it("docs/backup.md: the cluster returns to copies that were taken one at a time", async () => {
+  it("docs/operations/backup.md: the cluster returns to copies that were taken one at a time", async () => {
     const commits = "ringwall history --json | jq -j '.commits | length'";
     const COMMITS = await admin.run(commits);
     for (const server of servers) {

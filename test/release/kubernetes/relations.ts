@@ -1,13 +1,13 @@
 import { isRecord } from "./check-object.ts";
 import { at, type Manifest, records } from "./manifests.ts";
 
-/** Secrets that the setup or the operator creates, as docs/kubernetes-install.md describes. */
+/** Secrets that the setup or the operator creates, as docs/kubernetes/install.md describes. */
 const OPERATORS_SECRETS: ReadonlySet<string> = new Set([
   ...["nats", "registrar", "renderer", "version-keeper", "agent-gateway", "flow-keeper"].map(
     (folder) => `ringwall-keys-${folder}`,
   ),
   "ringwall-join",
-  // See docs/shared-console.md.
+  // See docs/operations/shared-console.md.
   "ringwall-keys-console",
   "ringwall-console-oidc",
   "ringwall-console-tls",

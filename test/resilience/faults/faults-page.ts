@@ -10,7 +10,7 @@ export interface Row {
   readonly seen: ReadonlyMap<HostState, Seen>;
 }
 
-/** Generates docs/faults.md. Faults that were not run keep their row from `former`. */
+/** Generates docs/operations/faults.md. Faults that were not run keep their row from `former`. */
 export function faultsPage(rows: readonly Row[], former: string): string {
   const kept = former.split("\n");
   const lines = FAULTS.map((fault) => {

@@ -1,6 +1,6 @@
 /**
  * `.ci/run faults` injects one fault at a time into real hosts and a real control plane, and prints
- * whether denied traffic got through to each kind of host. With `--write` it updates docs/faults.md,
+ * whether denied traffic got through to each kind of host. With `--write` it updates docs/operations/faults.md,
  * keeping the rows of faults that were not run.
  * Exits with 1 if a denied packet got through or a change never took effect.
  */
@@ -16,7 +16,7 @@ import { GuardedEstate, HOST_STATES, type Probe } from "./guarded-estate.ts";
 import { PacketWatch } from "./packet-watch.ts";
 
 const USAGE = "usage: faults [--only TEXT]... [--write]\n";
-const PAGE = join(ROOT, "docs", "faults.md");
+const PAGE = join(ROOT, "docs", "operations", "faults.md");
 /** How long a fault lasts after the change is submitted, unless the change takes effect sooner. */
 const HOLD_MS = 10_000;
 /** Allowed before the change, denied after it. */

@@ -74,7 +74,7 @@ async function main(): Promise<number> {
 }
 
 async function run(soak: Soak): Promise<number> {
-  // Use the Node options of the container image. See docs/sizing.md.
+  // Use the Node options of the container image. See docs/setup/sizing.md.
   process.env.NODE_OPTIONS = "--max-semi-space-size=8";
   const profilePort = await freePort();
   const nats = await startNats({

@@ -29,7 +29,7 @@ it("the commands that init prints work on an empty control plane, and pull chang
   await plane.must([...plan, "--check"]);
 }, 180_000);
 
-it("the commands of docs/files.md start a repo as written", async () => {
+it("the commands of docs/policies/files.md start a repo as written", async () => {
   await using plane = await ControlPlane.start();
   const { text } = commandBlocks().find(({ name }) => name === "files=init");
   const options = { cwd: plane.directory, env: await shellEnvironment(plane) };

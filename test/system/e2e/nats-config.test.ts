@@ -19,7 +19,7 @@ const STANDALONE_USAGE = `# One NATS server for a Ringwall control plane. In the
 #   ringwall keys init keys --url nats://HOST:4222
 #   nats-server --config nats.conf
 #   ringwall serve --keys keys
-# \`ringwall server init\` writes all of this, with systemd units: docs/install.md.`;
+# \`ringwall server init\` writes all of this, with systemd units: docs/setup/install.md.`;
 
 it("deploy/nats/nats.conf is the generated configuration", async () => {
   const text = `${STANDALONE_USAGE}\n${GENERATED}\n${formatServerConfig(STANDALONE)}`;

@@ -13,10 +13,10 @@ export function loopbackAddress(): string {
   return `127.${randomInt(1, 255)}.${randomInt(1, 255)}.${randomInt(1, 255)}`;
 }
 
-/** Returns the block of docs/install.md that is marked `install=NAME`. */
+/** Returns the block of docs/setup/install.md that is marked `install=NAME`. */
 export function installBlock(name: string): string {
   const block = commandBlocks().find((each) => each.name === `install=${name}`);
-  if (block === undefined) throw new Error(`docs/install.md has no block install=${name}`);
+  if (block === undefined) throw new Error(`docs/setup/install.md has no block install=${name}`);
   return block.text;
 }
 

@@ -157,12 +157,12 @@ describe("the commands in the documentation", { timeout: 240_000 }, () => {
     },
   );
 
-  it("in docs/ci.md check a change without a control plane", async () => {
+  it("in docs/policies/ci.md check a change without a control plane", async () => {
     const page = "examples/shop/README.md";
-    const text = blocks.find((block) => block.page === "docs/ci.md")?.text ?? "";
+    const text = blocks.find((block) => block.page === "docs/policies/ci.md")?.text ?? "";
     expect(await checkout.run({ page, text })).toMatchObject({ code: 0 });
     await checkout.stop();
-    const jobs = [...readPage("docs/ci.md").matchAll(/^ +- run: (ringwall .*)$/gm)];
+    const jobs = [...readPage("docs/policies/ci.md").matchAll(/^ +- run: (ringwall .*)$/gm)];
     expect(jobs).toHaveLength(2);
     for (const [, text = ""] of jobs) {
       const { code, said } = await checkout.run({ page, text });

@@ -20,7 +20,7 @@ const HOST_COMMANDS = {
 };
 
 it.skipIf(lacksProgram("jq"))(
-  "imports a fleet and joins its hosts as docs/import.md describes",
+  "imports a fleet and joins its hosts as docs/setup/import.md describes",
   async () => {
     const plane = await ControlPlane.start();
     onTestFinished(() => plane[Symbol.asyncDispose](), DEADLINE_MS);
@@ -31,7 +31,7 @@ it.skipIf(lacksProgram("jq"))(
       onTestFinished(() => void agent.kill("SIGKILL"));
     };
     const apply = ["import", "csv", "-", "--apply"];
-    const csv = /```csv\n([^`]*)/.exec(readPage("docs/import.md"))?.[1] ?? "";
+    const csv = /```csv\n([^`]*)/.exec(readPage("docs/setup/import.md"))?.[1] ?? "";
     await writeFile(join(plane.directory, "hosts.csv"), csv);
 
     // A shared token, for a host whose labels come from a printed document.

@@ -1,6 +1,6 @@
 import { type Check, fail, ok, warn } from "./check.ts";
 
-/** The oldest versions that an enforcing agent supports. A test compares docs/install.md with them. */
+/** The oldest versions that an enforcing agent supports. A test compares docs/setup/install.md with them. */
 export const OLDEST_SUPPORTED = { kernel: "5.10", nft: "1.0.0", systemd: "244" } as const;
 
 type Component = keyof typeof OLDEST_SUPPORTED;

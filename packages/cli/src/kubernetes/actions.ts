@@ -127,7 +127,7 @@ export async function cleanNodes(
     // Helm 4 prints a hook's line breaks as escapes, so the nodes share one line.
     const nodes = unreached.map(({ node, reason }) => `${node} (${reason})`).join(", ");
     throw new OperatorError("not-converged", `${summary}, but not from ${nodes}`, {
-      hint: "new pods may have no network there; reboot these nodes, or repeat the cleanup as in docs/kubernetes-install.md",
+      hint: "new pods may have no network there; reboot these nodes, or repeat the cleanup as in docs/kubernetes/install.md",
       data: { cleaned, unreached },
     });
   }

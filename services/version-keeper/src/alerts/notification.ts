@@ -35,7 +35,7 @@ export interface Notification {
   readonly subjects: Subjects;
 }
 
-/** Returns a notification's id and the JSON body that docs/alerts.md describes. */
+/** Returns a notification's id and the JSON body that docs/operations/alerts.md describes. */
 export function encodeNotification(notification: Notification): { id: string; body: string } {
   const { environment, event, status, startedMs, number, nowMs, subjects } = notification;
   const alertId = `${environment}-${event}-${startedMs.toString(36)}`;

@@ -6,5 +6,5 @@ export interface Budgets {
   readonly nodeMib: number;
 }
 
-/** These fit the chart's limit of 512 MiB for an agent: see docs/sizing.md. */
+/** These fit the chart's limit of 512 MiB for an agent: see docs/setup/sizing.md. */
 export const DEFAULT_BUDGETS: Budgets = { namespaceMib: 224, nodeMib: 288 };

@@ -9,7 +9,7 @@ import { converge } from "./ringwall.ts";
 import { documentedBlock, retry, run, runDocumented } from "./shell.ts";
 
 /**
- * Installs Ringwall with the commands of docs/kubernetes.md, and enforces all pods. Sets the
+ * Installs Ringwall with the commands of docs/kubernetes/overview.md, and enforces all pods. Sets the
  * variables that the rest of the harness reads. Disposing of the result uninstalls it.
  *
  * If RINGWALL_TEST_DIR is set, the keys are kept there, and the installation is kept and reused.

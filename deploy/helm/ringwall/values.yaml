@@ -100,7 +100,7 @@ agent:
     requests: { cpu: 20m, memory: 160Mi }
     limits: { memory: 512Mi }
 
-# A web console with sign-in. docs/operations/shared-console.md lists the Secrets that it needs.
+# A web console with sign-in. docs/operations/console.md lists the Secrets that it needs.
 console:
   enabled: false
   # The console's address in browsers, such as https://console.example.com.

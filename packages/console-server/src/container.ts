@@ -8,6 +8,6 @@ const MARKER_FILES: readonly string[] = ["/.dockerenv", "/run/.containerenv"];
 export function requireContainer(exists: (path: string) => boolean = existsSync): void {
   if (MARKER_FILES.some((path) => exists(path))) return;
   throw new OperatorError("usage", "--in-container works only in a Docker or Podman container", {
-    hint: "to reach the console from other machines, see docs/operations/shared-console.md",
+    hint: "to reach the console from other machines, see docs/operations/console.md",
   });
 }

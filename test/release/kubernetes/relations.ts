@@ -7,7 +7,7 @@ const OPERATORS_SECRETS: ReadonlySet<string> = new Set([
     (folder) => `ringwall-keys-${folder}`,
   ),
   "ringwall-join",
-  // See docs/operations/shared-console.md.
+  // See docs/operations/console.md.
   "ringwall-keys-console",
   "ringwall-console-oidc",
   "ringwall-console-tls",

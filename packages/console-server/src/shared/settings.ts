@@ -61,7 +61,7 @@ export function readSharedSettings(
   listen: Address,
 ): SharedSettings | undefined {
   if (!options.oidcIssuer) {
-    const hint = "set --oidc-issuer and --oidc-client-id; see docs/operations/shared-console.md";
+    const hint = "set --oidc-issuer and --oidc-client-id; see docs/operations/console.md";
     if (!LOOPBACK.has(listen.host)) throw usage(`listening on ${listen.host} needs sign-in`, hint);
     const stray = SHARED_OPTION_NAMES.find((name) => name !== "listen" && options[name]);
     if (stray !== undefined) throw usage(`${flagOf(stray)} needs sign-in`, hint);

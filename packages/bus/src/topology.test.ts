@@ -18,6 +18,7 @@ afterAll(async () => {
 /** Deletes every stream and bucket of the prefix. */
 async function deleteTopology({ jsm, names }: Bus): Promise<void> {
   for (const stream of STREAMS) await jsm.streams.delete(names.stream(stream));
+  await nats.deletionsFinished();
 }
 
 describe("topology", () => {

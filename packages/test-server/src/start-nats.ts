@@ -1,11 +1,12 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, openSync } from "node:fs";
+import { closeSync, globSync, openSync } from "node:fs";
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { formatServerConfig, type Keys, keysIn, type ServerConfig } from "@ringwall/keys";
 import { natsServerBinary } from "./binary.ts";
+import { eventually } from "./eventually.ts";
 import { freePort } from "./free-port.ts";
 import { testKeys } from "./test-keys.ts";
 
@@ -55,6 +56,12 @@ export interface NatsServer {
   backup(): Promise<string>;
   /** Replaces the store by a copy while it is down. */
   restore(copy: string): Promise<void>;
+  /**
+   * Waits until the files of deleted streams are gone. The server renames a deleted stream's folder
+   * to `.NAME` and removes it in the background. Until then, deleting another stream of that name
+   * reports success but keeps its messages, which reappear when the stream is created again.
+   */
+  deletionsFinished(): Promise<void>;
   /** Freezes the server with SIGSTOP. */
   pause(): void;
   /** Resumes the server with SIGCONT. */
@@ -166,6 +173,14 @@ class Server implements NatsServer {
   async restore(copy: string): Promise<void> {
     await this.wipe();
     await cp(copy, this.storeDir, { recursive: true });
+  }
+
+  async deletionsFinished(): Promise<void> {
+    await eventually(
+      "the removal of deleted streams",
+      () => globSync("jetstream/*/streams/.*", { cwd: this.storeDir }),
+      (folders) => folders.length === 0,
+    );
   }
 
   pause(): void {

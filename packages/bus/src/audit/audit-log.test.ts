@@ -38,6 +38,7 @@ beforeEach(async () => {
   const settings = streamSettings(names()).get("AUDIT");
   if (settings === undefined) throw new Error("there is no stream AUDIT");
   await bus.jsm.streams.delete(STREAM).catch(() => undefined);
+  await nats.deletionsFinished();
   await bus.jsm.streams.add({ ...settings, deny_delete: false, deny_purge: false });
 });
 

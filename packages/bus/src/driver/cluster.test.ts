@@ -60,6 +60,7 @@ afterEach(async () => {
   readers.close();
   vi.restoreAllMocks();
   await Promise.all([replica, leader].map((bus) => bus.jsm.streams.delete(STREAM)));
+  await Promise.all(servers.map((server) => server.deletionsFinished()));
 });
 
 function formCluster(): void {

@@ -202,6 +202,7 @@ async function onNats(space: Space, operations: readonly Operation[]): Promise<s
   await eventually("the end of the script", () => reducer.finished);
   await actor.stop(1000);
   await bus.jsm.streams.delete(settings.name);
+  await nats.deletionsFinished();
   await bus.close();
   return reducer.log;
 }

@@ -80,7 +80,7 @@ services:
       - admin-keys:/etc/ringwall/keys/admin
 
   nats:
-    image: nats:2.14.6
+    image: nats:2.15.1
     command: [--config, /etc/nats/nats.conf]
     restart: unless-stopped
     depends_on:

@@ -13,10 +13,10 @@ import { packForHosts } from "./release/host-packages.ts";
 import { packLibraries } from "./release/libraries.ts";
 import { packCommand } from "./release/npm-package.ts";
 import { billOfMaterials } from "./release/sbom.ts";
+import { VERSION as version } from "./versions.ts";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const out = join(root, "dist", "release");
-const { version } = JSON.parse(readFileSync(join(root, "packages/cli/package.json"), "utf8"));
 const programs = mkdtempSync(join(tmpdir(), "ringwall-release-"));
 
 rmSync(out, { recursive: true, force: true });

@@ -12,5 +12,5 @@ resources:
   - disruption.yaml
   - agent.yaml
 images:
-  - { name: ringwall, newName: ringwall, newTag: "0.1.0" }
-  - { name: nats, newName: nats, newTag: "2.14.6" }
+  - { name: ringwall, newName: ringwall, newTag: "0.2.0" }
+  - { name: nats, newName: nats, newTag: "2.15.1" }

@@ -121,7 +121,7 @@ spec:
                 matchLabels: { app.kubernetes.io/name: nats }
       containers:
         - name: nats
-          image: "nats:2.14.6"
+          image: "nats:2.15.1"
           args: ["--config", "/etc/nats/nats.conf"]
           env:
             - name: NATS_NAME

@@ -4,7 +4,7 @@ export const HOME = "/opt/ringwall";
 /** The agent's configuration, which an upgrade never overwrites. */
 export const CONFIGURATION = "/etc/ringwall/agent.env";
 
-/** The package revision. It sorts after 0.1.0, the version of the .deb without a runtime. */
+/** The revision of the .deb and the .rpm, which follows the version in their names. */
 export const REVISION = "1";
 
 export const SUMMARY = "Enforces this host's Ringwall policy in nftables";

@@ -37,7 +37,7 @@ storageClass: ""
 startupTaint: ""
 
 nats:
-  image: nats:2.14.6
+  image: nats:2.15.1
   # The size of each server's volume. The store may use 80% of it, and flows take up to 2 GiB.
   storage: 10Gi
   # Use NodePort or LoadBalancer if hosts outside the cluster join.

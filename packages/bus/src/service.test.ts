@@ -8,6 +8,7 @@ import {
   BusError,
   ms,
   ownOptions,
+  SERVICE_VERSION,
   type ServiceReducer,
   serviceOptions,
   startService,
@@ -93,7 +94,7 @@ describe("startService", () => {
       stats.push(each);
     }
     expect(stats).toHaveLength(1);
-    expect(stats[0]).toMatchObject({ name: "rw-echo", id: "one", version: "0.1.0" });
+    expect(stats[0]).toMatchObject({ name: "rw-echo", id: "one", version: SERVICE_VERSION });
     const say = stats[0]?.endpoints?.find((endpoint) => endpoint.name === "echo-say");
     expect(say).toMatchObject({ subject: "rw.api.echo.say", queue_group: "echo", num_requests: 1 });
     await service.stop();

@@ -4,6 +4,7 @@ import type { AccountName } from "@ringwall/keys";
 import { names } from "@ringwall/streams";
 import { startTelemetry, type Telemetry } from "@ringwall/telemetry";
 import { ServiceStatusResponseSchema } from "@ringwall/wire";
+import manifest from "../package.json" with { type: "json" };
 import { resolveAccess } from "./access.ts";
 import { ensureTopology, type TopologyChange } from "./apply-topology.ts";
 import type { Bus } from "./connect.ts";
@@ -19,7 +20,7 @@ import { StoreMonitor } from "./store-monitor.ts";
 import { SyncCheck } from "./sync-warning.ts";
 
 /** Version that services report. */
-export const SERVICE_VERSION = "0.1.0";
+export const SERVICE_VERSION: string = manifest.version;
 
 /** Services start in any order, so one waits this long for another before it logs a warning. */
 export const STARTUP_GRACE_MS = 30_000;

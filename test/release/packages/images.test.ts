@@ -9,10 +9,6 @@ interface Compose {
   readonly services: Record<string, { readonly image: string; readonly pull_policy?: string }>;
 }
 
-interface Kustomization {
-  readonly images: readonly { readonly name: string; readonly newTag: string }[];
-}
-
 function read(path: string): string {
   return readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8");
 }
@@ -20,21 +16,6 @@ function read(path: string): string {
 const compose: Compose = parse(read("deploy/docker-compose.yml"), { merge: true });
 
 describe("container images", () => {
-  it("Compose and Kubernetes pin NATS to the release that Ringwall downloads", () => {
-    const source = read("packages/installation/src/tools/nats-server.mjs");
-    const version = /\bVERSION = "(\d+\.\d+\.\d+)"/.exec(source)?.[1];
-    const { images }: Kustomization = parse(read("deploy/kubernetes/kustomization.yaml"));
-    expect(compose.services.nats?.image).toBe(`nats:${version}`);
-    expect(images.find(({ name }) => name === "nats")?.newTag).toBe(version);
-    expect(parse(read("deploy/helm/ringwall/values.yaml")).nats.image).toBe(`nats:${version}`);
-  });
-
-  it("the chart has the version of the release", () => {
-    const { version } = JSON.parse(read("packages/cli/package.json"));
-    const chart = parse(read("deploy/helm/ringwall/Chart.yaml"));
-    expect(chart).toMatchObject({ version, appVersion: version });
-  });
-
   it("Compose does not pull the Ringwall image by default", () => {
     const own = Object.values(compose.services).filter(({ image }) => image.includes("ringwall"));
     expect(own.length).toBeGreaterThan(0);

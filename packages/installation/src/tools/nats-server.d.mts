@@ -2,9 +2,12 @@
 export interface NatsBinary {
   /** Absolute path. */
   readonly path: string;
-  /** For example `2.14.6`. */
+  /** `MAJOR.MINOR.PATCH`. */
   readonly version: string;
 }
+
+/** The pinned release. */
+export const NATS_SERVER_VERSION: string;
 
 /** See nats-server.mjs. */
 export function provideNatsServerIn(

@@ -9,14 +9,18 @@ import { isAtLeast, onPath, provide, release, run, versionOf } from "./program.m
 const OLDEST = [2, 12];
 const WANTED = `nats-server ${OLDEST.join(".")} or newer`;
 
-const VERSION = "2.14.6";
-const ARCHIVE = `nats-server-v${VERSION}-linux-${process.arch === "x64" ? "amd64" : process.arch}.tar.gz`;
+/**
+ * The pinned release. To change it, replace the checksums below with those in the release's
+ * SHA256SUMS, and run `pnpm generate versions`.
+ */
+export const NATS_SERVER_VERSION = "2.15.1";
+const ARCHIVE = `nats-server-v${NATS_SERVER_VERSION}-linux-${process.arch === "x64" ? "amd64" : process.arch}.tar.gz`;
 const fromMakers = release({
-  version: VERSION,
-  url: `https://github.com/nats-io/nats-server/releases/download/v${VERSION}/${ARCHIVE}`,
+  version: NATS_SERVER_VERSION,
+  url: `https://github.com/nats-io/nats-server/releases/download/v${NATS_SERVER_VERSION}/${ARCHIVE}`,
   sha256: {
-    x64: "61c3d55f69f61ec616b75782250936445f2819e9e5f2ae6159b10a31abd2200c",
-    arm64: "3ff6e463762db64186a36cf0276dae8320509e995151ad0153ba9c9f67eee3f9",
+    x64: "bf5edc7b1ce98e885c368cb43a886eb148dc5d0551d99f3cf6141fb5e1954c70",
+    arm64: "e2fbab4cad7d3c76e3052eb959570393c9d73ba756b70bf8e9eea61e9ae6d49c",
   },
   program: "nats-server",
 });

@@ -2,7 +2,7 @@ import { globSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { Command } from "commander";
 import { describe, expect, it } from "vitest";
-import { buildProgram } from "./program.ts";
+import { idleProgram } from "./testing/index.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const PAGES = ["*.md", "docs/**/*.md", "examples/*/README.md", "deploy/*/README.md"];
@@ -10,16 +10,7 @@ const PAGES = ["*.md", "docs/**/*.md", "examples/*/README.md", "deploy/*/README.
 /** Matches a `ringwall` command in inline code or on a line of a code block. */
 const NAMED = /`(?:npx )?ringwall ([^`]+)`|^(?:sudo )?(?:npx )?ringwall ([^#\n]+)/gm;
 
-const program = await buildProgram(
-  {
-    stdout: { write: () => true },
-    stderr: { write: () => true },
-    environment: {},
-    interrupted: new AbortController().signal,
-    connect: () => Promise.reject(new Error("no command is run")),
-  },
-  { write: () => true },
-);
+const program = await idleProgram();
 
 const named = globSync(PAGES, { cwd: ROOT }).flatMap((page) =>
   [...readFileSync(ROOT + page, "utf8").matchAll(NAMED)].map(([, inline, line]) => ({

@@ -1,6 +1,8 @@
 import { Command } from "commander";
 import { COMMAND_GROUPS, COMMANDS, type CommandEntry } from "./command-list.ts";
+import { allCommands } from "./command-tree.ts";
 import { addGlobalOptions } from "./globals.ts";
+import { acceptOldSpellings } from "./old-spellings.ts";
 import type { TextSink } from "./output/out.ts";
 import type { CommandContext } from "./session.ts";
 
@@ -29,7 +31,10 @@ export async function buildProgram(
     }
   }
   program.helpCommand("help [command]", "show help for a command");
-  configureCommand(program, context, usageOutput);
+  for (const command of allCommands(program)) {
+    acceptOldSpellings(command);
+    configureCommand(command, context, usageOutput);
+  }
   return program;
 }
 
@@ -60,5 +65,4 @@ function configureCommand(command: Command, context: CommandContext, usageOutput
       subcommandDescription: (subcommand) =>
         subcommand.summary() || toListStyle(subcommand.description()),
     });
-  for (const each of command.commands) configureCommand(each, context, usageOutput);
 }

@@ -56,13 +56,15 @@ describe("ringwall", () => {
     [["mode", "a=b", "strict"], "Allowed choices"],
     [["explain", "a", "b", "http"], "5432/tcp"],
     [
-      ["explain", "route", "a", "shop/b", "--expect", "allowed"],
-      "--expect applies only to connections",
+      ["explain", "route", "a", "shop/b", "--expect-verdict", "allowed"],
+      "--expect-verdict applies only to connections",
     ],
     [["mode", "a=", "enforced"], "selector"],
     [["topology", "diff", "--replicas", "2"], "1, 3 or 5"],
     [["dev", "--port", "70000"], "port"],
     [["history", "--limit", "0"], "1 or more"],
+    [["matrix", "--group-by", "app,env"], "one label key"],
+    [["operator", "add", "eve", "--expires", "0d"], "Write a time"],
     [["audit", "-n", "0"], "1 or more"],
     [["operator", "add", "eve", "--days", "0"], "1 or more"],
     [

@@ -61,7 +61,7 @@ const EXIT_OF_API: Readonly<Record<string, OperatorErrorCode>> = {
 };
 
 const HINT_OF_API: Readonly<Record<string, string>> = {
-  held: "restore the missing stream, or accept the current state: ringwall accept-state --expect N",
+  held: "restore the missing stream, or accept the current state: ringwall accept-state --expect-commits N",
   unavailable: "`ringwall status` shows which service is missing",
   wrong_environment: "set --env or RINGWALL_ENVIRONMENT to the control plane's environment",
 };

@@ -201,7 +201,7 @@ describe.skipIf(NO_BROWSER !== "")("the Flows screen", () => {
     await expect.poll(shown).toEqual(flows.map(rowText));
   });
 
-  it("sums flows by label like --group", async () => {
+  it("sums flows by label like --group-by", async () => {
     await open("view=flows&selector=role%3Ddb&by=env");
     const { groups } = await runShownCommand<{
       groups: { target: string; connections: number }[];

@@ -30,12 +30,18 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
         .evaluateAll((rows) => rows.map((row) => [row.cells[0].textContent, row.dataset.kind])),
     );
 
-  it("draws the traffic that `flows --group` lists, and the rest of the matrix as unused", async () => {
+  it("draws the traffic that `flows --group-by` lists, and the rest of the matrix as unused", async () => {
     await open("by=role&everywhere=show");
     const shown = await shownEdges();
     const nodes = await page.locator(".diagram .node strong").allTextContents();
-    const { groups } = await shop.dev.read("flows", "--group", "role");
-    const outbound = await shop.dev.read("flows", "--group", "role", "--outbound", "--not-allowed");
+    const { groups } = await shop.dev.read("flows", "--group-by", "role");
+    const outbound = await shop.dev.read(
+      "flows",
+      "--group-by",
+      "role",
+      "--outbound",
+      "--not-allowed",
+    );
     const wanted = new Map();
     for (const { callers, called, notAllowed } of [...groups, ...outbound.groups]) {
       const name = `${callers[0]} → ${called[0]}`;

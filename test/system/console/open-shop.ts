@@ -32,7 +32,7 @@ export interface OpenShop extends AsyncDisposable {
 
 /** Waits until the flow data of the last week has no gaps. */
 export function sampleTrafficStored(dev: DevProcess): Promise<unknown> {
-  const args = ["flows", "--since", "7d", "--group", "role", "--json", ...dev.reach];
+  const args = ["flows", "--since", "7d", "--group-by", "role", "--json", ...dev.reach];
   const gaps = async (): Promise<unknown> =>
     JSON.parse((await runCommand(args)).stdout).withoutEvidence;
   return eventually("the sample traffic is stored", gaps, (count) => count === 0, 120_000);

@@ -144,8 +144,8 @@ describe.skipIf(NO_BROWSER !== "")("during an outage, the console", () => {
     await bar("hosts keep their policy");
     await bar("restore the missing stream");
     // The commit count is unknown until a keeper serves the new, empty configuration.
-    await page.locator('.bar .command[data-command*="accept-state --expect 0"]').waitFor();
-    await dev.read("accept-state", "--expect", "0");
+    await page.locator('.bar .command[data-command*="accept-state --expect-commits 0"]').waitFor();
+    await dev.read("accept-state", "--expect-commits", "0");
     await dev.read("apply", "-f", "examples/shop", "--wait=60");
     await page.getByRole("link", { name: "Overview", exact: true }).click();
     await isWell();

@@ -130,7 +130,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
             [...row.querySelectorAll("td .verdict-word")].map((cell) => cell.textContent),
           ),
         );
-        const { cells } = await dev.read<MatrixDocument>("matrix", "--by", by);
+        const { cells } = await dev.read<MatrixDocument>("matrix", "--group-by", by);
         expect(shown).toEqual(cells.map((row) => row.map(wordOf)));
         const labels = await page
           .locator(".matrix tbody tr:not(.addresses) td button")

@@ -157,7 +157,7 @@ describe("a followed cluster", { timeout: 240_000 }, () => {
       (await ringwall("explain", from, "shop_db", "5432/tcp")).text;
     expect(await explain("shop_web")).toMatch(/^ALLOWED.*NetworkPolicy shop\/db/s);
     expect(await explain("lab_db")).toMatch(/closes\s+inbound.*NetworkPolicy shop\/db/s);
-    expect((await ringwall("matrix", "--by", "id")).stdout).toMatch(
+    expect((await ringwall("matrix", "--group-by", "id")).stdout).toMatch(
       /^shop_web +shop_db .*5432\/tcp/m,
     );
     expect((await ringwall("get", "rulesets")).stdout).toContain("cluster:k8s.shop.db");
@@ -291,7 +291,7 @@ tests: [{ from: shop_web, to: shop_db, allowed: [5432/tcp] }]
     return async () => {
       await until(/^shop_db .*10\.4\.0\.1.*^shop_web .*10\.4\.0\.2/ms, "get", "workloads");
       const { head } = JSON.parse((await ringwall("status", "--json")).stdout);
-      const accepted = await ringwall("accept-state", "--expect", `${head.sequence}`);
+      const accepted = await ringwall("accept-state", "--expect-commits", `${head.sequence}`);
       expect(accepted.code, accepted.text).toBe(0);
     };
   };

@@ -100,11 +100,11 @@ it("explain names the host's rule that lets a masqueraded guest past a deny", as
   const asked = ["explain", "web", "db", "5432/tcp"];
   const gaps = [{ kind: "masquerade", workload: "web" }];
   await expect.poll(() => json(...asked), POLL).toMatchObject({ by: "masquerade", gaps });
-  const { code, stdout } = await ringwall(...asked, "--expect", "denied");
+  const { code, stdout } = await ringwall(...asked, "--expect-verdict", "denied");
   expect(code).toBe(1);
   expect(stdout).toMatch(/^PASSES.*gap: host-1 masquerades web.*db\/hosts.*guard\/no-web/s);
   expect(stdout.split("\n").filter(({ length }) => length > COLUMNS)).toEqual([]);
-  await must("explain", "web", "db", "80/tcp", "--expect", "denied");
+  await must("explain", "web", "db", "80/tcp", "--expect-verdict", "denied");
 });
 
 it("a dry run that opens a port to a host names its masqueraded guests", async () => {
@@ -112,7 +112,7 @@ it("a dry run that opens a port to a host names its masqueraded guests", async (
 });
 
 it("explain does not count on the rules of a moved guest, by name or by address", async () => {
-  await must("explain", "db", "vm", "80/tcp", "--expect", "denied");
+  await must("explain", "db", "vm", "80/tcp", "--expect-verdict", "denied");
   await two.setGuest("vm", VM);
   await one.setGuest("vm");
   const asSource = async () => (await ringwall("explain", "vm", "db", "80/tcp")).stdout;
@@ -123,7 +123,7 @@ it("explain does not count on the rules of a moved guest, by name or by address"
     expect((await json(...asked)).gaps).toEqual([
       { kind: "not-filtered", workload: "vm", message },
     ]);
-    expect(await ringwall(...asked, "--expect", "denied")).toMatchObject({
+    expect(await ringwall(...asked, "--expect-verdict", "denied")).toMatchObject({
       code: 1,
       stdout: message,
     });

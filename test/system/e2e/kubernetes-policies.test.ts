@@ -73,7 +73,7 @@ it("explain, matrix and plan --flows answer for imported network policies", asyn
   expect(await explain("shop_web", "shop_db", "5432/tcp")).toMatch(/^ALLOWED/);
   expect(await explain("lab_web", "shop_db", "5432/tcp")).toMatch(/^PASSES.*no rule allows it/s);
   expect(await explain("lab_web", "shop_web", "80/tcp")).toContain("k8s-default-allow");
-  const matrix = await ringwall("matrix", "--by", "id");
+  const matrix = await ringwall("matrix", "--group-by", "id");
   expect(matrix.match(/^\S+ +shop_db .*/gm)).toEqual([
     expect.stringMatching(/^shop_web .* 5432\/tcp$/),
   ]);

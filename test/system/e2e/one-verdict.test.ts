@@ -225,7 +225,7 @@ it("explain, test and matrix agree on every pair of hosts and pods", async () =>
   const open = await failing(
     questions.map(({ from, to, port }) => ({ from, to, denied: [`${port}/tcp`] })),
   );
-  const { callers, called, cells } = await json("matrix", "--by", "id");
+  const { callers, called, cells } = await json("matrix", "--group-by", "id");
   const indexOf = (sides: { key: string }[], id: string) =>
     sides.findIndex(({ key }) => key === id);
   for (const [at, { from, to, port }] of questions.entries()) {
@@ -257,14 +257,14 @@ describe("flows --not-allowed", { timeout: 90_000 }, () => {
   it("agrees with explain after a commit, without a new report from the host", async () => {
     await record(FlowVerdict.NOT_ALLOWED, [ADDRESSES.shop_db, 7002]);
     await expect.poll(notAllowed, POLL).toContain("shop_db 7002/tcp");
-    await must("explain", "shop/db", "node-1", "7002/tcp", "--expect", "denied");
+    await must("explain", "shop/db", "node-1", "7002/tcp", "--expect-verdict", "denied");
     await apply(ruleset("late", "role=node", "rules", "app=db", "tcp/7002"));
-    await must("explain", "shop/db", "node-1", "7002/tcp", "--expect", "allowed");
+    await must("explain", "shop/db", "node-1", "7002/tcp", "--expect-verdict", "allowed");
     await expect.poll(notAllowed, POLL).not.toContain("shop_db 7002/tcp");
     expect((await json("flows", "--port", "7002")).flows).toMatchObject([
       { allowedBy: "late/main" },
     ]);
-    const { groups } = await json("flows", "--group", "app", "--not-allowed");
+    const { groups } = await json("flows", "--group-by", "app", "--not-allowed");
     expect(groups).not.toContainEqual(expect.objectContaining({ target: "7002/tcp" }));
   });
 });

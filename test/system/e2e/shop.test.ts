@@ -262,7 +262,7 @@ describe("the shop example", () => {
   });
 
   it("recovers once an operator accepts the loss", async () => {
-    await dev.read("accept-state", "--expect", "0");
+    await dev.read("accept-state", "--expect-commits", "0");
     await dev.read("apply", "-f", "examples/shop", "--wait=60");
     await dev.synced();
     expect(dev.workloads.every(({ version }) => version > 0)).toBe(true);

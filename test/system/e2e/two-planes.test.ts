@@ -66,7 +66,9 @@ describe("two control planes on one NATS", { timeout: 120_000 }, () => {
       expect((await run(plane, "plan", ...at, "--check")).code).toBe(0);
       expect((await run(plane, "verify", ...at)).code).toBe(0);
     }
-    const [prod, staging] = await Promise.all(PLANES.map((plane) => run(plane, "get", "groups")));
+    const [prod, staging] = await Promise.all(
+      PLANES.map((plane) => run(plane, "get", "address-groups")),
+    );
     expect(JSON.parse(prod?.stdout ?? "")).not.toEqual(JSON.parse(staging?.stdout ?? ""));
   });
 

@@ -140,7 +140,7 @@ kernelSuite("an enforced host", () => {
   );
 
   it(
-    "is opened by a rollback only with --expect",
+    "is opened by a rollback only with --expect-unenforced",
     async () => {
       const [head] = await commits();
       const copy = join(directory, "shop");
@@ -152,7 +152,14 @@ kernelSuite("an enforced host", () => {
       expect(refused.stderr).toContain("1 host enforced since");
       expect(refused.stderr).toContain("db-1");
       expect(await reach()).toBe("silent");
-      await plane.must(["rollback", "--to", `${without?.sequence}`, "--yes", "--expect", "1"]);
+      await plane.must([
+        "rollback",
+        "--to",
+        `${without?.sequence}`,
+        "--yes",
+        "--expect-unenforced",
+        "1",
+      ]);
       await eventually("the port is open", reach, (result) => result === "open", DEADLINE_MS);
       await applyExample();
       await eventually("the host is closed", reach, (result) => result === "silent", DEADLINE_MS);
@@ -168,7 +175,7 @@ kernelSuite("an enforced host", () => {
       await plane.nats.restart();
       await plane.answering();
       await eventually("it is held", line, (now) => now?.state === "HELD", DEADLINE_MS);
-      await plane.must(["accept-state", "--expect", "0"]);
+      await plane.must(["accept-state", "--expect-commits", "0"]);
       await stays(async () => {
         await admit();
         await plane.must(["apply", "-f", "-"], RULES(2));
@@ -196,7 +203,7 @@ kernelSuite("an enforced host", () => {
       await plane.nats.restart();
       await plane.answering();
       await eventually("it is held", line, (now) => now?.state === "HELD", DEADLINE_MS);
-      await plane.must(["accept-state", "--expect", `${(await commits()).length}`]);
+      await plane.must(["accept-state", "--expect-commits", `${(await commits()).length}`]);
       await stays(() => plane.must(["apply", "-f", "-"], RULES(3)));
     },
     DEADLINE_MS,

@@ -126,7 +126,7 @@ kernelSuite("the guests guide", () => {
     await shows("plain", /SYNCED.*masqueraded +172\.17\.0\.2/s);
     expect(await ringwall("doctor")).toMatch(/masqueraded guests.*plain/);
     await until(() => dial("plain", two.address(), SQL.port), /open/);
-    expect(await ringwall("explain plain hv-2 5432/tcp --expect denied")).toMatch(
+    expect(await ringwall("explain plain hv-2 5432/tcp --expect-verdict denied")).toMatch(
       /masquerad.*exit [1-9]$/s,
     );
   });
@@ -143,7 +143,7 @@ kernelSuite("the guests guide", () => {
     await until(() => dial(two, WEB, 8080), /open/);
     expect(await dial("plain", two.address(), SQL.port)).toMatch(/timed out/);
     expect(await dial("plain", WEB, 8080)).toMatch(/timed out/);
-    await until(() => ringwall("explain plain hv-2 5432/tcp --expect denied"), /exit 0$/);
+    await until(() => ringwall("explain plain hv-2 5432/tcp --expect-verdict denied"), /exit 0$/);
     expect(await ringwall("doctor")).not.toMatch(/masqueraded|degraded/);
   });
 

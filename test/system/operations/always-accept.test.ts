@@ -44,7 +44,7 @@ afterAll(async () => {
 describe("verdicts that depend on agent reports", () => {
   it("explain says that an always-accept port passes", async () => {
     const asked = ["explain", "192.0.2.1", "db-1", "22/tcp"];
-    const { code, stdout } = await plane.ringwall([...asked, "--expect", "denied"]);
+    const { code, stdout } = await plane.ringwall([...asked, "--expect-verdict", "denied"]);
     expect(code).toBe(1);
     expect(stdout).toMatch(/^PASSES.*\n.*open to everyone: it is an always-accept port of db-1/);
     expect(await json(...asked)).toMatchObject({ allowed: true, by: "always-accept" });

@@ -244,7 +244,13 @@ describe("user-supplied text in CLI output", () => {
       hostile,
     );
     expect(applied.code, applied.output).toBe(0);
-    for (const command of ["get routes", "status", "history", "audit", "get routes --json"]) {
+    for (const command of [
+      "get traffic-routes",
+      "status",
+      "history",
+      "audit",
+      "get traffic-routes --json",
+    ]) {
       const output = await admin(...command.split(" "));
       expect(output, command).toContain("FORGED");
       expect(output, command).not.toMatch(/^FORGED|(?![\n\t])[\p{Cc}\p{Bidi_Control}]/mu);

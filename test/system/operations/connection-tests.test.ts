@@ -75,7 +75,7 @@ describe("connection tests", () => {
   it("are checked even if no host is enforced, and an override is recorded in the history", async () => {
     expect(await plane.must(["test"])).toContain("2 tests: all passed");
     const expects = (verdict: string) =>
-      plane.ringwall(["explain", "web-1", "db-1", "22/tcp", "--expect", verdict]);
+      plane.ringwall(["explain", "web-1", "db-1", "22/tcp", "--expect-verdict", verdict]);
     expect((await expects("allowed")).code).toBe(0);
     expect((await expects("denied")).code).toBe(1);
     const why = ["--override", "until the move is over"];

@@ -76,7 +76,7 @@ describe("a store that changes while the services keep running", () => {
     await eventually("db-1 is held", db, (line) => line?.state === "HELD");
     expect(await enforced()).toBe("5433");
 
-    await plane.must(["accept-state", "--expect", "1"]);
+    await plane.must(["accept-state", "--expect-commits", "1"]);
     await plane.must(["apply", "-f", "-", "--wait=60"], rules(5434));
     await plane.must(["doctor"]);
     await plane.synced(WORKLOADS.length);
@@ -92,7 +92,7 @@ describe("a store that changes while the services keep running", () => {
     await eventually("db-1 is held", db, (line) => line?.state === "HELD");
     expect(await enforced()).toBe("5434");
 
-    await plane.must(["accept-state", "--expect", "0"]);
+    await plane.must(["accept-state", "--expect-commits", "0"]);
     for (const [id, role] of Object.entries(ROLES)) {
       await plane.must(["workload", "admit", id, ...ADMITTED, "app=shop", `role=${role}`]);
     }
@@ -138,7 +138,7 @@ describe("a restore after a revocation", { timeout: 240_000 }, () => {
     await plane.startAll();
     await untilState("HELD");
     const { commits } = JSON.parse(await plane.must(["history", "--json"]));
-    return ["accept-state", "--json", "--expect", `${commits.length}`];
+    return ["accept-state", "--json", "--expect-commits", `${commits.length}`];
   }
 
   it("revokes hosts and join tokens again, and needs no consent", async () => {

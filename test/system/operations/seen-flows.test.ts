@@ -156,7 +156,7 @@ describe("a control plane with --guard 7d", () => {
     expect(unknown.stderr).toContain("flow data for db-1 is incomplete: outbound: not recorded");
     await record(8, true);
     await plane.must(["apply", "-f", "-"], sending(5432));
-    const grouped = await plane.must(["flows", "--outbound", "--group", "role"]);
+    const grouped = await plane.must(["flows", "--outbound", "--group-by", "role"]);
     expect(grouped).toMatch(/^db +web +5432\/tcp +1204/m);
 
     const repo = ["--repo", join(directory, "outbound"), "--env", "prod"];

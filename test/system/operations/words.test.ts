@@ -81,18 +81,24 @@ describe("CLI output", () => {
     expect(await plane.must(["delete", "ruleset", "to-db"])).toContain("deleted in commit 2");
     expect(await plane.must(["delete", "service", "postgres"])).toContain("deleted in commit 3");
     const gone = await plane.ringwall(["delete", "address-group", "nope"]);
-    expect(gone).toMatchObject({ code: 6, stderr: expect.stringContaining("ringwall get groups") });
+    expect(gone).toMatchObject({
+      code: 6,
+      stderr: expect.stringContaining("ringwall get address-groups"),
+    });
   });
 
-  it("rollback --dry-run shows the hosts that leave enforced mode and the required --expect", async () => {
+  it("rollback --dry-run shows the hosts that leave enforced mode and the required --expect-unenforced", async () => {
     await plane.must(["mode", "web-1", "enforced", "--expect-closed", "1"]);
     const foreseen = await plane.must(["rollback", "--dry-run"]);
     expect(foreseen).toContain(
-      "1 host no longer enforced: web-1\nthis requires --expect 1: web-1\n",
+      "1 host no longer enforced: web-1\nthis requires --expect-unenforced 1: web-1\n",
     );
     const refused = await plane.ringwall(["rollback", "--yes"]);
-    expect(refused).toMatchObject({ code: 6, stderr: expect.stringContaining("add --expect 1") });
-    const restored = await plane.must(["rollback", "--yes", "--expect", "1"]);
+    expect(refused).toMatchObject({
+      code: 6,
+      stderr: expect.stringContaining("add --expect-unenforced 1"),
+    });
+    const restored = await plane.must(["rollback", "--yes", "--expect-unenforced", "1"]);
     expect(restored).toContain("1 host no longer enforced: web-1");
   });
 

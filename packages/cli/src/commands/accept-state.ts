@@ -6,7 +6,7 @@ import { authorOption, readCount } from "./options.ts";
 import { findRegainedHosts, type RegainedHost } from "./regained-access.ts";
 
 interface AcceptStateOptions {
-  readonly expect: number;
+  readonly expectCommits: number;
   readonly expectRegained?: number;
   readonly author?: string;
 }
@@ -21,7 +21,7 @@ export function acceptStateCommand(context: CommandContext): Command {
         "hosts that may regain access and refuses without --expect-regained.",
     )
     .addOption(
-      new Option("--expect <count>", "current number of commits in the configuration")
+      new Option("--expect-commits <count>", "current number of commits in the configuration")
         .argParser(readCount)
         .makeOptionMandatory(),
     )
@@ -44,7 +44,7 @@ async function acceptState(session: Session, options: AcceptStateOptions): Promi
   const { inputs } = unwrapResponse(
     "config.accept",
     await operator.call("config.accept", {
-      expect: BigInt(options.expect),
+      expect: BigInt(options.expectCommits),
       author: options.author ?? "",
     }),
   );

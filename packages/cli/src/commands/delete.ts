@@ -56,8 +56,8 @@ const POLICY_KINDS: ReadonlyMap<string, string> = new Map([
 const LIST_COMMANDS: Readonly<Record<string, string>> = {
   ruleset: "get rulesets",
   service: "get services",
-  "address-group": "get groups",
-  "traffic-route": "get routes",
+  "address-group": "get address-groups",
+  "traffic-route": "get traffic-routes",
   inventory: "get inventory",
   "connection-tests": "test",
 };

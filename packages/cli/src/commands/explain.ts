@@ -17,10 +17,10 @@ import { type CommandContext, type Session, withSession } from "../session.ts";
 import { explainRouteCommand } from "./explain-route.ts";
 
 interface ExplainOptions {
-  readonly expect?: "allowed" | "denied";
+  readonly expectVerdict?: "allowed" | "denied";
 }
 
-/** Exit code when the verdict differs from `--expect`. */
+/** Exit code when the verdict differs from `--expect-verdict`. */
 const EXIT_UNEXPECTED_VERDICT = 1;
 
 /** `ringwall explain`. */
@@ -38,19 +38,20 @@ export function explainCommand(context: CommandContext): Command {
     .argument("<to>", "destination workload, pod, address or prefix", readWorkloadName)
     .argument("<target>", "for example 5432/tcp, 53/udp, icmp, icmp/echo-request, gre, ip-89")
     .addOption(
-      new Option("--expect <verdict>", "exit with 1 if the verdict differs or is in doubt").choices(
-        ["allowed", "denied"],
-      ),
+      new Option(
+        "--expect-verdict <verdict>",
+        "exit with 1 if the verdict differs or is in doubt",
+      ).choices(["allowed", "denied"]),
     )
     .hook("preSubcommand", (explain) => {
-      if (explain.opts().expect !== undefined)
-        throw new OperatorError("usage", "--expect applies only to connections");
+      if (explain.opts().expectVerdict !== undefined)
+        throw new OperatorError("usage", "--expect-verdict applies only to connections");
     })
     .addCommand(explainRouteCommand(context))
     .action((from: string, to: string, target: string, options: ExplainOptions, command: Command) =>
       withSession(context, command, async (session) => {
         const { allowed, mayPass = false } = await explain(session, from, to, target);
-        const { expect } = options;
+        const { expectVerdict: expect } = options;
         // If the connection may pass although the rules deny it, neither verdict is certain.
         if (expect !== undefined && (mayPass || (expect === "allowed") !== allowed)) {
           throw new ExitStatus(EXIT_UNEXPECTED_VERDICT);

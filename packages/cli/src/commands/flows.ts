@@ -39,7 +39,7 @@ interface FlowsOptions {
   readonly workload?: string;
   readonly peer?: string;
   readonly port?: string;
-  readonly group?: string;
+  readonly groupBy?: string;
   readonly export?: string;
   readonly unusedRules?: boolean;
 }
@@ -62,13 +62,13 @@ export function flowsCommand(context: CommandContext): Command {
       "only flows whose other end is this workload id, selector, address, prefix or group:NAME",
     )
     .option("--port <port>", "only flows to this port, for example 443, 53/udp or icmp")
-    .option("--group <keys>", "group both ends by these labels, for example role or app,env")
+    .option("--group-by <keys>", "group both ends by these labels, for example role or app,env")
     .option("--export <file>", "write both directions to a file, for `ringwall plan --recorded`")
     .addOption(
       new Option(
         "--unused-rules",
         "list the allow rules that no flow used, by default in 7 days",
-      ).conflicts(["outbound", "notAllowed", "workload", "peer", "port", "group", "export"]),
+      ).conflicts(["outbound", "notAllowed", "workload", "peer", "port", "groupBy", "export"]),
     )
     .action((selector: string, options: FlowsOptions, command: Command) =>
       withSession(context, command, (session) => {
@@ -90,21 +90,24 @@ async function flows(session: Session, selector: string, options: FlowsOptions):
   const { notAllowed: onlyNotAllowed = false, outbound = false } = options;
   const { workload = "", peer = "", port = "" } = options;
   const query = { selector, workload, sinceMs, onlyNotAllowed, outbound };
-  if (`${workload}${peer}${port}` !== "" && (options.export ?? options.group) !== undefined) {
+  if (`${workload}${peer}${port}` !== "" && (options.export ?? options.groupBy) !== undefined) {
     throw new OperatorError(
       "usage",
-      "--workload, --peer and --port cannot be combined with --export or --group",
+      "--workload, --peer and --port cannot be combined with --export or --group-by",
     );
   }
   if (options.export !== undefined) {
-    if (onlyNotAllowed || options.group !== undefined) {
-      throw new OperatorError("usage", "--export cannot be combined with --not-allowed or --group");
+    if (onlyNotAllowed || options.groupBy !== undefined) {
+      throw new OperatorError(
+        "usage",
+        "--export cannot be combined with --not-allowed or --group-by",
+      );
     }
     if (outbound)
       throw new OperatorError("usage", "--export writes both directions; omit --outbound");
     await exportFlows(session, selector, sinceMs, options.export);
-  } else if (options.group !== undefined) {
-    await listFlowGroups(session, query, options.group);
+  } else if (options.groupBy !== undefined) {
+    await listFlowGroups(session, query, options.groupBy);
   } else {
     const [isPeer, isPort] = [peerMatcher(peer), portMatcher(port)];
     await list(session, query, (flow) => isPeer(flow) && isPort(flow));

@@ -19,14 +19,14 @@ import {
   readFleet,
   readFleetModel,
 } from "@ringwall/client";
-import { Command } from "commander";
+import { Command, InvalidArgumentError } from "commander";
 import { warnIfClusterHeld } from "../output/cluster-policies.ts";
 import { rangeJson } from "../output/connections.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { parseFilterOption, toFilterInput } from "./workload-filter.ts";
 
 interface MatrixOptions {
-  readonly by: string;
+  readonly groupBy: string;
   readonly callers: string;
   readonly called: string;
 }
@@ -42,12 +42,17 @@ export function matrixCommand(context: CommandContext): Command {
         "anyone. With outbound rules, both ends must allow a connection, and addresses outside " +
         "the fleet are listed as destinations too.",
     )
-    .option("--by <key>", "label to group by; `id` for single workloads", "role")
+    .option("--group-by <key>", "label to group by; `id` for single workloads", readKey, "role")
     .option("--callers <filter>", "only these sources, for example 'env=prod role=web|api'", "")
     .option("--called <filter>", "only these destinations", "")
-    .action((options: MatrixOptions, command: Command) =>
-      withSession(context, command, (session) => matrix(session, options)),
+    .action(({ groupBy, callers, called }: MatrixOptions, command: Command) =>
+      withSession(context, command, (session) => matrix(session, { by: groupBy, callers, called })),
     );
+}
+
+function readKey(text: string): string {
+  if (text.includes(",")) throw new InvalidArgumentError("The matrix groups by one label key.");
+  return text;
 }
 
 async function matrix(session: Session, query: MatrixQuery): Promise<void> {

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pushAccounts } from "@ringwall/bus/client";
-import { count, OperatorError } from "@ringwall/client";
+import { count, OperatorError, timeText } from "@ringwall/client";
 import { findDefaultKeys } from "@ringwall/installation";
 import {
   contextFile,
@@ -22,7 +22,7 @@ import { withNatsUrl } from "../connection/open-tunnel.ts";
 import { withKeyErrors } from "../input/key-errors.ts";
 import { notKeysDirectory, requireRoot } from "../input/root-keys.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
-import { readPositive } from "./options.ts";
+import { readDuration } from "./options.ts";
 
 interface KeysOption {
   readonly keys?: string;
@@ -30,7 +30,8 @@ interface KeysOption {
 
 interface AddOptions extends KeysOption {
   readonly role: PersonRole;
-  readonly days: number;
+  /** Lifetime in milliseconds. */
+  readonly expires: number;
   readonly out?: string;
 }
 
@@ -56,9 +57,9 @@ export function operatorCommand(context: CommandContext): Command {
       new Option("--role <role>", "the person's role").choices([...PERSON_ROLES]).default("viewer"),
     )
     .addOption(
-      new Option("--days <days>", "days until the credentials expire")
-        .default(90)
-        .argParser(readPositive),
+      new Option("--expires <time>", "time until the credentials expire: 12h, 30d")
+        .default(90 * DAY_MS, "90d")
+        .argParser(readDuration),
     )
     .addOption(keys())
     .option("--out <folder>", "folder to write (default: the name)")
@@ -100,7 +101,7 @@ async function add(session: Session, name: string, options: AddOptions): Promise
     );
   }
   const { out, globals } = session;
-  const { role, days } = options;
+  const { role, expires } = options;
   const keys = resolveKeysDirectory(options);
   const root = await requireRoot(keys);
   const nowMs = Date.now();
@@ -108,7 +109,7 @@ async function add(session: Session, name: string, options: AddOptions): Promise
     name,
     role,
     nowMs,
-    endsMs: nowMs + days * DAY_MS,
+    endsMs: nowMs + expires,
   });
   const folder = resolve(options.out ?? name);
   const { url } = readContext(contextFile(join(keys, "admin")));
@@ -116,9 +117,13 @@ async function add(session: Session, name: string, options: AddOptions): Promise
   // Record first, so that no usable credentials are missing from the list.
   await recordPerson(keys, { role, token: person.token });
   await writeLogin(folder, "control", login, globals.natsUrl ?? url);
+  const days = expires / DAY_MS;
+  const lifetime = Number.isInteger(days)
+    ? `for ${count(days, "day")}`
+    : `until ${timeText(new Date(nowMs + expires).toISOString())} (UTC)`;
   const document = { name, role, days, key: person.key.publicKey, folder };
   out.result(document, () => [
-    `${name} is ${role} for ${count(days, "day")}; hand over ${folder}, which is secret`,
+    `${name} is ${role} ${lifetime}; hand over ${folder}, which is secret`,
     `to use it: ringwall --context ${options.out === undefined ? name : folder} status`,
   ]);
 }

@@ -1,18 +1,8 @@
 import { parseDuration } from "@ringwall/client";
 import { InvalidArgumentError, Option } from "commander";
+import { readCount } from "../read-number.ts";
 
-/** Parses a non-negative integer. */
-export function readCount(text: string): number {
-  if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError("Write a whole number, 0 or more.");
-  return Number(text);
-}
-
-/** Parses a positive integer. */
-export function readPositive(text: string): number {
-  const count = readCount(text);
-  if (count === 0) throw new InvalidArgumentError("Write a whole number, 1 or more.");
-  return count;
-}
+export { readCount, readPositive } from "../read-number.ts";
 
 /** Parses a port number from `least` to 65535. */
 export function readPort(text: string, least: 0 | 1): number {

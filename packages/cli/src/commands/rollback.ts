@@ -66,7 +66,7 @@ interface RollbackOptions extends CommitOptions {
   readonly diff?: boolean;
   readonly message?: string;
   readonly wait?: number | true;
-  readonly expect?: number;
+  readonly expectUnenforced?: number;
   readonly expectClosed?: number;
 }
 
@@ -84,7 +84,7 @@ export function rollbackCommand(context: CommandContext): Command {
     .option("--diff", "also show the diff")
     .addOption(
       new Option(
-        "--expect <count>",
+        "--expect-unenforced <count>",
         "number of hosts enforced since that commit, which will leave enforced mode",
       ).argParser(readCount),
     )
@@ -158,7 +158,7 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
       ...modeLines(modes),
       ...(kept.length === 0
         ? []
-        : [`this requires --expect ${kept.length}: ${formatIdList(kept)}`]),
+        : [`this requires --expect-unenforced ${kept.length}: ${formatIdList(kept)}`]),
       ...(flows === undefined ? [] : connectionLines(flows, out.paint)),
       "nothing was written (--dry-run)",
     ]);
@@ -201,7 +201,7 @@ async function findRollbackTarget(
 /**
  * Returns the hosts that a rollback takes out of enforced mode. Modes set by restored inventory
  * documents apply automatically. Hosts that were enforced later, by documents that the restored
- * tree lacks, leave enforced mode only if `--expect` gives their number.
+ * tree lacks, leave enforced mode only if `--expect-unenforced` gives their number.
  */
 function restoredModes(
   effect: ModeEffect,
@@ -210,14 +210,15 @@ function restoredModes(
 ): readonly string[] {
   confirmClosed(effect, options.expectClosed);
   const { kept } = effect;
-  if (kept.length === (options.expect ?? 0)) return kept;
-  const said = options.expect === undefined ? "" : `, ${options.expect} expected`;
+  if (kept.length === (options.expectUnenforced ?? 0)) return kept;
+  const said =
+    options.expectUnenforced === undefined ? "" : `, ${options.expectUnenforced} expected`;
   throw new OperatorError(
     "refused",
     `${count(kept.length, "host")} enforced since ${then}${said}; nothing was restored`,
     {
       lines: [...kept],
-      hint: `add --expect ${kept.length} to take them out of enforced mode`,
+      hint: `add --expect-unenforced ${kept.length} to take them out of enforced mode`,
       data: { kept },
     },
   );

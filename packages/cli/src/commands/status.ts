@@ -282,7 +282,7 @@ function nextSteps(isHeld: boolean, hasAgents: boolean): string[] {
   if (isHeld) {
     return [
       "The store was lost; hosts keep their policy. Restore a backup, or start again:",
-      "  ringwall accept-state --expect 0",
+      "  ringwall accept-state --expect-commits 0",
       "  ringwall apply -f FOLDER",
     ];
   }

@@ -39,7 +39,7 @@ describe("completion", () => {
     expect(await completed(line)).toEqual({ offered, connections: [] });
   });
 
-  it.each(["label ", "label web-1 ", "get workloads -l ", "matrix --by ", "explain web-1 "])(
+  it.each(["label ", "label web-1 ", "get workloads -l ", "matrix --group-by ", "explain web-1 "])(
     "silently offers nothing for %j if the control plane is unreachable",
     async (line) => {
       expect(await completed(line)).toMatchObject({ offered: [], connections: [{ retry: false }] });

@@ -25,7 +25,7 @@ const PLACEHOLDERS: readonly (readonly [RegExp, ValueKind])[] = [
   [/[<[](?:files?|paths?|dir|directory|folders?|binary|context)\W/, "files"],
   [/[<[](?:ids?|from|to|dataplane)\W|^mode <selector>/, "ids"],
   [/[<[](?:selector|filter|labels|changes)\W|^workloads <ids>/, "labels"],
-  [/<keys>|--by </, "keys"],
+  [/<keys>|--group-by </, "keys"],
 ];
 
 /** The state of a command line before the word under the cursor. */

@@ -3,6 +3,7 @@ import type { CallOptions, Operator } from "@ringwall/client";
 import type { Telemetry } from "@ringwall/telemetry";
 import type { CallName, CallRequestInit, CallResponse } from "@ringwall/wire";
 import type { Command } from "commander";
+import { commandPath } from "../command-tree.ts";
 import { messageOf } from "../errors.ts";
 import { ForwardingOperator } from "./forwarding-operator.ts";
 
@@ -44,7 +45,7 @@ export async function startTrace(
     await telemetry.shutdown();
     return undefined;
   }
-  return new RunningTrace(telemetry, trace, parent, nameOf(command));
+  return new RunningTrace(telemetry, trace, parent, `ringwall ${commandPath(command)}`);
 }
 
 class RunningTrace implements CommandTrace {
@@ -78,15 +79,6 @@ class RunningTrace implements CommandTrace {
     });
     await this.#telemetry.shutdown();
   }
-}
-
-/** Returns a command's full name, such as `ringwall get workloads`. */
-function nameOf(command: Command): string {
-  const names: string[] = [];
-  for (let each: Command | null = command; each !== null; each = each.parent) {
-    names.unshift(each.name());
-  }
-  return names.join(" ");
 }
 
 /** Wraps an Operator to add the trace context to each `call`. */

@@ -142,7 +142,7 @@ async function checkConfiguration(
   const { head, files } = await readLiveTree(operator);
   const subject = head?.inputs ? `commit ${head.inputs.configSequence}` : "configuration";
   if (heldReason !== "") {
-    const todo = "restore the stream that is missing, or ringwall accept-state --expect N";
+    const todo = "restore the stream that is missing, or ringwall accept-state --expect-commits N";
     return [fail(subject, `held: ${heldReason}`, todo)];
   }
   if (head === undefined) return [ok(subject, "no commit yet; next: ringwall apply -f FOLDER")];

@@ -49,7 +49,7 @@ describe("LiveFleet", () => {
       "status.convergence": create(ConvergenceResponseSchema, { heldReason }),
     });
     await vi.waitFor(() => expect(live.held).toBe(heldReason), 5_000);
-    expect(live.acceptCommand).toBe("accept-state --expect N");
+    expect(live.acceptCommand).toBe("accept-state --expect-commits N");
   });
 
   it("adds the commit count to the accept-state command once it is available", async () => {
@@ -61,7 +61,10 @@ describe("LiveFleet", () => {
     await vi.waitFor(() => expect(live.held).toBe(heldReason), 5_000);
     const before = live.stamp;
     answers["config.commits"] = create(ListCommitsResponseSchema);
-    await vi.waitFor(() => expect(live.acceptCommand).toBe("accept-state --expect 0"), 5_000);
+    await vi.waitFor(
+      () => expect(live.acceptCommand).toBe("accept-state --expect-commits 0"),
+      5_000,
+    );
     expect(live.stamp).not.toBe(before);
   });
 

@@ -96,7 +96,7 @@ export class LiveFleet {
 
   /** CLI arguments, without `ringwall`, that accept a held control plane's current state. */
   get acceptCommand(): string {
-    return `accept-state --expect ${this.#commits ?? "N"}`;
+    return `accept-state --expect-commits ${this.#commits ?? "N"}`;
   }
 
   /** The newest commit; undefined before the first. */

@@ -60,7 +60,11 @@ export function commandEntries({ path, command }: FoundCommand): string[] {
       ...(option.envVar === undefined ? [] : [`variable ${path} ${option.envVar}`]),
     ];
   });
+  return [...pathsOf(path, command).map((each) => `command ${each}`), ...flags];
+}
+
+/** Returns a command's path under its name and under each alias. */
+export function pathsOf(path: string, command: Command): string[] {
   const parent = path.slice(0, -command.name().length);
-  const names = [command.name(), ...command.aliases()];
-  return [...names.map((name) => `command ${parent}${name}`), ...flags];
+  return [command.name(), ...command.aliases()].filter(Boolean).map((name) => parent + name);
 }

@@ -1,7 +1,7 @@
 import type { Node } from "typescript/unstable/ast";
 import * as is from "typescript/unstable/ast/is";
 import { type Checker, SymbolFlags, type Type } from "typescript/unstable/sync";
-import type { FoundCommand } from "./commands.ts";
+import { type FoundCommand, pathsOf } from "./commands.ts";
 import { descendants, type Sources } from "./sources.ts";
 
 /** The type of a parameter through which a command adds fields to a shared result document. */
@@ -23,14 +23,16 @@ export function jsonEntries(sources: Sources, commands: readonly FoundCommand[])
   return commands.flatMap(({ path, command, action }) => {
     if (action === undefined) return [];
     const reached = new Set(actionArguments(sources, action));
-    const fields = listingFields(sources, action.file, command.name());
+    const fields = [command.name(), ...command.aliases()].flatMap((name) =>
+      listingFields(sources, action.file, name),
+    );
     for (const node of reached) {
       const result = scanned.get(node) ?? scan(sources.checker, node);
       scanned.set(node, result);
       fields.push(...result.fields);
       for (const used of result.uses) reached.add(used);
     }
-    return fields.map((field) => `json ${path} ${field}`);
+    return pathsOf(path, command).flatMap((each) => fields.map((field) => `json ${each} ${field}`));
   });
 }
 

@@ -115,7 +115,7 @@ export function byTests(
 
 /** Runs `matrix` for single workloads. A cell that holds "in part" names no address. */
 export async function byMatrix(read: ReadJson): Promise<Prediction> {
-  const { callers, called, cells } = await read<Matrix>("matrix", "--by", "id");
+  const { callers, called, cells } = await read<Matrix>("matrix", "--group-by", "id");
   return ({ from, source, to }, target) => {
     const column = called.findIndex(({ key }) => key === to);
     const { enforced, alwaysAccept = [] } = called[column] ?? {};

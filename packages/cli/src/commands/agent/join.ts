@@ -38,7 +38,7 @@ export function agentJoinCommand(context: CommandContext): Command {
         .default("/var/lib/ringwall")
         .env("RINGWALL_STATE_DIR"),
     )
-    .option("--file <file>", "file with the join line")
+    .option("-f, --file <file>", "file with the join line")
     .action((options: JoinCommandOptions, command: Command) =>
       withSession(context, command, (session) => joinThisHost(session, options)),
     );

@@ -148,7 +148,7 @@ async function prepare(
       "the streams are empty, but agents have policies: the control plane is held and pushes nothing",
     );
     presenter.step(`restore ${options.stateDirectory}/nats, or accept the data loss:`);
-    presenter.step(`  ${ringwall} accept-state --expect 0`);
+    presenter.step(`  ${ringwall} accept-state --expect-commits 0`);
     presenter.step(`  ${ringwall} apply -f ${relative("", options.example)}`);
   } else {
     const files = await commitExample(operator, options.example, options.environment);

@@ -33,7 +33,10 @@ interface DocumentSpec {
 
 /** Describes how to list one kind of configuration document. */
 interface Listing<Spec> {
+  /** The noun in messages, and the field in `--json`. */
   readonly name: string;
+  /** The subcommand, if it differs from `name`. */
+  readonly command?: string;
   readonly summary: string;
   readonly pick: (configuration: Configuration) => readonly Spec[];
   readonly key: (spec: Spec) => string;
@@ -79,7 +82,7 @@ const RULESETS: Listing<RulesetSpec> = {
 
 const SERVICES: Listing<ServiceSpec> = {
   name: "services",
-  summary: "services with protocols and ports",
+  summary: "Service documents with protocols and ports",
   pick: (configuration) => configuration.services,
   key: (spec) => spec.name,
   path: (key) => `policy/service/${key}/service.yaml`,
@@ -91,6 +94,7 @@ const SERVICES: Listing<ServiceSpec> = {
 
 const GROUPS: Listing<AddressGroupSpec> = {
   name: "groups",
+  command: "address-groups",
   summary: "address groups",
   pick: (configuration) => configuration.addressGroups,
   key: (spec) => spec.name,
@@ -124,6 +128,7 @@ const routeKey = ({ namespace, name }: TrafficRouteSpec) =>
 
 const ROUTES: Listing<TrafficRouteSpec> = {
   name: "routes",
+  command: "traffic-routes",
   summary: "traffic routes with sources, destinations and split",
   pick: (configuration) => configuration.routes,
   key: routeKey,
@@ -154,7 +159,7 @@ const INVENTORY: Listing<InventorySpec> = {
   ],
 };
 
-/** `ringwall get rulesets|services|groups|routes|inventory`. */
+/** `ringwall get rulesets|services|address-groups|traffic-routes|inventory`. */
 export function getConfigurationCommands(context: CommandContext): Command[] {
   return [
     listingCommand(context, RULESETS),
@@ -169,7 +174,7 @@ function listingCommand<Spec extends DocumentSpec>(
   context: CommandContext,
   listing: Listing<Spec>,
 ): Command {
-  return new Command(listing.name)
+  return new Command(listing.command ?? listing.name)
     .summary(listing.summary)
     .description(`Lists the live ${listing.summary}, and the layer of each.`)
     .argument("[names...]", "list only these names")
@@ -191,7 +196,7 @@ async function list<Spec extends DocumentSpec>(
   const missing = names.filter((name) => !all.some((spec) => listing.key(spec) === name));
   if (missing.length > 0) {
     throw new OperatorError("refused", `no such ${listing.name}: ${missing.join(", ")}`, {
-      hint: `\`ringwall get ${listing.name}\` lists them`,
+      hint: `\`ringwall get ${listing.command ?? listing.name}\` lists them`,
     });
   }
   const chosen = all.filter((spec) => names.length === 0 || names.includes(listing.key(spec)));

@@ -61,7 +61,7 @@ export function MatrixScreen() {
 export function matrixCommand({ by, callers, called }: MatrixParams): string {
   const option = (name: string, text: string) =>
     text === "" ? "" : ` --${name} ${shellQuote(text)}`;
-  return `matrix --by ${shellQuote(by)}${option("callers", callers)}${option("called", called)}`;
+  return `matrix --group-by ${shellQuote(by)}${option("callers", callers)}${option("called", called)}`;
 }
 
 function HideEverywhere({ answer }: { readonly answer: MatrixAnswer | undefined }) {

@@ -8,7 +8,7 @@ import {
 import type { FlowGroupsAnswer, FlowQueries } from "../../shared/flows.ts";
 import { readFlowFilter } from "./flow-list.ts";
 
-/** Sums flows by labels, like `ringwall flows --group`. Throws OperatorError. */
+/** Sums flows by labels, like `ringwall flows --group-by`. Throws OperatorError. */
 export async function flowGroupsAnswer(
   operator: Operator,
   ask: FlowQueries["flowGroups"]["ask"],

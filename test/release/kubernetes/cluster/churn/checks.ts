@@ -70,7 +70,14 @@ export async function comparePackets(applications: Applications): Promise<number
     for (const { pod, probes } of callers) {
       for (const { address, port, isAllowed } of probes) {
         const verdict = isAllowed ? "allowed" : "denied";
-        await admin.ringwall("explain", pod.id, address, `${port}/tcp`, "--expect", verdict);
+        await admin.ringwall(
+          "explain",
+          pod.id,
+          address,
+          `${port}/tcp`,
+          "--expect-verdict",
+          verdict,
+        );
       }
     }
   }, 1000);

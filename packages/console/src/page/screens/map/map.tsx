@@ -49,7 +49,7 @@ export function MapScreen() {
 
 function flowsCommand({ by, called }: MatrixParams): string {
   const selector = called === "" ? "" : ` ${shellQuote(called)}`;
-  return `flows${selector}${by === "" || by === "id" ? "" : ` --group ${shellQuote(by)}`}`;
+  return `flows${selector}${by === "" || by === "id" ? "" : ` --group-by ${shellQuote(by)}`}`;
 }
 
 function Switches({ answer }: { readonly answer: MatrixAnswer | undefined }) {

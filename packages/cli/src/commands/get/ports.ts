@@ -4,21 +4,21 @@ import { type ClassVotes, PortClass, type ServicePort, type ServiceView } from "
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 
-/** `ringwall get service`. */
-export function getServiceCommand(context: CommandContext): Command {
-  return new Command("service")
-    .summary("the ports and endpoints of one service")
+/** `ringwall get ports`. */
+export function getPortsCommand(context: CommandContext): Command {
+  return new Command("ports")
+    .summary("the ports, endpoints and callers of one routed service")
     .description(
       "Shows the class of each port with the votes of its endpoints, the endpoints with weight and " +
         "health, and the workloads that declare it as an outbound.",
     )
     .argument("<key>", "service key, <namespace>/<service>")
     .action((key: string, _options: unknown, command: Command) =>
-      withSession(context, command, (session) => getService(session, key)),
+      withSession(context, command, (session) => getPorts(session, key)),
     );
 }
 
-async function getService(session: Session, key: string): Promise<void> {
+async function getPorts(session: Session, key: string): Promise<void> {
   const operator = await session.operator();
   const { revision, service } = unwrapResponse(
     "service.get",

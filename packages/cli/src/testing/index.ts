@@ -1,0 +1,2 @@
+export { idleProgram, parseCli } from "./parse-cli.ts";
+export { type CliOptions, type CliResult, runCli } from "./run-cli.ts";

@@ -34,6 +34,9 @@ const RELEASES = {
   },
 };
 
+/** The pinned release that runs the sources and that the host packages contain. */
+export const NODE_VERSION = RELEASES[OLDEST[0]].version;
+
 /**
  * Returns the path of a Node >= 24, or of Node 20 if `line` is 20. Tries, in order: the running
  * Node, PATH, `.tools/`, the pinned release (verified by checksum), and conda-forge's build

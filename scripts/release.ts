@@ -8,15 +8,20 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { providePinnedNatsServerIn } from "../packages/installation/src/tools/nats-server.mjs";
 import { bundlePrograms } from "./release/bundles.ts";
 import { packForHosts } from "./release/host-packages.ts";
 import { packLibraries } from "./release/libraries.ts";
 import { packCommand } from "./release/npm-package.ts";
+import { describeRuntimes, unpinnedWarnings } from "./release/runtimes.ts";
 import { billOfMaterials } from "./release/sbom.ts";
 import { VERSION as version } from "./versions.ts";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const out = join(root, "dist", "release");
+const report = (text: string): void => void process.stderr.write(`${text}\n`);
+const nats = await providePinnedNatsServerIn(join(root, ".tools"), process.env, report);
+const runtimes = describeRuntimes(nats.version, process.versions.node);
 const programs = mkdtempSync(join(tmpdir(), "ringwall-release-"));
 
 rmSync(out, { recursive: true, force: true });
@@ -26,13 +31,20 @@ try {
   packCommand(root, programs, version, out);
   const npmPackage = join(out, `ringwall-${version}.tgz`);
   const scratch = join(programs, "hosts");
-  const notes = await packForHosts({ root, version, npmPackage, scratch, out });
-  for (const note of notes) process.stderr.write(`${note}\n`);
+  const notes = await packForHosts({
+    root,
+    version,
+    npmPackage,
+    natsServer: nats.path,
+    scratch,
+    out,
+  });
+  for (const note of notes) report(note);
   await packLibraries(join(programs, "libraries"), out);
   // A packaged chart is a tarball of its folder. `helm package` would give it the npm package's name.
   const chart = join(out, `ringwall-chart-${version}.tgz`);
   execFileSync("tar", ["-czf", chart, "-C", join(root, "deploy/helm"), "ringwall"]);
-  const bill = JSON.stringify(billOfMaterials(root, version, bundles), null, 2);
+  const bill = JSON.stringify(billOfMaterials(root, version, bundles, runtimes), null, 2);
   writeFileSync(join(out, "ringwall.cdx.json"), `${bill}\n`);
 } finally {
   rmSync(programs, { recursive: true, force: true });
@@ -42,3 +54,4 @@ const sums = readdirSync(out)
   .map((file) => `${hash("sha256", readFileSync(join(out, file)), "hex")}  ${file}\n`);
 writeFileSync(join(out, "SHA256SUMS"), sums.join(""));
 process.stdout.write(sums.join(""));
+for (const warning of unpinnedWarnings(runtimes)) report(warning);

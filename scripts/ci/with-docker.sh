@@ -26,7 +26,9 @@ if ! docker info >/dev/null 2>&1 && [ -f "$engine" ]; then
   trap 'bash "$engine" down; await_dockerd_exit' EXIT
   bash "$engine" up
   # The script is for machines that cannot pull images. It builds nats:2 from the local nats-server.
-  docker tag nats:2 "$(grep -m1 -o 'nats:2[.0-9]*' deploy/docker-compose.yml)"
+  pinned=$(grep -m1 -o 'nats:2[.0-9]*' deploy/docker-compose.yml)
+  docker tag nats:2 "$pinned"
+  echo "The image $pinned is a stand-in with this machine's nats-server."
 fi
 # Without buildx, `docker build` uses the classic builder. Compose must use it too, to share its cache.
 docker buildx version >/dev/null 2>&1 || export DOCKER_BUILDKIT=0 COMPOSE_BAKE=false

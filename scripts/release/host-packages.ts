@@ -10,7 +10,6 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { provideNatsServerIn } from "../../packages/installation/src/tools/nats-server.mjs";
 import { packDebian } from "./debian-package.ts";
 import { CONFIGURATION, HOME, type HostTree } from "./host-tree.ts";
 import { copyNodeRuntime } from "./node-runtime.ts";
@@ -34,6 +33,8 @@ export interface HostPackageOptions {
   readonly version: string;
   /** The packed npm package; the host packages contain the same files. */
   readonly npmPackage: string;
+  /** Path of the nats-server to include. */
+  readonly natsServer: string;
   /** A folder that does not exist yet, for intermediate files. */
   readonly scratch: string;
   readonly out: string;
@@ -45,7 +46,7 @@ export interface HostPackageOptions {
  */
 export async function packForHosts(options: HostPackageOptions): Promise<string[]> {
   const { root, version, scratch, out } = options;
-  const tree = await buildTree(options);
+  const tree = buildTree(options);
   const formats = [
     { tool: "dpkg-deb", format: ".deb", pack: () => packDebian(root, tree, scratch, out) },
     { tool: "rpmbuild", format: ".rpm", pack: () => packRpm(root, tree, scratch, out) },
@@ -56,16 +57,15 @@ export async function packForHosts(options: HostPackageOptions): Promise<string[
   return missing.map(({ tool, format }) => `no ${format} was made: ${tool} is not installed`);
 }
 
-async function buildTree(options: HostPackageOptions): Promise<HostTree> {
-  const { root, version, npmPackage, scratch } = options;
+function buildTree(options: HostPackageOptions): HostTree {
+  const { root, version, npmPackage, natsServer, scratch } = options;
   const folder = join(scratch, "tree");
   const home = join(folder, HOME);
   mkdirSync(home, { recursive: true });
   execFileSync("tar", ["-xzf", npmPackage, "-C", home, "--strip-components=1"]);
   copyNodeRuntime(process.execPath, join(home, "node"), `${HOME}/node`);
   cpSync(join(root, "scripts/release/ringwall.sh"), join(home, "bin/ringwall"));
-  const nats = await provideNatsServerIn(join(root, ".tools"), process.env, () => {});
-  cpSync(nats.path, join(home, "bin/nats-server"), { dereference: true });
+  cpSync(natsServer, join(home, "bin/nats-server"), { dereference: true });
   writeFileSync(
     join(home, "NOTICE"),
     "bin/nats-server is by the NATS Authors (https://github.com/nats-io/nats-server),\n" +

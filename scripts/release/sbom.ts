@@ -1,20 +1,36 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Metafile } from "esbuild";
+import type { Runtime } from "./runtimes.ts";
 
 interface Component {
-  readonly type: "library";
+  readonly type: "library" | "application";
   readonly name: string;
   readonly version: string;
   readonly purl: string;
   readonly licenses: readonly { readonly expression: string }[];
+  readonly properties?: readonly { readonly name: string; readonly value: string }[];
 }
 
 /**
- * Returns a CycloneDX 1.6 bill of materials that lists each bundled library once, sorted by name.
+ * Returns a CycloneDX 1.6 bill of materials that lists each bundled library once, and the runtimes of the
+ * host packages, sorted by package URL.
  */
-export function billOfMaterials(root: string, version: string, bundles: readonly Metafile[]) {
+export function billOfMaterials(
+  root: string,
+  version: string,
+  bundles: readonly Metafile[],
+  runtimes: readonly Runtime[],
+) {
   const components = new Map<string, Component>();
+  for (const { pinned, license, ...identity } of runtimes) {
+    components.set(identity.purl, {
+      type: "application",
+      ...identity,
+      licenses: [{ expression: license }],
+      properties: [{ name: "ringwall:pinned-version", value: pinned }],
+    });
+  }
   for (const file of bundles.flatMap(({ inputs }) => Object.keys(inputs))) {
     const folder = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0];
     if (folder === undefined) continue;

@@ -10,6 +10,7 @@ import { parseArgs } from "node:util";
 import { IS_FULL_TIER } from "../../support/tier.ts";
 import { check, run, totals } from "./checks.ts";
 import { checkGitInstall } from "./git-install.ts";
+import { checkHostPackages } from "./host-packages.ts";
 import { checkLibraries } from "./libraries.ts";
 import { checkNpmPackage } from "./npm-package.ts";
 import { provideRelease, RELEASE } from "./release.ts";
@@ -20,6 +21,7 @@ const SUBJECTS: Readonly<Record<string, (folder: string) => Promise<void>>> = {
   libraries: checkLibraries,
   npm: checkNpmPackage,
   tarball: checkTarballInstall,
+  hosts: checkHostPackages,
   git: checkGitInstall,
 };
 

@@ -15,3 +15,6 @@ export function provideNatsServerIn(
   environment: Readonly<Record<string, string | undefined>>,
   say: (text: string) => void,
 ): Promise<NatsBinary>;
+
+/** See nats-server.mjs. */
+export const providePinnedNatsServerIn: typeof provideNatsServerIn;

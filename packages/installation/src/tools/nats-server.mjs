@@ -51,6 +51,31 @@ export async function provideNatsServerIn(directory, environment, say) {
   return { path, version: versionOf(path).join(".") };
 }
 
+/**
+ * Returns the nats-server for a release: `$RINGWALL_NATS_SERVER`, or else the pinned version, which is
+ * downloaded if necessary. If that fails, reports why through `say` and accepts any supported version.
+ */
+export async function providePinnedNatsServerIn(directory, environment, say) {
+  if (environment.RINGWALL_NATS_SERVER) return provideNatsServerIn(directory, environment, say);
+  try {
+    const path = await provide(
+      {
+        wanted: `nats-server ${NATS_SERVER_VERSION}`,
+        suits: (version) => version.join(".") === NATS_SERVER_VERSION,
+        places: onPath("nats-server", environment.PATH),
+        target: join(directory, "nats-server"),
+        sources: [fromMakers, fromDebian],
+        byHand: "Looking for another version. To choose one, set RINGWALL_NATS_SERVER.",
+      },
+      say,
+    );
+    return { path, version: NATS_SERVER_VERSION };
+  } catch (error) {
+    say(error.message);
+    return provideNatsServerIn(directory, environment, say);
+  }
+}
+
 function suits(version) {
   return isAtLeast(version, OLDEST);
 }
@@ -63,7 +88,7 @@ function checkNamed(named, searchPath) {
   throw new Error(`RINGWALL_NATS_SERVER names ${named}, which ${problem}; it must be ${WANTED}`);
 }
 
-function fromDebian(scratch) {
+function fromDebian(scratch, say) {
   if (!existsSync("/etc/debian_version")) throw new Error("this is not Debian");
   const { uri, signedBy } = machineArchive();
   const list = join(scratch, "suite.list");
@@ -95,7 +120,12 @@ function fromDebian(scratch) {
   const packageFile = readdirSync(scratch).find((name) => name.endsWith(".deb"));
   if (packageFile === undefined) throw new Error("apt-get download left no package");
   execFileSync("dpkg", ["-x", join(scratch, packageFile), join(scratch, "unpacked")]);
-  return join(scratch, "unpacked", "usr", "sbin", "nats-server");
+  const binary = join(scratch, "unpacked", "usr", "sbin", "nats-server");
+  const version = versionOf(binary)?.join(".");
+  if (version !== undefined && version !== NATS_SERVER_VERSION) {
+    say(`Debian has nats-server ${version}, not the pinned ${NATS_SERVER_VERSION}`);
+  }
+  return binary;
 }
 fromDebian.label = "Debian's newest suite";
 

@@ -46,8 +46,9 @@ export async function provide({ wanted, suits, places, target, sources, byHand }
     const scratch = mkdtempSync(join(dirname(target), "fetch-"));
     try {
       say(`${wanted}: ${source.label}`);
-      const binary = await source(scratch);
-      if (!isFine(versionOf(binary))) throw new Error("the download is too old or does not run");
+      const binary = await source(scratch, say);
+      if (!isFine(versionOf(binary)))
+        throw new Error("the download has the wrong version or does not run");
       renameSync(binary, target);
       return target;
     } catch (error) {

@@ -20,6 +20,7 @@ import { at, type Manifest, parseManifests, readKustomization, records } from ".
 import { checkNatsConf } from "./nats-conf.ts";
 import { checkRelations } from "./relations.ts";
 import { checkValues } from "./value-checks.ts";
+import { checkVersionChange } from "./version-checks.ts";
 
 /** Objects of released manifests. `kubectl apply` deletes nothing, so none may be renamed. */
 const RELEASED = [
@@ -102,6 +103,7 @@ for (const values of ["profile=large", "agent.pod=nri", "agent.httpPort=0", "ale
   check(values, isRefused(values) ? [] : ["the values schema accepts it"]);
 }
 checkValues(check);
+checkVersionChange(check);
 check("nats.storage=10GB", isRefused("nats.storage=10GB", "such as 10Gi") ? [] : ["is accepted"]);
 for (const tls of ["console.tls.termination=console", "console.tls.termination=proxy"]) {
   const manifests = parseManifests("chart", renderChart("--set", `${CONSOLE},${tls}`));

@@ -9,10 +9,11 @@ import { deferred } from "@ringwall/actor";
 import { type Keys, type Login, logIn, signRequest, type TransportSettings } from "@ringwall/keys";
 import { type Names, names } from "@ringwall/streams";
 import { Acknowledgements } from "./acknowledgements.ts";
+import { connectToCluster } from "./announced-servers.ts";
 import { BusError } from "./errors.ts";
 import { inboxPrefixOf } from "./inbox.ts";
 import { tlsSettings } from "./tls.ts";
-import { connect, socketOf } from "./transport.ts";
+import { socketOf } from "./transport.ts";
 
 /** The oldest nats-server release that has all the stream features that Ringwall needs. */
 const MIN_SERVER_VERSION = "2.12";
@@ -30,6 +31,8 @@ export interface BusLog {
 export interface BusOptions extends TransportSettings {
   /** One URL or several separated by commas. */
   readonly url: string;
+  /** Where to remember the servers that the cluster announces. They are tried when `url` fails. */
+  readonly serversFile?: string | undefined;
   /** Returns the credentials and the trusted CA. Called at every login, to pick up renewed keys. */
   readonly keys: Keys;
   /** Client name on the server's monitoring pages. */
@@ -86,7 +89,7 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
   let told = false;
   for (;;) {
     try {
-      const nc = await connect(settings);
+      const nc = await connectToCluster(settings, options);
       checkServer(nc);
       if (told) log.info({ url: redactedUrl }, "NATS is reachable");
       const jsm = await jetstreamManager(nc, { checkAPI: false, timeout: API_TIMEOUT_MS });

@@ -37,6 +37,8 @@ export interface JoinOptions {
   readonly renews?: boolean;
   /** The CA and client certificate apply; the URL and credentials always come from `text`. */
   readonly flags?: ConnectionFlags;
+  /** The remembered servers of a host that has joined before. */
+  readonly serversFile?: string | undefined;
   /** The host's key; default a new one. Repeating a join with the same key is idempotent. */
   readonly key?: KeyPair;
   /** How long an outage of the control plane is retried, in milliseconds; default 60,000. */
@@ -58,6 +60,7 @@ export async function joinHost(options: JoinOptions): Promise<Login> {
   const bus = await connectBus({
     ...transportSettings(flags),
     url,
+    serversFile: options.serversFile,
     name: `${prefix}-join`,
     prefix,
     keys: () => login,

@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import { type Context, type ContextFiles, contextFile, readContextFiles } from "./context.ts";
 import { DEFAULT_NATS_URL } from "./default-url.ts";
 import { KeysError } from "./errors.ts";
+import { SERVERS_FILE } from "./known-servers.ts";
 import { AUTHORITY_FILE, credentialsFile, keysOf, type Login, readKeyFile } from "./login.ts";
 import type { AccountName } from "./roles.ts";
 
@@ -30,6 +31,7 @@ export function folderFiles(
     url: natsUrl || (existsSync(file) ? readContextFiles(file).url : DEFAULT_NATS_URL),
     creds: credentialsFile(folder, account),
     ca: join(folder, AUTHORITY_FILE),
+    serversFile: join(folder, SERVERS_FILE),
   };
 }
 
@@ -46,7 +48,9 @@ export function resolveContext(files: ContextFiles, flags: ConnectionFlags): Con
     const message = `the CA certificate ${ca} does not exist; name one with --nats-ca`;
     throw new KeysError("invalid-folder", message);
   }
-  return { url: flags.natsUrl || files.url, keys: keysOf(creds, ca), ...transportSettings(flags) };
+  const { url, serversFile } = files;
+  const servers = flags.natsUrl ? { url: flags.natsUrl } : { url, serversFile };
+  return { ...servers, keys: keysOf(creds, ca), ...transportSettings(flags) };
 }
 
 /** Applies `--nats-ca` to a login that does not come from files. Throws KeysError. */

@@ -15,6 +15,8 @@ export interface Context {
   readonly clientCertificate?: { readonly certFile: string; readonly keyFile: string };
   /** Prefix of inbox subjects. It is placed below the user's own `_INBOX.<key>`. */
   readonly inboxPrefix?: string;
+  /** Where to remember the servers that the cluster announces. They are tried when `url` fails. */
+  readonly serversFile?: string | undefined;
 }
 
 /** The server URL, credentials file and CA certificate file of a context. */
@@ -22,6 +24,7 @@ export interface ContextFiles {
   readonly url: string;
   readonly creds: string;
   readonly ca: string;
+  readonly serversFile?: string;
 }
 
 const CONTEXT_FILE = "context.json";

@@ -36,6 +36,7 @@ export {
   writeKeys,
 } from "./folders.ts";
 export { formatJoinToken, type JoinToken, parseJoinToken } from "./join-token.ts";
+export { readKnownServers, rememberServers } from "./known-servers.ts";
 export {
   folderSecret,
   keysSecretName,

@@ -9,6 +9,7 @@ import {
   credentialsFile,
   type JoinToken,
   parseJoinToken,
+  readKnownServers,
   readToken,
   withPendingKey,
   writeLogin,
@@ -101,7 +102,9 @@ export class Identity {
   async serverUrls(): Promise<string> {
     try {
       const token = await this.#joinToken();
-      return token === undefined ? this.read().url : `${token.url},${this.#flags.natsUrl ?? ""}`;
+      if (token !== undefined) return `${token.url},${this.#flags.natsUrl ?? ""}`;
+      const context = this.read();
+      return [context.url, ...readKnownServers(context)].join(",");
     } catch {
       return "";
     }
@@ -115,7 +118,7 @@ export class Identity {
   async renew(workloads: readonly string[], log: BusLog, signal: AbortSignal): Promise<boolean> {
     // Renewal retires the current key, and the agent must not overwrite a file it was only given.
     if (this.#flags.natsCreds) return false;
-    const { url, keys } = this.read();
+    const { url, keys, serversFile } = this.read();
     const login = keys();
     const ageMs = Date.now() - readToken(login.token, Date.now()).iat * 1000;
     if (ageMs < this.#renewMs) return false;
@@ -126,6 +129,7 @@ export class Identity {
       text,
       workloads,
       renews: true,
+      serversFile,
       flags: this.#flags,
       log,
       signal,

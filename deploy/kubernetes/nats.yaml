@@ -93,6 +93,9 @@ kind: StatefulSet
 metadata:
   name: nats
   namespace: "ringwall"
+  annotations:
+    ringwall.io/store: /data
+    ringwall.io/first-profile: ha
 spec:
   serviceName: nats-peers
   replicas: 3

@@ -1,7 +1,10 @@
 # small: one NATS server, and all services in one process.
 # ha: three NATS servers on three nodes, and two instances of each service.
-# An installation cannot change its profile.
+# To change the profile of an installation, see docs/operations/backup.md.
 profile: small
+
+# What to stop for a restore: none, services, or all (the services and NATS). The agents keep running.
+stop: none
 
 # The name of this control plane's environment.
 environment: prod
@@ -40,6 +43,8 @@ nats:
   image: nats:2.15.1
   # The size of each server's volume. The store may use 80% of it, and flows take up to 2 GiB.
   storage: 10Gi
+  # A new name gives NATS an empty store to restore into. Earlier stores stay on the volumes.
+  store: ""
   # Use NodePort or LoadBalancer if hosts outside the cluster join.
   serviceType: ClusterIP
   # The node port of those two types.

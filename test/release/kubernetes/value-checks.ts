@@ -15,6 +15,13 @@ const CASES: readonly Case[] = [
     ["kind: Job"],
   ],
   ["profile=ha", ["path: /healthz,", "publishNotReadyAddresses: true", 'HTTP_HOST, value: "::"']],
+  [
+    "profile=ha,stop=services",
+    ["replicas: 3", "replicas: 0", 'store_dir: "/data"'],
+    ["replicas: 2"],
+  ],
+  ["stop=all", ["replicas: 0", "kind: DaemonSet"], ["replicas: 1"]],
+  ["profile=ha,nats.store=b", ['store_dir: "/data/ha-b"', 'dir: "/data/accounts"']],
   ["nats.storage=4Gi", ["max_file_store: 3276MB"]],
   ["nats.storage=100G", ["max_file_store: 76293MB"]],
   ["nats.storage=2.5Ti", ["max_file_store: 2048GB"]],

@@ -1,12 +1,8 @@
 {{- $isHa := eq .Values.profile "ha" }}
-{{- $replicas := ternary 3 1 $isHa }}
+{{- $replicas := ternary 0 (ternary 3 1 $isHa) (eq (.Values.stop | default "none") "all") }}
 {{- $config := .Files.Get (printf "files/nats-%s.conf" .Values.profile) }}
 {{- $config = regexReplaceAll "max_file_store: .*" $config (print "max_file_store: " (include "ringwall.storeLimit" .Values.nats.storage)) }}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace "nats" }}
-{{- if and .spec.replicas (ne (gt (int .spec.replicas) 1) $isHa) }}
-{{- fail (printf "this installation has %v NATS server(s), so it cannot use the profile %s; keep its profile, or install a new one" .spec.replicas $.Values.profile) }}
-{{- end }}
-{{- end -}}
+{{- $config = regexReplaceAll "store_dir: .*" $config (printf "store_dir: %q" (include "ringwall.storeDir" .)) -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -51,6 +47,7 @@ kind: StatefulSet
 metadata:
   name: nats
   namespace: {{ quote $.Release.Namespace }}
+  annotations: {{- include "ringwall.storeAnnotations" . | nindent 4 }}
 spec:
   serviceName: nats-peers
   replicas: {{ $replicas }}

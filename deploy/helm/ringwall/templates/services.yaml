@@ -37,7 +37,7 @@ metadata:
   name: {{ $name }}
   namespace: {{ quote $.Release.Namespace }}
 spec:
-  replicas: {{ ternary 2 1 $isHa }}
+  replicas: {{ ternary (ternary 2 1 $isHa) 0 (eq ($.Values.stop | default "none") "none") }}
   {{- if $hasClaim }}
   serviceName: {{ $name }}
   podManagementPolicy: Parallel

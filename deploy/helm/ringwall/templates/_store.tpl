@@ -1,0 +1,34 @@
+{{/*
+The store_dir of NATS. A cluster deletes the streams of a single server as orphans, so the two
+profiles must never open the same folder. A named store therefore has the profile in its path.
+*/}}
+{{- define "ringwall.storeDir" -}}
+/data{{ with .Values.nats.store }}/{{ $.Values.profile }}-{{ . }}{{ end }}
+{{- end }}
+
+{{/*
+The annotations of the StatefulSet `nats`: its store, and the profile that owns the unnamed store.
+Fails if an upgrade would change the store unsafely. `helm template` cannot see the cluster, and
+checks nothing.
+*/}}
+{{- define "ringwall.storeAnnotations" -}}
+{{- $store := include "ringwall.storeDir" . }}
+{{- $owner := .Values.profile }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace "nats" }}
+{{- /* An earlier chart wrote no annotations. */}}
+{{- if .spec.replicas }}
+{{- $owner = ternary "ha" "small" (gt (int .spec.replicas) 1) }}
+{{- end }}
+{{- $owner = dig "metadata" "annotations" "ringwall.io/first-profile" $owner . }}
+{{- $current := dig "metadata" "annotations" "ringwall.io/store" "/data" . }}
+{{- if and (not $.Values.nats.store) (ne $owner $.Values.profile) }}
+{{- fail (printf "the profile %s cannot open the store of the profile %s; keep your profile and nats.store, or see docs/operations/backup.md to change them" $.Values.profile $owner) }}
+{{- end }}
+{{- /* In a rolling update, the other servers would fill the new store with the old streams. */}}
+{{- if and (ne $current $store) (or .spec.replicas (.status).replicas) }}
+{{- fail (printf "NATS is running on the store %s, not %s; keep your profile and nats.store, or first set stop=all as in docs/operations/backup.md" $current $store) }}
+{{- end }}
+{{- end -}}
+ringwall.io/store: {{ $store }}
+ringwall.io/first-profile: {{ $owner }}
+{{- end }}

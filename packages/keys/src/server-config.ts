@@ -17,6 +17,8 @@ export interface ClusterConfig {
 export interface ServerConfig {
   readonly name: string;
   readonly listen: string;
+  /** The address that a cluster announces to clients. Default: those of all interfaces. */
+  readonly advertise?: string;
   /** Address of the monitoring pages, which have no authentication. Default: not served. */
   readonly monitor?: string;
   readonly storeDir: string;
@@ -35,9 +37,10 @@ function quote(value: string): string {
 /** Returns the text of a nats.conf for a control plane. */
 export function formatServerConfig(config: ServerConfig): string {
   const { name, listen, monitor, storeDir, keysDir, includeDir = keysDir, cluster } = config;
+  const advertise = config.advertise ? `client_advertise: ${quote(config.advertise)}\n` : "";
   return `server_name: ${quote(name)}
 listen: ${quote(listen)}
-${monitor === undefined ? "" : `http: ${quote(monitor)}\n`}max_payload: 1MB
+${advertise}${monitor === undefined ? "" : `http: ${quote(monitor)}\n`}max_payload: 1MB
 # Disconnect a frozen client within 15 s, so that it receives no more requests.
 ping_interval: "5s"
 ping_max: 2

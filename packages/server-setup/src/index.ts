@@ -6,4 +6,10 @@ export { listUnmigratedStreams, migrateStore, StoreConflict } from "./migrate/mi
 export { accountDirectory, listDirectory, listStreams } from "./migrate/store-layout.ts";
 export { NATS_COPY, needsNatsCopy, type Server } from "./server-folder.ts";
 export { serviceProgram } from "./service-access.ts";
+export {
+  listOmissions,
+  readSingleServer,
+  requireHostsUrl,
+  type SingleServer,
+} from "./single-server.ts";
 export { CONSOLE_ENVIRONMENT_FILE, ENVIRONMENT_FILE, SYSTEM_STORE } from "./units.ts";

@@ -5,6 +5,8 @@ import { systemCode } from "@ringwall/installation";
 import { initKeys, SERVICE_NAMES } from "@ringwall/keys";
 import { writeConsoleSecrets } from "./console-setup.ts";
 import { type Server, writeServerFolder } from "./server-folder.ts";
+import type { SingleServer } from "./single-server.ts";
+import { CONSOLE_FOLDER, CONSOLE_KEYS } from "./units.ts";
 
 /** Everything that `ringwall server init` writes. */
 export interface Installation {
@@ -14,6 +16,8 @@ export interface Installation {
   readonly url: string;
   readonly prefix: string;
   readonly servers: readonly Server[];
+  /** The single server whose keys are copied. Undefined: create new keys. */
+  readonly origin?: SingleServer | undefined;
 }
 
 /** The key folders that a cluster's server gets: neither `root` nor a person's credentials. */
@@ -56,10 +60,11 @@ export async function writeInstallation(installation: Installation): Promise<voi
 }
 
 async function writeFiles(installation: Installation): Promise<void> {
-  const { directory, url, prefix, servers } = installation;
+  const { directory, url, prefix, servers, origin } = installation;
   const keys = join(directory, "keys");
   const isCluster = servers.length > 1;
   const routeHosts = [...new Set(servers.map(({ address }) => address.host))];
+  if (origin !== undefined) await copyFrom(origin, "keys", directory);
   const root = await initKeys(keys, {
     prefix,
     url,
@@ -77,8 +82,16 @@ async function writeFiles(installation: Installation): Promise<void> {
     if (server.console !== undefined) {
       await writeConsoleSecrets(folder, server.console, { keys, root, prefix, url });
     }
+    if (origin !== undefined && server.keptConsole !== undefined) {
+      for (const name of [CONSOLE_KEYS, CONSOLE_FOLDER]) await copyFrom(origin, name, folder);
+    }
     await writeServerFolder(folder, server);
   }
+}
+
+/** Follows links, such as one to offline root keys, so that no later write changes the original. */
+function copyFrom({ directory }: SingleServer, name: string, target: string): Promise<void> {
+  return cp(join(directory, name), join(target, name), { recursive: true, dereference: true });
 }
 
 function writeError(directory: string, error: unknown): unknown {

@@ -27,6 +27,12 @@ export interface Server {
     | undefined;
   /** Set for the one server that runs the shared console. */
   readonly console?: ConsoleSetup | undefined;
+  /** More lines for the environment file, from a single server. */
+  readonly keptVariables?: string | undefined;
+  /** Set for the one server that takes over a single server's console. */
+  readonly keptConsole?:
+    | { readonly variables: string; readonly program: ServiceProgram | undefined }
+    | undefined;
 }
 
 /**
@@ -46,13 +52,15 @@ export async function writeServerFolder(folder: string, server: Server): Promise
     systemd &&
     formatUnits({
       ...systemd,
-      console: server.console?.program,
+      console: (server.console ?? server.keptConsole)?.program,
       natsServer: isCopied ? join(systemd.directory, NATS_COPY) : server.natsServer,
     });
   const files = {
     "nats.conf": natsConfig(server),
-    [ENVIRONMENT_FILE]: variables(server),
-    ...(server.console && { [CONSOLE_ENVIRONMENT_FILE]: consoleVariables(server, server.console) }),
+    [ENVIRONMENT_FILE]: variables(server) + (server.keptVariables ?? ""),
+    ...((server.console ?? server.keptConsole) && {
+      [CONSOLE_ENVIRONMENT_FILE]: consoleVariables(server) + (server.keptConsole?.variables ?? ""),
+    }),
     ...units,
   };
   // Explicit modes: the services must reach these files whatever the caller's umask is.
@@ -81,7 +89,7 @@ function natsConfig({ name, address, peers, systemd }: Server): string {
     monitor: monitorAddress(address),
     storeDir: systemd === undefined ? "data" : SYSTEM_STORE,
     keysDir: "keys/nats",
-    ...(peers.length > 0 && { cluster }),
+    ...(peers.length > 0 && { cluster, advertise: hostPort(address.host, address.port) }),
   });
 }
 
@@ -90,11 +98,11 @@ function localNatsUrl({ address, peers }: Server): string {
   return natsUrl([{ host: localHost(address), port: address.port }, ...peers]);
 }
 
-function consoleVariables(server: Server, setup: ConsoleSetup): string {
+function consoleVariables(server: Server): string {
   const values = {
     RINGWALL_NATS_URL: localNatsUrl(server),
     RINGWALL_PREFIX: server.prefix,
-    ...setup.variables,
+    ...server.console?.variables,
   };
   // Group names can have any character. systemd and the shell both read this quoting.
   return Object.entries(values)

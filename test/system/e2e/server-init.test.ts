@@ -1,6 +1,7 @@
 import { X509Certificate } from "node:crypto";
-import { existsSync, globSync, readFileSync, statSync } from "node:fs";
+import { existsSync, globSync, lstatSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { parseEnv } from "node:util";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ROOT } from "../../support/plane/paths.ts";
@@ -126,6 +127,61 @@ describe("a cluster", { timeout: 300_000 }, () => {
     await succeed(shell, "ringwall keys rotate tls ringwall-cluster/keys");
     expect(read().serialNumber).not.toBe(before.serialNumber);
     expect(read().subjectAltName).toBe(before.subjectAltName);
+  });
+});
+
+describe("a cluster from a single server", { timeout: 120_000 }, () => {
+  const shell = new ServerShell({ RINGWALL_CONSOLE_OIDC_CLIENT_SECRET: "s3cret" });
+  const read = (folder: string) => filesIn(join(shell.home, folder));
+  const script = `ringwall server init --url a --dir one --prefix shop --env live ${CONSOLE}
+    echo RINGWALL_ALERT_HOSTS=alerts.example.com >>one/control-plane.env
+    echo url >one/keys/version-keeper/alert-secret; touch one/notes
+    sed -i s/8GB/20GB/ one/nats.conf
+    mv one/keys/root offline; cp -r one rootless; ln -s "$PWD/offline" one/keys/root`;
+  beforeAll(() => succeed(shell, script), 120_000);
+  afterAll(() => shell[Symbol.asyncDispose]());
+
+  it("keeps the keys, the options and the console, and names what it leaves out", async () => {
+    const one = read("one");
+    const { stderr } = await shell.run("ringwall server init --cluster a,b,c --from one --dir new");
+    expect(stderr.match(/(?<=not copied to the servers: ).*/g), stderr).toEqual([
+      "notes",
+      "nats.conf: max_file_store: 20GB",
+    ]);
+    expect(read("one")).toEqual(one);
+    expect(read("new/keys/root")).toEqual(read("offline"));
+    expect(lstatSync(join(shell.home, "new/keys/root")).mode).toBe(0o40700);
+    const [a, b] = [read("new/a"), read("new/b")];
+    for (const path of ["keys/registrar/ca.pem", "keys/version-keeper/alert-secret"])
+      expect(b[path]).toBe(one[path]);
+    expect(parseEnv(b["control-plane.env"] ?? "")).toMatchObject({
+      RINGWALL_PREFIX: "shop",
+      RINGWALL_ENVIRONMENT: "live",
+      RINGWALL_REPLICAS: "3",
+      RINGWALL_ALERT_HOSTS: "alerts.example.com",
+    });
+    expect(b["nats.conf"]).toContain('client_advertise: "b:4222"');
+    expect(Object.keys(b).filter((path) => /console|root|admin/.test(path))).toEqual([]);
+    for (const path of ["keys/console/control.creds", "console/client-secret"])
+      expect(a[path]).toBe(one[path]);
+    expect(a["console.env"]).toBe(
+      one["console.env"]?.replace(":4222", ":4222,nats://b:4222,nats://c:4222"),
+    );
+    expect(a).toHaveProperty(["ringwall-console.service"]);
+  });
+
+  it.each([
+    ["--url a --from one", "needs --cluster"],
+    ["--cluster b,c,d --from one", "lacks nats://a:4222"],
+    ["--cluster a,b,c --from rootless", "root keys are offline"],
+    ["--cluster a,b,c --from one/keys", "cannot read"],
+    ["--cluster a,b,c --from new/a", "cluster already"],
+    ["--cluster a,b,c --from one --env other", "leave them out"],
+  ])("writes nothing for `%s`", async (options, message) => {
+    const { code, stderr } = await shell.run(`ringwall server init --dir bad ${options}`);
+    expect(stderr).toContain(message);
+    expect(code).toBe(2);
+    expect(existsSync(join(shell.home, "bad"))).toBe(false);
   });
 });
 

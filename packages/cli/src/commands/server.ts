@@ -8,14 +8,17 @@ import {
   SERVER_DIRECTORY,
   setDefaultKeys,
 } from "@ringwall/installation";
-import type { Server } from "@ringwall/server-setup";
+import type { Server, SingleServer } from "@ringwall/server-setup";
 import {
   folderOf,
+  listOmissions,
   natsUrl,
   parseAddress,
   parseCluster,
   readConsoleSetup,
+  readSingleServer,
   requireEmpty,
+  requireHostsUrl,
   SYSTEM_STORE,
   serviceProgram,
   writeInstallation,
@@ -24,6 +27,7 @@ import type { Address } from "@ringwall/text-formats";
 import { Command } from "commander";
 import { messageOf } from "../errors.ts";
 import { withKeyErrors } from "../input/key-errors.ts";
+import { requireRoot } from "../input/root-keys.ts";
 import { nextSteps } from "../output/server-next-steps.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { sharedOptions } from "./console-options.ts";
@@ -31,6 +35,7 @@ import { sharedOptions } from "./console-options.ts";
 interface InitOptions extends SharedOptions {
   readonly url?: string;
   readonly cluster?: string;
+  readonly from?: string;
   readonly dir?: string;
   readonly systemd: boolean;
 }
@@ -50,6 +55,7 @@ export function serverCommand(context: CommandContext): Command {
     )
     .option("--url <host>", "HOST or HOST:PORT at which your hosts reach the control plane")
     .option("--cluster <a,b,c>", "write one folder for each of three servers, each HOST[:PORT]")
+    .option("--from <directory>", "with --cluster: keep the keys and options of this single server")
     .option(
       "--dir <directory>",
       `where to write (default: ${SERVER_DIRECTORY}; with --cluster, ./${CLUSTER_DIRECTORY})`,
@@ -64,12 +70,20 @@ export function serverCommand(context: CommandContext): Command {
 
 async function init(session: Session, options: InitOptions): Promise<void> {
   const { out, globals } = session;
-  const { prefix, environment } = globals;
   const { addresses, url } = readAddresses(options);
   const isCluster = addresses.length > 1;
   const directory = resolve(options.dir ?? (isCluster ? CLUSTER_DIRECTORY : SERVER_DIRECTORY));
+  const origin = await readOrigin(session, options, directory);
+  if (origin !== undefined) requireHostsUrl(origin, `${url},${natsUrl(addresses)}`);
+  const { prefix, environment } = origin ?? globals;
   await checkNames(prefix, environment);
   const consoleSetup = await readConsoleSetup(options, session.context.environment);
+  const keptConsole = origin && keptConsoleOf(origin, options);
+  if (keptConsole && consoleSetup) {
+    throw new OperatorError("usage", `${options.from} has a console, which the cluster keeps`, {
+      hint: "leave out the console's options",
+    });
+  }
   await requireEmpty(directory, "`server init` never overwrites; choose another --dir");
   if (options.systemd && directory === SERVER_DIRECTORY) {
     await requireEmpty(
@@ -89,10 +103,11 @@ async function init(session: Session, options: InitOptions): Promise<void> {
     const peers = addresses.filter((other) => other !== address);
     const name = serverName(address, peers);
     // Sessions are in the console's memory, so only one server of a cluster runs it.
-    const console = index === 0 ? consoleSetup : undefined;
-    return { name, address, peers, prefix, environment, natsServer, systemd, console };
+    const console = index === 0 && { console: consoleSetup, keptConsole };
+    const shared = { prefix, environment, natsServer, systemd, keptVariables: origin?.variables };
+    return { name, address, peers, ...shared, ...console };
   });
-  const installation = { directory, url, prefix, servers };
+  const installation = { directory, url, prefix, servers, origin };
   await writeInstallation(installation);
 
   const keys = join(directory, "keys");
@@ -101,9 +116,41 @@ async function init(session: Session, options: InitOptions): Promise<void> {
     return false;
   });
   const folders = servers.map((server) => folderOf(installation, server));
+  const omissions = origin && folders[0] ? await listOmissions(origin, folders[0]) : [];
+  for (const omission of omissions) out.warn(`not copied to the servers: ${omission}`);
   out.result({ directory, url, context: join(keys, "admin"), isDefaultContext, folders }, () =>
     nextSteps(installation, isDefaultContext),
   );
+}
+
+/** Reads and checks the single server of `--from`, if there is one. */
+async function readOrigin(
+  { globals }: Session,
+  { from, cluster }: InitOptions,
+  directory: string,
+): Promise<SingleServer | undefined> {
+  if (from === undefined) return undefined;
+  if (cluster === undefined) throw new OperatorError("usage", "--from needs --cluster");
+  const origin = await readSingleServer(resolve(from));
+  if (directory.startsWith(`${origin.directory}/`))
+    throw new OperatorError("usage", `choose a --dir outside ${origin.directory}`);
+  const { prefix, environment = origin.environment } = globals;
+  if (!["rw", origin.prefix].includes(prefix) || environment !== origin.environment)
+    throw new OperatorError(
+      "usage",
+      "--from keeps the server's --prefix and --env; leave them out",
+    );
+  await requireRoot(join(origin.directory, "keys"));
+  return origin;
+}
+
+function keptConsoleOf(
+  { consoleVariables: variables }: SingleServer,
+  { systemd }: InitOptions,
+): Server["keptConsole"] {
+  if (variables === undefined) return undefined;
+  const program = systemd ? serviceProgram(process.execPath, findProgram("ringwall")) : undefined;
+  return { variables, program };
 }
 
 /** Returns the servers, and the URL for clients: `--url` if given, or else all servers. */

@@ -16,6 +16,7 @@ import { quoteShellWord } from "@ringwall/text-formats/shell-words";
 
 /** Returns the lines that tell the user how to start an installation and add the first host. */
 export function nextSteps(installation: Installation, isDefaultContext: boolean): string[] {
+  if (installation.origin !== undefined) return growthSteps(installation);
   const { directory, url, prefix, servers } = installation;
   const flags = [
     ...(isDefaultContext ? [] : [` --context ${quoteShellWord(join(directory, "keys", "admin"))}`]),
@@ -34,6 +35,20 @@ export function nextSteps(installation: Installation, isDefaultContext: boolean)
     ...firewallSteps(servers),
     `Back up ${join(directory, "keys", "root")} and keep it offline:`,
     "anyone who has it controls the whole fleet.",
+  ];
+}
+
+function growthSteps(installation: Installation): string[] {
+  const { directory, servers } = installation;
+  return [
+    `Copied the keys to ${join(directory, "keys")}.`,
+    "The single server is unchanged. Each new server has a folder:",
+    ...servers.map((each) => `  ${folderOf(installation, each)}`),
+    "",
+    ...servers.flatMap(consoleSteps),
+    ...firewallSteps(servers),
+    "Do not start the new services before you have restored a backup:",
+    "see docs/operations/backup.md#grow-to-three-servers.",
   ];
 }
 

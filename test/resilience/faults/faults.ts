@@ -2,7 +2,7 @@ import { existsSync, globSync } from "node:fs";
 import { cp, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { names, STREAMS, type StreamName } from "@ringwall/streams";
-import { type GuardedEstate, HOST_STATES, ORPHANED } from "./guarded-estate.ts";
+import { type GuardedEstate, ORPHANED, TARGETS } from "./guarded-estate.ts";
 import type { GuardedHost } from "./guarded-host.ts";
 import type { PacketWatch } from "./packet-watch.ts";
 
@@ -10,6 +10,8 @@ import type { PacketWatch } from "./packet-watch.ts";
 export interface Fault {
   readonly part: string;
   readonly what: string;
+  /** Set if the fault reboots the hosts. The boot unit loads no rules for guests. */
+  readonly reboots?: true;
   /** Injects the fault. Called before the change is committed. */
   readonly begin: (estate: GuardedEstate, watch: PacketWatch) => Promise<unknown>;
   /** Ends the fault. */
@@ -27,21 +29,23 @@ const GOES_ON_MS = 10_000;
 /** All faults, in the order of the table. */
 export const FAULTS: readonly Fault[] = [
   onHosts("agent", "killed", (host) => host.crash(), start),
-  onHosts("agent", "killed, and its host restarts", (host) => host.crash(), reboot),
+  withReboot(onHosts("agent", "killed, and its host restarts", (host) => host.crash(), reboot)),
   onHosts("nft", "has no memory", (host) => host.nft.fail(NO_MEMORY), mend),
   onHosts("nft", "refuses everything", (host) => host.nft.fail(STRANGE), mend),
   onHosts("nft", "is not installed", (host) => host.nft.vanish(), mend),
-  onHosts("nft", "has no memory when the host restarts", restartWithoutMemory, mend),
+  withReboot(onHosts("nft", "has no memory when the host restarts", restartWithoutMemory, mend)),
   onHosts("disk", "full", (host) => host.disk.fill(), room),
   onHosts("disk", "read-only", async (host) => host.disk.protect(true), room),
-  onHosts(
-    "disk",
-    "full, and the host restarts",
-    async (host, watch) => {
-      await host.disk.fill();
-      await reboot(host, watch);
-    },
-    room,
+  withReboot(
+    onHosts(
+      "disk",
+      "full, and the host restarts",
+      async (host, watch) => {
+        await host.disk.fill();
+        await reboot(host, watch);
+      },
+      room,
+    ),
   ),
   {
     part: "bus",
@@ -59,8 +63,8 @@ export const FAULTS: readonly Fault[] = [
   {
     part: "label",
     what: "lost, and it selected the enforced mode",
-    begin: (estate) => Promise.all(HOST_STATES.map((state) => estate.label(state, false))),
-    end: (estate) => Promise.all(HOST_STATES.map((state) => estate.label(state))),
+    begin: (estate) => Promise.all(TARGETS.map((state) => estate.label(state, false))),
+    end: (estate) => Promise.all(TARGETS.map((state) => estate.label(state))),
   },
   {
     part: "unit",
@@ -81,6 +85,10 @@ function onHosts(
   const each = (work: typeof begin) => (estate: GuardedEstate, watch: PacketWatch) =>
     Promise.all([...estate.hosts.values()].map((host) => work(host, watch)));
   return { part, what, begin: each(begin), end: each(end) };
+}
+
+function withReboot(fault: Fault): Fault {
+  return { ...fault, reboots: true };
 }
 
 async function start(host: GuardedHost): Promise<void> {

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { BUS_URLS, BusRelay, Netlab, Peer } from "@ringwall/devenv";
+import { BUS_URLS, BusRelay, Netlab, Peer, runTool } from "@ringwall/devenv";
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { document } from "../../support/chaos/estate.ts";
 import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
@@ -16,6 +16,14 @@ export const HOST_STATES = ["never", "enforced", "tightening", "loosening"] as c
 /** A kind of test host, named after the change's effect on it. */
 export type HostState = (typeof HOST_STATES)[number];
 
+/** All probed workloads. The guest runs on the tightening host, and has the same rules. */
+export const TARGETS = [...HOST_STATES, "guest"] as const;
+
+/** A probed workload. */
+export type Target = (typeof TARGETS)[number];
+
+const GUEST = { host: "tightening", address: "10.30.0.2" } as const;
+
 /** Selects the configuration before or after the change. */
 export type Declared = "before" | "after";
 
@@ -27,9 +35,9 @@ const CHANGED = { tightening: "stranger", loosening: "friend" } as const;
 const SETTLE_MS = 120_000;
 const TRY_MS = 400;
 
-/** One connection attempt to a test host. */
+/** One connection attempt to a test host or the guest. */
 export interface Probe {
-  readonly state: HostState;
+  readonly state: Target;
   readonly from: "friend" | "stranger";
   readonly port: 80 | 81;
 }
@@ -42,6 +50,7 @@ export class GuardedEstate implements AsyncDisposable {
   readonly nats: NatsServer;
   readonly plane: ControlPlane;
   readonly hosts: ReadonlyMap<HostState, GuardedHost>;
+  readonly #targets: readonly Target[];
   readonly #callers: Readonly<Record<Probe["from"], Peer>>;
   readonly #rest: AsyncDisposableStack;
   #commits = 0;
@@ -50,21 +59,23 @@ export class GuardedEstate implements AsyncDisposable {
     nats: NatsServer,
     plane: ControlPlane,
     hosts: ReadonlyMap<HostState, GuardedHost>,
+    targets: readonly Target[],
     callers: Readonly<Record<Probe["from"], Peer>>,
     rest: AsyncDisposableStack,
   ) {
     this.nats = nats;
     this.plane = plane;
     this.hosts = hosts;
+    this.#targets = targets;
     this.#callers = callers;
     this.#rest = rest;
   }
 
   /**
-   * Starts the control plane and one host per state, and waits until the initial policy is in
+   * Starts the control plane and the targets, and waits until the initial policy is in
    * force.
    */
-  static async open(states: readonly HostState[]): Promise<GuardedEstate> {
+  static async open(targets: readonly Target[]): Promise<GuardedEstate> {
     await using made = new AsyncDisposableStack();
     const directory = await mkdtemp(join(tmpdir(), "ringwall-faults-"));
     made.defer(() => rm(directory, { recursive: true, force: true }));
@@ -81,13 +92,21 @@ export class GuardedEstate implements AsyncDisposable {
       stranger: await caller("stranger", "10.1.0.2"),
     };
     const hosts = new Map<HostState, GuardedHost>();
-    for (const [index, state] of states.entries()) {
+    for (const [index, state] of targets.filter((each) => each !== "guest").entries()) {
       const nft = await mkdtemp(join(directory, "nft-"));
       const address = `10.1.1.${index + 1}`;
       const host = await GuardedHost.add(lab, state, address, nft, BUS_URLS.v4);
       hosts.set(state, made.use(host));
     }
-    const estate = new GuardedEstate(nats, plane, hosts, callers, made.move());
+    if (targets.includes("guest")) {
+      const host = hosts.get(GUEST.host);
+      if (host === undefined) throw new Error(`the guest needs the host "${GUEST.host}"`);
+      const guest = await lab.addHost("guest", []);
+      made.use(await host.addGuest(guest, GUEST.address, join(directory, "guests.yaml")));
+      for (const { netns } of [...lab.hosts.values()].filter(({ name }) => name in callers))
+        await runTool("ip", ["-n", netns, "route", "add", GUEST.address, "via", host.address]);
+    }
+    const estate = new GuardedEstate(nats, plane, hosts, targets, callers, made.move());
     try {
       await estate.#begin();
       return estate;
@@ -107,27 +126,31 @@ export class GuardedEstate implements AsyncDisposable {
     await this.plane.operator.commit(documents, `${declared} ${this.#commits}`);
   }
 
-  /** Registers a host. If `isWhole` is false, omits the label that selects it for enforcement. */
-  async label(state: HostState, isWhole = true): Promise<void> {
+  /** Registers a target. If `isWhole` is false, omits the label that selects it for enforcement. */
+  async label(state: Target, isWhole = true): Promise<void> {
     const guarded = state === "never" || !isWhole ? {} : { guarded: "yes" };
-    const addresses = [this.#host(state).address];
-    await this.plane.operator.report({ id: state, labels: { host: state, ...guarded }, addresses });
+    await this.plane.operator.report({
+      id: state,
+      labels: { host: hostOf(state), ...guarded },
+      addresses: [this.#address(state)],
+      ...(state === "guest" ? { host: GUEST.host } : {}),
+    });
   }
 
   /** Sends the probes and returns whether each one connected. */
   async passes(probes: readonly Probe[]): Promise<readonly boolean[]> {
     const results = await Promise.all(
       probes.map(({ state, from, port }) => {
-        const { address } = this.#host(state);
+        const address = this.#address(state);
         return this.#callers[from].try({ protocol: "tcp", address, port }, TRY_MS);
       }),
     );
     return results.map((outcome) => outcome === "open");
   }
 
-  /** Waits until real connections show that every host enforces the `declared` configuration. */
+  /** Waits until real connections show that every target enforces the `declared` configuration. */
   async settled(declared: Declared, deadlineMs = SETTLE_MS): Promise<void> {
-    const probes = [...this.hosts.keys()].flatMap((state) => probesOf(state));
+    const probes = this.#targets.flatMap((state) => probesOf(state));
     const wanted = probes.map((probe) => isAllowed(probe, declared)).join();
     await eventually(
       `what was declared ${declared} the change is in force`,
@@ -143,7 +166,7 @@ export class GuardedEstate implements AsyncDisposable {
 
   async #begin(): Promise<void> {
     await this.declare("before");
-    for (const state of this.hosts.keys()) await this.label(state);
+    for (const state of this.#targets) await this.label(state);
     await this.plane.operator.report({
       id: "friend",
       labels: { role: "friend" },
@@ -158,15 +181,20 @@ export class GuardedEstate implements AsyncDisposable {
     await this.settled("before");
   }
 
-  #host(state: HostState): GuardedHost {
+  #address(state: Target): string {
+    if (state === "guest") return GUEST.address;
     const host = this.hosts.get(state);
     if (host === undefined) throw new Error(`this estate has no host "${state}"`);
-    return host;
+    return host.address;
   }
 }
 
-/** Returns all probes for a host. */
-export function probesOf(state: HostState): readonly Probe[] {
+function hostOf(target: Target): HostState {
+  return target === "guest" ? GUEST.host : target;
+}
+
+/** Returns all probes for a target. */
+export function probesOf(state: Target): readonly Probe[] {
   return (["friend", "stranger"] as const).flatMap((from) =>
     ([80, 81] as const).map((port) => ({ state, from, port })),
   );
@@ -177,7 +205,7 @@ export function isAllowed({ state, from, port }: Probe, declared: Declared): boo
   if (state === "never") return true;
   if (port === 80) return from === "friend";
   return (
-    (state === "tightening" && declared === "before" && from === CHANGED.tightening) ||
+    (hostOf(state) === "tightening" && declared === "before" && from === CHANGED.tightening) ||
     (state === "loosening" && declared === "after" && from === CHANGED.loosening)
   );
 }

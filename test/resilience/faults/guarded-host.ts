@@ -1,10 +1,12 @@
 import { execFile } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { inNetns, type LabHost, type Netlab, Peer, runTool } from "@ringwall/devenv";
 import { SmallDisk } from "../../support/chaos/small-disk.ts";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { attachGuest } from "../../support/kernel/routed-guest.ts";
 import { FaultyNft } from "./faulty-nft.ts";
 
 const UNIT = new URL("../../../deploy/systemd/ringwall-rules.service", import.meta.url);
@@ -22,6 +24,7 @@ export class GuardedHost implements AsyncDisposable {
   readonly #peer: Peer;
   readonly #natsUrl: string | undefined;
   #agent: AgentProcess | undefined;
+  #guestArgs: readonly string[] = [];
 
   private constructor(
     host: LabHost,
@@ -60,11 +63,19 @@ export class GuardedHost implements AsyncDisposable {
     return this.host.addresses[0]?.split("/")[0] ?? "";
   }
 
+  /** Gives the host one guest with the same servers, and lists it in `file` for the agent's next start. */
+  async addGuest(guest: LabHost, address: string, file: string): Promise<Peer> {
+    await attachGuest(this.host, guest, address);
+    await writeFile(file, `${guest.name}: ${address}\n`);
+    this.#guestArgs = ["--guests", file];
+    return Peer.start(guest, PORTS);
+  }
+
   /** Starts the agent with extra environment variables. */
   start(environment: Readonly<Record<string, string>> = {}): AgentProcess {
     this.#agent = new AgentProcess(this.host, {
       stateDir: this.stateDir,
-      args: ["--nft", this.nft.path, "--drift-interval-ms", "3000"],
+      args: ["--nft", this.nft.path, "--drift-interval-ms", "3000", ...this.#guestArgs],
       environment,
       ...(this.#natsUrl === undefined ? {} : { natsUrl: this.#natsUrl }),
     });

@@ -1,6 +1,6 @@
-import { type GuardedEstate, HOST_STATES, type HostState, type Probe } from "./guarded-estate.ts";
+import { type GuardedEstate, type Probe, TARGETS, type Target } from "./guarded-estate.ts";
 
-/** Results of the always-denied probes to one host during a fault. */
+/** Results of the always-denied probes to one target during a fault. */
 export interface Seen {
   /** Number of probes that got through. */
   opened: number;
@@ -11,11 +11,11 @@ export interface Seen {
 const PAUSE_MS = 100;
 
 /**
- * Continuously sends connections that every enforced host must deny, and counts those that get
+ * Continuously sends connections that every enforced target must deny, and counts those that get
  * through.
  */
 export class PacketWatch {
-  readonly seen: ReadonlyMap<HostState, Seen>;
+  readonly seen: ReadonlyMap<Target, Seen>;
   readonly #estate: GuardedEstate;
   readonly #running: Promise<void>;
   #pauses = 0;
@@ -24,7 +24,7 @@ export class PacketWatch {
 
   constructor(estate: GuardedEstate) {
     this.#estate = estate;
-    this.seen = new Map(HOST_STATES.map((state) => [state, { opened: 0, tried: 0 }]));
+    this.seen = new Map(TARGETS.map((state) => [state, { opened: 0, tried: 0 }]));
     this.#running = this.#run();
   }
 
@@ -43,7 +43,7 @@ export class PacketWatch {
   }
 
   async #run(): Promise<void> {
-    const probes = HOST_STATES.map((state): Probe => ({ state, from: "stranger", port: 80 }));
+    const probes = TARGETS.map((state): Probe => ({ state, from: "stranger", port: 80 }));
     while (!this.#stopped) {
       if (this.#pauses === 0) {
         const round = this.#estate.passes(probes);

@@ -1,8 +1,8 @@
 /**
  * `.ci/run faults` injects one fault at a time into real hosts and a real control plane, and prints
- * whether denied traffic got through to each kind of host. With `--write` it updates docs/operations/faults.md,
- * keeping the rows of faults that were not run.
- * Exits with 1 if a denied packet got through or a change never took effect.
+ * whether denied traffic got through to each kind of host, and to a guest. With `--write` it updates
+ * docs/operations/faults.md, keeping the rows of faults that were not run. Exits with 1 if a change never
+ * took effect, or if a denied packet got through, other than to the guest of a rebooted host.
  */
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,7 +12,7 @@ import { kernelObstacle } from "../../support/kernel/obstacle.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 import { FAULTS, type Fault } from "./faults.ts";
 import { faultsPage, type Row } from "./faults-page.ts";
-import { GuardedEstate, HOST_STATES, type Probe } from "./guarded-estate.ts";
+import { GuardedEstate, type Probe, TARGETS } from "./guarded-estate.ts";
 import { PacketWatch } from "./packet-watch.ts";
 
 const USAGE = "usage: faults [--only TEXT]... [--write]\n";
@@ -20,7 +20,10 @@ const PAGE = join(ROOT, "docs", "operations", "faults.md");
 /** How long a fault lasts after the change is submitted, unless the change takes effect sooner. */
 const HOLD_MS = 10_000;
 /** Allowed before the change, denied after it. */
-const CLOSING: Probe = { state: "tightening", from: "stranger", port: 81 };
+const CLOSING: readonly Probe[] = [
+  { state: "tightening", from: "stranger", port: 81 },
+  { state: "guest", from: "stranger", port: 81 },
+];
 
 async function rowOf(estate: GuardedEstate, fault: Fault): Promise<Row> {
   await estate.declare("before");
@@ -31,8 +34,8 @@ async function rowOf(estate: GuardedEstate, fault: Fault): Promise<Row> {
     const declared = estate.declare("after");
     const closes = await eventually(
       "the change in force meanwhile",
-      () => estate.passes([CLOSING]),
-      ([isOpen]) => isOpen === false,
+      () => estate.passes(CLOSING),
+      (passed) => !passed.includes(true),
       HOLD_MS,
     ).then(
       () => "meanwhile" as const,
@@ -64,7 +67,7 @@ const faults = FAULTS.filter(
 const rows: Row[] = [];
 let passed = 0;
 {
-  await using estate = await GuardedEstate.open(HOST_STATES);
+  await using estate = await GuardedEstate.open(TARGETS);
   for (const fault of faults) {
     const sinceMs = performance.now();
     const row = await rowOf(estate, fault).catch((error: unknown) => {
@@ -75,9 +78,9 @@ let passed = 0;
     const seconds = ((performance.now() - sinceMs) / 1000).toFixed(0);
     const opened = [...row.seen].filter(([state, seen]) => state !== "never" && seen.opened > 0);
     const words = opened.map(([state, seen]) => `${state} OPEN ${seen.opened} of ${seen.tried}`);
-    const cell = words.length === 0 ? `closed; closes ${row.closes}` : words.join(", ");
+    const cell = `${words.join(", ") || "closed"}; closes ${row.closes}`;
     process.stdout.write(`${fault.part} ${fault.what}: ${cell} (${seconds} s)\n`);
-    if (words.length === 0) passed += 1;
+    if (opened.every(([state]) => state === "guest" && fault.reboots)) passed += 1;
   }
 }
 if (write) await writeFile(PAGE, faultsPage(rows, await readFile(PAGE, "utf8").catch(() => "")));

@@ -5,6 +5,7 @@ import { type CounterReading, NftablesBackend, type NftablesBackendOptions } fro
 import { inNetns, type LabHost, type Netlab, Peer, type PeerPort, runTool } from "@ringwall/devenv";
 import type { Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
+import { attachGuest } from "./routed-guest.ts";
 
 /** Options of `Machine.add`. */
 export interface MachineOptions {
@@ -54,12 +55,7 @@ export class Machine implements AsyncDisposable {
     ports: readonly PeerPort[],
   ): Promise<Machine> {
     const guest = await Machine.add(lab, name, { addresses: [], ports });
-    await this.sh(`echo 1 > /proc/sys/net/ipv4/ip_forward
-      ip link add v-${name} type veth peer name eth0 netns ${guest.host.netns}
-      ip address add 10.30.0.1/32 dev v-${name}; ip link set v-${name} up
-      ip route add ${address} dev v-${name}`);
-    await guest.sh(`ip address add ${address}/32 dev eth0; ip link set eth0 up
-      ip route add default via 10.30.0.1 dev eth0 onlink`);
+    await attachGuest(this.host, guest.host, address);
     return guest;
   }
 

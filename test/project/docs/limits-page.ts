@@ -77,13 +77,17 @@ const POLICIES = section(
   [
     "A commit or dry run is refused if it takes a workload's policy over one of these limits, or further over.",
     "`--override` does not change that. Other commits are accepted with a warning, so you can repair a tree in steps.",
+    "**A quarantine adds rules to every policy, so it can be refused while any workload exceeds one of the last three limits.**",
     "",
-    "Fleet growth can also take a policy over a limit. The host then shows as DEGRADED with the name of the limit.",
-    "It keeps its last policy and mode, minus the rules, ports, peers and route endpoints that are no longer allowed,",
-    "so a revocation still reaches it. Nothing is added, not even a peer that returns, until the policy fits again.",
+    "Fleet growth can also take a policy over a limit. The workload is then DEGRADED. Until the policy fits again, it keeps",
+    "its last policy and mode, and gets only changes that close connections:",
+    "",
+    "- Rules, ports, peers and route endpoints that are no longer allowed are removed, so a revocation still arrives.",
+    "- New admin-tier deny rules, such as a quarantine's, and new peers of its deny rules are added as far as they fit.",
+    "- Nothing new is allowed, not even a peer that returns. No deny rule is lifted, not even by a quarantine's release.",
   ],
   [
-    ["`peersPerRule`: addresses and prefixes that one rule allows", count(LIMITS.peersPerRule)],
+    ["`peersPerRule`: addresses and prefixes of one rule", count(LIMITS.peersPerRule)],
     ["`peersPerPolicy`: peers over all rules of a workload", count(LIMITS.peersPerPolicy)],
     ["`rulesPerPolicy`: rules of a workload, one for each protocol", count(LIMITS.rulesPerPolicy)],
     ["`policyBytes`: size of a workload's policy", size(LIMITS.policyBytes)],
@@ -123,7 +127,10 @@ const WORKLOADS = section(
 
 const REQUESTS = section(
   "Queries, tokens and agents",
-  ["The limits on a selector's keys and values apply to queries too."],
+  [
+    "The limits on a selector's keys and values apply to queries too. A gateway drops and [counts](metrics.md#agent-gateway) an agent's",
+    "messages beyond a limit. It accepts an excess unregistered agent once its id is registered.",
+  ],
   [
     ["Characters of a selector in a query", count(SELECTOR_LIMITS.characters)],
     ["Ids and patterns of a join token", count(TOKEN_LIMITS.ids)],

@@ -51,7 +51,9 @@ describe("limits at commit time", { timeout: 180_000 }, () => {
     expect(await commit([rule, group("office", 11, 2)])).toBe("accepted");
 
     await web("web-3", 22, 10);
-    expect(await commit([group("other", 12, 1)])).toMatch(/^accepted: .* already exceeds .*65546/);
+    expect(await commit([group("other", 12, 1)])).toMatch(
+      /^accepted: .* already exceeds .*65546.*nothing new is allowed/,
+    );
     expect(await commit([group("office", 11, 3)])).toMatch(/^rejected: .*65547/);
     expect(await commit([group("office", 11, 1)])).toMatch(/^accepted: .*65545/);
     expect(await commit([ruleset("db", "role=db", "addressGroup: office")])).toBe("accepted");
@@ -66,5 +68,22 @@ describe("limits at commit time", { timeout: 180_000 }, () => {
   it("refuses a document with too many tokens", async () => {
     const long = { ...group("long", 13, 1), text: `[${"a,".repeat(130_000)}]` };
     expect(outcome(await rig.commit([long]))).toMatch(/^rejected: .* more than 250000 YAML tokens/);
+  });
+
+  it("counts an admin deny rule towards an excess of rules", async () => {
+    const peers = "peers: [{cidr: 10.9.0.1/32}]";
+    const rule = `${peers}, entries: [{protocol: tcp}, {protocol: udp}, {protocol: icmp}]`;
+    const file = (name: string, body: string): TestFile => ({
+      path: `policy/ruleset/${name}/ruleset.yaml`,
+      text: `kind: Ruleset\nname: ${name}\nscope: role=big\n${body}\n`,
+    });
+    const rules = Array.from({ length: 1000 }, (_, index) => `{name: r${index}, ${rule}}`);
+    const large = ["a", "b", "c"].map((name) => file(name, `rules: [${rules.join()}]`));
+    expect(outcome(await rig.commit(large))).toMatch(/^accepted/);
+    await rig.register({ id: "big-1", labels: { role: "big" }, addresses: ["10.0.0.2"] });
+    const deny = `tier: admin\nrules: [{action: deny, ${peers}, entries: [{protocol: any}]}]`;
+    expect(outcome(await rig.commit([file("deny", deny)], { override: "incident" }))).toMatch(
+      /^rejected: .*rulesPerPolicy/,
+    );
   });
 });

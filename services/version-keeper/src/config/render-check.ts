@@ -120,6 +120,6 @@ function limitFinding(ids: readonly string[], reason: string, isCaused: boolean)
     const message = `${policy} would exceed a limit (${reason}); narrow or split its rules`;
     return { path: "", rule: "limit", message };
   }
-  const message = `${policy} already exceeds a limit (${reason}); only removals are delivered`;
+  const message = `${policy} already exceeds a limit (${reason}); nothing new is allowed until it fits`;
   return { path: "", rule: "limit", message, warning: true };
 }

@@ -27,7 +27,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: agent }
       annotations:
-        # Lets this pod start on a runtime that requires the agent's NRI plugin: see docs/setup/guests.md.
+        # Lets this pod start on a runtime that requires the agent's NRI plugin: see docs/kubernetes/nodes.md.
         ringwall.io/tolerate-missing-nri: "true"
     spec:
       serviceAccountName: agent

@@ -1,4 +1,4 @@
-# Prometheus rules. Each alert has a part in docs/runbook.md: what it means, what to look at, what to do.
+# Prometheus rules. Each alert has a section in docs/runbook.md, with its meaning and its fix.
 groups:
   - name: ringwall
     rules:

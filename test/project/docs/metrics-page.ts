@@ -1,8 +1,11 @@
 import { allMetrics, type MetricDescription, metricsOf, PROCESSES } from "@ringwall/telemetry";
 
+const SERVICES: readonly string[] = PROCESSES.filter((process) => process !== "agent");
+
 /** The metrics reference, from the catalogue that the processes themselves use. */
 export function metricsPage(): string {
   const shared = allMetrics().filter((metric) => readers(metric).length > 1);
+  const common = shared.filter((metric) => readers(metric).join() === SERVICES.join());
   return [
     "# Metrics reference",
     "",
@@ -10,9 +13,16 @@ export function metricsPage(): string {
     "`/metrics` of its `--http-port`, and sends them over OTLP where that is set up. Times are in",
     "seconds, sizes in bytes, as the names say. A label has the listed values and no others.",
     "",
+    "## Every service",
+    "",
+    ...table(common, false),
+    "",
     "## Several processes",
     "",
-    ...table(shared, true),
+    ...table(
+      shared.filter((metric) => !common.includes(metric)),
+      true,
+    ),
     "",
     ...PROCESSES.flatMap((process) => [
       `## ${process}`,

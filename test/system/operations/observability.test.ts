@@ -70,9 +70,7 @@ describe("the alert rules", () => {
       expect(["critical", "warning", "info"]).toContain(labels.severity);
       expect(annotations.runbook).toBe(`docs/runbook.md#${alert.toLowerCase()}`);
       const [, part = ""] = read("docs/runbook.md").split(`## ${alert}\n`);
-      for (const word of ["**Means**", "**Look at**", "**Do**"]) {
-        expect(part.split("\n## ")[0]).toContain(word);
-      }
+      expect(part.split("\n## ")[0]).toMatch(/^\w.+\n\n\*\*Fix:\*\* \S/s);
     },
   );
 

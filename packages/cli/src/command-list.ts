@@ -6,7 +6,7 @@ import type { CommandContext } from "./session.ts";
 export interface CommandEntry {
   readonly name: string;
   readonly summary?: string;
-  /** For a command without a summary: its description, which the list of commands shows too. */
+  /** The description, unless the command sets its own. Listed if there is no summary. */
   readonly description?: string;
   /** Imports the function that defines the command's arguments, options, help and action. */
   readonly load: () => Promise<(context: CommandContext) => Command>;
@@ -180,6 +180,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
     },
     {
       name: "token",
+      summary: "manage join tokens, which let hosts join the fleet",
       description: "Manages join tokens, which let hosts join the fleet.",
       load: async () => (await import("./commands/token.ts")).tokenCommand,
     },
@@ -195,6 +196,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
     },
     {
       name: "workload",
+      summary: "register and remove workloads manually",
       description: "Registers and removes workloads manually.",
       load: async () => (await import("./commands/workload.ts")).workloadCommand,
     },

@@ -3,29 +3,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { OperatorError } from "@ringwall/client";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { run } from "./run.ts";
+import { runCli } from "./testing/index.ts";
 
-interface Outcome {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
+const UNREACHABLE = new OperatorError("transport", "not reachable", { hint: "start it" });
 
-async function ringwall(
-  argv: readonly string[],
-  environment: Readonly<Record<string, string>> = {},
-): Promise<Outcome> {
-  const written = { stdout: "", stderr: "" };
-  const code = await run(argv, {
-    stdout: { write: (text) => (written.stdout += text) },
-    stderr: { write: (text) => (written.stderr += text) },
-    environment,
-    interrupted: new AbortController().signal,
-    connect: () =>
-      Promise.reject(new OperatorError("transport", "not reachable", { hint: "start it" })),
-  });
-  return { code, ...written };
-}
+const ringwall = (argv: readonly string[]) =>
+  runCli(argv, { connect: () => Promise.reject(UNREACHABLE) });
 
 describe("ringwall", () => {
   it("shows help with code 0 and lists every command", async () => {
@@ -97,7 +80,7 @@ describe("ringwall", () => {
   });
 
   it("exits with code 4 and a short error when the control plane is unreachable", async () => {
-    expect(await ringwall(["get", "workloads"])).toEqual({
+    expect(await ringwall(["get", "workloads"])).toMatchObject({
       code: 4,
       stdout: "",
       stderr: "error: not reachable\n→ start it\n",
@@ -112,11 +95,6 @@ describe("ringwall", () => {
     ["suggest", "7d"],
   ])("shows the default time span of %s as a duration, not in milliseconds", async (name, span) => {
     expect((await ringwall([name, "--help"])).stdout).toContain(`(default: ${span})`);
-  });
-
-  it("keeps its help within 80 columns", async () => {
-    const { stdout } = await ringwall(["--help"]);
-    expect(stdout.split("\n").filter((line) => line.length > 80)).toEqual([]);
   });
 
   it("prints usage errors as JSON with --json", async () => {

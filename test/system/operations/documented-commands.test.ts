@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { EXAMPLES } from "../../../packages/cli/src/help/examples.ts";
 import { commandBlocks, namedCommands } from "../../support/docs/commands.ts";
 import { readPage } from "../../support/docs/pages.ts";
 import { ScratchCheckout } from "./scratch-checkout.ts";
@@ -121,6 +122,14 @@ const PLACEHOLDERS: readonly (readonly [string, string])[] = [
   ["show N", "show 1"],
 ];
 
+/** The examples in `--help` that change nothing, and need only the example fleet and its repo. */
+const HELP_EXAMPLES = Object.entries(EXAMPLES)
+  .flatMap(([path, examples]) => examples.map((args) => `ringwall ${path} ${args}`))
+  .filter(
+    (text) =>
+      LOOKS.test(text) || /^ringwall (?:delete|flows|label|lint|plan|render|suggest) /.test(text),
+  );
+
 const blocks = commandBlocks();
 let checkout: ScratchCheckout;
 
@@ -133,6 +142,11 @@ afterAll(async () => {
 }, 60_000);
 
 describe("the commands in the documentation", { timeout: 240_000 }, () => {
+  it.each(HELP_EXAMPLES)("include the example in --help: %s", async (text) => {
+    const { code, said } = await checkout.run({ page: "examples/shop/README.md", text });
+    expect(code, said).toBe(0);
+  });
+
   it.each(blocks.filter(({ name }) => !(name in ELSEWHERE)))(
     "run as written in $page: $name",
     async (block) => {

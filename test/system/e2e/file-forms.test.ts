@@ -1,8 +1,7 @@
 import { mkdir, mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
-import { run } from "../../../packages/cli/src/run.ts";
+import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 
@@ -103,16 +102,7 @@ describe("files as people write them", { timeout: 120_000 }, () => {
   afterAll(() => plane[Symbol.asyncDispose]());
 
   async function ringwall(...args: readonly string[]): Promise<{ code: number; text: string }> {
-    let text = "";
-    const stream = { write: (part: string) => (text += part) };
-    const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
-    const code = await run([...reach, ...args], {
-      stdout: stream,
-      stderr: stream,
-      environment: {},
-      interrupted: new AbortController().signal,
-      connect: connectOperator,
-    });
+    const { code, output: text } = await runAsAdmin(plane, args);
     return { code, text };
   }
 

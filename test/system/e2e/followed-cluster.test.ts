@@ -14,10 +14,10 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { BusOperator, connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
-import { run } from "../../../packages/cli/src/run.ts";
+import { BusOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { LiveFleet } from "../../../packages/console/src/worker/live-fleet.ts";
 import { CLUSTER_LOSSES, type ClusterLoss } from "../../model/simulation/losses/losses.ts";
+import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { type Cluster, startCluster } from "../../support/plane/cluster.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 
@@ -51,15 +51,7 @@ function allowWeb(port: number, namespace = "shop"): object {
 
 /** Runs the CLI in this process, which is much cheaper than starting one. */
 async function ringwall(...args: readonly string[]) {
-  let [stdout, stderr] = ["", ""];
-  const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
-  const code = await run([...reach, ...args], {
-    stdout: { write: (text) => (stdout += text) },
-    stderr: { write: (text) => (stderr += text) },
-    environment: {},
-    interrupted: new AbortController().signal,
-    connect: connectOperator,
-  });
+  const { code, stdout, stderr } = await runAsAdmin(plane, args);
   return { code, stdout, stderr, text: stdout + stderr };
 }
 

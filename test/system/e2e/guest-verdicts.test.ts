@@ -1,10 +1,9 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { run } from "@ringwall/cli";
 import { AGENT_KEY } from "@ringwall/testkit";
 import { GuestGapKind } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { GuestHost } from "../../support/plane/guest-host.ts";
 
@@ -41,18 +40,7 @@ let one: GuestHost;
 let two: GuestHost;
 
 /** Runs the CLI in this process, as on a terminal. */
-async function ringwall(...args: readonly string[]) {
-  const output = { stdout: "", stderr: "" };
-  const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
-  const code = await run([...reach, ...args], {
-    stdout: { write: (text: string) => (output.stdout += text), isTTY: true, columns: COLUMNS },
-    stderr: { write: (text: string) => (output.stderr += text) },
-    environment: { NO_COLOR: "1" },
-    interrupted: new AbortController().signal,
-    connect: connectOperator,
-  });
-  return { code, ...output };
-}
+const ringwall = (...args: readonly string[]) => runAsAdmin(plane, args, { columns: COLUMNS });
 
 async function must(...args: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await ringwall(...args);

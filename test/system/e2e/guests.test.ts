@@ -2,12 +2,11 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import { connectBus } from "@ringwall/bus";
-import { run } from "@ringwall/cli";
 import { partitionOf } from "@ringwall/streams";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { EnforcementMode, PartitionOwnerSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { rules } from "../../support/plane/estate.ts";
 import { GuestHost } from "../../support/plane/guest-host.ts";
@@ -44,16 +43,7 @@ afterAll(async () => {
 
 /** Runs the CLI in this process, and returns its output. It must exit with `wantedCode`. */
 async function ringwall(args: readonly string[], wantedCode = 0): Promise<string> {
-  let output = "";
-  const stream = { write: (text: string) => (output += text) };
-  const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
-  const code = await run([...reach, ...args], {
-    stdout: stream,
-    stderr: stream,
-    environment: {},
-    interrupted: new AbortController().signal,
-    connect: connectOperator,
-  });
+  const { code, output } = await runAsAdmin(plane, args);
   expect(code, output).toBe(wantedCode);
   return output;
 }

@@ -1,8 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
-import { run } from "../../../packages/cli/src/run.ts";
+import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
@@ -32,16 +31,7 @@ const CLUSTER = {
 it("the node baseline keeps the path to NATS open, and commands treat pods as guests", async () => {
   await using plane = await ControlPlane.start({ workloads: ["node-1", "node-2"] });
   const ringwall = async (...args: readonly string[]): Promise<string> => {
-    let output = "";
-    const sink = { write: (text: string) => (output += text) };
-    const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
-    await run([...reach, "--env", "prod", ...args], {
-      stdout: sink,
-      stderr: sink,
-      environment: {},
-      interrupted: new AbortController().signal,
-      connect: connectOperator,
-    });
+    const { output } = await runAsAdmin(plane, ["--env", "prod", ...args]);
     return output;
   };
   const shows = (text: string, ...args: readonly string[]) =>

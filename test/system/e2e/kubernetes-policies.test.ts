@@ -3,8 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { stringify } from "yaml";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
-import { run } from "../../../packages/cli/src/run.ts";
+import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { kubectlList } from "../../support/kubernetes/translated-cluster.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 
@@ -45,15 +44,7 @@ it("explain, matrix and plan --flows answer for imported network policies", asyn
   const folder = await mkdtemp(join(tmpdir(), "ringwall-policies-"));
   onTestFinished(() => rm(folder, { recursive: true }));
   const ringwall = async (...args: readonly string[]): Promise<string> => {
-    let [stdout, stderr] = ["", ""];
-    const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
-    const code = await run([...reach, ...args], {
-      stdout: { write: (text) => (stdout += text) },
-      stderr: { write: (text) => (stderr += text) },
-      environment: {},
-      interrupted: new AbortController().signal,
-      connect: connectOperator,
-    });
+    const { code, stdout, stderr } = await runAsAdmin(plane, args);
     expect(code, stdout + stderr).toBe(0);
     return stdout;
   };

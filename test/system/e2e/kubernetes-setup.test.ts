@@ -1,6 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { run } from "@ringwall/cli";
+import { runCli } from "@ringwall/cli/testing";
 import { formatServerConfig, SECRET_FOLDERS } from "@ringwall/keys";
 import { freePort } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
@@ -18,15 +18,7 @@ const port = await freePort();
 const url = `nats://127.0.0.1:${port}`;
 
 async function ringwall(...args: readonly string[]): Promise<string> {
-  let output = "";
-  const sink = { write: (text: string) => (output += text) };
-  const interrupted = new AbortController().signal;
-  const code = await run(["--context", admin, ...args], {
-    stdout: sink,
-    stderr: sink,
-    environment: {},
-    interrupted,
-  });
+  const { code, output } = await runCli(["--context", admin, ...args]);
   return `${output}exit ${code}`;
 }
 

@@ -6,10 +6,10 @@ import { createPerson, readRoot, writeLogin } from "@ringwall/keys";
 import type { Configuration } from "@ringwall/policy";
 import { testKeys } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { BusOperator, connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { BusOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { connectionsJson } from "../../../packages/cli/src/output/connections.ts";
-import { run } from "../../../packages/cli/src/run.ts";
 import { readBeforeAfter } from "../../../packages/client/src/before-after.ts";
+import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { type Cluster, startCluster } from "../../support/plane/cluster.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 
@@ -46,18 +46,7 @@ function namespace(name: string, team: string): object {
   return { apiVersion: "v1", kind: "Namespace", metadata: { name, labels: { team } } };
 }
 
-async function ringwall(...args: readonly string[]) {
-  let [stdout, stderr] = ["", ""];
-  const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
-  const code = await run([...reach, "--env", "prod", ...args], {
-    stdout: { write: (text) => (stdout += text) },
-    stderr: { write: (text) => (stderr += text) },
-    environment: {},
-    interrupted: new AbortController().signal,
-    connect: connectOperator,
-  });
-  return { code, stdout, stderr };
-}
+const ringwall = (...args: readonly string[]) => runAsAdmin(plane, ["--env", "prod", ...args]);
 
 async function apply(documents: readonly (string | object)[], ...flags: readonly string[]) {
   const file = join(plane.directory, "edit.yaml");
@@ -165,7 +154,7 @@ describe("the preview of a NetworkPolicy", { timeout: 240_000 }, () => {
     ['no "kind"', [{ apiVersion: "v1", items: [policy({})] }]],
     ["no network policy", [{ apiVersion: "v1", kind: "List", items: [] }]],
   ])("refuses bad input: %s", async (message, documents) => {
-    expect(await preview(documents)).toEqual({
+    expect(await preview(documents)).toMatchObject({
       code: 3,
       stdout: "",
       stderr: expect.stringContaining(message),

@@ -12,8 +12,7 @@ import {
   StoreFlowsResponseSchema,
 } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
-import { run } from "../../../packages/cli/src/run.ts";
+import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 
@@ -68,18 +67,7 @@ const POLICY = [
 let plane: ControlPlane;
 
 /** Runs the CLI in this process, because the tests ask it many questions. */
-async function ringwall(...args: readonly string[]) {
-  const output = { stdout: "", stderr: "" };
-  const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
-  const code = await run([...reach, "--env", "prod", ...args], {
-    stdout: { write: (text: string) => (output.stdout += text) },
-    stderr: { write: (text: string) => (output.stderr += text) },
-    environment: {},
-    interrupted: new AbortController().signal,
-    connect: connectOperator,
-  });
-  return { code, ...output };
-}
+const ringwall = (...args: readonly string[]) => runAsAdmin(plane, ["--env", "prod", ...args]);
 
 async function must(...args: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await ringwall(...args);

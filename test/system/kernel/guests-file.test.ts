@@ -1,13 +1,12 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { run } from "@ringwall/cli";
 import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { StatusReason, type WorkloadStatus } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { FaultyNft } from "../../resilience/faults/faulty-nft.ts";
+import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
@@ -50,16 +49,7 @@ kernelSuite("an agent with --guests", () => {
 
   /** Runs the CLI in this process, which is much faster, and returns its output. */
   async function ringwall(...args: string[]): Promise<string> {
-    let output = "";
-    const stream = { write: (text: string) => (output += text) };
-    const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
-    const code = await run([...reach, ...args], {
-      stdout: stream,
-      stderr: stream,
-      environment: {},
-      interrupted: new AbortController().signal,
-      connect: connectOperator,
-    });
+    const { code, output } = await runAsAdmin(plane, args);
     if (args[0] !== "doctor") expect(code, output).toBe(0);
     return output;
   }

@@ -1,10 +1,9 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { run } from "@ringwall/cli";
 import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { commandBlocks } from "../../support/docs/commands.ts";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { DockerEngine } from "../../support/kernel/docker-engine.ts";
@@ -70,16 +69,7 @@ kernelSuite("the guests guide", () => {
 
   /** Runs the CLI in this process. The output ends with the exit code. */
   async function ringwall(line: string): Promise<string> {
-    let output = "";
-    const stream = { write: (text: string) => (output += text) };
-    const reach = ["--nats-url", plane.nats.url, "--context", plane.nats.keysOf("admin")];
-    const code = await run([...reach, ...line.split(" ")], {
-      stdout: stream,
-      stderr: stream,
-      environment: {},
-      interrupted: new AbortController().signal,
-      connect: connectOperator,
-    });
+    const { code, output } = await runAsAdmin(plane, line.split(" "));
     return `${output}exit ${code}`;
   }
 

@@ -7,11 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { connectBus } from "@ringwall/bus/client";
-import { run } from "@ringwall/cli";
+import { runCli } from "@ringwall/cli/testing";
 import { formatServerConfig, initKeys, keysIn, type Root, writeKeys } from "@ringwall/keys";
 import { eventually, freePort, natsServerBinary } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import type { AlertsJson } from "../../../packages/cli/src/output/alerts.ts";
 import { program } from "../../support/programs.ts";
 
@@ -81,16 +80,9 @@ function startAgent(name: string, args: readonly string[], token = ""): void {
 }
 
 async function ringwall(...args: readonly string[]) {
-  const printed = { stdout: "", stderr: "" };
-  const code = await run(["--context", join(keys, "admin"), ...args], {
-    stdout: { write: (text: string) => (printed.stdout += text) },
-    stderr: { write: (text: string) => (printed.stderr += text) },
-    environment: {},
-    interrupted: new AbortController().signal,
-    connect: connectOperator,
-  });
-  output += printed.stdout + printed.stderr;
-  return { code, ...printed };
+  const result = await runCli(["--context", join(keys, "admin"), ...args]);
+  output += result.output;
+  return result;
 }
 
 /** Repeats a command until it succeeds with the expected output, and returns that. */

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { run } from "@ringwall/cli";
+import { runCli } from "@ringwall/cli/testing";
 import {
   createPerson,
   formatServerConfig,
@@ -15,7 +15,6 @@ import {
 } from "@ringwall/keys";
 import { eventually, freePort, natsServerBinary } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { program } from "../../support/programs.ts";
 
 const DAY_MS = 86_400_000;
@@ -72,15 +71,7 @@ async function reloadNats(): Promise<void> {
 
 /** Runs the CLI in this process, as the holder of a folder of keys. */
 async function ringwall(folder: string, ...args: readonly string[]) {
-  let output = "";
-  const sink = { write: (text: string) => (output += text) };
-  const code = await run(["--context", join(keys, folder), "--no-retry", ...args], {
-    stdout: sink,
-    stderr: sink,
-    environment: {},
-    interrupted: new AbortController().signal,
-    connect: connectOperator,
-  });
+  const { code, output } = await runCli(["--context", join(keys, folder), "--no-retry", ...args]);
   return { code, output };
 }
 

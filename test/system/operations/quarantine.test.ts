@@ -1,7 +1,6 @@
-import { run } from "@ringwall/cli";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 
@@ -37,18 +36,8 @@ let plane: ControlPlane;
 
 /** Runs the CLI in this process, which is much cheaper than starting it. */
 async function cli(line: string, ...more: readonly string[]) {
-  const { nats } = plane;
-  let text = "";
-  const sink = { write: (part: string) => (text += part) };
-  const connection = ["--nats-url", nats.url, "--context", nats.keysOf("admin")];
-  const code = await run([...connection, ...line.split(" "), ...more], {
-    stdout: sink,
-    stderr: line.includes("--json") ? { write: () => true } : sink,
-    environment: {},
-    interrupted: new AbortController().signal,
-    connect: connectOperator,
-  });
-  return { code, text };
+  const { code, stdout, output } = await runAsAdmin(plane, [...line.split(" "), ...more]);
+  return { code, text: line.includes("--json") ? stdout : output };
 }
 
 async function json<Document>(line: string): Promise<Document> {

@@ -3,7 +3,7 @@ import { openSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { api, type Bus, connectBus } from "@ringwall/bus";
-import { run } from "@ringwall/cli";
+import { runCli } from "@ringwall/cli/testing";
 import { roles } from "@ringwall/keys";
 import { eventually, testKeys } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -82,19 +82,8 @@ function convergence(configSequence: bigint) {
 
 /** Runs `ringwall keys …` in this process, because the test calls it dozens of times. */
 async function keysCommand(...args: readonly string[]): Promise<void> {
-  let said = "";
-  const write = (text: string) => {
-    said += text;
-    return true;
-  };
-  const code = await run(["--nats-url", plane.nats.url, "keys", ...args], {
-    stdout: { write },
-    stderr: { write },
-    environment: {},
-    interrupted: new AbortController().signal,
-    connect: () => Promise.reject(new Error("keys need no control plane")),
-  });
-  if (code !== 0) throw new Error(`ringwall keys ${args.join(" ")} ended with ${code}: ${said}`);
+  const { code, output } = await runCli(["--nats-url", plane.nats.url, "keys", ...args]);
+  if (code !== 0) throw new Error(`ringwall keys ${args.join(" ")} ended with ${code}: ${output}`);
 }
 
 /**

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { run } from "../run.ts";
+import { runCli } from "../testing/index.ts";
 
 const EXAMPLES = fileURLToPath(new URL("../../../../examples/", import.meta.url));
 
@@ -22,26 +22,10 @@ describe("declared commands", () => {
     await rm(root, { recursive: true, force: true });
   });
 
-  function ringwall(...args: readonly string[]): Promise<number> {
-    stdout = "";
-    stderr = "";
-    return run(args, {
-      stdout: {
-        write: (text) => {
-          stdout += text;
-        },
-      },
-      stderr: {
-        write: (text) => {
-          stderr += text;
-        },
-      },
-      environment: {},
-      interrupted: new AbortController().signal,
-      connect: () => {
-        throw new Error("nobody asked for a control plane");
-      },
-    });
+  async function ringwall(...args: readonly string[]): Promise<number> {
+    const result = await runCli(args);
+    ({ stdout, stderr } = result);
+    return result.code;
   }
 
   const repo = () => join(root, "repo");

@@ -3,7 +3,7 @@ import { wireLayer } from "@ringwall/client";
 import { EstateFileSchema } from "@ringwall/wire";
 import { expect, it } from "vitest";
 import { SnapshotOperator } from "../connection/snapshot-file.ts";
-import { run } from "../run.ts";
+import { runCli } from "../testing/index.ts";
 
 function routeFile(name: string, source: string) {
   const route = {
@@ -27,13 +27,7 @@ const FLEET = create(EstateFileSchema, {
 });
 
 async function explainRoute(...args: readonly string[]): Promise<string> {
-  let output = "";
-  const sink = { write: (text: string) => (output += text) };
-  const code = await run(["explain", "route", "web", ...args], {
-    stdout: sink,
-    stderr: sink,
-    environment: {},
-    interrupted: new AbortController().signal,
+  const { code, output } = await runCli(["explain", "route", "web", ...args], {
     connect: () => Promise.resolve(new SnapshotOperator(FLEET)),
   });
   expect(code, output).toBe(0);

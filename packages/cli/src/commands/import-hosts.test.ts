@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { readDocument } from "@ringwall/policy";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { run } from "../run.ts";
+import { runCli } from "../testing/index.ts";
 
 type Files = Readonly<Record<string, string | Uint8Array>>;
 
@@ -15,18 +15,9 @@ async function importFiles(format: string, files: Files, ...options: readonly st
     await mkdir(dirname(join(folder, name)), { recursive: true });
     await writeFile(join(folder, name), content);
   }
-  const written = { stdout: "", stderr: "" };
-  const code = await run(
-    ["import", format, join(folder, Object.keys(files)[0] ?? ""), ...options],
-    {
-      stdout: { write: (text) => (written.stdout += text) },
-      stderr: { write: (text) => (written.stderr += text.replaceAll(`${folder}/`, "")) },
-      environment: {},
-      interrupted: new AbortController().signal,
-      connect: () => Promise.reject(new Error("must not connect")),
-    },
-  );
-  return { code, ...written };
+  const file = join(folder, Object.keys(files)[0] ?? "");
+  const { code, stdout, stderr } = await runCli(["import", format, file, ...options]);
+  return { code, stdout, stderr: stderr.replaceAll(`${folder}/`, "") };
 }
 
 async function hostsOf(format: string, files: Files, ...options: readonly string[]) {

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { run } from "../run.ts";
+import { runCli } from "../testing/index.ts";
 
 const POD = { kind: "Pod", metadata: { name: "web", namespace: "shop", uid: "1" } };
 
@@ -25,16 +25,11 @@ afterEach(async () => {
 
 /** Imports one document and returns the exit code. Connecting to a control plane fails. */
 async function imported(document: unknown, ...options: readonly string[]): Promise<number> {
-  stderr = "";
   const file = join(directory, "pods.json");
   await writeFile(file, JSON.stringify(document));
-  return run(["import", "kubernetes", "-f", file, ...options], {
-    stdout: { write: () => true },
-    stderr: { write: (text) => (stderr += text) },
-    environment: {},
-    interrupted: new AbortController().signal,
-    connect: () => Promise.reject(new Error("nobody asked for a control plane")),
-  });
+  const result = await runCli(["import", "kubernetes", "-f", file, ...options]);
+  stderr = result.stderr;
+  return result.code;
 }
 
 describe("ringwall import kubernetes", () => {

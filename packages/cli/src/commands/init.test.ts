@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "node:
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { run } from "../run.ts";
+import { runCli } from "../testing/index.ts";
 
 const PUBLISHED_SCHEMA = new URL("../../../../docs/reference/schema.json", import.meta.url);
 
@@ -12,18 +12,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(root, { recursive: true }));
 
-async function ringwall(...args: readonly string[]): Promise<{ code: number; output: string }> {
-  let output = "";
-  const sink = { write: (text: string) => (output += text) };
-  const code = await run(args, {
-    stdout: sink,
-    stderr: sink,
-    environment: {},
-    interrupted: new AbortController().signal,
-    connect: () => Promise.reject(new Error("init needs no control plane")),
-  });
-  return { code, output };
-}
+const ringwall = (...args: readonly string[]) => runCli(args);
 
 it("init writes a valid repo beside other files, with hints that lead to the schema", async () => {
   await writeFile(join(root, "README.md"), "mine");
@@ -54,7 +43,10 @@ it.each([
   ["gateways", (path: string) => mkdir(path)],
 ])("init writes nothing if %s exists", async (name, create) => {
   await create(join(root, name));
-  expect(await ringwall("init", root)).toEqual({ code: 2, output: expect.stringContaining(name) });
+  expect(await ringwall("init", root)).toMatchObject({
+    code: 2,
+    output: expect.stringContaining(name),
+  });
   expect(await readdir(root, { recursive: true })).toEqual([name]);
 });
 

@@ -1,24 +1,19 @@
 import { describe, expect, it } from "vitest";
 import type { Globals } from "../globals.ts";
-import { run } from "../run.ts";
+import { runCli } from "../testing/index.ts";
 
 /** Completes a line while the control plane is unreachable. */
 async function completed(line: string) {
-  const written = { stdout: "", stderr: "" };
   const connections: Globals[] = [];
-  const code = await run(["completion", "bash", `--line=ringwall ${line}`], {
-    stdout: { write: (text) => (written.stdout += text) },
-    stderr: { write: (text) => (written.stderr += text) },
-    environment: {},
-    interrupted: new AbortController().signal,
+  const { code, stdout, stderr } = await runCli(["completion", "bash", `--line=ringwall ${line}`], {
     connect: (globals, out) => {
       connections.push(globals);
       out.note("retrying");
       return Promise.reject(new Error("not reachable"));
     },
   });
-  expect({ code, stderr: written.stderr }).toEqual({ code: 0, stderr: "" });
-  const [kind, _current, ...words] = written.stdout.trimEnd().split("\n");
+  expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+  const [kind, _current, ...words] = stdout.trimEnd().split("\n");
   return { offered: kind === "files" ? kind : words, connections };
 }
 

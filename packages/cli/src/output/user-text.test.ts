@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { OperatorError } from "@ringwall/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { run } from "../run.ts";
+import { runCli } from "../testing/index.ts";
 import { markdownLines } from "./markdown.ts";
 import { Out } from "./out.ts";
 
@@ -151,17 +151,7 @@ describe("hostile text in a document", () => {
     await writeFile(join(root, file), JSON.stringify(value));
   }
 
-  async function ringwall(...args: readonly string[]) {
-    const written = { stdout: "", stderr: "" };
-    const code = await run(args, {
-      stdout: { write: (text) => (written.stdout += text) },
-      stderr: { write: (text) => (written.stderr += text) },
-      environment: {},
-      interrupted: new AbortController().signal,
-      connect: () => Promise.reject(new Error("these commands need no control plane")),
-    });
-    return { code, ...written };
-  }
+  const ringwall = (...args: readonly string[]) => runCli(args);
 
   /** Runs every command that shows documents without a control plane. Markdown is the first. */
   async function outputs() {

@@ -2,11 +2,10 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { run } from "@ringwall/cli";
 import { BUS_URLS, BusRelay, inNetns, Netlab, Peer, runTool } from "@ringwall/devenv";
 import { DOCUMENT_TYPES, folderOf } from "@ringwall/policy";
 import { eventually } from "@ringwall/testkit";
-import { connectOperator } from "../../../../packages/cli/src/connection/bus-operator.ts";
+import { runAsAdmin } from "../../../support/cli/run-as-admin.ts";
 import { AgentProcess } from "../../../support/kernel/agent-process.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../../support/plane/estate.ts";
@@ -67,19 +66,10 @@ export class Fleet implements AsyncDisposable {
 
   /** Runs the CLI in this process, because there are hundreds of calls. Exit code 1 is a result. */
   readonly read: ReadJson = async (...args) => {
-    const { nats } = this.#plane;
-    const written = { stdout: "", stderr: "" };
-    const connection = ["--nats-url", nats.url, "--context", nats.keysOf("admin")];
-    const code = await run([...connection, ...args, "--json"], {
-      stdout: { write: (text) => (written.stdout += text) },
-      stderr: { write: (text) => (written.stderr += text) },
-      environment: {},
-      interrupted: new AbortController().signal,
-      connect: connectOperator,
-    });
-    const document = JSON.parse(written.stdout);
+    const { code, stdout, output } = await runAsAdmin(this.#plane, [...args, "--json"]);
+    const document = JSON.parse(stdout);
     if (code <= 1 && document.error === undefined) return document;
-    throw new Error(`${args.join(" ")} exited with ${code}: ${written.stdout}${written.stderr}`);
+    throw new Error(`${args.join(" ")} exited with ${code}: ${output}`);
   };
 
   /** Writes a declared repo and returns the options that name it. */

@@ -1,6 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { run } from "@ringwall/cli";
+import { runCli } from "@ringwall/cli/testing";
 import { convergenceOf, type FleetSnapshot, type Operator, readFleet } from "@ringwall/client";
 import {
   BusOperator,
@@ -17,19 +17,9 @@ export function ringwall(...args: readonly string[]): Promise<string> {
 }
 
 async function runWith(connect: Connect, args: readonly string[]): Promise<string> {
-  const stdout: string[] = [];
-  const stderr: string[] = [];
-  const code = await run(args, {
-    stdout: { write: (text) => stdout.push(text) > 0 },
-    stderr: { write: (text) => stderr.push(text) > 0 },
-    environment: process.env,
-    interrupted: new AbortController().signal,
-    connect,
-  });
-  if (code === 0) return stdout.join("");
-  throw new Error(
-    `ringwall ${args.join(" ")} exited with ${code}\n${[...stdout, ...stderr].join("")}`,
-  );
+  const { code, stdout, output } = await runCli(args, { environment: process.env, connect });
+  if (code === 0) return stdout;
+  throw new Error(`ringwall ${args.join(" ")} exited with ${code}\n${output}`);
 }
 
 /** Commits documents, and waits until the affected workloads have the change. */

@@ -119,6 +119,34 @@ importers:
         specifier: workspace:*
         version: link:../wire
 
+  packages/backup:
+    dependencies:
+      '@nats-io/jetstream':
+        specifier: 3.4.0
+        version: 3.4.0
+      '@nats-io/nats-core':
+        specifier: 3.4.0
+        version: 3.4.0
+      '@ringwall/actor':
+        specifier: workspace:*
+        version: link:../actor
+      '@ringwall/bus':
+        specifier: workspace:*
+        version: link:../bus
+      '@ringwall/client':
+        specifier: workspace:*
+        version: link:../client
+      '@ringwall/durable-file':
+        specifier: workspace:*
+        version: link:../durable-file
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../streams
+    devDependencies:
+      '@ringwall/test-server':
+        specifier: workspace:*
+        version: link:../test-server
+
   packages/bus:
     dependencies:
       '@bufbuild/protobuf':
@@ -172,6 +200,9 @@ importers:
       '@ringwall/analysis':
         specifier: workspace:*
         version: link:../analysis
+      '@ringwall/backup':
+        specifier: workspace:*
+        version: link:../backup
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../bus
@@ -1063,6 +1094,9 @@ importers:
       '@ringwall/analysis':
         specifier: workspace:*
         version: link:../packages/analysis
+      '@ringwall/backup':
+        specifier: workspace:*
+        version: link:../packages/backup
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../packages/bus

@@ -94,7 +94,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "streams",
     "text-formats",
   ],
+  backup: ["actor", "bus", "client", "durable-file", "streams"],
   cli: [
+    "backup",
     "console-server",
     "host-import",
     "server-setup",

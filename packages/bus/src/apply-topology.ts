@@ -1,8 +1,18 @@
 import { isDeepStrictEqual } from "node:util";
 import { JetStreamApiError, type StreamInfo } from "@nats-io/jetstream";
-import { PARTITIONS, type StreamSettings, streamSettings } from "@ringwall/streams";
+import {
+  PARTITIONS,
+  RESTORE_METADATA,
+  type StreamSettings,
+  streamSettings,
+} from "@ringwall/streams";
 import type { Bus } from "./connect.ts";
-import { BusError, isStreamNotFound, MissingStreamsError } from "./errors.ts";
+import {
+  BusError,
+  isStreamNotFound,
+  MissingStreamsError,
+  UnfinishedRestoreError,
+} from "./errors.ts";
 
 /** One difference between the desired and the actual stream configuration. */
 export type TopologyChange =
@@ -94,6 +104,7 @@ async function compare(
 async function fetchStreamInfo(bus: Bus, name: string): Promise<StreamInfo | undefined> {
   try {
     const info = await bus.jsm.streams.info(name);
+    if (info.config.metadata?.[RESTORE_METADATA.unfinished]) throw new UnfinishedRestoreError();
     const partitions = info.config.metadata?.["ringwall.partitions"];
     if (partitions !== String(PARTITIONS)) {
       throw new BusError(

@@ -1,13 +1,12 @@
-import { jetstreamManager, type StreamConfig, type StreamState } from "@nats-io/jetstream";
-import type { Msg, NatsConnection } from "@nats-io/nats-core";
+import { jetstreamManager, type StreamState } from "@nats-io/jetstream";
+import type { NatsConnection } from "@nats-io/nats-core";
 import { streamSettings } from "@ringwall/streams";
 import type { Bus } from "./connect.ts";
 import { BusError } from "./errors.ts";
+import { callStreamApi, creationTime, restoreStream } from "./restore-stream.ts";
 import { connect } from "./transport.ts";
 
 const REQUEST_TIMEOUT_MS = 30_000;
-/** The server unpacks and replicates the whole stream before it answers the last chunk. */
-const RESTORE_TIMEOUT_MS = 3_600_000;
 const PING_TIMEOUT_MS = 1_000;
 const CHUNK_BYTES = 128 * 1024;
 
@@ -27,13 +26,6 @@ export interface CopiedStreams {
 /** A copy was refused because it could lose or mix data. */
 export class CopyRefused extends Error {
   override readonly name = "CopyRefused";
-}
-
-interface ApiResponse {
-  readonly error?: { readonly description: string };
-  readonly config: StreamConfig;
-  readonly state: StreamState;
-  readonly deliver_subject: string;
 }
 
 /**
@@ -121,42 +113,35 @@ function isSameState(one: StreamState | undefined, other: StreamState | undefine
 }
 
 async function copyStream(source: NatsConnection, target: NatsConnection, name: string) {
+  const info = await callStreamApi(source, `$JS.API.STREAM.INFO.${name}`, {});
   const inbox = `_INBOX.snapshot.${crypto.randomUUID()}`;
-  const chunks = source.subscribe(inbox);
-  const { config, state } = await callApi(source, `$JS.API.STREAM.SNAPSHOT.${name}`, {
+  const messages = source.subscribe(inbox);
+  const { config, state } = await callStreamApi(source, `$JS.API.STREAM.SNAPSHOT.${name}`, {
     deliver_subject: inbox,
     no_consumers: true,
     chunk_size: CHUNK_BYTES,
   });
-  const restore = await callApi(target, `$JS.API.STREAM.RESTORE.${name}`, { config, state });
-  for await (const chunk of chunks) {
-    if (chunk.data.length === 0) {
-      if ((chunk.headers?.code ?? 0) < 300) break;
-      throw new BusError("topology", `snapshot of ${name} failed: ${chunk.headers?.description}`);
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of messages) {
+      if (chunk.data.length === 0) {
+        if ((chunk.headers?.code ?? 0) < 300) return;
+        throw new BusError("topology", `snapshot of ${name} failed: ${chunk.headers?.description}`);
+      }
+      yield chunk.data;
+      // The source sends more chunks only as earlier ones are acknowledged.
+      chunk.respond();
     }
-    await target.request(restore.deliver_subject, chunk.data, { timeout: REQUEST_TIMEOUT_MS });
-    // The source sends more chunks only as earlier ones are acknowledged.
-    chunk.respond();
-  }
-  if (source.isClosed()) {
     throw new BusError(
       "unreachable",
       `lost the connection to the source NATS server while copying ${name}`,
     );
   }
-  const end = await target.request(restore.deliver_subject, "", { timeout: RESTORE_TIMEOUT_MS });
-  if (!isSameState(state, readResponse(`restore of ${name}`, end).state)) {
+  const copy = await restoreStream(
+    target,
+    { config, state, created: creationTime(info) },
+    chunks(),
+  );
+  if (!isSameState(state, copy)) {
     throw new CopyRefused(`the copy of stream ${name} differs from the original`);
   }
-}
-
-async function callApi(nc: NatsConnection, subject: string, body: object): Promise<ApiResponse> {
-  const answer = await nc.request(subject, JSON.stringify(body), { timeout: REQUEST_TIMEOUT_MS });
-  return readResponse(subject, answer);
-}
-
-function readResponse(action: string, message: Msg): ApiResponse {
-  const response = message.json<ApiResponse>();
-  if (response.error === undefined) return response;
-  throw new BusError("topology", `${action} failed: ${response.error.description}`);
 }

@@ -38,6 +38,13 @@ export class MissingStreamsError extends BusError {
   }
 }
 
+/** A restore is running or was interrupted, so the streams must not be used. */
+export class UnfinishedRestoreError extends BusError {
+  constructor() {
+    super("topology", "a restore is unfinished; if it was interrupted, run it again");
+  }
+}
+
 /** True if the error is the server's "stream not found". */
 export function isStreamNotFound(error: unknown): boolean {
   return error instanceof JetStreamApiError && error.code === JetStreamApiCodes.StreamNotFound;

@@ -11,7 +11,7 @@ import type { Bus } from "./connect.ts";
 import { connectBus } from "./connect-with-expiry.ts";
 import { Discovery } from "./discovery.ts";
 import { NatsDriver } from "./driver/nats-driver.ts";
-import { BusError, MissingStreamsError } from "./errors.ts";
+import { BusError, MissingStreamsError, UnfinishedRestoreError } from "./errors.ts";
 import { ExpiryGauge } from "./expiry-gauge.ts";
 import { type HealthServer, startHealth } from "./health.ts";
 import { respondToInbox } from "./inbox.ts";
@@ -245,7 +245,10 @@ class Service<Own extends object> implements RunningService {
         await this.#updateWarnings(differences);
         return;
       } catch (error) {
-        const final = error instanceof BusError && error.code === "partitions-mismatch";
+        const final =
+          (error instanceof BusError && error.code === "partitions-mismatch") ||
+          // An actor that is already running would read the half-restored streams.
+          (error instanceof UnfinishedRestoreError && this.#actor !== undefined);
         if (final || failFast || this.#definition.signal?.aborted || this.#stopping) throw error;
         const message = error instanceof Error ? error.message : String(error);
         if (error instanceof MissingStreamsError && systemClock.monotonicMs() < graceEndMs) {

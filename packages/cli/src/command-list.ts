@@ -221,6 +221,16 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
       load: async () => (await import("./commands/topology.ts")).topologyCommand,
     },
     {
+      name: "backup",
+      summary: "write the control plane's store to an archive",
+      load: async () => (await import("./commands/backup.ts")).backupCommand,
+    },
+    {
+      name: "restore",
+      summary: "restore an archive into an empty store",
+      load: async () => (await import("./commands/backup.ts")).restoreCommand,
+    },
+    {
       name: "migrate",
       summary: "convert the NATS store of an older release",
       load: async () => (await import("./commands/migrate.ts")).migrateCommand,

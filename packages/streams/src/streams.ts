@@ -22,6 +22,16 @@ export type StreamName = (typeof STREAMS)[number];
 /** Version of the layout of subjects and records, kept in each stream's metadata. */
 const TOPOLOGY_FORMAT = "1";
 
+/** Keys of the stream metadata that a restore writes. */
+export const RESTORE_METADATA = {
+  /** The original stream's creation time, which checkpoints refer to and NATS does not restore. */
+  created: "ringwall.created",
+  /** The checksum of the archive that the stream came from. */
+  archive: "ringwall.archive",
+  /** Present on OWNERS while a restore is unfinished. */
+  unfinished: "ringwall.restoring",
+} as const;
+
 /** Number of batches that RENDERED retains for each partition. */
 const RENDERED_PER_PARTITION = 10_000;
 

@@ -2,6 +2,7 @@ import { JetStreamApiError, type StoredMsg, type StreamInfo } from "@nats-io/jet
 import { failure, type Outcome, type StoredRecord, type StreamState } from "@ringwall/actor";
 import type { Bus } from "../connect.ts";
 import { isDenied, isStreamNotFound } from "../errors.ts";
+import { creationTime } from "../restore-stream.ts";
 import { fromWire } from "./headers.ts";
 import { leaderInfo } from "./leader.ts";
 
@@ -34,7 +35,7 @@ export function readStreamInfo(bus: Bus, stream: string, tag: string): Promise<O
 /** Converts a STREAM.INFO answer to the state that actors see. */
 export function toStreamState(info: StreamInfo): StreamState {
   return {
-    createdUnixNs: unixNs(info.created),
+    createdUnixNs: unixNs(creationTime(info)),
     // A stream that has never held a message reports 0.
     firstSequence: Math.max(1, info.state.first_seq),
     lastSequence: info.state.last_seq,

@@ -1,0 +1,125 @@
+import { Archive, type ArchiveSummary, backUp, type Job, restore } from "@ringwall/backup";
+import { count, timeText } from "@ringwall/client";
+import { readToken } from "@ringwall/keys";
+import { Command, Option } from "commander";
+import { connectOperator } from "../connection/bus-operator.ts";
+import { findContext } from "../connection/context.ts";
+import { type CommandContext, type Session, withSession } from "../session.ts";
+
+/** Progress is printed as whole lines, which also suit the log of a scheduled backup. */
+const PROGRESS_INTERVAL_MS = 2000;
+
+interface RestoreOptions {
+  readonly check?: boolean;
+  readonly replicas?: string;
+  readonly otherInstallation?: boolean;
+}
+
+/** `ringwall backup`. */
+export function backupCommand(context: CommandContext): Command {
+  return new Command()
+    .description(
+      "Writes a consistent, checksummed archive of the store. The services may keep running. " +
+        "Needs an admin's credentials. The archive has no private keys: back those up separately.",
+    )
+    .argument("<file>", "the archive; only a complete backup replaces it")
+    .option("--flows", "include the observed flows")
+    .action((file: string, options: { flows?: boolean }, command: Command) =>
+      withSession(context, command, (session) => runBackup(session, file, options.flows === true)),
+    );
+}
+
+/** `ringwall restore`. */
+export function restoreCommand(context: CommandContext): Command {
+  return new Command()
+    .description(
+      "Verifies an archive and restores it into an empty store. NATS must be running and the " +
+        "services stopped. Needs an admin's credentials. After an interruption, run it again.",
+    )
+    .argument("<file>", "an archive from `ringwall backup`")
+    .addOption(
+      new Option("--check", "only verify the archive, without connecting").conflicts([
+        "replicas",
+        "otherInstallation",
+      ]),
+    )
+    .addOption(
+      new Option(
+        "--replicas <count>",
+        "replicas of each stream; by default 3 in a cluster, otherwise 1",
+      ).choices(["1", "3", "5"]),
+    )
+    .option("--other-installation", "accept an archive that was made with other keys")
+    .action((file: string, options: RestoreOptions, command: Command) =>
+      withSession(context, command, (session) => runRestore(session, file, options)),
+    );
+}
+
+async function runBackup(session: Session, file: string, flows: boolean): Promise<void> {
+  const { globals, out, interrupted } = session;
+  await using operator = await connectOperator(globals, out, interrupted);
+  const summary = await backUp(operator.bus, file, {
+    ...createJob(session),
+    installation: readInstallation(session),
+    environment: globals.environment,
+    flows,
+  });
+  const { data, line } = describeArchive(file, summary);
+  out.result(data, () => [`wrote ${file}`, line]);
+}
+
+async function runRestore(session: Session, file: string, options: RestoreOptions): Promise<void> {
+  const { globals, out, interrupted } = session;
+  const job = createJob(session);
+  await using archive = await Archive.open(file, job);
+  const { data, line } = describeArchive(file, archive.summary);
+  if (options.check)
+    return out.result({ ...data, restored: false }, () => [`${file} is intact`, line]);
+  await using operator = await connectOperator(globals, out, interrupted);
+  const replicas = await restore(operator.bus, archive, {
+    ...job,
+    installation: options.otherInstallation ? undefined : readInstallation(session),
+    environment: globals.environment,
+    replicas: options.replicas === undefined ? undefined : Number(options.replicas),
+  });
+  out.result({ ...data, restored: true, replicas }, () => [
+    `restored ${file} with ${count(replicas, "replica")}`,
+    line,
+    "Start the services, then look for HELD hosts with `ringwall get workloads`.",
+  ]);
+}
+
+/** Returns the public key of the NATS account that the credentials belong to. */
+function readInstallation({ globals }: Session): string {
+  // NATS has accepted the token, so this machine's clock must not find it expired.
+  const { nats, iss } = readToken(findContext(globals).keys().token, 0);
+  return String(nats.issuer_account ?? iss);
+}
+
+function createJob({ out, interrupted }: Session): Job {
+  let printedMs = performance.now();
+  return {
+    signal: interrupted,
+    progress(step, fraction) {
+      if (performance.now() - printedMs < PROGRESS_INTERVAL_MS) return;
+      printedMs = performance.now();
+      out.note(fraction === undefined ? step : `${step}: ${Math.floor(fraction * 100)}%`);
+    },
+  };
+}
+
+function describeArchive(
+  file: string,
+  { manifest, bytes, checksum }: ArchiveSummary,
+): { data: object; line: string } {
+  const { streams, ...origin } = manifest;
+  const flows = streams.some(({ name }) => name === "FLOWS");
+  const size =
+    bytes < 2 ** 20 ? `${Math.ceil(bytes / 1024)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+  const environment =
+    origin.environment === "" ? "no commits" : `environment ${origin.environment}`;
+  return {
+    data: { file, bytes, checksum, ...origin, flows },
+    line: `  ${environment}, ${timeText(origin.time)}, ${size}, ${flows ? "with" : "without"} flows`,
+  };
+}

@@ -41,7 +41,7 @@ export type PortText = string;
 
 /** Protocol and ports. */
 export interface EntrySpec {
-  /** `tcp`, `udp`, `sctp`, `icmp`, `gre`, `esp`, `ah`, `vrrp`, an IP protocol number, or `any`. */
+  /** `tcp`, `udp`, `sctp`, `icmp`, `gre`, `esp`, `ah`, `vrrp`, another IP protocol's number, or `any`. */
   readonly protocol: ProtocolText;
   /** Only for `tcp`, `udp` and `sctp`. Every port when absent. Must not be empty. */
   readonly ports?: readonly PortText[];
@@ -176,9 +176,9 @@ export interface PartySpec {
 export interface ConnectionTestSpec {
   /** The sources. */
   readonly from: PartySpec;
-  /** The destinations, which must be workloads. */
+  /** The destinations. `outside` is every address that no workload has. */
   readonly to: PartySpec;
-  /** All of these must be allowed. An empty list asserts that nothing is allowed. */
+  /** All of these must be allowed. An empty list asserts that no IP protocol is allowed. */
   readonly allowed?: readonly string[];
   /** None of these may pass. */
   readonly denied?: readonly string[];

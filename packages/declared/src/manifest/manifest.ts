@@ -26,7 +26,7 @@ export interface Manifest {
   readonly readOnlyTagProviders: readonly string[];
 }
 
-/** What of a gateway or control plane is declared: `gateways/<gateway>/manifest.yaml`. */
+/** What the repo manages: `gateways/<gateway>/manifest.yaml`. */
 interface ManifestKeys {
   /** 1. */
   schema_version: 1;
@@ -36,7 +36,7 @@ interface ManifestKeys {
   types: string[];
   /** Class and secret places of types that no profile knows, by `module/type`. */
   type_rules?: ReadonlyMap<string, TypeRule>;
-  /** Folders below a type that stay the live side's own. */
+  /** Folders below a type that the repo does not manage. */
   leave_out?: string[];
   /** Tag providers that are declared. */
   tag_providers?: string[];

@@ -22,13 +22,13 @@ interface TargetKeys {
   schema_version: 1;
   /** Name of its folder below `gateways/`. */
   gateway: string;
-  /** As the file is named. */
+  /** The file's name, without its extension. */
   environment: string;
   /** `linux` or `windows`, whose names are stricter; default `linux`. */
   os?: Os;
   /** Addresses or names of the nodes, for people and other tools. */
   nodes?: string[];
-  /** Most UTF-16 units of a path in a collection, on Windows. */
+  /** Maximum length of a path on Windows, in UTF-16 units. */
   path_budget?: number;
   /** Tag providers that are never read or written there. */
   exclude_tag_providers?: string[];

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { matchesOutput } from "../../release/containers/documented.ts";
+import { matchesOutput } from "../../support/docs/examples.ts";
 import { readPage } from "../../support/docs/pages.ts";
 
 it("the README's rule is one that the Compose example commits", () => {

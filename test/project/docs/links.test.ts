@@ -58,6 +58,12 @@ describe("the documentation", () => {
     expect(PAGES.flatMap((page) => broken(page).map((link) => `${page}: ${link}`))).toEqual([]);
   });
 
+  it("lists every page of the manual in docs/README.md", () => {
+    const index = readPage("docs/README.md");
+    const manual = PAGES.filter((page) => /^docs\/(?!adr\/|README)/.test(page));
+    expect(manual.filter((page) => !index.includes(`](${relative("docs", page)})`))).toEqual([]);
+  });
+
   it("cites only files and folders that exist", () => {
     expect(PAGES.flatMap((page) => absent(page).map((path) => `${page}: ${path}`))).toEqual([]);
   });

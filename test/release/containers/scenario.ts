@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
+import { matchesOutput } from "../../support/docs/examples.ts";
 import { IS_FULL_TIER } from "../../support/tier.ts";
 import { type Connection, expectConnection, listenIn } from "./connection.ts";
-import { matchesOutput, readBlocks, readExamples } from "./documented.ts";
+import { readBlocks, readExamples } from "./documented.ts";
 import { FAILURES, tryFailure } from "./failures.ts";
 import { Operator } from "./operator.ts";
 import type { ContainerPlane } from "./plane.ts";

@@ -7,6 +7,7 @@ import { readPage } from "../../support/docs/pages.ts";
 import { ScratchCheckout } from "./scratch-checkout.ts";
 
 const COMPOSE = "test/release/containers runs these commands";
+const GUIDES = "guides.test.ts runs these commands, and compares their output";
 const INSTALL = "test/system/e2e/server-init.test.ts runs these commands";
 const PACKAGES = "test/release/install runs these commands, as root";
 const CLUSTER = "test/release/kubernetes/cluster runs these commands on a cluster";
@@ -38,8 +39,6 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "apt install ./ringwall-agent_*.deb": PACKAGES,
   "ringwall mode host-1 simulation --wait": PACKAGES,
   "ringwall console": "runs until Ctrl-C; test/system/console starts it, and looks at every page",
-  "ringwall flows role=db":
-    "needs callers; test/system/kernel/demo.test.ts asks for flows, as root",
   "ssh -L 4280:127.0.0.1:4280 HOST": "needs another machine",
   "console=share":
     "needs an identity provider; test/system/console/sign-in.test.ts uses these options",
@@ -72,8 +71,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "drill=accept-empty": RESTORE,
   "drill=admit": RESTORE,
   "drill=rebuild": RESTORE,
-  "psql -h database.shop.ringwall.internal -p 5432":
-    "needs a database; test/system/kernel/routes.test.ts calls what the name stands for",
+  "guide=changes": GUIDES,
+  "guide=routes": GUIDES,
   "upgrade=routes": "needs a cluster; `.ci/run kubernetes` checks its files",
   "kubectl get ns,pods,svc,netpol -A -o json > cluster.json":
     "needs a cluster; test/system/e2e/kubernetes-policies.test.ts runs the ringwall commands",
@@ -111,7 +110,6 @@ const PROMISED: Readonly<Record<string, readonly RegExp[]>> = {
 const LOOKS =
   /^ringwall (?:audit|doctor|explain|get|history|leases show|matrix|show|status|test|topology diff|trace)\b/;
 const PLACEHOLDERS: readonly (readonly [string, string])[] = [
-  ["FROM TO PORT/PROTOCOL", "web-1 db-1 5432/tcp"],
   ["FROM TO TARGET", "web-1 db-1 5432/tcp"],
   ["--context alice", "--context ~/.ringwall-admin"],
   ["KEYS/", ".ringwall/dev/keys/"],

@@ -8,7 +8,7 @@ export interface ServiceTarget {
   readonly port: number;
 }
 
-/** The kinds of gap. docs/concepts.md describes each one. */
+/** The kinds of gap. docs/reference/verdicts.md describes each one. */
 export type GapKind =
   | "not-filtered"
   | "address-lost"

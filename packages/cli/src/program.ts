@@ -4,6 +4,7 @@ import { allCommands } from "./command-tree.ts";
 import { addGlobalOptions } from "./globals.ts";
 import { formatHelp } from "./help/format-help.ts";
 import { acceptOldSpellings } from "./old-spellings.ts";
+import { columnsOf, foldLine } from "./output/fold-line.ts";
 import type { TextSink } from "./output/out.ts";
 import type { CommandContext } from "./session.ts";
 
@@ -48,6 +49,8 @@ function configureCommand(command: Command, context: CommandContext, usageOutput
     .configureOutput({
       writeOut: (text) => context.stdout.write(text),
       getOutHelpWidth: () => context.stdout.columns || 80,
+      outputError: (text, write) =>
+        write(text.replace(/.+/g, (line) => foldLine(line, columnsOf(usageOutput), 2).join("\n"))),
       writeErr: (text) => usageOutput.write(text),
     })
     .configureHelp({ formatHelp });

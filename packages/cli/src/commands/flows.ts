@@ -22,7 +22,9 @@ import {
 } from "@ringwall/client";
 import { FlowFileSchema, type MissingEvidence } from "@ringwall/wire";
 import { Command, Option } from "commander";
+import { fittedTable } from "../output/fitted-table.ts";
 import { flowTable } from "../output/flow-table.ts";
+import { foldLine } from "../output/fold-line.ts";
 import type { Out } from "../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { sinceOption } from "./options.ts";
@@ -170,7 +172,8 @@ async function listFlowGroups(
   }));
   const names = (values: readonly string[]) => values.map((value) => value || "-").join(" ");
   out.result({ groups: rows, more: answer.more, withoutEvidence: answer.missing }, () => [
-    ...out.table<(typeof rows)[number]>(
+    ...fittedTable<(typeof rows)[number]>(
+      out,
       [
         { title: "FROM", cell: ({ callers }) => out.paint.bold(names(callers)) },
         { title: "TO", cell: ({ called }) => out.paint.bold(names(called)) },
@@ -220,7 +223,9 @@ async function list(
     reason,
   }));
   out.result({ flows: rows, missing }, () => [
-    ...(rows.length === 0 ? [formatNoFlows(selector)] : flowTable(out, rows)),
+    ...(rows.length === 0
+      ? foldLine(formatNoFlows(selector), out.columns, 2)
+      : flowTable(out, rows)),
     ...formatFlowGaps(out, found.missing),
   ]);
 }
@@ -231,7 +236,10 @@ function formatNoFlows(selector: string): string {
     : `no flows observed; \`ringwall get workloads -l "${selector}"\` lists the matches`;
 }
 
-function formatFlowGaps({ paint }: Out, missing: readonly MissingEvidence[]): readonly string[] {
+function formatFlowGaps(
+  { paint, columns }: Out,
+  missing: readonly MissingEvidence[],
+): readonly string[] {
   const reasons = new Map<string, string>();
   for (const { workload, reason } of missing) reasons.set(workload, reason);
   if (reasons.size === 0) return [];
@@ -239,7 +247,7 @@ function formatFlowGaps({ paint }: Out, missing: readonly MissingEvidence[]): re
   return [
     "",
     paint.yellow(`flow data is incomplete for ${count(reasons.size, "workload")}:`),
-    ...visible.map(([workload, reason]) => `  ${workload}: ${reason}`),
+    ...visible.flatMap(([workload, reason]) => foldLine(`  ${workload}: ${reason}`, columns, 2)),
     ...(reasons.size > visible.length
       ? [`  and ${count(reasons.size - visible.length, "other")}`]
       : []),

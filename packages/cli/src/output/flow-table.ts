@@ -1,10 +1,12 @@
 import { type FlowRow, timeText } from "@ringwall/client";
+import { fittedTable } from "./fitted-table.ts";
 import type { Out } from "./out.ts";
 
 /** Formats rows as a table. */
 export function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[] {
   const { paint } = out;
-  return out.table<FlowRow>(
+  return fittedTable<FlowRow>(
+    out,
     [
       { title: "FROM", cell: ({ from }) => paint.bold(from) },
       { title: "TO", cell: ({ to }) => paint.bold(to) },
@@ -26,7 +28,6 @@ export function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[]
             ...(answer === "EPHEMERAL" ? ["past ephemeral port"] : []),
             ...(otherHolders ? [`may be ${otherHolders.join(" or ")}`] : []),
           ].join(", "),
-        flexible: true,
       },
     ],
     rows,

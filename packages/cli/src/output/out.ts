@@ -2,6 +2,7 @@ import { OperatorError } from "@ringwall/client";
 import { exitCodeOf, messageOf } from "../errors.ts";
 import { escapeJson, escapeTerminalLine } from "./escape.ts";
 import { findingLines } from "./findings.ts";
+import { columnsOf, foldMessage } from "./fold-line.ts";
 import { choosePaint, type Paint } from "./paint.ts";
 import { type Column, renderTable } from "./table.ts";
 
@@ -26,7 +27,7 @@ export interface OutOptions {
  * piped. With `--json`, stdout carries exactly one document, or one per line for streams.
  *
  * Every string is written as exactly one line, with line breaks and control characters escaped.
- * Pass several lines as an array.
+ * Pass several lines as an array. Only a terminal gets long messages folded, with an indent.
  */
 export class Out {
   readonly json: boolean;
@@ -57,7 +58,7 @@ export class Out {
 
   /** Terminal width in columns, or Infinity without a terminal. */
   get columns(): number {
-    return this.isTerminal ? (this.#stdout.columns ?? 80) : Number.POSITIVE_INFINITY;
+    return this.isTerminal ? columnsOf(this.#stdout) : Number.POSITIVE_INFINITY;
   }
 
   /** Writes the result: `value` with `--json`, otherwise the lines that `human` returns. */
@@ -88,9 +89,13 @@ export class Out {
     return [this.paint.dim(titles), ...rest];
   }
 
-  /** Writes a progress or diagnostic message to stderr. */
+  /** Writes a progress or diagnostic message to stderr. Lines in an array keep their layout. */
   note(text: string | readonly string[]): void {
-    writeLines(this.#stderr, [text].flat());
+    writeLines(this.#stderr, typeof text === "string" ? this.#fold(text) : text);
+  }
+
+  #fold(text: string, prefix?: string): string[] {
+    return foldMessage(text, columnsOf(this.#stderr), prefix);
   }
 
   /** Writes a warning to stderr. */
@@ -109,10 +114,10 @@ export class Out {
     const { findings = [], lines = [], hint } = known?.details ?? {};
     const stack = known === undefined && error instanceof Error ? error.stack : undefined;
     this.note([
-      ...findingLines(findings, paint),
-      `${paint.red("error:")} ${messageOf(error)}`,
-      ...lines.map((line) => `  ${line}`),
-      ...(hint === undefined ? [] : [`${paint.dim("→")} ${hint}`]),
+      ...findingLines(findings, paint).flatMap((line) => this.#fold(line)),
+      ...this.#fold(messageOf(error), `${paint.red("error:")} `),
+      ...lines.flatMap((line) => this.#fold(line, "  ")),
+      ...(hint === undefined ? [] : this.#fold(hint, `${paint.dim("→")} `)),
       ...(stack?.split("\n").map(paint.dim) ?? []),
     ]);
     return exitCodeOf(error);

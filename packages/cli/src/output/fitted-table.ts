@@ -1,0 +1,33 @@
+import { foldLine } from "./fold-line.ts";
+import type { Out } from "./out.ts";
+import { visibleLength } from "./paint.ts";
+import type { Column } from "./table.ts";
+
+/**
+ * Formats a table whose cells must stay whole. If the terminal is too narrow, the untitled column
+ * moves below its row. If that is not enough, each row becomes a paragraph of titles and values.
+ */
+export function fittedTable<Row>(
+  out: Out,
+  columns: readonly Column<Row>[],
+  rows: readonly Row[],
+): string[] {
+  const fits = (line: string): boolean => visibleLength(line) <= out.columns;
+  const whole = out.table(columns, rows);
+  if (!out.isTerminal || whole.every(fits)) return whole;
+  const titled = columns.filter(({ title }) => title !== "");
+  const noteLines = (row: Row): string[] => {
+    const note = columns.find(({ title }) => title === "")?.cell(row);
+    return note ? foldLine(`  ${note}`, out.columns, 0) : [];
+  };
+  const [header = "", ...lines] = out.table(titled, rows);
+  if (fits(header) && lines.every(fits)) {
+    return [header, ...rows.flatMap((row, at) => [lines[at] ?? "", ...noteLines(row)])];
+  }
+  return rows.flatMap((row) => {
+    const fields = titled
+      .filter(({ cell }) => cell(row) !== "")
+      .map(({ title, cell }) => `${out.paint.dim(title)} ${cell(row)}`);
+    return [...foldLine(fields.join("  "), out.columns, 2), ...noteLines(row)];
+  });
+}

@@ -124,8 +124,7 @@ const PLACEHOLDERS: readonly (readonly [string, string])[] = [
 const HELP_EXAMPLES = Object.entries(EXAMPLES)
   .flatMap(([path, examples]) => examples.map((args) => `ringwall ${path} ${args}`))
   .filter(
-    (text) =>
-      LOOKS.test(text) || /^ringwall (?:delete|flows|label|lint|plan|render|suggest) /.test(text),
+    (text) => LOOKS.test(text) || /^ringwall (?:delete|flows|label|lint|plan|render) /.test(text),
   );
 
 const blocks = commandBlocks();

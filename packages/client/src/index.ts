@@ -21,6 +21,7 @@ export {
   type CommitOutcome,
   conflictError,
   effectivePuts,
+  type SentCommit,
   submit,
   wireFindings,
 } from "./commit.ts";
@@ -101,6 +102,7 @@ export {
 export { shortHex } from "./hex.ts";
 export { formatIdList } from "./id-list.ts";
 export {
+  isRevoked,
   keptEnforcedLines,
   originText,
   sourceName,

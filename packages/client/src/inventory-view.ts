@@ -108,6 +108,11 @@ function lacksKey(record: WorkloadRecord | undefined): boolean {
   return record?.leased === true && record.keys.length === 0;
 }
 
+/** True if the workload's key was revoked. It gets no policy until it joins again. */
+export function isRevoked(record: WorkloadRecord | undefined): boolean {
+  return lacksKey(record) && record?.presence === Presence.EXPIRED;
+}
+
 /** Joins registry, configuration and delivery state of every workload. */
 export function workloadViews(
   estate: FleetSnapshot,
@@ -143,7 +148,7 @@ export function workloadViews(
       acked: status?.ackedVersion ?? 0n,
       state: status === undefined ? "OFFLINE" : stateName(status.state),
       detail: lacksKey(record)
-        ? `${record?.presence === Presence.EXPIRED ? "revoked" : "has not joined"}; rejoin it with \`ringwall token create --id ${id}\``
+        ? `${isRevoked(record) ? "revoked" : "has not joined"}; rejoin it with \`ringwall token create --id ${id}\``
         : detailOf(record, status),
       ...(status?.guestGaps.length ? { gaps: status.guestGaps.map(guestGapView) } : {}),
       addresses: effective.workload.addresses,

@@ -8,11 +8,12 @@ import {
   type ModeEffect,
   OperatorError,
   OVERRIDE_HINT,
+  type SentCommit,
   shortHex,
   timeText,
   wireFindings,
 } from "@ringwall/client";
-import { type CommitAccepted, type Inputs, toHex } from "@ringwall/wire";
+import { type CommitAccepted, type CommitSummary, toHex } from "@ringwall/wire";
 import type { FindingLine } from "../errors.ts";
 import { countedNoun } from "../output/counted-noun.ts";
 import { findingLines } from "../output/findings.ts";
@@ -35,7 +36,7 @@ export type SourceLocator = (
 
 /** An accepted commit, with its warnings and mode changes. */
 export interface CommitResult {
-  readonly commit: CommitAccepted;
+  readonly commit: SentCommit;
   readonly warnings: readonly FindingLine[];
   readonly modes: ModeEffect;
 }
@@ -141,7 +142,10 @@ async function warnAboutUnreadyServices(session: Session): Promise<void> {
 /** Result of `--wait`: how many workloads the commit changed, and how long they took. */
 export interface ConvergenceResult {
   readonly agents: number;
+  /** From sending the commit until the CLI saw it converge, on the CLI's monotonic clock. */
   readonly seconds: number;
+  /** Present if the command committed nothing. `seconds` is then only the time that it waited. */
+  readonly earlierCommit?: true;
   /** Present if `agents` includes guests. */
   readonly hasGuests?: true;
 }
@@ -152,39 +156,53 @@ export interface ConvergenceResult {
  */
 export async function waitIfRequested(
   session: Session,
-  commit: { readonly inputs?: Inputs | undefined } | undefined,
+  commit: SentCommit | CommitSummary | undefined,
   wait: number | true | undefined,
 ): Promise<ConvergenceResult | undefined> {
   if (commit?.inputs === undefined) return undefined;
   const { configSequence } = commit.inputs;
-  // Renderers are briefly unready while they render the first commit, which matters only if it
-  // does not converge.
-  const defersWarning = wait !== undefined && configSequence === 1n;
-  if (!defersWarning) await warnAboutUnreadyServices(session);
-  if (wait === undefined) return undefined;
+  if (wait === undefined) {
+    await warnAboutUnreadyServices(session);
+    return undefined;
+  }
+  const isNew = "sentAtMs" in commit && !commit.unchanged;
+  const sentAtMs = isNew ? commit.sentAtMs : performance.now();
   const seconds = wait === true ? DEFAULT_WAIT_SECONDS : wait;
-  const started = performance.now();
   const operator = await session.operator();
-  const state = await waitConverged(operator, configSequence, seconds, session.interrupted).catch(
-    async (error: unknown) => {
-      if (defersWarning) await warnAboutUnreadyServices(session).catch(() => undefined);
-      throw error;
-    },
-  );
-  return {
-    agents: state.acked,
-    seconds: Math.round(performance.now() - started) / 1_000,
-    ...(state.hasGuests && { hasGuests: true }),
-  };
+  const warn = () => warnAboutUnreadyServices(session).catch(() => undefined);
+  // Renderers are briefly unready while they render the first commit, which matters only if it
+  // does not converge. Otherwise ask during the wait, so that asking adds nothing to the time.
+  let warning = configSequence === 1n ? undefined : warn();
+  try {
+    const state = await waitConverged(
+      operator,
+      { configSequence, sentAtMs },
+      seconds,
+      session.interrupted,
+    );
+    return {
+      agents: state.acked,
+      seconds: Math.round(performance.now() - sentAtMs) / 1_000,
+      ...(!isNew && { earlierCommit: true }),
+      ...(state.hasGuests && { hasGuests: true }),
+    };
+  } catch (error) {
+    warning ??= warn();
+    throw error;
+  } finally {
+    await warning;
+  }
 }
 
 /** Formats the result of `--wait`. Returns no lines if the option was not given. */
 export function convergedLines(converged: ConvergenceResult | undefined): string[] {
   if (converged === undefined) return [];
-  const { agents, seconds, hasGuests } = converged;
+  const { agents, seconds, hasGuests, earlierCommit } = converged;
+  const time = `${seconds.toFixed(2)} s`;
+  const when = earlierCommit ? `(earlier commit; waited ${time})` : `after ${time}`;
   return [
     agents === 0
       ? "converged: no workload's policy changed"
-      : `converged: ${count(agents, countedNoun(hasGuests))} after ${seconds.toFixed(2)} s`,
+      : `converged: ${count(agents, countedNoun(hasGuests))} ${when}`,
   ];
 }

@@ -1,7 +1,7 @@
 import type { FindingLine } from "@ringwall/client";
 import { OperatorError } from "@ringwall/client";
-import { isLabelKey } from "@ringwall/labels";
 import { CsvError, parse } from "csv-parse/sync";
+import { isFreeText } from "./free-text.ts";
 import {
   errorAt,
   type HostEntries,
@@ -10,12 +10,13 @@ import {
   type Position,
   warningAt,
 } from "./hosts.ts";
+import { isPlaceholder, normalizeText, toLabelKey } from "./label-text.ts";
 
 /** Which columns to read. Columns that are not specified are recognized by their titles. */
 export interface CsvColumns {
   readonly nameColumn?: string;
   readonly addressColumns?: readonly string[];
-  /** Default: every column that holds neither the name nor addresses. */
+  /** Default: every column that does not hold the name, addresses or free text. */
   readonly labels?: LabelSources;
 }
 
@@ -41,6 +42,7 @@ const NAME_TITLES = [
 ];
 const ADDRESS_TITLE =
   /^(?:(?:primary|private|public|internal)?ip(?:v[46])?(?:s|addr|address|addresses)?|address|addresses)\d*$/;
+const NO_FIXED_ADDRESS = /^[(<]?(?:dhcp|dynamic|pending|no (?:ip|address))[)>]?$/i;
 
 /**
  * Reads hosts from CSV text. Every line that has content becomes an entry or a finding.
@@ -49,8 +51,7 @@ const ADDRESS_TITLE =
 export function readCsvHosts(file: string, text: string, columns: CsvColumns): HostEntries {
   const lines = text.split(/\r\n|\r|\n/);
   const header = findHeader(file, lines, columns);
-  const labels = findLabelColumns(file, header, columns.labels);
-  const entries: HostEntry[] = [];
+  const rows: Row[] = [];
   const findings: FindingLine[] = [];
   for (const [index, line] of lines.slice(0, header.line - 1).entries()) {
     if (/^(?:sep=.|[\s,;|"]*)$/.test(line)) continue;
@@ -72,15 +73,25 @@ export function readCsvHosts(file: string, text: string, columns: CsvColumns): H
       const message = `the header has ${width} cells, this row ${cells.length}; ${advice}`;
       findings.push(errorAt(at, "row", name, message));
     } else {
-      const values = [...labels].map(([key, column]) => [key, cells[column] ?? ""] as const);
-      entries.push({
-        ...at,
-        name,
-        addresses: header.addresses.flatMap((column) => splitAddresses(cells[column] ?? "")),
-        labels: new Map(values.filter(([, value]) => value !== "")),
-      });
+      rows.push({ line, cells });
     }
   }
+  const labels =
+    columns.labels === undefined
+      ? findLabelColumns(file, header, rows, findings)
+      : [...columns.labels].map(
+          ([key, title]) => [key, findChosenColumn(file, header, title)] as const,
+        );
+  const entries = rows.map(({ line, cells }): HostEntry => {
+    const values = [...labels].map(([key, column]) => [key, cells[column] ?? ""] as const);
+    return {
+      file,
+      line,
+      name: cells[header.name] ?? "",
+      addresses: header.addresses.flatMap((column) => splitAddresses(cells[column] ?? "")),
+      labels: new Map(values.filter(([, value]) => value !== "")),
+    };
+  });
   return { entries, findings };
 }
 
@@ -92,8 +103,13 @@ function lastFilled(cells: readonly string[]): number {
   return cells.findLastIndex((cell) => cell !== "");
 }
 
+/** A dash between two addresses is a range, not a placeholder, so it stays and is refused. */
 function splitAddresses(cell: string): string[] {
-  return cell.match(/[^\s,;|]+/g) ?? [];
+  return cell
+    .split(/[,;|\n]/)
+    .map(normalizeText)
+    .filter((part) => !isPlaceholder(part) && !NO_FIXED_ADDRESS.test(part))
+    .flatMap((part) => part.split(" "));
 }
 
 /**
@@ -151,34 +167,60 @@ function findColumn(file: string, { line, titles }: Header, title: string): numb
   });
 }
 
-/** Returns the column of each label key. */
+/** The exact title tells apart columns such as `Disk` and `Disk %`. */
+function findChosenColumn(file: string, header: Header, title: string): number {
+  const column = header.titles.indexOf(title);
+  const isUnique = column >= 0 && column === header.titles.lastIndexOf(title);
+  return isUnique ? column : findColumn(file, header, title);
+}
+
+/** Returns the columns that become labels by default, by key. Warns about those that it skips. */
 function findLabelColumns(
   file: string,
   header: Header,
-  chosen: LabelSources | undefined,
+  rows: readonly Row[],
+  findings: FindingLine[],
 ): ReadonlyMap<string, number> {
-  if (chosen !== undefined) {
-    return new Map([...chosen].map(([key, title]) => [key, findColumn(file, header, title)]));
-  }
+  const at = { file, line: header.line };
   const labels = new Map<string, number>();
   for (const [column, title] of header.titles.slice(0, lastFilled(header.titles) + 1).entries()) {
     if (column === header.name || header.addresses.includes(column)) continue;
     // Spreadsheets export a margin as leading columns without a title.
     if (column < header.titles.findIndex(Boolean)) continue;
+    if (normalizeTitle(title) === "") {
+      findings.push(warningAt(at, "column", title, `skipped: column ${column + 1} has no name`));
+      continue;
+    }
+    if (
+      isFreeText(
+        title,
+        rows.map(({ cells }) => cells[column] ?? ""),
+      )
+    ) {
+      findings.push(warningAt(at, "column", title, "skipped: free text; see --labels"));
+      continue;
+    }
     const key = labelKeyOf(title);
-    if (!isLabelKey(key)) {
-      const problem = `the title of column ${column + 1}, "${title}", is not a valid label key`;
+    const other = labels.get(key);
+    if (other !== undefined) {
+      const problem = `the columns "${header.titles[other]}" and "${title}" would both become the label ${key}`;
       throw new OperatorError("invalid", `${file}:${header.line}: ${problem}`, {
         hint: "rename the column, or choose columns with --labels KEY=COLUMN,...",
       });
     }
-    labels.set(key, findColumn(file, header, title));
+    if (key !== hyphenate(title))
+      findings.push(warningAt(at, "column", "", `"${title}" -> ${key}`));
+    labels.set(key, column);
   }
   return labels;
 }
 
 /** Returns the default label key for a column: `Cost Center` becomes `cost-center`. */
 export function labelKeyOf(title: string): string {
+  return toLabelKey(hyphenate(title));
+}
+
+function hyphenate(title: string): string {
   return title.toLowerCase().replace(/\s+/g, "-");
 }
 

@@ -1,5 +1,6 @@
 export { type AnsibleChoices, readAnsibleHosts } from "./ansible/ansible-hosts.ts";
 export type { InventoryFiles } from "./ansible/variable-files.ts";
+export { convertLabels } from "./convert-labels.ts";
 export { type CsvColumns, labelKeyOf, readCsvHosts } from "./csv.ts";
 export {
   errorAt,
@@ -9,3 +10,4 @@ export {
   validateHosts,
   warningAt,
 } from "./hosts.ts";
+export { toLabelKey } from "./label-text.ts";

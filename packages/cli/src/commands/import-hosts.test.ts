@@ -72,14 +72,19 @@ describe("ringwall import csv", () => {
   it("names every unusable row, and imports the others only with --skip-invalid", async () => {
     const rows = [
       ...["Export", "host,ip,role", 'good,"10.0.0.1\n10.0.0.2",web', "", ",10.0.0.3,web"],
-      ...["a,10.0.0.256,web", "b,,two words", "c,,web,extra", "d", "e.x,,web", "e.y,,web"],
+      ...["a,10.0.0.256,web", "b,,Web!", "c,,web,extra", "d", "e.x,,web", "e.y,,web"],
       ...["f,,web", "f,,db"],
     ];
     const files = { "h.csv": rows.join("\r\n") };
     const refused = await importFiles("csv", files, "--apply");
     expect(refused).toMatchObject({ code: 3, stdout: "" });
     expect(refused.stderr.match(/(?<=^h\.csv:)\d+: \S+/gm)).toEqual([
-      ...["1: warning[row]", "6: error[host-name]", "7: error[address]", "8: error[label-value]"],
+      ...[
+        "1: warning[row]",
+        "6: error[host-name]",
+        "7: error[address]",
+        "8: error[label-collision]",
+      ],
       ...["9: error[row]", "10: error[row]", "12: error[duplicate]", "14: error[duplicate]"],
     ]);
     const skipped = await importFiles("csv", files, "--skip-invalid");
@@ -91,8 +96,10 @@ describe("ringwall import csv", () => {
     ["web-1,10.0.0.1\n", "found no header"],
     ["host,ip\n", "no hosts"],
     ['host,note\na,x\nb,"open\nc,x\n', "h.csv:3: a quote is misplaced"],
-    ["host,Role,role\na,x,y\n", 'several columns are named "Role"'],
-    ["host,Size (GB)\na,1\n", "not a valid label key"],
+    ["host,Role,role\na,x,y\n", '"Role" and "role" would both become the label role'],
+    ["host,Size (GB),size-gb\na,1,2\n", "would both become the label size-gb"],
+    ["host,ip\na,10.0.0.1 - 10.0.0.9\n", '"-" is not an IP address'],
+    ["name,serial\na,1\na,2\n", "choose unique names with --name-column"],
   ])("refuses %j: %s", async (text, message) => {
     const stderr = expect.stringContaining(message);
     expect(await importFiles("csv", { "h.csv": text })).toEqual({ code: 3, stdout: "", stderr });
@@ -157,6 +164,9 @@ describe("ringwall import ansible", () => {
     ["web:\n hosts:\n  a: {role: x}\n b:", 'hosts:4: error[group] web: "b" is not one of'],
     ["a role=x ansible_host=10.0.0.300", '"10.0.0.300" is not an IP address'],
     ["a role=x ansible_host=2001:db8::g", '"2001:db8::g" is not an IP address'],
+    ["a role=\"['x', 'y']\"", "role is a list"],
+    ["web:\n hosts:\n  a:\n   role: {{ x }}", "role is a template"],
+    ["[db_]\na role=x\n[db]\nb", "would both become group/db"],
     ["a rol=x", "no host has the variable role"],
     ["a hunter2", "hosts:1: expected a variable"],
     ["a password='hunter2", "hosts:1: a quote is not closed"],
@@ -176,5 +186,137 @@ describe("ringwall import ansible", () => {
     expect(stderr).toContain(message);
     expect(stderr).not.toContain("hunter2");
     expect({ failed: code > 1, stdout }).toEqual({ failed: true, stdout: "" });
+  });
+});
+
+/** Each builds an inventory whose hosts h0, h1 and so on have the given roles. */
+const WRITERS: Readonly<Record<string, (roles: readonly string[]) => string>> = {
+  "h.csv": (roles) => `host,role\n${roles.map((role, n) => `h${n},"${role}"\n`).join("")}`,
+  "h.ini": (roles) => roles.map((role, n) => `h${n} role="${role}"\n`).join(""),
+  "h.yml": (roles) =>
+    `all:\n hosts:\n${roles.map((role, n) => `  h${n}: {role: "${role}"}\n`).join("")}`,
+  "h.json": (roles) =>
+    `{"_meta":{"hostvars":{${roles.map((role, n) => `"h${n}":{"role":"${role}"}`)}}}}`,
+};
+
+describe.each(Object.entries(WRITERS))("exported values in %s", (name, write) => {
+  const importRoles = (roles: readonly string[], ...options: readonly string[]) =>
+    name === "h.csv"
+      ? importFiles("csv", { [name]: write(roles) }, ...options)
+      : importFiles("ansible", { [name]: write(roles) }, "--vars", "role", ...options);
+  const labelsOf = async (roles: readonly string[], ...options: readonly string[]) => {
+    const { hosts } = JSON.parse((await importRoles(roles, "--json", ...options)).stdout);
+    return hosts.map(({ labels }: { labels: { role?: string } }) => labels.role);
+  };
+
+  it("become the same labels in any order", async () => {
+    const cases = [
+      ["Mail Relay", "mail-relay"],
+      ["Mail\u00a0 Relay", "mail-relay"],
+      ["Mail_Relay", "Mail_Relay"],
+      ["Zürich (DC 1.2)", "zurich-dc-1.2"],
+      ["Zu\u0308rich (DC 1.2)", "zurich-dc-1.2"],
+      ["Łódź/Straße", "lodz-strasse"],
+      ["東京 DC", "dc-7ffc0ff2"],
+      ["Склад", "fd207fae"],
+      ["x".repeat(63), "x".repeat(63)],
+      ["x".repeat(64), `${"x".repeat(54)}-7ce10097`],
+      ["–", undefined],
+      ["N/A", undefined],
+      ["none", "none"],
+    ] as const;
+    for (const order of [cases, [...cases].reverse()]) {
+      expect(await labelsOf(order.map(([text]) => text))).toEqual(order.map(([, label]) => label));
+    }
+  });
+
+  it("are reported once for each conversion", async () => {
+    const { stderr } = await importRoles(["Mail Relay", "web", "Mail Relay"]);
+    expect(stderr).toMatch(/^\S+ warning\[label\] role: "Mail Relay" -> mail-relay\n$/);
+  });
+
+  it.each([
+    [["C++", "C#", "go"], ["go"]],
+    [["Mail Relay", "mail-relay", "Mail Relay"], ["mail-relay"]],
+    [["mail-relay", "Mail Relay"], ["mail-relay"]],
+  ])("are refused if they collide: %j", async (roles, kept) => {
+    const stderr = expect.stringContaining("would both become role=");
+    expect(await importRoles(roles)).toEqual({ code: 3, stdout: "", stderr });
+    expect(await labelsOf(roles, "--skip-invalid")).toEqual(kept);
+  });
+});
+
+describe("exported columns", () => {
+  const files = {
+    "h.csv": [
+      "#,Host,Größe (GB),役割,Notes,Comment,Why",
+      "1,a,8,db,Old box,spare,Kept until the audit is over",
+      "2,b,,,ok,,",
+    ].join("\n"),
+  };
+
+  it("get valid keys, and free text is skipped with a warning", async () => {
+    const [first, second] = await hostsOf("csv", files);
+    expect(first.labels).toEqual({ "grosse-gb": "8", "58bf2c95": "db", comment: "spare" });
+    expect(second.labels).toEqual({});
+    const { stderr } = await importFiles("csv", files);
+    expect(stderr).toContain('"Größe (GB)" -> grosse-gb');
+    expect(stderr.match(/\S+(?=: skipped)/g)).toEqual(["#", "Notes", "Why"]);
+  });
+
+  it("are never skipped if --labels names them", async () => {
+    const [{ labels }] = await hostsOf("csv", files, "--labels", "Notes,Größe (GB)");
+    expect(labels).toEqual({ notes: "old-box", "grosse-gb": "8" });
+  });
+
+  it("can be told apart by their exact titles", async () => {
+    const disks = { "h.csv": "host,Disk,Disk %\na,ssd,40" };
+    const [{ labels }] = await hostsOf("csv", disks, "--labels", "Disk,used=Disk %");
+    expect(labels).toEqual({ disk: "ssd", used: "40" });
+  });
+
+  it.each(["-", "–", "—", "--", "N/A", "#N/A", "<none>", "NULL", "Not assigned", "DHCP"])(
+    "may have %s for no address",
+    async (cell) => {
+      const hosts = await hostsOf("csv", { "h.csv": `host,ip,public ip\na,10.0.0.1,${cell}` });
+      expect(hosts).toMatchObject([{ addresses: ["10.0.0.1"] }]);
+    },
+  );
+});
+
+describe("Ansible's lenient syntax", () => {
+  it.each([
+    "ports: [\n\"80\",# it's [open\n{a: it's}\n]",
+    'motd: "one\nrole: wrong"',
+    "users:\n- name: &n !unsafe 'it''s\nme'#c",
+    'script: |#c\n  say: "open\n  [\nnext:\n  {\na: b}',
+    'plain: one\n  "two\nnext: [a]#c',
+    "codes: {null: a, ~: b}",
+    "signs: [-, +]",
+    "port: {{ base }}",
+  ])("the variables around %j are read", async (unused) => {
+    const text = `---\nrole: "db"#c\n${unused}\nansible_host: 10.0.0.1\n`;
+    const inline = `all:\n hosts:\n  a:${text.slice(3).replaceAll("\n", "\r\n   ")}`;
+    for (const files of [{ hosts: "a", "group_vars/all.yml": text }, { "hosts.yml": inline }]) {
+      expect(await hostsOf("ansible", files, "--vars", "role")).toMatchObject([
+        { addresses: ["10.0.0.1"], labels: { role: "db" } },
+      ]);
+    }
+  });
+
+  it("an invalid variables file stops only an import that may need it", async () => {
+    const files = { hosts: "a env=lab", "host_vars/a.yml": "env: prod\nx: a: b\n" };
+    const skipped = { code: 0, stderr: expect.stringContaining("a.yml: warning[yaml] skipped") };
+    expect(await importFiles("ansible", files)).toMatchObject(skipped);
+    const refused = { code: 3, stderr: expect.stringContaining("a.yml:2: invalid YAML") };
+    expect(await importFiles("ansible", files, "--vars", "env")).toMatchObject(refused);
+  });
+
+  it("names of groups and variables become valid keys", async () => {
+    const files = { hosts: `[Büro]\na _tier=1\n[Склад]\na\n[${"x".repeat(64)}]\na` };
+    const [{ labels }] = await hostsOf("ansible", files, "--vars", "_tier");
+    expect(Object.keys(labels).sort()).toEqual(
+      ["group/buro", "group/fd207fae", `group/${"x".repeat(48)}-7ce10097`, "tier"].sort(),
+    );
   });
 });

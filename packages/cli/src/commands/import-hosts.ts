@@ -2,12 +2,14 @@ import { count, OperatorError } from "@ringwall/client";
 import {
   type AnsibleChoices,
   type CsvColumns,
+  convertLabels,
   type Host,
   type HostEntries,
   type LabelSources,
   labelKeyOf,
   readAnsibleHosts,
   readCsvHosts,
+  toLabelKey,
   validateHosts,
 } from "@ringwall/host-import";
 import { isLabelKey } from "@ringwall/labels";
@@ -31,6 +33,8 @@ interface Importer {
   readonly read: (file: string, text: string) => HostEntries | Promise<HostEntries>;
   /** Advice for invalid labels. */
   readonly labelHint: string;
+  /** Advice for hosts that share a name. */
+  readonly duplicateHint?: string;
 }
 
 const RESULT_HELP =
@@ -51,7 +55,7 @@ export function importCsvCommand(context: CommandContext): Command {
     )
     .option(
       "--labels <columns>",
-      "columns that become labels, as COLUMN or KEY=COLUMN, separated by commas (default: all others)",
+      "columns that become labels, as COLUMN or KEY=COLUMN, separated by commas (default: all others but free text)",
       (text, previous?: LabelSources) => readLabelSources(text, previous, labelKeyOf),
     );
   return addHostOptions(command).action((path: string, options: HostOptions & CsvColumns) =>
@@ -59,6 +63,7 @@ export function importCsvCommand(context: CommandContext): Command {
       importHosts(session, path, options, {
         read: (file, text) => readCsvHosts(file, text, options),
         labelHint: "choose the label columns with --labels",
+        duplicateHint: "choose unique names with --name-column",
       }),
     ),
   );
@@ -77,7 +82,7 @@ export function importAnsibleCommand(context: CommandContext): Command {
     .option(
       "--vars <variables>",
       "variables that become labels, as NAME or KEY=NAME, separated by commas",
-      (text, previous?: LabelSources) => readLabelSources(text, previous, (name) => name),
+      (text, previous?: LabelSources) => readLabelSources(text, previous, toLabelKey),
     )
     .option("--groups <groups>", "groups that become labels (default: every group)", readList);
   return addHostOptions(command).action((path: string, options: HostOptions & AnsibleChoices) =>
@@ -136,7 +141,7 @@ async function importHosts(
   const text = await (path === "-"
     ? readInventoryInput(session.interrupted)
     : readInventoryText(path));
-  const input = await importer.read(file, text);
+  const input = convertLabels(await importer.read(file, text));
   const entries = input.entries.map((entry) =>
     options.addresses ? entry : { ...entry, addresses: [] },
   );
@@ -144,9 +149,11 @@ async function importHosts(
   const errors = findings.filter(({ warning }) => !warning);
   if (errors.length > 0 && !options.skipInvalid) {
     const hasLabelError = errors.some(({ rule }) => rule.startsWith("label"));
+    const hasDuplicate = errors.some(({ rule }) => rule === "duplicate");
+    const otherHint = (hasDuplicate && importer.duplicateHint) || "correct the file";
     throw new OperatorError("invalid", `${count(errors.length, "error")}; nothing was imported`, {
       findings,
-      hint: `${hasLabelError ? importer.labelHint : "correct the file"}, or pass --skip-invalid`,
+      hint: `${hasLabelError ? importer.labelHint : otherHint}, or pass --skip-invalid`,
     });
   }
   if (hosts.length === 0) throw new OperatorError("invalid", `${file}: no hosts`, { findings });

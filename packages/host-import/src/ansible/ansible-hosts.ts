@@ -45,10 +45,11 @@ export async function readAnsibleHosts(
     groups: inventory.groupsOf(host),
   }));
   requireKnown("group", choices.groups ?? [], inventory.groups);
+  const used = ["ansible_host", "ansible_ssh_host", ...(choices.vars?.values() ?? [])];
   const readFiles = (folder: string, names: Iterable<string>) =>
     isResolved || file === "stdin"
       ? new Map<string, Variables>()
-      : readVariableFiles(files, join(dirname(file), folder), names, findings);
+      : readVariableFiles(files, join(dirname(file), folder), names, used, findings);
   const groupFiles = await readFiles("group_vars", inventory.groups.keys());
   const hostFiles = await readFiles("host_vars", inventory.hosts.keys());
   const defined = new Set<string>();

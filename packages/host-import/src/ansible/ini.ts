@@ -64,6 +64,8 @@ function parseAssignment(text: string, at: Position): [string, Value] {
 
 /** Ansible reads a value as a Python literal if it is one, and a comment may follow a literal. */
 function parseValue(text: string): Value {
+  // A list or dictionary cannot become a label, so its items are not parsed.
+  if (/^(?:\[.*\]|\{(?![{%]).*\})\s*(?:#.*)?$/.test(text)) return [];
   const literal = /^(?:"([^"]*)"|'([^']*)'|(\d+(?:\.\d+)?|True|False)|None)\s*(?:#.*)?$/.exec(text);
   return literal === null ? text : (literal[1] ?? literal[2] ?? literal[3] ?? null);
 }

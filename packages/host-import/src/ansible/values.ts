@@ -1,8 +1,18 @@
 import type { FindingLine } from "@ringwall/client";
 import { repairWhitespace } from "@ringwall/text-formats";
-import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, type YAMLMap } from "yaml";
+import {
+  type Document,
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseDocument,
+  type YAMLMap,
+} from "yaml";
 import { warningAt } from "../hosts.ts";
 import { Mapping, syntaxError, type Value } from "./inventory.ts";
+import { repairLenientYaml } from "./lenient-yaml.ts";
 
 const MERGED_KEYS_MAX = 2_000_000;
 const JSON_STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|(-?\d[\d.eE+-]*)/g;
@@ -37,11 +47,16 @@ function fromJson(value: unknown): Value {
   return new Mapping(Object.entries(value).map(([key, each]) => [key, fromJson(each)]));
 }
 
+/** YAML reads `{{ name }}` as a mapping whose key is a mapping. */
+function isUnquotedTemplate(node: YAMLMap): boolean {
+  return node.flow === true && isMap(node.items[0]?.key);
+}
+
 /** Converts YAML to values in linear time. An alias shares its anchor's value. */
 class YamlReader {
   readonly #file: string;
   readonly #findings: FindingLine[];
-  readonly #lineCounter = new LineCounter();
+  #lineCounter = new LineCounter();
   readonly #anchors = new Map<string, Value>();
   #mergedKeys = 0;
 
@@ -51,7 +66,19 @@ class YamlReader {
   }
 
   read(text: string): Value {
-    const { contents, errors } = parseDocument(repairWhitespace(text), {
+    const spaced = repairWhitespace(text);
+    const strict = this.#parse(spaced);
+    const { contents, errors } =
+      strict.errors.length === 0 ? strict : this.#parse(repairLenientYaml(spaced));
+    const [error] = errors;
+    if (error === undefined) return this.#convert(contents);
+    const problem = error.code === "MULTIPLE_DOCS" ? "expected one document" : error.message;
+    throw syntaxError(this.#position(error.pos[0]), `invalid YAML or JSON: ${problem}`);
+  }
+
+  #parse(text: string): Document {
+    this.#lineCounter = new LineCounter();
+    return parseDocument(text, {
       schema: "failsafe",
       customTags: ["null"],
       lineCounter: this.#lineCounter,
@@ -60,10 +87,6 @@ class YamlReader {
       // The library's check for repeated keys takes quadratic time.
       uniqueKeys: false,
     });
-    const [error] = errors;
-    if (error === undefined) return this.#convert(contents);
-    const problem = error.code === "MULTIPLE_DOCS" ? "expected one document" : error.message;
-    throw syntaxError(this.#position(error.pos[0]), `invalid YAML or JSON: ${problem}`);
   }
 
   #position(offset = 0) {
@@ -77,7 +100,7 @@ class YamlReader {
       throw syntaxError(this.#position(node.range?.[0]), "an alias has no anchor before it");
     }
     let value: Value;
-    if (isMap(node)) value = this.#convertMap(node);
+    if (isMap(node)) value = isUnquotedTemplate(node) ? "{{ }}" : this.#convertMap(node);
     else if (isSeq(node)) value = node.items.map((item) => this.#convert(item));
     else if (isScalar(node)) value = node.value === null ? null : (node.source ?? "");
     else return null;
@@ -89,7 +112,7 @@ class YamlReader {
     const mapping = new Mapping();
     for (const pair of node.items) {
       const at = this.#position((isScalar(pair.key) ? pair.key : node).range?.[0]);
-      const key = this.#convert(pair.key);
+      const key = this.#convert(pair.key) ?? (isScalar(pair.key) && (pair.key.source || null));
       const value = this.#convert(pair.value);
       if (typeof key !== "string") throw syntaxError(at, "a key must be text; quote it");
       if (key === "<<") {

@@ -61,7 +61,7 @@ revocations:
 alerts:
   # The hosts that alerts may be posted to, as HOST or HOST:PORT.
   hosts: []
-  # The name of a Secret with one key for each secret:NAME URL of an AlertSink.
+  # The name of a Secret with one key for each secret:NAME of an AlertSink.
   secret: ""
 
 controlPlane:

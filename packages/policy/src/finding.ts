@@ -71,6 +71,7 @@ export type FindingRule =
   | "service-key"
   // Alert sinks.
   | "url"
+  | "format"
   | "events"
   | "event-unknown"
   // Connection tests.

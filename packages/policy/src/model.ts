@@ -253,6 +253,15 @@ export interface WorkloadSpec {
   readonly enforced: boolean;
 }
 
+/** The form of the requests that an alert sink gets. */
+export type AlertFormatName =
+  | "ringwall"
+  | "alertmanager"
+  | "pagerduty"
+  | "google-chat"
+  | "teams"
+  | "slack";
+
 /** A webhook that receives alerts. The server must allow its host with `--alert-hosts`. */
 export interface AlertSinkSpec {
   /** The name of the sink. */
@@ -261,6 +270,8 @@ export interface AlertSinkSpec {
   readonly description?: string;
   /** An `http` or `https` URL without credentials, or `secret:NAME` for a URL that the server keeps. */
   readonly url: string;
+  /** The kind of receiver; `ringwall` when absent. All but `ringwall` and `alertmanager` need a `secret:NAME` URL. */
+  readonly format?: AlertFormatName;
   /** Names of the events for this sink; all events when absent. */
   readonly events?: readonly string[];
 }

@@ -13,6 +13,18 @@ export const ALERT_EVENTS = [
 
 export type AlertEvent = (typeof ALERT_EVENTS)[number];
 
+/** The request bodies that an AlertSink can ask for. `ringwall` is the default. */
+export const ALERT_FORMATS = [
+  "ringwall",
+  "alertmanager",
+  "pagerduty",
+  "google-chat",
+  "teams",
+  "slack",
+] as const;
+
+export type AlertFormat = (typeof ALERT_FORMATS)[number];
+
 /** Returns NAME for a sink URL of the form `secret:NAME`. NAME is safe to use as a file name. */
 export function alertSecretName(url: string): string | undefined {
   return /^secret:([a-z0-9][a-z0-9_-]{0,62})$/.exec(url)?.[1];

@@ -1,4 +1,10 @@
-export { ALERT_EVENTS, type AlertEvent, alertSecretName } from "./alerts.ts";
+export {
+  ALERT_EVENTS,
+  ALERT_FORMATS,
+  type AlertEvent,
+  type AlertFormat,
+  alertSecretName,
+} from "./alerts.ts";
 export { bridgeAttributes, readBridgeAddresses } from "./bridge-addresses.ts";
 export {
   answerOf,

@@ -191,11 +191,14 @@ describe("alerts", () => {
     }
   });
 
-  it("a new sink with an unknown event is refused", async () => {
-    const sink = { kind: "AlertSink", name: "typo", url: "secret:chat", events: ["hold"] };
+  it.each([
+    ["event", { events: ["hold"] }, 'event "hold" is unknown'],
+    ["format", { format: "msteams" }, 'unknown format "msteams"'],
+  ])("a new sink with an unknown %s is refused", async (_what, fields, message) => {
+    const sink = { kind: "AlertSink", name: "typo", url: "secret:chat", ...fields };
     const outcome = await ringwall("apply", "-f", await writeDocuments(sink));
     expect(outcome.code).toBe(3);
-    expect(outcome.stdout + outcome.stderr).toContain('event "hold" is unknown');
+    expect(outcome.stdout + outcome.stderr).toContain(message);
   });
 
   it("a certificate that expires soon fires", async () => {

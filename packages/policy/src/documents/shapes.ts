@@ -1,5 +1,5 @@
 import { LabelsError, parseWildcardSelector } from "@ringwall/labels";
-import { isWorkloadId } from "@ringwall/wire";
+import { ALERT_FORMATS, type AlertFormat, isWorkloadId } from "@ringwall/wire";
 import { isAddress, isCidr } from "../cidr.ts";
 import type { FindingRule } from "../finding.ts";
 import type {
@@ -82,6 +82,13 @@ function mode(cursor: Cursor): ModeName | undefined {
   if (value === "visibility" || value === "simulation" || value === "enforced") return value;
   const message = `unknown mode "${value}"; use visibility, simulation or enforced`;
   return value === undefined ? undefined : cursor.report("mode", message);
+}
+
+function alertFormat(cursor: Cursor): AlertFormat | undefined {
+  const value = cursor.text();
+  if (value === undefined) return undefined;
+  const message = `unknown format "${value}"; use one of ${ALERT_FORMATS.join(", ")}`;
+  return ALERT_FORMATS.find((known) => known === value) ?? cursor.report("format", message);
 }
 
 /** Reads a test's `from` or `to`: `outside`, a workload id, a prefix, an address or a selector. */
@@ -187,6 +194,7 @@ const SHAPES: { readonly [Kind in DocumentKind]: Shape<DocumentSpecs[Kind]> } = 
     name: requiredKey(word("name")),
     description,
     url: requiredKey(text),
+    format: alertFormat,
     events: listOrText(text),
   },
   ConnectionTests: { name: requiredKey(word("name")), description, tests: requiredKey(list(test)) },

@@ -6,6 +6,7 @@ import {
   QueuedAlertSchema,
   StoredAlertSinkSchema,
 } from "@ringwall/wire";
+import { decodeDestination, encodeDestination } from "./destination.ts";
 
 /** The work of each round grows with the square of this number, on the thread that delivers policies. */
 export const MAX_SINKS = 100;
@@ -21,8 +22,14 @@ const MAX_AGE_MS = 24 * 3600 * 1000;
 export function setSinks(state: AlertState, all: readonly AlertSinkSpec[]): string {
   const specs = all.slice(0, MAX_SINKS);
   const before = new Map(state.sinks.map((sink) => [sink.name, sink]));
-  state.sinks = specs.map(({ name, url, events = [] }) => {
+  state.sinks = specs.map((spec) => {
+    const { name, format = "ringwall", events = [] } = spec;
+    const url = encodeDestination(spec);
     const known = before.get(name);
+    if (known !== undefined && decodeDestination(known.url).format !== format) {
+      // The receiver may have discarded the former bodies, so it gets the firing alerts again.
+      for (const alert of state.firing) alert.sinks = alert.sinks.filter((each) => each !== name);
+    }
     const sink = known?.url === url ? known : create(StoredAlertSinkSchema, { name, url });
     sink.events = [...events];
     return sink;

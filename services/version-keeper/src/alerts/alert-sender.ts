@@ -110,7 +110,12 @@ export class AlertSender {
 
   #start(): void {
     const { context, webhooks } = this.#deps;
-    const dispatcher = new SinkDispatcher(this.#tasks, this.#store, webhooks);
+    const dispatcher = new SinkDispatcher(
+      this.#tasks,
+      this.#store,
+      webhooks,
+      context.options.alertDelayMs,
+    );
     const active = { dispatcher, isLoaded: false };
     this.#active = active;
     const { names } = context;

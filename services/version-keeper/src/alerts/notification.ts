@@ -9,18 +9,36 @@ const MAX_DETAIL_LENGTH = 200;
 
 type EventName = AlertEvent | "test";
 
-/** The title of each event, and whether its subjects are workloads. */
-const EVENTS: Readonly<Record<EventName, { title: string; listsWorkloads?: true }>> = {
-  held: { title: "Policy delivery is held" },
-  "host-degraded": { title: "Degraded", listsWorkloads: true },
-  "host-offline": { title: "Offline", listsWorkloads: true },
-  "drift-repaired": { title: "Firewall drift repaired", listsWorkloads: true },
-  "duplicate-identity": { title: "Duplicate identity", listsWorkloads: true },
-  "mass-expiry": { title: "Mass expiry" },
-  "commit-rolled-back": { title: "Unconfirmed commit rolled back" },
-  "store-nearly-full": { title: "Store nearly full" },
-  "certificate-expiring": { title: "Certificate expiring" },
-  test: { title: "Test notification" },
+interface EventTraits {
+  readonly title: string;
+  readonly severity: "critical" | "warning" | "info";
+  /** True if the event's subjects are workloads. */
+  readonly listsWorkloads?: true;
+  /** True if the event has no duration, and so is never resolved. */
+  readonly isOneOff?: true;
+}
+
+/** How each event is presented. */
+export const EVENTS: Readonly<Record<EventName, EventTraits>> = {
+  held: { title: "Policy delivery is held", severity: "critical" },
+  "host-degraded": { title: "Degraded", severity: "warning", listsWorkloads: true },
+  "host-offline": { title: "Offline", severity: "warning", listsWorkloads: true },
+  "drift-repaired": {
+    title: "Firewall drift repaired",
+    severity: "warning",
+    listsWorkloads: true,
+    isOneOff: true,
+  },
+  "duplicate-identity": { title: "Duplicate identity", severity: "critical", listsWorkloads: true },
+  "mass-expiry": { title: "Mass expiry", severity: "critical" },
+  "commit-rolled-back": {
+    title: "Unconfirmed commit rolled back",
+    severity: "warning",
+    isOneOff: true,
+  },
+  "store-nearly-full": { title: "Store nearly full", severity: "critical" },
+  "certificate-expiring": { title: "Certificate expiring", severity: "warning" },
+  test: { title: "Test notification", severity: "info", isOneOff: true },
 };
 
 /** One message about an alert. */
@@ -33,6 +51,18 @@ export interface Notification {
   readonly number: number;
   readonly nowMs: number;
   readonly subjects: Subjects;
+}
+
+/** A notification as it is stored, and as the default format sends it. */
+export interface NotificationBody extends Pick<Notification, "environment" | "event" | "status"> {
+  readonly version: 1;
+  readonly id: string;
+  readonly alertId: string;
+  readonly text: string;
+  readonly startedAt: string;
+  readonly time: string;
+  readonly count: number;
+  readonly subjects: readonly { readonly id: string; readonly detail: string }[];
 }
 
 /** Returns a notification's id and the JSON body that docs/operations/alerts.md describes. */
@@ -65,6 +95,6 @@ export function encodeNotification(notification: Notification): { id: string; bo
     time: new Date(nowMs).toISOString(),
     count: subjects.size,
     subjects: listed,
-  });
+  } satisfies NotificationBody);
   return { id, body };
 }

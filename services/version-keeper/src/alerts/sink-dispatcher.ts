@@ -8,6 +8,7 @@ import {
 } from "@ringwall/wire";
 import { dequeue } from "./alert-queue.ts";
 import type { AlertStore } from "./alert-store.ts";
+import { decodeDestination } from "./destination.ts";
 import { resultOf, type WebhookResult, type Webhooks } from "./webhooks.ts";
 
 /** Signalled when a request has ended, so that its outcome is stored at once. */
@@ -15,6 +16,8 @@ export const ALERTS_SIGNAL = "alerts";
 
 const FIRST_RETRY_MS = 1000;
 const MAX_RETRY_MS = 5 * 60_000;
+const MAX_RETRY_AFTER_MS = 30 * 60_000;
+const MAX_REFRESH_INTERVAL_MS = 60_000;
 /** How often an idle sink is checked against the server's settings. */
 const CHECK_INTERVAL_MS = 10_000;
 const MAX_REQUESTS = 32;
@@ -22,8 +25,9 @@ const MAX_REQUESTS = 32;
 interface Attempts {
   isBusy: boolean;
   failures: number;
-  /** Monotonic times of the next delivery and the next check. */
+  /** Monotonic times of the next delivery, refresh and check. */
   retryMs: number;
+  refreshMs: number;
   checkMs: number;
   /** Why the server's settings rule out this sink; empty if they do not. */
   settingsProblem: string;
@@ -34,17 +38,19 @@ export class SinkDispatcher {
   readonly #tasks: Context;
   readonly #store: AlertStore;
   readonly #webhooks: Webhooks;
-  /** A sink whose URL changes is a new object, and so starts without a back-off. */
+  readonly #refreshIntervalMs: number;
+  /** A sink whose URL or format changes is a new object, and so starts without a back-off. */
   readonly #attempts = new WeakMap<StoredAlertSink, Attempts>();
   #requests = 0;
 
-  constructor(tasks: Context, store: AlertStore, webhooks: Webhooks) {
+  constructor(tasks: Context, store: AlertStore, webhooks: Webhooks, alertDelayMs: number) {
     this.#tasks = tasks;
     this.#store = store;
     this.#webhooks = webhooks;
+    this.#refreshIntervalMs = Math.min(alertDelayMs, MAX_REFRESH_INTERVAL_MS);
   }
 
-  /** Starts the deliveries and checks that are due. */
+  /** Starts the deliveries, refreshes and checks that are due. */
   dispatch(): void {
     const { monotonicMs } = this.#tasks.moment();
     const { sinks, queue } = this.#store.state;
@@ -52,11 +58,16 @@ export class SinkDispatcher {
       const attempts = this.#attemptsOf(sink);
       if (attempts.isBusy || this.#requests >= MAX_REQUESTS) continue;
       const next = queue.find((queued) => queued.sinks.includes(sink.name));
-      if (next !== undefined && monotonicMs >= attempts.retryMs) {
+      const maySend = monotonicMs >= attempts.retryMs;
+      const needsRefresh = decodeDestination(sink.url).format === "alertmanager";
+      if (maySend && next !== undefined) {
         this.#tasks.start(this.#exclusively(attempts, this.#deliver(sink, next)));
       } else if (monotonicMs >= attempts.checkMs) {
         attempts.checkMs = monotonicMs + CHECK_INTERVAL_MS;
         this.#tasks.start(this.#exclusively(attempts, this.#check(sink)));
+      } else if (maySend && needsRefresh && monotonicMs >= attempts.refreshMs) {
+        attempts.refreshMs = monotonicMs + this.#refreshIntervalMs;
+        this.#tasks.start(this.#exclusively(attempts, this.#refresh(sink)));
       }
     }
   }
@@ -106,21 +117,44 @@ export class SinkDispatcher {
   }
 
   *#deliver(sink: StoredAlertSink, queued: QueuedAlert): Task<void> {
-    const { problem, isFinal } = yield* this.post(sink, queued.body);
+    const { problem, isFinal, retryAfterMs } = yield* this.post(sink, queued.body);
     if (problem === "" || isFinal) {
       if (isFinal) sink.dropped += 1;
       dequeue(this.#store.state, queued, sink.name);
     } else {
-      const attempts = this.#attemptsOf(sink);
-      const delayMs = Math.min(FIRST_RETRY_MS * 2 ** attempts.failures, MAX_RETRY_MS);
-      attempts.failures += 1;
-      attempts.retryMs = this.#tasks.moment().monotonicMs + delayMs;
+      this.#backOff(sink, retryAfterMs);
     }
     this.#tasks.signal(ALERTS_SIGNAL);
   }
 
+  /** Sends the firing alerts again: Alertmanager expires them, and forgets them when it restarts. */
+  *#refresh(sink: StoredAlertSink): Task<void> {
+    const firing = this.#store.state.firing.filter(({ sinks }) => sinks.includes(sink.name));
+    for (const body of firing.map((alert) => alert.body)) {
+      const { problem, isFinal, retryAfterMs } = yield* this.post(sink, body);
+      if (problem !== "" && !isFinal) return this.#backOff(sink, retryAfterMs);
+    }
+  }
+
+  #backOff(sink: StoredAlertSink, retryAfterMs = 0): void {
+    const attempts = this.#attemptsOf(sink);
+    const delayMs = Math.max(
+      Math.min(FIRST_RETRY_MS * 2 ** attempts.failures, MAX_RETRY_MS),
+      Math.min(retryAfterMs, MAX_RETRY_AFTER_MS),
+    );
+    attempts.failures += 1;
+    attempts.retryMs = this.#tasks.moment().monotonicMs + delayMs;
+  }
+
   #attemptsOf(sink: StoredAlertSink): Attempts {
-    const fresh = { isBusy: false, failures: 0, retryMs: 0, checkMs: 0, settingsProblem: "" };
+    const fresh = {
+      isBusy: false,
+      failures: 0,
+      retryMs: 0,
+      refreshMs: 0,
+      checkMs: 0,
+      settingsProblem: "",
+    };
     const attempts = this.#attempts.get(sink) ?? fresh;
     this.#attempts.set(sink, attempts);
     return attempts;

@@ -8,12 +8,15 @@ export interface WebhookResult {
   readonly problem: string;
   /** True if the sink refused this particular body, so that a retry is pointless. */
   readonly isFinal?: boolean;
+  /** How long the sink asked the sender to wait before the next request. */
+  readonly retryAfterMs?: number;
 }
 
-/** The HTTP client for alerts. `url` is an AlertSink's `url`. The promises never reject. */
+/** The HTTP client for alerts. `url` is from `encodeDestination`. The promises never reject. */
 export interface Webhooks {
   /** Checks that the server's settings allow posting to the URL. Sends nothing. */
   check(url: string): Promise<WebhookResult>;
+  /** Posts a stored notification in the destination's format. */
   post(url: string, body: string): Promise<WebhookResult>;
 }
 

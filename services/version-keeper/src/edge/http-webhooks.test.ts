@@ -8,6 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { isAllowedHost, parseAllowedHosts } from "../alerts/allowed-hosts.ts";
 import { HttpWebhooks } from "./http-webhooks.ts";
 
+const KEY = "k".repeat(32);
 const paths: string[] = [];
 const server = createServer(({ url = "" }, response) => {
   paths.push(url);
@@ -15,6 +16,8 @@ const server = createServer(({ url = "" }, response) => {
   else if (url === "/endless") response.write("a response that never ends");
   else if (url === "/headers") response.writeHead(200, { filler: "x".repeat(20_000) }).end();
   else if (url === "/invalid") response.writeHead(400).end("internal details");
+  else if (url.startsWith("/busy/"))
+    response.writeHead(429, { "retry-after": decodeURI(url.slice("/busy/".length)) }).end();
   else if (url !== "/silent") response.end();
 });
 let host: string;
@@ -26,6 +29,8 @@ beforeAll(async () => {
   alertSecretsDir = await mkdtemp(join(tmpdir(), "ringwall-alert-secrets-"));
   await writeFile(join(alertSecretsDir, "chat"), `http://${host}/token-123\n`);
   await writeFile(join(alertSecretsDir, "broken"), "token-123");
+  await writeFile(join(alertSecretsDir, "key"), `${KEY}\n`);
+  await writeFile(join(alertSecretsDir, "pager"), `${KEY}\r\nhttp://${host}/enqueue\r\n`);
 });
 
 beforeEach(() => {
@@ -47,6 +52,8 @@ describe("the webhook client", () => {
     ["/endless", { problem: "" }],
     ["/redirect", { problem: "HTTP status 307; redirects are not followed", isFinal: false }],
     ["/invalid", { problem: "HTTP status 400", isFinal: true }],
+    ["/busy/7", { problem: "HTTP status 429", isFinal: false, retryAfterMs: 7000 }],
+    ["/busy/soon", { problem: "HTTP status 429", isFinal: false }],
     ["/headers", { problem: "the request failed (HPE_HEADER_OVERFLOW)" }],
   ])("makes one request to %s", async (path, result) => {
     expect(await webhooks().post(`http://${host}${path}`, "{}")).toEqual(result);
@@ -70,6 +77,25 @@ describe("the webhook client", () => {
     expect(await problemOf("secret:broken")).toBe("secret broken is not an https or http URL");
     expect(await problemOf("secret:absent")).toBe("secret absent can't be read (ENOENT)");
     expect(await problemOf("secret:../chat")).toBe("its url is not an https or http URL");
+  });
+
+  it("reads a date in Retry-After", async () => {
+    const date = new Date(Date.now() + 86_400_000).toUTCString();
+    const { retryAfterMs } = await webhooks().post(`http://${host}/busy/${date}`, "{}");
+    expect(retryAfterMs).toBeGreaterThan(80_000_000);
+  });
+
+  it.each([
+    ["pagerduty+secret:pager", ""],
+    ["pagerduty+secret:key", "events.pagerduty.com is not in the server's --alert-hosts"],
+    [
+      "pagerduty+secret:chat",
+      "secret chat must hold a 32-character integration key, then optionally a URL",
+    ],
+    ["slack+secret:pager", "secret pager is not an https or http URL"],
+    ["secret:key", "secret key is not an https or http URL"],
+  ])("uses an integration key only with its own URL and format: %s", async (url, problem) => {
+    expect(await webhooks().check(url)).toEqual({ problem });
   });
 
   it("gives up on a sink that does not respond", async () => {

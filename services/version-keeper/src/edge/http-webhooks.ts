@@ -1,9 +1,11 @@
 import { readFile } from "node:fs/promises";
-import { request as httpRequest } from "node:http";
+import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { join } from "node:path";
 import { alertSecretName } from "@ringwall/wire";
 import { isAllowedHost } from "../alerts/allowed-hosts.ts";
+import { type Destination, decodeDestination } from "../alerts/destination.ts";
+import { formatBody } from "../alerts/formats.ts";
 import type { WebhookResult, Webhooks } from "../alerts/webhooks.ts";
 import type { KeeperOptions } from "../options.ts";
 
@@ -12,6 +14,19 @@ const TIMEOUT_MS = 10_000;
 const MAX_HEADER_BYTES = 16 * 1024;
 /** Statuses that refuse the body itself. */
 const FINAL_STATUSES: ReadonlySet<number> = new Set([400, 413, 422]);
+const ALERTMANAGER_PATH = "/api/v2/alerts";
+const PAGERDUTY_URL = "https://events.pagerduty.com/v2/enqueue";
+/**
+ * An integration key, and optionally its URL. They share one secret so that an author cannot pair
+ * the key with another URL. The key comes first so that no other format reads the secret as a URL.
+ */
+const PAGERDUTY_SECRET = /^([A-Za-z0-9]{32})(?:\s+(\S+))?$/;
+
+/** A destination with its secret filled in. It must never be stored or logged. */
+interface Target {
+  readonly url: URL;
+  readonly routingKey: string;
+}
 
 type Settings = Pick<KeeperOptions, "alertHosts" | "alertSecretsDir">;
 
@@ -29,15 +44,18 @@ export class HttpWebhooks implements Webhooks {
   }
 
   async check(url: string): Promise<WebhookResult> {
-    const target = await this.#resolve(url);
+    const target = await this.#resolve(decodeDestination(url));
     return { problem: typeof target === "string" ? target : "" };
   }
 
   async post(url: string, body: string): Promise<WebhookResult> {
-    const target = await this.#resolve(url);
+    const destination = decodeDestination(url);
+    const target = await this.#resolve(destination);
     if (typeof target === "string") return { problem: target };
     try {
-      return resultOfStatus(await this.#send(target, body));
+      const context = { nowMs: Date.now(), routingKey: target.routingKey };
+      const formatted = formatBody(destination.format, body, context);
+      return resultOfResponse(await this.#send(target.url, formatted));
     } catch (error) {
       // Report only the code: a message may contain the host of a secret URL.
       const code = codeOf(error);
@@ -48,7 +66,7 @@ export class HttpWebhooks implements Webhooks {
   }
 
   /** Returns the URL to post to, or why there is none. Reads a secret each time, so it can rotate. */
-  async #resolve(url: string): Promise<URL | string> {
+  async #resolve({ url, format }: Destination): Promise<Target | string> {
     const { alertHosts, alertSecretsDir } = this.#settings;
     const secret = alertSecretName(url);
     let text = url;
@@ -60,17 +78,27 @@ export class HttpWebhooks implements Webhooks {
         return `secret ${secret} can't be read (${codeOf(error)})`;
       }
     }
+    const source = secret === undefined ? "its url" : `secret ${secret}`;
+    let routingKey = "";
+    if (format === "pagerduty") {
+      const match = PAGERDUTY_SECRET.exec(text);
+      if (match === null)
+        return `${source} must hold a 32-character integration key, then optionally a URL`;
+      [, routingKey = "", text = PAGERDUTY_URL] = match;
+    }
     const target = URL.canParse(text) ? new URL(text) : undefined;
     if (target?.protocol !== "https:" && target?.protocol !== "http:") {
-      return `${secret === undefined ? "its url" : `secret ${secret}`} is not an https or http URL`;
+      return `${source} is not an https or http URL`;
     }
-    if (isAllowedHost(alertHosts, target)) return target;
-    const host = secret === undefined ? target.host : `the host of secret ${secret}`;
+    if (format === "alertmanager" && target.pathname === "/") target.pathname = ALERTMANAGER_PATH;
+    if (isAllowedHost(alertHosts, target)) return { url: target, routingKey };
+    const isPublic = secret === undefined || text === PAGERDUTY_URL;
+    const host = isPublic ? target.host : `the host of ${source}`;
     return `${host} is not in the server's --alert-hosts`;
   }
 
-  /** Returns the response's status. */
-  #send(target: URL, body: string): Promise<number> {
+  /** Returns the response without its body. */
+  #send(target: URL, body: string): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
       const request = (target.protocol === "https:" ? httpsRequest : httpRequest)(target, {
         method: "POST",
@@ -84,7 +112,7 @@ export class HttpWebhooks implements Webhooks {
         },
       });
       request.on("response", (response) => {
-        resolve(response.statusCode ?? 0);
+        resolve(response);
         response.destroy();
       });
       request.on("error", reject);
@@ -95,10 +123,14 @@ export class HttpWebhooks implements Webhooks {
   }
 }
 
-function resultOfStatus(status: number): WebhookResult {
+function resultOfResponse({ statusCode: status = 0, headers }: IncomingMessage): WebhookResult {
   if (status >= 200 && status < 300) return { problem: "" };
   const note = status >= 300 && status < 400 ? "; redirects are not followed" : "";
-  return { problem: `HTTP status ${status}${note}`, isFinal: FINAL_STATUSES.has(status) };
+  const result = { problem: `HTTP status ${status}${note}`, isFinal: FINAL_STATUSES.has(status) };
+  // The header holds a number of seconds or a date.
+  const after = headers["retry-after"] ?? "";
+  const retryAfterMs = /^\d+$/.test(after) ? Number(after) * 1000 : Date.parse(after) - Date.now();
+  return retryAfterMs > 0 ? { ...result, retryAfterMs } : result;
 }
 
 function codeOf(error: unknown): string {

@@ -100,7 +100,7 @@ export type StoredAlertSink = Message<"ringwall.v1.StoredAlertSink"> & {
   name: string;
 
   /**
-   * The document's `url`. Never the value of a secret.
+   * The document's `url`, after `FORMAT+` unless its format is the default. Never the value of a secret.
    *
    * @generated from field: string url = 2;
    */

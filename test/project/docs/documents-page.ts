@@ -9,6 +9,7 @@ import {
   WEIGHT_ANNOTATION,
 } from "@ringwall/endpointmeta";
 import { DOCUMENT_TYPES, type DocumentKind, folderOf } from "@ringwall/policy";
+import { ALERT_FORMATS } from "@ringwall/wire";
 import { type Described, type Member, readConstants, readInterfaces } from "./interfaces.ts";
 import { DOCUMENTS, ESTATE, interfaceOf, KINDS } from "./schema.ts";
 
@@ -19,6 +20,7 @@ const TYPES: Readonly<Record<string, string>> = {
   PortText: "port",
   ProtocolText: "text or number",
   IcmpTypeText: "names or numbers",
+  AlertFormatName: ALERT_FORMATS.map((format) => `\`${format}\``).join(", "),
   TierName: "`admin` or `baseline`",
   ActionName: "`allow`, `deny` or `pass`",
   ModeName: "`visibility`, `simulation` or `enforced`",

@@ -1,4 +1,5 @@
 import { DOCUMENT_TYPES, type DocumentKind } from "@ringwall/policy";
+import { ALERT_FORMATS } from "@ringwall/wire";
 import { type Described, type Member, readInterfaces } from "./interfaces.ts";
 
 /** A JSON schema, or a part of one. */
@@ -43,6 +44,7 @@ const WRITTEN: Readonly<Record<string, Schema>> = {
   },
   ProtocolText: { type: ["string", "integer"] },
   IcmpTypeText: { type: ["string", "integer"] },
+  AlertFormatName: { enum: [...ALERT_FORMATS] },
   TierName: { enum: ["admin", "baseline"] },
   ActionName: { enum: ["allow", "deny", "pass"] },
   ModeName: { enum: ["visibility", "simulation", "enforced"] },

@@ -39,8 +39,7 @@ function urlProblem({ url: text, format = "ringwall" }: AlertSinkSpec): string |
       : undefined;
   }
   if (format !== "ringwall" && format !== "alertmanager") {
-    const secret =
-      format === "pagerduty" ? "integration key" : "webhook URL, which contains a key,";
+    const secret = format === "pagerduty" ? "integration key" : "webhook URL";
     return `format ${format} needs secret:NAME; put the ${secret} in the file NAME of the server's --alert-secrets-dir`;
   }
   if (!URL.canParse(text))

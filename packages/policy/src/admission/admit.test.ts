@@ -158,15 +158,6 @@ describe("admit", () => {
     ]);
   });
 
-  it.each(["pagerduty", "google-chat", "teams", "slack"] as const)(
-    "keeps the key of a %s sink out of the tree",
-    (format) => {
-      const check = (url: string) => summary({ alertSinks: [{ name: "ops", url, format }] });
-      expect(check("https://example.org/token")).toEqual(["alertSinks[0].url url"]);
-      expect(check("secret:ops")).toEqual([]);
-    },
-  );
-
   it("refuses an unknown alert event only in a file that is being written", () => {
     const sink = { name: "ops", url: "https://example.org/", events: ["held", "outage"] };
     const found = admit({ ...NONE, alertSinks: [sink] }).map((each) => ({ ...each, file: "a" }));

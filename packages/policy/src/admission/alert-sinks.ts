@@ -10,7 +10,7 @@ export function checkAlertSinks(sinks: readonly AlertSinkSpec[], note: AddFindin
   sinks.forEach((sink, index) => {
     const prefix = `alertSinks[${index}]`;
     checkName(sink.name, `${prefix}.name`, note);
-    const problem = urlProblem(sink);
+    const problem = urlProblem(sink.url);
     if (problem !== undefined) note(`${prefix}.url`, "url", problem);
     sink.events?.forEach((event, position) => {
       if (!EVENT.test(event)) {
@@ -32,15 +32,11 @@ export function checkAlertSinks(sinks: readonly AlertSinkSpec[], note: AddFindin
 }
 
 /** Returns the validation error for a sink URL, if any. The message never includes credentials. */
-function urlProblem({ url: text, format = "ringwall" }: AlertSinkSpec): string | undefined {
+function urlProblem(text: string): string | undefined {
   if (text.startsWith("secret:")) {
     return alertSecretName(text) === undefined
       ? "is not a valid secret name; use secret:NAME, with up to 63 lowercase letters, digits, - and _"
       : undefined;
-  }
-  if (format !== "ringwall" && format !== "alertmanager") {
-    const secret = format === "pagerduty" ? "integration key" : "webhook URL";
-    return `format ${format} needs secret:NAME; put the ${secret} in the file NAME of the server's --alert-secrets-dir`;
   }
   if (!URL.canParse(text))
     return "is not a valid URL; use one such as https://alerts.example.org/hook";

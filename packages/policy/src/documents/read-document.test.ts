@@ -201,3 +201,18 @@ describe("readPath", () => {
     }
   });
 });
+
+describe("an alert sink", () => {
+  it.each(["pagerduty", "google-chat", "teams", "slack"])(
+    "with format %s is unreadable if it holds its key",
+    (format) => {
+      const read = (url: string) =>
+        readDocument(`kind: AlertSink\nname: ops\nurl: ${url}\nformat: ${format}\n`, "a");
+      expect(read("secret:ops").document?.spec).toMatchObject({ format });
+      const message = expect.not.stringContaining("hunter2");
+      expect(read("https://example.org/hunter2")).toEqual({
+        findings: [{ file: "a", line: 3, path: "url", rule: "url", message }],
+      });
+    },
+  );
+});

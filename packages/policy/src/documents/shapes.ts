@@ -4,6 +4,7 @@ import { isAddress, isCidr } from "../cidr.ts";
 import type { FindingRule } from "../finding.ts";
 import type {
   ActionName,
+  AlertSinkSpec,
   ConnectionTestSpec,
   EntrySpec,
   ModeName,
@@ -208,5 +209,19 @@ export function readShape(kind: DocumentKind, cursor: Cursor): Document | undefi
   });
   if (read === undefined) return undefined;
   const { kind: _, ...spec } = read;
-  return { kind, spec } as Document; // `SHAPES[kind]` yields the spec of that kind.
+  const document = { kind, spec } as Document; // `SHAPES[kind]` yields the spec of that kind.
+  if (document.kind === "AlertSink") checkKeyIsSecret(document.spec, cursor);
+  return document;
+}
+
+/** Admission would be too late for this check: by then the CLI has uploaded the file with its key. */
+function checkKeyIsSecret(
+  { url, format = "ringwall" }: Partial<AlertSinkSpec>,
+  cursor: Cursor,
+): void {
+  if (format === "ringwall" || format === "alertmanager") return;
+  if (url === undefined || url.startsWith("secret:")) return;
+  const secret = format === "pagerduty" ? "integration key" : "webhook URL";
+  const message = `format ${format} needs secret:NAME; put the ${secret} in the file NAME of the server's --alert-secrets-dir`;
+  cursor.report("url", message, "url");
 }

@@ -136,6 +136,15 @@ describe("alerts in a receiver's format", () => {
     }
   });
 
+  it("apply -f does not upload a sink that holds its key", async () => {
+    const subjects = async () => (await plane.bus.jsm.streams.info("rw-BLOBS")).state.num_subjects;
+    const before = await subjects();
+    const sink = `{kind: AlertSink, name: chat, format: slack, url: "http://127.0.0.1/${KEY}"}`;
+    const stderr = expect.stringContaining("needs secret:NAME");
+    expect(await plane.ringwall(["apply", "-f", "-"], sink)).toMatchObject({ code: 3, stderr });
+    expect(await subjects()).toBe(before);
+  });
+
   it("the integration key is not in the stored state, the log or the status", async () => {
     const query = { last_by_subj: plane.bus.names.alertState };
     for (const text of [

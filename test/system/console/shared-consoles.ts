@@ -74,8 +74,10 @@ export async function startSharedConsoles(): Promise<SharedConsoles> {
   await using stack = new AsyncDisposableStack();
   const [port, proxyPort, backendPort] = [await freePort(), await freePort(), await freePort()];
   const [installed, proxied] = [`https://127.0.0.1:${port}`, `https://127.0.0.1:${proxyPort}`];
-  const first = stack.use(await startProvider([installed]));
-  const second = stack.use(await startProvider([proxied], true));
+  const first = stack.use(await startProvider([installed], { client: "basic" }));
+  const second = stack.use(
+    await startProvider([proxied], { groupsInIdToken: true, client: "post" }),
+  );
   const shell = stack.use(new ServerShell({ SERVER: `${loopbackAddress()}:14222` }));
   const files = {
     "tls.pem": CERTIFICATE.certificate,

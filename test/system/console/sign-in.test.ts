@@ -142,6 +142,8 @@ describe.skipIf(NO_BROWSER !== "")("the shared console", () => {
     for (const account of ["outsider", "nogroups"]) {
       await signIn(page, account);
       await page.getByText(`${account}@example.com is not in a group`).waitFor();
+      const advice = page.getByText(/no "groups" claim.*Entra.*Google/);
+      expect(await advice.count()).toBe(account === "nogroups" ? 1 : 0);
       await expectNoData(consoles.installed, await cookieOf(page));
       expect(await violations(page)).toEqual([]);
       await page.context().clearCookies({ domain: "localhost" });

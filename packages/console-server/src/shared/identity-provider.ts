@@ -1,7 +1,10 @@
 import { messageOf, OperatorError } from "@ringwall/client";
 import { systemCode } from "@ringwall/installation";
 import * as oidc from "openid-client";
+import { authenticatingFetch } from "./client-authentication.ts";
+import { explainMissingGroups } from "./missing-groups.ts";
 import type { PendingSignIn } from "./pending-sign-ins.ts";
+import { describeAnswer, ProviderError } from "./provider-error.ts";
 import type { OidcSettings } from "./settings.ts";
 
 /** A user as the provider describes them. */
@@ -10,6 +13,8 @@ export interface Identity {
   readonly name: string;
   /** Undefined if the provider sent no groups claim. */
   readonly groups: readonly string[] | undefined;
+  /** Without a groups claim: the likely reason, and what to do. */
+  readonly groupsProblem?: string;
 }
 
 const TIMEOUT_S = 15;
@@ -32,7 +37,10 @@ export class IdentityProvider {
     const insecure = issuer.protocol === "http:" ? [oidc.allowInsecureRequests] : [];
     const options = { timeout: TIMEOUT_S, execute: [...insecure, oidc.enableNonRepudiationChecks] };
     try {
-      const config = await oidc.discovery(issuer, clientId, {}, clientAuth(secret), options);
+      // The library adds no credentials, because `authenticatingFetch` does.
+      const config = await oidc.discovery(issuer, clientId, {}, () => undefined, options);
+      const methods = config.serverMetadata().token_endpoint_auth_methods_supported;
+      config[oidc.customFetch] = authenticatingFetch(clientId, secret, methods);
       return new IdentityProvider(config, settings);
     } catch (error) {
       const message = `OpenID Connect discovery at ${issuer} failed: ${describeFailure(error)}`;
@@ -77,8 +85,7 @@ export class IdentityProvider {
       idToken[groupsClaim] === undefined &&
       this.#config.serverMetadata().userinfo_endpoint !== undefined;
     const claims: Readonly<Record<string, unknown>> = {
-      ...(needsUserInfo &&
-        (await oidc.fetchUserInfo(this.#config, tokens.access_token, idToken.sub))),
+      ...(needsUserInfo && (await this.#fetchUserInfo(tokens.access_token, idToken.sub))),
       ...idToken,
     };
     const [name = idToken.sub] = stringsIn([claims.email, claims.preferred_username, claims.name]);
@@ -87,28 +94,28 @@ export class IdentityProvider {
       subject: idToken.sub,
       name: name.slice(0, MAX_NAME_LENGTH),
       groups: groups === undefined ? undefined : stringsIn(groups),
+      ...(groups === undefined && { groupsProblem: explainMissingGroups(groupsClaim, idToken) }),
     };
   }
+
+  async #fetchUserInfo(token: string, subject: string): Promise<oidc.UserInfoResponse> {
+    try {
+      return await oidc.fetchUserInfo(this.#config, token, subject);
+    } catch (error) {
+      if (!(error instanceof oidc.WWWAuthenticateChallengeError)) throw error;
+      const answer = describeAnswer(error.cause[0]?.parameters ?? {}, [token]);
+      throw new ProviderError(`${answer} (UserInfo, HTTP ${error.status})`);
+    }
+  }
 }
 
-/** Describes a failure for the log. Leaves out response bodies, which can hold tokens. */
+/** Describes a failure for the log. Includes the provider's explanation, but no secret or token. */
 export function describeFailure(error: unknown): string {
-  if (error instanceof oidc.ResponseBodyError || error instanceof oidc.AuthorizationResponseError) {
-    return `the provider answered "${error.error.slice(0, 64)}"`;
-  }
-  if (error instanceof oidc.WWWAuthenticateChallengeError) {
-    return `the provider refused the console's credentials with status ${error.status}`;
-  }
+  if (error instanceof oidc.AuthorizationResponseError) return describeAnswer(error, []);
+  // The library wraps the errors of a custom `fetch`.
+  if (error instanceof Error && error.cause instanceof ProviderError) return error.cause.message;
   const code = error instanceof Error ? systemCode(error.cause) : undefined;
   return code === undefined ? messageOf(error) : `${messageOf(error)} (${code})`;
-}
-
-/** Prefers `client_secret_post`, because providers disagree on how Basic credentials are encoded. */
-function clientAuth(secret: string): oidc.ClientAuth {
-  return (server, ...request) => {
-    const hasPost = server.token_endpoint_auth_methods_supported?.includes("client_secret_post");
-    return (hasPost ? oidc.ClientSecretPost : oidc.ClientSecretBasic)(secret)(server, ...request);
-  };
 }
 
 function stringsIn(claim: unknown): string[] {

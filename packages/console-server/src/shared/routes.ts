@@ -137,16 +137,16 @@ export class Routes {
 
   #startSession(identity: Identity, search: string, headers: IncomingHttpHeaders): Reply {
     const { url, settings, log } = this.#deps;
-    const { subject, name, groups } = identity;
+    const { subject, name, groups, groupsProblem } = identity;
     const role = roleOf(groups ?? [], settings.groups);
     const cleared = this.#pendingCookie.clear();
     this.#sessions.end(this.#sessionCookie.read(headers));
     if (role === undefined) {
-      const noClaim = `the provider sent no "${settings.oidc.groupsClaim}" claim`;
-      log(`refused ${name} (${subject}): ${groups ? "no group of theirs has a role" : noClaim}`);
+      log(`refused ${name} (${subject}): ${groupsProblem ?? "no group of theirs has a role"}`);
+      const request = groupsProblem ? `look into this: ${groupsProblem}` : "add you.";
       const page = {
         title: "You do not have access",
-        text: `${name} is not in a group that may use this console. Ask its administrator to add you.`,
+        text: `${name} is not in a group that may use this console. Ask its administrator to ${request}`,
         link: { label: "Use another account", href: `${SWITCH_ACCOUNT}${search}` },
       };
       return message(403, page, { "Set-Cookie": [cleared, this.#sessionCookie.clear()] });

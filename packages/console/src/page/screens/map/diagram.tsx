@@ -32,7 +32,10 @@ export function Diagram({ graph, by }: { readonly graph: TrafficGraph; readonly 
       }),
     )
     .sort((a, b) => (a.id < b.id ? -1 : 1));
-  const { width, height, corners, paths } = useMemo(() => layOut(links), [JSON.stringify(links)]);
+  const { top, width, height, corners, paths } = useMemo(
+    () => layOut(links),
+    [JSON.stringify(links)],
+  );
   const selected = viewState.value;
   const isHighlighted = ({ from, to }: MapEdge) => {
     if (pointed !== "") return from.id === pointed || to.id === pointed;
@@ -41,7 +44,7 @@ export function Diagram({ graph, by }: { readonly graph: TrafficGraph; readonly 
   };
   return (
     <div class="diagram">
-      <svg viewBox={`0 0 ${width} ${height}`} style={{ "--width": `${width}px` }}>
+      <svg viewBox={`0 ${top} ${width} ${height}`} style={{ "--width": `${width}px` }}>
         <title>{`Traffic between groups by ${by}`}</title>
         <defs>
           {Object.keys(EDGE_NAMES).map((kind) => (

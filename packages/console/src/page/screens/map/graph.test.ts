@@ -79,6 +79,20 @@ describe("the map", () => {
     expect(edgesOf(graph)[0]).toBe("g39>g38 denied");
   });
 
+  it.each([1, 3, 8])("keeps every path inside the picture of %i fully connected groups", (size) => {
+    const ids = Array.from({ length: size }, (_, index) => `g${index}`);
+    const links = ids.flatMap((from) => ids.map((to) => ({ id: from + to, from, to, weight: 1 })));
+    const { top, width, height, paths } = layOut(links);
+    // A curve stays within its control points. A loop's are relative, and fit in the margin.
+    const absolute = [...paths.values()].map((path) => path.replace(/c.*/, "")).join(" ");
+    const points = Array.from(absolute.matchAll(/([-\d.]+),([-\d.]+)/g), ([, x, y]) => [
+      +x,
+      y - top,
+    ]);
+    expect(points.length).toBeGreaterThanOrEqual(links.length);
+    expect(points.filter(([x, y]) => x <= 0 || x >= width || y <= 0 || y >= height)).toEqual([]);
+  });
+
   it("lays out cycles and loops without overlapping nodes", () => {
     const pairs = ["web>api", "api>web", "api>api", "api>db", "db>web", "monitor>db"];
     const { edges } = graphOf(names, pairs, {});

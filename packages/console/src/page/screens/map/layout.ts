@@ -12,6 +12,8 @@ const ORIGIN: Point = { x: 0, y: 0 };
 
 /** The positions of a map's parts, in pixels. */
 export interface MapLayout {
+  /** The y of the picture's upper edge, which can be negative. Its left edge is at 0. */
+  readonly top: number;
   readonly width: number;
   readonly height: number;
   /** The top left corner of each node. */
@@ -37,7 +39,6 @@ export function layOut(links: readonly Link[]): MapLayout {
     edgesep: 10,
     ranksep: 68,
     marginx: MARGIN,
-    marginy: MARGIN,
   });
   const nodes = [...new Set(links.flatMap(({ from, to }) => [from, to]))];
   for (const id of nodes) graph.setNode(id, { ...NODE });
@@ -53,16 +54,26 @@ export function layOut(links: readonly Link[]): MapLayout {
       return [id, { x: x - NODE.width / 2, y: y - NODE.height / 2 }];
     }),
   );
-  const pathOf = (link: Link): string => {
-    if (link.from === link.to) return loop(corners.get(link.from) ?? ORIGIN);
+  const waypointsOf = (link: Link): Point[] => {
+    if (link.from === link.to) return [];
     const points: Point[] = graph.edge(...ends(link), link.id).points;
     // Between its ends, dagre lists a point in each gap and a point in each layer, in turn.
     const between = points.slice(1, -1).filter((_, index) => index % 2 === 1);
-    if (backward.has(link)) between.reverse();
-    return curve([graph.node(link.from), ...between, graph.node(link.to)]);
+    return backward.has(link) ? between.reverse() : between;
   };
-  const { width, height } = graph.graph();
-  return { width, height, corners, paths: new Map(links.map((link) => [link.id, pathOf(link)])) };
+  const pathOf = (link: Link): string =>
+    link.from === link.to
+      ? loop(corners.get(link.from) ?? ORIGIN)
+      : curve([graph.node(link.from), ...waypointsOf(link), graph.node(link.to)]);
+  // The height that dagre reports covers only the nodes, but links also pass above and below them.
+  const levels = [
+    ...[...corners.values()].flatMap(({ y }) => [y, y + NODE.height]),
+    ...links.flatMap(waypointsOf).map(({ y }) => y),
+  ];
+  const top = Math.min(0, ...levels) - MARGIN;
+  const height = Math.max(0, ...levels) + MARGIN - top;
+  const paths = new Map(links.map((link) => [link.id, pathOf(link)]));
+  return { top, width: graph.graph().width, height, corners, paths };
 }
 
 /** Returns the links that close a cycle of heavier ones. They are drawn from right to left. */

@@ -213,25 +213,30 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
     ["light", 390],
     ["dark", 1440],
     ["dark", 390],
-  ] as const)("passes axe-core on every screen in %s mode at %i px", async (colorScheme, width) => {
-    await page.emulateMedia({ colorScheme });
-    await page.setViewportSize({ width, height: 900 });
-    const all: string[] = [];
-    for (const name of SCREEN_NAMES) {
-      await openScreen(page, name);
-      // The page's content security policy blocks foreign scripts, so axe is injected with
-      // evaluate().
-      await page.evaluate(axe.source);
-      const violations = await page.evaluate(async () => {
-        const found = await (globalThis as unknown as { axe: typeof axe }).axe.run();
-        return found.violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`);
-      });
-      all.push(...violations.map((each) => `${name}: ${each}`));
-    }
-    await page.emulateMedia({ colorScheme: "light" });
-    await page.setViewportSize({ width: 1440, height: 900 });
-    expect(all).toEqual([]);
-  });
+  ] as const)(
+    "fits the window and passes axe-core on every screen in %s mode at %i px",
+    async (colorScheme, width) => {
+      await page.emulateMedia({ colorScheme });
+      await page.setViewportSize({ width, height: 900 });
+      const all: string[] = [];
+      for (const name of SCREEN_NAMES) {
+        await openScreen(page, name);
+        // The page's content security policy blocks foreign scripts, so axe is injected with
+        // evaluate().
+        await page.evaluate(axe.source);
+        const violations = await page.evaluate(async () => {
+          const found = await (globalThis as unknown as { axe: typeof axe }).axe.run();
+          return found.violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`);
+        });
+        all.push(...violations.map((each) => `${name}: ${each}`));
+        const pageWidth = await page.evaluate<number>("document.documentElement.scrollWidth");
+        if (pageWidth > width) all.push(`${name}: the page is ${pageWidth} px wide`);
+      }
+      await page.emulateMedia({ colorScheme: "light" });
+      await page.setViewportSize({ width: 1440, height: 900 });
+      expect(all).toEqual([]);
+    },
+  );
 
   it("has no animations or transitions with prefers-reduced-motion", async () => {
     await page.emulateMedia({ reducedMotion: "reduce" });

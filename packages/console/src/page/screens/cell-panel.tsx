@@ -55,7 +55,7 @@ function CellRules({ cell, query }: { readonly cell: CellAnswer; readonly query:
             : "No rule allows this traffic."
           : verdict === "nobody"
             ? "There are no pairs of workloads."
-            : `${verdict === "all" ? "Every" : `${formatNumber(pairs)} of ${formatNumber(of)}`} ${what}${verdict === "all" || of === 1 ? "" : "s"} ${verdict === "all" || pairs === 1 ? "is" : "are"} allowed${isPartly ? ", from some of the addresses" : ""}, on ${ports}.`}
+            : `${verdict === "all" ? "Every" : `${formatNumber(pairs)} of ${formatNumber(of)}`} ${what}${verdict === "all" || of === 1 ? "" : "s"} ${verdict === "all" || pairs === 1 ? "is" : "are"} allowed${isPartly ? ", from some of the addresses" : ""} (${ports}).`}
       </p>
       <NotEnforcedNote called={called} />
       <AlwaysAcceptNotes notes={cell.alwaysAccept} />

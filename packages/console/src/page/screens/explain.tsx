@@ -238,7 +238,7 @@ function RouteResult({
         </p>
       )}
       {candidates.length === 0 ? null : (
-        <table class="plain-table">
+        <table class="plain-table stacked">
           <thead>
             <tr>
               <th scope="col">Route</th>

@@ -32,7 +32,7 @@ export function RuleTable({ rules, direction, mode }: RuleTableProps) {
       {hasDeny && mode !== "enforced" ? (
         <p class="note warn">Deny rules drop nothing until this workload is enforced.</p>
       ) : null}
-      <table class={`plain-table rules ${direction}`}>
+      <table class={`plain-table stacked rules ${direction}`}>
         <thead>
           <tr>
             <th scope="col">Rule</th>

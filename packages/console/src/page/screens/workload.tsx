@@ -231,7 +231,7 @@ function Routes({ services, routes, isHosted }: RoutesProps) {
             <ul class="routes">
               {rows.map(({ service, route, splits, address }) => (
                 <li key={service}>
-                  calls <strong>{service}</strong>{" "}
+                  Calls <strong>{service}</strong>{" "}
                   <span class="caption">
                     {address === "" ? "" : `at ${address}, `}
                     {route === "" ? "with no Route document applied" : `via route ${route}`}

@@ -9,6 +9,7 @@ export { authorText } from "./author-text.ts";
 export { type BeforeAfter, computeBeforeAfter, mergeBeforeAfter } from "./before-after.ts";
 export { getBlob, mapParallel, restoreLostBlobs, sha256 } from "./blobs.ts";
 export { ByteOperator } from "./byte-operator.ts";
+export { cellPorts } from "./cell-ports.ts";
 export type { Change, FrozenAgents, ModeEffect, Put, Removal } from "./change.ts";
 export { type ClusterEdit, type ClusterEditSides, readClusterEdit } from "./cluster-edit.ts";
 export {
@@ -113,7 +114,6 @@ export {
 export { type LayerName, type LiveFile, layerName, wireLayer } from "./live-file.ts";
 export {
   BY_ID,
-  cellPorts,
   type MatrixQuery,
   type MatrixSide,
   type MatrixView,

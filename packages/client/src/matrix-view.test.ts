@@ -1,7 +1,8 @@
 import { Reachability } from "@ringwall/analysis";
 import type { Configuration } from "@ringwall/policy";
 import { describe, expect, it } from "vitest";
-import { cellPorts, matrixView } from "./matrix-view.ts";
+import { cellPorts } from "./cell-ports.ts";
+import { matrixView } from "./matrix-view.ts";
 
 const configuration = {
   rulesets: [
@@ -86,7 +87,7 @@ describe("matrixView", () => {
     const everywhere = cells[rows.findIndex(({ key }) => key === "0.0.0.0/0")];
     const cellOf = (role: string) => everywhere?.[columns.findIndex(({ key }) => key === role)];
     expect(cellOf("db")).toMatchObject({ pairs: 1, partly: 0 });
-    expect(cellPorts(cellOf("db") ?? NOTHING)).toBe("5432/tcp; 5432/tcp, icmp");
+    expect(cellPorts(cellOf("db") ?? NOTHING)).toBe("5432/tcp; for some: icmp");
     expect(cellOf("web")).toMatchObject({ pairs: 2, partly: 2 });
   });
 

@@ -8,7 +8,7 @@ import {
   type Reachability,
   type WorkloadGroup,
 } from "@ringwall/analysis";
-import { type Configuration, formatTargets, type RuleList } from "@ringwall/policy";
+import type { Configuration, RuleList } from "@ringwall/policy";
 import { type FilterableWorkload, matchesFilter, parseFilter } from "./workload-filter.ts";
 
 /** Maximum number of groups per axis. Any others are merged into one more group. */
@@ -108,19 +108,6 @@ function outboundView(
   const groups = callers.map(({ members }) => members);
   const byColumn = columns.map(({ cidrs }) => addressColumn(reach, cidrs, groups));
   return { columns, cells: groups.map((_, row) => byColumn.flatMap((cells) => cells[row] ?? [])) };
-}
-
-/**
- * Formats a cell's ports in `parseTarget` syntax. First come the ports that are fully open for the
- * most pairs. If others exist, `;` follows with every port that is open for any pair and address.
- */
-export function cellPorts({ ports }: MatrixCell): string {
-  const most = ports
-    .map(({ pairs, partly }) => pairs - partly)
-    .reduce((a, b) => Math.max(a, b), Number.NEGATIVE_INFINITY);
-  const widest = formatTargets(ports.filter(({ pairs, partly }) => pairs - partly === most));
-  const any = formatTargets(ports);
-  return widest === any ? any : `${widest}; ${any}`;
 }
 
 function sideOf({ value, isRest, groups, members }: WorkloadGroup): MatrixSide {

@@ -55,6 +55,32 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
     expect(await page.locator(".diagram g.edge").count()).toBe(shown.size);
   });
 
+  it.each(["by=role", "by=role&everywhere=show", "by=env"])(
+    "draws every edge and group inside the picture, for %s",
+    async (search) => {
+      await open(search);
+      for (const width of [390, 1440]) {
+        await page.setViewportSize({ width, height: 900 });
+        const clipped = await page.locator(".diagram svg").evaluate((svg) => {
+          const frame = svg.getBoundingClientRect();
+          return [...svg.querySelectorAll("g.edge, .node")].flatMap((part) => {
+            const { top, right, bottom, left } = part.getBoundingClientRect();
+            const isInside =
+              top > frame.top && bottom < frame.bottom && left > frame.left && right < frame.right;
+            return isInside ? [] : [part.textContent];
+          });
+        });
+        expect(clipped).toEqual([]);
+      }
+    },
+  );
+
+  it("lists each port of an edge once", async () => {
+    await open("by=role");
+    const cells = page.locator(".edges tr", { hasText: "corporate → api" }).locator("td");
+    expect(await cells.nth(2).textContent()).toBe("icmp; for some: 443, 5432, 8000-8999/tcp");
+  });
+
   it("drills down from a group and from an edge with the keyboard", async () => {
     await open("by=role");
     await page.locator(".diagram .node", { hasText: /^api/ }).press("Enter");

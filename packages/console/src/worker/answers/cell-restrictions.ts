@@ -61,7 +61,7 @@ export function cellRestrictions(
         name: origin === undefined ? ruleset.name : `${ruleset.name}/${authoredRuleName(origin)}`,
         document: documentOf(tree, ruleset.name),
         peers: origin?.rule.peers.map(peerText).join("; ") ?? "everything else",
-        ports: rules.map(trafficText).join("; "),
+        ports: trafficText(rules),
       };
       found.push({ first, restriction });
     }

@@ -1,12 +1,9 @@
 import { isClosingRule } from "@ringwall/client";
-import { groupBy } from "@ringwall/policy";
+import { ALL_PORTS, formatTargets, groupBy } from "@ringwall/policy";
 import { actionName, provenance, rulesInOrder, tierName } from "@ringwall/rendered/decide";
 import {
-  formatProtocolPorts,
   Protocol,
   type ProtocolPorts,
-  protocolHasPorts,
-  protocolName,
   type RuleDirection,
   type WorkloadPolicy,
 } from "@ringwall/wire";
@@ -48,7 +45,7 @@ export function ruleRows(
       isClosing,
       document: found === undefined ? "" : documentOf(estate.tree, found.ruleset.name),
       peers: isClosing ? ["every address"] : (found?.rule.peers ?? []).map(peerText),
-      ports: rules.map(trafficText).join("; "),
+      ports: trafficText(rules),
       callers: sorted.slice(0, CALLERS_SHOWN),
       moreCallers: Math.max(0, sorted.length - CALLERS_SHOWN),
       prefixes,
@@ -56,12 +53,16 @@ export function ruleRows(
   });
 }
 
-/** Formats a protocol with its ports or ICMP types, such as `80, 443/tcp`. */
-export function trafficText({ protocol, ports }: ProtocolPorts): string {
-  if (protocol === Protocol.ANY) return "every protocol";
-  if (!protocolHasPorts(protocol)) return formatProtocolPorts({ protocol, ports }).join(", ");
-  const name = protocolName(protocol);
-  if (ports.length === 0) return `every ${name} port`;
-  const texts = ports.map(({ start, end }) => (start === end ? `${start}` : `${start}-${end}`));
-  return `${texts.join(", ")}/${name}`;
+/** Formats the traffic that any of the rules matches, such as `80, 443/tcp, icmp`. */
+export function trafficText(rules: readonly ProtocolPorts[]): string {
+  if (rules.some(({ protocol }) => protocol === Protocol.ANY)) return "every protocol";
+  return formatTargets(
+    rules.flatMap(({ protocol, ports }) =>
+      (ports.length === 0 ? [ALL_PORTS] : ports).map(({ start, end }) => ({
+        protocol,
+        start,
+        end,
+      })),
+    ),
+  );
 }

@@ -132,9 +132,11 @@ export function sendNote(
   if (hostOf(record) !== "") return isEnforcementUnknown(record, status) ? HOST_OFFLINE : "";
   const { always_send: everyone, always_send_agent: agent } = status?.facts ?? {};
   if (everyone === undefined) return "Its always-send ports are unknown.";
-  const listed = (title: string, ports = "") =>
-    ports === "" ? [] : [`${title}: ${ports.replaceAll(",", ", ")}.`];
-  return [...listed("Always sent", everyone), ...listed("From the agent's user", agent)].join(" ");
+  const common = everyone.split(",").filter(Boolean);
+  const own = (agent ?? "").split(",").filter((port) => port !== "" && !common.includes(port));
+  const listed = (title: string, ports: readonly string[]) =>
+    ports.length === 0 ? [] : [`${title}: ${ports.join(", ")}.`];
+  return [...listed("Always sent", common), ...listed("From the agent's user", own)].join(" ");
 }
 
 /** Describes what a guest's host does to its traffic besides applying its rules. */

@@ -1,0 +1,50 @@
+import type { MatrixCell } from "@ringwall/analysis";
+import { ALL_PORTS, formatTargets, groupBy, type PortRange } from "@ringwall/policy";
+import { Protocol } from "@ringwall/wire";
+
+/** A range whose ports are all fully open for the same number of pairs. */
+interface Segment extends PortRange {
+  readonly open: number;
+}
+
+/**
+ * Formats a cell's ports, such as `icmp; for some: 443/tcp`. First come the ports that are fully
+ * open for every allowed pair, then those that are open for only some pairs or addresses.
+ */
+export function cellPorts({ ports, pairs, partly }: MatrixCell): string {
+  const byProtocol = Array.from(groupBy(ports, ({ protocol }) => protocol).values(), segmentsOf);
+  const all = byProtocol.flat();
+  const isRare = ({ open }: Segment): boolean => open < pairs - partly;
+  const common = formatTargets(all.filter((segment) => !isRare(segment)));
+  if (!all.some(isRare)) return common;
+  // "any" and "every tcp port" are easier to read than the ranges around the common ports.
+  const any = all.find(({ protocol }) => protocol === Protocol.ANY);
+  const others = byProtocol.flatMap((segments) => {
+    const isKeptWhole = any ? isRare(any) : segments.some(isRare) && coversAllPorts(segments);
+    return isKeptWhole ? segments : segments.filter(isRare);
+  });
+  return [common, `for some: ${formatTargets(others)}`].filter(Boolean).join("; ");
+}
+
+/** Splits one protocol's overlapping ranges into disjoint ones, and adds up their pairs. */
+function segmentsOf(ranges: MatrixCell["ports"]): Segment[] {
+  const bounds = ranges
+    .flatMap((range) => [
+      { range, port: range.start, sign: 1 },
+      { range, port: range.end + 1, sign: -1 },
+    ])
+    .sort((a, b) => a.port - b.port);
+  const segments: Segment[] = [];
+  let [start, depth, open] = [0, 0, 0];
+  for (const { range, port, sign } of bounds) {
+    if (depth > 0 && port > start) segments.push({ ...range, start, end: port - 1, open });
+    start = port;
+    depth += sign;
+    open += sign * (range.pairs - range.partly);
+  }
+  return segments;
+}
+
+function coversAllPorts(segments: readonly Segment[]): boolean {
+  return segments.reduce((sum, { start, end }) => sum + end - start + 1, 0) > ALL_PORTS.end;
+}

@@ -37,8 +37,8 @@ export function matrixCommand(context: CommandContext): Command {
     .description(
       "Shows, for each source and destination group, whether the rules allow all, some or " +
         'none of the workload pairs, and on which ports.\n"In part" means that only some of ' +
-        "the addresses are allowed. Ports before a semicolon are allowed for most pairs; ports " +
-        "after it are all those allowed for any pair. Always-accept ports are listed as open to " +
+        "the addresses are allowed. Ports are open for every allowed pair, except those marked " +
+        '"for some". Always-accept ports are listed as open to ' +
         "anyone. With outbound rules, both ends must allow a connection, and addresses outside " +
         "the fleet are listed as destinations too.",
     )

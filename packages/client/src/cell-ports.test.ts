@@ -27,3 +27,11 @@ it.each([
   }));
   expect(cellPorts({ of: 3, pairs: 3, partly: 0, ports })).toBe(text);
 });
+
+it("cellPorts marks rare ports when every pair is allowed only in part", () => {
+  const ports = [
+    { ...parseTarget("icmp"), pairs: 3, partly: 3 },
+    { ...parseTarget("22/tcp"), pairs: 1, partly: 1 },
+  ];
+  expect(cellPorts({ of: 3, pairs: 3, partly: 3, ports })).toBe("icmp; for some: 22/tcp");
+});

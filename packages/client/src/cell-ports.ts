@@ -2,7 +2,7 @@ import type { MatrixCell } from "@ringwall/analysis";
 import { ALL_PORTS, formatTargets, groupBy, type PortRange } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 
-/** A range whose ports are all fully open for the same number of pairs. */
+/** A range whose ports are open for the same number of pairs. A partly open pair counts half. */
 interface Segment extends PortRange {
   readonly open: number;
 }
@@ -14,7 +14,7 @@ interface Segment extends PortRange {
 export function cellPorts({ ports, pairs, partly }: MatrixCell): string {
   const byProtocol = Array.from(groupBy(ports, ({ protocol }) => protocol).values(), segmentsOf);
   const all = byProtocol.flat();
-  const isRare = ({ open }: Segment): boolean => open < pairs - partly;
+  const isRare = ({ open }: Segment): boolean => open < pairs - partly / 2;
   const common = formatTargets(all.filter((segment) => !isRare(segment)));
   if (!all.some(isRare)) return common;
   // "any" and "every tcp port" are easier to read than the ranges around the common ports.
@@ -40,7 +40,7 @@ function segmentsOf(ranges: MatrixCell["ports"]): Segment[] {
     if (depth > 0 && port > start) segments.push({ ...range, start, end: port - 1, open });
     start = port;
     depth += sign;
-    open += sign * (range.pairs - range.partly);
+    open += sign * (range.pairs - range.partly / 2);
   }
   return segments;
 }

@@ -16,14 +16,13 @@ import {
   ruleNames,
   secondsToIso,
   targetJson,
-  timeText,
   toFlowRows,
   unwrapResponse,
 } from "@ringwall/client";
 import { FlowFileSchema, type MissingEvidence } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { fittedTable } from "../output/fitted-table.ts";
-import { flowTable } from "../output/flow-table.ts";
+import { flowTable, LAST_SEEN } from "../output/flow-table.ts";
 import { foldLine } from "../output/fold-line.ts";
 import type { Out } from "../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -184,7 +183,7 @@ async function listFlowGroups(
           cell: ({ notAllowed }) => (notAllowed === 0n ? "" : out.paint.yellow(`${notAllowed}`)),
           align: "right",
         },
-        { title: "LAST", cell: ({ last }) => timeText(last) },
+        LAST_SEEN,
       ],
       rows,
     ),

@@ -3,13 +3,19 @@ import type { Out } from "./out.ts";
 import { visibleLength } from "./paint.ts";
 import type { Column } from "./table.ts";
 
+/** A column that may have a shorter form for narrow terminals. */
+export interface FittedColumn<Row> extends Column<Row> {
+  readonly shortCell?: (row: Row) => string;
+}
+
 /**
  * Formats a table whose cells must stay whole. If the terminal is too narrow, the untitled column
- * moves below its row. If that is not enough, each row becomes a paragraph of titles and values.
+ * moves below its row and cells take their short form. If that is not enough, each row becomes a
+ * paragraph of titles and values.
  */
 export function fittedTable<Row>(
   out: Out,
-  columns: readonly Column<Row>[],
+  columns: readonly FittedColumn<Row>[],
   rows: readonly Row[],
 ): string[] {
   const fits = (line: string): boolean => visibleLength(line) <= out.columns;
@@ -20,7 +26,8 @@ export function fittedTable<Row>(
     const note = columns.find(({ title }) => title === "")?.cell(row);
     return note ? foldLine(`  ${note}`, out.columns, 0) : [];
   };
-  const [header = "", ...lines] = out.table(titled, rows);
+  const short = titled.map((column) => ({ ...column, cell: column.shortCell ?? column.cell }));
+  const [header = "", ...lines] = out.table(short, rows);
   if (fits(header) && lines.every(fits)) {
     return [header, ...rows.flatMap((row, at) => [lines[at] ?? "", ...noteLines(row)])];
   }

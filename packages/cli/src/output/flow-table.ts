@@ -1,6 +1,13 @@
 import { type FlowRow, timeText } from "@ringwall/client";
-import { fittedTable } from "./fitted-table.ts";
+import { type FittedColumn, fittedTable } from "./fitted-table.ts";
 import type { Out } from "./out.ts";
+
+/** When a flow was last observed. The short form has neither year nor seconds. */
+export const LAST_SEEN: FittedColumn<{ readonly last: string }> = {
+  title: "LAST",
+  cell: ({ last }) => timeText(last),
+  shortCell: ({ last }) => timeText(last).slice(5, -3),
+};
 
 /** Formats rows as a table. */
 export function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[] {
@@ -12,7 +19,7 @@ export function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[]
       { title: "TO", cell: ({ to }) => paint.bold(to) },
       { title: "PORT", cell: ({ target, protocol }) => protocol ?? target },
       { title: "CONNECTIONS", cell: connectionsText, align: "right" },
-      { title: "LAST", cell: ({ last }) => timeText(last) },
+      LAST_SEEN,
       {
         title: "",
         cell: ({ verdict, deniedBy, answer, otherHolders }) =>

@@ -2,6 +2,7 @@ import { type Operator, timeText } from "@ringwall/client";
 import type { Command } from "commander";
 import { connectOperator } from "./connection/bus-operator.ts";
 import { type CommandTrace, startTrace, TracedOperator } from "./connection/command-trace.ts";
+import { CommitTimer } from "./connection/commit-timer.ts";
 import { checkEnvironment } from "./connection/environment.ts";
 import { InterruptibleOperator } from "./connection/interruptible-operator.ts";
 import { SampleNoticeOperator } from "./connection/sample-notice.ts";
@@ -30,6 +31,8 @@ export interface Session {
   readonly interrupted: AbortSignal;
   /** Connects to the control plane on first use, and returns the same client afterwards. */
   readonly operator: () => Promise<Operator>;
+  /** When the command sent its commit, by `performance.now()`. Undefined if it has stored none. */
+  readonly commitSentAtMs: () => number | undefined;
 }
 
 /** Runs `work` with the command's options and closes the connection afterwards. */
@@ -50,12 +53,24 @@ export async function withSession(
   });
   const trace = await startTrace(command, context.environment, (text) => out.warn(text));
   let connecting: Promise<Operator> | undefined;
+  let timer: CommitTimer | undefined;
+  const commitSentAtMs = () => timer?.sentAtMs;
   const operator = () => {
-    connecting ??= connect(context, globals, out, trace);
+    connecting ??= connect(context, globals, out, trace).then((connected) => {
+      timer = new CommitTimer(connected);
+      return timer;
+    });
     return connecting;
   };
   try {
-    await work({ out, globals, context, interrupted: context.interrupted, operator });
+    await work({
+      out,
+      globals,
+      context,
+      interrupted: context.interrupted,
+      operator,
+      commitSentAtMs,
+    });
   } catch (error) {
     trace?.failed(error);
     throw error;

@@ -24,14 +24,11 @@ import { modeEffect, NO_EFFECT } from "./mode-effect.ts";
 import { apiFailure, type Operator } from "./operator.ts";
 import type { LiveTree } from "./tree.ts";
 
-/** An accepted commit, with the value of `performance.now()` when its request was sent. */
-export type SentCommit = CommitAccepted & { readonly sentAtMs: number };
-
 /** Result of submitting a change. */
 export type CommitOutcome =
   | {
       readonly kind: "accepted";
-      readonly commit: SentCommit;
+      readonly commit: CommitAccepted;
       readonly warnings: readonly Finding[];
       readonly modes: ModeEffect;
     }
@@ -164,20 +161,15 @@ async function append(
   change: Change,
   weakens: readonly string[],
 ): Promise<CommitOutcome> {
-  const request = await prepareCommitRequest(operator, change, weakens);
-  const sentAtMs = performance.now();
-  const { result, warnings, quarantines } = await operator.call("config.commit", request, {
-    timeoutMs: COMMIT_TIMEOUT_MS,
-  });
+  const { result, warnings, quarantines } = await operator.call(
+    "config.commit",
+    await prepareCommitRequest(operator, change, weakens),
+    { timeoutMs: COMMIT_TIMEOUT_MS },
+  );
   switch (result.case) {
     case "accepted":
       checkDeadline(change, result.value);
-      return {
-        kind: "accepted",
-        commit: { ...result.value, sentAtMs },
-        warnings,
-        modes: NO_EFFECT,
-      };
+      return { kind: "accepted", commit: result.value, warnings, modes: NO_EFFECT };
     case "conflict":
       return { kind: "conflict", head: result.value.head };
     case "rejected":

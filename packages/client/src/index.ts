@@ -22,7 +22,6 @@ export {
   type CommitOutcome,
   conflictError,
   effectivePuts,
-  type SentCommit,
   submit,
   wireFindings,
 } from "./commit.ts";

@@ -8,7 +8,6 @@ import {
   type ModeEffect,
   OperatorError,
   OVERRIDE_HINT,
-  type SentCommit,
   shortHex,
   timeText,
   wireFindings,
@@ -36,7 +35,7 @@ export type SourceLocator = (
 
 /** An accepted commit, with its warnings and mode changes. */
 export interface CommitResult {
-  readonly commit: SentCommit;
+  readonly commit: CommitAccepted;
   readonly warnings: readonly FindingLine[];
   readonly modes: ModeEffect;
 }
@@ -156,7 +155,7 @@ export interface ConvergenceResult {
  */
 export async function waitIfRequested(
   session: Session,
-  commit: SentCommit | CommitSummary | undefined,
+  commit: CommitAccepted | CommitSummary | undefined,
   wait: number | true | undefined,
 ): Promise<ConvergenceResult | undefined> {
   if (commit?.inputs === undefined) return undefined;
@@ -165,8 +164,8 @@ export async function waitIfRequested(
     await warnAboutUnreadyServices(session);
     return undefined;
   }
-  const isNew = "sentAtMs" in commit && !commit.unchanged;
-  const sentAtMs = isNew ? commit.sentAtMs : performance.now();
+  const committedAtMs = session.commitSentAtMs();
+  const sentAtMs = committedAtMs ?? performance.now();
   const seconds = wait === true ? DEFAULT_WAIT_SECONDS : wait;
   const operator = await session.operator();
   const warn = () => warnAboutUnreadyServices(session).catch(() => undefined);
@@ -183,7 +182,7 @@ export async function waitIfRequested(
     return {
       agents: state.acked,
       seconds: Math.round(performance.now() - sentAtMs) / 1_000,
-      ...(!isNew && { earlierCommit: true }),
+      ...(committedAtMs === undefined && { earlierCommit: true }),
       ...(state.hasGuests && { hasGuests: true }),
     };
   } catch (error) {

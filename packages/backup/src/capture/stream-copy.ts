@@ -103,7 +103,6 @@ export class StreamCopy {
       this.#job.signal.throwIfAborted();
       this.#writer.throwIfFailed();
       if (this.#failure !== undefined) throw this.#failure;
-      if (this.#readers?.problems.length) throw notAdmin();
       const position = this.#position;
       if (position >= sequence) return;
       this.#job.progress(`copying ${this.name}`, Math.min(1, this.#copied / (this.#messages || 1)));
@@ -127,7 +126,8 @@ export class StreamCopy {
   }
 
   #handle(message: Message): void {
-    if (message.kind === "reader-lost" || message.kind === "failed")
+    if (message.kind === "failed" && message.code === "denied") this.#failure = notAdmin();
+    else if (message.kind === "reader-lost" || message.kind === "failed")
       this.#failure = new Error(message.detail);
     if (message.kind !== "record" || message.record.sequence <= this.#position) return;
     const { record } = message;

@@ -35,10 +35,10 @@ export async function restore(
 ): Promise<number> {
   let hint = "nothing was changed";
   try {
-    checkCompatible(bus, archive.summary.manifest, options);
-    const replicas = chooseReplicas(bus, options.replicas);
     // First wait for JetStream: until a cluster has formed, its servers don't see each other's clients.
     await withRetry(options, () => bus.jsm.getAccountInfo());
+    checkCompatible(bus, archive.summary.manifest, options);
+    const replicas = chooseReplicas(bus, options.replicas);
     using _claim = await claimRestore(bus);
     await checkServicesStopped(bus);
     const state = await withRetry(options, () => inspectTarget(bus, archive, replicas));

@@ -13,6 +13,7 @@ import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { Operator } from "../../support/plane/operator.ts";
 import { program } from "../../support/programs.ts";
 import { percentiles } from "../harness.ts";
+import { measureBackup } from "./backup.ts";
 import { Changes, UPDATES_PER_REPLACEMENT } from "./changes.ts";
 import { until } from "./deadline.ts";
 import { type Estate, nodeName } from "./estate.ts";
@@ -69,6 +70,10 @@ export class Scenario {
       status: () => this.#measureStatus(),
       wide: () => this.#measureWideChanges(),
       restart: () => this.#measureRecovery(),
+      backup: () =>
+        measureBackup(this.#deps.nats, this.#meter, () => this.#churn(WARM_UP_SECONDS)).then(() =>
+          this.#verify(),
+        ),
     };
     await this.#step("converge", () => this.#converge());
     for (const step of steps) {

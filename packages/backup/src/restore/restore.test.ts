@@ -23,6 +23,13 @@ it("does not bring back a removed workload whose removal marker has expired", as
   expect(await store.values("REGISTRY")).toEqual(["kept"]);
 });
 
+it("restores an old archive without the records that have aged out", async () => {
+  await using store = await TestStore.start();
+  await store.restore(await writeArchive({ AUDIT: [{ subject: NAMES.audit }], CONFIG: [{}] }));
+  await expect.poll(() => store.values("AUDIT"), { timeout: 60_000 }).toEqual([]);
+  expect(await store.values("CONFIG")).toEqual(["value"]);
+});
+
 it("refuses an unsuitable archive or target, and changes nothing", async () => {
   await using store = await TestStore.start();
   const { bus } = store;

@@ -4,6 +4,7 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from "no
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { connectBus } from "@ringwall/bus/client";
+import { creationTime } from "@ringwall/bus/store";
 import { initKeys } from "@ringwall/keys";
 import { eventually, freePort, natsServerBinary, startNats } from "@ringwall/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -148,6 +149,11 @@ describe("ringwall migrate --from", () => {
       expect(await bus.jsm.streams.names().next()).toEqual([]);
       expect(JSON.parse((await copy("--json")).stdout).streams).toEqual(preview.streams);
       expect((await bus.jsm.streams.info("rw-CONFIG")).state.messages).toBe(3);
+      // Checkpoints name the original creation time, which precedes every record.
+      const registry = await bus.jsm.streams.info("KV_rw-REGISTRY");
+      expect(Date.parse(creationTime(registry))).toBeLessThanOrEqual(
+        Date.parse(registry.state.first_ts),
+      );
 
       await bus.jsm.streams.delete("rw-CONFIG");
       expect(JSON.parse((await copy("--json")).stdout).streams).toEqual(["rw-CONFIG"]);

@@ -4,7 +4,7 @@ import { startFixtureCluster } from "./fixture-cluster.ts";
 import { GUEST_FLEET, type Release, startRelease } from "./release.ts";
 
 /** The fixtures age, and by default the version-keeper trims version history after a week. */
-const KEEP_HISTORY = { RINGWALL_KEEPER_TRIM_AFTER_MS: String(Number.MAX_SAFE_INTEGER) };
+export const KEEP_HISTORY = { RINGWALL_KEEPER_TRIM_AFTER_MS: String(Number.MAX_SAFE_INTEGER) };
 
 /** Runs the current code on an unpacked fixture, with the fleet and the cluster that wrote it. */
 export async function openFixture(stateDir: string, report: StateReport): Promise<Release> {

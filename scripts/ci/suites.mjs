@@ -162,6 +162,13 @@ export const SUITES = [
     only: "full",
   },
   {
+    name: "cluster-grow",
+    description: "from the small profile to ha, and back (root)",
+    ...ON_CLUSTER,
+    command: ON_CLUSTER.command.replace("vitest.config", "grow/vitest.config"),
+    only: "full",
+  },
+  {
     name: "qemu",
     description: "every table layout and IPVS on Debian's kernels 5.10, 6.1 and 6.12",
     command: "vitest run --config test/system/qemu/vitest.config.ts",

@@ -53,6 +53,7 @@ export async function runScenario(deps: ScenarioDeps): Promise<void> {
   if (!(await checkSecondUp(deps))) return;
   await checkFailures(deps);
   await checkTracing(deps);
+  await checkRestore(deps);
 }
 
 async function checkFirstStart({ plane, workstation, check }: ScenarioDeps): Promise<boolean> {
@@ -172,6 +173,19 @@ async function checkTracing({ plane, workstation, check }: ScenarioDeps): Promis
       await expectDocumentedTrace(up);
     },
   );
+}
+
+async function checkRestore({ plane, workstation, check }: ScenarioDeps): Promise<void> {
+  await check("the backup guide restores the history, and drops a later token", async () => {
+    const read = () => workstation.run(`${CLI} history --json && ${CLI} token list --json`);
+    const before = await read();
+    await workstation.run(readBlocks("backup"));
+    await workstation.run(`${CLI} token create --id later`);
+    await workstation.run(readBlocks("restore"));
+    await plane.healthy();
+    assert.equal(await read(), before);
+    await Promise.all(CHANGED_CONNECTIONS.map((each) => expectConnection(plane, each)));
+  });
 }
 
 /** The agents themselves listen on 8080. */

@@ -2,12 +2,12 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { IS_FULL_TIER } from "../../support/tier.ts";
 import type { Machine } from "./machine.ts";
 import { missingPrerequisites } from "./prerequisites.ts";
-import { DENIED_PORT, documented, HOST, Site } from "./site.ts";
+import { DENIED_PORT, documented, HOST, Site, TAR_COPY } from "./site.ts";
 
 const STORE = "/var/lib/ringwall-nats";
 const UNITS = "ringwall-control-plane ringwall-nats";
-const VARIABLES = { BACKUP: "/root/my backups", TREE: "web.yaml" };
-const ARCHIVE = `'${VARIABLES.BACKUP}/ringwall.tar'`;
+const VARIABLES = { BACKUP: "/root/my backup", TREE: "web.yaml" };
+const ARCHIVE = `'${VARIABLES.BACKUP}'`;
 /** Prints something else once NATS has stopped, or a stream was moved, deleted or added. */
 const FINGERPRINT = `systemctl show -p MainPID ringwall-nats; ls -i ${STORE}/ ${STORE}/jetstream/*/streams`;
 
@@ -40,11 +40,10 @@ function untilListed(pattern: string): Promise<string> {
 }
 
 /** Opens a port, restores the backup from before that, and closes the port through the tree. */
-async function expectRestore(disaster?: () => Promise<void>): Promise<void> {
+async function expectRestore(restore: () => Promise<void>): Promise<void> {
   await editTree(443, DENIED_PORT);
   await server.waitFor("ringwall apply -f web.yaml --wait");
-  await disaster?.();
-  await paste("restore");
+  await restore();
   await untilListed("web-1 .*HELD");
   await paste("inspect");
   await site.expectOpen(DENIED_PORT);
@@ -66,37 +65,38 @@ describe.skipIf(missingPrerequisites().length > 0)(
       await site.host.run(documented("install=join"));
       await server.run(documented("install=policy"));
       await server.run(documented("install=enforce"));
-      await server.run(`mkdir '${VARIABLES.BACKUP}'`);
     });
 
     afterAll(() => site?.[Symbol.asyncDispose]());
 
-    it("stops NATS for a backup that only root can read", async () => {
+    it("writes a backup that only root can read, while NATS keeps running", async () => {
       const before = await server.run(FINGERPRINT);
       await paste("backup");
-      expect(await server.run(FINGERPRINT)).not.toBe(before);
-      expect(await server.run(`systemctl is-active ringwall-nats; stat -c %a ${ARCHIVE}`)).toBe(
-        "active\n600\n",
-      );
+      expect(await server.run(FINGERPRINT)).toBe(before);
+      expect(await server.run(`stat -c %a ${ARCHIVE}`)).toBe("600\n");
     });
 
-    it("keeps the previous backup and starts NATS again if the disk is full", async () => {
+    it("keeps the previous backup if the disk is full", async () => {
       await server.run(
-        "mkdir /mnt/full; mount -t tmpfs -o size=8k tmpfs /mnt/full; echo old >/mnt/full/ringwall.tar",
+        "mkdir /mnt/full; mount -t tmpfs -o size=4k tmpfs /mnt/full; echo old >/mnt/full/backup",
       );
-      await expect(paste("backup", { BACKUP: "/mnt/full" })).rejects.toThrow("tar: ringwall.tar");
-      expect(
-        await server.run("systemctl is-active ringwall-nats; cat /mnt/full/ringwall.tar"),
-      ).toBe("active\nold\n");
+      await expectHarmlessFailure("backup", "exit code 2", "/mnt/full/backup");
+      expect(await server.run("cat /mnt/full/*")).toBe("old\n");
     });
 
     it("changes nothing if the backup is not named, is missing or is cut short", async () => {
-      await expectHarmlessFailure("backup", "BACKUP: parameter", "");
-      await expectHarmlessFailure("restore", "BACKUP: parameter", "");
-      await expectHarmlessFailure("restore", "No such file", "/root/missing");
+      await expectHarmlessFailure("restore", "exit code 2", "");
+      await expectHarmlessFailure("restore", "exit code 2", "/root/missing");
+      await server.run(`head -c -1 ${ARCHIVE} >cut`);
+      await expectHarmlessFailure("restore", "exit code 3", "cut");
+    });
+
+    it("changes nothing if a tar copy is not named, is missing or is cut short", async () => {
+      await expectHarmlessFailure("restore-tar", "BACKUP: parameter", "");
+      await expectHarmlessFailure("restore-tar", "No such file", "/root/missing");
       // tar accepts an archive that ends between two entries.
-      await server.run(`mkdir short; head -c 1024 ${ARCHIVE} >short/ringwall.tar`);
-      await expectHarmlessFailure("restore", "differ", "/root/short");
+      await server.run(`${TAR_COPY}; mkdir short; head -c 1024 ringwall.tar >short/ringwall.tar`);
+      await expectHarmlessFailure("restore-tar", "differ", "/root/short");
     });
 
     it("changes nothing if NATS does not stop", async () => {
@@ -104,17 +104,22 @@ describe.skipIf(missingPrerequisites().length > 0)(
       const folder = "/run/systemd/system/ringwall-nats.service.d";
       await server.run(`mkdir ${folder}; printf '[Unit]\\nRefuseManualStop=yes' >${folder}/test.conf
       systemctl daemon-reload`);
-      for (const name of ["backup", "restore", "empty"])
-        await expectHarmlessFailure(name, "Failed to stop");
+      for (const name of ["restore", "empty"]) await expectHarmlessFailure(name, "Failed to stop");
+      await expectHarmlessFailure("restore-tar", "Failed to stop", "/root");
       await server.run(`rm -r ${folder}; systemctl daemon-reload; systemctl start ${UNITS}`);
     });
 
-    it("restores files of another owner, holds the newer host, and keeps the replaced store", async () => {
+    it("restores a backup, holds the newer host, and keeps the replaced store", async () => {
+      await expectRestore(() => paste("restore"));
+      await server.run(`test -d ${STORE}/jetstream.old/*/streams/rw-CONFIG`);
+    });
+
+    it("restores a tar copy whose files have another owner", async () => {
       // A dynamic user's id can differ between machines, and between starts.
       await server.run(
-        `mkdir copy; tar -C copy -xf ${ARCHIVE}; tar -C copy --owner=12345 -cf ${ARCHIVE} .`,
+        "mkdir copy; tar -C copy -xf ringwall.tar; tar -C copy --owner=12345 -cf ringwall.tar .",
       );
-      await expectRestore();
+      await expectRestore(() => paste("restore-tar", { BACKUP: "/root" }));
       await server.run(`test -d ${STORE}/jetstream.~1~/*/streams/rw-CONFIG`);
     });
 
@@ -126,6 +131,7 @@ describe.skipIf(missingPrerequisites().length > 0)(
           );
           await server.run(documented("install=start"));
           await untilListed("web-1 .*HELD");
+          await paste("restore");
         }));
     }
 

@@ -5,7 +5,7 @@ import { commandBlocks } from "../../support/docs/commands.ts";
 import { RELEASE } from "../packages/release.ts";
 import { Machine } from "./machine.ts";
 
-const SERVER = "10.0.0.1";
+export const SERVER = "10.0.0.1";
 export const HOST = "10.0.0.2";
 const ALLOWED_PORT = 443;
 export const DENIED_PORT = 8080;
@@ -20,6 +20,11 @@ export function documented(name: string, variables: Readonly<Record<string, stri
   );
   return `${values.join(" ")}\n${block.text}`;
 }
+
+/** Makes /root/ringwall.tar as the guide did before `ringwall backup` existed. */
+export const TAR_COPY = `systemctl stop ringwall-nats
+  tar -C /var/lib/ringwall-nats -cf ringwall.tar ./jetstream ./accounts
+  systemctl start ringwall-nats`;
 
 /** Returns the path of the release's file that matches a glob. */
 export function releaseFile(pattern: string): string {

@@ -6,7 +6,7 @@ export default defineConfig({
   test: {
     root: new URL("../../..", import.meta.url).pathname,
     include: ["test/release/install/**/*.test.ts"],
-    exclude: IS_FULL_TIER ? [] : ["**/three-servers.test.ts"],
+    exclude: IS_FULL_TIER ? [] : ["**/three-servers.test.ts", "**/grow.test.ts"],
     // Each file has its own machines, and spends much of its time waiting for them.
     maxWorkers: 2,
     environment: "node",

@@ -15,10 +15,18 @@ import { decodeHeaders } from "./driver/headers.ts";
  * Connects like the NATS client's own `connect`, but with its header decoder and its transport
  * replaced. See docs/adr/0012-two-parts-of-the-nats-client.md.
  */
-export function connect(options: ConnectionOptions): Promise<NatsConnection> {
+export async function connect(options: ConnectionOptions): Promise<NatsConnection> {
   MsgHdrsImpl.decode = decodeHeaders;
   setTransportFactory({ factory: () => new CoalescingTransport(), dnsResolveFn: nodeResolveHost });
-  return NatsConnectionImpl.connect(options);
+  // The first attempt ends when every known server has failed. The servers of a cluster announce each
+  // other before they refuse credentials, so that list must not grow until the login has succeeded.
+  const connection = await NatsConnectionImpl.connect({ ...options, ignoreClusterUpdates: true });
+  if (!options.ignoreClusterUpdates && connection instanceof NatsConnectionImpl) {
+    const { protocol } = connection;
+    protocol.options.ignoreClusterUpdates = false;
+    if (protocol.info) protocol.servers.update(protocol.info);
+  }
+  return connection;
 }
 
 /** Returns the socket of a connection that `connect` made, or undefined while it has none. */

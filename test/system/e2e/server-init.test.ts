@@ -117,8 +117,24 @@ describe("a cluster", { timeout: 300_000 }, () => {
     await succeedEventually(shell, `ringwall apply -f ${RULES}`);
     const varz = await (await fetch(`http://${B}:18222/varz`)).json();
     expect(varz).toMatchObject({ cluster: { tls_required: true, tls_verify: true } });
+    await succeed(shell, 'ringwall operator add alice --role viewer --nats-url "$A"');
+    await succeedEventually(shell, "ringwall history --context alice; test -e alice/servers.json");
     await stopFirst?.();
     await succeedEventually(shell, installBlock("token"));
+  });
+
+  it("is reached by a context that names only the server that is down", async () => {
+    await succeedEventually(shell, "ringwall history --context alice --no-retry");
+    const pinned = await shell.run('ringwall history --context alice --no-retry --nats-url "$A"');
+    expect(pinned.code).toBe(4);
+  });
+
+  it("refuses unknown credentials, and the CLI stops trying", async () => {
+    const { code, stderr } = await shell.run(`ringwall keys init other
+      timeout -s KILL 60 ringwall history --context alice --nats-url "$B" \\
+        --nats-creds other/admin/control.creds`);
+    expect(stderr).toContain("refuses the credentials");
+    expect(code).toBe(5);
   });
 
   it("renews the route certificate with `keys rotate tls`", async () => {

@@ -41,6 +41,22 @@ function runWithStore(block: string, profile: string, store: string): Promise<st
   return runDocumented(block);
 }
 
+/** Waits until a node is held, and accepts the state, which must have this history. */
+async function acceptState(history: string): Promise<void> {
+  await retry(async () => expect(await ringwall("get", "workloads")).toContain("HELD"));
+  expect(await readHistory()).toBe(history);
+  const { commits } = JSON.parse(await ringwall("history", "--json", "-n", "1000"));
+  await retry(async () => {
+    const accept = ["accept-state", "--expect-commits", `${commits.length}`];
+    // Each profile's journal covers only the time in which that profile ran.
+    await ringwall(...accept).catch((error: Error) => {
+      const regained = /--expect-regained (\d+)/.exec(error.message)?.[1];
+      if (regained === undefined) throw error;
+      return ringwall(...accept, "--expect-regained", regained);
+    });
+  });
+}
+
 // Each test continues where the one before it ended.
 describe("from small to ha", { timeout: 600_000 }, () => {
   let history = "";
@@ -93,21 +109,20 @@ describe("from small to ha", { timeout: 600_000 }, () => {
     await retry(() => converge({ policies: ["shop.db"], namespaces: ["shop"] }));
   });
 
+  it("a backup of the running cluster restores, and holds the nodes that are ahead", () =>
+    whileEnforced(async () => {
+      await kubectl("-n", "ringwall", "rollout", "status", "statefulset/nats");
+      const earlier = await readHistory();
+      await shell('ringwall backup "$BACKUP"');
+      await ringwall("mode", "node3", "simulation", "--wait", "120");
+      await runWithStore("restore", "ha", "restored");
+      await acceptState(earlier);
+    }));
+
   it("the way back opens the first store, and holds the nodes that are ahead", () =>
     whileEnforced(async () => {
       await runWithStore("go-back", "small", "");
-      await retry(async () => expect(await ringwall("get", "workloads")).toContain("HELD"));
-      expect(await readHistory()).toBe(history);
-      const { commits } = JSON.parse(await ringwall("history", "--json", "-n", "1000"));
-      await retry(async () => {
-        const accept = ["accept-state", "--expect-commits", `${commits.length}`];
-        // The first registrar's journal does not cover the time of the cluster.
-        await ringwall(...accept).catch((error: Error) => {
-          const regained = /--expect-regained (\d+)/.exec(error.message)?.[1];
-          if (regained === undefined) throw error;
-          return ringwall(...accept, "--expect-regained", regained);
-        });
-      });
+      await acceptState(history);
     }));
 
   it("a store that is no longer needed can be deleted", async () => {

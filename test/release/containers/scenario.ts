@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
+import { eventually } from "@ringwall/testkit";
 import { matchesOutput } from "../../support/docs/examples.ts";
 import { IS_FULL_TIER } from "../../support/tier.ts";
 import { type Connection, expectConnection, listenIn } from "./connection.ts";
@@ -182,8 +183,8 @@ async function checkRestore({ plane, workstation, check }: ScenarioDeps): Promis
     await workstation.run(readBlocks("backup"));
     await workstation.run(`${CLI} token create --id later`);
     await workstation.run(readBlocks("restore"));
-    await plane.healthy();
-    assert.equal(await read(), before);
+    const attempt = () => read().catch(String);
+    await eventually("the restored state", attempt, (state) => state === before, SYNCED_MS);
     await Promise.all(CHANGED_CONNECTIONS.map((each) => expectConnection(plane, each)));
   });
 }

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, globSync, openSync } from "node:fs";
-import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { closeSync, openSync } from "node:fs";
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
@@ -176,11 +176,16 @@ class Server implements NatsServer {
   }
 
   async deletionsFinished(): Promise<void> {
-    await eventually(
-      "the removal of deleted streams",
-      () => globSync("jetstream/*/streams/.*", { cwd: this.storeDir }),
-      (folders) => folders.length === 0,
-    );
+    const accounts = join(this.storeDir, "jetstream");
+    // The server also removes the folders of an account that has no streams left.
+    const list = (folder: string): Promise<string[]> => readdir(folder).catch(() => []);
+    for (const account of await list(accounts)) {
+      await eventually(
+        "the removal of deleted streams",
+        () => list(join(accounts, account, "streams")),
+        (names) => !names.some((name) => name.startsWith(".")),
+      );
+    }
   }
 
   pause(): void {

@@ -1,11 +1,15 @@
+import { setTimeout as delay } from "node:timers/promises";
 import type { StreamConfig, StreamInfo, StreamState } from "@nats-io/jetstream";
-import type { Msg, NatsConnection } from "@nats-io/nats-core";
+import { type Msg, type NatsConnection, RequestError } from "@nats-io/nats-core";
 import { RESTORE_METADATA } from "@ringwall/streams";
 import { BusError } from "./errors.ts";
 
 const REQUEST_TIMEOUT_MS = 30_000;
 /** Before 2.15, the server unpacks the whole stream before it answers the last chunk. */
 const RESTORE_TIMEOUT_MS = 3_600_000;
+/** The server abandons an upload that is idle for this long. */
+const UPLOAD_IDLE_MS = 5000;
+const RETRY_MS = 20;
 
 type ApiResponse = StreamInfo & {
   readonly error?: { readonly description: string };
@@ -41,10 +45,26 @@ export async function restoreStream(
     },
   );
   for await (const chunk of chunks) {
-    const answer = await nc.request(subject, chunk, { timeout: REQUEST_TIMEOUT_MS });
+    const answer = await sendChunk(nc, subject, chunk);
     if (answer.data.length > 0) readResponse(action, answer);
   }
   return readResponse(action, await nc.request(subject, "", { timeout: RESTORE_TIMEOUT_MS })).state;
+}
+
+/**
+ * In a cluster, the upload's subject can reach the client before its subscription reaches the client's
+ * server. Nobody has received a chunk that found no responders, so it is safe to send it again.
+ */
+async function sendChunk(nc: NatsConnection, subject: string, chunk: Uint8Array): Promise<Msg> {
+  for (let waitedMs = 0; ; waitedMs += RETRY_MS) {
+    try {
+      return await nc.request(subject, chunk, { timeout: REQUEST_TIMEOUT_MS });
+    } catch (error) {
+      const isUndelivered = error instanceof RequestError && error.isNoResponders();
+      if (!isUndelivered || waitedMs >= UPLOAD_IDLE_MS) throw error;
+      await delay(RETRY_MS);
+    }
+  }
 }
 
 /** Calls JetStream's API directly, because the client library has no snapshot or restore. */

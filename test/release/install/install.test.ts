@@ -108,7 +108,10 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
   });
 
   it("docs/operations/alerts.md: the control plane reads a secret that is private to root", async () => {
-    const page = readPage("docs/operations/alerts.md").replaceAll(/^ {3}/gm, "");
+    // A local receiver takes the place of Slack.
+    const page = readPage("docs/operations/alerts.md")
+      .replaceAll(/^ {3}/gm, "")
+      .replaceAll("hooks.slack.com", "chat.example.org");
     const quoted = (pattern: RegExp) => pattern.exec(page)?.[1];
     const receiver = `http.createServer((_, response) => response.end()).listen(80, "127.0.0.1")`;
     await server.run(`

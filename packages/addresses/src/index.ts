@@ -1,5 +1,14 @@
 export { type AddressRange, isMapped, parseV6, rangeOf, unmappedText } from "./address-range.ts";
+export {
+  isDomainName,
+  isDomainPattern,
+  isWildcardDomain,
+  matchesDomain,
+  normalizeDomain,
+  patternsOfDomain,
+} from "./domain-names.ts";
 export { interfaceAddresses } from "./interface-addresses.ts";
+export { isInterfacePattern, matchesInterface } from "./interface-names.ts";
 export { bytesOfIp, ipOfBytes } from "./ip-bytes.ts";
 export {
   formatIp,

@@ -18,7 +18,7 @@ export type TierName = "admin" | "baseline" | "default";
 /** What a rule does with a connection that it matches. */
 export type ActionName = "allow" | "deny" | "pass";
 
-/** A source or destination. Set exactly one of `workloads`, `addressGroup` and `cidr`. */
+/** A source or destination. Set exactly one of `workloads`, `addressGroup`, `cidr` and `domain`. */
 export interface PeerSpec {
   /** The workloads whose labels match, or `"*"` for every workload. */
   readonly workloads?: SelectorSpec;
@@ -26,6 +26,8 @@ export interface PeerSpec {
   readonly addressGroup?: string;
   /** A network such as `10.0.0.0/8`, or one address. */
   readonly cidr?: string;
+  /** A name such as `api.example.com` or `"*.example.net"`. Only in outbound allow rules. */
+  readonly domain?: string;
   /** Networks to leave out of `cidr` or `addressGroup`. */
   readonly except?: readonly string[];
 }
@@ -68,6 +70,8 @@ export interface RuleSpec {
   readonly action?: ActionName;
   /** The sources of an inbound rule or the destinations of an outbound rule; at least one. */
   readonly peers: readonly PeerSpec[];
+  /** Limits an inbound allow rule to up to 8 of a host's interfaces, such as `wg0` or `"tailscale*"`. */
+  readonly interfaces?: readonly string[];
   /** Names of services. */
   readonly services?: readonly string[];
   /** Protocols and ports in addition to those of the services. */

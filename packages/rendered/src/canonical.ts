@@ -155,7 +155,13 @@ export function canonicalOrderedRule(rule: OrderedRule): Canonical<OrderedRule> 
     order: rule.order,
     icmpTypes: ascending(rule.icmpTypes),
     icmpv6Types: ascending(rule.icmpv6Types),
+    interfaces: inByteOrder(rule.interfaces),
+    domains: inByteOrder(rule.domains),
   });
+}
+
+function inByteOrder(texts: readonly string[] = []): string[] {
+  return [...new Set(texts)].sort(compareBytes);
 }
 
 function ascending(numbers: readonly number[]): number[] {

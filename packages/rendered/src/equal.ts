@@ -36,6 +36,8 @@ export function sameOrderedRuleHead(a: OrderedRule, b: OrderedRule): boolean {
     a.order === b.order &&
     sameList(a.icmpTypes, b.icmpTypes, Object.is) &&
     sameList(a.icmpv6Types, b.icmpv6Types, Object.is) &&
+    sameList(a.interfaces ?? [], b.interfaces ?? [], Object.is) &&
+    sameList(a.domains ?? [], b.domains ?? [], Object.is) &&
     sameRuleHead(matchOf(a), matchOf(b))
   );
 }

@@ -1,3 +1,4 @@
+import { isDomainPattern, isInterfacePattern } from "@ringwall/addresses";
 import {
   isKnownProtocol,
   type OrderedRule,
@@ -63,7 +64,7 @@ export function orderedRuleId(rule: OrderedRule): string {
  */
 export function checkedMatch(rule: OrderedRule): ResolvedRule {
   const match = matchOf(rule);
-  const problem = problemOf(rule, match);
+  const problem = problemOf(rule, match) ?? problemOfNames(rule);
   if (problem === undefined) return match;
   throw new RenderedError("malformed-policy", `ordered rule "${match.ruleId}" has ${problem}`);
 }
@@ -82,4 +83,24 @@ function problemOf(rule: OrderedRule, { protocol, ports }: ResolvedRule): string
   }
   const invalid = types.find((type) => (type & 0xff) !== type);
   return invalid === undefined ? undefined : `the ICMP type ${invalid}; allowed are 0 to 255`;
+}
+
+/** The lists are missing from a rule that was built with the types of schema level 2. */
+function problemOfNames({
+  direction,
+  action,
+  interfaces = [],
+  domains = [],
+}: OrderedRule): string | undefined {
+  const allows = action === RuleAction.ALLOW ? direction : undefined;
+  if (interfaces.length > 0 && allows !== RuleDirection.INBOUND) {
+    return "interfaces, but is not an inbound allow rule";
+  }
+  if (domains.length > 0 && allows !== RuleDirection.OUTBOUND) {
+    return "domains, but is not an outbound allow rule";
+  }
+  const invalid =
+    interfaces.find((name) => !isInterfacePattern(name)) ??
+    domains.find((name) => !isDomainPattern(name));
+  return invalid === undefined ? undefined : `the invalid name ${JSON.stringify(invalid)}`;
 }

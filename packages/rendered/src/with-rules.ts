@@ -18,7 +18,9 @@ export function withRules(policy: WorkloadPolicy, rules: readonly BodyRule[]): W
   const plainIds = new Set(policy.inboundRules.map(({ ruleId }) => ruleId));
   const inboundRules: ResolvedRule[] = [];
   const orderedRules: OrderedRule[] = [];
-  for (const { id, protocol, ports, peerCidrs, direction, action, tier, order } of rules) {
+  for (const rule of rules) {
+    const { id, protocol, ports, peerCidrs, direction, action, tier, order } = rule;
+    const names = { interfaces: [...(rule.interfaces ?? [])], domains: [...(rule.domains ?? [])] };
     const hasTypes = protocol === Protocol.ICMP && ports.length > 0;
     const match = create(ResolvedRuleSchema, {
       ruleId: id,
@@ -26,14 +28,19 @@ export function withRules(policy: WorkloadPolicy, rules: readonly BodyRule[]): W
       ports: hasTypes ? [] : [...ports],
     });
     match.peerCidrs = peerSet(peerCidrs);
-    if (plainIds.has(id) && action === RuleAction.ALLOW && !hasTypes) {
+    if (
+      plainIds.has(id) &&
+      action === RuleAction.ALLOW &&
+      !hasTypes &&
+      names.interfaces.length === 0
+    ) {
       inboundRules.push(match);
       continue;
     }
     const { icmpTypes, icmpv6Types } = icmpTypesOfPorts(hasTypes ? ports : []);
     const types = { icmpTypes: [...icmpTypes], icmpv6Types: [...icmpv6Types] };
     orderedRules.push(
-      create(OrderedRuleSchema, { match, direction, action, tier, order, ...types }),
+      create(OrderedRuleSchema, { match, direction, action, tier, order, ...types, ...names }),
     );
   }
   return canonical({ ...policy, inboundRules, orderedRules });

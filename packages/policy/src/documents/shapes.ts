@@ -127,6 +127,7 @@ const peer = map<PeerSpec>({
   workloads: selector,
   addressGroup: word("address-group-unknown"),
   cidr: prefix,
+  domain: text,
   except: prefixes,
 });
 
@@ -138,6 +139,7 @@ const rule = map<RuleSpec>({
   direction: paddedWord("direction"),
   action,
   peers: requiredKey(list(peer)),
+  interfaces: listOrText(text),
   services: listOrText(word("service-unknown")),
   entries,
 });

@@ -76,5 +76,7 @@ function fromOrderedRule(rule: OrderedRule): BodyRule {
     protocol,
     ports: protocol === Protocol.ICMP ? icmpPorts(rule) : ports,
     peerCidrs,
+    ...(rule.interfaces.length > 0 && { interfaces: rule.interfaces }),
+    ...(rule.domains.length > 0 && { domains: rule.domains }),
   };
 }

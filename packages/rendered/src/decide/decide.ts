@@ -1,3 +1,4 @@
+import { matchesDomain, matchesInterface } from "@ringwall/addresses";
 import { compareBytes } from "@ringwall/byte-order";
 import {
   Protocol,
@@ -14,6 +15,10 @@ export interface DecisionRule extends ProtocolPorts {
   readonly action: RuleAction;
   readonly tier: RuleTier;
   readonly order: number;
+  /** Patterns of the interfaces to which an inbound allow rule is limited. Never empty. */
+  readonly interfaces?: readonly string[];
+  /** Patterns of the names that are further peers of an outbound allow rule. Never empty. */
+  readonly domains?: readonly string[];
 }
 
 /** The kind of connection to evaluate. */
@@ -23,6 +28,8 @@ export interface Traffic {
   readonly protocol: Protocol;
   /** Destination port, the `icmpPort` of an ICMP type, or 0 for other protocols. */
   readonly port: number;
+  /** The interface on which it arrives. Without one, no rule with `interfaces` applies. */
+  readonly interface?: string;
 }
 
 /** The result of `decide`. Sets of peers are bit sets. */
@@ -62,14 +69,28 @@ function actionRank(action: RuleAction): number {
   return action === RuleAction.PASS ? 1 : 0;
 }
 
-/** True if a rule covers the direction, protocol and port, for any peer. */
-export function appliesTo(rule: DecisionRule, { direction, protocol, port }: Traffic): boolean {
-  if (rule.direction !== direction) return false;
+/** True if a rule covers the direction, interface, protocol and port, for any peer. */
+export function appliesTo(rule: DecisionRule, traffic: Traffic): boolean {
+  const { direction, protocol, port } = traffic;
+  if (rule.direction !== direction || !coversInterface(rule, traffic.interface)) return false;
   if (rule.protocol === Protocol.ANY) return true;
   return (
     rule.protocol === protocol &&
     (rule.ports.length === 0 || rule.ports.some(({ start, end }) => start <= port && port <= end))
   );
+}
+
+function coversInterface({ interfaces }: DecisionRule, name: string | undefined): boolean {
+  if (interfaces === undefined) return true;
+  return name !== undefined && interfaces.some((pattern) => matchesInterface(pattern, name));
+}
+
+/** True if one of a destination's normalized names is among a rule's `domains`. */
+export function hasDomain(
+  { domains }: Pick<DecisionRule, "domains">,
+  names: readonly string[],
+): boolean {
+  return domains?.some((pattern) => names.some((name) => matchesDomain(pattern, name))) ?? false;
 }
 
 /**

@@ -11,6 +11,7 @@ export {
   type DecisionRule,
   decide,
   decideOne,
+  hasDomain,
   type PeerDecision,
   type Traffic,
 } from "./decide.ts";

@@ -65,6 +65,9 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
+      '@ringwall/domain-names':
+        specifier: workspace:*
+        version: link:../domain-names
       '@ringwall/durable-file':
         specifier: workspace:*
         version: link:../durable-file
@@ -468,6 +471,22 @@ importers:
         specifier: 2.9.1
         version: 2.9.1
 
+  packages/domain-names:
+    dependencies:
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../addresses
+      '@ringwall/nftables':
+        specifier: workspace:*
+        version: link:../nftables
+      dns-packet:
+        specifier: 5.6.1
+        version: 5.6.1
+    devDependencies:
+      '@types/dns-packet':
+        specifier: 5.6.5
+        version: 5.6.5
+
   packages/durable-file: {}
 
   packages/endpointmeta:
@@ -815,6 +834,9 @@ importers:
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../packages/bus
+      '@ringwall/domain-names':
+        specifier: workspace:*
+        version: link:../../packages/domain-names
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../../packages/keys
@@ -1116,6 +1138,9 @@ importers:
       '@ringwall/devenv':
         specifier: workspace:*
         version: link:../packages/devenv
+      '@ringwall/domain-names':
+        specifier: workspace:*
+        version: link:../packages/domain-names
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../packages/endpointmeta
@@ -1170,6 +1195,12 @@ importers:
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../packages/wire
+      '@types/dns-packet':
+        specifier: 5.6.5
+        version: 5.6.5
+      dns-packet:
+        specifier: 5.6.1
+        version: 5.6.1
       testcontainers:
         specifier: 12.2.2
         version: 12.2.2(bare-buffer@3.7.3)
@@ -1585,6 +1616,9 @@ packages:
   '@kwsites/file-exists@1.1.1':
     resolution: {integrity: sha512-m9/5YGR18lIwxSFDwfE3oA7bWuq9kdau6ugN4H2rJeyhFQZcG9AgSHkQtSD15a8WvTgfz9aikZMrKPHvbpqFiw==}
 
+  '@leichtgewicht/ip-codec@2.0.5':
+    resolution: {integrity: sha512-Vo+PSpZG2/fmgmiNzYK9qWRh8h/CHrwD0mo1h1DzL4yzHNSfWYujGTYsWGreD000gcgmZ7K4Ys6Tx9TxtsKdDw==}
+
   '@loaderkit/resolve@1.0.6':
     resolution: {integrity: sha512-G8FdIoF5CypfwmD9rl8BXod5HDn8JqB0CCNBXDTaRZ+yRYhARrrSToX1zg1zy9jX3zLqigsELwhT4gNtkdQAUg==}
 
@@ -1923,6 +1957,9 @@ packages:
 
   '@types/deep-eql@4.0.2':
     resolution: {integrity: sha512-c9h9dVVMigMPc4bwTvC5dxqtqJZwQPePsWjPlpSOnojbor6pGqdk541lfA7AqFQr5pB1BRdq0juY9db81BwyFw==}
+
+  '@types/dns-packet@5.6.5':
+    resolution: {integrity: sha512-qXOC7XLOEe43ehtWJCMnQXvgcIpv6rPmQ1jXT98Ad8A3TB1Ue50jsCbSSSyuazScEuZ/Q026vHbrOTVkmwA+7Q==}
 
   '@types/docker-modem@3.0.6':
     resolution: {integrity: sha512-yKpAGEuKRSS8wwx0joknWxsmLha78wNMe9R2S3UNsVOkZded8UqOrV8KoeDXoXsjndxwyF3eIhyClGbO1SEhEg==}
@@ -2445,6 +2482,10 @@ packages:
 
   diff@10.0.1:
     resolution: {integrity: sha512-fWUzbsVHDNoW/++dd0s3nrRiidk2uU12VJYV+km5D1KrDmYeBytG2aNcdHQqB/M2dHGBtrKAV2/sFVCvk1392w==}
+
+  dns-packet@5.6.1:
+    resolution: {integrity: sha512-l4gcSouhcgIKRvyy99RNVOgxXiicE+2jZoNmaNmZ6JXiGajBOJAesk1OBlJuM5k2c+eudGdLxDqXuPCKIj6kpw==}
+    engines: {node: '>=6'}
 
   docker-compose@1.5.0:
     resolution: {integrity: sha512-O+eD6c63+BJORUWddXA7uAlI6H1KLDPd/aS14k73nXYpFliM48C3xrrKB3sXsR1Fp/rHUZQe7+fJ+QA7+jepyw==}
@@ -3778,6 +3819,8 @@ snapshots:
     transitivePeerDependencies:
       - supports-color
 
+  '@leichtgewicht/ip-codec@2.0.5': {}
+
   '@loaderkit/resolve@1.0.6':
     dependencies:
       '@braidai/lang': 1.1.2
@@ -4062,6 +4105,10 @@ snapshots:
       '@types/node': 24.19.4
 
   '@types/deep-eql@4.0.2': {}
+
+  '@types/dns-packet@5.6.5':
+    dependencies:
+      '@types/node': 24.19.4
 
   '@types/docker-modem@3.0.6':
     dependencies:
@@ -4516,6 +4563,10 @@ snapshots:
   detect-libc@2.1.2: {}
 
   diff@10.0.1: {}
+
+  dns-packet@5.6.1:
+    dependencies:
+      '@leichtgewicht/ip-codec': 2.0.5
 
   docker-compose@1.5.0:
     dependencies:

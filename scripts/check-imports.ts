@@ -58,7 +58,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "wire",
   ],
   "durable-file": [],
+  "domain-names": ["addresses", "nftables"],
   agent: [
+    "domain-names",
     "durable-file",
     "flow-recorder",
     "nftables",

@@ -1,0 +1,7 @@
+/** The bounds on memory and kernel sets. docs/reference/limits.md lists them for users. */
+
+export const MAX_RESOLVERS = 16;
+export const MAX_CNAME_STEPS = 16;
+export const MAX_ADDRESSES_PER_PATTERN = 8192;
+export const MAX_RECORDS = 65_536;
+export const MAX_TCP_CONNECTIONS = 256;

@@ -5,3 +5,7 @@ export const MAX_CNAME_STEPS = 16;
 export const MAX_ADDRESSES_PER_PATTERN = 8192;
 export const MAX_RECORDS = 65_536;
 export const MAX_TCP_CONNECTIONS = 256;
+export const MAX_ADDRESSES = 65_536;
+export const MAX_ALIASES = 8192;
+export const MAX_OPEN_QUESTIONS = 16_384;
+export const MAX_NAMES_PER_FLOW = 4;

@@ -1,0 +1,8 @@
+/** What a resolver said about the name in a question. All names are normalized. */
+export interface Answer {
+  readonly name: string;
+  /** The chain of CNAME records that starts at `name`. */
+  readonly aliases: readonly { readonly target: string; readonly ttlMs: number }[];
+  /** The addresses of the last name in the chain. */
+  readonly addresses: readonly { readonly address: string; readonly ttlMs: number }[];
+}

@@ -3,8 +3,9 @@ import type { AlwaysAccept, Flow } from "@ringwall/nftables";
 import { PORT_L4, type PortlessFlow } from "@ringwall/nftables";
 import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
 import { CUT_SETS, TABLE } from "../nftables/ruleset.ts";
+import { withAddressRulesOnly } from "./address-rules.ts";
 
-/** Returns the flows that an enforced policy would deny as new connections. */
+/** Returns the flows that an enforced policy would deny as new connections, on some interface. */
 export function flowsToCut(
   policy: WorkloadPolicy,
   alwaysAccept: readonly AlwaysAccept[],
@@ -40,7 +41,7 @@ function denied<Item>(
   const keys = flows
     .map(keyOf)
     .map((key) => ({ ...key, length: key.source.includes(":") ? 128 : 32 }));
-  const evaluations = evaluateFlows(policy, alwaysAccept, keys);
+  const evaluations = evaluateFlows(withAddressRulesOnly(policy), alwaysAccept, keys);
   return flows.filter((_, at) => evaluations[at]?.verdict === FlowVerdict.NOT_ALLOWED);
 }
 

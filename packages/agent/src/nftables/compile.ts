@@ -48,6 +48,7 @@ export function compileRuleset(
   const layout = {
     hasOutbound: rules.some((rule) => rule.direction === RuleDirection.OUTBOUND),
     hasDenyOrPass: rules.some((rule) => rule.action !== RuleAction.ALLOW),
+    hasInterfaces: rules.some((rule) => rule.hasInterfaces),
   };
   const compiled = compileRuleChains(rules, layout, former);
   const routes = routesOf(policy.outboundRoutes);
@@ -97,13 +98,13 @@ function dynamicSets(
 /** Returns the chains around the policy's rules. They depend only on the arguments. */
 function fixedChains(
   mode: EnforcementMode,
-  { hasOutbound }: Layout,
+  { hasOutbound, hasInterfaces }: Layout,
   options: CompileOptions,
 ): readonly Chain[] {
   const known = fixedChainCache(options);
-  const key = `${mode} ${hasOutbound}`;
+  const key = `${mode} ${hasOutbound} ${hasInterfaces}`;
   const chains = known.get(key) ?? [
-    ...inputChains(mode, options),
+    ...inputChains(mode, options, hasInterfaces),
     ...(hasOutbound ? outputChains(mode, options) : []),
   ];
   known.set(key, chains);

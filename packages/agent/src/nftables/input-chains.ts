@@ -36,7 +36,14 @@ import {
   WITH_PORTS,
 } from "./denial-rules.ts";
 import { REVERSED_OUTBOUND } from "./reversed-chains.ts";
-import { CUT_SETS, DENIED_SETS, INPUT_CHAIN, MODE_COMMENTS, PATHS } from "./ruleset.ts";
+import {
+  CUT_SETS,
+  DENIED_SETS,
+  INPUT_CHAIN,
+  MODE_COMMENTS,
+  PATHS,
+  type PacketPath,
+} from "./ruleset.ts";
 
 /** Chain that accepts a locally redirected connection if its caller dialled an always-accept port. */
 const REDIRECTED_CHAIN = "redirected";
@@ -63,7 +70,11 @@ export const INBOUND_FLOW_SETS: readonly DynamicSet[] = [
  * Returns the fixed inbound chains. Only the rule for denied packets depends on the mode. It is the
  * last rule of the input chain, where every release looks for it.
  */
-export function inputChains(mode: EnforcementMode, options: CompileOptions): readonly Chain[] {
+export function inputChains(
+  mode: EnforcementMode,
+  options: CompileOptions,
+  hasInterfaces: boolean,
+): readonly Chain[] {
   const { alwaysAccept = [], hasGuests, logPerSecond } = options;
   const log = logRules("not allowed", logPerSecond);
   const last = modeRule(mode, MODE_COMMENTS, SET_EVALUATED_LABEL);
@@ -83,9 +94,12 @@ export function inputChains(mode: EnforcementMode, options: CompileOptions): rea
     hook: "type filter hook input priority filter; policy accept;",
     rules: [
       loopback,
-      ...FAMILIES.map(
-        (family) =>
-          `ct state established ${family} saddr . meta l4proto . th sport . th dport @${CUT_SETS[family]} counter drop comment "cut off"`,
+      ...FAMILIES.flatMap((family) =>
+        cutRules(
+          `ct state established ${family} saddr . meta l4proto . th sport . th dport @${CUT_SETS[family]}`,
+          PATHS.input,
+          hasInterfaces,
+        ),
       ),
       ...baseline,
       redirected,
@@ -103,8 +117,17 @@ export function inputChains(mode: EnforcementMode, options: CompileOptions): rea
     ...(hasGuests ? deferServiceCalls(input, AFTER_IPVS) : [input]),
     { ...ADDRESSED_CHAIN, rules: [...ADDRESSED_CHAIN.rules, LABEL_HANDSHAKE] },
     regularChain("published", [...EVALUATED_CONNECTION_RULES, ...dialledRules, ...publishedDenial]),
-    ...forwardChains(),
+    ...forwardChains(hasInterfaces),
   ];
+}
+
+/**
+ * Returns the rules that drop the flows in a cut set. Conntrack records no interface, so the set also
+ * holds the flows that only a rule with interfaces can allow. The rules decide each of their packets.
+ */
+function cutRules(match: string, path: PacketPath, hasInterfaces: boolean): string[] {
+  const drop = `${match} counter drop comment "cut off"`;
+  return hasInterfaces ? [`${match} ${jump(path.rules)}`, drop] : [drop];
 }
 
 function ownClientChain({ alwaysSend = DNS }: CompileOptions): Chain {
@@ -117,14 +140,17 @@ function ownClientChain({ alwaysSend = DNS }: CompileOptions): Chain {
 }
 
 /** Builds the chains for ports that the host publishes for containers or other machines. */
-function forwardChains(): Chain[] {
+function forwardChains(hasInterfaces: boolean): Chain[] {
   // A chain of its own, so that packets that the host only routes skip it.
   const cut = regularChain(
     "forward_cut",
     FAMILIES.flatMap((family) =>
-      WITH_PORTS.map(
-        (protocol) =>
-          `meta l4proto ${protocol} ${family} saddr . meta l4proto . th sport . ${DIALLED_PORT} @${CUT_SETS[family]} counter drop comment "cut off"`,
+      WITH_PORTS.flatMap((protocol) =>
+        cutRules(
+          `meta l4proto ${protocol} ${family} saddr . meta l4proto . th sport . ${DIALLED_PORT} @${CUT_SETS[family]}`,
+          PATHS.published,
+          hasInterfaces,
+        ),
       ),
     ),
   );

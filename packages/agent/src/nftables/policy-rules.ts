@@ -1,8 +1,10 @@
+import { isInterfacePattern } from "@ringwall/addresses";
 import {
   comparedPortMatches,
   dialledProtocolMatches,
   type Family,
   inexpressible,
+  joinRule,
   protocolMatch,
   serverMatches,
   toNftComment,
@@ -13,6 +15,7 @@ import {
   Protocol,
   portProtocolName,
   RuleAction,
+  RuleDirection,
   type WorkloadPolicy,
 } from "@ringwall/wire";
 
@@ -31,6 +34,8 @@ export interface PolicyRule extends Pick<BodyRule, "direction" | "action" | "tie
   readonly reversed: readonly string[];
   /** True if the rule is limited to some TCP, UDP or SCTP ports. */
   readonly hasPorts: boolean;
+  /** True if all its matches are limited to some of the host's interfaces. */
+  readonly hasInterfaces: boolean;
 }
 
 /** Returns the rules of a canonical policy in evaluation order, with both directions mixed. */
@@ -44,6 +49,14 @@ const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
     throw inexpressible(`protocol ${protocol} of rule "${id}" is not known`);
   }
   const traffic = { protocol, ports };
+  const interfaces = checkInterfaces(rule);
+  // Unlike `iif`, a name needs no interface at load time. A list with a prefix would be an interval set.
+  const through = (field: "iifname" | "oifname", all: readonly string[]) =>
+    interfaces?.flatMap((name) => all.map((match) => joinRule(`${field} "${name}"`, match))) ?? all;
+  const arriving = (of: (family: Family) => readonly string[]) => ({
+    ip: through("iifname", of("ip")),
+    ip6: through("iifname", of("ip6")),
+  });
   // An ICMP rule allows pinging the host, not the machines to which the host forwards.
   const isLocal = protocol === Protocol.ICMP && action === RuleAction.ALLOW;
   const published = (family: Family) =>
@@ -65,11 +78,21 @@ const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
     tier,
     order,
     peers,
-    shape: JSON.stringify([id, direction, action, tier, traffic]),
+    shape: JSON.stringify([id, direction, action, tier, traffic, interfaces]),
     comment: toNftComment(id),
-    matches: { ip: matches("ip"), ip6: matches("ip6") },
-    published: { ip: published("ip"), ip6: published("ip6") },
-    reversed: serverMatches(traffic, id),
+    matches: arriving(matches),
+    published: arriving(published),
+    reversed: through("oifname", serverMatches(traffic, id)),
     hasPorts: withPorts !== undefined && ports.length > 0,
+    hasInterfaces: interfaces !== undefined,
   };
 });
+
+function checkInterfaces({ id, direction, action, interfaces }: BodyRule): BodyRule["interfaces"] {
+  if (interfaces === undefined) return undefined;
+  if (direction !== RuleDirection.INBOUND || action !== RuleAction.ALLOW)
+    throw inexpressible(`rule "${id}" has interfaces, but is not an inbound allow rule`);
+  const invalid = interfaces.find((name) => !isInterfacePattern(name));
+  if (invalid === undefined) return interfaces;
+  throw inexpressible(`${JSON.stringify(invalid)} in rule "${id}" is not an interface name`);
+}

@@ -47,6 +47,7 @@ export interface PreviousCompilation {
 export interface Layout {
   readonly hasOutbound: boolean;
   readonly hasDenyOrPass: boolean;
+  readonly hasInterfaces: boolean;
 }
 
 const NO_PREVIOUS: PreviousCompilation = { rules: new Map() };

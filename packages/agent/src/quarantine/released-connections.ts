@@ -18,6 +18,7 @@ import {
 } from "@ringwall/nftables";
 import { quarantineRole, rulesInOrder, withRules } from "@ringwall/rendered";
 import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
+import { withAddressRulesOnly } from "../backend/address-rules.ts";
 import type { GuestTable } from "../guests/guest-backend.ts";
 import { checkAddress } from "../guests/table/bindings.ts";
 import type { CompileOptions } from "../nftables/compile-options.ts";
@@ -149,7 +150,7 @@ function findDenied(
   };
   const wasCut = findCut(from);
   if (to === undefined) return own.filter((_, at) => wasCut[at]);
-  const [isCut, next] = [findCut(to), evaluate(to)];
+  const [isCut, next] = [findCut(to), evaluate(withAddressRulesOnly(to))];
   return own.filter(
     (_, at) => wasCut[at] && !isCut[at] && next[at]?.verdict === FlowVerdict.NOT_ALLOWED,
   );

@@ -153,6 +153,8 @@ export function changeSetsInPlace(
 
 /** Returns the alternative nft matches for the packets that a rule covers. */
 export function ruleMatches({ rule, direction, setKey }: GuestRule, sets: SharedSets): string[] {
+  // The interfaces are those of a host, so the rule allows a guest nothing.
+  if (rule.hasInterfaces) return [];
   const field = direction === "outbound" ? "daddr" : "saddr";
   return (sets.byKey.get(setKey)?.parts ?? []).flatMap(({ family, name }) =>
     rule.matches[family].map((match) => joinRule(`${family} ${field} @${name}`, match)),

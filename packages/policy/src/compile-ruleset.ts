@@ -13,6 +13,7 @@ import { peerPrefixes } from "./except.ts";
 import type { ActionName, EntrySpec, PeerSpec, RuleSpec, RulesetSpec, TierName } from "./model.ts";
 import { authoredQuarantineRole } from "./quarantine/rule-role.ts";
 import { authoredRuleId } from "./rule-id.ts";
+import { domainsOf, interfacesOf } from "./rule-names.ts";
 
 /** The priority of a tiered ruleset that sets none. It leaves room on both sides. */
 export const DEFAULT_PRIORITY = 500;
@@ -35,7 +36,7 @@ const ACTIONS: Readonly<Record<ActionName, RuleAction>> = {
 export interface PolicyRule extends DecisionRule {
   /** `id` without its protocol suffix and without a quarantine's prefix. */
   readonly authoredId: string;
-  /** Never has `except`: such a peer is replaced by its remaining prefixes. */
+  /** A peer with `except` is replaced by its remaining prefixes. A `domain` moves to `domains`. */
   readonly peers: readonly PeerSpec[];
   /** True if the rule belongs in a policy's `ordered_rules`, false for `inbound_rules`. */
   readonly isOrdered: boolean;
@@ -129,12 +130,18 @@ function compileRule(
   // Admission refuses a direction that contradicts the list.
   if (rule.enabled === false || (rule.direction?.trim().toLowerCase() ?? listed) !== listed)
     return [];
+  const interfaces = interfacesOf(rule);
+  // Admission refuses an empty list too. In a policy, it would mean every interface.
+  if (interfaces?.length === 0) return [];
+  const domains = domainsOf(rule);
   const authoredId = authoredRuleId(spec.name, rule, list);
   const action = ACTIONS[rule.action ?? "allow"];
   const tier = spec.tier === undefined ? RuleTier.ORDINARY : TIERS[spec.tier];
   const priority = spec.priority ?? DEFAULT_PRIORITY;
   const isOrdinaryAllow = tier === RuleTier.ORDINARY && action === RuleAction.ALLOW;
-  const peers = withoutExcept(rule.peers, context);
+  const addressed =
+    domains.length === 0 ? rule.peers : rule.peers.filter(({ domain }) => domain === undefined);
+  const peers = withoutExcept(addressed, context);
   const role = authoredQuarantineRole(spec, rule);
   const origin = { ruleset: spec.name, rule, list, position };
   return portsOf(rule, context).map((entry) => ({
@@ -147,8 +154,15 @@ function compileRule(
     protocol: entry.protocol,
     ports: entry.ports,
     peers,
-    isOrdered: !(isInbound && isOrdinaryAllow && fitsInboundRule(entry)),
+    isOrdered: !(
+      isInbound &&
+      isOrdinaryAllow &&
+      interfaces === undefined &&
+      fitsInboundRule(entry)
+    ),
     origin,
+    ...(interfaces !== undefined && { interfaces }),
+    ...(domains.length > 0 && { domains }),
   }));
 }
 

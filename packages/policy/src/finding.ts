@@ -37,6 +37,8 @@ export type FindingRule =
   | "priority"
   | "action"
   | "except"
+  | "domain"
+  | "interface"
   | "selector-negative"
   | "cidr"
   | "cidr-host-bits"

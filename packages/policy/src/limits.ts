@@ -14,6 +14,12 @@ export const LIMITS = {
   priority: 1_000,
   /** Prefixes under `except` in one ruleset. Each can split a network into up to 128 prefixes. */
   exceptsPerRuleset: 4_096,
+  /** Interfaces of one rule. */
+  interfacesPerRule: 8,
+  /** Distinct domain patterns of one rule. */
+  domainsPerRule: 64,
+  /** Distinct domain patterns of one rendered policy. Each needs two sets in the kernel. */
+  domainsPerPolicy: 1_024,
   /** Peers of one resolved rule. */
   peersPerRule: 65_536,
   /** Resolved rules per policy. Kernel load time grows quadratically: about 8 s at this limit. */

@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { normalizeDomain } from "@ringwall/addresses";
 import { compareBytes } from "@ringwall/byte-order";
 import type { RuleList } from "./authored-rules.ts";
 import type { EntrySpec, PeerSpec, RuleSpec } from "./model.ts";
@@ -25,13 +26,14 @@ function uuid8(parts: readonly string[]): string {
   return [digest.slice(0, 8), digest.slice(8, 12), stamped, digest.slice(20, 32)].join("-");
 }
 
-/** `action`, `except` and `types` are appended only when set, so that stored ids stay valid. */
+/** Fields that later releases added are appended only when set, so that stored ids stay valid. */
 function contentOf(rule: RuleSpec): string {
   return JSON.stringify([
     sorted(rule.peers.map(peerText)),
     sorted(rule.services ?? []),
     sorted((rule.entries ?? []).map(entryText)),
     ...(rule.action === undefined || rule.action === "allow" ? [] : [rule.action]),
+    ...ifAny(rule.interfaces),
   ]);
 }
 
@@ -44,6 +46,7 @@ function peerText(peer: PeerSpec): string {
     peer.addressGroup ?? null,
     peer.cidr ?? null,
     ...ifAny(peer.except),
+    ...(peer.domain === undefined ? [] : [normalizeDomain(peer.domain)]),
   ]);
 }
 

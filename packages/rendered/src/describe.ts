@@ -80,12 +80,17 @@ function describeRule(rule: ResolvedRule): string {
 
 function describeOrderedRule(rule: OrderedRule): string {
   if (rule.match === undefined) return "malformed change";
-  const types = formatIcmpTypes(rule);
   return [
     describeRule(rule.match),
-    ...(types.length === 0 ? [] : [`types=${types.join(",")}`]),
+    ...listText("types", formatIcmpTypes(rule)),
+    ...listText("domains", rule.domains),
+    ...listText("interfaces", rule.interfaces),
     placeText(rule),
   ].join(" ");
+}
+
+function listText(key: string, items: readonly string[] = []): string[] {
+  return items.length === 0 ? [] : [`${key}=${items.join(",")}`];
 }
 
 function portText({ start, end }: PortRange): string {

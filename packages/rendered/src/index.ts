@@ -33,9 +33,14 @@ export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { guestBitmap, type SteppedHead, steppedGuests, stepsDigest } from "./guest-steps.ts";
 export { manifestOf } from "./manifest-of.ts";
-export { marshal, unmarshal } from "./marshal.ts";
+export { marshal, type Ordering, unmarshal, writeOrdering } from "./marshal.ts";
 export { RulePool } from "./rule-pool.ts";
-export { hasOrderedRules, SCHEMA_LEVEL, schemaLevelOf } from "./schema-level.ts";
+export {
+  hasOrderedRules,
+  SCHEMA_LEVEL,
+  schemaLevelOf,
+  schemaLevelOfRules,
+} from "./schema-level.ts";
 export { knownDifference, setDifference } from "./set-difference.ts";
 export { endpointSet, peerSet } from "./sets.ts";
 export { varintBytes, WireWriter } from "./wire-writer.ts";

@@ -1,6 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import {
-  type OrderedRule,
+  type IcmpTypes,
   type OutboundRoute,
   type PortRange,
   type ResolvedRule,
@@ -11,6 +11,7 @@ import {
 } from "@ringwall/wire";
 import type { Canonical } from "./brand.ts";
 import { canonical, type PolicyInput } from "./canonical.ts";
+import type { DecisionRule } from "./decide/decide.ts";
 import { RenderedError } from "./errors.ts";
 import { matchOf } from "./ordered-rule.ts";
 import { WireWriter } from "./wire-writer.ts";
@@ -76,11 +77,11 @@ export function writePorts(to: WireWriter, tag: number, ports: readonly PortRang
   }
 }
 
-/** Writes the fields after `match`, which OrderedRule and OrderedRuleManifest have in common. */
-export function writeOrdering(
-  to: WireWriter,
-  rule: Omit<OrderedRule, "$typeName" | "match">,
-): void {
+/** The fields after `match`, which OrderedRule and OrderedRuleManifest have in common. */
+export type Ordering = Omit<DecisionRule, "id" | "protocol" | "ports"> & IcmpTypes;
+
+/** Writes an ordered rule's fields after `match`. Its lists must be in canonical order. */
+export function writeOrdering(to: WireWriter, rule: Ordering): void {
   to.int32(ORDERED.direction, rule.direction);
   to.int32(ORDERED.action, rule.action);
   to.int32(ORDERED.tier, rule.tier);

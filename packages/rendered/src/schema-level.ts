@@ -1,11 +1,23 @@
 import type { PolicyInput } from "./canonical.ts";
+import type { DecisionRule } from "./decide/decide.ts";
 
 /** The highest schema level that this library reads. */
-export const SCHEMA_LEVEL = 2;
+export const SCHEMA_LEVEL = 3;
 
-/** Returns the schema level that a reader of this policy needs: 2 with ordered rules, else 1. */
+/**
+ * Returns the schema level that a reader of this policy needs: 3 with interfaces or domains, 2 with
+ * other ordered rules, else 1.
+ */
 export function schemaLevelOf(policy: PolicyInput | undefined): number {
-  return hasOrderedRules(policy) ? 2 : 1;
+  return schemaLevelOfRules(policy?.orderedRules ?? []);
+}
+
+/** Like `schemaLevelOf`, for the ordered rules of a policy, a manifest or a compiled ruleset. */
+export function schemaLevelOfRules(
+  orderedRules: readonly Pick<DecisionRule, "interfaces" | "domains">[],
+): number {
+  if (orderedRules.length === 0) return 1;
+  return orderedRules.some((rule) => rule.interfaces?.length || rule.domains?.length) ? 3 : 2;
 }
 
 /** False if the policy only allows inbound TCP, UDP and ICMP, so that its rules have no order. */

@@ -1,7 +1,7 @@
 import type { PortSpan } from "@ringwall/policy";
-import type { WireWriter } from "@ringwall/rendered";
+import { type WireWriter, writeOrdering } from "@ringwall/rendered";
 import type { Decision } from "../routes/decisions.ts";
-import { type CompiledRule, type Ordering, renderedRuleId } from "../rules/ruleset.ts";
+import { type CompiledRule, renderedRuleId } from "../rules/ruleset.ts";
 import type { FlushPhase } from "../store/string-sets.ts";
 import { MODES } from "./modes.ts";
 import type { PolicyClass } from "./policy-class.ts";
@@ -9,15 +9,7 @@ import type { BodySets } from "./sizes.ts";
 
 /** Protobuf tags (field number and wire type) from content.proto. */
 const BODY = { mode: 0x08, rule: 0x12, route: 0x1a, orderedRule: 0x22 };
-const ORDERED = {
-  match: 0x0a,
-  direction: 0x10,
-  action: 0x18,
-  tier: 0x20,
-  order: 0x28,
-  icmpTypes: 0x32,
-  icmpv6Types: 0x3a,
-};
+const ORDERED = { match: 0x0a };
 const RULE = { id: 0x0a, protocol: 0x10, port: 0x1a, peers: 0x22 };
 const ROUTE = { outbound: 0x0a, route: 0x12, addressV4: 0x1a, addressV6: 0x22, split: 0x2a };
 const SPLIT = { key: 0x0a, weight: 0x10, endpoints: 0x1a };
@@ -70,7 +62,7 @@ function writeRule(rule: CompiledRule, peers: string, writer: WireWriter): void 
   } else {
     const begun = writer.begin(BODY.orderedRule);
     writeMatch(ORDERED.match, rule, peers, writer);
-    writeOrdering(rule.ordering, writer);
+    writeOrdering(writer, rule.ordering);
     writer.end(begun);
   }
   rule.writtenWith = peers;
@@ -84,27 +76,6 @@ function writeMatch(tag: number, rule: CompiledRule, peers: string, writer: Wire
   writer.uint32(RULE.protocol, rule.protocol);
   writePorts(RULE.port, rule.ports, writer);
   writer.hex(RULE.peers, peers);
-  writer.end(begun);
-}
-
-function writeOrdering(ordering: Ordering, writer: WireWriter): void {
-  writer.uint32(ORDERED.direction, ordering.direction);
-  writer.uint32(ORDERED.action, ordering.action);
-  writer.uint32(ORDERED.tier, ordering.tier);
-  if (ordering.order !== 0) writer.uint32(ORDERED.order, ordering.order);
-  writeTypes(ORDERED.icmpTypes, ordering.icmpTypes, writer);
-  writeTypes(ORDERED.icmpv6Types, ordering.icmpv6Types, writer);
-}
-
-/** Writes ICMP types as a packed field, or nothing if there are none. */
-function writeTypes(tag: number, types: readonly number[], writer: WireWriter): void {
-  if (types.length === 0) return;
-  const begun = writer.begin(tag);
-  for (const type of types) {
-    // As a varint, a type of 128 to 255 is its own byte followed by 1.
-    writer.byte(type);
-    if (type >= 0x80) writer.byte(1);
-  }
   writer.end(begun);
 }
 

@@ -1,12 +1,14 @@
 import { compareBytes } from "@ringwall/byte-order";
 import type { PortSpan } from "@ringwall/policy";
 import { LIMITS } from "@ringwall/policy";
-import { varintBytes } from "@ringwall/rendered";
+import { type Ordering, varintBytes, WireWriter, writeOrdering } from "@ringwall/rendered";
 import type { Decision } from "../routes/decisions.ts";
-import { type CompiledRule, type Ordering, renderedRuleId } from "../rules/ruleset.ts";
+import { type CompiledRule, renderedRuleId } from "../rules/ruleset.ts";
 import type { StringSets } from "../store/string-sets.ts";
 import type { PolicyClass } from "./policy-class.ts";
 import { type Refusal, refuseIfAbove } from "./refusal.ts";
+
+const scratch = new WireWriter();
 
 /** The peer and endpoint sets that manifests refer to. */
 export interface BodySets {
@@ -15,7 +17,7 @@ export interface BodySets {
 }
 
 /**
- * Returns the first rule-count or peer-count limit that a body exceeds. If several rules have too
+ * Returns the first limit on rules, peers or domains that a body exceeds. If several rules have too
  * many peers, reports the one whose ruleset name sorts first.
  */
 export function countRefusal({ list }: PolicyClass, { peers }: BodySets): Refusal | undefined {
@@ -23,14 +25,19 @@ export function countRefusal({ list }: PolicyClass, { peers }: BodySets): Refusa
   if (count > LIMITS.rulesPerPolicy) return refuseIfAbove("rulesPerPolicy", count);
   let total = 0;
   let largest = 0;
-  for (const { source } of list.rules) {
+  let domains = 0;
+  for (const { source, ordering } of list.rules) {
+    domains += ordering?.domains?.length ?? 0;
     const size = peers.size(source);
     total += size;
     largest = Math.max(largest, size);
   }
   if (largest > LIMITS.peersPerRule)
     return refuseIfAbove("peersPerRule", firstTooLarge(list, peers));
-  return refuseIfAbove("peersPerPolicy", total);
+  if (domains > LIMITS.domainsPerPolicy) {
+    domains = new Set(list.rules.flatMap(({ ordering }) => ordering?.domains ?? [])).size;
+  }
+  return refuseIfAbove("peersPerPolicy", total) ?? refuseIfAbove("domainsPerPolicy", domains);
 }
 
 /** Returns the size of the first oversized peer set in the ruleset whose name sorts first. */
@@ -84,29 +91,15 @@ function ruleBytes(rule: CompiledRule, { peers }: BodySets): number {
 }
 
 /** Bytes of an ordered rule's fields other than its match. */
-function orderingBytes({
-  direction,
-  action,
-  tier,
-  order,
-  icmpTypes,
-  icmpv6Types,
-}: Ordering): number {
-  const numbers = [direction, action, tier, order].reduce(
-    (sum, each) => sum + numberFieldBytes(each),
-    0,
-  );
-  return numbers + packedFieldBytes(icmpTypes) + packedFieldBytes(icmpv6Types);
+function orderingBytes(ordering: Ordering): number {
+  scratch.reset();
+  writeOrdering(scratch, ordering);
+  return scratch.length;
 }
 
 /** Encoded size of an integer or enum field, which is omitted if it is 0. */
 function numberFieldBytes(value: number): number {
   return value === 0 ? 0 : 1 + varintBytes(value);
-}
-
-/** Encoded size of a packed list of integers, which is omitted if it is empty. */
-function packedFieldBytes(values: readonly number[]): number {
-  return values.length === 0 ? 0 : framed(values.reduce((sum, each) => sum + varintBytes(each), 0));
 }
 
 /** Bytes of a route as part of a policy, without tag and length. */

@@ -7,7 +7,7 @@ import type {
   RulesetSpec,
 } from "@ringwall/policy";
 import { CLOSED_IN, compileRuleset } from "@ringwall/policy";
-import { quarantineRole, ruleId, withQuarantineRole } from "@ringwall/rendered";
+import { type Ordering, quarantineRole, ruleId, withQuarantineRole } from "@ringwall/rendered";
 import {
   type IcmpTypes,
   icmpTypesOfPorts,
@@ -17,10 +17,8 @@ import {
 } from "@ringwall/wire";
 import type { PeerSources } from "../peers/peer-sources.ts";
 
+const NO_NAMES: readonly string[] = [];
 const NO_TYPES: IcmpTypes = { icmpTypes: [], icmpv6Types: [] };
-
-/** The fields that an ordered rule has in addition to its match. */
-export type Ordering = Pick<PolicyRule, "direction" | "action" | "tier" | "order"> & IcmpTypes;
 
 /** A rule compiled for one protocol. Its peers are resolved separately, through `source`. */
 export interface CompiledRule {
@@ -86,14 +84,25 @@ export function compileRules(spec: RulesetSpec, deps: CompileDeps): CompiledRule
 }
 
 function compileRule(rule: PolicyRule, sources: PeerSources): CompiledRule {
-  const { authoredId, protocol, direction, action, tier, order } = rule;
+  const {
+    authoredId,
+    protocol,
+    direction,
+    action,
+    tier,
+    order,
+    interfaces = NO_NAMES,
+    domains = NO_NAMES,
+  } = rule;
   const hasTypes = protocol === Protocol.ICMP && rule.ports.length > 0;
   const types = hasTypes ? icmpTypesOfPorts(rule.ports) : NO_TYPES;
   return {
     authored: withQuarantineRole(authoredId, quarantineRole(rule)),
     protocol,
     ports: hasTypes ? [] : rule.ports,
-    ordering: rule.isOrdered ? { direction, action, tier, order, ...types } : undefined,
+    ordering: rule.isOrdered
+      ? { direction, action, tier, order, interfaces, domains, ...types }
+      : undefined,
     // Expiry or revocation must not lift a denial.
     source: sources.hold(rule.peers, action !== RuleAction.ALLOW),
     writtenWith: "",

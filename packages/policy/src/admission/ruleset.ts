@@ -4,8 +4,10 @@ import { LIMITS } from "../limits.ts";
 import type { PeerSpec, RuleSpec, RulesetSpec } from "../model.ts";
 import { authoredRuleId } from "../rule-id.ts";
 import { type AddFinding, joinPath } from "./add-finding.ts";
+import { checkDomains, resemblesDomain } from "./domains.ts";
 import { checkEntries } from "./entries.ts";
 import { checkName, checkSelector } from "./grammar.ts";
+import { checkInterfaces } from "./interfaces.ts";
 
 /** Lookups for the services and address groups that rules may refer to. */
 export interface KnownNames {
@@ -41,6 +43,8 @@ export function checkRuleset(
       note(`${path}.action`, "action", message);
     }
     checkRule(rule, path, known, note);
+    checkDomains(authored, path, note);
+    checkInterfaces(authored, `${path}.interfaces`, note);
     checkRuleId(ruleset.name, authored, prefix, seenIds, note);
   }
 }
@@ -116,10 +120,10 @@ function checkDirection(
 }
 
 function checkPeer(peer: PeerSpec, path: string, known: KnownNames, note: AddFinding): void {
-  const { workloads, addressGroup, cidr } = peer;
-  const named = [workloads, addressGroup, cidr].filter((member) => member !== undefined).length;
+  const { workloads, addressGroup, cidr, domain } = peer;
+  const named = [workloads, addressGroup, cidr, domain].filter((each) => each !== undefined).length;
   if (named !== 1) {
-    const message = `a peer must set exactly one of workloads, addressGroup and cidr, but sets ${named}`;
+    const message = `a peer must set exactly one of workloads, addressGroup, cidr and domain, but sets ${named}`;
     note(path, "peer-shape", message);
     return;
   }
@@ -134,8 +138,15 @@ function checkPeer(peer: PeerSpec, path: string, known: KnownNames, note: AddFin
 }
 
 /** An address group can change, so its exceptions need not lie inside it. */
-function checkExcept({ workloads, cidr, except }: PeerSpec, path: string, note: AddFinding): void {
+function checkExcept(peer: PeerSpec, path: string, note: AddFinding): void {
+  const { workloads, cidr, domain, except } = peer;
   if (except === undefined) return;
+  if (domain !== undefined) {
+    const message =
+      "except goes with cidr or addressGroup; list narrower domains, or deny the addresses in the admin tier";
+    note(path, "except", message);
+    return;
+  }
   if (workloads !== undefined) {
     const message =
       "except goes with cidr or addressGroup; exclude workloads with a term such as env!=lab";
@@ -157,7 +168,10 @@ function checkExcept({ workloads, cidr, except }: PeerSpec, path: string, note: 
 /** Checks a prefix such as `10.0.0.0/8`. */
 export function checkCidr(text: string, path: string, note: AddFinding): void {
   if (!isCidr(text)) {
-    note(path, "cidr", `"${text}" is not a CIDR prefix such as 10.0.0.0/8 or 10.0.0.1/32`);
+    const hint = resemblesDomain(text)
+      ? `; an outbound rule can have the peer { domain: "${text}" }`
+      : "";
+    note(path, "cidr", `"${text}" is not a CIDR prefix such as 10.0.0.0/8 or 10.0.0.1/32${hint}`);
     return;
   }
   const { host, network } = readCidr(text);

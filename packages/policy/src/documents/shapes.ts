@@ -1,5 +1,6 @@
 import { LabelsError, parseWildcardSelector } from "@ringwall/labels";
 import { ALERT_FORMATS, type AlertFormat, isWorkloadId } from "@ringwall/wire";
+import { NO_INTERFACES } from "../admission/interfaces.ts";
 import { isAddress, isCidr } from "../cidr.ts";
 import type { FindingRule } from "../finding.ts";
 import type {
@@ -121,13 +122,24 @@ function prefix(cursor: Cursor): string | undefined {
   return given === undefined ? undefined : completePrefix(given);
 }
 
+function domain(cursor: Cursor): string | undefined {
+  if (cursor.isList)
+    return cursor.report("type", "expected one name; write one peer for each domain");
+  return cursor.paddedWord("domain")?.trim();
+}
+
+function interfaces(cursor: Cursor): string[] | undefined {
+  if (cursor.isEmpty) return cursor.report("interface", NO_INTERFACES);
+  return listOrText(paddedWord("interface"), (name) => name.trim())(cursor);
+}
+
 const entries = list(entry);
 const prefixes = listOrText(paddedWord("cidr"), completePrefix);
 const peer = map<PeerSpec>({
   workloads: selector,
   addressGroup: word("address-group-unknown"),
   cidr: prefix,
-  domain: text,
+  domain,
   except: prefixes,
 });
 
@@ -139,7 +151,7 @@ const rule = map<RuleSpec>({
   direction: paddedWord("direction"),
   action,
   peers: requiredKey(list(peer)),
-  interfaces: listOrText(text),
+  interfaces,
   services: listOrText(word("service-unknown")),
   entries,
 });

@@ -35,5 +35,9 @@ export function matchesDomain(pattern: string, name: string): boolean {
 
 /** Returns all patterns that match a normalized name, the most specific first. */
 export function patternsOfDomain(name: string): string[] {
-  return [name, ...[...name.matchAll(/\./g)].map(({ index }) => `*${name.slice(index)}`)];
+  const patterns = [name];
+  for (let dot = name.indexOf("."); dot >= 0; dot = name.indexOf(".", dot + 1)) {
+    patterns.push(`*${name.slice(dot)}`);
+  }
+  return patterns;
 }

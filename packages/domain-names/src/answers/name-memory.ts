@@ -22,6 +22,8 @@ export class NameMemory {
   readonly #graceMs: number;
   readonly #addresses = new RecordCache(MAX_RECORDS);
   readonly #aliases = new RecordCache(MAX_ALIASES);
+  /** The aliases in the chains of allowed names, apart so that other names cannot crowd them out. */
+  readonly #ruleAliases = new RecordCache(MAX_ALIASES);
   readonly #sets = new PatternSets();
 
   constructor(graceMs: number) {
@@ -29,7 +31,8 @@ export class NameMemory {
   }
 
   get counts(): { readonly records: number; readonly evictions: number } {
-    const evictions = this.#addresses.evictions + this.#aliases.evictions + this.#sets.evictions;
+    const parts = [this.#addresses, this.#aliases, this.#ruleAliases, this.#sets];
+    const evictions = parts.reduce((sum, part) => sum + part.evictions, 0);
     return { records: this.#addresses.size, evictions };
   }
 
@@ -44,10 +47,13 @@ export class NameMemory {
             value: address,
             expiresAt: now + ttlMs + this.#graceMs,
           }));
-    const earlier = this.#earlierAliases(chain, now).filter(
-      ({ name }, index) =>
-        this.#rulePatterns(name).length > 0 || (target === undefined && index < MAX_NAMES_PER_FLOW),
-    );
+    // Many aliases under one wildcard can share a target. One of them is enough to open it.
+    const covered = new Set(chain.flatMap(({ name }) => this.#rulePatterns(name)));
+    const earlier = this.#earlierAliases(chain, now).filter(({ name }, index) => {
+      const { size } = covered;
+      for (const pattern of this.#rulePatterns(name)) covered.add(pattern);
+      return covered.size > size || (target === undefined && index < MAX_NAMES_PER_FLOW);
+    });
     return [...earlier, ...chain]
       .filter(({ name }) => isDomainName(name))
       .flatMap(({ name, wasAsked, expiresAt: linkedUntil }) => {
@@ -90,6 +96,7 @@ export class NameMemory {
   expire(now: number): SetChange[] {
     this.#addresses.expire(now);
     this.#aliases.expire(now);
+    this.#ruleAliases.expire(now);
     return this.#sets.expire(now);
   }
 
@@ -145,6 +152,9 @@ export class NameMemory {
 
   /** Stores the answer's aliases. Returns the names of its chain, from the end to the question. */
   #learnChain({ name: asked, aliases }: Answer, now: number): LinkedName[] {
+    const isAllowed =
+      this.#rulePatterns(asked).length > 0 || this.#ruleAliases.withValue(asked, 1).length > 0;
+    const cache = isAllowed ? this.#ruleAliases : this.#aliases;
     let linkedUntil = Number.POSITIVE_INFINITY;
     const chain: LinkedName[] = [];
     for (let step = aliases.length; step >= 0; step--) {
@@ -153,7 +163,7 @@ export class NameMemory {
       const alias = aliases[step];
       if (alias !== undefined) {
         const expiresAt = now + alias.ttlMs + this.#graceMs;
-        this.#aliases.add({ name, value: alias.target, expiresAt, wasAsked });
+        cache.add({ name, value: alias.target, expiresAt, wasAsked });
         linkedUntil = Math.min(linkedUntil, expiresAt);
       }
       chain.push({ name, wasAsked, expiresAt: linkedUntil });
@@ -161,12 +171,16 @@ export class NameMemory {
     return chain;
   }
 
-  /** A cache that still has an alias asks only for its target. */
+  /** A cache that still has an alias asks only for its target. The longest-lived come first. */
   #earlierAliases(chain: readonly LinkedName[], now: number): LinkedName[] {
     const found = new Map(chain.map((link, steps) => [link.name, { ...link, steps }]));
     for (const link of found.values()) {
       if (link.steps >= MAX_CNAME_STEPS) continue;
-      for (const { name, wasAsked, expiresAt } of this.#aliases.withValue(link.name).reverse()) {
+      const aliases = [
+        ...this.#ruleAliases.withValue(link.name, MAX_EARLIER_ALIASES),
+        ...this.#aliases.withValue(link.name, MAX_NAMES_PER_FLOW),
+      ];
+      for (const { name, wasAsked, expiresAt } of aliases) {
         if (found.size >= chain.length + MAX_EARLIER_ALIASES) break;
         if (expiresAt < now || found.has(name)) continue;
         found.set(name, {
@@ -177,7 +191,7 @@ export class NameMemory {
         });
       }
     }
-    return [...found.values()].slice(chain.length);
+    return [...found.values()].slice(chain.length).sort((a, b) => b.expiresAt - a.expiresAt);
   }
 
   /** A cache that still has a target's addresses needs only the alias. */

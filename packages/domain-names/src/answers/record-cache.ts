@@ -51,8 +51,8 @@ export class RecordCache {
     return this.#byName.get(name);
   }
 
-  withValue(value: string): NameRecord[] {
-    return this.#byValue.get(value);
+  withValue(value: string, limit?: number): NameRecord[] {
+    return this.#byValue.get(value, limit);
   }
 
   expire(now: number): void {
@@ -74,10 +74,14 @@ function keyOf({ name, value }: NameRecord): string {
 class Index {
   readonly #entries = new Map<string, NameRecord | Set<NameRecord>>();
 
-  get(key: string): NameRecord[] {
+  get(key: string, limit = Number.POSITIVE_INFINITY): NameRecord[] {
     const entry = this.#entries.get(key);
     if (entry === undefined) return [];
-    return entry instanceof Set ? [...entry] : [entry];
+    const records: NameRecord[] = [];
+    for (const record of entry instanceof Set ? entry : [entry]) {
+      if (records.push(record) === limit) break;
+    }
+    return records;
   }
 
   add(key: string, record: NameRecord): void {

@@ -16,6 +16,7 @@ export { runProgram } from "./driver/run-program.ts";
 export * from "./driver/table-driver.ts";
 export { AgentError, type AgentErrorCode } from "./errors.ts";
 export { canReadNetlink } from "./netlink/dump.ts";
+export * from "./planner/plan-reload.ts";
 export * from "./planner/plan-update.ts";
 export {
   type AlwaysAccept,

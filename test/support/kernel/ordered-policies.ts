@@ -29,6 +29,7 @@ export type OrderedText = readonly [
   action: keyof typeof ACTIONS,
   traffic: string,
   peers: readonly string[],
+  more?: { readonly interfaces?: string[]; readonly domains?: string[] },
 ];
 
 /** Adds ordered rules to a policy. Each has its position as its order and the id `oPOSITION`. */
@@ -36,7 +37,7 @@ export function withOrdered(
   policy: WorkloadPolicy,
   rules: readonly OrderedText[],
 ): Canonical<WorkloadPolicy> {
-  const orderedRules = rules.map(([direction, tier, action, traffic, peers], position) => {
+  const orderedRules = rules.map(([direction, tier, action, traffic, peers, more], position) => {
     const parsed = parseProtocolPorts(traffic);
     if (typeof parsed === "string") throw new Error(parsed);
     const { protocol } = parsed;
@@ -50,6 +51,7 @@ export function withOrdered(
       order: position + 1,
       icmpTypes: [...icmpTypes],
       icmpv6Types: [...icmpv6Types],
+      ...more,
     });
   });
   return canonical({ ...policy, orderedRules });

@@ -1,4 +1,5 @@
 /** Every kind of table that the agent loads. */
+import { nameSetName } from "@ringwall/domain-names";
 import { parseAlwaysAccept, type Table } from "@ringwall/nftables";
 import { compilePortTable } from "../../../packages/agent/src/guests/ports/port-table.ts";
 import {
@@ -37,6 +38,13 @@ const ordered = (peers: string[]) =>
     ["in", "admin", "deny", "udp/53", peers],
     ["out", "ordinary", "deny", "tcp/25", peers],
   ]);
+
+const named = (peers: string[]) =>
+  withOrdered(allowing(peers), [
+    ["in", "ordinary", "allow", "tcp/9100", ["10.8.0.0/16"], { interfaces: ["tailscale*", "wg0"] }],
+    ["out", "ordinary", "allow", "tcp/443", [], { domains: ["*.example.net", "example.com"] }],
+  ]);
+const LEARNED = [nameSetName("example.com", "ip"), "192.0.2.1"] as const;
 
 const ROUTE: RouteText = {
   outbound: "shop/database",
@@ -91,6 +99,16 @@ export const LAYOUTS: readonly Layout[] = [
   {
     name: "guests",
     build: (peers) => guestTable({ routed1: ordered(peers), routed2: "closed" }, ON_IPVS_NODE),
+  },
+  {
+    name: "a host with interfaces and domains",
+    build: (peers) => compileRuleset(named(peers), { hasGuests: true }),
+    dynamic: LEARNED,
+  },
+  {
+    name: "guests with domains",
+    build: (peers) => guestTable({ routed1: named(peers) }, ON_IPVS_NODE),
+    dynamic: LEARNED,
   },
   {
     name: "a quarantined host",

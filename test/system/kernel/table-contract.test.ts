@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inNetns, Netlab } from "@ringwall/devenv";
-import { planUpdate, regularChain, type Table, TableDriver } from "@ringwall/nftables";
+import { planReload, planUpdate, regularChain, type Table, TableDriver } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { runIn } from "../../support/kernel/packet-probes.ts";
@@ -68,6 +68,17 @@ kernelSuite("the table contract", () => {
       const result = await driver.install(changed, planUpdate(table, changed));
       expect(result).toMatchObject({ ok: true, scope: "rules" });
       expect(await driver.repair(changed)).toEqual(NO_DRIFT);
+      if (dynamic) expect(await driver.lister.listElements(dynamic[0])).toHaveLength(1);
+    });
+
+    it("reloads without deleting the table, and keeps the chosen sets", async () => {
+      if (dynamic) await nft(`add element ${name} ${dynamic[0]} { ${dynamic[1]} }`);
+      await nft(`add chain ${name} foreign; add rule ${name} ${base?.name} jump foreign`);
+      const live = await driver.lister.listTerse();
+      const reload = live && planReload(next, live, new Set(dynamic?.slice(0, 1)));
+      expect(reload?.transactions).toEqual([expect.not.stringContaining("delete table")]);
+      expect(await driver.load(next, reload)).toMatchObject({ ok: true, errorText: "" });
+      expect(await driver.repair(next)).toEqual(NO_DRIFT);
       if (dynamic) expect(await driver.lister.listElements(dynamic[0])).toHaveLength(1);
     });
 

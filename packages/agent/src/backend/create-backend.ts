@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import type { NameLearner } from "@ringwall/domain-names";
 import type { AgentTraffic, AlwaysAccept } from "@ringwall/nftables";
 import { AgentError } from "@ringwall/nftables";
 import type { EnforcementBackend } from "./backend.ts";
@@ -28,6 +29,8 @@ export interface BackendDeps {
   readonly logPerSecond: number;
   /** Whether the nftables backend cuts off established flows that a new policy does not allow. */
   readonly cutEstablished: boolean;
+  /** Learns the addresses of domains. Without it, they keep the addresses that the kernel has. */
+  readonly names?: NameLearner | undefined;
   /** Reports a problem that does not stop an install. */
   readonly warn?: (message: string) => void;
 }
@@ -48,6 +51,7 @@ export function createBackend(name: string, deps: BackendDeps): EnforcementBacke
         directory: stateDir,
         compile,
         nft: [deps.nft],
+        names: deps.names,
         cutEstablished: deps.cutEstablished,
         ...(deps.warn && { warn: deps.warn }),
       });

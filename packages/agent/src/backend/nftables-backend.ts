@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import type { NameLearner } from "@ringwall/domain-names";
 import {
   AgentError,
   type AgentTraffic,
@@ -6,10 +7,10 @@ import {
   type Chain,
   fullScript,
   type NftResponse,
+  overwriteScript,
   planFullLoad,
   planUpdate,
   RefusalClassifier,
-  TableDriver,
   type TableUpdate,
   tableScript,
   toScript,
@@ -39,6 +40,7 @@ import type {
 import { DerivedFile } from "./derived-file.ts";
 import { FlowCutter } from "./flow-cutter.ts";
 import { interfaceAddresses } from "./interface-addresses.ts";
+import { PolicyDriver } from "./policy-driver.ts";
 import { packetsByComment, readCounters, readMode } from "./read-table.ts";
 
 export interface NftablesBackendOptions {
@@ -55,6 +57,8 @@ export interface NftablesBackendOptions {
   readonly localAddresses?: () => readonly string[];
   /** Returns the listening TCP ports. Default: those of this network namespace. */
   readonly listening?: () => Promise<ReadonlySet<number>>;
+  /** Learns the addresses of domains. Without it, they keep the addresses that the kernel has. */
+  readonly names?: NameLearner | undefined;
   /** Reports a problem that does not stop an install. */
   readonly warn?: (message: string) => void;
 }
@@ -84,7 +88,7 @@ export const BOOT_FILE = "boot.nft";
  */
 export class NftablesBackend implements EnforcementBackend {
   readonly name = "nftables";
-  readonly #driver: TableDriver<Ruleset>;
+  readonly #driver: PolicyDriver<Ruleset>;
   readonly #classifier: RefusalClassifier;
   readonly #bridges: BridgeQuarantine;
   readonly #host: ReleaseDeps;
@@ -105,7 +109,7 @@ export class NftablesBackend implements EnforcementBackend {
     this.#bridges = new BridgeQuarantine(nft);
     this.#compile = options.compile;
     const refill = () => this.#cutter?.script ?? "";
-    this.#driver = new TableDriver({ table: TABLE, nft, directory, refill });
+    this.#driver = new PolicyDriver({ table: TABLE, nft, directory, refill }, options.names);
     this.#classifier = new RefusalClassifier(() =>
       this.#driver.check(compileRuleset(NO_RULES, options.compile)),
     );
@@ -175,7 +179,11 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   async persist(policy: Canonical<WorkloadPolicy>): Promise<void> {
-    await this.#boot.write(fullScript(this.#rulesetOf(policy)) + this.#bridges.bootScript);
+    const ruleset = this.#rulesetOf(policy);
+    // Running the script again must not empty the name sets.
+    const script =
+      ruleset.names.patterns.length > 0 ? overwriteScript(ruleset) : fullScript(ruleset);
+    await this.#boot.write(script + this.#bridges.bootScript);
     await this.#names.write(namesFile(policy.outboundRoutes));
   }
 

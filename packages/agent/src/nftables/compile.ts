@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { type Chain, type DynamicSet, fullScript } from "@ringwall/nftables";
+import { type Chain, type DynamicSet, fullScript, inexpressible } from "@ringwall/nftables";
 import { bodyDigest, type Canonical, canonical } from "@ringwall/rendered";
 import {
   EnforcementMode,
@@ -14,6 +14,7 @@ import { hostQuarantineChains } from "../quarantine/host-chains.ts";
 import type { CompileOptions } from "./compile-options.ts";
 import { DNS_CLIENT_SETS } from "./dns-clients.ts";
 import { INBOUND_FLOW_SETS, inputChains } from "./input-chains.ts";
+import { describeExcess, MAX_PATTERNS, NO_DEMAND, nameParts, patternsOf } from "./name-demand.ts";
 import { OUTBOUND_FLOW_SETS, outputChains } from "./output-chains.ts";
 import { policyRules } from "./policy-rules.ts";
 import { compileRoutes } from "./routes.ts";
@@ -45,6 +46,9 @@ export function compileRuleset(
   former?: PreviousCompilation,
 ): Ruleset {
   const rules = policyRules(policy);
+  const patterns = patternsOf(rules);
+  if (patterns.length > MAX_PATTERNS) throw inexpressible(describeExcess(patterns.length));
+  const named = nameParts(patterns, former?.named);
   const layout = {
     hasOutbound: rules.some((rule) => rule.direction === RuleDirection.OUTBOUND),
     hasDenyOrPass: rules.some((rule) => rule.action !== RuleAction.ALLOW),
@@ -62,12 +66,15 @@ export function compileRuleset(
       ...compiled.addressSets,
       ...routes.addressSets,
     ],
-    dynamicSets: dynamicSets(layout, options),
+    names: patterns.length === 0 ? NO_DEMAND : { ...NO_DEMAND, patterns },
+    named,
+    dynamicSets: [...dynamicSets(layout, options), ...named.sets],
     chains: [
       ...compiled.chains,
       ...fixedChains(policy.mode, layout, options),
       ...routes.chains,
       ...hostQuarantineChains(denials, options),
+      ...named.chains,
     ],
     hasDenyOrPass: layout.hasDenyOrPass,
     rules: compiled.rules,

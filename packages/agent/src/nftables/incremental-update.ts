@@ -26,9 +26,9 @@ export function planIncrementalUpdate(
   options: CompileOptions,
   from: Ruleset,
 ): IncrementalUpdate | undefined {
-  const { rules, ruleChains, addressSets } = from;
+  const { rules, ruleChains, addressSets, named } = from;
   const keep = new Set(addressSets.map(({ name }) => name));
-  const alike = compileRuleset(policy, options, { rules, ruleChains, keep });
+  const alike = compileRuleset(policy, options, { rules, ruleChains, keep, named });
   if (isSameStructure(from, alike)) {
     const update = planUpdate(from, alike);
     if (update !== undefined && !isMostOf(update, alike)) return { ...update, ruleset: alike };
@@ -37,7 +37,7 @@ export function planIncrementalUpdate(
   }
   // When rules change, a set whose elements also change gets a new name. A packet still traversing
   // the old chains then finds its address in the old set.
-  const ruleset = compileRuleset(policy, options, { rules });
+  const ruleset = compileRuleset(policy, options, { rules, named });
   const update = planUpdate(from, ruleset);
   if (update === undefined || (!ruleset.hasDenyOrPass && isMostOf(update, ruleset)))
     return undefined;

@@ -1,7 +1,8 @@
-import { isInterfacePattern } from "@ringwall/addresses";
+import { nameSetName } from "@ringwall/domain-names";
 import {
   comparedPortMatches,
   dialledProtocolMatches,
+  FAMILIES,
   type Family,
   inexpressible,
   joinRule,
@@ -15,7 +16,6 @@ import {
   Protocol,
   portProtocolName,
   RuleAction,
-  RuleDirection,
   type WorkloadPolicy,
 } from "@ringwall/wire";
 
@@ -23,6 +23,9 @@ import {
 export interface PolicyRule extends Pick<BodyRule, "direction" | "action" | "tier" | "order"> {
   readonly id: string;
   readonly peers: readonly string[];
+  readonly domains: readonly string[];
+  /** The sets with the addresses of `domains`, which all rules of a table share. */
+  readonly nameSets: readonly { readonly name: string; readonly family: Family }[];
   readonly comment: string;
   /** Equal for rules that differ only in their peers. */
   readonly shape: string;
@@ -49,7 +52,7 @@ const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
     throw inexpressible(`protocol ${protocol} of rule "${id}" is not known`);
   }
   const traffic = { protocol, ports };
-  const interfaces = checkInterfaces(rule);
+  const { interfaces, domains = [] } = rule;
   // Unlike `iif`, a name needs no interface at load time. A list with a prefix would be an interval set.
   const through = (field: "iifname" | "oifname", all: readonly string[]) =>
     interfaces?.flatMap((name) => all.map((match) => joinRule(`${field} "${name}"`, match))) ?? all;
@@ -78,7 +81,11 @@ const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
     tier,
     order,
     peers,
-    shape: JSON.stringify([id, direction, action, tier, traffic, interfaces]),
+    domains,
+    nameSets: domains.flatMap((pattern) =>
+      FAMILIES.map((family) => ({ name: nameSetName(pattern, family), family })),
+    ),
+    shape: JSON.stringify([id, direction, action, tier, traffic, interfaces, domains]),
     comment: toNftComment(id),
     matches: arriving(matches),
     published: arriving(published),
@@ -87,12 +94,3 @@ const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
     hasInterfaces: interfaces !== undefined,
   };
 });
-
-function checkInterfaces({ id, direction, action, interfaces }: BodyRule): BodyRule["interfaces"] {
-  if (interfaces === undefined) return undefined;
-  if (direction !== RuleDirection.INBOUND || action !== RuleAction.ALLOW)
-    throw inexpressible(`rule "${id}" has interfaces, but is not an inbound allow rule`);
-  const invalid = interfaces.find((name) => !isInterfacePattern(name));
-  if (invalid === undefined) return interfaces;
-  throw inexpressible(`${JSON.stringify(invalid)} in rule "${id}" is not an interface name`);
-}

@@ -8,6 +8,7 @@ import {
 import { tierName } from "@ringwall/rendered";
 import { RuleAction, RuleDirection, type RuleTier } from "@ringwall/wire";
 import { LOAD_GUARD_SETS, loadGuardRules } from "./load-guard.ts";
+import type { NameParts } from "./name-demand.ts";
 import type { PolicyRule } from "./policy-rules.ts";
 import { REVERSED_INBOUND, REVERSED_OUTBOUND, reversedChains } from "./reversed-chains.ts";
 import { type CompiledRule, PATHS, type PacketPath } from "./ruleset.ts";
@@ -36,6 +37,7 @@ export interface PreviousCompilation {
   readonly rules: ReadonlyMap<string, CompiledRule>;
   /** The chains of `rules`, which are reused if only peers have changed. */
   readonly ruleChains?: readonly Chain[];
+  readonly named?: NameParts;
   /**
    * Names of sets to keep even when empty, so that peers can be removed and added without changing
    * any chain. If absent, a rule keeps its sets only when its peers are unchanged.
@@ -85,6 +87,7 @@ export function compileRuleChains(
       addressSets.push({ name, type, interval, elements, action });
       sets.push({ name, family });
     }
+    sets.push(...rule.nameSets);
   }
   if (layout.hasDenyOrPass) addressSets.push(...LOAD_GUARD_SETS);
   const compiled = [...rules.values()];

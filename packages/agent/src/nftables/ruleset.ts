@@ -1,5 +1,6 @@
-import type { Chain, Family, Table } from "@ringwall/nftables";
+import type { Chain, Family } from "@ringwall/nftables";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
+import type { PolicyTable } from "./name-demand.ts";
 import type { PolicyRule } from "./policy-rules.ts";
 
 /** The table that holds the policy. Applying a policy changes no other table. */
@@ -97,7 +98,7 @@ export interface CompiledRule {
 }
 
 /** A compiled policy. */
-export interface Ruleset extends Table {
+export interface Ruleset extends PolicyTable {
   readonly body: BodyDigest;
   /** True if the policy has a deny or pass rule, so that a peer missing from a set can gain access. */
   readonly hasDenyOrPass: boolean;

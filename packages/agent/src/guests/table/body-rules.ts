@@ -17,7 +17,7 @@ export interface GuestRule {
   readonly setKey: string;
   /** The rule's direction and id. */
   readonly identity: string;
-  /** Equal for rules that have the same identity, action, peers, protocol and ports. */
+  /** Equal for rules that have the same identity, action, peers, domains, protocol and ports. */
   readonly key: string;
 }
 
@@ -40,7 +40,7 @@ export const guestRules = memoize(({ policy }: GuestBody): ReadonlyMap<string, G
     const direction = rule.direction === RuleDirection.OUTBOUND ? "outbound" : "inbound";
     const tier = rule.action === RuleAction.PASS ? rule.tier : "";
     const [setKey, identity] = [`${rule.action} ${tier} ${digest}`, `${direction} ${rule.id}`];
-    const key = JSON.stringify([identity, setKey, rule.matches]);
+    const key = JSON.stringify([identity, setKey, rule.matches, rule.domains]);
     const created: GuestRule = { rule, direction, setKey, identity, key };
     knownRules.set(rule, created);
     return created;

@@ -3,6 +3,7 @@ import type { AddressSet, Chain, Table } from "@ringwall/nftables";
 import { AgentError, DIRECTIONS, type Direction, GUEST_TABLE } from "@ringwall/nftables";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import { LOAD_GUARD_SETS } from "../../nftables/load-guard.ts";
+import { nameParts, type PolicyTable } from "../../nftables/name-demand.ts";
 import { guestQuarantine } from "../../quarantine/guest-chains.ts";
 import type { GuestBody } from "../guest.ts";
 import { type GuestBinding, type GuestTable, holderOf } from "../guest-backend.ts";
@@ -17,12 +18,13 @@ import { type BodyChains, chainsKey, compileBody } from "./body-chains.ts";
 import { guestRules } from "./body-rules.ts";
 import { RENEWAL_SETS } from "./dhcp.ts";
 import { fixedChains, type Perimeter, waitingChain } from "./fixed-chains.ts";
+import { findExcess, guestDemand } from "./guest-names.ts";
 import { markMap } from "./marks.ts";
 import { assignSharedRules, NO_SHARED_RULES, type SharedRules } from "./shared-rules.ts";
 import { assignSets, NO_SETS, type SetMoves, type SharedSets } from "./shared-sets.ts";
 
 /** A compiled `GuestTable`. */
-export interface CompiledTable extends Table {
+export interface CompiledTable extends PolicyTable {
   readonly source: GuestTable;
   readonly options: TableOptions;
   readonly bindings: Bindings;
@@ -38,6 +40,8 @@ export interface TableOptions extends Omit<Perimeter, "isEnforcing" | "closedNet
   readonly logPerSecond?: number | undefined;
   /** The TCP ports on which this agent reaches NATS. */
   readonly natsPorts?: readonly number[] | undefined;
+  /** The domains of the host's own policy, which count towards the same limit. */
+  readonly hostPatterns?: readonly string[];
 }
 
 /** A compiled table, or the bodies that cannot be expressed, with the reason. */
@@ -66,6 +70,13 @@ export function compileTable(
   const bodies = bodiesOf(source).flatMap((body) =>
     attempt(body, () => ({ body, rules: [...guestRules(body).values()] })),
   );
+  const allBodies = bodies.map(({ body }) => body);
+  for (const [digest, reason] of findExcess(
+    allBodies,
+    options.hostPatterns,
+    before?.names.patterns,
+  ))
+    refused.set(digest, reason);
   const allRules = bodies.flatMap(({ rules }) => rules);
   const sets = assignSets(
     allRules,
@@ -100,6 +111,8 @@ export function compileTable(
       closedNetworks: closedNetworks(source),
     };
     const quarantine = guestQuarantine(source, options.natsPorts);
+    const names = guestDemand(source, allBodies);
+    const named = nameParts(names.patterns, before?.named);
     const table = {
       name: GUEST_TABLE,
       source,
@@ -113,7 +126,9 @@ export function compileTable(
         ...quarantine.addressSets,
         ...LOAD_GUARD_SETS,
       ],
-      dynamicSets: RENEWAL_SETS,
+      names,
+      named,
+      dynamicSets: [...RENEWAL_SETS, ...named.sets],
       bindingSets: (keepsBindings && before?.bindingSets) || [
         ...bindingSets(bindings),
         markMap(bindings),
@@ -124,6 +139,7 @@ export function compileTable(
         ...[...sharedRules.byKey.values()].map(({ chain }) => chain),
         ...distinctChains([...chainsOf.values()]),
         ...quarantine.chains,
+        ...named.chains,
       ],
     };
     return { ok: true, table };

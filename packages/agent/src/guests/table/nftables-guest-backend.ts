@@ -1,15 +1,17 @@
 import { join } from "node:path";
+import type { NameLearner } from "@ringwall/domain-names";
 import {
   FAMILIES,
   GUEST_TABLE,
   type NftResponse,
   NO_DRIFT,
   RefusalClassifier,
-  TableDriver,
 } from "@ringwall/nftables";
 import { type BodyDigest, GuestGapKind } from "@ringwall/wire";
 import type { DriftReport } from "../../backend/backend.ts";
 import { interfaceAddresses } from "../../backend/interface-addresses.ts";
+import { PolicyDriver, patternsInForce } from "../../backend/policy-driver.ts";
+import { TABLE } from "../../nftables/ruleset.ts";
 import { endDeniedConnections, guestReleases } from "../../quarantine/released-connections.ts";
 import type { AddressGap, AddressGaps } from "../gaps/address-gap.ts";
 import { DETACHED, findLinkGaps } from "../gaps/link-gaps.ts";
@@ -58,6 +60,8 @@ export interface NftablesGuestBackendOptions {
   readonly listInterfaces?: ListInterfaces;
   /** Returns the TCP ports on which this agent reaches NATS. */
   readonly natsPorts?: () => readonly number[];
+  /** Learns the addresses of domains. Without it, they keep the addresses that the kernel has. */
+  readonly names?: NameLearner | undefined;
   /** Reports a problem that does not stop an install. */
   readonly warn?: (message: string) => void;
 }
@@ -80,7 +84,7 @@ const NONE_REFUSED: ReadonlyMap<BodyDigest, string> = new Map();
 export class NftablesGuestBackend implements GuestBackend {
   readonly #options: NftablesGuestBackendOptions;
   readonly #read: ReadHostFile;
-  readonly #driver: TableDriver<CompiledTable>;
+  readonly #driver: PolicyDriver<CompiledTable>;
   readonly #ports: PortGuard;
   readonly #ip: readonly string[];
   readonly #masquerades: MasqueradeFinder;
@@ -96,7 +100,10 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#options = options;
     this.#read = options.readHostFile ?? readLocalFile;
     const directory = join(options.directory, "guest-table");
-    this.#driver = new TableDriver({ table: GUEST_TABLE, nft: options.nft, directory });
+    this.#driver = new PolicyDriver(
+      { table: GUEST_TABLE, nft: options.nft, directory },
+      options.names,
+    );
     const { nft = ["nft"], conntrack = ["conntrack"], warn } = options;
     const commandOf = (program: string) => [...nft.slice(0, -1), program];
     this.#ip = options.ip ?? commandOf("ip");
@@ -118,7 +125,8 @@ export class NftablesGuestBackend implements GuestBackend {
   ): Promise<ReadonlyMap<BodyDigest, string>> {
     const before = this.#table;
     const natsPorts = this.#options.natsPorts?.();
-    const plan = planTable(source, { ...options, natsPorts }, before);
+    const hostPatterns = patternsInForce(this.#options.names, TABLE);
+    const plan = planTable(source, { ...options, natsPorts, hostPatterns }, before);
     if (!plan.ok) return plan.refused;
     const { table, isCompiled } = plan;
     this.#connections ??= await this.#inheritConnections();

@@ -156,7 +156,7 @@ export function ruleMatches({ rule, direction, setKey }: GuestRule, sets: Shared
   // The interfaces are those of a host, so the rule allows a guest nothing.
   if (rule.hasInterfaces) return [];
   const field = direction === "outbound" ? "daddr" : "saddr";
-  return (sets.byKey.get(setKey)?.parts ?? []).flatMap(({ family, name }) =>
+  return [...(sets.byKey.get(setKey)?.parts ?? []), ...rule.nameSets].flatMap(({ family, name }) =>
     rule.matches[family].map((match) => joinRule(`${family} ${field} @${name}`, match)),
   );
 }

@@ -1,0 +1,141 @@
+import { isDeepStrictEqual } from "node:util";
+import { type NameDemand, type NameLearner, nameSets } from "@ringwall/domain-names";
+import {
+  type DriftReport,
+  type LiveTable,
+  type LoadResult,
+  planFullLoad,
+  planReload,
+  TableDriver,
+  type TableDriverOptions,
+  type TableUpdate,
+} from "@ringwall/nftables";
+import { memoize } from "@ringwall/wire";
+import { NO_DEMAND, type PolicyTable } from "../nftables/name-demand.ts";
+import { fillScript, type ListedSets, readNameElements } from "./name-elements.ts";
+
+/** The demands in force, by table. The tables of one host share their learner. */
+const demandsOf = memoize((_: NameLearner) => new Map<string, NameDemand>());
+
+/** Returns the patterns that are in force in one of the tables that `learner` fills. */
+export function patternsInForce(
+  learner: NameLearner | undefined,
+  table: string,
+): readonly string[] {
+  return (learner && demandsOf(learner).get(table)?.patterns) ?? NO_DEMAND.patterns;
+}
+
+/**
+ * Drives a table that can have name sets. No load loses their addresses, with or without a learner.
+ * An update that leaves the demand as it is does not involve the learner.
+ */
+export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> {
+  readonly #name: string;
+  readonly #learner: NameLearner | undefined;
+  /** The listing that the running drift check has taken. */
+  #listed: ListedSets;
+
+  constructor(options: TableDriverOptions, learner: NameLearner | undefined) {
+    super(options);
+    this.#name = options.table;
+    this.#learner = learner;
+  }
+
+  override async load(table: Model, update?: TableUpdate): Promise<LoadResult> {
+    const { names } = table;
+    const base = update === undefined || update.scope === "table" ? undefined : this.installed;
+    if (isDeepStrictEqual(base?.names, names)) return super.load(table, update);
+    const existing = new Set(base?.names.patterns);
+    const created = names.patterns.filter((pattern) => !existing.has(pattern));
+    await this.#learner?.prepare(this.#name, names);
+    let result: LoadResult | undefined;
+    try {
+      result = await (update ? this.#loadFilled(table, update, created) : this.#loadWhole(table));
+      return result;
+    } finally {
+      await (result?.ok ? this.#commit(names, created) : this.#commit(undefined, []));
+    }
+  }
+
+  override differences(
+    live: LiveTable | undefined,
+    scope?: "structure",
+  ): Promise<readonly string[]> {
+    this.#listed = live;
+    return super.differences(live, scope);
+  }
+
+  /** Also restores the addresses that another process has removed. They do not count as drift. */
+  override async repair(table: Model): Promise<DriftReport> {
+    try {
+      const report = await super.repair(table);
+      if (report.repaired === 0 && this.#listed) await this.#restore(table.names, this.#listed);
+      return report;
+    } finally {
+      this.#listed = undefined;
+    }
+  }
+
+  override async remove(): Promise<void> {
+    await super.remove();
+    await this.#commit(NO_DEMAND, []);
+  }
+
+  /** Keeps the table if it can. A damaged one is deleted, and its addresses are copied. */
+  async #loadWhole(table: Model): Promise<LoadResult> {
+    const { patterns } = table.names;
+    // Deleting this table would also drop the answers that are held for another.
+    const holdsAnswers = patterns.length > 0 || Boolean((await this.#learner?.counts())?.answers);
+    // A table that cannot be listed must still be replaced.
+    const live = holdsAnswers ? await this.lister.listTerse().catch(() => undefined) : undefined;
+    if (live === undefined) return this.#loadFilled(table, planFullLoad(table), patterns);
+    const reload = planReload(table, live, new Set(nameSets(patterns).map(({ name }) => name)));
+    const missing = patterns.filter((pattern) =>
+      nameSets([pattern]).some(({ name }) => !live.members.has(name)),
+    );
+    const result = reload && (await this.#loadFilled(table, reload, missing));
+    if (result?.ok) return result;
+    const copied = await this.lister.listSets().catch(() => undefined);
+    return this.#loadFilled(table, planFullLoad(table), patterns, copied);
+  }
+
+  /** Runs an update whose first transaction also fills the sets of `patterns`. */
+  async #loadFilled(
+    table: Model,
+    update: TableUpdate,
+    patterns: readonly string[],
+    copied?: ListedSets,
+  ): Promise<LoadResult> {
+    if (patterns.length === 0) return super.load(table, update);
+    const known = await this.#learner?.addressesOf(patterns);
+    const elements = new Map<string, readonly string[]>();
+    let { size } = update;
+    for (const pattern of patterns) {
+      const own = readNameElements(copied, pattern);
+      for (const address of known?.get(pattern) ?? []) own.set(address, address);
+      elements.set(pattern, [...own.values()]);
+      size += own.size;
+    }
+    const [first = "", ...rest] = update.transactions;
+    const transactions = [first + fillScript(this.#name, elements), ...rest];
+    return super.load(table, { ...update, transactions, size });
+  }
+
+  async #restore(names: NameDemand, live: ListedSets): Promise<void> {
+    if (names.patterns.length === 0) return;
+    const known = await this.#learner?.addressesOf(names.patterns);
+    const incomplete = names.patterns.filter((pattern) => {
+      const listed = readNameElements(live, pattern);
+      return known?.get(pattern)?.some((address) => !listed.has(address));
+    });
+    if (incomplete.length > 0) await this.#commit(names, incomplete);
+  }
+
+  /** Without `next`, the former demand stays in force. */
+  async #commit(next: NameDemand | undefined, created: readonly string[]): Promise<void> {
+    if (this.#learner === undefined) return;
+    const demands = demandsOf(this.#learner);
+    if (next !== undefined) demands.set(this.#name, next);
+    await this.#learner.commit(this.#name, demands.get(this.#name) ?? NO_DEMAND, created);
+  }
+}

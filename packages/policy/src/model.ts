@@ -209,6 +209,8 @@ export interface KubernetesPoliciesSpec {
   readonly description?: string;
   /** Selects the pods that the policies apply to. Other workloads are never affected. */
   readonly scope: SelectorSpec;
+  /** Applies the admin policies' rules with `domainNames`. Default false: they allow nothing. */
+  readonly domainNames?: boolean;
 }
 
 /** The admitted configuration that policy bodies are rendered from. */

@@ -1,6 +1,7 @@
 import { formatSelector, matches } from "@ringwall/labels";
 import { admit } from "@ringwall/policy";
 import { describe, expect, it } from "vitest";
+import { KIB, rulesetCost } from "./budget/ruleset-cost.ts";
 import { kubernetesRulesets } from "./kubernetes-rulesets.ts";
 
 const EVERYBODY = [{ cidr: "0.0.0.0/0" }, { cidr: "::/0" }];
@@ -70,7 +71,7 @@ describe("kubernetesRulesets", () => {
     expect(scope).toBe(SHOP);
   });
 
-  it.each([{ nodes: {} }, { domainNames: ["example.com"] }, {}])(
+  it.each([{ nodes: {} }, { domainNames: ["a.*.example.com"] }, { domainNames: [] }, {}])(
     "fails closed for the peer %j",
     (peer) => {
       const to = [peer, { namespaces: {} }];
@@ -83,6 +84,43 @@ describe("kubernetesRulesets", () => {
       expect(problems).toHaveLength(3);
     },
   );
+
+  it("translates domainNames only in egress rules that allow numbered ports", () => {
+    const to = [
+      { domainNames: ["API.example.com.", "*.example.net"] },
+      { networks: ["10.0.0.0/8"] },
+    ];
+    const egress = [
+      ...["Accept", "Deny", "Pass"].map((action) => ({ action, to })),
+      { action: "Accept", to, protocols: [{ destinationNamedPort: "https" }] },
+    ];
+    const ingress = [{ action: "Accept", from: to }];
+    const { first, problems, messages } = translate(clusterPolicy({ ingress, egress }));
+    const peers = [
+      { cidr: "10.0.0.0/8" },
+      { domain: "api.example.com" },
+      { domain: "*.example.net" },
+    ];
+    expect(first?.rules).toEqual([]);
+    expect(first?.outbound).toEqual([
+      { name: "egress-0", peers, entries: [{ protocol: "any" }] },
+      { name: "egress-1", ...DENY_ALL },
+      { name: "egress-2", ...DENY_ALL },
+    ]);
+    expect(problems).toHaveLength(4);
+    expect(messages).toContain("egress[3]: domainNames need port numbers");
+  });
+
+  it("splits a rule with more than 64 domainNames, and charges each to the budget", () => {
+    const withNames = (length: number) => {
+      const to = Array.from({ length }, (_, at) => ({ domainNames: [`n${at}.example.com`] }));
+      return translate(clusterPolicy({ egress: [{ action: "Accept", to }] }));
+    };
+    expect(withNames(100).first?.outbound?.map(({ peers }) => peers.length)).toEqual([64, 36]);
+    const kib = (names: number) =>
+      withNames(names).rulesets.map(rulesetCost)[0]?.peers[0]?.kib ?? 0;
+    expect(kib(11) - kib(1)).toBeGreaterThan(10 * 2 * KIB.set);
+  });
 
   it("denies everything for a cluster-wide policy with an unknown tier", () => {
     const { first } = translate(clusterPolicy({ tier: "Platform" }));

@@ -4,6 +4,7 @@ import { isLabelValue, LABEL_BYTES_MAX } from "@ringwall/labels";
 import {
   containsCidr,
   type EntrySpec,
+  LIMITS,
   type PeerSpec,
   type RuleSpec,
   type RulesetSpec,
@@ -95,7 +96,20 @@ function outboundRules(rule: Rule, index: number, context: PolicyContext): RuleS
       entryOf(port),
     ]),
   );
-  return [ruleSpec(name, rule, peers, entries), ...named].flatMap((spec) => spec ?? []);
+  const [domains = [], ...moreDomains] = domainPeerLists(rule);
+  return [
+    ruleSpec(name, rule, [...peers, ...domains], entries),
+    ...moreDomains.map((more, at) => ruleSpec(`${name}_domains-${at + 2}`, rule, more, entries)),
+    ...named,
+  ].flatMap((spec) => spec ?? []);
+}
+
+/** Splits a rule's domains, because Kubernetes allows more of them than one rule of a ruleset. */
+function domainPeerLists({ domains = [] }: Rule): PeerSpec[][] {
+  const size = LIMITS.domainsPerRule;
+  return Array.from({ length: Math.ceil(domains.length / size) }, (_, at) =>
+    domains.slice(at * size, (at + 1) * size).map((domain) => ({ domain })),
+  );
 }
 
 function destinationsOf({ peers }: Rule, context: PolicyContext): LabelledPod[] {

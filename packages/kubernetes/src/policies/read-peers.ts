@@ -1,4 +1,4 @@
-import { packetCidr } from "@ringwall/addresses";
+import { isDomainPattern, normalizeDomain, packetCidr } from "@ringwall/addresses";
 import { isCidr } from "@ringwall/policy";
 import { mapLabelValue } from "../workloads/pod-labels.ts";
 import { invalid, readFields, readList, readOneOf } from "./fields.ts";
@@ -21,6 +21,11 @@ export interface IpBlock {
 
 /** A source or destination. */
 export type Peer = PodSelection | IpBlock;
+
+/** A destination by its normalized name, which may start with `*.`. */
+export interface DomainPeer {
+  readonly domain: string;
+}
 
 /** The peers of a rule that lists none. */
 export const EVERY_ADDRESS: readonly IpBlock[] = [
@@ -59,13 +64,20 @@ export function readAdminPods(value: unknown, field: string): PodSelection {
   };
 }
 
-/** Reads a peer of a cluster-wide policy. `nodes` and `domainNames` are not supported. */
-export function readAdminPeer(value: unknown): Peer[] {
-  const [key, member] = readOneOf(value, "peer", ["namespaces", "pods", "networks"]);
-  if (key !== "networks") return [readAdminPods(value, "peer")];
-  const networks = readList(member, key);
-  if (networks.length === 0) throw invalid(key, member);
-  return networks.map((cidr) => ({ cidr: readCidr(cidr), except: [] }));
+/** Reads a peer of a cluster-wide policy. `nodes` is not supported. */
+export function readAdminPeer(value: unknown): (Peer | DomainPeer)[] {
+  const [key, member] = readOneOf(value, "peer", ["namespaces", "pods", "networks", "domainNames"]);
+  if (key === "namespaces" || key === "pods") return [readAdminPods(value, "peer")];
+  const items = readList(member, key);
+  if (items.length === 0) throw invalid(key, member);
+  if (key === "domainNames") return items.map(readDomain);
+  return items.map((cidr) => ({ cidr: readCidr(cidr), except: [] }));
+}
+
+function readDomain(value: unknown): DomainPeer {
+  const domain = typeof value === "string" ? normalizeDomain(value) : "";
+  if (!isDomainPattern(domain)) throw invalid("domain name", value);
+  return { domain };
 }
 
 /** Kubernetes accepts host bits in a prefix and ignores them. */

@@ -34,11 +34,13 @@ import {
 /** A direction, named as in a policy's spec. */
 export type Direction = "ingress" | "egress";
 
-/** One ingress or egress rule. It matches nothing if it has no peers. */
+/** One ingress or egress rule. It matches nothing if it has neither peers nor domains. */
 export interface Rule {
   readonly description: string;
   readonly action: ActionName;
   readonly peers: readonly Peer[];
+  /** Further destinations. Only in egress rules that allow, and that name no port. */
+  readonly domains?: readonly string[];
   readonly ports: readonly PortMatch[];
 }
 
@@ -169,10 +171,19 @@ function readAdminRule(value: unknown, direction: Direction, warn: Warn): Rule {
       ...readList(fields.ports, "ports").map(readAdminPort),
       ...readList(fields.protocols, "protocols").map(readProtocolMatch),
     ];
+    const peers = asArray(fields[key]).flatMap(readAdminPeer);
+    const domains = [...new Set(peers.flatMap((peer) => ("domain" in peer ? peer.domain : [])))];
+    if (domains.length > 0 && (direction !== "egress" || action !== "allow")) {
+      throw new UntranslatableError("only egress rules that allow can have domainNames");
+    }
+    if (domains.length > 0 && ports.some((match) => "name" in match)) {
+      throw new UntranslatableError("domainNames need port numbers, not names");
+    }
     return {
       description: asString(fields.name),
       action,
-      peers: asArray(fields[key]).flatMap(readAdminPeer),
+      peers: peers.flatMap((peer) => ("domain" in peer ? [] : peer)),
+      domains,
       ports: ports.length > 0 ? ports : [ANY_PROTOCOL],
     };
   });

@@ -5,6 +5,7 @@ import { DEFAULT_PRIORITY } from "../compile-ruleset.ts";
 import { LIMITS } from "../limits.ts";
 import type { Configuration, KubernetesPoliciesSpec, RulesetSpec, SelectorSpec } from "../model.ts";
 import { authoredRuleId } from "../rule-id.ts";
+import { withoutDomainRules } from "./domain-rules.ts";
 import { NAMESPACE_LABEL } from "./labels.ts";
 import { readClusterRulesets, type StoredClusterPolicies } from "./stored-rulesets.ts";
 
@@ -148,7 +149,7 @@ function limitToScope(spec: RulesetSpec, document: KubernetesPoliciesSpec): Rule
   const isRanked = spec.tier === "admin" || spec.tier === "baseline";
   return (
     scope && {
-      ...spec,
+      ...(document.domainNames === true ? spec : withoutDomainRules(spec)),
       name: `${document.name}${SEPARATOR}${spec.name}`,
       scope,
       ...(isRanked && { priority: PRIORITY_OFFSET + (spec.priority ?? DEFAULT_PRIORITY) }),

@@ -210,6 +210,7 @@ function mayRestrict(spec: RulesetSpec): boolean {
 function allowsAll(rules: readonly RuleSpec[]): boolean {
   const peers = rules
     .filter(({ enabled = true, action = "allow" }) => enabled && action === "allow")
+    .filter(({ interfaces }) => interfaces === undefined)
     .filter(({ entries = [] }) => entries.some(({ protocol }) => protocol === "any"))
     .flatMap((rule) => rule.peers);
   return ["0.0.0.0/0", "::/0"].every((all) =>

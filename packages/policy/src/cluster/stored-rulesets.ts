@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import type { ClusterPolicyIndex, ClusterRuleset, TranslateEditResponse } from "@ringwall/wire";
 import type { RulesetSpec } from "../model.ts";
+import { fromStoredSpec, toStoredSpec } from "./domain-rules.ts";
 
 /**
  * `ClusterPolicyIndex.format` of this build. Raise it when stored rulesets get a field that an older
@@ -36,7 +37,7 @@ const decoded = new WeakMap<StoredRuleset, RulesetSpec>();
 
 /** Encodes a ruleset for REGISTRY. */
 export function storedRuleset(spec: RulesetSpec): StoredRuleset {
-  const text = JSON.stringify(spec);
+  const text = JSON.stringify(toStoredSpec(spec));
   return { digest: digestOf(text), text };
 }
 
@@ -85,7 +86,7 @@ function decode(stored: StoredRuleset | undefined): RulesetSpec | undefined {
   const known = decoded.get(stored);
   if (known !== undefined || !isIntact(stored)) return known;
   // The digest shows that this is the text that `storedRuleset` made of an admitted ruleset.
-  const spec: RulesetSpec = JSON.parse(stored.text);
+  const spec = fromStoredSpec(JSON.parse(stored.text));
   decoded.set(stored, spec);
   return spec;
 }

@@ -204,6 +204,7 @@ const SHAPES: { readonly [Kind in DocumentKind]: Shape<DocumentSpecs[Kind]> } = 
     name: requiredKey(word("name")),
     description,
     scope: requiredKey(selector),
+    domainNames: boolean,
   },
   AlertSink: {
     name: requiredKey(word("name")),

@@ -34,6 +34,9 @@ export const KIB = {
   bodyPort: 1.5,
 } as const;
 
+/** Besides its two sets, a domain has four rules that fill them, and typically up to 32 addresses. */
+const DOMAIN_KIB = 4 * KIB.nftRule + 32 * KIB.address;
+
 /** An allow rule that more bodies have gets one chain that they share. */
 export const ALLOW_COPIES_MAX = 3;
 
@@ -96,12 +99,13 @@ function peerCost(action: string, peers: readonly PeerSpec[]): PeerCost {
       ? []
       : cidr.includes(":"),
   );
-  const sets = 2 + new Set(families).size;
+  const domains = peers.filter(({ domain }) => domain !== undefined).length;
+  const sets = 2 + new Set(families).size + 2 * domains;
   const prefixes = sum(peers, countPrefixes) - addresses;
   return {
     key: digestOf(JSON.stringify([action, peers])),
     sets,
-    kib: sets * KIB.set + addresses * KIB.address + prefixes * KIB.prefix,
+    kib: sets * KIB.set + addresses * KIB.address + prefixes * KIB.prefix + domains * DOMAIN_KIB,
     selectors: peers.flatMap(({ workloads }) => (workloads === undefined ? [] : keyed(workloads))),
   };
 }

@@ -19,6 +19,8 @@ export interface LookUp {
   readonly ednsBytes?: number;
   /** Calls each address on this UDP port right after the answer, starting with the last. */
   readonly port?: number;
+  /** Calls only this many addresses. Default: all. */
+  readonly maxCalls?: number;
   /** How long to wait for an answer or an echo. Shorten it only where silence is expected. */
   readonly waitMs?: number;
 }
@@ -124,9 +126,10 @@ export async function reach(
 }
 
 export async function lookUp(request: LookUp): Promise<Outcome> {
-  const { port, waitMs } = request;
+  const { port, maxCalls = Number.POSITIVE_INFINITY, waitMs } = request;
   const found = await resolveName(request);
-  return { ...found, reached: port ? await reach(found.addresses, port, waitMs) : [] };
+  const called = found.addresses.slice(-maxCalls);
+  return { ...found, reached: port ? await reach(called, port, waitMs) : [] };
 }
 
 /** Looks up one name after the other. */

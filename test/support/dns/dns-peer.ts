@@ -1,9 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { extname, join } from "node:path";
+import { join } from "node:path";
 import type { Operations } from "./peer-main.ts";
 
-/** In a virtual machine, both files are bundles. */
-const MAIN = join(import.meta.dirname, `peer-main${extname(import.meta.filename)}`);
+const MAIN = join(import.meta.dirname, "peer-main.ts");
 
 interface Reply {
   readonly id?: number;

@@ -73,6 +73,14 @@ export class AgentProcess {
     });
   }
 
+  get pid(): number | undefined {
+    return this.#child.pid;
+  }
+
+  signal(name: NodeJS.Signals): void {
+    this.#child.kill(name);
+  }
+
   /** Kills the agent with SIGKILL and waits for it to end. */
   async crash(): Promise<void> {
     this.#child.kill("SIGKILL");

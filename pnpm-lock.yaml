@@ -539,6 +539,9 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
+      '@ringwall/domain-names':
+        specifier: workspace:*
+        version: link:../domain-names
       '@ringwall/durable-file':
         specifier: workspace:*
         version: link:../durable-file

@@ -51,6 +51,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "flow-recorder": [
     "actor",
     "addresses",
+    "domain-names",
     "durable-file",
     "lock-file",
     "nftables",

@@ -4,6 +4,9 @@ const LABEL = /^[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?$/;
 const MAX_NAME_LENGTH = 253;
 const WILDCARD = "*.";
 
+/** Maximum number of names that a recorded flow has for its destination. */
+export const MAX_NAMES_PER_FLOW = 4;
+
 /** Returns a name or pattern in lower case and without a final dot. DNS folds only ASCII letters. */
 export function normalizeDomain(text: string): string {
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase()).replace(/\.$/, "");

@@ -3,6 +3,7 @@ export {
   isDomainName,
   isDomainPattern,
   isWildcardDomain,
+  MAX_NAMES_PER_FLOW,
   matchesDomain,
   normalizeDomain,
   patternsOfDomain,

@@ -7,6 +7,7 @@ import {
   type DecisionRule,
   decideOne,
   distinctPortRanges,
+  hasDomain,
   type PolicyInput,
   rulesInOrder,
   type Traffic,
@@ -39,6 +40,8 @@ export interface FlowEvaluation {
 export interface EvaluatedFlow extends FlowKey {
   /** The port that the caller dialled, if this host redirected the flow from there to `port`. */
   readonly dialledPort?: number;
+  /** The names of an outbound flow's destination. */
+  readonly names?: readonly string[];
 }
 
 /** The flow sources that a peer list covers fully, and those that it covers partly. */
@@ -53,19 +56,26 @@ interface Source extends AddressRange {
 }
 
 const EXEMPT: FlowEvaluation = { verdict: FlowVerdict.ALWAYS_ACCEPTED, ruleId: "", deniedBy: "" };
-const UNKNOWN: FlowEvaluation = { verdict: FlowVerdict.UNSPECIFIED, ruleId: "", deniedBy: "" };
+const UNSPECIFIED: FlowEvaluation = { verdict: FlowVerdict.UNSPECIFIED, ruleId: "", deniedBy: "" };
+const UNKNOWN: FlowEvaluation = { ...UNSPECIFIED, verdict: FlowVerdict.UNKNOWN };
+
+/** A rule without its interfaces, because flows record none. */
+interface FlowRule extends BodyRule {
+  readonly needsInterface: boolean;
+}
 
 /** The rules that apply to one protocol and port. */
 interface TrafficClass {
   readonly traffic: Traffic;
   readonly isExempt: boolean;
-  readonly rules: readonly BodyRule[];
+  readonly rules: readonly FlowRule[];
 }
 
 /**
  * Evaluates flows against a policy's rules and the host's exemptions for that direction. Returns one
  * verdict per flow, in order. The verdict is UNSPECIFIED if it depends on something that the flow
- * lacks: its ICMP type or SCTP port, or its address within an aggregated prefix. Each peer list is scanned once
+ * lacks: its ICMP type or SCTP port, or its address within an aggregated prefix. It is UNKNOWN if
+ * only a name or an interface could allow the flow. Each peer list is scanned once
  * for all flows, because peers may far outnumber flows.
  */
 export function evaluateFlows(
@@ -73,8 +83,13 @@ export function evaluateFlows(
   exempt: readonly AlwaysAccept[],
   flows: readonly EvaluatedFlow[],
   direction: RuleDirection = RuleDirection.INBOUND,
+  workload: "host" | "guest" = "host",
 ): readonly FlowEvaluation[] {
-  const rules = rulesInOrder(policy, direction);
+  const rules = rulesInOrder(policy, direction).flatMap(({ interfaces, ...rule }): FlowRule[] =>
+    interfaces && workload === "guest"
+      ? []
+      : [{ ...rule, needsInterface: interfaces !== undefined }],
+  );
   const exemptions = exempt.map((entry) => exemptionRule(trafficOf(entry), direction));
   const sources = sourcesOf(flows);
   const coverage = new Map<readonly string[], SourceCoverage>();
@@ -88,8 +103,7 @@ export function evaluateFlows(
     const target = `${flow.protocol} ${flow.port} ${flow.dialledPort}`;
     const classes = classesByTarget.get(target) ?? classify(flow, direction, rules, exemptions);
     classesByTarget.set(target, classes);
-    const source = sourceCidr(flow);
-    return combine(classes.map((each) => evaluateClass(each, source, coverageOf)));
+    return combine(classes.map((each) => evaluateClass(each, flow, coverageOf)));
   });
 }
 
@@ -97,7 +111,7 @@ export function evaluateFlows(
 function classify(
   flow: EvaluatedFlow,
   direction: RuleDirection,
-  rules: readonly BodyRule[],
+  rules: readonly FlowRule[],
   exemptions: readonly DecisionRule[],
 ): TrafficClass[] {
   const protocol = protocolOfIpNumber(flow.protocol);
@@ -133,17 +147,25 @@ function possiblePorts(flow: FlowKey, rules: readonly ProtocolPorts[]): number[]
 
 function evaluateClass(
   { traffic, isExempt, rules }: TrafficClass,
-  source: string,
+  flow: EvaluatedFlow,
   coverageOf: (rule: BodyRule) => SourceCoverage,
 ): FlowEvaluation {
   if (isExempt) return EXEMPT;
-  const isWhole = (rule: BodyRule) => coverageOf(rule).whole.has(source);
-  const { allowed, rule } = decideOne(rules, traffic, isWhole);
+  const [source, names] = [sourceCidr(flow), flow.names ?? []];
+  const isWhole = (rule: BodyRule) => coverageOf(rule).whole.has(source) || hasDomain(rule, names);
+  const { allowed, rule } = decideOne(
+    rules,
+    traffic,
+    (each) => !each.needsInterface && isWhole(each),
+  );
+  const mayMatch = (each: FlowRule) =>
+    isWhole(each) || (each.domains !== undefined && names.length === 0);
+  if (!allowed && decideOne(rules, traffic, mayMatch).allowed) return UNKNOWN;
   // An earlier rule that covers only a part of an aggregated prefix may treat that part differently.
   const agreeing = allowed ? RuleAction.ALLOW : RuleAction.DENY;
   const earlier = rule === undefined ? rules : rules.slice(0, rules.indexOf(rule));
   const splits = (each: BodyRule) => !isWhole(each) && coverageOf(each).part.has(source);
-  if (earlier.some((each) => each.action !== agreeing && splits(each))) return UNKNOWN;
+  if (earlier.some((each) => each.action !== agreeing && splits(each))) return UNSPECIFIED;
   const id = rule?.id ?? "";
   return allowed
     ? { verdict: FlowVerdict.ALLOWED, ruleId: id, deniedBy: "" }
@@ -155,7 +177,7 @@ function combine(evaluations: readonly FlowEvaluation[]): FlowEvaluation {
   const [first, ...more] = evaluations.filter((each) => each !== EXEMPT);
   if (first === undefined) return EXEMPT;
   const others = first.verdict === FlowVerdict.ALLOWED ? more : evaluations;
-  return others.every(({ verdict }) => verdict === first.verdict) ? first : UNKNOWN;
+  return others.every(({ verdict }) => verdict === first.verdict) ? first : UNSPECIFIED;
 }
 
 function exemptionRule(traffic: ProtocolPorts, direction: RuleDirection): DecisionRule {

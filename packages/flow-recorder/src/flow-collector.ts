@@ -1,4 +1,5 @@
 import type { Clock } from "@ringwall/actor";
+import { attachNames, type FlowNames } from "./flow-names.ts";
 import { FlowJournal, type OpenFlow } from "./journal/flow-journal.ts";
 import type { JournalFile } from "./journal/journal-file.ts";
 import type { RecordingLoop, RecordingStep } from "./recording-loop.ts";
@@ -17,6 +18,8 @@ const LONGEST_DELAY_MS = 3_600_000;
 export interface DirectionSource {
   readonly kernel: KernelTable<FlowTableReading, OpenFlow>;
   readonly file: Pick<JournalFile, "load" | "save">;
+  /** Names the destinations of outbound flows. */
+  readonly names?: FlowNames | undefined;
 }
 
 /** Keeps the journal of one direction up to date: reads the kernel, polls conntrack and saves. */
@@ -60,7 +63,6 @@ export class FlowCollector {
 
   /** Adds a reading of the kernel's table to the journal, and the open connections if a poll is due. */
   async read(): Promise<void> {
-    const { kernel } = this.#source;
     const reader = this.#reader;
     await this.#try("kernel", async () => {
       const { reading, atS, aheadS } = await reader.read();
@@ -71,6 +73,13 @@ export class FlowCollector {
       };
       if (!isWhole) await reader.recreate();
     });
+    await this.#pollIfDue();
+    await attachNames([this.#journal], this.#source.names);
+  }
+
+  async #pollIfDue(): Promise<void> {
+    const { kernel } = this.#source;
+    const reader = this.#reader;
     const { today } = this.#journal;
     const nowMs = this.#clock.monotonicMs();
     if (today === undefined || !reader.isPollDue(nowMs, today.day)) return;

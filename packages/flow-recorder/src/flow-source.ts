@@ -25,6 +25,7 @@ export async function createFlowSource(options: FlowSourceOptions): Promise<Flow
   const outbound = {
     kernel: new OutboundFlowTable(options),
     file: new JournalFile(workload, stateDir, "outbound"),
+    names: options.names,
   };
   return {
     kernel: new KernelFlowTable(options),

@@ -111,6 +111,8 @@ const REASONS: Readonly<Record<FlowGapKind, string>> = {
   [FlowGapKind.VRRP_STANDBY]: "VRRP would be denied after a failover",
   [FlowGapKind.ADDRESS_REUSED]: "traffic at its address may have been another guest's",
   [FlowGapKind.GUEST_TOO_NEW]: "neither it nor a replica of it was recorded yet",
+  [FlowGapKind.NAME_UNKNOWN]: "a domain rule may or may not match",
+  [FlowGapKind.INTERFACE_UNKNOWN]: "a flow's interface is not recorded",
 };
 
 const OUTBOUND_REASONS: Readonly<Partial<Record<FlowGapKind, string>>> = {

@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { FlowGapKind, GuestFlowWatermarksSchema, type Up } from "@ringwall/wire";
 import { changeCountOf, SaveSchedule } from "../flow-collector.ts";
+import { attachNames } from "../flow-names.ts";
 import type { InstalledPolicy } from "../installed-policy.ts";
 import { dayOf } from "../journal/day-page.ts";
 import { nextPageId } from "../journal/flow-journal.ts";
@@ -152,6 +153,8 @@ export class GuestFlowRecorder {
       for (const each of Object.values(run.journals)) each.recordPollFailure(poll.error, poll.atS);
     }
     if (poll !== undefined) this.#reader.lastPoll = { atMs: poll.atMs, day: dayOf(poll.atS) };
+    const outbound = this.#ledger.runs.map(({ journals }) => journals.outbound);
+    await attachNames(outbound, this.#source.names);
     this.#updateRuns();
     if (this.#ledger.runs.some(({ isNew }) => isNew)) this.loop.readEarly();
   }

@@ -1,4 +1,5 @@
 import { bootId } from "@ringwall/lock-file";
+import type { FlowNames } from "../flow-names.ts";
 import type { KernelTable } from "../table-reader.ts";
 import { sinceName } from "../tables/recording-layout.ts";
 import type { KernelFlowTableOptions } from "../tables/recording-table.ts";
@@ -12,6 +13,8 @@ export interface GuestFlowSource {
   readonly kernel: KernelTable<GuestReading, OpenConnection> &
     Pick<GuestFlowTable, "setPrefixes" | "evict">;
   readonly file: Pick<GuestJournalFile, "load" | "save">;
+  /** Names the destinations of outbound flows. */
+  readonly names?: FlowNames | undefined;
   /** The kernel's boot id. */
   readonly boot: string;
   /** Interval between readings. Default: one minute, or up to two if readings are slow. */
@@ -23,7 +26,7 @@ export async function createGuestFlowSource(
   options: KernelFlowTableOptions & { readonly workload: string; readonly stateDir: string },
 ): Promise<GuestFlowSource> {
   const file = new GuestJournalFile(options.workload, options.stateDir);
-  return { kernel: new GuestFlowTable(options), file, boot: await bootId() };
+  return { kernel: new GuestFlowTable(options), file, names: options.names, boot: await bootId() };
 }
 
 const EMPTY_READING = {

@@ -14,6 +14,7 @@ import {
   COUNT_LOST,
   dynamicSet,
   EXPIRING,
+  extendLayout,
   FAMILIES,
   type Family,
   type LayoutSet,
@@ -32,7 +33,14 @@ import {
 const GUEST_FLOW_TABLE = "inet ringwall_seen_guests";
 
 /** Capacities of the sets, which all guests share. */
-const SIZE = { near: 65_536, hosts: 4096, nets: 16_384, answered: 131_072, guests: 16_384 };
+const SIZE = {
+  near: 65_536,
+  hosts: 4096,
+  more_hosts: 32_768,
+  nets: 16_384,
+  answered: 131_072,
+  guests: 16_384,
+};
 
 /** How long an address is barred from a set after it took too much of it, in seconds. */
 const MUTE_S = 3600;
@@ -49,32 +57,33 @@ export interface FlowSet {
 }
 
 /** Returns the sets of one direction and family. A flow goes to the first of `flows` that takes it. */
-export function guestSets(direction: Direction, { id }: Family) {
+export function guestSets(direction: Direction, { id }: Family, hasNames: boolean) {
   const prefix = `${direction}${id}`;
-  const set = (kind: "near" | "hosts" | "nets"): FlowSet => ({
+  const set = (kind: "near" | "hosts" | "more_hosts" | "nets"): FlowSet => ({
     name: `${prefix}_${kind}`,
     size: SIZE[kind],
     isFar: kind !== "near",
     isMasked: kind === "nets",
-    ...(kind !== "hosts" && { muted: `${prefix}_${kind}_muted` }),
+    ...(!kind.endsWith("hosts") && { muted: `${prefix}_${kind}_muted` }),
   });
+  const hosts = hasNames ? [set("hosts"), set("more_hosts")] : [set("hosts")];
   return {
     // As on a host, far destinations are recorded individually while there is room.
-    flows: [set("near"), ...(direction === "outbound" ? [set("hosts")] : []), set("nets")],
+    flows: [set("near"), ...(direction === "outbound" ? hosts : []), set("nets")],
     answered: `${prefix}_answered`,
     /** Counts, by guest address, the connections that no set took. */
     lost: `${prefix}_lost`,
   };
 }
 
-function declareSets(family: Family): LayoutSet[] {
+function declareSets(family: Family, hasNames: boolean): LayoutSet[] {
   const { id, ip } = family;
   const address = `typeof ${ip} saddr`;
   const key = `${address} . ${ip} daddr . meta l4proto . th dport`;
   return [
     ...(["near", "guests"] as const).map((holds) => prefixSet(holds, id, `${ip} saddr`)),
     ...DIRECTIONS.flatMap((direction) => {
-      const { flows, answered, lost } = guestSets(direction, family);
+      const { flows, answered, lost } = guestSets(direction, family, hasNames);
       return [
         ...flows.map(({ name, size }) =>
           dynamicSet(name, `${key}; size ${size}; ${EXPIRING} counter;`),
@@ -93,9 +102,9 @@ function declareSets(family: Family): LayoutSet[] {
  * An update of a full set aborts its rule, so the packet reaches the next one. A recorded packet
  * returns, because a connection between two guests is recorded for both.
  */
-function recordingChains(direction: Direction, family: Family): Chain[] {
+function recordingChains(direction: Direction, family: Family, hasNames: boolean): Chain[] {
   const { id, ip, mask } = family;
-  const { flows, answered, lost } = guestSets(direction, family);
+  const { flows, answered, lost } = guestSets(direction, family, hasNames);
   const ends = [`${ip} saddr`, `${ip} daddr`] as const;
   const [guest, remote] = direction === "outbound" ? ends : [ends[1], ends[0]];
   const distance = (address: string, isFar: boolean) =>
@@ -157,13 +166,28 @@ function hookChains(): Chain[] {
   ];
 }
 
-export const GUEST_FLOW_LAYOUT: RecordingLayout = {
-  ...recordingLayout(GUEST_FLOW_TABLE, FAMILIES.flatMap(declareSets), [
-    ...FAMILIES.flatMap((family) => DIRECTIONS.flatMap((each) => recordingChains(each, family))),
+function allSets(hasNames: boolean): LayoutSet[] {
+  return FAMILIES.flatMap((family) => declareSets(family, hasNames));
+}
+
+function allChains(hasNames: boolean): Chain[] {
+  return [
+    ...FAMILIES.flatMap((family) =>
+      DIRECTIONS.flatMap((each) => recordingChains(each, family, hasNames)),
+    ),
     ...hookChains(),
-  ]),
+  ];
+}
+
+const WITHOUT_NAMES: RecordingLayout = {
+  ...recordingLayout(GUEST_FLOW_TABLE, allSets(false), allChains(false)),
   upgradesFrom: [
     { hash: "765d834d", rules: 78, hooks: 2 },
     { hash: "fb6ad126", rules: 80, hooks: 2 },
   ],
+};
+
+export const GUEST_FLOW_LAYOUT: RecordingLayout = {
+  ...WITHOUT_NAMES,
+  withNames: extendLayout(WITHOUT_NAMES, allChains(true), allSets(true)),
 };

@@ -76,7 +76,13 @@ export class GuestRun {
     const record = this.policy;
     const verdicts = record && {
       record,
-      inbound: evaluateFlows(record.policy, [], keysOf(report.inbound)),
+      inbound: evaluateFlows(
+        record.policy,
+        [],
+        keysOf(report.inbound),
+        RuleDirection.INBOUND,
+        "guest",
+      ),
       outbound: evaluateFlows(record.policy, [], keysOf(report.outbound), RuleDirection.OUTBOUND),
     };
     const run = this.message();

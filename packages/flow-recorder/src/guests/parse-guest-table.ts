@@ -80,7 +80,7 @@ export async function parseGuestTable(live: LiveTable): Promise<GuestReading> {
       return flows;
     };
     for (const family of FAMILIES) {
-      const names = guestSets(direction, family);
+      const names = guestSets(direction, family, true);
       const answers = new Map<string, number>();
       for await (const [parts, { idleS }] of elementsOf(names.answered))
         answers.set(parts.join(" "), idleS);

@@ -1,3 +1,4 @@
+import { MAX_NAMES_PER_FLOW } from "@ringwall/addresses";
 import { FlowAnswer, type FlowGapKind } from "@ringwall/wire";
 import { type FlowKey, formatFlowKey } from "../tables/parse-flow-table.ts";
 
@@ -14,6 +15,8 @@ export interface ObservedFlow {
   firstS: number;
   lastS: number;
   answer: FlowAnswer;
+  /** The names of an outbound flow's destination. */
+  names?: readonly string[];
 }
 
 /** A period for which flow data is incomplete. */
@@ -31,6 +34,8 @@ export interface Gap {
  * Maximum gaps per page. Beyond it, a new gap extends the last gap of its kind, if there is one.
  */
 const GAPS_LIMIT = 100;
+/** Maximum size of a page's names. Further flows stay without names. */
+const NAME_BYTES_LIMIT = 512 * 1024;
 
 /** Converts Unix seconds to days since the epoch. */
 export function dayOf(seconds: number): number {
@@ -44,6 +49,7 @@ export class DayPage {
   untilS: number;
   readonly flows = new Map<string, ObservedFlow>();
   #gaps: readonly Gap[] = [];
+  #nameBytes = 0;
   /** A counter that increases with every change that the control plane needs promptly. */
   news = 1;
   /** A counter that increases when a gap grows, which makes an already sent page outdated. */
@@ -72,6 +78,20 @@ export class DayPage {
     return flow;
   }
 
+  /** Adds names to one of the page's flows. If there are too many, the earlier ones are dropped. */
+  addNames(flow: ObservedFlow, names: readonly string[]): void {
+    const { names: known = [], key } = flow;
+    const isExact = key.length === (key.source.includes(":") ? 128 : 32);
+    if (!isExact || names.every((name) => known.includes(name))) return;
+    const joined = [...new Set([...names, ...known])].slice(0, MAX_NAMES_PER_FLOW).sort();
+    const others = this.#nameBytes - nameBytes(known);
+    // A partial list would pass for a complete one.
+    flow.names = others + nameBytes(joined) > NAME_BYTES_LIMIT ? [] : joined;
+    this.#nameBytes = others + nameBytes(flow.names);
+    // Endless names for one address must not make the host resend its page endlessly.
+    if (flow.names.length !== known.length) this.news += 1;
+  }
+
   /**
    * Adds a gap, extended to at least one second and clipped to this day. It is merged with the last
    * gap of its kind if it continues that gap.
@@ -98,7 +118,16 @@ export class DayPage {
   }
 }
 
-/** Returns the keys of a page's flows, in page order. */
-export function keysOf(page: DayPage | undefined): readonly FlowKey[] {
-  return [...(page?.flows.values() ?? [])].map(({ key }) => key);
+/** Returns an upper bound for the encoded size of names. */
+export function nameBytes(names: readonly string[] = []): number {
+  return names.reduce((sum, { length }) => sum + length + 3, 0);
+}
+
+/** Returns the keys of a page's flows with their names, in page order. */
+export function keysOf(
+  page: DayPage | undefined,
+): readonly (FlowKey & Pick<ObservedFlow, "names">)[] {
+  return [...(page?.flows.values() ?? [])].map(({ key, names }) =>
+    names ? { ...key, names } : key,
+  );
 }

@@ -55,6 +55,8 @@ export class FlowJournal {
   #pollError = "";
   /** Unix seconds at which a full set last failed to record a TCP answer. */
   #answerLostS: number;
+  /** The flows that had traffic in the last reading, or were open after it. */
+  readonly #seen = new Set<ObservedFlow>();
 
   #lastId: bigint;
 
@@ -112,6 +114,7 @@ export class FlowJournal {
       this.addGap({ kind: FlowGapKind.AGENT_SILENT, fromS, toS: nowS, detail });
     }
     const counted = new Map<string, FlowCounter>();
+    this.#seen.clear();
     let leftOut = 0;
     for (const member of reading.members) {
       const { packets, idleS, ...key } = member;
@@ -127,6 +130,7 @@ export class FlowJournal {
       }
       const flow = today.flow(key, grown === 1 ? lastS : Math.min(beganS, lastS));
       flow.connections += grown;
+      this.#seen.add(flow);
       flow.lastS = Math.max(flow.lastS, lastS);
     }
     const isWhole = !isSame || !hasMissingEntries(last.counted, counted, nowS);
@@ -174,6 +178,10 @@ export class FlowJournal {
       }
       const flow = today.flow(key, nowS);
       flow.open = count;
+      this.#seen.add(flow);
+      // A connection can outlast the DNS answer with which it began.
+      const earlier = this.#pages.get(today.day - 1)?.flows.get(formatFlowKey(key));
+      if (flow.connections === 0) today.addNames(flow, earlier?.names ?? []);
       flow.lastS = Math.max(flow.lastS, nowS);
       setAnswer(today, flow, FlowAnswer.ANSWERED);
     }
@@ -181,6 +189,13 @@ export class FlowJournal {
       const fromS = Math.max(formerS ?? today.fromS, today.fromS);
       this.addGap({ kind: FlowGapKind.SET_FULL, fromS, toS: nowS, lost });
     }
+  }
+
+  /** Returns, once, the flows that had traffic in the last reading or were open after it. */
+  takeSeenFlows(): readonly ObservedFlow[] {
+    const flows = [...this.#seen];
+    this.#seen.clear();
+    return flows;
   }
 
   /** Records a failed conntrack poll, as a gap since the last successful one. */

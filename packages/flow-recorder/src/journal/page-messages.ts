@@ -14,12 +14,12 @@ import {
 import type { FlowEvaluation } from "../evaluate-flows.ts";
 import type { InstalledPolicy } from "../installed-policy.ts";
 import type { FlowKey } from "../tables/parse-flow-table.ts";
-import { DayPage, type Gap, type ObservedFlow } from "./day-page.ts";
+import { DayPage, type Gap, nameBytes, type ObservedFlow } from "./day-page.ts";
 import type { DayReport } from "./day-report.ts";
 
 /** Target size of a part. It leaves room for the other fields within the 192 KiB limit. */
 const PART_BYTES = 160 * 1024;
-/** Upper bound for the encoded size of a flow, excluding its rule id. */
+/** Upper bound for the encoded size of a flow, excluding its rule id and names. */
 const FLOW_BYTES = 80;
 const DETAIL_LIMIT = 256;
 const NOT_EVALUATED: FlowEvaluation = {
@@ -50,7 +50,7 @@ class PagePart {
       rule: this.#indexOf(ruleId),
       deniedBy: this.#indexOf(deniedBy),
     });
-    this.bytes += FLOW_BYTES;
+    this.bytes += FLOW_BYTES + nameBytes(flow.names);
   }
 
   #indexOf(ruleId: string): number {
@@ -111,6 +111,7 @@ export function decodePage(message: FlowPage): DayPage {
     seen.open = flow.open;
     seen.lastS = Number(flow.lastUnixS);
     seen.answer = flow.answer;
+    page.addNames(seen, flow.names);
   }
   for (const { kind, fromUnixS: from, toUnixS: to, lost, detail } of gaps) {
     page.addGap({ kind, fromS: Number(from), toS: Number(to), lost: Number(lost), detail });
@@ -129,12 +130,13 @@ export function decodeFlowKey({ source, prefixLength, protocol, port }: Flow): F
 }
 
 function encodeFlow(flow: ObservedFlow): Flow {
-  const { key, connections, open, firstS, lastS, answer } = flow;
+  const { key, connections, open, firstS, lastS, answer, names = [] } = flow;
   return create(FlowSchema, {
     ...encodeFlowKey(key),
     connections: BigInt(connections),
     open,
     answer,
+    names: [...names],
     firstUnixS: BigInt(firstS),
     lastUnixS: BigInt(lastS),
   });

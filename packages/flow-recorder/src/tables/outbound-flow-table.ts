@@ -16,6 +16,7 @@ import { listeningPorts, socketOwners } from "./listening-ports.ts";
 import { type OutboundConnection, parseOutboundConnections } from "./outbound-connections.ts";
 import { FAR_HOSTS_SIZE, GROUP_DESTINATIONS, outboundTableLayout } from "./outbound-layout.ts";
 import { type FlowKey, formatFlowKey, parseOutboundTable } from "./parse-flow-table.ts";
+import { FLOW_SET_SIZE } from "./recording-layout.ts";
 import { type KernelFlowTableOptions, RecordingTable } from "./recording-table.ts";
 import { createSourceAggregator } from "./source-aggregation.ts";
 
@@ -52,13 +53,14 @@ export class OutboundFlowTable extends RecordingTable {
     const listening = await listeningPorts(this.options.readProc);
     const connections = parseOutboundConnections(text, this.localAddresses(), listening.tcp);
     const shorten = createSourceAggregator(this.exact());
+    const mostFarHosts = FAR_HOSTS_SIZE + (this.hasNames ? FLOW_SET_SIZE : 0);
     const farHosts = new Set<string>();
     const found = new Map<string, OpenFlow>();
     for (const connection of await this.#withoutExempt(connections)) {
       const exact = keyOf(connection);
       const short = { ...exact, ...shorten(exact.source) };
       // As in the kernel, only a limited number of far destinations is kept individually.
-      if (short.length < exact.length && farHosts.size < FAR_HOSTS_SIZE) {
+      if (short.length < exact.length && farHosts.size < mostFarHosts) {
         farHosts.add(formatFlowKey(exact));
       }
       const key = farHosts.has(formatFlowKey(exact)) ? exact : short;

@@ -59,7 +59,10 @@ export interface DestinationSets {
  * Returns a family's sets. A far destination goes to the first of `far` that has it or has room, so
  * a host that calls much of the internet loses precision instead of flows.
  */
-export function destinationSets({ id, bits, length, mask }: Family): {
+export function destinationSets(
+  { id, bits, length, mask }: Family,
+  hasNames: boolean,
+): {
   readonly near: DestinationSets;
   readonly far: readonly DestinationSets[];
 } {
@@ -74,6 +77,7 @@ export function destinationSets({ id, bits, length, mask }: Family): {
     near: sets("near", bits, FLOW_SET_SIZE),
     far: [
       sets("hosts", bits, FAR_HOSTS_SIZE),
+      ...(hasNames ? [sets("more_hosts", bits, FLOW_SET_SIZE)] : []),
       sets("nets", length, FAR_NETS_SIZE, mask),
       sets("rest", 0, FAR_NETS_SIZE, id === "4" ? "0.0.0.0" : "::"),
     ],
@@ -85,22 +89,25 @@ export function destinationSets({ id, bits, length, mask }: Family): {
  * which is not recorded. They are part of the hash, so changing them causes a gap in the flow data.
  */
 export function outboundTableLayout(exempt: readonly string[], hasGuests = false): RecordingLayout {
-  const chains = (skipped: readonly string[]) => [
-    ...FAMILIES.flatMap((family) => [...flowChains(family), ...answerChain(family)]),
+  const sets = (hasNames: boolean) => FAMILIES.flatMap((family) => declareSets(family, hasNames));
+  const chains = (skipped: readonly string[], hasNames: boolean) => [
+    ...FAMILIES.flatMap((family) => [...flowChains(family, hasNames), ...answerChain(family)]),
     ...hookChains(skipped),
   ];
-  const layout = recordingLayout(
-    OUTBOUND_FLOW_TABLE,
-    FAMILIES.flatMap(declareSets),
-    chains(exempt),
-  );
-  if (!hasGuests) return layout;
-  return extendLayout(layout, chains([...exempt, FORWARDED_BY_IPVS, UNTRACKED_DNS_ANSWERS.udp]));
+  const plain = recordingLayout(OUTBOUND_FLOW_TABLE, sets(false), chains(exempt, false));
+  const named = extendLayout(plain, chains(exempt, true), sets(true));
+  if (!hasGuests) return { ...plain, withNames: named };
+  const skipped = [...exempt, FORWARDED_BY_IPVS, UNTRACKED_DNS_ANSWERS.udp];
+  const layout = extendLayout(plain, chains(skipped, false));
+  const extend = (base: RecordingLayout) => extendLayout(base, chains(skipped, true), sets(true));
+  // A host may get its guests or its names first.
+  const upgradesFrom = [layout, named].flatMap((base) => extend(base).upgradesFrom ?? []);
+  return { ...layout, withNames: { ...extend(layout), upgradesFrom } };
 }
 
-function declareSets(family: Family): LayoutSet[] {
+function declareSets(family: Family, hasNames: boolean): LayoutSet[] {
   const { id, ip } = family;
-  const { near, far } = destinationSets(family);
+  const { near, far } = destinationSets(family, hasNames);
   const key = `typeof ${ip} daddr . meta l4proto`;
   return [
     prefixSet("near", id, `${ip} daddr`),
@@ -115,9 +122,9 @@ function declareSets(family: Family): LayoutSet[] {
 }
 
 /** An update of a full set aborts its rule, so the packet reaches the next set or the `lost` counter. */
-function flowChains(family: Family): Chain[] {
+function flowChains(family: Family, hasNames: boolean): Chain[] {
   const { id, ip } = family;
-  const { near, far } = destinationSets(family);
+  const { near, far } = destinationSets(family, hasNames);
   const record = ({ ports, other, mask }: DestinationSets) => [
     `meta l4proto ${PORT_PROTOCOLS} update @${ports} { ${ip} daddr${mask} . meta l4proto . th dport } accept`,
     `meta l4proto != ${PORT_PROTOCOLS} update @${other} { ${ip} daddr${mask} . meta l4proto } accept`,

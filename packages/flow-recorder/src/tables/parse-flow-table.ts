@@ -99,7 +99,7 @@ export function parseOutboundTable(live: LiveTable): FlowTableReading {
     if (idleS !== undefined) answered.set(key, Math.min(idleS, answered.get(key) ?? idleS));
   };
   for (const family of FAMILIES) {
-    const { near, far } = destinationSets(family);
+    const { near, far } = destinationSets(family, true);
     const farFlows = far.flatMap(flowsOf);
     const farAnswers = readPorts(sets.get(answerSets(family).far));
     // An address is in two sets if it has become near or far since it was first recorded.

@@ -75,6 +75,8 @@ export interface RecordingLayout {
   readonly optional?: Chain;
   /** Released layouts whose sets this one declares unchanged, with their numbers of rules and base chains. */
   readonly upgradesFrom?: readonly { hash: string; rules: number; hooks: number }[];
+  /** The layout to upgrade to once the agent learns names, which only single addresses can have. */
+  readonly withNames?: RecordingLayout;
 }
 
 export function recordingLayout(
@@ -93,9 +95,13 @@ export function recordingLayout(
   return { name, sets, chains, hash: createHash("sha256").update(text).digest("hex").slice(0, 8) };
 }
 
-/** Returns `base` with other chains. A live table of `base` is upgraded in place, and keeps its flows. */
-export function extendLayout(base: RecordingLayout, chains: readonly Chain[]): RecordingLayout {
-  const { name, sets, hash, optional, upgradesFrom = [] } = base;
+/** Returns `base` with other chains, and any further sets. A live table of `base` is upgraded in place, and keeps its flows. */
+export function extendLayout(
+  base: RecordingLayout,
+  chains: readonly Chain[],
+  sets: readonly LayoutSet[] = base.sets,
+): RecordingLayout {
+  const { name, hash, optional, upgradesFrom = [] } = base;
   const required = base.chains.flatMap(({ rules }) => rules).length;
   const hooks = base.chains.filter(({ hook }) => hook !== "").length;
   const counts = optional ? [required, required + optional.rules.length] : [required];

@@ -12,6 +12,7 @@ import {
   type Table,
   TableDriver,
 } from "@ringwall/nftables";
+import type { FlowNames } from "../flow-names.ts";
 import type { OpenFlow } from "../journal/flow-journal.ts";
 import type { ReadProc } from "./listening-ports.ts";
 import type { FlowTableReading } from "./parse-flow-table.ts";
@@ -23,6 +24,7 @@ import {
   type RecordingLayout,
   SINCE_CHAIN,
   sinceName,
+  sinceOf,
   UPGRADED_CHAIN,
   withChain,
   withLostCounts,
@@ -49,6 +51,8 @@ export interface KernelFlowTableOptions {
   readonly readProc?: ReadProc;
   /** True if the agent enforces guests. Calls that IPVS forwards are then not the host's flows. */
   readonly hasGuests?: boolean;
+  /** Names the destinations of outbound flows. Default: flows have no names. */
+  readonly names?: FlowNames | undefined;
 }
 
 export interface ReadResult<Reading> {
@@ -68,14 +72,20 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
   protected readonly options: KernelFlowTableOptions;
   protected readonly driver: TableDriver;
   protected guestPrefixes: readonly string[] = [];
-  readonly #layout: RecordingLayout;
+  /** True once the table has, or is about to get, the layout for names. */
+  protected hasNames = false;
+  readonly #plainLayout: RecordingLayout;
   /** Differences that are not repaired yet. */
   #drift: readonly string[] = [];
 
   protected constructor(options: KernelFlowTableOptions, layout: RecordingLayout) {
     this.options = options;
-    this.#layout = layout;
+    this.#plainLayout = layout;
     this.driver = new TableDriver({ table: layout.name, nft: options.nft });
+  }
+
+  get #layout(): RecordingLayout {
+    return (this.hasNames && this.#plainLayout.withNames) || this.#plainLayout;
   }
 
   /** Returns the open TCP and UDP connections of the kind that the table records. */
@@ -92,6 +102,7 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
   /** Reads the flow table, after creating, upgrading or repairing it. Rejects with `backend-unavailable`. */
   async read(nowS: () => number): Promise<ReadResult<Reading>> {
     const { driver } = this;
+    this.hasNames ||= ((await this.options.names?.counts())?.records ?? 0) > 0;
     const isKept = this.#drift.length === 0 && (await this.#update(nowS));
     const sinceS = isKept ? 0 : await this.recreate(nowS);
     const repaired = this.#drift;
@@ -145,6 +156,11 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
     const { installed } = driver;
     if (!installed?.chains.some(({ name }) => name.startsWith(SINCE_CHAIN)))
       return this.#takeOver(nowS);
+    if (installed.dynamicSets.length < this.#model().dynamicSets.length) {
+      // The upgrade for names would overwrite an external change.
+      this.#drift = await driver.differences(await driver.lister.listFull());
+      return this.#drift.length === 0 && this.#takeOver(nowS);
+    }
     const table = { ...this.#model(), chains: installed.chains };
     const update = planUpdate(installed, table);
     if (update?.transactions.length === 0) return true;
@@ -165,6 +181,9 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
     const { driver } = this;
     const before = await driver.lister.listTerse();
     if (before === undefined) return false;
+    // The sets for names stay, because they may hold flows.
+    this.hasNames ||=
+      this.#plainLayout.withNames?.sets.every(({ name }) => before.members.has(name)) === true;
     const isUpgrade = isUpgradable(this.#layout, before);
     if (!isUpgrade && !this.#isCurrent(before)) return false;
     const table = isUpgrade
@@ -174,7 +193,12 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
     // Giving up costs the recorded flows, so nft must refuse twice.
     if (!(await rewrite()).ok && !(await rewrite()).ok) return false;
     if (!isUpgrade) return driver.adopt(table, before);
-    await this.#mark(table, `${UPGRADED_CHAIN}${this.#layout.hash}_${nowS() + UPGRADE_MARGIN_S}`);
+    // The latest marker names the layout, even after two upgrades within a second.
+    const atS = Math.max(
+      nowS() + UPGRADE_MARGIN_S,
+      ...markersOf(before).map((name) => sinceOf(name) + 1),
+    );
+    await this.#mark(table, `${UPGRADED_CHAIN}${this.#layout.hash}_${atS}`);
     return true;
   }
 

@@ -1,6 +1,6 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { build, type Metafile } from "esbuild";
+import { build, type Metafile, type Plugin } from "esbuild";
 import { ENTRY_POINTS } from "../../packages/installation/src/programs.ts";
 import { bundleConsole } from "../bundle-console.ts";
 
@@ -15,6 +15,16 @@ export const PROGRAMS: readonly string[] = Object.keys(ENTRY_POINTS);
  * as it starts. The others are single files, which a package upgrade cannot break while they run.
  */
 const CLI = "ringwall";
+
+const COMMON_OPTIONS = {
+  bundle: true,
+  platform: "node",
+  target: `node${OLDEST_NODE}`,
+  minifySyntax: true,
+  minifyWhitespace: true,
+  metafile: true,
+  logLevel: "warning",
+} as const;
 
 /**
  * Bundles programs into `directory`, and with `ringwall` the console into its `console/` folder.
@@ -44,7 +54,10 @@ async function bundle(
   names: readonly string[],
   splitting: boolean,
 ): Promise<Metafile> {
+  const workerInputs: Metafile["inputs"] = {};
   const { metafile } = await build({
+    ...COMMON_OPTIONS,
+    plugins: [embedWorkers(root, workerInputs)],
     absWorkingDir: root,
     entryPoints: names.map((name) => ({ in: entryPoint(name), out: name })),
     splitting,
@@ -53,21 +66,38 @@ async function bundle(
     chunkNames: `${CLI}-[hash]`,
     outdir: directory,
     outExtension: { ".js": ".mjs" },
-    bundle: true,
-    platform: "node",
-    target: `node${OLDEST_NODE}`,
     format: "esm",
     legalComments: "linked",
-    minifySyntax: true,
-    minifyWhitespace: true,
-    metafile: true,
-    logLevel: "warning",
     // CommonJS dependencies call require(), which an ES module lacks.
     banner: {
       js: 'import{createRequire as ringwallRequire}from"node:module";const require=ringwallRequire(import.meta.url);',
     },
   });
-  return metafile;
+  return { ...metafile, inputs: { ...workerInputs, ...metafile.inputs } };
+}
+
+/**
+ * Replaces each `worker-source.ts` with the bundled code of the `main.ts` beside it, so that a program
+ * with a worker thread is still one file. Adds the workers' sources to `inputs`.
+ */
+function embedWorkers(root: string, inputs: Metafile["inputs"]): Plugin {
+  return {
+    name: "embed-workers",
+    setup(outer) {
+      outer.onLoad({ filter: /worker-source\.ts$/ }, async ({ path }) => {
+        const { outputFiles, metafile } = await build({
+          ...COMMON_OPTIONS,
+          absWorkingDir: root,
+          entryPoints: [join(path, "../main.ts")],
+          format: "cjs",
+          write: false,
+        });
+        Object.assign(inputs, metafile.inputs);
+        const code = JSON.stringify(outputFiles[0]?.text);
+        return { contents: `export function workerSource() { return ${code}; }` };
+      });
+    },
+  };
 }
 
 function entryPoint(name: string): string {

@@ -49,7 +49,7 @@ export interface NameCounts {
 export interface NameLearner {
   /** Call before a load. Learns for `demand`, and still for the table's former one. */
   prepare(table: string, demand: NameDemand): Promise<void>;
-  /** Returns the addresses of each pattern, for the transaction that creates its sets. */
+  /** Returns nft elements for the sets of each pattern: `ADDRESS`, or `ADDRESS timeout 60s` if adopted. */
   addressesOf(patterns: readonly string[]): Promise<ReadonlyMap<string, readonly string[]>>;
   /** Call after a load, with the demand in force. Brings the sets of `created` patterns up to date. */
   commit(table: string, demand: NameDemand, created: readonly string[]): Promise<void>;
@@ -58,6 +58,8 @@ export interface NameLearner {
   list(): Promise<readonly LearnedAddress[]>;
   counts(): Promise<NameCounts>;
   setResolvers(resolvers: readonly string[]): Promise<void>;
+  /** True while names are observed or a table has patterns. */
+  readonly isActive: boolean;
   /** Why nothing is learned although it should be. */
   readonly problem: string | undefined;
   /** Calls `changed` when `problem` changes. Returns a function that stops this. */

@@ -5,5 +5,8 @@ export type {
   NameLearner,
   NameLearnerOptions,
 } from "./contract.ts";
+export { DNS_TABLE } from "./kernel/dns-table.ts";
 export { learningChains, nameSetName, nameSets } from "./kernel/name-sets.ts";
+export { removeDnsTable } from "./learner/dns-path.ts";
+export { createNameLearner } from "./learner/name-learner.ts";
 export { MAX_RESOLVERS } from "./limits.ts";

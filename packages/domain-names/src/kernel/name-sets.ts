@@ -1,16 +1,7 @@
 /** The parts of a policy table that hold learned addresses. */
-import { createHash } from "node:crypto";
 import { type Chain, type DynamicSet, FAMILIES, type Family } from "@ringwall/nftables";
 import { MAX_ADDRESSES_PER_PATTERN } from "../limits.ts";
-
-/** The DNS table sets this mark on the agent's commands, and drops them before they are sent. */
-export const COMMAND_MARK = "0x72776e73";
-export const OPERATIONS = { add: 2, remove: 3 } as const;
-
-/** Returns the 16 hexadecimal digits that stand for a pattern in set names and commands. */
-export function patternKey(pattern: string): string {
-  return createHash("sha256").update(pattern).digest("hex").slice(0, 16);
-}
+import { COMMAND_MARK, FIELDS, OPERATIONS, patternKey } from "./commands.ts";
 
 export function nameSetName(pattern: string, family: Family): string {
   return `name${family === "ip" ? 4 : 6}_${patternKey(pattern)}`;
@@ -32,7 +23,7 @@ export function learningChains(patterns: readonly string[]): Chain[] {
   if (patterns.length === 0) return [];
   const rules = patterns.flatMap((pattern) =>
     FAMILIES.flatMap((family) => {
-      const match = `@th,224,64 0x${patternKey(pattern)} @th,192,8`;
+      const match = `${FIELDS.pattern} 0x${patternKey(pattern)} ${FIELDS.operation}`;
       const element = `@${nameSetName(pattern, family)} { ${family} daddr }`;
       return [
         `${match} ${OPERATIONS.add} update ${element} comment "learn"`,

@@ -27,7 +27,9 @@ export const HEADER_BYTES = 16;
 /** The attributes follow the header, the family, a version and the generation. */
 const ATTRIBUTES_OFFSET = 20;
 const DUMP_REQUEST = 0x301;
-const ACKNOWLEDGED_REQUEST = 0x5;
+export const REQUEST = 0x1;
+export const ACKNOWLEDGED_REQUEST = 0x5;
+const NESTED = 0x8000;
 const TYPE_MASK = 0x3fff;
 const EMPTY: Buffer = Buffer.alloc(0);
 
@@ -49,20 +51,40 @@ export function parseTableId(table: string): TableId {
 
 /** Encodes a request for a dump. `names` become the attributes 1, 2 and so on. */
 export function encodeDump(type: number, family: number, names: readonly string[]): Buffer {
-  const attributes = names.map((name, index) => {
-    const length = 4 + Buffer.byteLength(name) + 1;
-    const attribute = Buffer.alloc(align(length));
-    attribute.writeUInt16LE(length, 0);
-    attribute.writeUInt16LE(index + 1, 2);
-    attribute.write(name, 4);
-    return attribute;
-  });
+  const attributes = names.map((name, index) => encodeAttribute(index + 1, name));
+  return encodeMessage({ type, flags: DUMP_REQUEST, family }, attributes);
+}
+
+export interface MessageHeader {
+  readonly type: number;
+  readonly flags: number;
+  readonly family?: number;
+  /** The number of a queue, a log group or a subsystem. */
+  readonly resource?: number;
+}
+
+export function encodeMessage(
+  { type, flags, family = 0, resource = 0 }: MessageHeader,
+  attributes: readonly Buffer[] = [],
+): Buffer {
   const message = Buffer.concat([Buffer.alloc(ATTRIBUTES_OFFSET), ...attributes]);
   message.writeUInt32LE(message.length, 0);
   message.writeUInt16LE(type, 4);
-  message.writeUInt16LE(DUMP_REQUEST, 6);
+  message.writeUInt16LE(flags, 6);
   message.writeUInt8(family, HEADER_BYTES);
+  message.writeUInt16BE(resource, HEADER_BYTES + 2);
   return message;
+}
+
+/** Encodes bytes, a string, or a list of nested attributes. */
+export function encodeAttribute(type: number, value: Buffer | string | Buffer[]): Buffer {
+  if (typeof value === "string") return encodeAttribute(type, Buffer.from(`${value}\0`));
+  if (Array.isArray(value)) return encodeAttribute(type | NESTED, Buffer.concat(value));
+  const attribute = Buffer.alloc(align(4 + value.length));
+  attribute.writeUInt16LE(4 + value.length, 0);
+  attribute.writeUInt16LE(type, 2);
+  attribute.set(value, 4);
+  return attribute;
 }
 
 /** Encodes a request that does nothing. The kernel acknowledges it with an `error` message. */

@@ -1,0 +1,59 @@
+import { isDomainName } from "@ringwall/addresses";
+import type { WorkerOptions } from "../worker/name-worker.ts";
+import { readNameSets } from "./adoption.ts";
+import type { Demands } from "./demands.ts";
+import { DnsPath } from "./dns-path.ts";
+import { WorkerThread } from "./worker-thread.ts";
+
+/** One worker thread, and what it has been told. Calls must not overlap. */
+export class LearningRun {
+  readonly worker: WorkerThread;
+  readonly path: DnsPath;
+  readonly #nft: readonly string[];
+  readonly #adopted = new Map<string, ReadonlySet<string>>();
+  #lookedUp: ReadonlySet<string> = new Set();
+
+  /** Calls `onTrouble` when the worker or the path needs a check. */
+  constructor(options: WorkerOptions, onTrouble: () => void) {
+    this.#nft = options.nft;
+    this.worker = new WorkerThread(options, onTrouble);
+    this.path = new DnsPath(options.nft, this.worker, onTrouble);
+  }
+
+  /** True if the worker knows what the kernel had for each of the patterns. */
+  hasAdopted(patterns: readonly string[]): boolean {
+    const tables = [...this.#adopted.values()];
+    return patterns.every((pattern) => tables.some((adopted) => adopted.has(pattern)));
+  }
+
+  /** Passes the demands on, with the kernel's addresses for each pattern that is new to a table. */
+  async setDemands(demands: Demands): Promise<void> {
+    const byTable = demands.patternsByTable();
+    await this.worker.call("setDemand", demands.patterns(), demands.clients());
+    for (const [table, patterns] of byTable) {
+      const added = [...patterns].filter((pattern) => !this.#adopted.get(table)?.has(pattern));
+      if (added.length > 0)
+        await this.worker.call("adopt", await readNameSets(this.#nft, table, added));
+      this.#adopted.set(table, patterns);
+    }
+  }
+
+  /** Opens the path, and asks for the exact names whose answers may have passed unseen. */
+  async learn(inForce: ReadonlySet<string>, resolvers: readonly string[]): Promise<void> {
+    if (await this.path.ensure(resolvers)) this.#lookedUp = new Set();
+    // The first load replaces a table, and the kernel would drop the answers that are held then.
+    await this.worker.call("setHolding", inForce.size > 0);
+    const names = [...inForce].filter((name) => !this.#lookedUp.has(name) && isDomainName(name));
+    this.#lookedUp = inForce;
+    if (names.length > 0) await this.worker.call("lookUp", names, resolvers);
+  }
+
+  async stop(): Promise<void> {
+    try {
+      await this.path.close();
+    } finally {
+      await this.worker.ping();
+      await this.worker.terminate();
+    }
+  }
+}

@@ -1,0 +1,152 @@
+import { getSystemErrorName } from "node:util";
+import {
+  encodeNoop,
+  HEADER_BYTES,
+  MESSAGE,
+  type Relay,
+  startRelay,
+  typeOf,
+} from "@ringwall/nftables/netlink";
+import {
+  appendQueueTarget,
+  bindLogGroup,
+  bindQueue,
+  decodePacket,
+  queueFallbacks,
+  releaseUpTo,
+  type SeenPacket,
+} from "../kernel/queue-messages.ts";
+
+/** The queue and the log group take the first of these numbers that is free for both. */
+const FIRST_NUMBER = 21_079;
+const LAST_NUMBER = FIRST_NUMBER + 7;
+const SEQUENCE_OFFSET = 8;
+const TICK_MS = 250;
+/** Ticks are counted, not timed, so that a pause of the whole process is no failure. */
+const MAX_SILENT_TICKS = 40;
+const NO_PERL = "perl cannot open a netlink socket: install perl-base or perl-interpreter";
+
+export interface PacketListener {
+  /** A held packet is released after this returns. */
+  packet(packet: SeenPacket): void;
+  /** Called four times a second while the relay passes messages in both directions. */
+  heartbeat(): void;
+}
+
+/** One netlink socket with a packet queue and a log group, so that both arrive in order. */
+export class PacketQueue {
+  readonly number: number;
+  /** Resolves when the relay has ended. */
+  readonly ended: Promise<void>;
+  readonly #relay: Relay;
+  readonly #listener: PacketListener;
+  readonly #requests = new Map<number, (error: string | undefined) => void>();
+  #sequence = 0;
+  #silentTicks = 0;
+  #hasEnded = false;
+  #lastHeld: number | undefined;
+
+  static async open(nft: readonly string[], listener: PacketListener): Promise<PacketQueue> {
+    for (let number = FIRST_NUMBER; number <= LAST_NUMBER; number++) {
+      const queue = new PacketQueue(nft, number, listener);
+      if (!(await queue.#relay.isSupported)) throw new Error(NO_PERL);
+      const error =
+        (await queue.#request(bindLogGroup(number))) ?? (await queue.#request(bindQueue(number)));
+      if (error === undefined) return queue;
+      await queue.close();
+      if (error !== "EPERM" && error !== "EBUSY") {
+        throw new Error(
+          `the packet queue cannot be opened (${error}): load the kernel modules nfnetlink_queue and nfnetlink_log`,
+        );
+      }
+    }
+    throw new Error(
+      `the packet queues or log groups ${FIRST_NUMBER} to ${LAST_NUMBER} are in use, or the agent lacks CAP_NET_ADMIN`,
+    );
+  }
+
+  private constructor(nft: readonly string[], number: number, listener: PacketListener) {
+    // A wrapper around nft is fine here: the self-test fails if it acts on another namespace.
+    const relay = startRelay([...nft.slice(0, -1), "nft"], queueFallbacks(number), (message) =>
+      this.#receive(message),
+    );
+    if (relay === undefined) throw new Error("big-endian hosts are not supported");
+    this.number = number;
+    this.#listener = listener;
+    this.#relay = relay;
+    const timer = setInterval(() => this.#tick(), TICK_MS);
+    this.ended = new Promise((resolve) => {
+      relay.child.once("close", () => {
+        clearInterval(timer);
+        this.#hasEnded = true;
+        for (const settle of this.#requests.values()) settle("EPIPE");
+        resolve();
+      });
+    });
+  }
+
+  /** Resolves once all packets that the kernel has sent so far are handled and released. */
+  async drain(): Promise<void> {
+    await this.#request(encodeNoop());
+    this.#release();
+    await this.#request(encodeNoop());
+  }
+
+  async appendTarget(table: string, chain: string): Promise<void> {
+    const error = await this.#request(...appendQueueTarget(table, chain, this.number));
+    if (error === undefined) return;
+    throw new Error(`no rule can queue packets (${error}): load the kernel module nft_queue`);
+  }
+
+  /** The relay releases the remaining packets as it exits. */
+  close(): Promise<void> {
+    this.#relay.child.stdin.end();
+    return this.ended;
+  }
+
+  /** Returns the name of the kernel's error, if there is one. */
+  #request(...messages: Buffer[]): Promise<string | undefined> {
+    if (this.#hasEnded) return Promise.resolve("EPIPE");
+    const sequence = ++this.#sequence;
+    for (const message of messages) message.writeUInt32LE(sequence, SEQUENCE_OFFSET);
+    this.#relay.child.stdin.write(Buffer.concat(messages));
+    return new Promise((resolve) => this.#requests.set(sequence, resolve));
+  }
+
+  #tick(): void {
+    if (++this.#silentTicks > MAX_SILENT_TICKS) this.#relay.child.kill("SIGKILL");
+    void this.#request(encodeNoop()).then((error) => {
+      if (error === undefined) this.#listener.heartbeat();
+    });
+  }
+
+  #receive(message: Buffer): void {
+    this.#silentTicks = 0;
+    if (typeOf(message) === MESSAGE.error) this.#acknowledge(message);
+    const packet = decodePacket(message);
+    if (packet === undefined) return;
+    this.#listener.packet(packet);
+    if (packet.kind !== "held") return;
+    // One verdict covers all packets of one read.
+    if (this.#lastHeld === undefined) process.nextTick(() => this.#release());
+    this.#lastHeld = packet.id;
+  }
+
+  #release(): void {
+    if (this.#lastHeld === undefined) return;
+    this.#relay.child.stdin.write(releaseUpTo(this.number, this.#lastHeld));
+    this.#lastHeld = undefined;
+  }
+
+  /** Replies come in order, so the reply to any earlier request was lost to a full socket. */
+  #acknowledge(message: Buffer): void {
+    const acknowledged = message.readUInt32LE(SEQUENCE_OFFSET);
+    const code = message.readInt32LE(HEADER_BYTES);
+    for (const [sequence, settle] of this.#requests) {
+      if (sequence > acknowledged) break;
+      this.#requests.delete(sequence);
+      if (sequence < acknowledged) settle("ENOBUFS");
+      else settle(code < 0 ? getSystemErrorName(code) : undefined);
+    }
+  }
+}

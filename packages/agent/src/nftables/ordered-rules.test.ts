@@ -72,6 +72,40 @@ it("compiles ordered rules to the golden script", async () => {
   await expect(script).toMatchFileSnapshot("golden/ordered.golden.nft");
 });
 
+describe("rules with interfaces and domains", () => {
+  const named = (interfaces: string[], domains: string[], webPeers?: string[]) =>
+    policy(
+      [
+        {
+          ...rule("vpn/tcp", [INBOUND, ORDINARY, 0, ALLOW], "tcp/9100", ["10.7.0.0/24"]),
+          interfaces,
+        },
+        { ...rule("api/tcp", [OUTBOUND, ORDINARY, 0, ALLOW], "tcp/443", ["10.0.0.3/32"]), domains },
+        rule("closed-out/any", [OUTBOUND, ORDINARY, 1, DENY], "any", EVERYBODY),
+      ],
+      webPeers,
+    );
+
+  it("compile to the golden script", async () => {
+    const script = compileNftables(named(["tailscale*", "wg0"], ["*.example.net"]), {});
+    await expect(script).toMatchFileSnapshot("golden/names.golden.nft");
+  });
+
+  it("are rewritten only if their names change", () => {
+    const from = compileRuleset(named(["wg0"], ["a.test"]), {});
+    const scopeOf = (...next: Parameters<typeof named>) =>
+      planIncrementalUpdate(named(...next), {}, from)?.scope;
+    expect(scopeOf(["wg1"], ["a.test"])).toBe("rules");
+    expect(scopeOf(["wg0"], ["b.test"])).toBe("rules");
+    expect(scopeOf(["wg0"], ["a.test"], [])).toBe("elements");
+  });
+
+  it("are refused with more than 1,024 patterns", () => {
+    const domains = Array.from({ length: 1025 }, (_, at) => `n${at}.test`);
+    expect(() => compileRuleset(named([], domains), {})).toThrow("1025 domains, but at most 1024");
+  });
+});
+
 it("matches the port ranges of a deny rule without a set", () => {
   const ports = [
     { start: 20, end: 23 },

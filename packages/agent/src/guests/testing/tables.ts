@@ -22,7 +22,7 @@ export type Rule = readonly [
   port: number | readonly number[],
   peers: readonly string[],
   to?: "in" | "out",
-  more?: { readonly tier?: RuleTier; readonly prefix?: string },
+  more?: { readonly tier?: RuleTier; readonly prefix?: string; readonly domains?: string[] },
 ];
 
 export function body(
@@ -43,6 +43,7 @@ export function body(
     tier: more?.tier ?? RuleTier.ADMIN,
     order: at + 1,
     action,
+    domains: more?.domains ?? [],
   }));
   const policy = canonical(create(WorkloadPolicySchema, { version: 1n, mode, orderedRules }));
   const { digest, objects } = content(policy);

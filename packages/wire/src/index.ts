@@ -83,6 +83,7 @@ export {
   DUPLICATE_DETAIL,
   decodeReason,
   encodeReason,
+  enforcesLatestPolicy,
   NOT_ENFORCED_DETAIL,
   type ReasonFields,
 } from "./status-reason.ts";

@@ -61,8 +61,11 @@ function isWithinLimits(body: Up["body"]): boolean {
       return isAckWithinLimits(body.value);
     case "guestsAck":
       return isGuestAckWithinLimits(body.value);
-    case "heartbeat":
-      return body.value.version <= MOST.number;
+    case "heartbeat": {
+      const { cause = "", workloads = [] } = body.value.nameProblem ?? {};
+      const isSmall = cause.length <= MOST.detail && workloads.length <= MOST.guestsPerHost;
+      return body.value.version <= MOST.number && isSmall;
+    }
     case "flows":
       return isPageWithinLimits(body.value);
     default:

@@ -1,4 +1,4 @@
-import { StatusReason, type WorkloadStatus } from "./gen/ringwall/v1/status_pb.ts";
+import { AgentState, StatusReason, type WorkloadStatus } from "./gen/ringwall/v1/status_pb.ts";
 
 /** Start of `WorkloadStatus.detail` for `StatusReason.DUPLICATE`. */
 export const DUPLICATE_DETAIL = "copied: refusing a second agent at";
@@ -12,6 +12,7 @@ const PREFIXES: ReadonlyMap<StatusReason, string> = new Map([
   [StatusReason.PARKED, "parked:"],
   [StatusReason.NOT_ENFORCED, NOT_ENFORCED_DETAIL],
   [StatusReason.DUPLICATE, DUPLICATE_DETAIL],
+  [StatusReason.NAMES_NOT_LEARNED, "names not learned:"],
 ]);
 
 /** The fields of a status that say why the workload is in its state. */
@@ -38,4 +39,12 @@ export function decodeReason(
       return { reason: code, cause: detail.slice(prefix.length).trim() };
   }
   return { reason: StatusReason.OTHER, cause: "" };
+}
+
+/** True if the workload has confirmed its latest policy. Unlearned names only make that stricter. */
+export function enforcesLatestPolicy(
+  status: (Pick<WorkloadStatus, "state"> & Partial<ReasonFields>) | undefined,
+): boolean {
+  if (status?.state !== AgentState.DEGRADED) return status?.state === AgentState.SYNCED;
+  return decodeReason(status).reason === StatusReason.NAMES_NOT_LEARNED;
 }

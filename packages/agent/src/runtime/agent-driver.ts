@@ -169,6 +169,11 @@ export class AgentDriver {
     this.#step({ kind: "guest-inventory", guest, report: inventory });
   }
 
+  /** Reports why no addresses are learned from DNS answers, or that they are learned again. */
+  reportNameProblem(cause: string | undefined): void {
+    this.#step({ kind: "name-problem", cause });
+  }
+
   /** Ends the session. The policy stays installed. */
   async stop(): Promise<void> {
     this.#step({ kind: "stop" });

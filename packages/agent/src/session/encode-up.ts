@@ -14,6 +14,7 @@ import {
   type Hello,
   type IdentityProbe,
   type InventoryReport,
+  type NameProblem,
   protocolOfIpNumber,
   type Seniority,
   type Up,
@@ -139,6 +140,7 @@ export function encodeHeartbeat(
   lastSeq: bigint,
   driftCount: number,
   flows: FlowWatermark,
+  names?: NameProblem,
 ): Uint8Array {
   const heartbeat = create(HeartbeatSchema, {
     epoch: record?.epoch ?? 0n,
@@ -148,6 +150,7 @@ export function encodeHeartbeat(
     driftCount: BigInt(driftCount),
     flowsId: flows.id,
     flowsUntilUnixS: BigInt(flows.untilS),
+    nameProblem: names && { ...names, cause: truncateDetail(names.cause) },
   });
   return toBinary(
     UpSchema,

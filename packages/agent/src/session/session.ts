@@ -19,6 +19,7 @@ import type { HostInstaller } from "./host-installer.ts";
 import { HostMember } from "./host-member.ts";
 import { DUPLICATE_STATUS } from "./identity-guard.ts";
 import { Link, type LinkListener } from "./link.ts";
+import { NameReport } from "./name-report.ts";
 import { type SessionStatus, statusOf } from "./phase.ts";
 
 /**
@@ -31,6 +32,7 @@ export class AgentSession {
   readonly #link: Link;
   readonly #host: HostMember;
   readonly #guests: GuestMember | undefined;
+  readonly #names: NameReport;
   #inventory: InventoryReport | undefined;
   /**
    * True if the inventory changed while dialling, so the acknowledged Hello may carry an old one.
@@ -44,6 +46,7 @@ export class AgentSession {
     this.#link = new Link(env, this.#createListener());
     this.#host = new HostMember(env.workload, this.#link, boot);
     this.#guests = guests && new GuestMember(env.workload, this.#link, guests);
+    this.#names = new NameReport(env.workload, this.#link);
   }
 
   /** The session's status, for display. */
@@ -84,6 +87,7 @@ export class AgentSession {
   step(message: AgentMessage, moment: StepClock): readonly AgentEffect[] {
     this.#link.beginStep(moment);
     this.#handleMessage(message, moment);
+    this.#names.update(this.inForce?.policy, this.guests?.inForce);
     return this.#link.endStep();
   }
 
@@ -120,6 +124,9 @@ export class AgentSession {
         break;
       case "inventory":
         this.#reportInventory(message.report);
+        break;
+      case "name-problem":
+        this.#names.cause = message.cause;
         break;
       case "drift":
         host.queue.onChecked(message);
@@ -176,7 +183,15 @@ export class AgentSession {
       }),
       heartbeat: ({ session, lastSeq }) => {
         const { record, installed } = this.#host.installer.claimed;
-        return encodeHeartbeat(session, record, installed, lastSeq, this.#driftCount, this.#flows);
+        return encodeHeartbeat(
+          session,
+          record,
+          installed,
+          lastSeq,
+          this.#driftCount,
+          this.#flows,
+          this.#names.problem,
+        );
       },
       clearQueues: () => {
         this.#host.clearQueue();

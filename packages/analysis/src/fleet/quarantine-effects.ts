@@ -7,7 +7,7 @@ import {
   standardQuarantines,
 } from "@ringwall/policy";
 import { quarantineRole } from "@ringwall/rendered/decide";
-import { AgentState, memoize } from "@ringwall/wire";
+import { enforcesLatestPolicy, memoize } from "@ringwall/wire";
 import { bareAddress, isV6 } from "../connections/address-classes.ts";
 import { canIsolate } from "./enforcement.ts";
 import type { FleetModel } from "./fleet-model.ts";
@@ -79,7 +79,7 @@ function withHostAt(end: End, question: Question, verdict: ConnectionVerdict): C
     notes: [why],
   };
   const problem = bypassAt(question, end, guest);
-  const isConfirmed = status?.state === AgentState.SYNCED;
+  const isConfirmed = enforcesLatestPolicy(status);
   if (isConfirmed && problem === undefined) return denied;
   if (!canPass(verdict)) return verdict;
   const message = `${host} has not confirmed its latest policy, so this may still pass`;

@@ -74,8 +74,7 @@ export class GuestPusher {
   #hasAdvanced(hosted: HostedGuests, guest: Guest): boolean {
     const { logs, content } = this.#deps;
     const { agent, status, sync } = guest;
-    if (status.state !== AgentState.SYNCED || hosted.members.get(agent.workload) !== guest)
-      return false;
+    if (!status.enforcesLatestPolicy || hosted.members.get(agent.workload) !== guest) return false;
     const digest = logs.partition(agent.partition).heads.get(agent.workload)?.digest ?? "";
     return digest !== "" && digest !== sync.sent.digest && content.bodies.get(digest) !== undefined;
   }

@@ -6,6 +6,7 @@ import {
   type Hello,
   HelloAckSchema,
   InventoryReportSchema,
+  type NameProblem,
   type PolicyAck,
   readUp,
   SessionTakenSchema,
@@ -290,6 +291,15 @@ export class AgentInbox {
     queue.addGuestsOf(hosted);
   }
 
+  /** A host can report a problem only for itself and its own guests. */
+  #showNameProblem(session: Session, problem: NameProblem | undefined): void {
+    const affected = new Set(problem?.workloads);
+    const guests = this.#deps.guests.of(session)?.members.values() ?? [];
+    for (const { agent, status } of [session, ...guests]) {
+      status.setNameProblem(problem && affected.has(agent.workload) ? problem.cause : "");
+    }
+  }
+
   #dispatch(session: Session, body: Up["body"], moment: StepClock): void {
     const { context, logs, reconciler, reports, flows } = this.#deps;
     const { sync, status } = session;
@@ -306,6 +316,7 @@ export class AgentInbox {
         reconciler.recordOutcome(session, sync.handleHeartbeat(body.value, moment, patienceMs));
         status.setDriftCount(body.value.driftCount);
         status.setFlowPosition(body.value);
+        this.#showNameProblem(session, body.value.nameProblem);
         if (sync.has.version !== version) status.touch();
         reconciler.reconcile(session);
         this.#checkRegistration(session);

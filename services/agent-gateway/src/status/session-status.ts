@@ -42,6 +42,8 @@ export class SessionStatus {
   /** Addresses of a second live agent with the same identity; undefined if there is none. */
   #duplicate: string | undefined;
   #coverage = COVERED;
+  /** Why the agent learns no addresses for the domains of this policy; empty if it does. */
+  #nameProblem = "";
   /** The guests of other hosts that a host lists, by id. */
   #foreignGuests: Map<string, GuestGap> | undefined;
   /** True if the policy that the host has for a guest belongs to an earlier instance. */
@@ -63,9 +65,10 @@ export class SessionStatus {
   /** A host's position across this gateway's STATUS pages; -1 if it has none. */
   place = -1;
 
-  /** A workload that is otherwise synced is DEGRADED while it has a duplicate, or is not enforced. */
+  /** A workload that is otherwise synced is DEGRADED by a duplicate, a lack of enforcement or unlearned names. */
   get state(): AgentState {
-    return this.#showsDuplicate || this.#showsNotEnforced ? AgentState.DEGRADED : this.#state;
+    const isDegraded = this.#showsDuplicate || this.#showsNotEnforced || this.#showsNameProblem;
+    return isDegraded ? AgentState.DEGRADED : this.#state;
   }
 
   get reasonFields(): ReasonFields {
@@ -76,7 +79,18 @@ export class SessionStatus {
     if (cause !== "" && this.#state !== AgentState.OFFLINE) {
       return encodeReason(StatusReason.NOT_ENFORCED, `${cause}; ${own.detail}`);
     }
-    return this.#showsDuplicate ? encodeReason(StatusReason.DUPLICATE, this.#duplicate ?? "") : own;
+    if (this.#showsDuplicate) return encodeReason(StatusReason.DUPLICATE, this.#duplicate ?? "");
+    if (!this.#showsNameProblem) return own;
+    return encodeReason(StatusReason.NAMES_NOT_LEARNED, this.#nameProblem);
+  }
+
+  /** True if the state is SYNCED, or would be if names were learned. */
+  get enforcesLatestPolicy(): boolean {
+    return this.#state === AgentState.SYNCED && !this.#showsDuplicate && !this.#showsNotEnforced;
+  }
+
+  get #showsNameProblem(): boolean {
+    return this.#nameProblem !== "" && this.enforcesLatestPolicy;
   }
 
   get hasDuplicate(): boolean {
@@ -132,6 +146,13 @@ export class SessionStatus {
   setDuplicate(addresses: string | undefined): void {
     if (this.#duplicate !== addresses) {
       this.#duplicate = addresses;
+      this.touch();
+    }
+  }
+
+  setNameProblem(cause: string): void {
+    if (this.#nameProblem !== cause) {
+      this.#nameProblem = cause;
       this.touch();
     }
   }

@@ -10,6 +10,7 @@ import { count, type FleetSnapshot } from "@ringwall/client";
 import { containsCidr, groupBy, type Quarantine } from "@ringwall/policy";
 import {
   AgentState,
+  enforcesLatestPolicy,
   masqueradesOf,
   readBridgeAddresses,
   type WorkloadStatus,
@@ -63,7 +64,6 @@ export interface QuarantineGaps {
   readonly establishedConnections: boolean;
 }
 
-const UPDATING_STATES = [AgentState.SYNCED, AgentState.PENDING];
 const RENDERER_LINES = {
   current: [],
   old: ["  open connections and forwarded traffic, until you upgrade every renderer"],
@@ -109,9 +109,7 @@ export function findGaps(
   const guestsOfHosts = [...records.values()]
     .filter(({ id, host }) => hosts.has(host) && !hosts.has(id))
     .map(({ id }) => id);
-  const notReachable = enforcing.filter(
-    (id) => frozen.includes(id) || !UPDATING_STATES.some((state) => state === byId.get(id)?.state),
-  );
+  const notReachable = enforcing.filter((id) => frozen.includes(id) || !takesUpdates(byId.get(id)));
   const agentOf = (id: string) => hostOf(records.get(id)) || id;
   const factsOf = (id: string) => byId.get(agentOf(id))?.facts ?? {};
   const isolates = (id: string) => canIsolate(byId.get(agentOf(id)));
@@ -235,4 +233,8 @@ export function gapLines(gaps: QuarantineGaps): string[] {
     "  ARP, neighbour discovery and DHCP",
     "  connections that a flowtable has offloaded, and open connections to NATS",
   ];
+}
+
+function takesUpdates(status: WorkloadStatus | undefined): boolean {
+  return enforcesLatestPolicy(status) || status?.state === AgentState.PENDING;
 }

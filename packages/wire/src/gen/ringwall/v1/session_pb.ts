@@ -20,7 +20,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/session.proto.
  */
 export const file_ringwall_v1_session: GenFile = /*@__PURE__*/
-  fileDesc("ChlyaW5nd2FsbC92MS9zZXNzaW9uLnByb3RvEgtyaW5nd2FsbC52MSKbBAoCVXASDwoHc2Vzc2lvbhgBIAEoBBIjCgVoZWxsbxgCIAEoCzISLnJpbmd3YWxsLnYxLkhlbGxvSAASJQoDYWNrGAMgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrSAASMQoJaW52ZW50b3J5GAQgASgLMhwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0SAASKwoJaGVhcnRiZWF0GAUgASgLMhYucmluZ3dhbGwudjEuSGVhcnRiZWF0SAASKQoIY291bnRlcnMYBiABKAsyFS5yaW5nd2FsbC52MS5Db3VudGVyc0gAEikKCGZhcmV3ZWxsGAcgASgLMhUucmluZ3dhbGwudjEuRmFyZXdlbGxIABImCgVmbG93cxgIIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlSAASKwoJb2JqZWN0aW9uGAkgASgLMhYucmluZ3dhbGwudjEuT2JqZWN0aW9uSAASKwoKZ3Vlc3RzX2FjaxgKIAEoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0QWNrSAASNwoLZ3Vlc3RfZmxvd3MYDCABKAsyIC5yaW5nd2FsbC52MS5HdWVzdEZsb3dXYXRlcm1hcmtzSAASMAoMZ3Vlc3RfY2xhaW1zGA0gASgLMhgucmluZ3dhbGwudjEuR3Vlc3RDbGFpbXNIABINCgVndWVzdBgLIAEoCUIGCgRib2R5IgoKCEZhcmV3ZWxsIrwECgVIZWxsbxINCgVub25jZRgBIAEoBhIUCgxsYXN0X3Nlc3Npb24YAiABKAQSFAoMc2NoZW1hX2xldmVsGAMgASgNEhUKDWFnZW50X3ZlcnNpb24YBCABKAkSDQoFZXBvY2gYBSABKAQSFwoPYXBwbGllZF92ZXJzaW9uGAYgASgEEg4KBmRpZ2VzdBgHIAEoDBIjCgZpbnB1dHMYCCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFwoPcmVmdXNlZF9kaWdlc3RzGAkgAygMEiwKBWZhY3RzGAogAygLMh0ucmluZ3dhbGwudjEuSGVsbG8uRmFjdHNFbnRyeRIvCglpbnZlbnRvcnkYCyABKAsyHC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQSKgoEbW9kZRgMIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZRIXCg9yZXRyaWVzX3JlZnVzZWQYDSABKAgSFgoOcmVmdXNlZF9kZXRhaWwYDiABKAkSGQoRdW5zdG9yZWRfaW5fZm9yY2UYDyABKAgSKQoJc2VuaW9yaXR5GBAgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWRpc3BsYWNlZBgRIAEoCBIoCgZndWVzdHMYEiABKAsyGC5yaW5nd2FsbC52MS5HdWVzdENsYWltcxosCgpGYWN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiSwoJU2VuaW9yaXR5EhEKCWR1cGxpY2F0ZRgBIAEoCBIVCg1maXJzdF9zZXNzaW9uGAIgASgEEhQKDGxhc3Rfc2Vzc2lvbhgDIAEoBCJtCg1JZGVudGl0eVByb2JlEg0KBW5vbmNlGAEgASgGEg8KB2dhdGV3YXkYAiABKAkSKQoJc2VuaW9yaXR5GAMgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWFkZHJlc3NlcxgEIAMoCSI2CglPYmplY3Rpb24SKQoFcHJvYmUYASABKAsyGi5yaW5nd2FsbC52MS5JZGVudGl0eVByb2JlIh0KDEhlbGxvUmVmdXNlZBINCgVub25jZRgBIAEoBiKAAQoJUG9saWN5QWNrEg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEiYKBnN0YXR1cxgEIAEoDjIWLnJpbmd3YWxsLnYxLkFja1N0YXR1cxIOCgZkZXRhaWwYBSABKAkSCwoDc2VxGAYgASgEItoCCg9JbnZlbnRvcnlSZXBvcnQSEQoJYWRkcmVzc2VzGAEgAygJEhAKCHNlcnZpY2VzGAIgAygJEkIKC2Fubm90YXRpb25zGAMgAygLMi0ucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0LkFubm90YXRpb25zRW50cnkSEQoJb3V0Ym91bmRzGAQgAygJEkAKCmF0dHJpYnV0ZXMYBSADKAsyLC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQuQXR0cmlidXRlc0VudHJ5EhAKCGRyYWluaW5nGAYgASgIEhAKCGluc3RhbmNlGAcgASgJGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoxCg9BdHRyaWJ1dGVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKQAQoJSGVhcnRiZWF0Eg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEhAKCGxhc3Rfc2VxGAQgASgEEhMKC2RyaWZ0X2NvdW50GAUgASgEEhAKCGZsb3dzX2lkGAYgASgEEhoKEmZsb3dzX3VudGlsX3VuaXhfcxgHIAEoBCL/AQoIQ291bnRlcnMSDQoFZXBvY2gYASABKAQSDwoHdmVyc2lvbhgCIAEoBBI8CgxydWxlX3BhY2tldHMYAyADKAsyJi5yaW5nd2FsbC52MS5Db3VudGVycy5SdWxlUGFja2V0c0VudHJ5EisKC3dvdWxkX2Ryb3BzGAQgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wEjQKFG91dGJvdW5kX3dvdWxkX2Ryb3BzGAUgAygLMhYucmluZ3dhbGwudjEuV291bGREcm9wGjIKEFJ1bGVQYWNrZXRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ASJjCglXb3VsZERyb3ASDgoGc291cmNlGAEgASgJEicKCHByb3RvY29sGAIgASgOMhUucmluZ3dhbGwudjEuUHJvdG9jb2wSDAoEcG9ydBgDIAEoDRIPCgdwYWNrZXRzGAQgASgEIrYFCgREb3duEhMKC3dvcmtsb2FkX2lkGAEgASgJEg8KB3Nlc3Npb24YAiABKAQSCwoDc2VxGAMgASgEEg0KBWVwb2NoGAQgASgEEhQKDGhlYWRfdmVyc2lvbhgFIAEoBBIOCgZkaWdlc3QYBiABKAwSIwoGaW5wdXRzGAcgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEioKCWhlbGxvX2FjaxgIIAEoCzIVLnJpbmd3YWxsLnYxLkhlbGxvQWNrSAASLwoIc25hcHNob3QYCSABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFBvbGljeUgAEikKBWRlbHRhGAogASgLMhgucmluZ3dhbGwudjEuUG9saWN5RGVsdGFIABIrCgVjaHVuaxgLIAEoCzIaLnJpbmd3YWxsLnYxLlNuYXBzaG90Q2h1bmtIABIrCglkaXJlY3RpdmUYDCABKAsyFi5yaW5nd2FsbC52MS5EaXJlY3RpdmVIABIjCgVwdWxzZRgNIAEoCzISLnJpbmd3YWxsLnYxLlB1bHNlSAASMAoMZmxvd3Nfc3RvcmVkGA4gASgLMhgucmluZ3dhbGwudjEuRmxvd3NTdG9yZWRIABI0Cg5pZGVudGl0eV9wcm9iZRgQIAEoCzIaLnJpbmd3YWxsLnYxLklkZW50aXR5UHJvYmVIABIyCg1oZWxsb19yZWZ1c2VkGBEgASgLMhkucmluZ3dhbGwudjEuSGVsbG9SZWZ1c2VkSAASKAoGZ3Vlc3RzGBIgASgLMhYucmluZ3dhbGwudjEuR3Vlc3RQdXNoSAASMQoLZ3Vlc3RfY2h1bmsYEyABKAsyGi5yaW5nd2FsbC52MS5TbmFwc2hvdENodW5rSAASGQoRcm9sbGJhY2tfYWZ0ZXJfbXMYDyABKARCBgoEYm9keSJoCghIZWxsb0FjaxINCgVub25jZRgBIAEoBhIPCgdnYXRld2F5GAIgASgJEh0KFWhlYXJ0YmVhdF9pbnRlcnZhbF9tcxgDIAEoDRINCgVzdGF0ZRgEIAEoCRIOCgZkZXRhaWwYBSABKAkiVwoNU25hcHNob3RDaHVuaxIKCgJpZBgBIAEoBBINCgVpbmRleBgCIAEoDRINCgVjb3VudBgDIAEoDRIOCgZzaGEyNTYYBCABKAwSDAoEZGF0YRgFIAEoDCJbCglEaXJlY3RpdmUSKAoEa2luZBgBIAEoDjIaLnJpbmd3YWxsLnYxLkRpcmVjdGl2ZUtpbmQSDgoGcmVhc29uGAIgASgJEhQKDGdhdGV3YXlfZ29uZRgDIAEoCCIwCgVQdWxzZRIQCghsYXN0X3NlcRgBIAEoBBIVCg1hY2tlZF92ZXJzaW9uGAIgASgEIlkKDFNlc3Npb25UYWtlbhIQCgh3b3JrbG9hZBgBIAEoCRIPCgdzZXNzaW9uGAIgASgEEg8KB2dhdGV3YXkYAyABKAkSFQoNc3RhdHVzX2Zvcm1hdBgEIAEoDSJaCgtHdWVzdENsYWltcxInCgZjbGFpbXMYASADKAsyFy5yaW5nd2FsbC52MS5HdWVzdENsYWltEg0KBXRvdGFsGAIgASgNEhMKC3Rha2VzX3N0ZXBzGAMgASgIIlMKCkd1ZXN0Q2xhaW0SEAoId29ya2xvYWQYASABKAkSIQoFY2xhaW0YAiABKAsyEi5yaW5nd2FsbC52MS5IZWxsbxIQCghpbnN0YW5jZRgDIAEoCSLRAgoJR3Vlc3RQdXNoEiwKCW1hbmlmZXN0cxgBIAMoCzIZLnJpbmd3YWxsLnYxLkJvZHlNYW5pZmVzdBIkCgRzZXRzGAIgAygLMhYucmluZ3dhbGwudjEuU2V0Q2hhbmdlEiUKBWhlYWRzGAMgAygLMhYucmluZ3dhbGwudjEuR3Vlc3RIZWFkEiMKBmlucHV0cxgEIAMoCzITLnJpbmd3YWxsLnYxLklucHV0cxIMCgRnb25lGAUgAygJEiwKCG5ldHdvcmtzGAYgASgLMhoucmluZ3dhbGwudjEuR3Vlc3ROZXR3b3JrcxIVCg1jbG9zZV9mb3JlaWduGAcgAygJEhQKDG9wZW5fZm9yZWlnbhgIIAMoCRIlCgVzdGVwcxgJIAMoCzIWLnJpbmd3YWxsLnYxLkd1ZXN0U3RlcBIUCgxzdGVwc19kaWdlc3QYCiABKAwiZwoJR3Vlc3RTdGVwEg4KBmd1ZXN0cxgBIAEoDBIjCgVzd2FwcxgCIAMoCzIULnJpbmd3YWxsLnYxLlNldFN3YXASDwoHYWR2YW5jZRgDIAEoBBIUCgxpbnB1dHNfaW5kZXgYBCABKA0iIwoHU2V0U3dhcBIMCgRmcm9tGAEgASgMEgoKAnRvGAIgASgMIh4KDUd1ZXN0TmV0d29ya3MSDQoFY2lkcnMYASADKAkiaQoJU2V0Q2hhbmdlEiIKBGtpbmQYASABKA4yFC5yaW5nd2FsbC52MS5TZXRLaW5kEgwKBGZyb20YAiABKAwSCgoCdG8YAyABKAwSDQoFYWRkZWQYBCADKAkSDwoHcmVtb3ZlZBgFIAMoCSKYAQoJR3Vlc3RIZWFkEhAKCHdvcmtsb2FkGAEgASgJEg0KBWVwb2NoGAIgASgEEg8KB3ZlcnNpb24YAyABKAQSDgoGZGlnZXN0GAQgASgMEhQKDGlucHV0c19pbmRleBgFIAEoDRIRCglhZGRyZXNzZXMYBiADKAkSEAoIaW5zdGFuY2UYByABKAkSDgoGbnVtYmVyGAggASgNIsMBCghHdWVzdEFjaxILCgNzZXEYASABKAQSLwoKZXhjZXB0aW9ucxgCIAMoCzIbLnJpbmd3YWxsLnYxLkd1ZXN0RXhjZXB0aW9uEg8KB3VuYm91bmQYAyADKAkSDwoHcHJvYmxlbRgEIAEoCRIjCgRnYXBzGAUgAygLMhUucmluZ3dhbGwudjEuR3Vlc3RHYXASGgoScHJvYmxlbV9pc19zdW1tYXJ5GAYgASgIEhYKDnN0ZXBzX3JlamVjdGVkGAcgASgIIoYBCghHdWVzdEdhcBIQCgh3b3JrbG9hZBgBIAEoCRInCgRraW5kGAIgASgOMhkucmluZ3dhbGwudjEuR3Vlc3RHYXBLaW5kEg4KBmRldGFpbBgDIAEoCRIRCglhZGRyZXNzZXMYBCADKAkSDAoEaG9zdBgFIAEoCRIOCgZleGVtcHQYBiADKAkiRwoOR3Vlc3RFeGNlcHRpb24SEAoId29ya2xvYWQYASABKAkSIwoDYWNrGAIgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrKnMKCUFja1N0YXR1cxIaChZBQ0tfU1RBVFVTX1VOU1BFQ0lGSUVEEAASFgoSQUNLX1NUQVRVU19BUFBMSUVEEAESFgoSQUNLX1NUQVRVU19SRUZVU0VEEAISGgoWQUNLX1NUQVRVU19PVVRfT0ZfU1RFUBADKoQBCg1EaXJlY3RpdmVLaW5kEh4KGkRJUkVDVElWRV9LSU5EX1VOU1BFQ0lGSUVEEAASHAoYRElSRUNUSVZFX0tJTkRfUkVDT05ORUNUEAESGgoWRElSRUNUSVZFX0tJTkRfUkVFTlJPTBACEhkKFURJUkVDVElWRV9LSU5EX1JFSk9JThADKk8KB1NldEtpbmQSGAoUU0VUX0tJTkRfVU5TUEVDSUZJRUQQABISCg5TRVRfS0lORF9QRUVSUxABEhYKElNFVF9LSU5EX0VORFBPSU5UUxACKpICCgxHdWVzdEdhcEtpbmQSHgoaR1VFU1RfR0FQX0tJTkRfVU5TUEVDSUZJRUQQABIbChdHVUVTVF9HQVBfS0lORF9VTkxJU1RFRBABEiMKH0dVRVNUX0dBUF9LSU5EX0xJU1RFRF9FTFNFV0hFUkUQAhIZChVHVUVTVF9HQVBfS0lORF9CWVBBU1MQAxIgChxHVUVTVF9HQVBfS0lORF9CUklER0VfQllQQVNTEAQSHwobR1VFU1RfR0FQX0tJTkRfVU5LTk9XTl9MSU5LEAUSHgoaR1VFU1RfR0FQX0tJTkRfTUFTUVVFUkFERUQQBhIiCh5HVUVTVF9HQVBfS0lORF9PVEhFUl9BRERSRVNTRVMQB2IGcHJvdG8z", [file_ringwall_v1_content, file_ringwall_v1_flow, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
+  fileDesc("ChlyaW5nd2FsbC92MS9zZXNzaW9uLnByb3RvEgtyaW5nd2FsbC52MSKbBAoCVXASDwoHc2Vzc2lvbhgBIAEoBBIjCgVoZWxsbxgCIAEoCzISLnJpbmd3YWxsLnYxLkhlbGxvSAASJQoDYWNrGAMgASgLMhYucmluZ3dhbGwudjEuUG9saWN5QWNrSAASMQoJaW52ZW50b3J5GAQgASgLMhwucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0SAASKwoJaGVhcnRiZWF0GAUgASgLMhYucmluZ3dhbGwudjEuSGVhcnRiZWF0SAASKQoIY291bnRlcnMYBiABKAsyFS5yaW5nd2FsbC52MS5Db3VudGVyc0gAEikKCGZhcmV3ZWxsGAcgASgLMhUucmluZ3dhbGwudjEuRmFyZXdlbGxIABImCgVmbG93cxgIIAEoCzIVLnJpbmd3YWxsLnYxLkZsb3dQYWdlSAASKwoJb2JqZWN0aW9uGAkgASgLMhYucmluZ3dhbGwudjEuT2JqZWN0aW9uSAASKwoKZ3Vlc3RzX2FjaxgKIAEoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0QWNrSAASNwoLZ3Vlc3RfZmxvd3MYDCABKAsyIC5yaW5nd2FsbC52MS5HdWVzdEZsb3dXYXRlcm1hcmtzSAASMAoMZ3Vlc3RfY2xhaW1zGA0gASgLMhgucmluZ3dhbGwudjEuR3Vlc3RDbGFpbXNIABINCgVndWVzdBgLIAEoCUIGCgRib2R5IgoKCEZhcmV3ZWxsIrwECgVIZWxsbxINCgVub25jZRgBIAEoBhIUCgxsYXN0X3Nlc3Npb24YAiABKAQSFAoMc2NoZW1hX2xldmVsGAMgASgNEhUKDWFnZW50X3ZlcnNpb24YBCABKAkSDQoFZXBvY2gYBSABKAQSFwoPYXBwbGllZF92ZXJzaW9uGAYgASgEEg4KBmRpZ2VzdBgHIAEoDBIjCgZpbnB1dHMYCCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFwoPcmVmdXNlZF9kaWdlc3RzGAkgAygMEiwKBWZhY3RzGAogAygLMh0ucmluZ3dhbGwudjEuSGVsbG8uRmFjdHNFbnRyeRIvCglpbnZlbnRvcnkYCyABKAsyHC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQSKgoEbW9kZRgMIAEoDjIcLnJpbmd3YWxsLnYxLkVuZm9yY2VtZW50TW9kZRIXCg9yZXRyaWVzX3JlZnVzZWQYDSABKAgSFgoOcmVmdXNlZF9kZXRhaWwYDiABKAkSGQoRdW5zdG9yZWRfaW5fZm9yY2UYDyABKAgSKQoJc2VuaW9yaXR5GBAgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWRpc3BsYWNlZBgRIAEoCBIoCgZndWVzdHMYEiABKAsyGC5yaW5nd2FsbC52MS5HdWVzdENsYWltcxosCgpGYWN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiSwoJU2VuaW9yaXR5EhEKCWR1cGxpY2F0ZRgBIAEoCBIVCg1maXJzdF9zZXNzaW9uGAIgASgEEhQKDGxhc3Rfc2Vzc2lvbhgDIAEoBCJtCg1JZGVudGl0eVByb2JlEg0KBW5vbmNlGAEgASgGEg8KB2dhdGV3YXkYAiABKAkSKQoJc2VuaW9yaXR5GAMgASgLMhYucmluZ3dhbGwudjEuU2VuaW9yaXR5EhEKCWFkZHJlc3NlcxgEIAMoCSI2CglPYmplY3Rpb24SKQoFcHJvYmUYASABKAsyGi5yaW5nd2FsbC52MS5JZGVudGl0eVByb2JlIh0KDEhlbGxvUmVmdXNlZBINCgVub25jZRgBIAEoBiKAAQoJUG9saWN5QWNrEg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEiYKBnN0YXR1cxgEIAEoDjIWLnJpbmd3YWxsLnYxLkFja1N0YXR1cxIOCgZkZXRhaWwYBSABKAkSCwoDc2VxGAYgASgEItoCCg9JbnZlbnRvcnlSZXBvcnQSEQoJYWRkcmVzc2VzGAEgAygJEhAKCHNlcnZpY2VzGAIgAygJEkIKC2Fubm90YXRpb25zGAMgAygLMi0ucmluZ3dhbGwudjEuSW52ZW50b3J5UmVwb3J0LkFubm90YXRpb25zRW50cnkSEQoJb3V0Ym91bmRzGAQgAygJEkAKCmF0dHJpYnV0ZXMYBSADKAsyLC5yaW5nd2FsbC52MS5JbnZlbnRvcnlSZXBvcnQuQXR0cmlidXRlc0VudHJ5EhAKCGRyYWluaW5nGAYgASgIEhAKCGluc3RhbmNlGAcgASgJGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoxCg9BdHRyaWJ1dGVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLAAQoJSGVhcnRiZWF0Eg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEhAKCGxhc3Rfc2VxGAQgASgEEhMKC2RyaWZ0X2NvdW50GAUgASgEEhAKCGZsb3dzX2lkGAYgASgEEhoKEmZsb3dzX3VudGlsX3VuaXhfcxgHIAEoBBIuCgxuYW1lX3Byb2JsZW0YCCABKAsyGC5yaW5nd2FsbC52MS5OYW1lUHJvYmxlbSIvCgtOYW1lUHJvYmxlbRINCgVjYXVzZRgBIAEoCRIRCgl3b3JrbG9hZHMYAiADKAki/wEKCENvdW50ZXJzEg0KBWVwb2NoGAEgASgEEg8KB3ZlcnNpb24YAiABKAQSPAoMcnVsZV9wYWNrZXRzGAMgAygLMiYucmluZ3dhbGwudjEuQ291bnRlcnMuUnVsZVBhY2tldHNFbnRyeRIrCgt3b3VsZF9kcm9wcxgEIAMoCzIWLnJpbmd3YWxsLnYxLldvdWxkRHJvcBI0ChRvdXRib3VuZF93b3VsZF9kcm9wcxgFIAMoCzIWLnJpbmd3YWxsLnYxLldvdWxkRHJvcBoyChBSdWxlUGFja2V0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoBDoCOAEiYwoJV291bGREcm9wEg4KBnNvdXJjZRgBIAEoCRInCghwcm90b2NvbBgCIAEoDjIVLnJpbmd3YWxsLnYxLlByb3RvY29sEgwKBHBvcnQYAyABKA0SDwoHcGFja2V0cxgEIAEoBCK2BQoERG93bhITCgt3b3JrbG9hZF9pZBgBIAEoCRIPCgdzZXNzaW9uGAIgASgEEgsKA3NlcRgDIAEoBBINCgVlcG9jaBgEIAEoBBIUCgxoZWFkX3ZlcnNpb24YBSABKAQSDgoGZGlnZXN0GAYgASgMEiMKBmlucHV0cxgHIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIqCgloZWxsb19hY2sYCCABKAsyFS5yaW5nd2FsbC52MS5IZWxsb0Fja0gAEi8KCHNuYXBzaG90GAkgASgLMhsucmluZ3dhbGwudjEuV29ya2xvYWRQb2xpY3lIABIpCgVkZWx0YRgKIAEoCzIYLnJpbmd3YWxsLnYxLlBvbGljeURlbHRhSAASKwoFY2h1bmsYCyABKAsyGi5yaW5nd2FsbC52MS5TbmFwc2hvdENodW5rSAASKwoJZGlyZWN0aXZlGAwgASgLMhYucmluZ3dhbGwudjEuRGlyZWN0aXZlSAASIwoFcHVsc2UYDSABKAsyEi5yaW5nd2FsbC52MS5QdWxzZUgAEjAKDGZsb3dzX3N0b3JlZBgOIAEoCzIYLnJpbmd3YWxsLnYxLkZsb3dzU3RvcmVkSAASNAoOaWRlbnRpdHlfcHJvYmUYECABKAsyGi5yaW5nd2FsbC52MS5JZGVudGl0eVByb2JlSAASMgoNaGVsbG9fcmVmdXNlZBgRIAEoCzIZLnJpbmd3YWxsLnYxLkhlbGxvUmVmdXNlZEgAEigKBmd1ZXN0cxgSIAEoCzIWLnJpbmd3YWxsLnYxLkd1ZXN0UHVzaEgAEjEKC2d1ZXN0X2NodW5rGBMgASgLMhoucmluZ3dhbGwudjEuU25hcHNob3RDaHVua0gAEhkKEXJvbGxiYWNrX2FmdGVyX21zGA8gASgEQgYKBGJvZHkiaAoISGVsbG9BY2sSDQoFbm9uY2UYASABKAYSDwoHZ2F0ZXdheRgCIAEoCRIdChVoZWFydGJlYXRfaW50ZXJ2YWxfbXMYAyABKA0SDQoFc3RhdGUYBCABKAkSDgoGZGV0YWlsGAUgASgJIlcKDVNuYXBzaG90Q2h1bmsSCgoCaWQYASABKAQSDQoFaW5kZXgYAiABKA0SDQoFY291bnQYAyABKA0SDgoGc2hhMjU2GAQgASgMEgwKBGRhdGEYBSABKAwiWwoJRGlyZWN0aXZlEigKBGtpbmQYASABKA4yGi5yaW5nd2FsbC52MS5EaXJlY3RpdmVLaW5kEg4KBnJlYXNvbhgCIAEoCRIUCgxnYXRld2F5X2dvbmUYAyABKAgiMAoFUHVsc2USEAoIbGFzdF9zZXEYASABKAQSFQoNYWNrZWRfdmVyc2lvbhgCIAEoBCJZCgxTZXNzaW9uVGFrZW4SEAoId29ya2xvYWQYASABKAkSDwoHc2Vzc2lvbhgCIAEoBBIPCgdnYXRld2F5GAMgASgJEhUKDXN0YXR1c19mb3JtYXQYBCABKA0iWgoLR3Vlc3RDbGFpbXMSJwoGY2xhaW1zGAEgAygLMhcucmluZ3dhbGwudjEuR3Vlc3RDbGFpbRINCgV0b3RhbBgCIAEoDRITCgt0YWtlc19zdGVwcxgDIAEoCCJTCgpHdWVzdENsYWltEhAKCHdvcmtsb2FkGAEgASgJEiEKBWNsYWltGAIgASgLMhIucmluZ3dhbGwudjEuSGVsbG8SEAoIaW5zdGFuY2UYAyABKAki0QIKCUd1ZXN0UHVzaBIsCgltYW5pZmVzdHMYASADKAsyGS5yaW5nd2FsbC52MS5Cb2R5TWFuaWZlc3QSJAoEc2V0cxgCIAMoCzIWLnJpbmd3YWxsLnYxLlNldENoYW5nZRIlCgVoZWFkcxgDIAMoCzIWLnJpbmd3YWxsLnYxLkd1ZXN0SGVhZBIjCgZpbnB1dHMYBCADKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDAoEZ29uZRgFIAMoCRIsCghuZXR3b3JrcxgGIAEoCzIaLnJpbmd3YWxsLnYxLkd1ZXN0TmV0d29ya3MSFQoNY2xvc2VfZm9yZWlnbhgHIAMoCRIUCgxvcGVuX2ZvcmVpZ24YCCADKAkSJQoFc3RlcHMYCSADKAsyFi5yaW5nd2FsbC52MS5HdWVzdFN0ZXASFAoMc3RlcHNfZGlnZXN0GAogASgMImcKCUd1ZXN0U3RlcBIOCgZndWVzdHMYASABKAwSIwoFc3dhcHMYAiADKAsyFC5yaW5nd2FsbC52MS5TZXRTd2FwEg8KB2FkdmFuY2UYAyABKAQSFAoMaW5wdXRzX2luZGV4GAQgASgNIiMKB1NldFN3YXASDAoEZnJvbRgBIAEoDBIKCgJ0bxgCIAEoDCIeCg1HdWVzdE5ldHdvcmtzEg0KBWNpZHJzGAEgAygJImkKCVNldENoYW5nZRIiCgRraW5kGAEgASgOMhQucmluZ3dhbGwudjEuU2V0S2luZBIMCgRmcm9tGAIgASgMEgoKAnRvGAMgASgMEg0KBWFkZGVkGAQgAygJEg8KB3JlbW92ZWQYBSADKAkimAEKCUd1ZXN0SGVhZBIQCgh3b3JrbG9hZBgBIAEoCRINCgVlcG9jaBgCIAEoBBIPCgd2ZXJzaW9uGAMgASgEEg4KBmRpZ2VzdBgEIAEoDBIUCgxpbnB1dHNfaW5kZXgYBSABKA0SEQoJYWRkcmVzc2VzGAYgAygJEhAKCGluc3RhbmNlGAcgASgJEg4KBm51bWJlchgIIAEoDSLDAQoIR3Vlc3RBY2sSCwoDc2VxGAEgASgEEi8KCmV4Y2VwdGlvbnMYAiADKAsyGy5yaW5nd2FsbC52MS5HdWVzdEV4Y2VwdGlvbhIPCgd1bmJvdW5kGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSIwoEZ2FwcxgFIAMoCzIVLnJpbmd3YWxsLnYxLkd1ZXN0R2FwEhoKEnByb2JsZW1faXNfc3VtbWFyeRgGIAEoCBIWCg5zdGVwc19yZWplY3RlZBgHIAEoCCKGAQoIR3Vlc3RHYXASEAoId29ya2xvYWQYASABKAkSJwoEa2luZBgCIAEoDjIZLnJpbmd3YWxsLnYxLkd1ZXN0R2FwS2luZBIOCgZkZXRhaWwYAyABKAkSEQoJYWRkcmVzc2VzGAQgAygJEgwKBGhvc3QYBSABKAkSDgoGZXhlbXB0GAYgAygJIkcKDkd1ZXN0RXhjZXB0aW9uEhAKCHdvcmtsb2FkGAEgASgJEiMKA2FjaxgCIAEoCzIWLnJpbmd3YWxsLnYxLlBvbGljeUFjaypzCglBY2tTdGF0dXMSGgoWQUNLX1NUQVRVU19VTlNQRUNJRklFRBAAEhYKEkFDS19TVEFUVVNfQVBQTElFRBABEhYKEkFDS19TVEFUVVNfUkVGVVNFRBACEhoKFkFDS19TVEFUVVNfT1VUX09GX1NURVAQAyqEAQoNRGlyZWN0aXZlS2luZBIeChpESVJFQ1RJVkVfS0lORF9VTlNQRUNJRklFRBAAEhwKGERJUkVDVElWRV9LSU5EX1JFQ09OTkVDVBABEhoKFkRJUkVDVElWRV9LSU5EX1JFRU5ST0wQAhIZChVESVJFQ1RJVkVfS0lORF9SRUpPSU4QAypPCgdTZXRLaW5kEhgKFFNFVF9LSU5EX1VOU1BFQ0lGSUVEEAASEgoOU0VUX0tJTkRfUEVFUlMQARIWChJTRVRfS0lORF9FTkRQT0lOVFMQAiqSAgoMR3Vlc3RHYXBLaW5kEh4KGkdVRVNUX0dBUF9LSU5EX1VOU1BFQ0lGSUVEEAASGwoXR1VFU1RfR0FQX0tJTkRfVU5MSVNURUQQARIjCh9HVUVTVF9HQVBfS0lORF9MSVNURURfRUxTRVdIRVJFEAISGQoVR1VFU1RfR0FQX0tJTkRfQllQQVNTEAMSIAocR1VFU1RfR0FQX0tJTkRfQlJJREdFX0JZUEFTUxAEEh8KG0dVRVNUX0dBUF9LSU5EX1VOS05PV05fTElOSxAFEh4KGkdVRVNUX0dBUF9LSU5EX01BU1FVRVJBREVEEAYSIgoeR1VFU1RfR0FQX0tJTkRfT1RIRVJfQUREUkVTU0VTEAdiBnByb3RvMw", [file_ringwall_v1_content, file_ringwall_v1_flow, file_ringwall_v1_inputs, file_ringwall_v1_policy]);
 
 /**
  * A message from an agent to a gateway. The workload is identified by the NATS subject, never by
@@ -603,6 +603,13 @@ export type Heartbeat = Message<"ringwall.v1.Heartbeat"> & {
    * @generated from field: uint64 flows_until_unix_s = 7;
    */
   flowsUntilUnixS: bigint;
+
+  /**
+   * Set while the agent cannot learn addresses from DNS answers.
+   *
+   * @generated from field: ringwall.v1.NameProblem name_problem = 8;
+   */
+  nameProblem?: NameProblem | undefined;
 };
 
 /**
@@ -611,6 +618,34 @@ export type Heartbeat = Message<"ringwall.v1.Heartbeat"> & {
  */
 export const HeartbeatSchema: GenMessage<Heartbeat> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_session, 9);
+
+/**
+ * A failure to learn the addresses of domain names.
+ *
+ * @generated from message ringwall.v1.NameProblem
+ */
+export type NameProblem = Message<"ringwall.v1.NameProblem"> & {
+  /**
+   * The reason, for people; at most 1 KiB.
+   *
+   * @generated from field: string cause = 1;
+   */
+  cause: string;
+
+  /**
+   * The host and those of its guests whose policies in force have domains; at most 2,000.
+   *
+   * @generated from field: repeated string workloads = 2;
+   */
+  workloads: string[];
+};
+
+/**
+ * Describes the message ringwall.v1.NameProblem.
+ * Use `create(NameProblemSchema)` to create a new message.
+ */
+export const NameProblemSchema: GenMessage<NameProblem> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_session, 10);
 
 /**
  * Traffic counters. Any of them may reset when the rules change.
@@ -659,7 +694,7 @@ export type Counters = Message<"ringwall.v1.Counters"> & {
  * Use `create(CountersSchema)` to create a new message.
  */
 export const CountersSchema: GenMessage<Counters> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 10);
+  messageDesc(file_ringwall_v1_session, 11);
 
 /**
  * One flow that enforced mode would deny.
@@ -701,7 +736,7 @@ export type WouldDrop = Message<"ringwall.v1.WouldDrop"> & {
  * Use `create(WouldDropSchema)` to create a new message.
  */
 export const WouldDropSchema: GenMessage<WouldDrop> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 11);
+  messageDesc(file_ringwall_v1_session, 12);
 
 /**
  * A message from a gateway to an agent.
@@ -867,7 +902,7 @@ export type Down = Message<"ringwall.v1.Down"> & {
  * Use `create(DownSchema)` to create a new message.
  */
 export const DownSchema: GenMessage<Down> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 12);
+  messageDesc(file_ringwall_v1_session, 13);
 
 /**
  * Answers a Hello.
@@ -916,7 +951,7 @@ export type HelloAck = Message<"ringwall.v1.HelloAck"> & {
  * Use `create(HelloAckSchema)` to create a new message.
  */
 export const HelloAckSchema: GenMessage<HelloAck> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 13);
+  messageDesc(file_ringwall_v1_session, 14);
 
 /**
  * One part of the deterministic encoding of a WorkloadPolicy.
@@ -965,7 +1000,7 @@ export type SnapshotChunk = Message<"ringwall.v1.SnapshotChunk"> & {
  * Use `create(SnapshotChunkSchema)` to create a new message.
  */
 export const SnapshotChunkSchema: GenMessage<SnapshotChunk> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 14);
+  messageDesc(file_ringwall_v1_session, 15);
 
 /**
  * An instruction from a gateway to an agent.
@@ -1000,7 +1035,7 @@ export type Directive = Message<"ringwall.v1.Directive"> & {
  * Use `create(DirectiveSchema)` to create a new message.
  */
 export const DirectiveSchema: GenMessage<Directive> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 15);
+  messageDesc(file_ringwall_v1_session, 16);
 
 /**
  * The gateway's liveness signal, sent every 10 s.
@@ -1029,7 +1064,7 @@ export type Pulse = Message<"ringwall.v1.Pulse"> & {
  * Use `create(PulseSchema)` to create a new message.
  */
 export const PulseSchema: GenMessage<Pulse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 16);
+  messageDesc(file_ringwall_v1_session, 17);
 
 /**
  * Announces that a gateway has taken over a session. Also sent once a second as the gateway's
@@ -1072,7 +1107,7 @@ export type SessionTaken = Message<"ringwall.v1.SessionTaken"> & {
  * Use `create(SessionTakenSchema)` to create a new message.
  */
 export const SessionTakenSchema: GenMessage<SessionTaken> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 17);
+  messageDesc(file_ringwall_v1_session, 18);
 
 /**
  * The guests whose policies an agent holds. A guest is a workload that another workload's agent
@@ -1109,7 +1144,7 @@ export type GuestClaims = Message<"ringwall.v1.GuestClaims"> & {
  * Use `create(GuestClaimsSchema)` to create a new message.
  */
 export const GuestClaimsSchema: GenMessage<GuestClaims> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 18);
+  messageDesc(file_ringwall_v1_session, 19);
 
 /**
  * The policy that an agent holds for one guest.
@@ -1145,7 +1180,7 @@ export type GuestClaim = Message<"ringwall.v1.GuestClaim"> & {
  * Use `create(GuestClaimSchema)` to create a new message.
  */
 export const GuestClaimSchema: GenMessage<GuestClaim> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 19);
+  messageDesc(file_ringwall_v1_session, 20);
 
 /**
  * Changes to the policies of a host's guests. The agent installs them together and answers with one
@@ -1233,7 +1268,7 @@ export type GuestPush = Message<"ringwall.v1.GuestPush"> & {
  * Use `create(GuestPushSchema)` to create a new message.
  */
 export const GuestPushSchema: GenMessage<GuestPush> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 20);
+  messageDesc(file_ringwall_v1_session, 21);
 
 /**
  * A change to guests whose bodies differ only in their sets. Each keeps its epoch, instance and
@@ -1276,7 +1311,7 @@ export type GuestStep = Message<"ringwall.v1.GuestStep"> & {
  * Use `create(GuestStepSchema)` to create a new message.
  */
 export const GuestStepSchema: GenMessage<GuestStep> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 21);
+  messageDesc(file_ringwall_v1_session, 22);
 
 /**
  * Replaces one set of a body with another.
@@ -1304,7 +1339,7 @@ export type SetSwap = Message<"ringwall.v1.SetSwap"> & {
  * Use `create(SetSwapSchema)` to create a new message.
  */
 export const SetSwapSchema: GenMessage<SetSwap> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 22);
+  messageDesc(file_ringwall_v1_session, 23);
 
 /**
  * The prefixes from which a host's guests get their addresses.
@@ -1325,7 +1360,7 @@ export type GuestNetworks = Message<"ringwall.v1.GuestNetworks"> & {
  * Use `create(GuestNetworksSchema)` to create a new message.
  */
 export const GuestNetworksSchema: GenMessage<GuestNetworks> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 23);
+  messageDesc(file_ringwall_v1_session, 24);
 
 /**
  * A set, either whole or as a change to a set that the agent holds.
@@ -1374,7 +1409,7 @@ export type SetChange = Message<"ringwall.v1.SetChange"> & {
  * Use `create(SetChangeSchema)` to create a new message.
  */
 export const SetChangeSchema: GenMessage<SetChange> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 24);
+  messageDesc(file_ringwall_v1_session, 25);
 
 /**
  * The latest policy of one guest.
@@ -1444,7 +1479,7 @@ export type GuestHead = Message<"ringwall.v1.GuestHead"> & {
  * Use `create(GuestHeadSchema)` to create a new message.
  */
 export const GuestHeadSchema: GenMessage<GuestHead> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 25);
+  messageDesc(file_ringwall_v1_session, 26);
 
 /**
  * Acknowledges a GuestPush. Each guest of the push that is not among `exceptions` was applied.
@@ -1507,7 +1542,7 @@ export type GuestAck = Message<"ringwall.v1.GuestAck"> & {
  * Use `create(GuestAckSchema)` to create a new message.
  */
 export const GuestAckSchema: GenMessage<GuestAck> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 26);
+  messageDesc(file_ringwall_v1_session, 27);
 
 /**
  * One reason why a guest's packets may not be treated as the policies say.
@@ -1563,7 +1598,7 @@ export type GuestGap = Message<"ringwall.v1.GuestGap"> & {
  * Use `create(GuestGapSchema)` to create a new message.
  */
 export const GuestGapSchema: GenMessage<GuestGap> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 27);
+  messageDesc(file_ringwall_v1_session, 28);
 
 /**
  * A guest whose pushed policy was not applied.
@@ -1591,7 +1626,7 @@ export type GuestException = Message<"ringwall.v1.GuestException"> & {
  * Use `create(GuestExceptionSchema)` to create a new message.
  */
 export const GuestExceptionSchema: GenMessage<GuestException> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_session, 28);
+  messageDesc(file_ringwall_v1_session, 29);
 
 /**
  * The result of applying a policy on the agent.

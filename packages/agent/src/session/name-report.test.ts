@@ -1,0 +1,65 @@
+import { create } from "@bufbuild/protobuf";
+import { canonical } from "@ringwall/rendered";
+import {
+  EnforcementMode,
+  Protocol,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
+  WorkloadPolicySchema,
+} from "@ringwall/wire";
+import { expect, it } from "vitest";
+import { body, wholePush } from "../guests/testing/pushes.ts";
+import { GuestBench } from "../runtime/testing/guest-bench.ts";
+import { REPAIR_REPORT_DELAY_MS } from "./contract.ts";
+import { opened } from "./testing/session-bench.ts";
+
+const RULE = {
+  match: { ruleId: "r/tcp", protocol: Protocol.TCP },
+  direction: RuleDirection.OUTBOUND,
+  action: RuleAction.ALLOW,
+  tier: RuleTier.ORDINARY,
+  domains: ["api.example.com"],
+};
+const NAMED = canonical(
+  create(WorkloadPolicySchema, {
+    version: 1n,
+    mode: EnforcementMode.ENFORCED,
+    orderedRules: [RULE],
+  }),
+);
+const PLAIN = body(80, ["10.0.0.1/32"]);
+
+it("a host reports an earlier name problem once its policy has domains", () => {
+  const bench = opened();
+  bench.step({ kind: "name-problem", cause: "x".repeat(5000) });
+  bench.step({ kind: "timer", id: "heartbeat" });
+  expect(bench.ups.at(-1)?.body.value).toMatchObject({ nameProblem: { workloads: [] } });
+  bench.snapshot(NAMED);
+  bench.applied();
+  bench.step({ kind: "timer", id: "heartbeat" });
+  expect(bench.ups.at(-1)?.body.value).toMatchObject({
+    nameProblem: { cause: "x".repeat(1020), workloads: ["web-1"] },
+  });
+});
+
+it("early heartbeats follow the guests with domains, a new session and the recovery", async () => {
+  const node = await GuestBench.with({ a: NAMED, b: PLAIN });
+  const reported = async () => {
+    const from = node.ups.length;
+    await node.advance(REPAIR_REPORT_DELAY_MS);
+    const beats = node.ups
+      .slice(from)
+      .flatMap(({ body }) => (body.case === "heartbeat" ? body.value : []));
+    return beats.map(({ nameProblem }) => nameProblem?.workloads);
+  };
+  node.agent?.reportNameProblem("no queue");
+  expect(await reported()).toEqual([["a"]]);
+  expect(await reported()).toEqual([]);
+  await node.push(wholePush(2n, { a: PLAIN, c: NAMED }));
+  expect(await reported()).toEqual([["c"]]);
+  await node.claims();
+  expect(await reported()).toEqual([["c"]]);
+  node.agent?.reportNameProblem(undefined);
+  expect(await reported()).toEqual([undefined]);
+});

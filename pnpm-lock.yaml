@@ -198,6 +198,9 @@ importers:
       '@kubernetes/client-node':
         specifier: 2.0.1
         version: 2.0.1(bare-buffer@3.7.3)
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../addresses
       '@ringwall/agent':
         specifier: workspace:*
         version: link:../agent
@@ -310,6 +313,9 @@ importers:
       '@ringwall/streams':
         specifier: workspace:*
         version: link:../streams
+      '@ringwall/text-formats':
+        specifier: workspace:*
+        version: link:../text-formats
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
@@ -852,6 +858,9 @@ importers:
       '@ringwall/telemetry':
         specifier: workspace:*
         version: link:../../packages/telemetry
+      '@ringwall/text-formats':
+        specifier: workspace:*
+        version: link:../../packages/text-formats
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../packages/wire

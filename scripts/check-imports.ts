@@ -43,7 +43,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   actor: [],
   keys: [],
   streams: ["actor", "byte-order", "wire"],
-  client: ["analysis", "engine", "labels", "policy", "routes", "streams", "wire"],
+  client: ["analysis", "engine", "labels", "policy", "routes", "streams", "text-formats", "wire"],
   telemetry: ["actor"],
   bus: ["actor", "keys", "streams", "telemetry", "wire"],
   "config-tree": ["actor", "bus", "byte-order", "policy", "streams", "wire"],

@@ -90,6 +90,15 @@ agent:
   exemptNamespaces: [kube-system]
   # Ports that stay open on every node: SSH, the kubelet, the API server and etcd.
   alwaysAccept: [tcp/22, tcp/10250, tcp/6443, tcp/2379, tcp/2380]
+  # Rules by domain name: see docs/policies/domain-names.md.
+  dns:
+    # The trusted resolvers, as clients dial them. auto is the kubelet's clusterDNS, which covers
+    # NodeLocal DNS. Add the nodes' own resolvers for rules on nodes, or on pods with another dnsPolicy.
+    resolvers: [auto]
+    # How long a learned address stays open after its TTL: 0s to 1d.
+    grace: 10m
+    # Add domain names to outbound flows even if no rule has a domain.
+    observe: false
   # The port of /livez, /readyz and /metrics, on each node's loopback address.
   httpPort: 18088
   # For a system class, the chart adds the ResourceQuota that GKE requires. "" sets no class.

@@ -1,3 +1,4 @@
+export { removeDnsTable } from "@ringwall/domain-names";
 export {
   type BoundGuest,
   type BoundGuests,
@@ -47,6 +48,13 @@ export {
   inventoryReport,
   parseAnnotations,
 } from "./inventory.ts";
+export {
+  type NamesDetail,
+  type NamesView,
+  requestNames,
+  serveNames,
+} from "./names/names-socket.ts";
+export { createResolverReader, parseResolvers, type ResolverSources } from "./names/resolvers.ts";
 export { type AlwaysAccept, type CompileOptions, compileNftables } from "./nftables/compile.ts";
 export { namesFile, outboundName } from "./nftables/names-file.ts";
 export { type RouteShare, routeShares } from "./nftables/route-shares.ts";
@@ -64,6 +72,7 @@ export { type ConntrackUsage, conntrackUsage } from "./runtime/conntrack-usage.t
 export { createBridgeAddressFilter, isContainerBridge } from "./runtime/container-bridges.ts";
 export type { GuestLink, HostedGuests } from "./runtime/guest-driver.ts";
 export { createAddressReader, hasSourceAddress } from "./runtime/local-addresses.ts";
+export { networkDirectoryOf, runtimeDirectoryOf } from "./runtime/runtime-directory.ts";
 export { type AgentTransport, type CoreConnection, natsTransport } from "./runtime/transport.ts";
 export type {
   AgentEffect,

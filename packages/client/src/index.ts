@@ -1,4 +1,5 @@
 export { PARTITIONS } from "@ringwall/streams";
+export { parseDuration } from "@ringwall/text-formats/duration";
 export { type Admission, admitWorkload } from "./admit-workload.ts";
 export {
   type AlwaysAcceptPort,
@@ -49,7 +50,6 @@ export {
 export { convergenceOf } from "./convergence.ts";
 export { count } from "./count.ts";
 export { findDanglingReferences, unmatchedSelectors } from "./dangling-references.ts";
-export { parseDuration } from "./duration.ts";
 export { enumName } from "./enum-name.ts";
 export {
   type FindingLine,

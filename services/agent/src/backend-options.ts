@@ -10,7 +10,9 @@ import { readListOption } from "./workloads.ts";
 export async function readBackendOptions(
   values: AgentOptions,
   workloads: readonly unknown[],
-): Promise<Required<Omit<BackendDeps, "stateDir" | "checker" | "agent" | "hasGuests" | "warn">>> {
+): Promise<
+  Required<Omit<BackendDeps, "stateDir" | "checker" | "agent" | "hasGuests" | "warn" | "names">>
+> {
   const { backend, nft, logPerSecond, cutEstablished } = values;
   if (backend === "nftables" && workloads.length !== 1) {
     throw new AgentError(

@@ -16,6 +16,7 @@ import {
   parsePrefixes,
   TableEnforcer,
 } from "@ringwall/agent";
+import type { NameLearner } from "@ringwall/domain-names";
 import type { Telemetry } from "@ringwall/telemetry";
 import { readBackendOptions } from "./backend-options.ts";
 import type { Guests } from "./guests.ts";
@@ -29,6 +30,7 @@ export interface BootDeps {
   readonly own: AgentOptions;
   readonly runtime: AgentRuntime;
   readonly guests: Guests | undefined;
+  readonly names: NameLearner | undefined;
   readonly nats: NatsExemption;
   readonly inventory: InventoryReporter;
   readonly log: Telemetry["log"];
@@ -42,13 +44,14 @@ export async function bootAgents(
   workloads: readonly WorkloadConfig[],
   deps: BootDeps,
 ): Promise<void> {
-  const { own, guests, nats, runtime, log } = deps;
+  const { own, guests, names, nats, runtime, log } = deps;
   const parts = {
     ...(await readBackendOptions(own, workloads)),
     checker: nftChecker(own.nft),
     agent: nats.traffic,
     warn: (message: string) => log.warn({}, message),
     hasGuests: guests !== undefined,
+    names,
   };
   const { alwaysAccept, alwaysSend } = parts;
   const facts = {
@@ -69,6 +72,7 @@ export async function bootAgents(
     alwaysSend,
     agent: parts.agent,
     hasGuests: parts.hasGuests,
+    names,
     nft: [own.nft],
     exact: parsePrefixes(own.flowExact),
   };
@@ -108,6 +112,8 @@ export async function bootAgents(
         flows,
         ...hosted,
       });
+      names?.watch(() => agent.reportNameProblem(names.problem));
+      agent.reportNameProblem(names?.problem);
       guests?.reportAddressesTo((guest, addresses, instance) =>
         agent.reportGuest(guest, { ...inventoryReport({ addresses }), instance }),
       );

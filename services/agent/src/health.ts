@@ -1,5 +1,6 @@
 import { createServer, type Server } from "node:http";
 import type { SessionStatus } from "@ringwall/agent";
+import type { NameLearner } from "@ringwall/domain-names";
 import type { Guests } from "./guests.ts";
 
 /** The data behind the agent's HTTP endpoints. */
@@ -7,6 +8,8 @@ export interface AgentView {
   statuses(): readonly SessionStatus[];
   /** Undefined if the agent takes no guests. */
   readonly guests?: Guests | undefined;
+  /** The port has no authentication, so it must never show learned names. */
+  readonly names?: Pick<NameLearner, "problem"> | undefined;
   metricsPage(): Promise<string>;
 }
 
@@ -37,7 +40,8 @@ export async function startAgentHealth(
       }
       case "/status": {
         const guests = view.guests?.view();
-        const statuses = view.statuses().map((status) => ({ ...status, guests }));
+        const nameProblem = view.names?.problem;
+        const statuses = view.statuses().map((status) => ({ ...status, guests, nameProblem }));
         send(200, `${JSON.stringify(statuses, numbersAsText)}\n`, "application/json");
         break;
       }

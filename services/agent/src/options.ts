@@ -1,6 +1,8 @@
 import { BACKENDS, DRIFT_MS, NRI_SOCKET } from "@ringwall/agent";
 import { choice, count, type OwnValues, ownOptions, text } from "@ringwall/bus";
 
+export const DEFAULT_DNS_GRACE = "10m";
+
 /** The agent's options, in addition to those of every service. An empty string means "not set". */
 export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
   workload: text("", "id of this host's workload"),
@@ -44,6 +46,19 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
     "interval between readings of observed flows; 0: one minute, or two on a slow host",
   ),
   flowExact: text("", "public CIDRs whose flows are recorded per source address, comma-separated"),
+  dnsResolvers: text(
+    "auto",
+    "resolvers whose answers open rules by domain name, comma-separated: addresses, auto (those of resolv.conf and systemd-resolved)",
+  ),
+  dnsGrace: text(
+    DEFAULT_DNS_GRACE,
+    "how long a learned address stays open after its TTL: 0s to 1d",
+  ),
+  dnsObserve: choice(
+    "no",
+    ["yes", "no"],
+    "yes: add domain names to outbound flows even if no rule has a domain",
+  ),
   guests: text("", "file that lists this host's containers and VMs with their addresses"),
   pods: choice(
     "off",

@@ -1,6 +1,4 @@
-import { readlink } from "node:fs/promises";
 import type { Server } from "node:http";
-import { join } from "node:path";
 import { systemClock } from "@ringwall/actor";
 import {
   AgentError,
@@ -9,12 +7,16 @@ import {
   lockRuleset,
   lockStateDirectory,
   NftablesGuestBackend,
+  networkDirectoryOf,
+  runtimeDirectoryOf,
 } from "@ringwall/agent";
 import { SERVICE_VERSION, type ServiceOptions } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { startTelemetry, type Telemetry } from "@ringwall/telemetry";
 import { bootAgents } from "./boot-agents.ts";
 import { Connections } from "./connections.ts";
+import { readDnsOptions } from "./dns-options.ts";
+import { DomainNames } from "./domain-names.ts";
 import { type GuestOptions, readGuestOptions } from "./guest-options.ts";
 import { Guests } from "./guests.ts";
 import { startAgentHealth } from "./health.ts";
@@ -47,6 +49,7 @@ export class AgentProcess {
   readonly #observers: Required<Pick<AgentRuntimeOptions, "log" | "count">>;
   #guests: Guests | undefined;
   #guestBackend: NftablesGuestBackend | undefined;
+  #domainNames: DomainNames | undefined;
   readonly #inventory: InventoryReporter;
   readonly #connections: Connections;
   readonly #identity: Identity;
@@ -122,6 +125,7 @@ export class AgentProcess {
     await this.#runtime.stop();
     await this.#guests?.stop();
     this.#guestBackend?.close();
+    await this.#domainNames?.stop();
     await this.#connections.close();
     this.#server?.close();
     this.#server?.closeAllConnections();
@@ -130,20 +134,19 @@ export class AgentProcess {
   }
 
   async #start(signal: AbortSignal): Promise<void> {
-    const workloads = await readWorkloads(this.#options.own);
-    const guestOptions = readGuestOptions(this.#options.own);
+    const { own, httpPort, httpHost, processEnvironment } = this.#options;
+    const workloads = await readWorkloads(own);
+    const guestOptions = readGuestOptions(own);
+    const dnsOptions = readDnsOptions(own);
     const locks = workloads.map(({ stateDir }) => this.#lock(() => lockStateDirectory(stateDir)));
-    if (this.#options.own.backend === "nftables") {
-      const take = async () => {
-        const network = (await readlink("/proc/self/ns/net")).replaceAll(/\D/g, "");
-        return lockRuleset(join(this.#runtimeDirectory, `net-${network}`));
-      };
-      locks.push(this.#lock(take));
+    if (own.backend === "nftables") {
+      locks.push(this.#lock(async () => lockRuleset(await networkDirectoryOf(processEnvironment))));
     }
     await Promise.all(locks);
     this.#bootId = await readBootId();
+    this.#domainNames = dnsOptions && new DomainNames(dnsOptions, own.nft, this.#telemetry);
+    await this.#domainNames?.listen(processEnvironment);
     if (guestOptions !== undefined) await this.#startGuests(guestOptions);
-    const { own, httpPort, httpHost } = this.#options;
     await this.#nats.allow(await this.#identity.serverUrls());
     await bootAgents(workloads, {
       own,
@@ -152,7 +155,8 @@ export class AgentProcess {
       nats: this.#nats,
       inventory: this.#inventory,
       log: this.#telemetry.log,
-      runtimeDirectory: this.#runtimeDirectory,
+      runtimeDirectory: runtimeDirectoryOf(processEnvironment),
+      names: this.#domainNames?.learner,
       isConnected: () => this.#connections.isOpen,
     });
     const checkHost = () => {
@@ -164,6 +168,7 @@ export class AgentProcess {
       this.#server = await startAgentHealth(httpHost, httpPort, {
         statuses: () => this.#runtime.statuses(),
         guests: this.#guests,
+        names: this.#domainNames?.learner,
         metricsPage: () => this.#telemetry.metrics.page(),
       });
     }
@@ -260,6 +265,7 @@ export class AgentProcess {
       directory: stateDir,
       nft: [nft],
       logPerSecond,
+      names: this.#domainNames?.learner,
       natsPorts: () => this.#nats.traffic.ports,
       warn: (message) => this.#telemetry.log.warn({}, message),
     });
@@ -273,10 +279,5 @@ export class AgentProcess {
       clock: systemClock,
     });
     await this.#guests.start();
-  }
-
-  /** A memory-backed directory shared by all agents on the machine. */
-  get #runtimeDirectory(): string {
-    return this.#options.processEnvironment.RUNTIME_DIRECTORY ?? "/run/ringwall";
   }
 }

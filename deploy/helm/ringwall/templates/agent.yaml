@@ -7,6 +7,9 @@
   "RINGWALL_JOIN" "/etc/ringwall/join/line"
   "RINGWALL_POD_TOKEN" "/etc/ringwall/join/pod-token"
   "RINGWALL_ALWAYS_ACCEPT" (join "," $agent.alwaysAccept)
+  "RINGWALL_DNS_RESOLVERS" (($agent.dns).resolvers | default (list "auto") | join ",")
+  "RINGWALL_DNS_GRACE" (($agent.dns).grace | default "10m")
+  "RINGWALL_DNS_OBSERVE" (($agent.dns).observe | default false | ternary "yes" "no")
   "RINGWALL_PODS" $agent.pods
   "RINGWALL_EXEMPT_NAMESPACES" (prepend $agent.exemptNamespaces .Release.Namespace | uniq | join ",")
   "RINGWALL_HTTP_HOST" "127.0.0.1"
@@ -31,7 +34,7 @@ spec:
     spec:
       serviceAccountName: agent
       automountServiceAccountToken: false
-      # For the names of Services in `agent.env`. The defaults resolve no name.
+      # Puts the pods' resolver into the agent's resolv.conf, so that rules by domain name trust it.
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
       {{- include "ringwall.nodePod" . | nindent 6 }}

@@ -3,6 +3,7 @@ import type { CommandContext } from "../session.ts";
 import { agentCountersCommand } from "./agent/counters.ts";
 import { agentDownCommand } from "./agent/down.ts";
 import { agentJoinCommand } from "./agent/join.ts";
+import { agentNamesCommand } from "./agent/names.ts";
 import { agentRevokeCommand } from "./agent/revoke.ts";
 import { agentRoutesCommand } from "./agent/routes.ts";
 import { agentRunCommand } from "./agent/run.ts";
@@ -12,8 +13,8 @@ import { agentStatusCommand } from "./agent/status.ts";
 export function agentCommand(context: CommandContext): Command {
   return new Command()
     .description(
-      "Manages the agent on this host.\nstatus, counters, routes and down need no control plane: they read the " +
-        "stored policy and the kernel's ruleset.",
+      "Manages the agent on this host.\nstatus, counters, routes, names and down need no control plane: they read the " +
+        "stored policy, the kernel's ruleset or the running agent.",
     )
     .addCommand(agentJoinCommand(context))
     .addCommand(agentRevokeCommand(context))
@@ -21,5 +22,6 @@ export function agentCommand(context: CommandContext): Command {
     .addCommand(agentStatusCommand(context))
     .addCommand(agentCountersCommand(context))
     .addCommand(agentRoutesCommand(context))
+    .addCommand(agentNamesCommand(context))
     .addCommand(agentDownCommand(context));
 }

@@ -7,6 +7,7 @@ import { type Check, fail, ok, warn } from "./check.ts";
 import { guestSourceChecks } from "./guest-checks.ts";
 import { versionCheck } from "./host-versions.ts";
 import { addressCheck, conntrackCheck } from "./network-checks.ts";
+import { policyChecks } from "./policy-checks.ts";
 
 const STATE_DIRECTORY = "/var/lib/ringwall";
 const WORLD_WRITABLE = 0o002;
@@ -46,6 +47,7 @@ export function hasAgent(environment: Variables): boolean {
 
 /** Checks that this host can run an enforcing agent. */
 export async function hostChecks(environment: Variables): Promise<readonly Check[]> {
+  const stateDir = environment.RINGWALL_STATE_DIR || STATE_DIRECTORY;
   return [
     ...(platform() === "linux"
       ? [
@@ -57,9 +59,10 @@ export async function hostChecks(environment: Variables): Promise<readonly Check
           conntrackCheck(conntrackUsage()),
           addressCheck(environment),
           ...guestSourceChecks(environment),
+          ...(await policyChecks(environment, stateDir)),
         ]
       : [nonLinuxWarning()]),
-    checkStateDirectory(environment.RINGWALL_STATE_DIR || STATE_DIRECTORY),
+    checkStateDirectory(stateDir),
   ];
 }
 

@@ -49,6 +49,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "agent status": [""],
   "agent counters": [""],
   "agent routes": ["--hosts"],
+  "agent names": ["", "'*.example.com' --json"],
   "agent down": [""],
   "kubernetes connect": ["--kube-context prod"],
   "kubernetes export-keys": ["keys"],

@@ -17,6 +17,21 @@ export const AGENT_METRICS: readonly MetricDescription[] = [
     "ringwall_agent_conntrack_entries_limit",
     "Size of the connection tracking table (nf_conntrack_max); when it is full, the kernel drops new connections",
   ),
+  gauge(
+    "ringwall_agent_dns_failing",
+    "1 while the agent should learn addresses from DNS but cannot",
+  ),
+  gauge("ringwall_agent_dns_records", "Pairs of domain name and address that the agent remembers"),
+  counter("ringwall_agent_dns_answers_total", "Trusted resolvers' answers that matched a question"),
+  counter(
+    "ringwall_agent_dns_unsolicited_total",
+    "DNS answers that matched no question and opened nothing",
+  ),
+  counter("ringwall_agent_dns_malformed_total", "Malformed DNS messages, which opened nothing"),
+  counter(
+    "ringwall_agent_dns_evictions_total",
+    "DNS records forgotten early because a limit was reached",
+  ),
   counter(
     "ringwall_agent_sessions_dead_total",
     "Sessions ended because the gateway stopped responding",

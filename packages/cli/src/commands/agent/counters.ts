@@ -129,7 +129,15 @@ function describeOrdered(rule: BodyRule) {
   const [tier, action] = [tierName(rule.tier), actionName(rule.action)];
   const verb = rule.tier === RuleTier.ORDINARY ? action : `${tier} ${action}`;
   const effect = `${verb} ${matchText(rule)}`;
-  return { direction: directionName(rule.direction), tier, action, effect };
+  const { interfaces = [], domains = [] } = rule;
+  return {
+    direction: directionName(rule.direction),
+    tier,
+    action,
+    effect,
+    ...(interfaces.length > 0 && { interfaces }),
+    ...(domains.length > 0 && { domains }),
+  };
 }
 
 /**
@@ -187,13 +195,16 @@ async function fetchRuleNames({
 
 /** Describes a rule's traffic and peers, such as `tcp 80 from 1 peer`. */
 function matchText(rule: BodyRule): string {
-  const { protocol, ports, peerCidrs, direction } = rule;
+  const { protocol, ports, peerCidrs, direction, interfaces = [], domains = [] } = rule;
   const ranges = ports.map(({ start, end }) => (start === end ? `${start}` : `${start}-${end}`));
   const traffic = protocolHasPorts(protocol)
     ? `${protocolName(protocol)} ${ranges.join(",") || "every port"}`
     : formatProtocolPorts(rule).join(",");
   const preposition = direction === RuleDirection.OUTBOUND ? "to" : "from";
-  return `${traffic} ${preposition} ${count(peerCidrs.length, "peer")}`;
+  const names = domains.length > 1 ? [count(domains.length, "domain")] : domains;
+  const peers = names.length > 0 && peerCidrs.length === 0 ? [] : [count(peerCidrs.length, "peer")];
+  const through = interfaces.length > 0 ? ` through ${interfaces.join(",")}` : "";
+  return `${traffic} ${preposition} ${[...peers, ...names].join(" and ")}${through}`;
 }
 
 function targetText({ protocol, ipProtocol, port }: WouldDropReading): string {

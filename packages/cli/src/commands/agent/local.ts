@@ -7,6 +7,7 @@ import {
   type StoredState,
 } from "@ringwall/agent";
 import { OperatorError } from "@ringwall/client";
+import type { WorkloadPolicy } from "@ringwall/wire";
 import { type Command, Option } from "commander";
 
 /** Options shared by the `agent` subcommands that inspect this host. */
@@ -61,4 +62,15 @@ export async function withAgentErrors<T>(work: () => Promise<T>): Promise<T> {
     if (!(error instanceof AgentError)) throw error;
     throw new OperatorError(error.isPermissionDenied ? "denied" : "refused", error.message);
   }
+}
+
+/** Returns the distinct interfaces and domains of a policy's rules, sorted. */
+export function patternsIn(
+  policy: WorkloadPolicy | undefined,
+): Record<"interfaces" | "domains", string[]> {
+  const rules = policy?.orderedRules ?? [];
+  return {
+    interfaces: [...new Set(rules.flatMap(({ interfaces }) => interfaces))].sort(),
+    domains: [...new Set(rules.flatMap(({ domains }) => domains))].sort(),
+  };
 }

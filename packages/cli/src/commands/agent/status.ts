@@ -1,8 +1,9 @@
 import { ANY_WORKLOAD, FileStore, type PolicyRecord } from "@ringwall/agent";
-import { count, modeName } from "@ringwall/client";
+import { count, modeName, OperatorError } from "@ringwall/client";
 import { bodyRules, hasOrderedRules, rulesInOrder } from "@ringwall/rendered";
 import { RuleAction, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import { Command } from "commander";
+import { foldLine } from "../../output/fold-line.ts";
 import type { Out } from "../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import {
@@ -10,8 +11,10 @@ import {
   type LocalOptions,
   loadStoredState,
   localBackend,
+  patternsIn,
   withAgentErrors,
 } from "./local.ts";
+import { readNamesView } from "./running-agent.ts";
 
 /** `ringwall agent status`. */
 export function agentStatusCommand(context: CommandContext): Command {
@@ -23,12 +26,13 @@ export function agentStatusCommand(context: CommandContext): Command {
   );
 }
 
-async function status({ out }: Session, options: LocalOptions): Promise<void> {
+async function status({ out, context }: Session, options: LocalOptions): Promise<void> {
   const { record, ...state } = await loadStoredState(options);
   const faults = [...state.faults];
   const refused = await new FileStore(ANY_WORKLOAD, options.stateDir).loadRefused(faults);
   const backend = localBackend(options);
   const found = await withAgentErrors(() => backend.current());
+  const nameProblem = await readNameProblem(context.environment, record);
   const document = {
     workload: record?.workload ?? options.workload,
     stored: record === undefined ? null : describe(record),
@@ -36,12 +40,24 @@ async function status({ out }: Session, options: LocalOptions): Promise<void> {
     agrees: found?.digest === record?.digest && found?.mode === record?.policy.mode,
     refused,
     faults,
+    ...(nameProblem !== "" && { nameProblem }),
   };
   out.result(document, () => statusLines(out, document, record));
 }
 
+/** Asks the running agent only if the policy has domains, because a hung agent delays the answer. */
+async function readNameProblem(
+  environment: NodeJS.ProcessEnv,
+  record: PolicyRecord | undefined,
+): Promise<string> {
+  if (patternsIn(record?.policy).domains.length === 0) return "";
+  const view = await readNamesView(environment, "summary");
+  return view instanceof OperatorError ? view.message : view.problem;
+}
+
 function describe({ epoch, digest, policy }: PolicyRecord) {
   const rules = bodyRules(policy);
+  const { interfaces, domains } = patternsIn(policy);
   return {
     epoch,
     version: policy.version,
@@ -54,6 +70,8 @@ function describe({ epoch, digest, policy }: PolicyRecord) {
       inbound: countActions(policy, RuleDirection.INBOUND),
       outbound: countActions(policy, RuleDirection.OUTBOUND),
     }),
+    ...(interfaces.length > 0 && { interfaces }),
+    ...(domains.length > 0 && { domains }),
   };
 }
 
@@ -68,16 +86,19 @@ function countActions(policy: WorkloadPolicy, direction: RuleDirection) {
 }
 
 function statusLines(
-  { paint }: Out,
+  { paint, columns }: Out,
   document: {
     readonly inForce: string;
     readonly agrees: boolean;
     readonly refused: readonly string[];
     readonly faults: readonly string[];
+    readonly nameProblem?: string;
   },
   record: PolicyRecord | undefined,
 ): string[] {
-  const { inForce, agrees, refused, faults } = document;
+  const { inForce, agrees, refused, faults, nameProblem } = document;
+  const optional = (title: string, text: string | undefined) =>
+    text === undefined ? [] : foldLine(title.padEnd(10) + text, columns, 10);
   const stored = record === undefined ? undefined : describe(record);
   const other =
     inForce === stored?.digest
@@ -94,9 +115,12 @@ function statusLines(
         `${direction.padEnd(10)}${counts.allow} allow, ${counts.deny} deny, ${counts.pass} pass`,
       ];
     }),
+    ...optional("through", stored?.interfaces?.join(", ")),
+    ...optional("domains", stored?.domains?.join(", ")),
     inForce === ""
       ? `in force  ${paint.yellow("nothing")}`
       : `in force  ${agrees ? paint.green("the stored policy") : paint.red(other)}`,
+    ...optional("names", nameProblem && `${paint.red("not learned:")} ${nameProblem}`),
     ...refused.map((digest) => `refused   ${digest}`),
     ...faults.map((fault) => `${paint.red("fault")}     ${fault}`),
   ];

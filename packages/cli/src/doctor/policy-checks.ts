@@ -1,0 +1,50 @@
+/** Checks what this host's rules by interface and by domain name depend on. */
+
+import { readFileSync } from "node:fs";
+import { matchesInterface } from "@ringwall/addresses";
+import { ANY_WORKLOAD, FileStore } from "@ringwall/agent";
+import { count, OperatorError } from "@ringwall/client";
+import { patternsIn } from "../commands/agent/local.ts";
+import { readNamesView } from "../commands/agent/running-agent.ts";
+import type { Variables } from "./agent-settings.ts";
+import { type Check, fail, listed, ok, warn } from "./check.ts";
+
+const NAMES = "domain names";
+
+/** Returns no check for a host that uses neither kind of rule. */
+export async function policyChecks(environment: Variables, stateDir: string): Promise<Check[]> {
+  // Another check reports a state directory that cannot be used.
+  const stored = await new FileStore(ANY_WORKLOAD, stateDir).load().catch(() => undefined);
+  const { interfaces, domains } = patternsIn(stored?.record?.policy);
+  return [...interfaceChecks(interfaces), ...(await nameChecks(environment, domains.length > 0))];
+}
+
+function interfaceChecks(patterns: readonly string[]): Check[] {
+  if (patterns.length === 0) return [];
+  // Node lists only interfaces that are up and have an address.
+  const present = readFileSync("/proc/net/dev", "utf8").match(/[^\s:]+(?=:)/g) ?? [];
+  const missing = patterns.filter((each) => !present.some((name) => matchesInterface(each, name)));
+  if (missing.length === 0) return [ok("interfaces", listed(patterns))];
+  const todo = "rules admit nothing through a missing interface; create it, or correct the rule";
+  return [warn("interfaces", `this host has no ${listed(missing)}`, todo)];
+}
+
+async function nameChecks(environment: Variables, hasDomains: boolean): Promise<Check[]> {
+  const view = await readNamesView(environment, "summary");
+  if (view instanceof OperatorError) {
+    return hasDomains ? [warn(NAMES, view.message, view.details.hint ?? "")] : [];
+  }
+  const { problem, observes, counts, resolvers } = view;
+  if (problem !== "") {
+    const todo =
+      "new addresses stay closed, and the agent retries; see docs/policies/domain-names.md";
+    return [fail(NAMES, `not learned: ${problem}`, todo)];
+  }
+  if (counts.answers > 0) {
+    return [ok(NAMES, `${count(counts.answers, "answer")} from ${listed(resolvers)}`)];
+  }
+  if (!hasDomains && !observes) return [];
+  const todo =
+    "if programs ask another resolver, add it to --dns-resolvers; encrypted DNS opens nothing";
+  return [warn(NAMES, `no answer from ${listed(resolvers)} since the agent started`, todo)];
+}

@@ -1,0 +1,103 @@
+import {
+  createResolverReader,
+  type NamesDetail,
+  type NamesView,
+  networkDirectoryOf,
+  serveNames,
+} from "@ringwall/agent";
+import { createNameLearner, type NameCounts, type NameLearner } from "@ringwall/domain-names";
+import type { Telemetry } from "@ringwall/telemetry";
+import type { DnsOptions } from "./dns-options.ts";
+
+/** Polling also follows symbolic links, and directories that do not exist yet. */
+const RESOLVERS_INTERVAL_MS = 500;
+const METRICS_INTERVAL_MS = 5000;
+
+const COUNTERS = [
+  ["answers", "ringwall_agent_dns_answers_total"],
+  ["unsolicited", "ringwall_agent_dns_unsolicited_total"],
+  ["malformed", "ringwall_agent_dns_malformed_total"],
+  ["evictions", "ringwall_agent_dns_evictions_total"],
+] as const;
+
+/** Runs the process's name learner: keeps its resolvers current, and publishes its state. */
+export class DomainNames {
+  readonly learner: NameLearner;
+  readonly #options: DnsOptions;
+  readonly #telemetry: Telemetry;
+  readonly #timers: readonly NodeJS.Timeout[];
+  #resolvers: readonly string[];
+  #counted: NameCounts | undefined;
+  #closeSocket: (() => Promise<void>) | undefined;
+
+  /** The caller must hold the lock of the host's ruleset. */
+  constructor(options: DnsOptions, nft: string, telemetry: Telemetry) {
+    const readResolvers = createResolverReader(options.resolvers);
+    this.#options = options;
+    this.#telemetry = telemetry;
+    this.#resolvers = readResolvers();
+    this.learner = createNameLearner({
+      ...options,
+      nft: [nft],
+      resolvers: this.#resolvers,
+      log: (level, message) => telemetry.log[level]({}, message),
+    });
+    this.#timers = [
+      setInterval(() => this.#setResolvers(readResolvers()), RESOLVERS_INTERVAL_MS),
+      setInterval(() => void this.#recordMetrics(), METRICS_INTERVAL_MS),
+    ];
+  }
+
+  /** Answers the CLI. A failure is only logged, because the stored policy must still be installed. */
+  async listen(environment: NodeJS.ProcessEnv): Promise<void> {
+    try {
+      const directory = await networkDirectoryOf(environment);
+      this.#closeSocket = await serveNames(directory, (detail) => this.#view(detail));
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      this.#telemetry.log.warn({ reason }, "cannot open the socket for `ringwall agent names`");
+    }
+  }
+
+  /** Leaves the DNS path. Learned addresses stay in the kernel. */
+  async stop(): Promise<void> {
+    for (const timer of this.#timers) clearInterval(timer);
+    await this.#closeSocket?.();
+    await this.learner.close();
+  }
+
+  #setResolvers(resolvers: readonly string[]): void {
+    if (resolvers.join() === this.#resolvers.join()) return;
+    this.#resolvers = resolvers;
+    this.#telemetry.log.info({ resolvers: resolvers.join() }, "the trusted DNS resolvers changed");
+    void this.learner.setResolvers(resolvers);
+  }
+
+  async #view(detail: NamesDetail): Promise<NamesView> {
+    const { learner } = this;
+    const [counts, names] = await Promise.all([
+      learner.counts(),
+      detail === "names" ? learner.list() : [],
+    ]);
+    return {
+      resolvers: this.#resolvers,
+      observes: this.#options.observe,
+      graceSeconds: this.#options.graceMs / 1000,
+      problem: learner.problem ?? "",
+      counts,
+      names,
+    };
+  }
+
+  async #recordMetrics(): Promise<void> {
+    const { metrics } = this.#telemetry;
+    const counts = await this.learner.counts();
+    metrics.gauge({ name: "ringwall_agent_dns_records", value: counts.records });
+    metrics.gauge({ name: "ringwall_agent_dns_failing", value: this.learner.problem ? 1 : 0 });
+    for (const [key, name] of COUNTERS) {
+      const by = counts[key] - (this.#counted?.[key] ?? 0);
+      if (by > 0) this.#telemetry.perform({ kind: "count", name, by });
+    }
+    this.#counted = counts;
+  }
+}

@@ -32,7 +32,7 @@ spec:
     spec:
       serviceAccountName: agent
       automountServiceAccountToken: false
-      # For the names of Services in `agent.env`. The defaults resolve no name.
+      # Puts the pods' resolver into the agent's resolv.conf, so that rules by domain name trust it.
       dnsPolicy: ClusterFirstWithHostNet
       terminationGracePeriodSeconds: 15
       hostNetwork: true
@@ -51,6 +51,9 @@ spec:
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
             - { name: RINGWALL_ALWAYS_ACCEPT, value: "tcp/22,tcp/10250,tcp/6443,tcp/2379,tcp/2380" }
             - { name: RINGWALL_BACKEND, value: "nftables" }
+            - { name: RINGWALL_DNS_GRACE, value: "10m" }
+            - { name: RINGWALL_DNS_OBSERVE, value: "no" }
+            - { name: RINGWALL_DNS_RESOLVERS, value: "auto" }
             - { name: RINGWALL_EXEMPT_NAMESPACES, value: "ringwall,kube-system" }
             - { name: RINGWALL_HTTP_HOST, value: "127.0.0.1" }
             - { name: RINGWALL_HTTP_PORT, value: "18088" }

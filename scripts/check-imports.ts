@@ -99,6 +99,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   backup: ["actor", "bus", "client", "durable-file", "streams"],
   cli: [
+    "addresses",
     "backup",
     "console-server",
     "host-import",

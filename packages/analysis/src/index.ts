@@ -3,6 +3,7 @@ export { surelyPassesTests } from "./connection-tests/passes-tests.ts";
 export { testFindings } from "./connection-tests/test-findings.ts";
 export type { Callers, PrefixPart } from "./connections/address-classes.ts";
 export { FleetTooLargeError, hasOutboundRules } from "./connections/compared-fleet.ts";
+export { hasInterfaceRules, hasRuleForName } from "./connections/conditions.ts";
 export {
   type ConnectionChange,
   type ConnectionChanges,
@@ -15,6 +16,7 @@ export {
   addressRow,
   connectionMatrix,
   type MatrixCell,
+  nameColumn,
   type PortShare,
   workloadPairs,
 } from "./connections/connection-matrix.ts";
@@ -53,6 +55,7 @@ export {
   type RuleVerdict,
   ruleLabel,
 } from "./explain/explanation.ts";
+export { throughText } from "./explain/phrases.ts";
 export { closedText, formerHoldersText } from "./explain/reasons.ts";
 export { overlaps } from "./fleet/agent-report.ts";
 export { connectionVerdict } from "./fleet/connection-verdict.ts";
@@ -72,6 +75,7 @@ export {
   unknownPortsText,
 } from "./fleet/fleet-model.ts";
 export { type GuestCaveats, guestCaveatLines, guestCaveats } from "./fleet/guest-caveats.ts";
+export { guestInterfaceFindings } from "./fleet/guest-interfaces.ts";
 export { hostQuarantineOf } from "./fleet/quarantine-effects.ts";
 export { translate } from "./fleet/translation.ts";
 export type { ConnectionVerdict } from "./fleet/verdict.ts";

@@ -1,4 +1,5 @@
 import type { MatrixCell } from "@ringwall/analysis";
+import { throughText } from "@ringwall/analysis";
 import { ALL_PORTS, formatTargets, groupBy, type PortRange } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 
@@ -9,21 +10,33 @@ interface Segment extends PortRange {
 
 /**
  * Formats a cell's ports, such as `icmp; for some: 443/tcp`. First come the ports that are fully
- * open for every allowed pair, then those that are open for only some pairs or addresses.
+ * open for every allowed pair, then those that are open for only some pairs or addresses. Ports
+ * that are limited to interfaces follow, as in `9100/tcp through wg0`.
  */
-export function cellPorts({ ports, pairs, partly }: MatrixCell): string {
+export function cellPorts(cell: MatrixCell): string {
+  if (cell.ports.length === 0) return sharedPorts(cell);
+  return [...groupBy(cell.ports, ({ interfaces }) => throughText(interfaces))]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([through, ports]) => sharedPorts({ ...cell, ports }, through))
+    .join("; ");
+}
+
+function sharedPorts({ ports, pairs, partly }: MatrixCell, suffix = ""): string {
   const byProtocol = Array.from(groupBy(ports, ({ protocol }) => protocol).values(), segmentsOf);
   const all = byProtocol.flat();
   const isRare = ({ open }: Segment): boolean => open < pairs - partly / 2;
   const common = formatTargets(all.filter((segment) => !isRare(segment)));
-  if (!all.some(isRare)) return common;
+  if (!all.some(isRare)) return common + suffix;
   // "any" and "every tcp port" are easier to read than the ranges around the common ports.
   const any = all.find(({ protocol }) => protocol === Protocol.ANY);
   const others = byProtocol.flatMap((segments) => {
     const isKeptWhole = any ? isRare(any) : segments.some(isRare) && coversAllPorts(segments);
     return isKeptWhole ? segments : segments.filter(isRare);
   });
-  return [common, `for some: ${formatTargets(others)}`].filter(Boolean).join("; ");
+  return [common, `for some: ${formatTargets(others)}`]
+    .filter(Boolean)
+    .map((text) => text + suffix)
+    .join("; ");
 }
 
 /** Splits one protocol's overlapping ranges into disjoint ones, and adds up their pairs. */

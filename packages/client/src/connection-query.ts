@@ -1,6 +1,13 @@
 /** Parses and checks the connection that `explain` is asked about. */
 import type { TrafficQuery } from "@ringwall/analysis";
-import { isAddress, isCidr, parseTestTarget } from "@ringwall/policy";
+import { hasRuleForName } from "@ringwall/analysis";
+import {
+  DOMAIN_PREFIX,
+  isAddress,
+  isCidr,
+  parseNamedDestination,
+  parseTestTarget,
+} from "@ringwall/policy";
 import { icmpTypesOfPorts, Protocol, protocolHasPorts } from "@ringwall/wire";
 import { OperatorError } from "./errors.ts";
 import { type FleetSnapshot, findWorkload } from "./fleet.ts";
@@ -26,6 +33,24 @@ export function parseConnectionTarget(text: string): TrafficQuery {
 
 /** Throws OperatorError, with similar ids, if an end names a workload that is not registered. */
 export function checkConnectionEnds(fleet: FleetSnapshot, from: string, to: string): void {
-  if (!isAddress(to) && !isCidr(to)) findWorkload(fleet, to);
+  const name = parseNamedDestination(to);
+  if (to.startsWith(DOMAIN_PREFIX)) {
+    if (name === undefined)
+      throw new OperatorError("usage", `"${to}" has no valid domain name`, {
+        hint: "write api.example.com or *.example.com",
+      });
+  } else if (name !== undefined) checkNotWorkload(fleet, name);
+  else if (!isAddress(to) && !isCidr(to)) findWorkload(fleet, to);
   if (!/[.:]/.test(from)) findWorkload(fleet, from);
+}
+
+/** A workload's host name, such as `db-1.example.com`, would get the verdict of an outside address. */
+function checkNotWorkload({ configuration, records }: FleetSnapshot, name: string): void {
+  const id = [name.replace(/\..*/, ""), name.replaceAll(".", "-")].find((each) =>
+    records.has(each),
+  );
+  if (id === undefined || hasRuleForName(configuration, name)) return;
+  throw new OperatorError("refused", `there is no workload "${name}"`, {
+    hint: `did you mean ${id}? For the domain name, write ${DOMAIN_PREFIX}${name}`,
+  });
 }

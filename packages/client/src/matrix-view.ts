@@ -5,6 +5,7 @@ import {
   groupWorkloads,
   hasOutboundRules,
   type MatrixCell,
+  nameColumn,
   type Reachability,
   type WorkloadGroup,
 } from "@ringwall/analysis";
@@ -50,6 +51,15 @@ export interface MatrixView {
    * have one row for each group of workloads in `rows`. Present only if there are outbound rules.
    */
   readonly outbound?: Pick<MatrixView, "columns" | "cells">;
+  /** The first names in the sources' rules, with cells like those of `outbound`. Absent without any. */
+  readonly domains?: {
+    readonly names: readonly string[];
+    readonly cells: readonly (readonly MatrixCell[])[];
+    /** For each row, the names in its own rules. */
+    readonly namedBy: readonly (readonly string[])[];
+    /** Number of names beyond the limit. */
+    readonly omitted: number;
+  };
 }
 
 /**
@@ -91,6 +101,7 @@ export function matrixView(
     columns,
     cells: [...cells, ...addresses.map(({ cidrs }) => addressRow(reach, cidrs, called))],
     ...(isOutboundShown && { outbound: outboundView(reach, configuration, callers) }),
+    ...(isOutboundShown && domainView(reach, callers)),
   };
 }
 
@@ -108,6 +119,20 @@ function outboundView(
   const groups = callers.map(({ members }) => members);
   const byColumn = columns.map(({ cidrs }) => addressColumn(reach, cidrs, groups));
   return { columns, cells: groups.map((_, row) => byColumn.flatMap((cells) => cells[row] ?? [])) };
+}
+
+function domainView(
+  reach: Reachability,
+  callers: readonly MatrixSide[],
+): Pick<MatrixView, "domains"> {
+  const groups = callers.map(({ members }) => members);
+  const namedBy = groups.map((group) => reach.domainsOf(group));
+  const all = [...new Set(namedBy.flat())].sort();
+  if (all.length === 0) return {};
+  const names = all.slice(0, ADDRESSES_MAX);
+  const byColumn = names.map((name) => nameColumn(reach, name, groups));
+  const cells = groups.map((_, row) => byColumn.flatMap((column) => column[row] ?? []));
+  return { domains: { names, cells, namedBy, omitted: all.length - names.length } };
 }
 
 function sideOf({ value, isRest, groups, members }: WorkloadGroup): MatrixSide {

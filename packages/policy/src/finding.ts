@@ -78,6 +78,7 @@ export type FindingRule =
   | "event-unknown"
   // Connection tests.
   | "test-party"
+  | "interfaces-guest"
   | "test-ports"
   | "test-empty"
   | "test-failed"

@@ -111,6 +111,7 @@ export { rowAddresses, servingTags } from "./inventory/serving.ts";
 export { type ModeChange, modeChange } from "./inventory/weakened.ts";
 export { LIMITS, type LimitName } from "./limits.ts";
 export type * from "./model.ts";
+export { DOMAIN_PREFIX, parseNamedDestination } from "./named-destination.ts";
 export {
   ALL_PORTS,
   containsTraffic,

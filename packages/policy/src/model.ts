@@ -174,13 +174,15 @@ export interface PartySpec {
   readonly cidr?: string;
   /** Every address that no workload has. */
   readonly outside?: true;
+  /** A normalized domain name or wildcard pattern. Only a destination can have one. */
+  readonly domain?: string;
 }
 
 /** What must hold for every source and destination. Write ports as `8444/tcp`. */
 export interface ConnectionTestSpec {
   /** The sources. */
   readonly from: PartySpec;
-  /** The destinations. `outside` is every address that no workload has. */
+  /** The destinations. `outside` is every address that no workload has; `domain:NAME` is a name. */
   readonly to: PartySpec;
   /** All of these must be allowed. An empty list asserts that no IP protocol is allowed. */
   readonly allowed?: readonly string[];

@@ -1,10 +1,11 @@
 import { packetCidr } from "@ringwall/addresses";
 import type { Configuration, ConnectionTestSpec, WorkloadSpec } from "@ringwall/policy";
-import { parseTestTarget } from "@ringwall/policy";
-import { type Protocol, RuleDirection } from "@ringwall/wire";
+import { append, parseTestTarget } from "@ringwall/policy";
+import { memoize, type Protocol, RuleDirection } from "@ringwall/wire";
 import type { Callers, PrefixPart } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY, memberTest } from "../connections/bit-set.ts";
 import { ComparedFleet } from "../connections/compared-fleet.ts";
+import { ANY_PATTERN } from "../connections/conditions.ts";
 import { type Grant, intersectGrants } from "../connections/grants.ts";
 import type { RuleSide } from "../connections/rule-side.ts";
 import { Senders } from "../connections/senders.ts";
@@ -30,6 +31,8 @@ export interface FailedTest {
     readonly called: readonly string[];
     /** Destinations outside the fleet, if there are any. */
     readonly destinations?: readonly PrefixPart[];
+    /** The domain name that they are taken to have, or `*` if some domain rule allows them. */
+    readonly name?: string;
     /** `Protocol.ANY` stands for the protocols that no rule names. */
     readonly protocol: Protocol;
     /** For ICMP, an `icmpPort`. */
@@ -59,7 +62,8 @@ type Failure = Omit<FailedTest, "document" | "test">;
  * as if every workload were enforced. With `before`, `isNew` marks the failures that the change
  * causes. The model's always-accept ports count as allowed inbound, and its always-send ports as
  * allowed outbound where a test expects a denial. A guest accepts everything from its host, and a
- * host-network pod counts as its node. An assertion must also hold for the `GuestCases`.
+ * host-network pod counts as its node. An assertion must also hold for the `GuestCases`. A
+ * connection passes if it does through some interface.
  */
 export function failedTests(
   configuration: Configuration,
@@ -85,7 +89,7 @@ class TestEvaluator {
   readonly #before: RuleSide | undefined;
   /** The tests that existed before the change, as JSON. */
   readonly #known: ReadonlySet<string>;
-  readonly #senders = new Map<RuleSide, Senders>();
+  readonly #senders = memoize((_rules: RuleSide) => new Map<string | undefined, Senders>());
   readonly #alwaysSend: readonly Grant[];
 
   constructor(
@@ -147,6 +151,8 @@ class TestEvaluator {
       const hadAny = then !== undefined && destinationsOf(then).length > 0;
       return [{ path: "to", isNew: isAlone || hadAny }];
     }
+    const named = (some: readonly Destination[], { mustPass }: Check) =>
+      parties.named(test.to, some, mustPass);
     const profiles = new Set(then && parties.profiles(then.rules, test.to));
     const sideBefore = ({ profile = -1 }: Destination) =>
       isAddressParty(test.to) || profiles.has(profile) ? then : undefined;
@@ -157,10 +163,10 @@ class TestEvaluator {
         const rules = sideBefore(destination)?.rules;
         return rules && sourcesBefore.has(expired.profile) ? { ...side, rules } : undefined;
       };
-      return (check: Check) => this.#run(check, destinationsOf(side), side, earlier);
+      return (check: Check) => this.#run(check, named(destinationsOf(side), check), side, earlier);
     });
     const guestFailures = (check: Check) =>
-      this.#guests.of(test, destinations, check.mustPass).flatMap((each) => {
+      this.#guests.of(test, named(destinations, check), check.mustPass).flatMap((each) => {
         const side = { ...each, rules: after, callers: each.group?.callers ?? now.callers };
         return this.#run(
           check,
@@ -171,7 +177,7 @@ class TestEvaluator {
       });
     return this.#checksOf(test).flatMap((check) => {
       const failures = [
-        ...this.#run(check, destinations, now, sideBefore),
+        ...this.#run(check, named(destinations, check), now, sideBefore),
         // An expired host needs no access, but it can still send.
         ...(check.mustPass ? [] : expiredRuns.flatMap((run) => run(check))),
       ];
@@ -188,7 +194,8 @@ class TestEvaluator {
   ): Failure[] {
     const { classes } = this.#fleet;
     const ids = new Set<string>();
-    const outside: number[] = [];
+    const outside = new Map<string | undefined, number[]>();
+    let name: string | undefined;
     let worst: ClassifiedViolation | undefined;
     let sample: WorkloadSpec | undefined;
     const concerns = (each: Violation, called: WorkloadSpec) =>
@@ -208,23 +215,27 @@ class TestEvaluator {
       if (found === undefined) continue;
       if (worst === undefined || (found.isNew && !worst.isNew)) {
         worst = found;
+        name = destination.name;
         sample = others.find((other) => concerns(found, other));
       }
       for (const { id } of others) ids.add(id);
-      if (profile === undefined && endpoint !== undefined) outside.push(endpoint.member);
+      if (profile === undefined && endpoint !== undefined)
+        append(outside, destination.name, endpoint.member);
     }
     if (worst === undefined) return [];
     const { protocol, port, isNew } = worst;
     const connection = {
       callers: this.#callersOf(now, worst),
       called: [...ids],
+      ...(name !== undefined && { name }),
       protocol,
       port,
     };
     const cause = now.causeOf?.(worst.callers, sample);
     const failure = { path: check.path, connection, ...(cause && { cause }), isNew };
-    if (outside.length === 0) return [failure];
-    const { prefixes } = classes.callers(bitSet(outside, classes.size));
+    const members = outside.get(name);
+    if (members === undefined) return [failure];
+    const { prefixes } = classes.callers(bitSet(members, classes.size));
     return [{ ...failure, connection: { ...connection, destinations: prefixes } }];
   }
 
@@ -233,10 +244,10 @@ class TestEvaluator {
     destination: Destination,
     check: Check,
   ): Violation[] {
-    const { profile, endpoint, open, fromHost, forwarded, ignored } = destination;
+    const { profile, endpoint, open, fromHost, forwarded, ignored, name } = destination;
     const callers = ignored === undefined ? all : all & ~ignored;
     const { classes, everything, hasOutbound } = this.#fleet;
-    const byRules = profile === undefined ? everything : rules.into(profile);
+    const byRules = profile === undefined ? everything : rules.into(profile, ANY_PATTERN);
     const atEnd = open.length === 0 ? byRules : [...byRules, ...open];
     const accepted =
       forwarded === undefined
@@ -245,7 +256,9 @@ class TestEvaluator {
     if (endpoint === undefined) {
       return [...violations(classes, callers, [...accepted, ...fromHost], check)];
     }
-    const sent = hasOutbound ? this.#restrict(rules, accepted, endpoint.member, group) : accepted;
+    const sent = hasOutbound
+      ? this.#restrict(rules, accepted, endpoint.member, group, name)
+      : accepted;
     // One class can mix workloads with and without the exemption, so it never proves `allowed`.
     const exempt = check.mustPass || group ? [] : intersectGrants(accepted, this.#alwaysSend);
     return [
@@ -259,11 +272,12 @@ class TestEvaluator {
     accepted: readonly Grant[],
     member: number,
     group: SourceGroup | undefined,
+    name: string | undefined,
   ): readonly Grant[] {
-    if (group === undefined) return this.#sendersOf(rules).restrict(accepted, member);
+    if (group === undefined) return this.#sendersOf(rules, name).restrict(accepted, member);
     if (group.profile === undefined) return accepted;
     const sent = rules
-      .grants(group.profile, RuleDirection.OUTBOUND)
+      .grants(group.profile, RuleDirection.OUTBOUND, name)
       .filter(({ peers }) => memberTest(peers)(member))
       .map((grant) => ({ ...grant, peers: group.callers }));
     return intersectGrants(accepted, sent);
@@ -274,9 +288,9 @@ class TestEvaluator {
     return { prefixes: [], whole: false, addresses: group.addresses };
   }
 
-  #sendersOf(rules: RuleSide): Senders {
-    const senders = this.#senders.get(rules) ?? new Senders(rules, () => true);
-    this.#senders.set(rules, senders);
+  #sendersOf(rules: RuleSide, name: string | undefined): Senders {
+    const senders = this.#senders(rules).get(name) ?? new Senders(rules, () => true, name);
+    this.#senders(rules).set(name, senders);
     return senders;
   }
 

@@ -6,9 +6,17 @@ import type {
   PartySpec,
   WorkloadSpec,
 } from "@ringwall/policy";
-import { type AssembledConfiguration, containsTraffic, locateFindings } from "@ringwall/policy";
+import {
+  type AssembledConfiguration,
+  containsTraffic,
+  DOMAIN_PREFIX,
+  locateFindings,
+  parseNamedDestination,
+} from "@ringwall/policy";
 import { icmpTypesOfPorts, Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
 import { type Callers, hostRoute } from "../connections/address-classes.ts";
+import { ANY_PATTERN } from "../connections/conditions.ts";
+import { EVERY_PREFIX } from "../connections/name-addresses.ts";
 import { ExplainError, explainConnection } from "../explain/explain-connection.ts";
 import { ruleLabel } from "../explain/explanation.ts";
 import { type ExemptPorts, type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
@@ -56,9 +64,9 @@ function describeFailure(
     const party = (path === "from" ? spec?.from : spec?.to) ?? {};
     return path === "to" && isAddressParty(party)
       ? `no source has the IP version of ${partyText(party)}, so nothing is tested`
-      : `no workload matches ${partyText(party)}, so nothing is tested`;
+      : `no workload matches ${partyText(party)}, so nothing is tested${path === "to" ? domainHint(party) : ""}`;
   }
-  const { callers, called, destinations = [], protocol, port } = connection;
+  const { callers, called, destinations = [], name, protocol, port } = connection;
   const names = new Map(
     workloads.flatMap(({ id, addresses }) => addresses.map((each) => [each, id] as const)),
   );
@@ -66,8 +74,13 @@ function describeFailure(
     ...callers.addresses.map((each) => names.get(each) ?? each),
     ...callers.prefixes.map(({ prefix }) => prefix),
   ];
-  const to = [...destinations.map(({ prefix }) => prefix), ...called];
+  const prefixes = destinations.map(({ prefix }) => prefix);
+  const isAnywhere = prefixes.some((prefix) => EVERY_PREFIX.includes(prefix));
+  const where = isAnywhere ? "" : ` if its address is in ${summarizeNames(prefixes)}`;
+  const to = spec?.to.domain === undefined ? [...prefixes, ...called] : [`${name}${where}`];
   const target = targetText(protocol, port, assertionOf(spec, path));
+  if (name === ANY_PATTERN)
+    return `${target} may pass from ${summarizeNames(from)} to ${partyText(spec?.to ?? {})} by a domain name`;
   const passes = cause?.kind === "not-filtered" ? "may pass" : "passes";
   const verb = path.startsWith("allowed[") ? "does not pass" : passes;
   return `${target} ${verb} from ${summarizeNames(from)} to ${summarizeNames(to)}`;
@@ -127,13 +140,18 @@ function reasonOf(
   alwaysSend: ExemptPorts,
 ): string {
   if (connection === undefined) return "";
-  const { callers, called, destinations = [], port, protocol } = connection;
+  const { callers, called, destinations = [], name, port, protocol } = connection;
   const from = sampleOf(callers);
-  const to = destinations[0]?.prefix ?? called[0];
+  const isName = name !== undefined && name !== ANY_PATTERN;
+  const to = isName ? `${DOMAIN_PREFIX}${name}` : (destinations[0]?.prefix ?? called[0]);
   if (from === undefined || to === undefined) return "";
   const icmpTypes = icmpTypesOfPorts([{ start: port, end: port }]);
   // Type 0 of IPv4 is the first port of a range, which may have been meant for an IPv6 source.
-  const options = port === 0 && from.includes(":") ? {} : { icmpTypes };
+  const options = {
+    ...(port === 0 && from.includes(":") ? {} : { icmpTypes }),
+    ...(name !== undefined && { names: [name] }),
+    ...(isName && { destination: { addresses: destinations.map(({ prefix }) => prefix) } }),
+  };
   try {
     const explained = explainConnection(
       configuration,
@@ -164,9 +182,15 @@ function sampleOf({ addresses, prefixes }: Callers): string | undefined {
   return addresses[0] ?? prefixes[0]?.prefix.replace(/\/\d+$/, "");
 }
 
-function partyText({ workloads, workload, cidr, outside }: PartySpec): string {
+/** In a test, `{ domain: NAME }` selects by label, although it is a name among a rule's peers. */
+function domainHint({ workloads }: PartySpec): string {
+  const name = parseNamedDestination(workloads?.domain?.[0] ?? "");
+  return name === undefined ? "" : `; for a domain name, write ${DOMAIN_PREFIX}${name}`;
+}
+
+function partyText({ workloads, workload, cidr, domain, outside }: PartySpec): string {
   if (workloads !== undefined) return formatSelector(workloads);
-  return workload ?? cidr ?? (outside === true ? "outside" : "named");
+  return workload ?? cidr ?? domain ?? (outside === true ? "outside" : "named");
 }
 
 function summarizeNames(names: readonly string[]): string {

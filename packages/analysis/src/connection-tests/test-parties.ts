@@ -1,10 +1,12 @@
 /** Resolves the `from` and `to` of connection tests to address classes. */
 
+import { matchesDomain } from "@ringwall/addresses";
 import { groupBy, type PartySpec, type PortRange, type WorkloadSpec } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 import { bareAddress, lastRoutesOf, routesOf } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY, membersOf, memberTest } from "../connections/bit-set.ts";
 import type { ComparedFleet, Endpoint } from "../connections/compared-fleet.ts";
+import { ANY_PATTERN, domainsOf } from "../connections/conditions.ts";
 import type { Grant } from "../connections/grants.ts";
 import type { RuleSide } from "../connections/rule-side.ts";
 import type { FleetModel } from "../fleet/fleet-model.ts";
@@ -24,6 +26,8 @@ export interface Destination {
   readonly forwarded?: BitSet;
   /** Sources that are not tested. */
   readonly ignored?: BitSet;
+  /** The domain name that resolves to the endpoint, or `ANY_PATTERN` if any name may. */
+  readonly name?: string;
 }
 
 /** Sources whose outbound rules are not those of the workloads in their address classes. */
@@ -52,9 +56,12 @@ export class TestParties {
   readonly #model: FleetModel;
   /** For each workload, the index of the workload that it counts as. */
   readonly #owners: readonly number[];
+  /** The domain patterns in the rules. */
+  readonly #domains: readonly string[];
 
   constructor(fleet: ComparedFleet, workloads: readonly WorkloadSpec[], model: FleetModel) {
     this.#model = model;
+    this.#domains = domainsOf(fleet.after);
     this.#fleet = fleet;
     this.#workloads = workloads;
     this.#owners = model.networkOwners(workloads);
@@ -68,6 +75,7 @@ export class TestParties {
     const { peers } = side;
     const { workloads = {}, workload, cidr, outside } = party;
     if (outside === true) return this.#outside;
+    if (party.domain !== undefined) return this.#fleet.typicalAddresses;
     if (cidr !== undefined) return peers.inPrefix(cidr);
     // A selector's peers lack the nodes that stand for its host-network pods.
     const isNamed = workload !== undefined;
@@ -119,6 +127,32 @@ export class TestParties {
         ([endpoints, some]) => endpoints.flatMap((each) => this.#split(profile, some, each)),
       );
     });
+  }
+
+  /**
+   * Gives a test's destinations their names. A denial must hold whatever DNS answers: at every public
+   * address for a name, and under every name for a public address.
+   */
+  named(
+    to: PartySpec,
+    destinations: readonly Destination[],
+    mustPass: boolean,
+  ): readonly Destination[] {
+    const { domain } = to;
+    if (domain !== undefined) {
+      if (mustPass) return destinations.map((each) => ({ ...each, name: domain }));
+      // A wildcard is denied only if the names in it that rules list are denied too.
+      const names = new Set([
+        domain,
+        ...this.#domains.filter((each) => matchesDomain(domain, each)),
+      ]);
+      const everywhere = this.#atAddresses(this.#fleet.publicAddresses);
+      return [...names].flatMap((name) => everywhere.map((each) => ({ ...each, name })));
+    }
+    if (mustPass || this.#domains.length === 0 || !isAddressParty(to)) return destinations;
+    const isPublic = memberTest(this.#fleet.publicAddresses);
+    const reachable = destinations.filter(({ endpoint }) => endpoint && isPublic(endpoint.member));
+    return [...destinations, ...reachable.map((each) => ({ ...each, name: ANY_PATTERN }))];
   }
 
   /** Converts always-send ports to grants whose peers are the senders. */
@@ -201,7 +235,7 @@ export class TestParties {
   }
 }
 
-/** True for a party that is a prefix or `outside`, and not a set of workloads. */
-export function isAddressParty({ cidr, outside }: PartySpec): boolean {
-  return cidr !== undefined || outside === true;
+/** True for a party that is a prefix, a name or `outside`, and not a set of workloads. */
+export function isAddressParty({ cidr, domain, outside }: PartySpec): boolean {
+  return cidr !== undefined || domain !== undefined || outside === true;
 }

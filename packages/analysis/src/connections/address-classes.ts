@@ -181,6 +181,15 @@ export class AddressClasses {
     return this.inFamily((this.inFamily(4) >> BigInt(member)) & 1n ? 4 : 6);
   }
 
+  /** Returns the unassigned addresses of the classes that `pick` chooses by their prefixes. */
+  unheldWhere(pick: (prefixes: readonly string[]) => readonly string[]): BitSet {
+    const prefixes = [...this.#unheld.keys()].flatMap((node) => this.#nodes[node]?.text ?? []);
+    return bitSet(
+      pick(prefixes).flatMap((prefix) => this.ofUnassigned(prefix)),
+      this.size,
+    );
+  }
+
   /** Returns the unassigned addresses in a set. */
   unheldIn(set: BitSet): BitSet {
     return set & ((1n << BigInt(this.#unheld.size)) - 1n);

@@ -11,7 +11,9 @@ import { distinctProtocols } from "@ringwall/rendered/decide";
 import { Protocol, parseProtocol, type RuleDirection } from "@ringwall/wire";
 import { AddressClasses, isV6, lastRoutesOf, routesOf } from "./address-classes.ts";
 import type { BitSet } from "./bit-set.ts";
+import { hasInterfaceRules } from "./conditions.ts";
 import { type Grant, wholeProtocols } from "./grants.ts";
+import { isPublic, typicalParts } from "./name-addresses.ts";
 import { PeerSets } from "./peer-sets.ts";
 import { type Profile, profilesOf } from "./profiles.ts";
 import { RuleSide } from "./rule-side.ts";
@@ -76,6 +78,8 @@ export class ComparedFleet {
   readonly everything: readonly Grant[];
   readonly #workloads: readonly WorkloadSpec[];
   readonly #endpoints = new Map<string, readonly Endpoint[]>();
+  #typical: BitSet | undefined;
+  #public: BitSet | undefined;
 
   /** Without `before`, both sides use `after`. Throws FleetTooLargeError. */
   constructor(
@@ -101,7 +105,9 @@ export class ComparedFleet {
     const rules = sides.flatMap(rulesOf);
     const scopes = sides.flatMap(({ rulesets }) => rulesets.map(({ scope }) => scope));
     const allSelectors = [...scopes, ...selectorsOf(rules), ...selectors];
-    const profiles = profilesOf(allSelectors, older, newer, this.hasOutbound);
+    const hasInterfaces = sides.some(hasInterfaceRules);
+    const isGuest = (at: number) => hasInterfaces && workloads[at]?.host !== undefined;
+    const profiles = profilesOf(allSelectors, older, newer, this.hasOutbound, isGuest);
     this.profiles = profiles.list;
     this.profileOf = profiles.of;
     const held = (route: string, holder: number) => ({ route, profile: profiles.of[holder] ?? 0 });
@@ -125,9 +131,9 @@ export class ComparedFleet {
       distinctProtocols(used.map((protocol) => ({ protocol, ports: [] }))),
     );
     this.everything = traffic.map((range) => ({ ...range, peers: this.classes.all }));
-    this.after = new RuleSide(after, peers, this.classes, traffic);
+    this.after = new RuleSide(after, peers, this.classes, traffic, profiles.list);
     const peersBefore = isChanged ? peersOf("before") : peers;
-    this.before = new RuleSide(before ?? after, peersBefore, this.classes, traffic);
+    this.before = new RuleSide(before ?? after, peersBefore, this.classes, traffic, profiles.list);
   }
 
   /** Groups the first `count` workloads by profile and by enforcement on both sides. */
@@ -160,11 +166,30 @@ export class ComparedFleet {
   }
 
   /** Returns the peers that a group's own rules and mode allow, before and after the change. */
-  allowed({ profile, was, is }: RuleGroup, direction: RuleDirection) {
+  allowed({ profile, was, is }: RuleGroup, direction: RuleDirection, condition?: string) {
     return {
-      older: was ? this.before.grants(profile, direction) : this.everything,
-      newer: is ? this.after.grants(profile, direction) : this.everything,
+      older: was ? this.before.grants(profile, direction, condition) : this.everything,
+      newer: is ? this.after.grants(profile, direction, condition) : this.everything,
     };
+  }
+
+  /** Returns the interfaces or names that can make a difference to `allowed`. */
+  patterns({ profile, was, is }: RuleGroup, direction: RuleDirection): string[] {
+    const older = was ? this.before.patterns(profile, direction) : [];
+    const newer = is ? this.after.patterns(profile, direction) : [];
+    return [...new Set([...older, ...newer])].sort();
+  }
+
+  /** The addresses that a name is assumed to have. */
+  get typicalAddresses(): BitSet {
+    this.#typical ??= this.classes.unheldWhere(typicalParts);
+    return this.#typical;
+  }
+
+  /** The public addresses outside the fleet, any of which a name may have. */
+  get publicAddresses(): BitSet {
+    this.#public ??= this.classes.unheldWhere((prefixes) => prefixes.filter(isPublic));
+    return this.#public;
   }
 
   /**

@@ -4,16 +4,21 @@ import { RuleDirection } from "@ringwall/wire";
 import type { Callers } from "./address-classes.ts";
 import { type BitSet, EMPTY, memberTest } from "./bit-set.ts";
 import { ComparedFleet, type Endpoint, type RuleGroup } from "./compared-fleet.ts";
+import { type ConditionalPart, partKey, splitByCondition } from "./conditions.ts";
 import type { Grant } from "./grants.ts";
 import { narrowChange } from "./narrow-change.ts";
 import { type OutboundChanges, outboundChanges } from "./outbound-changes.ts";
 import { Senders } from "./senders.ts";
-import { type PortsByPeers, portsKey, subtractGrants, sweepPorts } from "./sweep-ports.ts";
+import { type PortsByPeers, subtractGrants, sweepPorts } from "./sweep-ports.ts";
 
 /** Connections from each of the callers to each of the ports. */
 export interface ConnectionSet {
   readonly callers: Callers;
   readonly ports: readonly PortRange[];
+  /** Present if only connections that arrive on these interfaces are meant. */
+  readonly interfaces?: readonly string[];
+  /** Interfaces on which the connections are allowed both before and after the change. */
+  readonly exceptInterfaces?: readonly string[];
 }
 
 /** Connections that a change opens or closes, identically for a group of destinations. */
@@ -51,15 +56,10 @@ type ChangeKind = ConnectionChange["kind"] | "partly";
 interface PendingChange {
   readonly called: string[];
   readonly kind: ChangeKind;
-  readonly ports: PortsByPeers;
+  readonly parts: readonly ConditionalPart[];
 }
 
-/** The sources that can reach one endpoint of a destination, before and after the change. */
-interface EndpointAccess {
-  readonly callers: BitSet;
-  readonly older: readonly Grant[];
-  readonly newer: readonly Grant[];
-}
+type Side = "older" | "newer";
 
 /**
  * Computes exactly which new connections a configuration change allows or denies, over the whole
@@ -91,14 +91,8 @@ export function connectionChanges(
   for (const group of groups) {
     for (const [endpoints, positions] of groupBy(group.positions, (at) => fleet.endpointsOf(at))) {
       if (!isTouched(group) && !endpoints.some(({ member }) => isReachChanged(member))) continue;
-      const { older, newer } = fleet.allowed(group, RuleDirection.INBOUND);
-      const accessOf = ({ member, callers }: Endpoint): EndpointAccess => ({
-        callers,
-        older: then.restrict(older, member),
-        newer: now.restrict(newer, member),
-      });
       const ids = positions.map((at) => workloads[at]?.id ?? "");
-      difference.addBothEnds({ ...group, ids, positions }, endpoints.map(accessOf));
+      difference.addBothEnds({ ...group, ids, positions }, endpoints, { older: then, newer: now });
     }
   }
   return { ...difference.result(), outbound: outboundChanges(fleet, groups) };
@@ -119,8 +113,13 @@ export function closingWorkloads(
   const groups = fleet.ruleGroups();
   const closing = (direction: RuleDirection) =>
     groups.filter(fleet.touchedGroups(direction)).flatMap((group) => {
-      const { older, newer } = fleet.allowed(group, direction);
-      return group.is && subtractGrants(older, newer).size > 0 ? group.ids : [];
+      const closes = (condition: string | undefined) => {
+        const { older, newer } = fleet.allowed(group, direction, condition);
+        return subtractGrants(older, newer).size > 0;
+      };
+      return group.is && [undefined, ...fleet.patterns(group, direction)].some(closes)
+        ? group.ids
+        : [];
     });
   return {
     inbound: closing(RuleDirection.INBOUND),
@@ -140,23 +139,34 @@ class ConnectionDiff {
   /** Compares the connections to a group of destinations in a fleet without outbound rules. */
   addInbound(group: RuleGroup): void {
     const { ids, was, is } = group;
-    const { older, newer } = this.#fleet.allowed(group, RuleDirection.INBOUND);
+    const subtract = (side: Side, other?: Side) =>
+      this.#byInterface(group, (allowed) =>
+        subtractGrants(allowed[side], other ? allowed[other] : []),
+      );
     if (was === is) {
-      recordEach(this.#opens, ids, "these", subtractGrants(newer, older));
-      recordEach(this.#closes, ids, "these", subtractGrants(older, newer));
+      recordEach(this.#opens, ids, "these", subtract("newer", "older"));
+      recordEach(this.#closes, ids, "these", subtract("older", "newer"));
     } else {
-      const passing = subtractGrants(is ? newer : older, []);
+      const passing = subtract(is ? "newer" : "older");
       recordChange(is ? this.#closes : this.#opens, ids, "all-but", passing);
     }
   }
 
   /** Compares the connections to a group of destinations that have the same endpoints. */
-  addBothEnds({ ids, was, is }: RuleGroup, endpoints: readonly EndpointAccess[]): void {
-    const olders = endpoints.map(({ older }) => older);
-    const newers = endpoints.map(({ newer }) => newer);
-    const add = (into: Map<string, PendingChange>, lists: (readonly Grant[])[], isAll: boolean) => {
+  addBothEnds(
+    group: RuleGroup,
+    endpoints: readonly Endpoint[],
+    senders: Readonly<Record<Side, Senders>>,
+  ): void {
+    const { ids, was, is } = group;
+    const add = (into: Map<string, PendingChange>, sides: readonly Side[], isAll: boolean) => {
       const sweep = (pick: (sets: ReturnType<typeof compareEndpoints>) => BitSet) =>
-        sweepPorts(lists, (allowed) => pick(compareEndpoints(endpoints, allowed)));
+        this.#byInterface(group, (inbound) => {
+          const lists = sides.flatMap((side) =>
+            endpoints.map(({ member }) => senders[side].restrict(inbound[side], member)),
+          );
+          return sweepPorts(lists, (allowed) => pick(compareEndpoints(endpoints, allowed)));
+        });
       if (isAll)
         recordChange(
           into,
@@ -175,22 +185,34 @@ class ConnectionDiff {
       const partly = sweep(({ some, notAll, excepted }) => some & (isAll ? excepted : notAll));
       recordEach(into, ids, "partly", partly);
     };
-    add(this.#opens, [...newers, ...olders], was && !is);
-    add(this.#closes, [...olders, ...newers], is && !was);
+    add(this.#opens, ["newer", "older"], was && !is);
+    add(this.#closes, ["older", "newer"], is && !was);
   }
 
   result(): ConnectionChanges {
     return { opens: this.#toChanges(this.#opens), closes: this.#toChanges(this.#closes) };
   }
 
+  #byInterface(
+    group: RuleGroup,
+    compare: (allowed: Record<Side, readonly Grant[]>) => PortsByPeers,
+  ): ConditionalPart[] {
+    const direction = RuleDirection.INBOUND;
+    return splitByCondition(direction, this.#fleet.patterns(group, direction), (name) =>
+      compare(this.#fleet.allowed(group, direction, name)),
+    );
+  }
+
   #toChanges(found: ReadonlyMap<string, PendingChange>): ConnectionChange[] {
     const { classes } = this.#fleet;
-    return Array.from(found.values(), ({ called, kind, ports }): ConnectionChange => {
-      const connections = Array.from(ports, ([callers, ranges]) => ({
-        callers: classes.callers(callers),
-        ports: ranges,
+    return Array.from(found.values(), ({ called, kind, parts }): ConnectionChange => {
+      const connections = parts.map(({ peers, ports, only, except }) => ({
+        callers: classes.callers(peers),
+        ports,
+        ...(only && { interfaces: only }),
+        ...(except && { exceptInterfaces: except }),
       }));
-      const meant = kind === "all-but" ? classes.all : union(ports.keys());
+      const meant = kind === "all-but" ? classes.all : union(parts.map(({ peers }) => peers));
       return {
         called,
         ...(kind === "partly" ? { kind: "these", partly: true } : { kind }),
@@ -208,7 +230,7 @@ class ConnectionDiff {
  * then on the second. Returns the sources that only the first side allows at `some` endpoint, those
  * for which that does not hold at every endpoint (`notAll`), and those that the second side allows.
  */
-function compareEndpoints(endpoints: readonly EndpointAccess[], allowed: readonly BitSet[]) {
+function compareEndpoints(endpoints: readonly Endpoint[], allowed: readonly BitSet[]) {
   let [some, notAll, excepted] = [EMPTY, EMPTY, EMPTY];
   for (const [at, { callers }] of endpoints.entries()) {
     const [first = EMPTY, second = EMPTY] = [allowed[at], allowed[endpoints.length + at]];
@@ -234,9 +256,9 @@ function recordEach(
   into: Map<string, PendingChange>,
   called: readonly string[],
   kind: ChangeKind,
-  ports: PortsByPeers,
+  parts: readonly ConditionalPart[],
 ): void {
-  for (const each of ports) recordChange(into, called, kind, new Map([each]));
+  for (const each of parts) recordChange(into, called, kind, [each]);
 }
 
 /** Records a change, merging destinations for which the same connections open or close. */
@@ -244,10 +266,10 @@ function recordChange(
   into: Map<string, PendingChange>,
   called: readonly string[],
   kind: ChangeKind,
-  ports: PortsByPeers,
+  parts: readonly ConditionalPart[],
 ): void {
-  const key = [kind, ...Array.from(ports, portsKey).sort()].join("\n");
+  const key = [kind, ...parts.map(partKey).sort()].join("\n");
   const known = into.get(key);
-  if (known === undefined) into.set(key, { called: [...called], kind, ports });
+  if (known === undefined) into.set(key, { called: [...called], kind, parts });
   else for (const id of called) known.called.push(id);
 }

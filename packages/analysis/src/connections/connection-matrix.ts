@@ -1,10 +1,9 @@
-import type { PortRange } from "@ringwall/policy";
 import { groupBy } from "@ringwall/policy";
 import { type BitSet, EMPTY } from "./bit-set.ts";
-import type { InboundAccess, Reachability } from "./reachability.ts";
+import type { AllowedRange, InboundAccess, Reachability } from "./reachability.ts";
 
 /** A port range with the number of source and destination pairs for which it is allowed. */
-export interface PortShare extends PortRange {
+export interface PortShare extends AllowedRange {
   readonly pairs: number;
   /** How many of those pairs are allowed from only some of the source's addresses. */
   readonly partly: number;
@@ -25,12 +24,16 @@ export interface MatrixCell {
 class CellCounter {
   pairs = 0;
   partly = 0;
-  readonly ports = new Map<number, { range: PortRange; pairs: number; partly: number }>();
+  readonly ports = new Map<
+    number | string,
+    { range: AllowedRange; pairs: number; partly: number }
+  >();
 
-  addRanges(ranges: readonly PortRange[], pairs: number, partly = 0): void {
+  addRanges(ranges: readonly AllowedRange[], pairs: number, partly = 0): void {
     if (pairs === 0) return;
     for (const range of ranges) {
-      const key = (range.protocol * 65_536 + range.start) * 65_536 + range.end;
+      const span = (range.protocol * 65_536 + range.start) * 65_536 + range.end;
+      const key = range.interfaces ? `${span} ${range.interfaces.join()}` : span;
       const known = this.ports.get(key);
       if (known === undefined) {
         this.ports.set(key, { range, pairs, partly });
@@ -163,6 +166,15 @@ export function addressColumn(
   callers: readonly Members[],
 ): readonly MatrixCell[] {
   return addressCells(reach.outside(cidrs), callers, (at) => reach.outOf(at));
+}
+
+/** Computes a matrix column for a domain name, at a public address that no rule singles out. */
+export function nameColumn(
+  reach: Reachability,
+  name: string,
+  callers: readonly Members[],
+): readonly MatrixCell[] {
+  return addressCells(reach.typicalAddresses, callers, (at) => reach.outOf(at, name));
 }
 
 function addressCells(

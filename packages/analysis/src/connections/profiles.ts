@@ -8,6 +8,8 @@ export interface Profile {
   readonly before: Labels;
   readonly after: Labels;
   readonly isChanged: boolean;
+  /** True for guests, if the rules tell them from hosts. */
+  readonly isGuest: boolean;
 }
 
 /** A fleet's profiles (`list`) and the profile index of each workload (`of`). */
@@ -25,6 +27,7 @@ export function profilesOf(
   before: readonly WorkloadRole[],
   after: readonly WorkloadRole[],
   byEnforcement: boolean,
+  isGuest: (at: number) => boolean,
 ): Profiles {
   const keys = [...new Set(selectors.flatMap(selectorTerms).map(({ key }) => key))].sort();
   const positions = new Map<string, number>();
@@ -33,11 +36,16 @@ export function profilesOf(
     const [older, newer] = [pickLabels(before[at]?.labels ?? {}, keys), pickLabels(labels, keys)];
     const [olderText, newerText] = [JSON.stringify(older), JSON.stringify(newer)];
     const modes = byEnforcement ? `${before[at]?.mode === "enforced"}${mode === "enforced"}` : "";
-    const key = `${olderText}${newerText}${modes}`;
+    const key = `${olderText}${newerText}${modes}${isGuest(at)}`;
     const known = positions.get(key);
     if (known !== undefined) return known;
     positions.set(key, list.length);
-    list.push({ before: older, after: newer, isChanged: olderText !== newerText });
+    list.push({
+      before: older,
+      after: newer,
+      isChanged: olderText !== newerText,
+      isGuest: isGuest(at),
+    });
     return list.length - 1;
   });
   return { list, of };

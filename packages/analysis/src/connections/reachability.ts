@@ -12,14 +12,20 @@ import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
 import { routesOf } from "./address-classes.ts";
 import { type BitSet, EMPTY, membersOf, memberTest } from "./bit-set.ts";
 import { ComparedFleet, type Endpoint } from "./compared-fleet.ts";
+import { ANY_PATTERN, splitByCondition } from "./conditions.ts";
 import { allPeers, type Grant, intersectGrants } from "./grants.ts";
 import { Senders } from "./senders.ts";
 import { subtractGrants } from "./sweep-ports.ts";
 
+/** Allowed ports. With `interfaces`, they are allowed only through those. */
+export interface AllowedRange extends PortRange {
+  readonly interfaces?: readonly string[];
+}
+
 /** A set of sources and the ports on which they may reach a workload. */
 export interface AllowedTraffic {
   readonly callers: BitSet;
-  readonly ports: readonly PortRange[];
+  readonly ports: readonly AllowedRange[];
 }
 
 /** The access that the rules of both ends grant to a class of equivalent destinations. */
@@ -85,13 +91,25 @@ export class Reachability {
    * workloads share one object.
    */
   into(at: number): InboundAccess {
-    return this.#accessOf(this.#grantsTo(at));
+    const grants = this.#grantsTo(at);
+    const known = this.#accessCache.get(grants);
+    if (known !== undefined) return known;
+    const patterns = this.#fleet.after.patterns(this.#profileOf(at), RuleDirection.INBOUND);
+    const passing = splitByCondition(RuleDirection.INBOUND, patterns, (name) =>
+      subtractGrants(this.#grantsTo(at, name), []),
+    ).map(({ peers, ports, only }) => ({
+      callers: peers,
+      ports: only ? ports.map((range) => ({ ...range, interfaces: only })) : ports,
+    }));
+    const access = { anybody: allPeers(this.#grantsTo(at, ANY_PATTERN)), passing };
+    this.#accessCache.set(grants, access);
+    return access;
   }
 
   /** Returns the destinations that a workload's outbound rules allow, in place of sources. */
-  outOf(at: number): InboundAccess {
+  outOf(at: number, name?: string): InboundAccess {
     const { after } = this.#fleet;
-    return this.#accessOf(after.grants(this.#profileOf(at), RuleDirection.OUTBOUND));
+    return this.#accessOf(after.grants(this.#profileOf(at), RuleDirection.OUTBOUND, name));
   }
 
   /**
@@ -104,7 +122,7 @@ export class Reachability {
       const scope = new Set(after.peers.profiles(ruleset.scope));
       const inside = called.filter((at) => scope.has(this.#profileOf(at)));
       if (inside.length === 0) return [];
-      const byGrants = groupBy(inside, (at) => this.#grantsTo(at));
+      const byGrants = groupBy(inside, (at) => this.#grantsTo(at, ANY_PATTERN));
       const allows = after.rules
         .of(ruleset)
         .filter(
@@ -113,6 +131,10 @@ export class Reachability {
       return [...groupBy(allows, ({ origin }) => origin)].flatMap(([origin, compiled]) => {
         const matched = compiled.flatMap((rule) => after.matchesOf(rule));
         const reached = [...byGrants]
+          .filter(
+            ([, [at = -1]]) =>
+              !(origin?.rule.interfaces && this.#fleet.profiles[this.#profileOf(at)]?.isGuest),
+          )
           .map(([grants, members]) => ({ members, grants: intersectGrants(matched, grants) }))
           .filter(({ grants }) => grants.length > 0);
         if (origin === undefined || reached.length === 0) return [];
@@ -159,12 +181,27 @@ export class Reachability {
     return this.#fleet.classes.unheldIn(this.outside(cidrs)) !== EMPTY;
   }
 
+  /** Returns the domain patterns in the rules of some workloads, sorted. */
+  domainsOf(positions: readonly number[]): string[] {
+    const profiles = [...new Set(positions.map((at) => this.#profileOf(at)))];
+    return [
+      ...new Set(
+        profiles.flatMap((each) => this.#fleet.after.patterns(each, RuleDirection.OUTBOUND)),
+      ),
+    ].sort();
+  }
+
+  /** The addresses that a name is assumed to have. */
+  get typicalAddresses(): BitSet {
+    return this.#fleet.typicalAddresses;
+  }
+
   #profileOf(at: number): number {
     return this.#fleet.profileOf[this.owners[at] ?? at] ?? -1;
   }
 
-  #grantsTo(at: number): readonly Grant[] {
-    const inbound = this.#fleet.after.into(this.#profileOf(at));
+  #grantsTo(at: number, condition?: string): readonly Grant[] {
+    const inbound = this.#fleet.after.into(this.#profileOf(at), condition);
     const senders = this.#senders;
     if (senders === undefined) return inbound;
     const endpoints = this.#fleet.endpointsOf(this.owners[at] ?? at);

@@ -20,13 +20,13 @@ export class ResolvedRules {
     return this.#compiler.compile(ruleset);
   }
 
-  /** Returns the addresses that a rule matches. */
+  /** Returns the addresses that a rule matches, apart from those of its domains. */
   peersOf(rule: PolicyRule): BitSet {
     const known = this.#resolved.get(rule);
     if (known !== undefined) return known;
     const keepsExpired = rule.action !== RuleAction.ALLOW;
     const set = authoredPeers(rule).reduce(
-      (all, peer) => all | this.#peer(peer, keepsExpired),
+      (all, peer) => (peer.domain === undefined ? all | this.#peer(peer, keepsExpired) : all),
       EMPTY,
     );
     this.#resolved.set(rule, set);

@@ -3,8 +3,16 @@ import { append, joinPolicyRules } from "@ringwall/policy";
 import { RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import type { AddressClasses } from "./address-classes.ts";
 import { EMPTY } from "./bit-set.ts";
+import {
+  hasDomainRules,
+  hasInterfaceRules,
+  matchesCondition,
+  onInterface,
+  patternsOf,
+} from "./conditions.ts";
 import { decideGrants, type Grant, rangesOf } from "./grants.ts";
 import type { PeerSets } from "./peer-sets.ts";
+import type { Profile } from "./profiles.ts";
 import { ResolvedRules } from "./resolved-rules.ts";
 
 /** The resolved rules on one side (before or after) of a configuration change. */
@@ -20,13 +28,20 @@ export class RuleSide {
   /** Cache of grants, keyed by direction and applicable rulesets, which many profiles share. */
   readonly #grants = new Map<string, readonly Grant[]>();
   readonly #matches = new Map<PolicyRule, readonly Grant[]>();
+  readonly #profiles: readonly Profile[];
+  readonly #hasConditions: boolean;
+  /** Cache of `#conditionalRules`, keyed like `#grants`. */
+  readonly #conditional = new Map<string, readonly PolicyRule[]>();
 
   constructor(
     configuration: Configuration,
     peers: PeerSets,
     classes: AddressClasses,
     traffic: readonly PortRange[],
+    profiles: readonly Profile[],
   ) {
+    this.#profiles = profiles;
+    this.#hasConditions = hasInterfaceRules(configuration) || hasDomainRules(configuration);
     this.rulesets = configuration.rulesets;
     this.peers = peers;
     this.classes = classes;
@@ -35,17 +50,29 @@ export class RuleSide {
   }
 
   /** Returns the sources that a profile's inbound rules allow. */
-  into(profile: number): readonly Grant[] {
-    return this.grants(profile, RuleDirection.INBOUND);
+  into(profile: number, condition?: string): readonly Grant[] {
+    return this.grants(profile, RuleDirection.INBOUND, condition);
   }
 
-  /** Returns the peers that a profile's own rules allow. Equal rulesets give the same array. */
-  grants(profile: number, direction: RuleDirection): readonly Grant[] {
-    const key = `${direction}|${this.#positionsOf(profile).join()}`;
+  /**
+   * Returns the peers that a profile's own rules allow. Equal rulesets give the same array.
+   * `condition` is the interface or the destination's name. Without it, no rule matches by either.
+   */
+  grants(profile: number, direction: RuleDirection, condition?: string): readonly Grant[] {
+    const met = this.#conditionalRules(profile, direction).map((rule) =>
+      Number(matchesCondition(rule, condition)),
+    );
+    const key = `${this.#keyOf(profile, direction)}|${met.join("")}`;
     const grants =
-      this.#grants.get(key) ?? this.#evaluate(this.rulesOf(profile, direction), direction);
+      this.#grants.get(key) ??
+      this.#evaluate(profile, direction, met.includes(1) ? condition : undefined);
     this.#grants.set(key, grants);
     return grants;
+  }
+
+  /** Returns the interfaces or names that can make a difference to `grants`. */
+  patterns(profile: number, direction: RuleDirection): string[] {
+    return patternsOf(this.#conditionalRules(profile, direction));
   }
 
   /** Returns the rules that apply to a profile in one direction, in document order. */
@@ -90,7 +117,23 @@ export class RuleSide {
     });
   }
 
-  #evaluate(rules: readonly PolicyRule[], direction: RuleDirection): readonly Grant[] {
+  #conditionalRules(profile: number, direction: RuleDirection): readonly PolicyRule[] {
+    if (!this.#hasConditions) return [];
+    if (direction === RuleDirection.INBOUND && this.#profiles[profile]?.isGuest) return [];
+    const key = this.#keyOf(profile, direction);
+    const rules =
+      this.#conditional.get(key) ??
+      this.rulesOf(profile, direction).filter((rule) => rule.interfaces ?? rule.domains);
+    this.#conditional.set(key, rules);
+    return rules;
+  }
+
+  #keyOf(profile: number, direction: RuleDirection): string {
+    return `${direction}|${this.#positionsOf(profile).join()}`;
+  }
+
+  #evaluate(profile: number, direction: RuleDirection, condition?: string): readonly Grant[] {
+    const rules = onInterface(this.rulesOf(profile, direction), condition);
     if (
       direction === RuleDirection.INBOUND &&
       rules.every(({ tier }) => tier === RuleTier.ORDINARY)
@@ -105,7 +148,7 @@ export class RuleSide {
       direction,
       this.traffic,
       this.classes.all,
-      (rule) => this.rules.peersOf(rule),
+      (rule) => (matchesCondition(rule, condition) ? this.classes.all : this.rules.peersOf(rule)),
     );
   }
 
@@ -128,8 +171,9 @@ export class RuleSide {
 }
 
 /** Returns a key that is equal for rules that treat a matching peer alike. */
-export function effectKey({ tier, order, action, protocol, ports }: PolicyRule): string {
-  let key = `${tier} ${order} ${action} ${protocol}`;
+export function effectKey(rule: PolicyRule): string {
+  const { tier, order, action, protocol, ports, interfaces, domains } = rule;
+  let key = `${tier} ${order} ${action} ${protocol} ${interfaces ?? domains ?? ""}`;
   for (const { start, end } of ports) key += ` ${start}-${end}`;
   return key;
 }

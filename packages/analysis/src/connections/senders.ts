@@ -2,6 +2,7 @@ import { append, type PolicyRule } from "@ringwall/policy";
 import { compareRules, type DecisionRule } from "@ringwall/rendered/decide";
 import { RuleAction, RuleDirection } from "@ringwall/wire";
 import { type BitSet, bitSet, EMPTY, membersOf } from "./bit-set.ts";
+import { matchesCondition } from "./conditions.ts";
 import { decideGrants, type Grant, intersectGrants } from "./grants.ts";
 import { authoredPeers } from "./resolved-rules.ts";
 import { effectKey, type RuleSide } from "./rule-side.ts";
@@ -40,8 +41,11 @@ export class Senders {
   readonly #grants = new Map<string, readonly Grant[]>();
   readonly #restricted = new Map<readonly Grant[], Map<readonly Grant[], readonly Grant[]>>();
 
-  /** Rules apply only to the profiles for which `isEnforced` returns true. */
-  constructor(side: RuleSide, isEnforced: (profile: number) => boolean) {
+  /**
+   * Rules apply only to the profiles for which `isEnforced` returns true. With `name`, every
+   * destination outside the fleet has that name.
+   */
+  constructor(side: RuleSide, isEnforced: (profile: number) => boolean, name?: string) {
     this.#side = side;
     const { classes } = side;
     const shared = classes.shared();
@@ -60,7 +64,7 @@ export class Senders {
       const profiles = side.peers.profiles(ruleset.scope).filter(isEnforced);
       if (profiles.length === 0) continue;
       for (const rule of side.rules.of(ruleset)) {
-        if (rule.direction === RuleDirection.OUTBOUND) this.#add(rule, profiles);
+        if (rule.direction === RuleDirection.OUTBOUND) this.#add(rule, profiles, name);
       }
     }
   }
@@ -91,11 +95,13 @@ export class Senders {
     return changed;
   }
 
-  #add(rule: PolicyRule, profiles: readonly number[]): void {
+  #add(rule: PolicyRule, profiles: readonly number[], name: string | undefined): void {
+    const { classes, rules } = this.#side;
+    const byName = matchesCondition(rule, name) ? classes.unheldIn(classes.all) : EMPTY;
     // Only allow rules drop expired workloads, so equal peers can differ by action.
     const key = `${rule.action === RuleAction.ALLOW}${JSON.stringify(authoredPeers(rule))}`;
     const group = this.#groups.get(key) ?? {
-      destinations: this.#side.rules.peersOf(rule),
+      destinations: rules.peersOf(rule) | byName,
       rules: new Map<string, SenderRule>(),
     };
     this.#groups.set(key, group);

@@ -5,6 +5,7 @@ import { authoredRules, groupBy, joinPolicyRules, rulesetCompiler } from "@ringw
 import { appliesTo, compareRules, type Decision, decide } from "@ringwall/rendered/decide";
 import { memoize, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { type BitSet, EMPTY } from "../connections/bit-set.ts";
+import { onInterface, patternsOf } from "../connections/conditions.ts";
 import { authoredPeers } from "../connections/resolved-rules.ts";
 import type { Denial, RuleVerdict } from "./explanation.ts";
 import { distance, type EndQuery, ruleVerdict } from "./rule-verdict.ts";
@@ -34,6 +35,8 @@ export class ConnectionEnd {
   readonly query: EndQuery;
   /** The workload's rules, in evaluation order. */
   readonly rules: readonly PolicyRule[];
+  /** The interfaces or domains that the workload's rules name. */
+  readonly patterns: readonly string[];
   readonly #rulesets: readonly RulesetSpec[];
   readonly #inScope: ReadonlyMap<string, RulesetSpec>;
   readonly #list: RuleList;
@@ -51,9 +54,11 @@ export class ConnectionEnd {
       ({ enabled, scope }) => enabled !== false && matches(scope, query.local.labels),
     );
     this.#inScope = new Map(inScope.map((ruleset) => [ruleset.name, ruleset]));
-    this.rules = joinPolicyRules(inScope.map(compilerOf(configuration).compile)).filter(
+    const rules = joinPolicyRules(inScope.map(compilerOf(configuration).compile)).filter(
       ({ direction }) => direction === this.#direction,
     );
+    this.rules = onInterface(rules, query.interface);
+    this.patterns = patternsOf(rules);
   }
 
   /** Evaluates the rules, whatever the workload's mode. */

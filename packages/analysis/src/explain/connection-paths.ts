@@ -28,8 +28,16 @@ export interface TrafficQuery {
   readonly icmpTypes?: IcmpTypes | undefined;
 }
 
-/** A connection from a workload or an address to a workload, an address or a prefix. */
-export interface ConnectionQuery extends TrafficQuery {
+/** What only the hosts know about a connection. */
+export interface KnownConditions {
+  /** The interface on which it arrives. Without it, the connection is allowed if it is on any. */
+  readonly interface?: string | undefined;
+  /** The normalized names for which the source's host has learned the destination's addresses. */
+  readonly names?: readonly string[] | undefined;
+}
+
+/** A connection from a workload or an address to a workload, an address, a prefix or a name. */
+export interface ConnectionQuery extends TrafficQuery, KnownConditions {
   readonly from: string;
   readonly to: string;
 }

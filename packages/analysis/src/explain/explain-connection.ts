@@ -9,9 +9,17 @@ import {
 } from "@ringwall/wire";
 import { isV6 } from "../connections/address-classes.ts";
 import { hasOutboundRules, UNKNOWN_ADDRESS } from "../connections/compared-fleet.ts";
+import { ANY_PATTERN } from "../connections/conditions.ts";
+import { typicalParts } from "../connections/name-addresses.ts";
 import { conclude } from "./conclude.ts";
 import { ConnectionEnd } from "./connection-end.ts";
-import { type Path, pathsOf, spansOf, type TrafficQuery } from "./connection-paths.ts";
+import {
+  type KnownConditions,
+  type Path,
+  pathsOf,
+  spansOf,
+  type TrafficQuery,
+} from "./connection-paths.ts";
 import type { ConnectionExplanation } from "./explanation.ts";
 import { RemoteAddresses } from "./remote-addresses.ts";
 import {
@@ -19,13 +27,14 @@ import {
   type ResolvedEnd,
   resolveDestination,
   resolveSource,
+  splitAllAddresses,
   splitPrefix,
 } from "./resolve-ends.ts";
 
 export { ExplainError } from "./resolve-ends.ts";
 
 /** Optional parts of a question. */
-export interface ExplainOptions {
+export interface ExplainOptions extends KnownConditions {
   /** For ICMP. Without it, the connection is allowed if any type is. */
   readonly icmpTypes?: IcmpTypes | undefined;
   /** Ends that let this traffic through whatever their rules say, as if they were not enforced. */
@@ -35,7 +44,7 @@ export interface ExplainOptions {
   readonly destination?: Partial<Omit<ResolvedEnd, "holders">> | undefined;
 }
 
-interface Question {
+interface Question extends KnownConditions {
   readonly configuration: Configuration;
   readonly everyone: readonly EffectiveWorkload[];
   readonly source: ResolvedEnd;
@@ -54,7 +63,8 @@ const OPENNESS: Readonly<Record<ConnectionExplanation["by"], number>> = {
  * Explains whether a workload or an address may connect to a workload, an address or a prefix. Asks
  * the source's outbound rules and the destination's inbound rules, and returns the rules that
  * decide, or the closest rule and why it does not match. For a prefix, only the source is asked. If
- * several workloads share an address, the most permissive one is explained.
+ * several workloads share an address, the most permissive one is explained. A domain name as the
+ * destination is taken to have a public address that no rule singles out.
  *
  * Throws ExplainError with code `workload-unknown` if `to` is invalid or neither end is a workload,
  * or `address` if `from` is invalid or the two ends have no IP version in common.
@@ -72,7 +82,7 @@ export function explainConnection(
   const destination = { ...resolveDestination(everyone, to), ...seen.destination };
   const source = sourceFor({ ...resolveSource(everyone, from), ...seen.source }, destination);
   const traffic = { protocol, port, icmpTypes };
-  const question = { configuration, everyone, source, destination, traffic, unfiltered };
+  const question = { ...seen, configuration, everyone, source, destination, traffic, unfiltered };
   const senders = hasOutboundRules(configuration) ? source.holders : source.holders.slice(0, 1);
   const orNobody = (holders: readonly EffectiveWorkload[]) =>
     holders.length === 0 ? [undefined] : holders;
@@ -91,7 +101,7 @@ export function explainConnection(
 
 /** Keeps the source's addresses that can reach a destination that is given as an address. */
 function sourceFor(source: ResolvedEnd, destination: ResolvedEnd): ResolvedEnd {
-  if (destination.kind === "workload") return source;
+  if (destination.kind === "workload" || destination.kind === "name") return source;
   const addresses = source.addresses.filter((each) => isV6(each) === isV6(destination.name));
   // A workload may have addresses that it has not registered, and its outbound rules still apply.
   if (addresses.length > 0 || source.kind === "workload") return { ...source, addresses };
@@ -110,7 +120,10 @@ function explainPair(
   if (mode === undefined) return undefined;
   const services = new Map(configuration.services.map(({ name, entries }) => [name, entries]));
   const groups = new Map(configuration.addressGroups.map(({ name, cidrs }) => [name, cidrs]));
-  const known = destination.addresses.length === 0 ? [UNKNOWN_ADDRESS] : destination.addresses;
+  const domain = destination.kind === "name" ? destination.name : undefined;
+  const names = question.names ?? (domain === undefined ? [] : [domain]);
+  const known =
+    destination.addresses.length > 0 ? destination.addresses : assumedAddresses(question, sender);
   const destinations =
     destination.kind === "prefix" && sender !== undefined
       ? splitPrefix(configuration, everyone, sender, destination.name)
@@ -124,33 +137,53 @@ function explainPair(
     list: "rules" | "outbound",
     local: EffectiveWorkload,
     addresses: readonly string[],
+    arrival?: string,
   ) =>
     new ConnectionEnd(configuration, list, {
       local,
-      remote: new RemoteAddresses(addresses, everyone, groups),
+      remote: new RemoteAddresses(addresses, everyone, groups, names),
+      interface: local.workload.host === undefined ? arrival : undefined,
       remoteName: list === "rules" ? source.name : destination.name,
       services,
       protocol: traffic.protocol,
       spans,
     });
-  const inbound = receiver && endOf("rules", receiver, sources);
+  const inboundOn = (arrival?: string) => receiver && endOf("rules", receiver, sources, arrival);
+  const inbound = inboundOn(question.interface ?? ANY_PATTERN);
   const sending =
     sender && hasOutboundRules(configuration) ? endOf("outbound", sender, destinations) : undefined;
   const outbound = sending?.rules.length === 0 ? undefined : sending;
-  const paths = pathsOf(traffic, versions, { sources, destinations, inbound, outbound });
+  const pathsInto = (end: ConnectionEnd | undefined) =>
+    pathsOf(traffic, versions, { sources, destinations, inbound: end, outbound });
+  const paths = pathsInto(inbound);
   if (paths.length === 0) {
     throw new ExplainError("address", `the ICMP type does not exist in IPv${versions.join()}`);
   }
   const explained = conclude({ paths, inbound, outbound, source, unfiltered: question.unfiltered });
   const isEveryType = traffic.protocol === Protocol.ICMP && traffic.icmpTypes === undefined;
   const onlyTypes = isEveryType && explained.by === "rule" ? allowedTypes(paths) : undefined;
+  const isAllowedOn = (arrival?: string) =>
+    pathsInto(inboundOn(arrival)).some(({ isAllowed }) => isAllowed);
+  const isLimited =
+    explained.by === "rule" && explained.rules.some((rule) => rule.interfaces) && !isAllowedOn();
   return {
     mode,
     ...(destination.kind !== "workload" && { destination: receiver?.workload.id ?? null }),
+    ...(domain !== undefined && { domain }),
+    ...(isLimited && inbound && { interfaces: inbound.patterns.filter(isAllowedOn) }),
     addresses: sources,
     ...explained,
     ...(onlyTypes !== undefined && { onlyTypes, reason: `${explained.reason}; ${onlyTypes}` }),
   };
+}
+
+/** Returns stand-ins for the addresses of a name, or of a workload that has none. */
+function assumedAddresses(
+  { configuration, destination }: Question,
+  sender: EffectiveWorkload | undefined,
+): string[] {
+  if (destination.kind !== "name" || sender === undefined) return [UNKNOWN_ADDRESS];
+  return typicalParts(splitAllAddresses(configuration, sender));
 }
 
 /** Describes the ICMP types that the rules allow. Undefined if the type makes no difference. */

@@ -2,7 +2,14 @@
 import type { ActionName, ModeName, TierName } from "@ringwall/policy";
 
 /** The part of a rule that failed to match a connection. */
-export type MissedCheck = "disabled" | "direction" | "scope" | "peer" | "protocol" | "port";
+export type MissedCheck =
+  | "disabled"
+  | "direction"
+  | "scope"
+  | "peer"
+  | "protocol"
+  | "port"
+  | "interface";
 
 /** One reason why a rule does not match. */
 export interface Miss {
@@ -28,6 +35,10 @@ export interface RuleVerdict {
   readonly peers: readonly string[];
   /** Entries that match, as `service pg` or `tcp 22`. */
   readonly entries: readonly string[];
+  /** The interfaces to which the rule is limited. */
+  readonly interfaces?: readonly string[];
+  /** The domain patterns among the peers that match. */
+  readonly domains?: readonly string[];
   /** The addresses of the other end that the rule's peers cover. */
   readonly covers: readonly string[];
   /** Expired workloads whose last addresses this deny or pass rule still covers. */
@@ -75,8 +86,12 @@ export interface ConnectionExplanation {
   readonly by: "rule" | "mode" | "none";
   /** Effective mode of the destination workload, or of the source if the destination is none. */
   readonly mode: ModeName;
-  /** Only if `to` is an address or prefix: the workload that has the address, or null. */
+  /** Only if `to` is an address, prefix or name: the workload that has the address, or null. */
   readonly destination?: string | null;
+  /** Present if `to` is a domain name: its normalized form. */
+  readonly domain?: string;
+  /** Present if the rules allow the connection only through these interfaces. */
+  readonly interfaces?: readonly string[];
   /** Addresses that the connection may come from. */
   readonly addresses: readonly string[];
   /** The source addresses that the rules deny. Empty unless they allow some others. */

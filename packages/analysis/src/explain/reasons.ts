@@ -1,13 +1,14 @@
 /** The sentences of an explanation. */
 import type { EndReport } from "./connection-end.ts";
 import type { Denial, RuleVerdict } from "./explanation.ts";
+import { throughText } from "./phrases.ts";
 
 /** Describes the rules that allow a connection at one end. */
 export function allowReason({ rules, passedBy }: EndReport): string {
   const [first] = rules;
   const rest = rules.length > 1 ? ` and ${rules.length - 1} more` : "";
   const by = first === undefined ? "default" : `${describeRule(first)}${rest}`;
-  return `allowed by ${by}${afterPass(passedBy)}`;
+  return `allowed${throughText(first?.interfaces)} by ${by}${afterPass(passedBy)}`;
 }
 
 /** Explains why one end denies a connection. */

@@ -1,14 +1,17 @@
-import { packetCidr } from "@ringwall/addresses";
+import { normalizeDomain, packetCidr } from "@ringwall/addresses";
 import { formatSelector, matches } from "@ringwall/labels";
 import type { EffectiveWorkload, PeerSpec } from "@ringwall/policy";
 import { append, peerPrefixes } from "@ringwall/policy";
 import { bareAddress, lastRoutesOf, lengthOf } from "../connections/address-classes.ts";
-import { type BitSet, EMPTY, membersOf } from "../connections/bit-set.ts";
+import { type BitSet, bitSet, EMPTY, membersOf } from "../connections/bit-set.ts";
+import { matchesCondition } from "../connections/conditions.ts";
+import { isLearnable } from "../connections/name-addresses.ts";
 
 /** The addresses that one peer of a rule covers. */
 export interface PeerMatch {
   readonly text: string;
   readonly bits: BitSet;
+  readonly domain?: string;
   /** Expired workloads through which the peer covers an address. */
   readonly formerHolders: readonly string[];
 }
@@ -20,6 +23,9 @@ export interface PeerMatch {
 export class RemoteAddresses {
   readonly list: readonly string[];
   readonly all: BitSet;
+  /** The names that resolve to the addresses. */
+  readonly #names: readonly string[];
+  #learnable: BitSet | undefined;
   readonly #groups: ReadonlyMap<string, readonly string[]>;
   /** By prefix length, the addresses in each prefix of that length. Filled lazily. */
   readonly #inside = new Map<number, ReadonlyMap<string, BitSet>>();
@@ -30,7 +36,9 @@ export class RemoteAddresses {
     list: readonly string[],
     everyone: readonly EffectiveWorkload[],
     groups: ReadonlyMap<string, readonly string[]>,
+    names: readonly string[],
   ) {
+    this.#names = names;
     this.list = list;
     this.all = (1n << BigInt(list.length)) - 1n;
     this.#groups = groups;
@@ -50,6 +58,7 @@ export class RemoteAddresses {
 
   /** Matches a peer. Deny and pass rules (`keepsExpired`) also match expired workloads. */
   match(peer: PeerSpec, keepsExpired: boolean): PeerMatch {
+    if (peer.domain !== undefined) return this.#matchDomain(normalizeDomain(peer.domain));
     let bits = EMPTY;
     if (peer.workloads !== undefined) {
       const formerHolders: string[] = [];
@@ -72,6 +81,20 @@ export class RemoteAddresses {
     const text =
       group === undefined ? hit.join(", ") : `address group ${group} (${hit.join(", ")})`;
     return { text, bits, formerHolders: [] };
+  }
+
+  #matchDomain(domain: string): PeerMatch {
+    this.#learnable ??= bitSet(
+      this.list.flatMap((cidr, at) => (isLearnable(cidr) ? [at] : [])),
+      this.list.length,
+    );
+    const isNamed = this.#names.some((name) => matchesCondition({ domains: [domain] }, name));
+    return {
+      text: `domain ${domain}`,
+      bits: isNamed ? this.#learnable : EMPTY,
+      domain,
+      formerHolders: [],
+    };
   }
 
   #bitsIn(cidr: string): BitSet {

@@ -2,13 +2,14 @@
 import { packetCidr } from "@ringwall/addresses";
 import { matches } from "@ringwall/labels";
 import type { Configuration, EffectiveWorkload } from "@ringwall/policy";
-import { containsCidr, isCidr, peerPrefixes } from "@ringwall/policy";
+import { containsCidr, isCidr, parseNamedDestination, peerPrefixes } from "@ringwall/policy";
 import {
   AddressClasses,
   hostRoute,
   lastRoutesOf,
   routesOf,
 } from "../connections/address-classes.ts";
+import { EVERY_PREFIX } from "../connections/name-addresses.ts";
 
 /** The source or destination of the connection to explain is invalid. */
 export class ExplainError extends Error {
@@ -23,16 +24,16 @@ export class ExplainError extends Error {
 
 /** One end of a connection. */
 export interface ResolvedEnd {
-  /** The workload's id, or the canonical address or prefix. */
+  /** The workload's id, or the canonical address, prefix or domain name. */
   readonly name: string;
-  readonly kind: "workload" | "address" | "prefix";
+  readonly kind: "workload" | "address" | "prefix" | "name";
   readonly addresses: readonly string[];
   /** The workloads that have the address, without repeating equivalent ones. */
   readonly holders: readonly EffectiveWorkload[];
 }
 
 /** Maximum number of parts into which rules may split a destination prefix. */
-const PARTS_MAX = 4_096;
+export const PARTS_MAX = 4_096;
 
 /** Resolves a workload id or an address. Throws ExplainError. */
 export function resolveSource(everyone: readonly EffectiveWorkload[], from: string): ResolvedEnd {
@@ -51,7 +52,7 @@ export function resolveSource(everyone: readonly EffectiveWorkload[], from: stri
   throw new ExplainError("address", `"${from}" is neither a workload nor an address`);
 }
 
-/** Resolves a workload id, an address or a prefix. Throws ExplainError. */
+/** Resolves a workload id, an address, a prefix or a domain name. Throws ExplainError. */
 export function resolveDestination(
   everyone: readonly EffectiveWorkload[],
   to: string,
@@ -67,6 +68,8 @@ export function resolveDestination(
   }
   const route = hostRoute(to);
   if (route !== undefined) return addressEnd(everyone, route);
+  const domain = parseNamedDestination(to);
+  if (domain !== undefined) return { name: domain, kind: "name", addresses: [], holders: [] };
   if (!isCidr(to)) throw new ExplainError("workload-unknown", `there is no workload "${to}"`);
   const name = packetCidr(to);
   return { name, kind: "prefix", addresses: [name], holders: [] };
@@ -91,6 +94,7 @@ export function splitPrefix(
   everyone: readonly EffectiveWorkload[],
   sender: EffectiveWorkload,
   prefix: string,
+  limit: number = PARTS_MAX,
 ): string[] {
   const groups = new Map(addressGroups.map(({ name, cidrs }) => [name, cidrs]));
   const peers = rulesets
@@ -105,11 +109,19 @@ export function splitPrefix(
     .flatMap(({ workload }) => lastRoutesOf(workload));
   const inside = [...named, ...selected].filter((cidr) => containsCidr(prefix, cidr));
   const parts = [...new Set([prefix, ...inside.map(packetCidr)])];
-  if (parts.length > PARTS_MAX) {
-    const message = `rules divide ${prefix} into ${parts.length} address ranges, but the limit is ${PARTS_MAX}; use a longer prefix`;
+  if (parts.length > limit) {
+    const message = `rules divide ${prefix} into ${parts.length} address ranges, but the limit is ${limit}; use a longer prefix`;
     throw new ExplainError("address", message);
   }
   // A prefix that the parts inside it cover completely has no address of its own.
   const classes = new AddressClasses(parts, []);
   return parts.filter((part) => classes.ofUnassigned(part).length > 0);
+}
+
+/** Splits all addresses outside the fleet as `splitPrefix` does, however many parts there are. */
+export function splitAllAddresses(
+  configuration: Configuration,
+  sender: EffectiveWorkload,
+): string[] {
+  return EVERY_PREFIX.flatMap((prefix) => splitPrefix(configuration, [], sender, prefix, Infinity));
 }

@@ -20,7 +20,9 @@ import {
   protocolName,
 } from "@ringwall/wire";
 import { EMPTY } from "../connections/bit-set.ts";
+import { matchesCondition } from "../connections/conditions.ts";
 import type { Miss, MissedCheck, RuleVerdict } from "./explanation.ts";
+import { throughText } from "./phrases.ts";
 import type { RemoteAddresses } from "./remote-addresses.ts";
 
 /** A connection as one of its ends sees it. */
@@ -30,6 +32,8 @@ export interface EndQuery {
   readonly remote: RemoteAddresses;
   /** The name of the other end in messages. */
   readonly remoteName: string;
+  /** The interface of an inbound connection, or `ANY_PATTERN`. Undefined if no rule can match it. */
+  readonly interface: string | undefined;
   readonly services: ReadonlyMap<string, readonly EntrySpec[]>;
   readonly protocol: Protocol;
   /** The port, or the ICMP types as ports. An entry matches if it covers any of them. */
@@ -38,6 +42,7 @@ export interface EndQuery {
 
 /** Cost of each mismatch when ranking rules. The further from the rule's intent, the higher. */
 const WEIGHTS: Readonly<Record<MissedCheck, number>> = {
+  interface: 9,
   disabled: 10,
   port: 11,
   protocol: 12,
@@ -82,6 +87,15 @@ export function ruleVerdict(
     misses.push({ check: "peer", reason });
   }
   const { matching, protocol } = matchEntries(query, rule, misses);
+  const { interfaces } = rule;
+  if (interfaces !== undefined && !matchesCondition({ interfaces }, query.interface)) {
+    const reason =
+      local.workload.host === undefined
+        ? `it allows traffic only${throughText(interfaces)}`
+        : `it has interfaces, so it matches nothing for the guest ${local.workload.id}`;
+    misses.push({ check: "interface", reason });
+  }
+  const domains = found.flatMap(({ domain }) => domain ?? []);
   const formerHolders = [...new Set(found.flatMap((each) => each.formerHolders))];
   return {
     ruleset: ruleset.name,
@@ -97,13 +111,16 @@ export function ruleVerdict(
     }),
     peers: found.map(({ text }) => text),
     entries: matching,
+    ...(interfaces && { interfaces }),
+    ...(domains.length > 0 && { domains }),
     covers: [...new Set(found.flatMap(({ bits }) => remote.textsOf(bits)))],
     ...(formerHolders.length > 0 && { formerHolders }),
     misses,
   };
 }
 
-function peerText({ workloads, addressGroup, cidr, except = [] }: PeerSpec): string {
+function peerText({ workloads, addressGroup, cidr, domain, except = [] }: PeerSpec): string {
+  if (domain !== undefined) return `domain ${domain}`;
   if (workloads !== undefined) return `workloads ${formatSelector(workloads)}`;
   const whole = addressGroup === undefined ? `${cidr}` : `address group ${addressGroup}`;
   return except.length === 0 ? whole : `${whole} except ${except.join(", ")}`;

@@ -2,6 +2,7 @@ import type { Configuration } from "@ringwall/policy";
 import type { ConnectionQuery } from "../explain/connection-paths.ts";
 import { verdictOfEnds } from "./end-verdict.ts";
 import type { FleetModel } from "./fleet-model.ts";
+import { withNameGaps } from "./name-gaps.ts";
 import { withQuarantines } from "./quarantine-effects.ts";
 import { type Question, resolveQuestion } from "./question.ts";
 import { withSourceNat } from "./source-nat.ts";
@@ -49,7 +50,9 @@ function directVerdict(
 ): ConnectionVerdict {
   const question = resolveQuestion(configuration, fleet, query);
   const decide = (asked: Question) => withQuarantines(asked, verdictOfEnds(asked));
-  const verdict = withUnknownAddresses(question, (asked) => withSourceNat(asked, decide));
+  const verdict = withNameGaps(question, (named) =>
+    withUnknownAddresses(named, (asked) => withSourceNat(asked, decide)),
+  );
   const shared = [query.from, query.to]
     .filter((id) => fleet.networkOwnerOf(id) !== id)
     .map((id) => `${id} is on the network of ${fleet.networkOwnerOf(id)}, and counts as that node`);

@@ -1,5 +1,6 @@
 /** The guests for which an overview of the rules, such as a matrix or a plan, is misleading. */
 import type { Configuration } from "@ringwall/policy";
+import { shortList } from "../explain/phrases.ts";
 import type { FleetModel } from "./fleet-model.ts";
 import { hostQuarantineOf } from "./quarantine-effects.ts";
 
@@ -37,14 +38,10 @@ export function guestCaveats(
   return Object.values(caveats).some(({ length }) => length > 0) ? caveats : undefined;
 }
 
-const NAMES_SHOWN = 3;
-
 /** Describes the caveats, one line for each kind. */
 export function guestCaveatLines(caveats: GuestCaveats | undefined): string[] {
-  const line = (title: string, ids: readonly string[] = []) => {
-    const more = ids.length > NAMES_SHOWN ? ` and ${ids.length - NAMES_SHOWN} more` : "";
-    return ids.length === 0 ? [] : [`${title}: ${ids.slice(0, NAMES_SHOWN).join(", ")}${more}`];
-  };
+  const line = (title: string, ids: readonly string[] = []) =>
+    ids.length === 0 ? [] : [`${title}: ${shortList(ids)}`];
   return [
     ...line("guests that may not be filtered, whatever their mode", caveats?.notFiltered),
     ...line("masqueraded guests, which other hosts treat as their host", caveats?.masqueraded),

@@ -1,7 +1,8 @@
 /** A connection between two ends of a fleet, and the rules' answer to it. */
 import { packetCidr } from "@ringwall/addresses";
-import { type Configuration, isCidr } from "@ringwall/policy";
+import { type Configuration, isCidr, parseNamedDestination } from "@ringwall/policy";
 import { bareAddress, hostRoute, lastRoutesOf } from "../connections/address-classes.ts";
+import { EVERY_PREFIX } from "../connections/name-addresses.ts";
 import type { ConnectionQuery } from "../explain/connection-paths.ts";
 import { type ExplainOptions, explainConnection } from "../explain/explain-connection.ts";
 import type { ConnectionExplanation } from "../explain/explanation.ts";
@@ -80,6 +81,7 @@ export function endsOf(
 /** Returns the addresses in question at one end, or its prefix. */
 export function routesAt(question: Question, end: End): readonly string[] {
   const name = end === "source" ? question.from : question.to;
+  if (parseNamedDestination(name) !== undefined) return EVERY_PREFIX;
   const { fleet } = question;
   return (
     question[end]?.addresses ??

@@ -20,7 +20,9 @@ export type GapKind =
   | "ports-unknown"
   | "agent-traffic"
   | "dhcp"
-  | "link-local";
+  | "link-local"
+  | "domain"
+  | "name-address";
 
 /** A reason why real packets may differ from a verdict. */
 export interface Gap {

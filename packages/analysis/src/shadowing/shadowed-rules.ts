@@ -17,7 +17,7 @@ import {
   peerPrefixes,
   rulesetCompiler,
 } from "@ringwall/policy";
-import { compareRules } from "@ringwall/rendered/decide";
+import { compareRules, hasDomain } from "@ringwall/rendered/decide";
 import { Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { addressRanges, coversRanges, coversSelector, mergeRanges } from "./covering.ts";
 
@@ -118,6 +118,7 @@ function wholeRules(
 function shadows(earlier: WholeRule, later: WholeRule, passes: readonly PolicyRule[]): boolean {
   const [a, b] = [earlier.first, later.first];
   if (earlier === later || a.direction !== b.direction || a.tier > b.tier) return false;
+  if (a.interfaces !== undefined) return false;
   const isSameTier = a.tier === b.tier;
   if (isSameTier ? a.tier === RuleTier.ORDINARY : a.action === RuleAction.PASS) return false;
   const coversTraffic = later.parts.every(({ rule, ports }) =>
@@ -134,9 +135,12 @@ function shadows(earlier: WholeRule, later: WholeRule, passes: readonly PolicyRu
 }
 
 function coversPeers(earlier: WholeRule, later: WholeRule): boolean {
-  if (later.addresses.length + later.selectors.length === 0) return false;
+  const { domains = [] } = later.first;
+  if (later.addresses.length + later.selectors.length + domains.length === 0) return false;
+  if (coversRanges(earlier.addresses, EVERY_ADDRESS)) return true;
+  if (!domains.every((pattern) => hasDomain(earlier.first, [pattern]))) return false;
   if (!coversRanges(earlier.addresses, later.addresses)) return false;
-  if (later.selectors.length === 0 || coversRanges(earlier.addresses, EVERY_ADDRESS)) return true;
+  if (later.selectors.length === 0) return true;
   // Deny and pass rules also match expired workloads, which an allow rule drops.
   const [a, b] = [earlier.first.action, later.first.action];
   if (a === RuleAction.ALLOW && b !== RuleAction.ALLOW) return false;

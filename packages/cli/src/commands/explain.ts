@@ -1,3 +1,4 @@
+import { isInterfacePattern } from "@ringwall/addresses";
 import { type ConnectionVerdict, ruleLabel } from "@ringwall/analysis";
 import {
   checkConnectionEnds,
@@ -7,7 +8,7 @@ import {
   readVerdict,
 } from "@ringwall/client";
 import { isClusterRuleset, type RulesetSpec } from "@ringwall/policy";
-import { Command, Option } from "commander";
+import { Command, InvalidArgumentError, Option } from "commander";
 import { ExitStatus } from "../errors.ts";
 import { readWorkloadName } from "../input/workload-name.ts";
 import { warnIfClusterHeld } from "../output/cluster-policies.ts";
@@ -18,6 +19,7 @@ import { explainRouteCommand } from "./explain-route.ts";
 
 interface ExplainOptions {
   readonly expectVerdict?: "allowed" | "denied";
+  readonly interface?: string;
 }
 
 /** Exit code when the verdict differs from `--expect-verdict`. */
@@ -32,11 +34,12 @@ export function explainCommand(context: CommandContext): Command {
         "but nothing blocks it: the end that denies it is not enforced, has no agent, or always " +
         "accepts or sends the port; the source is the host of the guest that it calls; " +
         "or the source is a masqueraded guest whose host is allowed. A line that starts with " +
-        '"gap" says why real packets may differ from the verdict.',
+        '"gap" says why real packets may differ from the verdict. A domain name is not resolved.',
     )
     .argument("<from>", "source workload id, pod's namespace/name or address", readWorkloadName)
-    .argument("<to>", "destination workload, pod, address or prefix", readWorkloadName)
+    .argument("<to>", "destination workload, pod, address, prefix or domain name", readWorkloadName)
     .argument("<target>", "for example 5432/tcp, 53/udp, icmp, icmp/echo-request, gre, ip-89")
+    .option("--interface <name>", "interface on which it arrives (default: any)", readInterface)
     .addOption(
       new Option(
         "--expect-verdict <verdict>",
@@ -46,11 +49,13 @@ export function explainCommand(context: CommandContext): Command {
     .hook("preSubcommand", (explain) => {
       if (explain.opts().expectVerdict !== undefined)
         throw new OperatorError("usage", "--expect-verdict applies only to connections");
+      if (explain.opts().interface !== undefined)
+        throw new OperatorError("usage", "--interface applies only to connections");
     })
     .addCommand(explainRouteCommand(context))
     .action((from: string, to: string, target: string, options: ExplainOptions, command: Command) =>
       withSession(context, command, async (session) => {
-        const { allowed, mayPass = false } = await explain(session, from, to, target);
+        const { allowed, mayPass = false } = await explain(session, from, to, target, options);
         const { expectVerdict: expect } = options;
         // If the connection may pass although the rules deny it, neither verdict is certain.
         if (expect !== undefined && (mayPass || (expect === "allowed") !== allowed)) {
@@ -60,13 +65,19 @@ export function explainCommand(context: CommandContext): Command {
     );
 }
 
+function readInterface(text: string): string {
+  if (isInterfacePattern(text) && !text.endsWith("*")) return text;
+  throw new InvalidArgumentError("Name one interface, such as wg0.");
+}
+
 async function explain(
   session: Session,
   from: string,
   to: string,
   text: string,
+  options: ExplainOptions,
 ): Promise<ConnectionVerdict> {
-  const query = { from, to, ...parseConnectionTarget(text) };
+  const query = { from, to, interface: options.interface, ...parseConnectionTarget(text) };
   const operator = await session.operator();
   const fleet = await readFleet(operator);
   checkConnectionEnds(fleet, from, to);

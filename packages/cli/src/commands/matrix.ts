@@ -40,7 +40,7 @@ export function matrixCommand(context: CommandContext): Command {
         "the addresses are allowed. Ports are open for every allowed pair, except those marked " +
         '"for some". Always-accept ports are listed as open to ' +
         "anyone. With outbound rules, both ends must allow a connection, and addresses outside " +
-        "the fleet are listed as destinations too.",
+        "the fleet and domain names are listed as destinations too.",
     )
     .option("--group-by <key>", "label to group by; `id` for single workloads", readKey, "role")
     .option("--callers <filter>", "only these sources, for example 'env=prod role=web|api'", "")
@@ -96,6 +96,9 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
         destinations: view.outbound.columns.map(sideJson),
         cells: view.outbound.cells.map((row) => row.map(cellJson)),
       },
+    }),
+    ...(view.domains && {
+      domains: { ...view.domains, cells: view.domains.cells.map((row) => row.map(cellJson)) },
     }),
     alwaysAcceptUnknown: unknown,
     ...(hosts.length > 0 && { hosts: Object.fromEntries(hosts) }),
@@ -184,11 +187,18 @@ function formatMatrix(
         { title: "PAIRS", cell: ({ pairs }) => pairs },
         { title: "PORTS", cell: ({ ports }) => ports, flexible: true },
       ],
-      [...lines, ...outboundLines(view, by), ...fromAnyone],
+      [...lines, ...outboundLines(view, by), ...domainLines(view, by), ...fromAnyone],
     ),
     paint.dim(
       `${lines.length} of ${rows.length * columns.length} cells; ${hasOutbound ? "the rules deny" : "no rule allows"} the others`,
     ),
+    ...(view.domains?.omitted
+      ? [
+          paint.yellow(
+            `${count(view.domains.omitted, "more domain name")} not shown; choose fewer sources with --callers`,
+          ),
+        ]
+      : []),
     ...(sent.length === 0
       ? []
       : [paint.yellow(`outbound rules do not filter ${sent.join(", ")} (always-send)`)]),
@@ -214,6 +224,24 @@ function outboundLines({ rows, outbound }: MatrixView, by: string): Line[] {
       return cell.pairs === 0 ? [] : [{ ...line, ports: cellPorts(cell) }];
     });
   });
+}
+
+/** Lists the allowed cells for the names in each group's own rules. */
+function domainLines({ rows, domains }: MatrixView, by: string): Line[] {
+  return rows.flatMap((row, at) =>
+    (domains?.cells[at] ?? []).flatMap((cell, place) => {
+      const called = domains?.names[place] ?? "";
+      if (cell.pairs === 0 || !domains?.namedBy[at]?.includes(called)) return [];
+      return [
+        {
+          caller: formatGroupName(row, by),
+          called,
+          pairs: formatPairCount(cell),
+          ports: cellPorts(cell),
+        },
+      ];
+    }),
+  );
 }
 
 function formatGroupName({ key, kind, groups }: MatrixSide, by: string): string {

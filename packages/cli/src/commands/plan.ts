@@ -1,3 +1,4 @@
+import { guestInterfaceFindings } from "@ringwall/analysis";
 import {
   type BeforeAfter,
   type ConnectionEffect,
@@ -114,6 +115,10 @@ async function planRepo(session: Session, options: PlanCommandOptions): Promise<
   showWarnings(session, warningsWithShadowed(repo));
   const sides = await planBeforeAfter(session, planned, options.flows);
   if (sides !== undefined) warnIfClusterHeld(session.out, sides.after);
+  const ineffective = sides
+    ? testedRepo(repo).locate(guestInterfaceFindings(sides.tree, sides.workloads))
+    : [];
+  showWarnings(session, ineffective);
   const change = planChange(planned.plan);
   const isLive = planned.reading.config !== undefined;
   const modes = {
@@ -129,6 +134,7 @@ async function planRepo(session: Session, options: PlanCommandOptions): Promise<
     ...plannedToJson(planned, options),
     modes,
     tests: broken,
+    ...(ineffective.length > 0 && { guestWarnings: ineffective }),
     ...(flows === undefined ? {} : { connections: connectionsJson(flows) }),
     ...(seen === undefined ? {} : { seen: flowVerdictJson(seen) }),
   };

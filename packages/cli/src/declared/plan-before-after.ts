@@ -1,3 +1,4 @@
+import { hasInterfaceRules } from "@ringwall/analysis";
 import {
   type BeforeAfter,
   computeBeforeAfter,
@@ -15,8 +16,8 @@ import { planChange } from "./plan-change.ts";
 
 /**
  * Returns the configuration before and after a plan, with the current workloads. Returns undefined
- * if no `--flows`, connection test or inventory change needs them. Files that are identical in the
- * repo and the live tree are parsed only once.
+ * if no `--flows`, connection test, rule with interfaces or inventory change needs them. Files that
+ * are identical in the repo and the live tree are parsed only once.
  */
 export async function planBeforeAfter(
   session: Session,
@@ -29,7 +30,9 @@ export async function planBeforeAfter(
     throw new OperatorError("usage", why);
   }
   const change = planChange(plan);
-  if (!flows && countTests(repo.documents) === 0 && !touchesInventory(change)) return undefined;
+  const isChecked =
+    countTests(repo.documents) > 0 || hasInterfaceRules(repo.documents.configuration);
+  if (!flows && !isChecked && !touchesInventory(change)) return undefined;
   const operator = await session.operator();
   const { workloads } = await listWorkloads(operator);
   const model = await readFleetModel(operator, workloads);

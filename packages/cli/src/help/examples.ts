@@ -25,7 +25,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   watch: ["web-1 db-1"],
   matrix: ["--group-by role --called env=prod"],
   flows: ["role=api --not-allowed", "--group-by role --since 7d"],
-  explain: ["web-1 db-1 5432/tcp --expect-verdict denied"],
+  explain: ["web-1 db-1 5432/tcp --expect-verdict denied", "api-1 api.example.com 443/tcp"],
   "explain route": ["api-1 shop/payments"],
   apply: ["-f rules.yaml --dry-run", "--repo . --env prod --wait"],
   delete: ["ruleset reporting --dry-run"],

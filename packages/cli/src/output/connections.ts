@@ -9,6 +9,7 @@ import {
   type RouteShare,
   type SetName,
   type SetNames,
+  throughText,
 } from "@ringwall/analysis";
 import {
   type AlwaysAcceptPort,
@@ -179,9 +180,9 @@ export function connectionsJson(effect: ConnectionEffect) {
   const write = ({ connections, ...change }: ConnectionChange) => ({
     text: changeText({ ...change, connections }, names),
     ...change,
-    connections: connections.map(({ callers, ports }) => ({
-      callers,
-      ports: ports.map(rangeJson),
+    connections: connections.map((set) => ({
+      ...set,
+      ports: set.ports.map(rangeJson),
     })),
   });
   const writeOutbound = (change: OutboundChange) => ({
@@ -218,9 +219,23 @@ export function rangeJson<Range extends PortRange>({ except, ...range }: Range) 
   };
 }
 
-function outboundText({ callers, destinations, ports }: OutboundChange, names: SetNames): string {
-  const to = joinTruncated(destinations.map(prefixText), "; ");
-  return `${nameText(names.ofWorkloads(callers))} → ${to}  ${portsText(ports)}`;
+function outboundText(change: OutboundChange, names: SetNames): string {
+  const { callers, ports, exceptDomains } = change;
+  const except = exceptDomains ? `, except to ${joinTruncated(exceptDomains)}` : "";
+  return `${nameText(names.ofWorkloads(callers))} → ${destinationsText(change)}  ${portsText(ports)}${except}`;
+}
+
+/** Every name is listed, because a reviewer has to approve each one. */
+function destinationsText({ destinations, domains }: OutboundChange): string {
+  const prefixes = joinTruncated(destinations.map(prefixText), "; ");
+  if (domains === undefined) return prefixes;
+  const isAnywhere = destinations.filter(({ prefix }) => prefix.endsWith("/0")).length === 2;
+  return `${domains.join(", ")}${isAnywhere ? "" : ` in ${prefixes}`}`;
+}
+
+function trafficText({ ports, interfaces, exceptInterfaces }: ConnectionSet): string {
+  const except = exceptInterfaces ? `, except${throughText(exceptInterfaces)}` : "";
+  return `${portsText(ports)}${throughText(interfaces)}${except}`;
 }
 
 function changeText(change: ConnectionChange, names: SetNames): string {
@@ -228,9 +243,9 @@ function changeText(change: ConnectionChange, names: SetNames): string {
   const to = `${partly ? "some addresses of " : ""}${nameText(names.ofWorkloads(called))}`;
   const from = ({ callers }: ConnectionSet) => callersText(callers, names);
   if (kind === "these") {
-    return connections.map((set) => `${from(set)} → ${to}  ${portsText(set.ports)}`).join("; ");
+    return connections.map((set) => `${from(set)} → ${to}  ${trafficText(set)}`).join("; ");
   }
-  const passing = connections.map((set) => `${from(set)} on ${portsText(set.ports)}`);
+  const passing = connections.map((set) => `${from(set)} on ${trafficText(set)}`);
   return `everything → ${to}${passing.length === 0 ? "" : `, except ${joinTruncated(passing, "; ")}`}`;
 }
 

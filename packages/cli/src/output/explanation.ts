@@ -8,6 +8,7 @@ import {
   type OutboundExplanation,
   type RuleVerdict,
   ruleLabel,
+  throughText,
 } from "@ringwall/analysis";
 import { containsCidr } from "@ringwall/policy";
 import type { Paint } from "./paint.ts";
@@ -34,7 +35,10 @@ export function formatExplanation(
   columns = Infinity,
 ): string[] {
   const { allowed, by, mode, from, to, target, outbound, destination = to } = document;
-  const passes = by === "rule" ? paint.green("ALLOWED") : paint.yellow("PASSES");
+  const passes =
+    by === "rule"
+      ? paint.green(`ALLOWED${throughText(document.interfaces)}`)
+      : paint.yellow("PASSES");
   const denied = paint.red("DENIED") + (document.mayPass ? paint.yellow(", but may pass") : "");
   const verdict = allowed ? passes : denied;
   const isPart = by === "rule" && outbound !== undefined && outbound.uncovered.length > 0;
@@ -134,10 +138,10 @@ function ruleLines(paint: Paint, { passedBy = [], rules, deniedBy }: EndRules): 
 function formatRule(paint: Paint, mark: string, rule: RuleVerdict): string[] {
   const { tier, action, peers, entries, covers, formerHolders } = rule;
   const name = `${mark} ${paint.bold(ruleLabel(rule))}`;
-  const match = `${peers.join(", ")} by ${entries.join(", ")}`;
+  const match = `${peers.join(", ")} by ${entries.join(", ")}${throughText(rule.interfaces)}`;
   return [
     ...(tier === undefined ? [`${name}: ${match}`] : [`${name} (${tier} ${action})`, `  ${match}`]),
-    `  ${paint.dim(`covers ${covers.join(", ")}`)}`,
+    ...(rule.domains ? [] : [`  ${paint.dim(`covers ${covers.join(", ")}`)}`]),
     ...(formerHolders === undefined ? [] : [`  ${paint.yellow(formerHoldersText(formerHolders))}`]),
   ];
 }

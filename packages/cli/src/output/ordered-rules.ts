@@ -1,3 +1,4 @@
+import { throughText } from "@ringwall/analysis";
 import { isClosingRule } from "@ringwall/client";
 import { actionName, provenance, rulesInOrder, tierName } from "@ringwall/rendered";
 import { formatProtocolPorts, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
@@ -16,6 +17,8 @@ export interface RuleRow {
   /** For example `443/tcp`, `gre` or `icmp/echo-request`. */
   readonly traffic: readonly string[];
   readonly peers: readonly string[];
+  readonly domains?: readonly string[];
+  readonly interfaces?: readonly string[];
 }
 
 /** The rules of a policy for each direction, in the order in which a host evaluates them. */
@@ -31,6 +34,8 @@ export function evaluationOrder(policy: WorkloadPolicy): EvaluationOrder {
       action: actionName(rule.action),
       traffic: formatProtocolPorts(rule),
       peers: rule.peerCidrs,
+      ...(rule.domains && { domains: rule.domains }),
+      ...(rule.interfaces && { interfaces: rule.interfaces }),
     }));
   return { inbound: rowsOf(RuleDirection.INBOUND), outbound: rowsOf(RuleDirection.OUTBOUND) };
 }
@@ -39,6 +44,10 @@ export function evaluationOrder(policy: WorkloadPolicy): EvaluationOrder {
 function paintAction(action: string, paint: Paint): string {
   if (action === "deny") return paint.red("DENY");
   return action === "allow" ? paint.green(action) : paint.yellow(action);
+}
+
+function peersText({ domains = [], peers }: RuleRow): string {
+  return [...domains, ...peers].join(" ") || "none";
 }
 
 function isClosing(id: string): boolean {
@@ -66,8 +75,13 @@ export function orderedRuleLines(
         { title: "TIER", cell: ({ tier }) => tier },
         { title: "ACTION", cell: (rule) => paintAction(rule.action, out.paint) },
         { title: "RULE", cell: nameOf, flexible: true },
-        { title: "TRAFFIC", cell: ({ traffic }) => traffic.join(" "), flexible: true, whole: true },
-        { title: peers, cell: (rule) => rule.peers.join(" ") || "none", flexible: true },
+        {
+          title: "TRAFFIC",
+          cell: ({ traffic, interfaces }) => traffic.join(" ") + throughText(interfaces),
+          flexible: true,
+          whole: true,
+        },
+        { title: peers, cell: peersText, flexible: true },
       ],
       // No connection gets past a closing rule.
       rules.some(({ id }) => isClosing(id))

@@ -30,6 +30,8 @@ export interface ConnectionAnswer {
   readonly verdict: "allowed" | "passes" | "masqueraded" | "uncertain" | "cut-off" | "denied";
   /** The end that a deny rule or outbound rules stop it at, or would if enforced. Else empty. */
   readonly deniedAt: string;
+  /** Present if the rules allow it only through these interfaces. */
+  readonly interfaces?: readonly string[];
   readonly reason: string;
   /** The source if it has outbound rules, then the destination if it is a workload. */
   readonly ends: readonly EndAnswer[];

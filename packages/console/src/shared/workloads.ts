@@ -53,6 +53,8 @@ export interface RuleRow {
   readonly document: string;
   /** The peers as written in the document. */
   readonly peers: readonly string[];
+  /** The domain patterns among them, if there are any. */
+  readonly domains?: readonly string[];
   readonly ports: string;
   /** The first workloads that the rule matches. `moreCallers` counts the rest. */
   readonly callers: readonly string[];

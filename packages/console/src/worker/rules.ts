@@ -31,11 +31,12 @@ export function rulesById({ rulesets }: Configuration): ReadonlyMap<string, Foun
 }
 
 /** Formats a peer as it is written in its document. */
-export function peerText({ workloads, addressGroup, cidr, except = [] }: PeerSpec): string {
+export function peerText({ workloads, addressGroup, cidr, domain, except = [] }: PeerSpec): string {
   if (workloads !== undefined) {
     return isEveryWorkload(workloads) ? "every workload" : formatSelector(workloads);
   }
-  const text = addressGroup === undefined ? (cidr ?? "") : `address group ${addressGroup}`;
+  const text =
+    addressGroup === undefined ? (cidr ?? domain ?? "") : `address group ${addressGroup}`;
   return except.length === 0 ? text : `${text} except ${except.join(", ")}`;
 }
 

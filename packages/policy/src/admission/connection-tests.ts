@@ -21,6 +21,8 @@ export function checkConnectionTests(
     tests.forEach(({ from, to, allowed, denied }, position) => {
       const at = `${prefix}.tests[${position}]`;
       checkParty(from, `${at}.from`, note);
+      if (from.domain !== undefined)
+        note(`${at}.from`, "test-party", "only the destination can be a domain name");
       checkParty(to, `${at}.to`, note);
       if (allowed === undefined && (denied ?? []).length === 0) {
         const message =

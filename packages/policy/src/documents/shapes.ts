@@ -16,6 +16,7 @@ import type {
   SplitSpec,
   TierName,
 } from "../model.ts";
+import { DOMAIN_PREFIX, parseNamedDestination } from "../named-destination.ts";
 import type { Cursor, Reader, Shape } from "./cursor.ts";
 import type { Document, DocumentKind, DocumentSpecs } from "./document.ts";
 import { completePrefix, listOrText, readPorts, shortEntry } from "./short-forms.ts";
@@ -93,12 +94,22 @@ function alertFormat(cursor: Cursor): AlertFormat | undefined {
   return ALERT_FORMATS.find((known) => known === value) ?? cursor.report("format", message);
 }
 
-/** Reads a test's `from` or `to`: `outside`, a workload id, a prefix, an address or a selector. */
+/** Reads a test's `from` or `to`: `outside`, a workload id, a prefix, an address, a name or a selector. */
 function party(cursor: Cursor): PartySpec | undefined {
   const given = cursor.isText ? (cursor.text() ?? "") : "";
   if (given === "outside") return { outside: true };
   if (isWorkloadId(given)) return { workload: given };
   if (isAddress(given) || isCidr(given)) return { cidr: given };
+  const domain = parseNamedDestination(given);
+  if (given.startsWith(DOMAIN_PREFIX)) {
+    const message = `"${given}" has no valid name; write domain:api.example.com or domain:*.example.com`;
+    return domain === undefined ? cursor.report("test-party", message) : { domain };
+  }
+  // A host's full name in place of its id must not become a test of something else, which passes.
+  if (domain !== undefined) {
+    const message = `"${given}" is not a workload id or a selector; for a domain name, write ${DOMAIN_PREFIX}${domain}`;
+    return cursor.report("selector-syntax", message);
+  }
   const workloads = selector(cursor);
   return workloads && { workloads };
 }

@@ -31,7 +31,12 @@ export function ExplainScreen() {
             kind="workload"
             isFirst={true}
           />
-          <NameField name="to" label="To" placeholder="db-1 or 192.0.2.1" kind="workload" />
+          <NameField
+            name="to"
+            label="To"
+            placeholder="db-1, 192.0.2.1 or example.com"
+            kind="workload"
+          />
           <NameField name="target" label="Port" placeholder="5432/tcp" />
         </div>
         {isAsked ? (
@@ -146,8 +151,9 @@ function Connection({ ask }: { readonly ask: { from: string; to: string; target:
 }
 
 /** Returns a headline that is more exact than the verdict's, if there is one. */
-function headline({ verdict, deniedAt, ends }: ConnectionAnswer): string | undefined {
+function headline({ verdict, deniedAt, ends, interfaces }: ConnectionAnswer): string | undefined {
   if (verdict === "allowed") {
+    if (interfaces !== undefined) return `Yes, but only through ${interfaces.join(" or ")}`;
     const hasRule = ends.some(({ rules }) => rules.some(({ action }) => action === "allow"));
     return hasRule ? undefined : "Yes, no outbound rule denies it";
   }

@@ -56,7 +56,7 @@ export function RuleTable({ rules, direction, mode }: RuleTableProps) {
               ) : null}
               <td>
                 {rule.peers.join("; ")}
-                <Callers callers={rule.callers} more={rule.moreCallers} prefixes={rule.prefixes} />
+                <Callers rule={rule} />
               </td>
               <td class="ports">{rule.ports}</td>
             </tr>
@@ -67,19 +67,15 @@ export function RuleTable({ rules, direction, mode }: RuleTableProps) {
   );
 }
 
-interface CallersProps {
-  readonly callers: readonly string[];
-  readonly more: number;
-  readonly prefixes: readonly string[];
-}
-
-function Callers({ callers, more, prefixes }: CallersProps) {
+function Callers({ rule }: { readonly rule: RuleRow }) {
+  const { callers, moreCallers: more, prefixes, domains = [] } = rule;
   const all = callers.length + more;
   const parts = [
     ...(all === 0 ? [] : [formatCount(all, "workload")]),
     ...(prefixes.length === 0
       ? []
       : [`${formatCount(prefixes.length, "prefix").replace("prefixs", "prefixes")}`]),
+    ...(domains.length === 0 ? [] : [formatCount(domains.length, "domain name")]),
   ];
   if (parts.length === 0) return <span class="caption">no matching workloads</span>;
   return (
@@ -90,8 +86,8 @@ function Callers({ callers, more, prefixes }: CallersProps) {
           <WorkloadLink key={id} id={id} />
         ))}
         {more > 0 ? <span class="quiet">and {more} more</span> : null}
-        {prefixes.map((prefix) => (
-          <code key={prefix}>{prefix}</code>
+        {[...prefixes, ...domains].map((peer) => (
+          <code key={peer}>{peer}</code>
         ))}
       </span>
     </details>

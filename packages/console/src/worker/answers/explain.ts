@@ -6,6 +6,7 @@ import {
   formerHoldersText,
   type RuleVerdict,
   ruleLabel,
+  throughText,
 } from "@ringwall/analysis";
 import {
   checkConnectionEnds,
@@ -60,6 +61,7 @@ function answerOf(verdict: ConnectionVerdict, to: string): ConnectionAnswer {
   }
   return {
     verdict: outcomeOf(verdict),
+    ...(verdict.interfaces && { interfaces: verdict.interfaces }),
     deniedAt: by === "rule" ? "" : (deniedBy?.end ?? ""),
     reason,
     ends,
@@ -113,7 +115,7 @@ function matchedRule(rule: RuleVerdict): MatchedRule {
     action,
     tier,
     peers: peers.join(", "),
-    entries: entries.join(", "),
+    entries: entries.join(", ") + throughText(rule.interfaces),
     note: formerHolders === undefined ? "" : formerHoldersText(formerHolders),
   };
 }

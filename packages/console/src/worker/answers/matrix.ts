@@ -3,6 +3,7 @@ import {
   guestCaveats,
   type MatrixCell,
   type Reachability,
+  throughText,
   unknownPortsText,
   workloadPairs,
 } from "@ringwall/analysis";
@@ -99,7 +100,7 @@ export function cellAnswer(
         name: `${ruleset.name}/${rule.name ?? `rules[${position}]`}`,
         document: documentOf(estate.tree, ruleset.name),
         peers: rule.peers.map(peerText).join("; "),
-        ports: formatTargets(passing.ports),
+        ports: formatTargets(passing.ports) + throughText(rule.interfaces),
         pairs,
       },
     ];

@@ -1,3 +1,4 @@
+import { throughText } from "@ringwall/analysis";
 import { isClosingRule } from "@ringwall/client";
 import { ALL_PORTS, formatTargets, groupBy } from "@ringwall/policy";
 import { actionName, provenance, rulesInOrder, tierName } from "@ringwall/rendered/decide";
@@ -21,6 +22,7 @@ export function ruleRows(
   { estate, holders }: Pick<FleetView, "estate" | "holders">,
   policy: WorkloadPolicy,
   direction: RuleDirection,
+  isGuest = false,
 ): RuleRow[] {
   if (estate === undefined) return [];
   const authored = rulesById(estate.configuration);
@@ -45,7 +47,11 @@ export function ruleRows(
       isClosing,
       document: found === undefined ? "" : documentOf(estate.tree, found.ruleset.name),
       peers: isClosing ? ["every address"] : (found?.rule.peers ?? []).map(peerText),
-      ports: trafficText(rules),
+      ...(first.domains && { domains: first.domains }),
+      ports:
+        first.interfaces && isGuest
+          ? "none: interfaces do not apply to guests"
+          : trafficText(rules) + throughText(first.interfaces),
       callers: sorted.slice(0, CALLERS_SHOWN),
       moreCallers: Math.max(0, sorted.length - CALLERS_SHOWN),
       prefixes,

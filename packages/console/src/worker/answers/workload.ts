@@ -84,7 +84,9 @@ export async function workloadAnswer(
     }).flatMap(([name, value]) =>
       value === "" ? [] : [[name.replaceAll("_", " "), value] as const],
     ),
-    rules: mapLoadable(policy, (found) => ruleRows(fleetView, found, RuleDirection.INBOUND)),
+    rules: mapLoadable(policy, (found) =>
+      ruleRows(fleetView, found, RuleDirection.INBOUND, fleetView.model.hosts.has(id)),
+    ),
     outbound: mapLoadable(policy, (found) => ruleRows(fleetView, found, RuleDirection.OUTBOUND)),
     routes: mapLoadable(policy, ({ outboundRoutes }) =>
       hostOf(record) === "" ? outboundRoutes.map(routeRow) : [],

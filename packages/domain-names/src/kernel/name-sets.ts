@@ -1,18 +1,24 @@
 /** The parts of a policy table that hold learned addresses. */
 import { type Chain, type DynamicSet, FAMILIES, type Family } from "@ringwall/nftables";
-import { MAX_ADDRESSES_PER_PATTERN } from "../limits.ts";
 import { COMMAND_MARK, FIELDS, OPERATIONS, patternKey } from "./commands.ts";
 
 export function nameSetName(pattern: string, family: Family): string {
   return `name${family === "ip" ? 4 : 6}_${patternKey(pattern)}`;
 }
 
-/** Returns the sets of the patterns. A deleted element takes up room until the kernel collects it. */
+/**
+ * Leaves room for deleted elements, which count until the kernel collects them. The kernel allocates
+ * buckets for the low 16 bits of the size (`nelem_hint` in `nft_rhash_init`), so an empty set of
+ * half this size would take 1 MiB.
+ */
+const SET_SIZE = 65_536;
+
+/** Returns the sets of the patterns. */
 export function nameSets(patterns: readonly string[]): DynamicSet[] {
   return patterns.flatMap((pattern) =>
     FAMILIES.map((family) => {
       const name = nameSetName(pattern, family);
-      const declaration = `set ${name} { typeof ${family} saddr; size ${4 * MAX_ADDRESSES_PER_PATTERN}; flags dynamic,timeout; timeout 1d; }`;
+      const declaration = `set ${name} { typeof ${family} saddr; size ${SET_SIZE}; flags dynamic,timeout; timeout 1d; }`;
       return { name, declaration };
     }),
   );

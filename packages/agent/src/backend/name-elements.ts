@@ -1,25 +1,22 @@
 /** Reads and writes the elements of name sets. */
-import { formatIp, parseIp } from "@ringwall/addresses";
-import { nameSetName, nameSets } from "@ringwall/domain-names";
-import { FAMILIES, isJsonObject, type LiveTable, tableScript } from "@ringwall/nftables";
+import { parseIp } from "@ringwall/addresses";
+import { formatElement, nameSetName, nameSets, readElement } from "@ringwall/domain-names";
+import { FAMILIES, type LiveTable, tableScript } from "@ringwall/nftables";
 import { familyOf } from "../guests/table/bindings.ts";
 
 export type ListedSets = Pick<LiveTable, "members"> | undefined;
 
-/** Maps each listed address of a pattern to an element that expires at the same time. */
-export function readNameElements(live: ListedSets, pattern: string): Map<string, string> {
-  const elements = new Map<string, string>();
-  for (const family of FAMILIES) {
-    for (const listed of live?.members.get(nameSetName(pattern, family)) ?? []) {
-      if (!isJsonObject(listed) || !isJsonObject(listed.elem)) continue;
-      const { val, expires } = listed.elem;
-      const groups = typeof val === "string" ? parseIp(val) : undefined;
-      if (groups === undefined || typeof expires !== "number" || expires < 1) continue;
-      const address = formatIp(groups);
-      elements.set(address, `${address} timeout ${Math.floor(expires)}s`);
-    }
-  }
-  return elements;
+/** Returns the listed elements of a pattern, each with a timeout. */
+export function readNameElements(live: ListedSets, pattern: string): string[] {
+  return FAMILIES.flatMap((family) => live?.members.get(nameSetName(pattern, family)) ?? [])
+    .flatMap(readElement)
+    .map(formatElement);
+}
+
+/** Returns the last element of each address. A damaged set can hold other values, which are left out. */
+export function byAddress(elements: readonly string[]): Map<string, string> {
+  const entries = elements.map((element) => [element.replace(/ .*/, ""), element] as const);
+  return new Map(entries.filter(([address]) => parseIp(address) !== undefined));
 }
 
 /**

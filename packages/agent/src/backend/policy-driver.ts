@@ -12,7 +12,7 @@ import {
 } from "@ringwall/nftables";
 import { memoize } from "@ringwall/wire";
 import { NO_DEMAND, type PolicyTable } from "../nftables/name-demand.ts";
-import { fillScript, type ListedSets, readNameElements } from "./name-elements.ts";
+import { byAddress, fillScript, type ListedSets, readNameElements } from "./name-elements.ts";
 
 /** The demands in force, by table. The tables of one host share their learner. */
 const demandsOf = memoize((_: NameLearner) => new Map<string, NameDemand>());
@@ -85,7 +85,7 @@ export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> 
   async #loadWhole(table: Model): Promise<LoadResult> {
     const { patterns } = table.names;
     // Deleting this table would also drop the answers that are held for another.
-    const holdsAnswers = patterns.length > 0 || Boolean((await this.#learner?.counts())?.answers);
+    const holdsAnswers = patterns.length > 0 || this.#learner?.isActive;
     // A table that cannot be listed must still be replaced.
     const live = holdsAnswers ? await this.lister.listTerse().catch(() => undefined) : undefined;
     if (live === undefined) return this.#loadFilled(table, planFullLoad(table), patterns);
@@ -111,8 +111,7 @@ export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> 
     const elements = new Map<string, readonly string[]>();
     let { size } = update;
     for (const pattern of patterns) {
-      const own = readNameElements(copied, pattern);
-      for (const address of known?.get(pattern) ?? []) own.set(address, address);
+      const own = byAddress([...readNameElements(copied, pattern), ...(known?.get(pattern) ?? [])]);
       elements.set(pattern, [...own.values()]);
       size += own.size;
     }
@@ -125,8 +124,9 @@ export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> 
     if (names.patterns.length === 0) return;
     const known = await this.#learner?.addressesOf(names.patterns);
     const incomplete = names.patterns.filter((pattern) => {
-      const listed = readNameElements(live, pattern);
-      return known?.get(pattern)?.some((address) => !listed.has(address));
+      const listed = byAddress(readNameElements(live, pattern));
+      // An element with a timeout was adopted, and the learner does not write those.
+      return known?.get(pattern)?.some((element) => !element.includes(" ") && !listed.has(element));
     });
     if (incomplete.length > 0) await this.#commit(names, incomplete);
   }

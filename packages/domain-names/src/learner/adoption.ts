@@ -27,7 +27,8 @@ export async function readNameSets(
   return found;
 }
 
-function readElement(listed: unknown): KernelElement[] {
+/** Parses a listed element of a name set. Empty for a foreign or expired one. */
+export function readElement(listed: unknown): KernelElement[] {
   if (!isJsonObject(listed) || !isJsonObject(listed.elem)) return [];
   const { val: address, expires } = listed.elem;
   if (typeof address !== "string" || typeof expires !== "number" || expires === 0) return [];

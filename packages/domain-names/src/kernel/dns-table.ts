@@ -7,6 +7,7 @@ import {
   regularChain,
   type Table,
 } from "@ringwall/nftables";
+import { MAX_GUEST_QUERIES_PER_S } from "../limits.ts";
 import { type Channel, COMMAND_MARK, FIELDS, LOG_PREFIXES, OPERATIONS } from "./commands.ts";
 
 export const DNS_TABLE = "inet ringwall_dns";
@@ -14,6 +15,8 @@ export const DNS_TABLE = "inet ringwall_dns";
 export const HOLD_CHAIN = "hold";
 
 const CLIENTS = { ip: "clients4", ip6: "clients6" } as const;
+const RATES = { ip: "rates4", ip6: "rates6" } as const;
+const OVER_RATE = `limit rate over ${MAX_GUEST_QUERIES_PER_S}/second burst ${MAX_GUEST_QUERIES_PER_S} packets`;
 const QUERY = "meta l4proto { 6, 17 } th dport 53";
 const ANSWER = "meta l4proto { 6, 17 } th sport 53";
 /** Queries are seen before any NAT, and answers after all of it, so both have the client's view. */
@@ -28,6 +31,10 @@ const SETS: readonly DynamicSet[] = [
   ...FAMILIES.map((family) => ({
     name: CLIENTS[family],
     declaration: `set ${CLIENTS[family]} { typeof ${family} saddr; size 262144; flags dynamic,timeout; }`,
+  })),
+  ...FAMILIES.map((family) => ({
+    name: RATES[family],
+    declaration: `set ${RATES[family]} { typeof iifname . ${family} saddr; size 65536; flags dynamic,timeout; timeout 10s; }`,
   })),
 ];
 
@@ -88,6 +95,13 @@ function trafficChains(channel: Channel, resolvers: readonly string[]): Chain[] 
     FAMILIES.map((family) => `${match} ${family} ${field} @${CLIENTS[family]} goto ${chain}`);
   return [
     regularChain("query", trusted("daddr", `${copy(channel, "query")} accept`)),
+    // A guest's flood passes unseen, so that it cannot crowd out the other clients.
+    regularChain("guest_query", [
+      ...FAMILIES.map(
+        (family) => `update @${RATES[family]} { iifname . ${family} saddr ${OVER_RATE} } accept`,
+      ),
+      "goto query",
+    ]),
     // An answer that cannot wait is still copied, because its client may cache it.
     regularChain("trusted_answer", [`th sport @alive goto ${HOLD_CHAIN}`, copy(channel, "answer")]),
     regularChain("solicited", trusted("saddr", "goto trusted_answer")),
@@ -102,7 +116,7 @@ function trafficChains(channel: Channel, resolvers: readonly string[]): Chain[] 
       "guest_queries",
       "prerouting",
       PRIORITIES.queries,
-      guests(`${QUERY} iif != "lo"`, "saddr", "query"),
+      guests(`${QUERY} iif != "lo"`, "saddr", "guest_query"),
     ),
     baseChain(
       "guest_answers",

@@ -1,6 +1,14 @@
 /** The parts of a policy table that hold learned addresses. */
-import { type Chain, type DynamicSet, FAMILIES, type Family } from "@ringwall/nftables";
+import {
+  type Chain,
+  type DynamicSet,
+  FAMILIES,
+  type Family,
+  regularChain,
+} from "@ringwall/nftables";
 import { COMMAND_MARK, FIELDS, OPERATIONS, patternKey } from "./commands.ts";
+
+const DIGITS = [..."0123456789abcdef"];
 
 export function nameSetName(pattern: string, family: Family): string {
   return `name${family === "ip" ? 4 : 6}_${patternKey(pattern)}`;
@@ -27,21 +35,34 @@ export function nameSets(patterns: readonly string[]): DynamicSet[] {
 /** Returns the chains that execute the agent's commands on the sets, or none without patterns. */
 export function learningChains(patterns: readonly string[]): Chain[] {
   if (patterns.length === 0) return [];
-  const rules = patterns.flatMap((pattern) =>
-    FAMILIES.flatMap((family) => {
-      const match = `${FIELDS.pattern} 0x${patternKey(pattern)} ${FIELDS.operation}`;
-      const element = `@${nameSetName(pattern, family)} { ${family} daddr }`;
-      return [
-        `${match} ${OPERATIONS.add} update ${element} comment "learn"`,
-        `${match} ${OPERATIONS.remove} delete ${element} comment "forget"`,
-      ];
-    }),
-  );
+  if (patterns.length <= DIGITS.length) return [baseChain(patterns.flatMap(commandRules))];
+  // Many patterns are divided by the first digit of their key, so that a command passes few rules.
+  const firstDigits = patterns.map((pattern) => patternKey(pattern)[0]);
+  const rulesOf = (digit: string) =>
+    patterns.filter((_, at) => firstDigits[at] === digit).flatMap(commandRules);
+  const jumpTo = (digit: string) =>
+    `${FIELDS.patternStart} <= 0x${digit}f goto learn_names_${digit} comment "by key"`;
   return [
-    {
-      name: "learn_names",
-      hook: "type filter hook output priority -355; policy accept;",
-      rules: [`meta mark != ${COMMAND_MARK} accept comment "not a command"`, ...rules],
-    },
+    ...DIGITS.map((digit) => regularChain(`learn_names_${digit}`, rulesOf(digit))),
+    baseChain(DIGITS.map(jumpTo)),
   ];
+}
+
+function baseChain(rules: readonly string[]): Chain {
+  return {
+    name: "learn_names",
+    hook: "type filter hook output priority -355; policy accept;",
+    rules: [`meta mark != ${COMMAND_MARK} accept comment "not a command"`, ...rules],
+  };
+}
+
+function commandRules(pattern: string): string[] {
+  const match = `${FIELDS.pattern} 0x${patternKey(pattern)} ${FIELDS.operation}`;
+  return FAMILIES.flatMap((family) => {
+    const element = `@${nameSetName(pattern, family)} { ${family} daddr }`;
+    return [
+      `${match} ${OPERATIONS.add} update ${element} comment "learn"`,
+      `${match} ${OPERATIONS.remove} delete ${element} comment "forget"`,
+    ];
+  });
 }

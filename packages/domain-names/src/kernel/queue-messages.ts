@@ -10,6 +10,7 @@ import {
   readString,
   typeOf,
 } from "@ringwall/nftables/netlink";
+import { MAX_HELD_PACKETS } from "../limits.ts";
 
 const TYPES = {
   beginBatch: 16,
@@ -37,8 +38,6 @@ const KEEP_OFFLOADS = 4;
 const COPY_WHOLE_PACKETS = Buffer.of(0, 0, 0xff, 0xff, 2, 0);
 const NFTABLES = 10;
 const CREATE_AND_APPEND = 0xc00;
-/** Further answers pass unseen. */
-const MAX_HELD_PACKETS = 4096;
 
 export type SeenPacket =
   | { readonly kind: "held"; readonly bytes: Buffer; readonly id: number }

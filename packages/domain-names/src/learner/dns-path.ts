@@ -55,7 +55,7 @@ export class DnsPath {
   async close(): Promise<void> {
     this.#open = undefined;
     // The relay of a failed worker empties the queue by itself.
-    await this.#worker.call("close").catch(() => undefined);
+    await this.#worker.call("close").catch(() => this.#worker.terminate());
     this.#driver.close();
     await this.#driver.removeIfPresent();
   }

@@ -72,10 +72,12 @@ class SupervisedLearner implements NameLearner {
     const hasChanged = this.#demands.commit(table, demand);
     // A worker that fails here is replaced, and its successor starts from the kernel's sets.
     if (created.length > 0) await this.#run?.worker.call("rewrite", created).catch(() => undefined);
-    if (!hasChanged) return;
-    const pass = this.#requestPass();
-    // An agent without names does not wait for the search for a stale table.
-    if (this.#run !== undefined || this.#demands.needsWorker) await pass;
+    if (this.#run === undefined && !this.isActive) {
+      // An agent without names does not wait for the search for a stale table.
+      if (this.#mayHaveTable) void this.#requestPass();
+    } else if (hasChanged) {
+      await this.#requestPass();
+    }
   }
 
   async namesOf(addresses: readonly string[]): Promise<ReadonlyMap<string, readonly string[]>> {
@@ -159,8 +161,10 @@ class SupervisedLearner implements NameLearner {
       this.#options.log?.("info", `learning domain names from ${this.#resolvers.join(", ")}`);
     }
     this.#retryMs = RETRY_MIN_MS;
+    // Reports of trouble were ignored during the problem, so that retries keep their pace.
+    if (this.problem !== undefined) this.#scheduleCheck(RETRY_MIN_MS);
+    else if (isStarting || isCheckDue) this.#scheduleCheck(CHECK_INTERVAL_MS);
     this.#setProblem(undefined);
-    if (isStarting || isCheckDue) this.#scheduleCheck(CHECK_INTERVAL_MS);
   }
 
   async #stop(): Promise<void> {

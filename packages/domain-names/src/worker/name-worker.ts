@@ -98,11 +98,9 @@ export class NameWorker {
     }
   }
 
-  async rewrite(patterns: readonly string[] = this.#sets.patterns): Promise<void> {
-    for (const pattern of patterns) {
-      this.#sets.rewrite(pattern);
-      await nextTurn();
-    }
+  /** Default: all patterns. */
+  rewrite(patterns?: readonly string[]): Promise<void> {
+    return this.#sets.rewrite(patterns);
   }
 
   lookUp(names: readonly string[], resolvers: readonly string[]): void {

@@ -1,8 +1,9 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { NameMemory, SetChange } from "../answers/name-memory.ts";
 import { RecentMap } from "../answers/recent-map.ts";
 import { patternKey } from "../kernel/commands.ts";
 import { formatElement, type KernelElement } from "../kernel/elements.ts";
-import { MAX_ADDRESSES_PER_PATTERN } from "../limits.ts";
+import { MAX_ADDRESSES } from "../limits.ts";
 import type { CommandSender } from "./command-sender.ts";
 
 /** Longer than any load can take. */
@@ -12,23 +13,21 @@ interface PatternState {
   readonly key: string;
   /** When each address expires that no answer has confirmed since its adoption. */
   readonly adopted: Map<string, number>;
-  /** When addresses were removed. A load that was under way may have brought them back. */
-  readonly removed: RecentMap<number>;
 }
 
 /** Keeps the name sets of all tables equal to a `NameMemory`. One command reaches every table. */
 export class SetWriter {
   readonly #memory: NameMemory;
   readonly #commands: CommandSender;
+  /** A load that was under way may have brought these addresses back. */
+  readonly #removals = new RecentMap<{ pattern: string; address: string; removedAt: number }>(
+    MAX_ADDRESSES,
+  );
   #states = new Map<string, PatternState>();
 
   constructor(memory: NameMemory, commands: CommandSender) {
     this.#memory = memory;
     this.#commands = commands;
-  }
-
-  get patterns(): string[] {
-    return [...this.#states.keys()];
   }
 
   setPatterns(patterns: readonly string[], now: number): void {
@@ -43,8 +42,9 @@ export class SetWriter {
       const state = this.#states.get(pattern);
       if (state === undefined) continue;
       state.adopted.delete(address);
-      if (operation === "remove") state.removed.put(address, now);
-      else state.removed.delete(address);
+      if (operation === "remove")
+        this.#removals.put(state.key + address, { pattern, address, removedAt: now });
+      else this.#removals.delete(state.key + address);
       this.#commands.send(operation, address, state.key);
     }
   }
@@ -55,7 +55,7 @@ export class SetWriter {
     const known = new Set(this.#memory.addressesOf(pattern));
     const byLifetime = new Map<number, string[]>();
     for (const { address, lifetimeMs } of elements) {
-      if (known.has(address) || state.removed.has(address)) continue;
+      if (known.has(address) || this.#removals.has(state.key + address)) continue;
       state.adopted.set(address, now + lifetimeMs);
       // Whole minutes keep the number of groups small.
       const rounded = Math.ceil(lifetimeMs / 60_000) * 60_000;
@@ -78,30 +78,30 @@ export class SetWriter {
     });
   }
 
-  /** Repeats the commands that a pattern's sets may have missed. */
-  rewrite(pattern: string): void {
-    const state = this.#states.get(pattern);
-    if (state === undefined) return;
-    for (const address of state.removed.keys()) this.#commands.send("remove", address, state.key);
-    for (const address of this.#memory.addressesOf(pattern)) {
-      if (!state.adopted.has(address)) this.#commands.send("add", address, state.key);
+  /** Repeats the commands that the patterns' sets may have missed. Answers are served in between. */
+  async rewrite(patterns: Iterable<string> = this.#states.keys()): Promise<void> {
+    const wanted = new Set(patterns);
+    for (const { pattern, address } of this.#removals.values()) {
+      const state = this.#states.get(pattern);
+      if (state && wanted.has(pattern)) this.#commands.send("remove", address, state.key);
+    }
+    for (const pattern of wanted) {
+      const state = this.#states.get(pattern);
+      for (const address of this.#memory.addressesOf(pattern)) {
+        if (state?.adopted.has(address) === false) this.#commands.send("add", address, state.key);
+      }
+      await nextTurn();
     }
   }
 
   forgetOldRemovals(now: number): void {
-    for (const { removed } of this.#states.values()) {
-      for (const [address, removedAt] of removed) {
-        if (now - removedAt < REMOVAL_MEMORY_MS) break;
-        removed.delete(address);
-      }
+    for (const [key, { removedAt }] of this.#removals) {
+      if (now - removedAt < REMOVAL_MEMORY_MS) break;
+      this.#removals.delete(key);
     }
   }
 }
 
 function initialState(pattern: string): PatternState {
-  return {
-    key: patternKey(pattern),
-    adopted: new Map(),
-    removed: new RecentMap(MAX_ADDRESSES_PER_PATTERN),
-  };
+  return { key: patternKey(pattern), adopted: new Map() };
 }

@@ -307,6 +307,9 @@ importers:
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../policy
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../rendered
       '@ringwall/routes':
         specifier: workspace:*
         version: link:../routes
@@ -1022,6 +1025,9 @@ importers:
       '@ringwall/actor':
         specifier: workspace:*
         version: link:../../packages/actor
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../packages/addresses
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../packages/bus

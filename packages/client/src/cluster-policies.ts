@@ -30,7 +30,9 @@ export async function readClusterIndex(
 /** Like `readClusterIndex`, but without the lists that grow with the cluster. */
 export async function readClusterSummary(
   operator: Operator,
-): Promise<Pick<ClusterPolicyIndex, "policies" | "problems" | "problemCount"> | undefined> {
+): Promise<
+  Pick<ClusterPolicyIndex, "policies" | "problems" | "problemCount" | "hasDomainRules"> | undefined
+> {
   return (await query(operator, [], true))?.index;
 }
 

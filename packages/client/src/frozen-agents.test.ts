@@ -61,6 +61,45 @@ describe("findFrozenAgents", () => {
   });
 });
 
+describe("findFrozenAgents at schema level 3", () => {
+  const outbound = [{ peers: [{ domain: "example.com" }], services: ["sql"] }];
+  const BY_NAME = tree([{ ...PLAIN, outbound }]);
+  const hosts = ["level-1", "level-2", "level-3", "offline"];
+  const labels = { role: "db", "kubernetes.io/namespace": "shop" };
+  const records = hosts.flatMap((host) => [
+    record(host, "node"),
+    ...["a", "b"].map((name) => create(WorkloadRecordSchema, { id: host + name, host, labels })),
+  ]);
+  const statuses = [1, 2, 3].map((level) => status(`level-${level}`, level));
+  const findHosts = (before: Configuration, after: Configuration) =>
+    findFrozenAgents({ before, after }, records, statuses);
+  const OLD_HOSTS = { frozen: ["level-2"], maybeFrozen: ["offline"] };
+
+  it("compares each agent's level with that of its policy", () => {
+    const rules = [{ peers: PEERS, interfaces: ["wg0"], services: ["sql"] }];
+    for (const after of [BY_NAME, tree([{ ...PLAIN, rules }])]) {
+      expect(find(CLOSED, after)).toEqual({
+        frozen: ["new"],
+        stillFrozen: ["old"],
+        maybeFrozen: ["away"],
+      });
+    }
+  });
+
+  it("names the host of frozen guests once", () => {
+    expect(findHosts(tree([PLAIN]), CLOSED)).toEqual({});
+    expect(findHosts(CLOSED, BY_NAME)).toEqual(OLD_HOSTS);
+    expect(findHosts(BY_NAME, BY_NAME)).toEqual({ stillFrozen: ["level-2"] });
+  });
+
+  it("asks once when domainNames is turned on, before any policy has one", () => {
+    const following = (domainNames: boolean) =>
+      tree([], { kubernetesPolicies: [{ name: "k", scope: PLAIN.scope, domainNames }] });
+    expect(findHosts(following(false), following(true))).toEqual(OLD_HOSTS);
+    expect(findHosts(following(true), following(true))).toEqual({});
+  });
+});
+
 describe("confirmFrozen", () => {
   it("accepts only the exact number of newly frozen agents", () => {
     const agents = { frozen: ["a", "b"], stillFrozen: ["c"] };

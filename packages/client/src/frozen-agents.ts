@@ -2,11 +2,13 @@ import { matches } from "@ringwall/labels";
 import {
   CLOSED_IN,
   type Configuration,
+  NAMESPACE_LABEL,
   rulesetCompiler,
   type SelectorSpec,
   workloadRoles,
   workloadSpec,
 } from "@ringwall/policy";
+import { SCHEMA_LEVEL, schemaLevelOfRules } from "@ringwall/rendered/decide";
 import type { WorkloadRecord, WorkloadStatus } from "@ringwall/wire";
 import { type BeforeAfter, readConfigurations } from "./before-after.ts";
 import type { Change, FrozenAgents } from "./change.ts";
@@ -17,8 +19,17 @@ import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";
 import { tryListStatus } from "./status.ts";
 
-/** The schema level that an agent needs for a policy with ordered rules. */
-const ORDERED_RULES_LEVEL = 2;
+/** Every agent that takes guests has this schema level. An older one gets no guest's policy. */
+const GUESTS_LEVEL = 2;
+
+/** The schema level that a cluster's `domainNames` need. */
+const DOMAINS_LEVEL = 3;
+
+/** The schema level that the workloads in a scope need. */
+interface ScopeLevel {
+  readonly scope: SelectorSpec;
+  readonly level: number;
+}
 
 /**
  * Previews which agents are too old for their policy after a change. The registry and the gateways
@@ -40,7 +51,11 @@ export async function previewFrozenAgents(
   return findFrozenAgents(sides, workloads, statuses);
 }
 
-/** Like `previewFrozenAgents`, for data that is already loaded. */
+/**
+ * Like `previewFrozenAgents`, for data that is already loaded. An agent is listed if its own policy
+ * or a guest's is too new. Turning on `domainNames` counts even before a policy has one, because
+ * nobody is asked when the cluster gets such a policy.
+ */
 export function findFrozenAgents(
   { before, after }: Pick<BeforeAfter, "before" | "after">,
   records: readonly WorkloadRecord[],
@@ -48,43 +63,63 @@ export function findFrozenAgents(
 ): FrozenAgents {
   const byId = new Map(statuses.map((status) => [status.workload, status]));
   const hasSession = (id: string) => (byId.get(id)?.session ?? 0n) > 0n;
-  // An agent that takes guests supports ordered rules, and any other gets no guest's policy.
-  const candidates = records
-    .filter(({ host }) => host === "")
-    .filter(({ id, keys, leased }) =>
-      hasSession(id)
-        ? (byId.get(id)?.schemaLevel ?? 0) < ORDERED_RULES_LEVEL
-        : leased || keys.length > 0,
-    );
-  const already = withOrderedRules(before, candidates);
-  const ids = [...withOrderedRules(after, candidates)].sort();
+  const assumedLevel = ({ host }: WorkloadRecord) => (host === "" ? 1 : GUESTS_LEVEL);
+  const candidates = records.filter(({ id, host, keys, leased }) => {
+    if (!hasSession(host || id)) return host !== "" || leased || keys.length > 0;
+    const level = byId.get(host || id)?.schemaLevel ?? 0;
+    return level < SCHEMA_LEVEL && (host === "" || level >= GUESTS_LEVEL);
+  });
+  const [were, are] = [needsOf(before, candidates), needsOf(after, candidates)];
   const lists = {
-    frozen: ids.filter((id) => hasSession(id) && !already.has(id)),
-    stillFrozen: ids.filter((id) => hasSession(id) && already.has(id)),
-    maybeFrozen: ids.filter((id) => !hasSession(id) && !already.has(id)),
+    frozen: new Set<string>(),
+    stillFrozen: new Set<string>(),
+    maybeFrozen: new Set<string>(),
   };
-  return Object.fromEntries(Object.entries(lists).filter(([, list]) => list.length > 0));
+  for (const [at, record] of candidates.entries()) {
+    const agent = record.host || record.id;
+    const isTurnedOn = are[at]?.takesDomainNames && !were[at]?.takesDomainNames;
+    const was = were[at]?.level ?? 1;
+    const is = Math.max(are[at]?.level ?? 1, isTurnedOn ? DOMAINS_LEVEL : 1);
+    if (hasSession(agent)) {
+      const level = Math.max(byId.get(agent)?.schemaLevel ?? 0, assumedLevel(record));
+      if (is > level) lists[was > level ? "stillFrozen" : "frozen"].add(agent);
+    } else if (is > Math.max(was, assumedLevel(record))) {
+      lists.maybeFrozen.add(agent);
+    }
+  }
+  for (const agent of lists.frozen) lists.stillFrozen.delete(agent);
+  const filled = Object.entries(lists).filter(([, ids]) => ids.size > 0);
+  return Object.fromEntries(filled.map(([key, ids]) => [key, [...ids].sort()]));
 }
 
-/** Returns the ids of the workloads whose policy has ordered rules. */
-function withOrderedRules(
+/** Returns the schema level of each workload's policy, and whether a cluster may add domains to it. */
+function needsOf(
   configuration: Configuration,
   records: readonly WorkloadRecord[],
-): Set<string> {
+): { level: number; takesDomainNames: boolean }[] {
   const scopes = orderedScopes(configuration);
-  const roles = workloadRoles(configuration, records.map(workloadSpec));
-  const selected = records.filter((_record, at) =>
-    scopes.some((scope) => matches(scope, roles[at]?.labels ?? {})),
-  );
-  return new Set(selected.map(({ id }) => id));
+  const namingScopes = scopes.filter(({ level }) => level > GUESTS_LEVEL);
+  const documents = (configuration.kubernetesPolicies ?? []).filter((each) => each.domainNames);
+  return workloadRoles(configuration, records.map(workloadSpec)).map(({ labels }, at) => {
+    const selects = ({ scope }: Pick<ScopeLevel, "scope">) => matches(scope, labels);
+    const isGuest = records[at]?.host !== "";
+    return {
+      // A cluster has thousands of pods and rulesets, so skip those that cannot freeze a guest.
+      level: (isGuest ? namingScopes : scopes).find(selects)?.level ?? 1,
+      takesDomainNames: NAMESPACE_LABEL in labels && documents.some(selects),
+    };
+  });
 }
 
-function orderedScopes(configuration: Configuration): SelectorSpec[] {
+/** Returns the scopes of the rulesets that have ordered rules, the highest level first. */
+function orderedScopes(configuration: Configuration): ScopeLevel[] {
   const compiler = rulesetCompiler(configuration);
-  // `CLOSED_IN` reaches a policy only together with another ordered rule.
-  return configuration.rulesets
-    .filter((spec) => compiler.compile(spec).some((rule) => rule.isOrdered && rule !== CLOSED_IN))
-    .map(({ scope }) => scope);
+  const scopes = configuration.rulesets.map((spec) => {
+    // `CLOSED_IN` reaches a policy only together with another ordered rule.
+    const rules = compiler.compile(spec).filter((rule) => rule.isOrdered && rule !== CLOSED_IN);
+    return { scope: spec.scope, level: schemaLevelOfRules(rules) };
+  });
+  return scopes.filter(({ level }) => level > 1).sort((a, b) => b.level - a.level);
 }
 
 /** Formats frozen agents for display. Returns no lines if there are none. */

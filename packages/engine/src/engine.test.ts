@@ -21,6 +21,25 @@ describe("Engine", () => {
     expect(removed).toEqual(["b"]);
   });
 
+  it("refuses a policy with more than 1,024 distinct domains", () => {
+    const headWith = (distinct: number) => {
+      const outbound = Array.from({ length: 20 }, (_, rule) => ({
+        name: `r${rule}`,
+        peers: Array.from({ length: 64 }, (_, at) => ({
+          domain: `n${(64 * rule + at) % distinct}.test`,
+        })),
+        entries: [{ protocol: "tcp" }, { protocol: "udp" }],
+      }));
+      const rulesets = [{ name: "out", scope: { app: ["web"] }, outbound }];
+      return flush(new Engine(), [
+        { kind: "configuration", configuration: { ...lettingIn({}), rulesets } },
+        put("web", { labels: { app: "web" } }),
+      ]).heads.get("web");
+    };
+    expect(headWith(1024)?.kind).toBe("body");
+    expect(headWith(1025)).toMatchObject({ reason: "domainsPerPolicy: 1025, allowed are 1024" });
+  });
+
   it("defers changes applied during a flush to the next flush", () => {
     const engine = new Engine();
     engine.begin();

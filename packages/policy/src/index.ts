@@ -11,6 +11,7 @@ export { TreeValidator } from "./admission/tree-validator.ts";
 export { append } from "./append.ts";
 export { type AuthoredRule, authoredRules, type RuleList } from "./authored-rules.ts";
 export { containsCidr, isAddress, isCidr } from "./cidr.ts";
+export { hasDomainRules, ignoredDomainNames } from "./cluster/domain-rules.ts";
 export {
   HOST_NETWORK_LABEL,
   NAMESPACE_LABEL,

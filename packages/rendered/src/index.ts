@@ -37,9 +37,7 @@ export { marshal, type Ordering, unmarshal, writeOrdering } from "./marshal.ts";
 export { RulePool } from "./rule-pool.ts";
 export {
   hasOrderedRules,
-  SCHEMA_LEVEL,
   schemaLevelOf,
-  schemaLevelOfRules,
 } from "./schema-level.ts";
 export { knownDifference, setDifference } from "./set-difference.ts";
 export { endpointSet, peerSet } from "./sets.ts";

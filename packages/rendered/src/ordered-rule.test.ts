@@ -111,3 +111,35 @@ describe("ordered rules", () => {
     expect(ruleId("r", protocolOfIpNumber(89))).toBe("r/ip-89");
   });
 });
+
+describe("interfaces and domains", () => {
+  const OUT = { ...DENY, action: RuleAction.ALLOW };
+  const IN = { ...OUT, direction: RuleDirection.INBOUND };
+
+  it.each<[RuleInit, string]>([
+    [{ ...IN, interfaces: ["wg0", "tun*", "wg0"] }, "interfaces=tun*,wg0 inbound allow"],
+    [{ ...OUT, domains: ["a.test", "*.b.test"] }, "domains=*.b.test,a.test outbound allow"],
+  ])("need schema level 3, and are described in a change (%#)", (rule, text) => {
+    const [before, after] = [withRule({ ...rule, interfaces: [], domains: [] }), withRule(rule)];
+    expect([before, after].map(schemaLevelOf)).toEqual([2, 3]);
+    expect(diff(before, after).map(describeChange)).toEqual([expect.stringContaining(text)]);
+  });
+
+  it.each<[string, RuleInit]>([
+    ["is not an outbound allow rule", { ...DENY, domains: ["a.test"] }],
+    ["is not an inbound allow rule", { ...OUT, interfaces: ["wg0"] }],
+    ["invalid name", { ...OUT, domains: ["A.test"] }],
+    ["invalid name", { ...IN, interfaces: ['wg0" accept'] }],
+  ])("are refused with: %s", (message, rule) => {
+    expect(() => canonical(withRule(rule))).toThrow(message);
+  });
+
+  it("may be missing from a rule that a program built for schema level 2", () => {
+    const [old, current] = [withRule(DENY), withRule(DENY)];
+    for (const rule of old.orderedRules) {
+      for (const key of ["interfaces", "domains"]) Reflect.deleteProperty(rule, key);
+    }
+    expect([equal(old, current), schemaLevelOf(old), diff(old, current)]).toEqual([true, 2, []]);
+    expect([marshal(old), content(old)]).toEqual([marshal(current), content(current)]);
+  });
+});

@@ -79,10 +79,14 @@ export const orderedRule: fc.Arbitrary<OrderedRule> = fc
     order: fc.constantFrom(0, 1, 1_000_999),
     icmpTypes,
     icmpv6Types: icmpTypes,
+    interfaces: fc.array(fc.constantFrom("wg0", "wg*", "Eth0.7"), { maxLength: 3 }),
+    domains: fc.array(fc.constantFrom("a.test", "*.a.test", "_b.test"), { maxLength: 3 }),
   })
-  .map(({ match, protocol, ...init }) =>
+  .map(({ match, protocol, interfaces, domains, ...init }) =>
     create(OrderedRuleSchema, {
       ...init,
+      ...(init.action === RuleAction.ALLOW &&
+        (init.direction === RuleDirection.INBOUND ? { interfaces } : { domains })),
       ...(protocol === Protocol.ICMP ? {} : { icmpTypes: [], icmpv6Types: [] }),
       match: { ...match, protocol, ports: protocolHasPorts(protocol) ? match.ports : [] },
     }),

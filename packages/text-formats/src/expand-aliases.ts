@@ -92,7 +92,9 @@ export class AliasExpander {
     const { source: name } = alias;
     const anchor = this.#anchors.get(name);
     if (anchor === undefined) {
-      const message = `alias *${name} has no anchor &${name} above it in the same document`;
+      const message = name.startsWith(".")
+        ? `a bare * starts an alias; write "*${name}" in quotes`
+        : `alias *${name} has no anchor &${name} above it in the same document`;
       throw new ExpansionError(alias, message);
     }
     if (anchor.size === undefined) {

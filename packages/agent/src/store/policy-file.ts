@@ -8,8 +8,11 @@ import type { PolicyRecord } from "../record.ts";
 
 const POLICY_MAGIC = "RWPOLIC1";
 
-/** A field number that Down does not use. In a placeholder, that field holds the real record. */
-const WRAPPED_FIELD = 1000;
+/**
+ * Field numbers that Down does not use. They hold the records for readers of schema levels 2 and 3.
+ * The message itself is the record for level 1.
+ */
+const LEVEL_FIELDS = { 2: 1000, 3: 1001 } as const;
 
 /** A policy read from a file, or the reason why the file is invalid. */
 export type ReadPolicy =
@@ -19,11 +22,13 @@ export type ReadPolicy =
 /** Encodes a policy file: the record as a Down message, in a checksummed frame. */
 export function encodePolicyFile(record: PolicyRecord): Uint8Array {
   const encoded = encodeRecord(record);
-  if (schemaLevelOf(record.policy) === 1) return frame(POLICY_MAGIC, encoded);
+  const level = schemaLevelOf(record.policy);
+  if (level === 1) return frame(POLICY_MAGIC, encoded);
   const payload = new BinaryWriter()
-    .raw(encodeRecord(placeholderOf(record)))
-    .tag(WRAPPED_FIELD, WireType.LengthDelimited)
-    .bytes(encoded);
+    .raw(encodeRecord(placeholderOf(record, 1)))
+    .tag(LEVEL_FIELDS[2], WireType.LengthDelimited)
+    .bytes(level === 2 ? encoded : encodeRecord(placeholderOf(record, 2)));
+  if (level > 2) payload.tag(LEVEL_FIELDS[3], WireType.LengthDelimited).bytes(encoded);
   return frame(POLICY_MAGIC, payload.finish());
 }
 
@@ -40,19 +45,25 @@ function encodeRecord(record: PolicyRecord): Uint8Array {
 }
 
 /**
- * Returns the record that an agent of schema level 1 reads in place of one with ordered rules: the
- * same mode and routes, and no allow rules. Such an agent would otherwise take the file for damaged,
- * and use the previous policy, which may lack the denials, or none at all. The placeholder has
- * version 0, so that the gateway does not see a second body for a version.
+ * Returns the record that an agent of a lower schema level reads in place of the real one. Such an
+ * agent would otherwise take the file for damaged, and use the previous policy, which may lack the
+ * denials, or none at all. Level 1 gets the same mode and routes, and no rules. Level 2 loses only
+ * what interfaces and domains allow. The placeholder has version 0, so that the gateway does not see
+ * a second body for a version.
  */
-function placeholderOf(record: PolicyRecord): PolicyRecord {
-  const { mode, outboundRoutes } = record.policy;
-  const policy = canonical(create(WorkloadPolicySchema, { mode, outboundRoutes }));
+function placeholderOf(record: PolicyRecord, level: 1 | 2): PolicyRecord {
+  const { mode, outboundRoutes, inboundRules } = record.policy;
+  const orderedRules = record.policy.orderedRules
+    .filter(({ interfaces }) => interfaces.length === 0)
+    .map((rule) => ({ ...rule, domains: [] }));
+  const rules = level === 1 ? {} : { inboundRules, orderedRules };
+  const policy = canonical(create(WorkloadPolicySchema, { mode, outboundRoutes, ...rules }));
   return { ...record, policy, digest: bodyDigest(policy) };
 }
 
 function unwrap(message: Down): Down {
-  const wrapped = message.$unknown?.find(({ no }) => no === WRAPPED_FIELD);
+  const field = (number: number) => message.$unknown?.find(({ no }) => no === number);
+  const wrapped = field(LEVEL_FIELDS[3]) ?? field(LEVEL_FIELDS[2]);
   if (wrapped === undefined) return message;
   return fromBinary(DownSchema, new BinaryReader(wrapped.data).bytes());
 }

@@ -10,6 +10,7 @@ import {
   testChange,
   wireFindings,
 } from "@ringwall/client";
+import { ignoredDomainNames } from "@ringwall/policy";
 import { type Command, Option } from "commander";
 import { EXIT_CODES, ExitStatus, type FindingLine } from "../errors.ts";
 import type { Position } from "../input/kubernetes-manifests.ts";
@@ -110,13 +111,15 @@ export async function previewClusterEdit(
 }
 
 function editWarnings(
-  { translation: { problems }, unmatched }: ClusterEditSides,
+  { translation: { problems, added, replaced }, unmatched, after }: ClusterEditSides,
   { positions }: EditInput,
 ): FindingLine[] {
   const unexplained = unmatched
     .filter((title) => problems.every(({ object }) => object !== title))
     .map((object) => ({ object, message: "selects no pod that follows the cluster's policies" }));
-  return [...problems, ...unexplained].map(({ object, message }) => ({
+  const applied = new Set([...added, ...replaced]);
+  const ignored = ignoredDomainNames(after).filter(({ object }) => applied.has(object));
+  return [...problems, ...ignored, ...unexplained].map(({ object, message }) => ({
     ...(positions?.get(object) ?? { file: "", line: 0 }),
     path: "",
     rule: "kubernetes",

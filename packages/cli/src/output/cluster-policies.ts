@@ -4,8 +4,9 @@ import {
   type Operator,
   OperatorError,
   readClusterSummary,
+  readConfiguration,
 } from "@ringwall/client";
-import { type Configuration, clusterHoldReason } from "@ringwall/policy";
+import { type Configuration, clusterHoldReason, ignoredDomainNames } from "@ringwall/policy";
 import type { Out } from "./out.ts";
 
 /** The state of the Kubernetes policies that the configuration follows. */
@@ -31,15 +32,21 @@ export async function readClusterStatus(
 ): Promise<ClusterStatus | undefined> {
   if (!fleet.followsCluster) return undefined;
   let heldReason = fleet.clusterHoldReason;
-  const index = await readClusterSummary(operator).catch((error: unknown) => {
+  const onError = (error: unknown): undefined => {
     if (!(error instanceof OperatorError)) throw error;
     heldReason ||= `the Kubernetes policies are unavailable: ${error.message}`;
-  });
+  };
+  const index = await readClusterSummary(operator).catch(onError);
+  const tree = index?.hasDomainRules ? await readConfiguration(operator).catch(onError) : undefined;
+  const ignored = tree === undefined ? [] : ignoredDomainNames(tree.configuration);
   return {
     policies: index?.policies ?? 0,
     heldReason,
-    problems: (index?.problems ?? []).map(({ object, message }) => ({ object, message })),
-    problemCount: index?.problemCount ?? 0,
+    problems: [...(index?.problems ?? []), ...ignored].map(({ object, message }) => ({
+      object,
+      message,
+    })),
+    problemCount: (index?.problemCount ?? 0) + ignored.length,
   };
 }
 

@@ -4,8 +4,7 @@ import { isAddress, isCidr } from "../cidr.ts";
 import { LIMITS } from "../limits.ts";
 import type { AddFinding } from "./add-finding.ts";
 
-/** The message for `interfaces` without a value. */
-export const NO_INTERFACES =
+const NO_INTERFACES =
   "no interfaces are listed; list some, or omit the key to match all interfaces";
 
 /** Validates a rule's `interfaces`, which are at `path`. */

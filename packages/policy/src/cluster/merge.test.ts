@@ -4,6 +4,7 @@ import { admitTree } from "../admission/admit.ts";
 import { readTree } from "../documents/policy-tree.ts";
 import type { Configuration, RulesetSpec } from "../model.ts";
 import { authoredRuleId } from "../rule-id.ts";
+import { ignoredDomainNames } from "./domain-rules.ts";
 import { clusterHoldReason, withClusterPolicies } from "./merge.ts";
 import { CLUSTER_FORMAT, storedRuleset } from "./stored-rulesets.ts";
 
@@ -43,6 +44,18 @@ const policy = (scope: string): RulesetSpec => ({
 describe("withClusterPolicies", () => {
   it("returns a configuration without the document unchanged", () => {
     expect(withClusterPolicies(EMPTY, stored(policy("app=a")))).toBe(EMPTY);
+  });
+
+  it("applies rules with a domain only where domainNames is on, and hides them from old readers", () => {
+    const byName = { peers: [{ cidr: "10.0.0.0/8" }, { domain: "a.test" }], entries: DENY.entries };
+    const outbound = [{ name: "a", ...byName }, DENY, { name: "b", ...byName }];
+    const spec: RulesetSpec = { ...policy("app=a"), tier: "admin", description: "P", outbound };
+    const document = { name: "c", scope: parseSelector(`${NS}=*`), domainNames: true };
+    const on = withClusterPolicies({ ...EMPTY, kubernetesPolicies: [document] }, stored(spec));
+    const off = withClusterPolicies(following(`${NS}=*`), stored(spec));
+    expect([on, off].map(({ rulesets }) => rulesets[0]?.outbound)).toEqual([outbound, [DENY]]);
+    expect([on, off].map(ignoredDomainNames)).toMatchObject([[], [{ object: "P" }]]);
+    expect(JSON.parse(storedRuleset(spec).text).outbound).toEqual([DENY]);
   });
 
   it("selects exactly the pods that both the document and the ruleset select", () => {

@@ -1,6 +1,5 @@
 import { LabelsError, parseWildcardSelector } from "@ringwall/labels";
 import { ALERT_FORMATS, type AlertFormat, isWorkloadId } from "@ringwall/wire";
-import { NO_INTERFACES } from "../admission/interfaces.ts";
 import { isAddress, isCidr } from "../cidr.ts";
 import type { FindingRule } from "../finding.ts";
 import type {
@@ -136,11 +135,12 @@ function prefix(cursor: Cursor): string | undefined {
 function domain(cursor: Cursor): string | undefined {
   if (cursor.isList)
     return cursor.report("type", "expected one name; write one peer for each domain");
-  return cursor.paddedWord("domain")?.trim();
+  return cursor.isEmpty ? "" : cursor.paddedWord("domain")?.trim();
 }
 
 function interfaces(cursor: Cursor): string[] | undefined {
-  if (cursor.isEmpty) return cursor.report("interface", NO_INTERFACES);
+  // Admission refuses an empty list.
+  if (cursor.isEmpty || (cursor.isText && cursor.text()?.trim() === "")) return [];
   return listOrText(paddedWord("interface"), (name) => name.trim())(cursor);
 }
 

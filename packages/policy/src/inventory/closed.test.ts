@@ -65,6 +65,16 @@ describe("findLockedOutWorkloads with tiers", () => {
   const baseline: RulesetSpec = { ...app, name: "b", tier: "baseline" };
   const lan = { cidr: "10.0.0.0/8" };
 
+  it("counts a rule with interfaces for a host, but not for a guest", () => {
+    const rulesets = [{ ...app, rules: [{ ...rule("allow", lan), interfaces: ["wg*"] }] }];
+    const inventory = [{ name: "db", selector: scope, mode: "enforced" as const }];
+    const before = configuration(web);
+    const fleet = [workload("db"), { ...workload("db"), id: "guest", host: "db" }];
+    expect(findLockedOutWorkloads(before, { ...before, rulesets, inventory }, fleet)).toEqual([
+      "guest",
+    ]);
+  });
+
   it.each<[string, RulesetSpec[], string[]]>([
     ["a deny by selector", [app, admin(rule("deny", web))], ["db"]],
     ["a deny by prefix", [app, admin(rule("deny", lan))], ["db"]],

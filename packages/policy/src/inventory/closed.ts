@@ -20,7 +20,8 @@ type AddressGroups = ReadonlyMap<string, readonly string[]>;
 
 /**
  * Returns the workloads that a change starts to enforce although no rule allows any source in. An
- * allowed prefix counts as denied only if one earlier prefix contains all of it.
+ * allowed prefix counts as denied only if one earlier prefix contains all of it. A rule with
+ * interfaces lets sources into a host, but not into a guest.
  */
 export function findLockedOutWorkloads(
   before: Configuration,
@@ -37,8 +38,12 @@ export function findLockedOutWorkloads(
   const sourcesByRulesets = new Map<string, readonly Source[]>();
   const isLockedOut = (workload: EffectiveWorkload) => {
     const rulesets = after.rulesets.filter(({ scope }) => matches(scope, workload.labels));
-    const key = rulesets.map(({ name }) => name).join("/");
-    const rules = () => joinPolicyRules(rulesets.map((spec) => compiler.compile(spec)));
+    const isGuest = workload.workload.host !== undefined;
+    const key = [isGuest, ...rulesets.map(({ name }) => name)].join("/");
+    const rules = () =>
+      joinPolicyRules(rulesets.map((spec) => compiler.compile(spec))).filter(
+        ({ interfaces }) => !isGuest || interfaces === undefined,
+      );
     const sources =
       sourcesByRulesets.get(key) ?? someAllowedSources(rules(), fleet, compiler.addressGroups);
     sourcesByRulesets.set(key, sources);
@@ -59,7 +64,11 @@ function someAllowedSources(
   );
   const found = new Set<Source>();
   for (const rule of rules.filter(({ action }) => action === RuleAction.ALLOW)) {
-    const covered = classes.filter((traffic) => appliesTo(rule, traffic));
+    // No deny rule depends on the interface, so any one of the rule's stands for all.
+    const [name = ""] = rule.interfaces ?? [];
+    const covered = classes
+      .map((traffic) => ({ ...traffic, interface: name }))
+      .filter((traffic) => appliesTo(rule, traffic));
     // Count peers without addresses too: a newly admitted workload reports its own shortly.
     const sources = rule.peers.flatMap((peer): readonly Source[] => [
       ...peerPrefixes(peer, groups),

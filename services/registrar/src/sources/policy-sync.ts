@@ -4,7 +4,12 @@ import type { RecordStore } from "@ringwall/bus";
 import type { Budgets, KubernetesModel } from "@ringwall/kubernetes";
 import { type PolicyEdit, type TranslatedEdit, translateEdit } from "@ringwall/kubernetes/edits";
 import type { ClusterTranslation, PolicyModel } from "@ringwall/kubernetes/policies";
-import { type RulesetSpec, type StoredRuleset, storedRuleset } from "@ringwall/policy";
+import {
+  hasDomainRules,
+  type RulesetSpec,
+  type StoredRuleset,
+  storedRuleset,
+} from "@ringwall/policy";
 import type { Names } from "@ringwall/streams";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";
@@ -317,6 +322,7 @@ export class PolicySync {
       policies,
       problems: shortened.slice(0, PROBLEMS_LISTED),
       problemCount: problems.length,
+      ...(specs.some(hasDomainRules) && { hasDomainRules: true }),
     });
     return { index, rulesets };
   }

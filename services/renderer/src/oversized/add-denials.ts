@@ -61,9 +61,11 @@ export function addDenials(
     if (known === undefined) added.push(rule);
   }
   // A new exception to a new denial becomes a pass rule, so that the connections it covers are
-  // decided as before. It must not skip an older denial.
+  // decided as before. It must not skip an older denial. A pass rule has no interfaces or domains, so
+  // what those would allow stays denied.
   const older = kept.filter(({ action }) => action === RuleAction.DENY);
-  for (const rule of wanted) {
+  for (const { interfaces, domains: _, ...rule } of wanted) {
+    if (interfaces !== undefined) continue;
     if (rule.tier !== RuleTier.ADMIN || rule.action === RuleAction.DENY || rules.has(rule.id))
       continue;
     const exception = { ...rule, action: RuleAction.PASS };

@@ -153,6 +153,43 @@ describe("narrowPolicy with ordered rules", () => {
     }
   });
 
+  it.each<[string[] | undefined, string[] | undefined, string, string[][]]>([
+    [["wg*", "eth0"], ["wg0", "tun0"], "r", [["wg0"]]],
+    [undefined, ["wg0"], "r", [["wg0"]]],
+    [["wg0"], undefined, "r", [["wg0"]]],
+    [["wg0"], ["eth0"], "r", []],
+    [["wg0"], ["wg*"], "renamed", [["wg0"]]],
+    [undefined, ["wg0"], "renamed", []],
+  ])("narrows the interfaces %j to %j of the rule %s", (last, wanted, name, expected) => {
+    const through = (id: string, interfaces?: string[]) =>
+      render([
+        { ...open, rules: [{ ...spec(id, "allow", A), ...(interfaces && { interfaces }) }] },
+      ]);
+    const narrowed = narrowPolicy(through("r", last), through(name, wanted));
+    expect(rulesInOrder(narrowed, INBOUND).map(({ interfaces }) => interfaces)).toEqual(expected);
+  });
+
+  it("removes domains and adds none", () => {
+    const to = (...domains: string[]) => {
+      const peers = domains.map((domain) => ({ domain }));
+      return render([{ ...open, outbound: [{ ...spec("r", "allow"), peers }] }]);
+    };
+    const narrowed = narrowPolicy(to("a.test", "x.b.test", "*.c.test"), to("*.b.test", "c.test"));
+    expect(narrowed).toEqual(to("x.b.test"));
+  });
+
+  it("adds a denial without its exceptions by interface or domain", () => {
+    const rules = [{ ...spec("vpn", "allow", A), interfaces: ["wg0"] }, everybody];
+    const peers = [{ cidr: B }, { domain: "a.test" }];
+    const outbound = [{ ...spec("api", "allow"), peers }, everybody];
+    const narrowed = narrowPolicy(
+      render([open]),
+      render([open, { ...admin("g"), rules, outbound }]),
+    );
+    expect(allows(narrowed, INBOUND, A)).toBe(false);
+    expect([A, B].filter((peer) => allows(narrowed, OUTBOUND, peer))).toEqual([B]);
+  });
+
   it("adds no denial that would exceed a limit", () => {
     const quarantine = render([admin("q", everybody)]).orderedRules;
     const rules = Array.from({ length: LIMITS.rulesPerPolicy - 1 }, (_, at) => rule(`r${at}`, [A]));

@@ -1,13 +1,15 @@
-import type { BodyRule } from "@ringwall/rendered";
+import { matchesInterface } from "@ringwall/addresses";
+import { type BodyRule, hasDomain } from "@ringwall/rendered";
 import { Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
 import type { MemberSets } from "./member-sets.ts";
 
 type Ports = BodyRule["ports"];
+type Interfaces = BodyRule["interfaces"];
 
 /**
- * Removes the rules, ports and peers that `wanted` no longer allows or passes. Deny rules stay,
- * because removing anything from one could open a connection. Both lists and the result hold the
- * rules of one direction, in evaluation order.
+ * Removes the rules, ports, peers and interfaces that `wanted` no longer allows or passes. Deny rules
+ * stay, because removing anything from one could open a connection. Both lists and the result hold
+ * the rules of one direction, in evaluation order.
  */
 export function narrowRules(
   last: readonly BodyRule[],
@@ -50,12 +52,38 @@ function narrowRule(
   const allowing =
     successor === undefined ? others.filter((other) => covers(other, rule)) : [successor];
   if (ports === undefined || allowing.length === 0) return undefined;
+  const interfaces = commonInterfaces(rule.interfaces, successor?.interfaces);
+  // A pass rule cannot be limited to interfaces.
+  if (interfaces && (interfaces.length === 0 || rule.action === RuleAction.PASS)) return undefined;
+  const { domains: lastDomains = [], ...rest } = rule;
+  const domains = lastDomains.filter((name) => allowing.some((other) => hasDomain(other, [name])));
   const allowed = allowing.map(({ peerCidrs }) => peerCidrs);
-  return { ...rule, ports, peerCidrs: members.retain(rule.peerCidrs, allowed) };
+  return {
+    ...rest,
+    ports,
+    peerCidrs: members.retain(rule.peerCidrs, allowed),
+    ...(interfaces && { interfaces }),
+    ...(domains.length > 0 && { domains }),
+  };
 }
 
-/** True if `outer` has the protocol and every port of `inner`. */
+/** Undefined means every interface, and an empty list means none. */
+function commonInterfaces(last: Interfaces, wanted: Interfaces): Interfaces {
+  if (last === undefined || wanted === undefined) return last ?? wanted;
+  return [...last, ...wanted].filter(
+    (name) => hasInterface(last, name) && hasInterface(wanted, name),
+  );
+}
+
+function hasInterface(patterns: readonly string[], name: string): boolean {
+  return patterns.some((pattern) => matchesInterface(pattern, name));
+}
+
+/** True if `outer` has the protocol, every port and every interface of `inner`. */
 export function covers(outer: BodyRule, inner: BodyRule): boolean {
+  const { interfaces } = outer;
+  if (interfaces && !inner.interfaces?.every((name) => hasInterface(interfaces, name)))
+    return false;
   if (outer.protocol === Protocol.ANY) return true;
   if (outer.protocol !== inner.protocol) return false;
   if (outer.ports.length === 0) return true;

@@ -27,6 +27,13 @@ scope: role=db
 rules: [{action: deny, peers: [{cidr: 10.9.0.0/16}], entries: [{protocol: any}]}]
 `;
 
+const VPN = `kind: Ruleset
+name: vpn
+scope: role=db
+rules: [{peers: [{cidr: 100.64.0.0/10}], interfaces: [wg0], entries: [tcp/9100]}]
+outbound: [{peers: [{domain: "*.example.net"}], entries: [tcp/443]}]
+`;
+
 const ENFORCED = "kind: Inventory\nname: db\nselector: role=db\nmode: enforced\n";
 const PODS = "kind: Inventory\nname: pods\nselector: kubernetes.io/namespace=*\nmode: enforced\n";
 
@@ -55,6 +62,26 @@ function removeAfterTest(directory: string): string {
   return directory;
 }
 
+function fleetOf(plane: ControlPlane) {
+  const start = (root: string, id: string, address: string) =>
+    startAgent(root, id, join(plane.directory, id), [
+      ...["--nats-url", plane.nats.url, "--keys", plane.nats.keysOf("everything")],
+      ...["--addresses", address],
+    ]);
+  const apply = (text: string, ...flags: string[]) =>
+    plane.ringwall(["apply", "-f", "-", "--json", ...flags], text);
+  const modesOf = async (text: string, ...flags: string[]) =>
+    JSON.parse((await apply(text, ...flags)).stdout).modes;
+  const isFrozen = () =>
+    eventually(
+      "the old agent is reported as too old",
+      () => plane.must(["status"]),
+      (text) => /^frozen +agent too old.*\n +old$/m.test(text),
+      DEADLINE_MS,
+    );
+  return { start, apply, modesOf, isFrozen };
+}
+
 it("an upgraded agent writes the policy, peers and mode that an earlier release stored", async () => {
   const directory = removeAfterTest(await mkdtemp(join(tmpdir(), "ringwall-upgraded-")));
   await unpackFixture("format-2", directory);
@@ -74,22 +101,7 @@ it("a released agent is frozen by ordered rules until they go or it is upgraded"
 }, async () => {
   const release = process.env.RINGWALL_RELEASED_AGENT ?? removeAfterTest(await unpackRelease());
   await using plane = await ControlPlane.start();
-  const start = (root: string, id: string, address: string) =>
-    startAgent(root, id, join(plane.directory, id), [
-      ...["--nats-url", plane.nats.url, "--keys", plane.nats.keysOf("everything")],
-      ...["--addresses", address],
-    ]);
-  const apply = (text: string, ...flags: string[]) =>
-    plane.ringwall(["apply", "-f", "-", "--json", ...flags], text);
-  const modesOf = async (text: string, ...flags: string[]) =>
-    JSON.parse((await apply(text, ...flags)).stdout).modes;
-  const isFrozen = () =>
-    eventually(
-      "the old agent is reported as too old",
-      () => plane.must(["status"]),
-      (text) => /^frozen +agent too old.*\n +old$/m.test(text),
-      DEADLINE_MS,
-    );
+  const { start, apply, modesOf, isFrozen } = fleetOf(plane);
   await using old = start(release, "old", "192.0.2.1");
   await using recent = start(ROOT, "recent", "192.0.2.2");
   for (const id of ["old", "recent"])
@@ -129,4 +141,40 @@ it("a released agent is frozen by ordered rules until they go or it is upgraded"
   await using downgraded = start(release, "old", "192.0.2.1");
   await isFrozen();
   expect(await downgraded.script("table")).not.toContain("10.8.0.0/14");
+});
+
+it("the agent of 0.2.0 is frozen by interfaces and domains, and keeps its denials after a downgrade", {
+  timeout: 600_000,
+}, async () => {
+  const release = removeAfterTest(await unpackRelease("526b281"));
+  await using plane = await ControlPlane.start();
+  const { start, apply, modesOf, isFrozen } = fleetOf(plane);
+  await using old = start(release, "old", "192.0.2.1");
+  await plane.must(["workload", "admit", "old", "role=db", ...ADMITTED]);
+  await apply(`${allow("10.0.0.0/8")}---\n${ENFORCED}`);
+  const before = await old.script("10.0.0.0/8");
+  await plane.synced(1);
+
+  const change = `${VPN}---\n${GUARDRAIL}`;
+  expect(JSON.parse((await apply(change)).stdout).error).toMatchObject({ frozen: ["old"] });
+  expect(await modesOf(change, "--expect-frozen", "1")).toMatchObject({ frozen: ["old"] });
+  await isFrozen();
+  expect(await old.script("")).toBe(before);
+
+  await old[Symbol.asyncDispose]();
+  await using upgraded = start(ROOT, "old", "192.0.2.1");
+  expect(await upgraded.script("100.64.0.0/10")).toContain('"wg0"');
+  const stored = () => readFile(join(plane.directory, "old", "policy"), "latin1").catch(() => "");
+  await eventually("the policy is stored", stored, (text) => text.includes("wg0"), DEADLINE_MS);
+
+  await upgraded[Symbol.asyncDispose]();
+  await rm(join(plane.directory, "old", "ringwall.nft"));
+  await using downgraded = start(release, "old", "192.0.2.1");
+  await isFrozen();
+  const script = await downgraded.script("table");
+  for (const kept of ["10.0.0.0/8", "10.9.0.0/16", "closed-out"]) expect(script).toContain(kept);
+  expect(script).not.toContain("100.64.0.0/10");
+
+  await plane.must(["delete", "ruleset", "vpn"]);
+  await plane.synced(1);
 });

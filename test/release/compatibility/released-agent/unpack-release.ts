@@ -8,7 +8,9 @@ import { promisify } from "node:util";
 import { ROOT } from "../../../support/plane/paths.ts";
 
 /** Unpacks a release's agent into a new temporary directory and links its dependencies. */
-export function unpackRelease(release: "c95794e" | "0ebe184" = "c95794e"): Promise<string> {
+export function unpackRelease(
+  release: "c95794e" | "0ebe184" | "526b281" = "c95794e",
+): Promise<string> {
   return unpack([release]);
 }
 

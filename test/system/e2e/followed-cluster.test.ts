@@ -105,6 +105,7 @@ beforeAll(async () => {
   cluster = await startCluster();
   const { server } = cluster;
   server.forbidden.clear();
+  server.absent.delete("AdminNetworkPolicy");
   for (const name of ["shop", "lab"]) server.put({ kind: "Namespace", metadata: { name } });
   server.put(pod("shop", "db", "db", "10.4.0.1"));
   server.put(pod("shop", "web", "web", WEB));
@@ -153,6 +154,34 @@ describe("a followed cluster", { timeout: 240_000 }, () => {
       /^shop_web +shop_db .*5432\/tcp/m,
     );
     expect((await ringwall("get", "rulesets")).stdout).toContain("cluster:k8s.shop.db");
+  });
+
+  it("applies domainNames only while the document turns them on, and says so", async () => {
+    const to = [{ domainNames: ["*.example.net"] }];
+    const policy = {
+      apiVersion: "policy.networking.k8s.io/v1alpha1",
+      kind: "AdminNetworkPolicy",
+      metadata: { name: "mirrors" },
+      spec: { priority: 1, subject: { namespaces: {} }, egress: [{ action: "Allow", to }] },
+    };
+    const domains = async () =>
+      (await latest("shop_web"))?.orderedRules.flatMap((rule) => rule.domains).join();
+    const isOff = /mirrors:\s+rules\s+with\s+domainNames\s+allow\s+nothing/;
+    const file = join(plane.directory, "mirrors.json");
+    await writeFile(file, JSON.stringify(policy));
+    await until(isOff, "apply", "-f", file, "--dry-run");
+    cluster.server.put(policy);
+    await until(isOff, "status");
+    expect(await domains()).toBe("");
+
+    expect((await apply(`${DOCUMENT}domainNames: true\n`)).code).toBe(0);
+    await eventually("the domain", domains, (found) => found === "*.example.net", DEADLINE_MS);
+    expect((await ringwall("status")).text).not.toMatch(isOff);
+
+    expect((await apply(DOCUMENT)).code).toBe(0);
+    await eventually("no domain", domains, (found) => found === "", DEADLINE_MS);
+    cluster.server.delete(policy);
+    await until(/following 2 network policies/, "status");
   });
 
   it("makes explain name a Service without a selector instead of giving a verdict", async () => {

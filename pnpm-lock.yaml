@@ -295,6 +295,9 @@ importers:
       '@bufbuild/protobuf':
         specifier: 2.17.0
         version: 2.17.0
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../addresses
       '@ringwall/analysis':
         specifier: workspace:*
         version: link:../analysis
@@ -446,6 +449,9 @@ importers:
 
   packages/devenv:
     dependencies:
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../addresses
       '@ringwall/analysis':
         specifier: workspace:*
         version: link:../analysis

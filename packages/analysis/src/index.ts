@@ -102,6 +102,8 @@ export {
   addressBytes,
   candidatesOf,
   cidrOf,
+  destinationNames,
+  namesText,
   type Source,
   withLaterHolders,
 } from "./flows/source.ts";

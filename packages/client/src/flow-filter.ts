@@ -1,3 +1,4 @@
+import { matchesDomain, normalizeDomain } from "@ringwall/addresses";
 import { type ObservedFlow, protocolOf, recordedPort, type Source } from "@ringwall/analysis";
 import { matches, parseBoundedSelector } from "@ringwall/labels";
 import { containsCidr, isAddress, isCidr } from "@ringwall/policy";
@@ -13,7 +14,7 @@ const PORT_MAX = 65_535;
 
 /**
  * Matches flows by their remote end: a workload id, a selector over the labels that it had then, an
- * address, a prefix or `group:NAME`. Blank text matches every flow. Throws OperatorError `usage`.
+ * address, a prefix, a domain pattern or `group:NAME`. Blank text matches every flow. Throws OperatorError `usage`.
  */
 export function peerMatcher(text: string): FlowMatcher {
   if (text.trim() === "") return () => true;
@@ -39,7 +40,11 @@ function sourceTest(text: string): (source: Source) => boolean {
       throw new OperatorError("usage", messageOf(error));
     }
   }
-  if (!ADDRESS.test(text)) return ({ party }) => party.workload === text;
+  if (!ADDRESS.test(text)) {
+    const pattern = normalizeDomain(text);
+    return ({ party, names = [] }) =>
+      party.workload === text || names.some((name) => matchesDomain(pattern, name));
+  }
   if (!isAddress(text) && !isCidr(text)) {
     throw new OperatorError("usage", `"${text}" is not a valid address or prefix`);
   }

@@ -1,5 +1,6 @@
 import {
   type FlowDirection,
+  namesText,
   type ObservedFlow,
   protocolOf,
   recordedPort,
@@ -24,6 +25,8 @@ export interface FlowRow {
   readonly from: string;
   /** Addresses of the remote end: the source, or the destination of an outbound flow. */
   readonly addresses: readonly string[];
+  /** The names that resolved to an outbound flow's destination. */
+  readonly names?: readonly string[];
   /** Other workloads that had one of these addresses, and may have been the remote end. */
   readonly otherHolders?: readonly string[];
   readonly to: string;
@@ -66,6 +69,7 @@ export function toFlowRows(
       to,
       ...target,
       addresses: [...new Set([...addresses, flow.source.cidr])],
+      ...(flow.source.names && { names: flow.source.names }),
       ...(others.length > 0 && { otherHolders: [...new Set(others)] }),
       connections: connections + flow.connections,
       open: flow.open,
@@ -81,7 +85,12 @@ export function toFlowRows(
 
 /** Returns the key that a workload's flows share if they belong to one row. */
 export function flowRowKey({ source, protocol, port }: ObservedFlow): string {
-  return `${formatSource(source)} ${targetJson(protocol, port).target}`;
+  return rowKey(formatSource(source), targetJson(protocol, port).target, source.names);
+}
+
+/** Returns `flowRowKey` of a row's flows. A name's addresses share a row. */
+export function rowKey(remote: string, target: string, names?: readonly string[]): string {
+  return names === undefined ? `${remote} ${target}` : `${remote} ${target} ${names}`;
 }
 
 /** Returns the id of the authored rule that denied a flow. The rule that closes a direction has no author. */
@@ -91,9 +100,10 @@ export function denyRuleOf({ deniedBy }: ObservedFlow): string | undefined {
   return deniedBy === "" || isClosing ? undefined : authoredIdOf(deniedBy);
 }
 
-/** Formats a flow's remote end as a workload id, an address group and address, or a bare address. */
-function formatSource({ cidr, party }: Source): string {
+/** Formats a flow's remote end as a workload id, its names, an address group and address, or a bare address. */
+function formatSource({ cidr, party, names }: Source): string {
   if (party.workload !== "") return party.workload;
+  if (names !== undefined) return namesText(names);
   const address = cidr.replace(/\/(?:32|128)$/, "");
   return party.addressGroup === "" ? address : `${party.addressGroup} (${address})`;
 }

@@ -79,6 +79,7 @@ export {
   denyRuleOf,
   type FlowRow,
   flowRowKey,
+  rowKey,
   secondsToIso,
   targetJson,
   toFlowRows,

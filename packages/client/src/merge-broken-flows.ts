@@ -1,7 +1,7 @@
 import { groupBy } from "@ringwall/policy";
 import type { BrokenFlow, CheckFlowsResponse, Flow } from "@ringwall/wire";
 
-/** Merges the flows that differ only in which address of a workload they used, as with dual stack. */
+/** Merges the flows that differ only in which address of a workload or name they used, as with dual stack. */
 export function mergeBrokenFlows(answer: CheckFlowsResponse): CheckFlowsResponse {
   const broken = mergeList(answer.broken);
   return {
@@ -19,7 +19,10 @@ function mergeList(flows: readonly BrokenFlow[]): BrokenFlow[] {
 
 function keyOf({ workload, outbound, caller, flow }: BrokenFlow): string {
   const remote = [caller, ...(caller?.others ?? [])].map(
-    (party) => party?.workload || `${flow?.source.join()}/${flow?.prefixLength}`,
+    (party) =>
+      party?.workload ||
+      (flow?.names.length ? flow.names : undefined) ||
+      `${flow?.source.join()}/${flow?.prefixLength}`,
   );
   return JSON.stringify([workload, outbound, remote, flow?.protocol, flow?.port]);
 }

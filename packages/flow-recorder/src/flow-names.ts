@@ -2,7 +2,7 @@ import type { NameLearner } from "@ringwall/domain-names";
 import type { FlowJournal } from "./journal/flow-journal.ts";
 
 /** What a recorder uses of the agent's name learner. */
-export type FlowNames = Pick<NameLearner, "namesOf" | "counts">;
+export type FlowNames = Pick<NameLearner, "namesOf" | "isActive">;
 
 /** Gives names to the outbound flows that the journals have seen since the last call. */
 export async function attachNames(
@@ -10,7 +10,7 @@ export async function attachNames(
   learner: FlowNames | undefined,
 ): Promise<void> {
   const seen = journals.map((journal) => ({ journal, flows: journal.takeSeenFlows() }));
-  if (learner === undefined) return;
+  if (learner?.isActive !== true) return;
   const addresses = new Set(seen.flatMap(({ flows }) => flows.map(({ key }) => key.source)));
   if (addresses.size === 0) return;
   const names = await learner.namesOf([...addresses]);

@@ -16,9 +16,19 @@ export function withDialledPorts(
   const redirected = [...redirects.keys()].flatMap((text) => page.flows.get(text) ?? []);
   if (redirected.length === 0) return page;
   const evaluations = evaluate(redirected.map(({ key }) => key));
-  const moved = new Set(
-    redirected.filter((_, at) => evaluations[at]?.verdict === FlowVerdict.NOT_ALLOWED),
+  const withVerdict = (verdict: FlowVerdict) =>
+    redirected.filter((_, at) => evaluations[at]?.verdict === verdict);
+  // A rule for the dialled port says more than one that depends on the interface.
+  const unknown = withVerdict(FlowVerdict.UNKNOWN).flatMap((flow) =>
+    (redirects.get(formatFlowKey(flow.key)) ?? []).map(({ port }) => ({ ...flow.key, port, flow })),
   );
+  const asDialled = evaluate(unknown);
+  const moved = new Set([
+    ...withVerdict(FlowVerdict.NOT_ALLOWED),
+    ...unknown
+      .filter((_, at) => asDialled[at]?.verdict === FlowVerdict.ALLOWED)
+      .map(({ flow }) => flow),
+  ]);
   const result = new DayPage(page.day, page.fromS, page.untilS);
   for (const gap of page.gaps) result.addGap(gap);
   for (const [text, flow] of page.flows) if (!moved.has(flow)) result.flows.set(text, { ...flow });

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { formatIp, parseIp } from "@ringwall/addresses";
+import { formatIp, isDomainName, parseIp } from "@ringwall/addresses";
 import { FlowAnswer } from "@ringwall/wire";
 import { DAY_S, DayPage } from "./journal/day-page.ts";
 
@@ -7,6 +7,8 @@ import { DAY_S, DayPage } from "./journal/day-page.ts";
 export interface SampleFlow {
   /** The remote address. */
   readonly address: string;
+  /** The name of a destination. */
+  readonly name?: string;
   /** True if the workload starts the connections. */
   readonly outbound: boolean;
   /** IP protocol number. */
@@ -31,10 +33,12 @@ export function parseSampleFlows(value: unknown, at: string, faults: string[]): 
 function isSampleFlow(value: unknown): value is SampleFlow {
   const fields = new Map<string, unknown>(Object.entries(value ?? {}));
   const [address, daysAgo] = [fields.get("address"), fields.get("daysAgo")];
+  const name = fields.get("name");
   const isCount = (each: unknown) => Number.isSafeInteger(each) && Number(each) >= 0;
   return (
     typeof address === "string" &&
     parseIp(address) !== undefined &&
+    (name === undefined || (typeof name === "string" && isDomainName(name))) &&
     ["outbound", "unanswered"].every((key) => typeof fields.get(key) === "boolean") &&
     ["protocol", "port", "perDay"].every((key) => isCount(fields.get(key))) &&
     Array.isArray(daysAgo) &&
@@ -56,7 +60,7 @@ export function samplePage(flows: readonly SampleFlow[], when: SampleDay): DayPa
   const { workload, day, startDay, untilS } = when;
   const page = new DayPage(day, day * DAY_S, untilS);
   const elapsedS = untilS - page.fromS;
-  for (const { address, protocol, port, perDay, unanswered, daysAgo } of flows) {
+  for (const { address, name, protocol, port, perDay, unanswered, daysAgo } of flows) {
     if (daysAgo.length > 0 && !daysAgo.includes(startDay - day)) continue;
     const noise = fraction(`${workload} ${address} ${port} ${day}`);
     const level = 0.6 + 0.6 * fraction(`${day}`) + 0.2 * noise;
@@ -66,6 +70,7 @@ export function samplePage(flows: readonly SampleFlow[], when: SampleDay): DayPa
     const key = { source: formatIp(groups), length: groups.length * 16, protocol, port };
     const marginS = Math.floor((noise * elapsedS) / (connections + 1));
     const flow = page.flow(key, connections === 1 ? untilS - marginS - 1 : page.fromS + marginS);
+    if (name !== undefined) page.addNames(flow, [name]);
     flow.connections += connections;
     flow.lastS = Math.max(flow.lastS, untilS - marginS - 1);
     flow.answer = unanswered ? FlowAnswer.UNANSWERED : FlowAnswer.ANSWERED;

@@ -6,12 +6,13 @@ import {
   type PortSpan,
   type WorkloadSpec,
 } from "@ringwall/policy";
-import { type Decision, decide, distinctPortRanges } from "@ringwall/rendered/decide";
+import { type Decision, decide, distinctPortRanges, hasDomain } from "@ringwall/rendered/decide";
 import { icmpPort, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
 import { hostRoute, isV6, routesOf } from "./address-classes.ts";
 import { type BitSet, bitSet, EMPTY, type MemberTest, memberTest } from "./bit-set.ts";
 import { ComparedFleet, type RuleGroup } from "./compared-fleet.ts";
 import { allowedPeers } from "./grants.ts";
+import { type Condition, RecordedConditions } from "./recorded-conditions.ts";
 
 /** The remote end of a recorded flow: its source, or its destination if the flow is outbound. */
 export interface RecordedCaller {
@@ -21,6 +22,8 @@ export interface RecordedCaller {
   readonly holders: readonly Pick<WorkloadSpec, "id" | "labels">[];
   /** True if the source may have been something other than a workload. */
   readonly isMaybeNobody: boolean;
+  /** The recorded names of a destination. Never empty. */
+  readonly names?: readonly string[] | undefined;
 }
 
 /**
@@ -29,17 +32,20 @@ export interface RecordedCaller {
  * - `closed`: newly denied.
  * - `unclear`: depends on the exact address, on which workload had it, or on an ICMP type or port
  *   that was not recorded.
+ * - `conditional`: depends on the name that was dialled, or on the interface.
  */
-export type RecordedOutcome = "same" | "closed" | "unclear";
+export type RecordedOutcome = "same" | "closed" | "unclear" | "conditional";
 
 interface RecordedVerdict {
   readonly allowed: boolean;
   readonly rule: string;
+  /** Set if the flow is denied unless it had a name or an interface that was not recorded. */
+  readonly isConditional?: true;
 }
 
 interface CachedGroup extends RuleGroup {
   /** Cache of the address classes that lose access on each port that a flow may have used. */
-  readonly closed: Map<number, readonly MemberTest[]>;
+  readonly closed: Map<number | string, readonly MemberTest[]>;
 }
 
 /** The traffic of a recorded flow. Its port is one of `span`. */
@@ -64,6 +70,8 @@ export class RecordedConnections {
   readonly #fleet: ComparedFleet;
   readonly #called: ReadonlyMap<string, CachedGroup>;
   readonly #verdicts = new Map<string, RecordedVerdict | undefined>();
+  readonly #conditions = new Map<number, RecordedConditions>();
+  readonly #names: readonly RecordedCaller["names"][];
   readonly #isV6: readonly boolean[];
   readonly #members: readonly (readonly number[])[];
 
@@ -89,6 +97,7 @@ export class RecordedConnections {
     const everybody = [...workloads, ...ghosts.list];
     this.#fleet = new ComparedFleet(before, after, everybody, { weakened, former });
     this.#members = callers.map((caller, at) => this.#membersOf(caller, behind[at] ?? [], routes));
+    this.#names = callers.map(({ names }) => names);
     this.#isV6 = callers.map(({ source }) => isV6(source));
     const groups = this.#fleet
       .ruleGroups(workloads.length)
@@ -130,7 +139,8 @@ export class RecordedConnections {
 
   /**
    * True if a workload's own deny rules decide a recorded connection after the change, in any mode.
-   * If the address or port is not known exactly, they must decide every possibility.
+   * If the address or port is not known exactly, they must decide every possibility. One denied name
+   * or interface is enough, because a rule for the flow would override that denial.
    */
   isDeniedByRule(
     way: "inbound" | "outbound",
@@ -141,10 +151,12 @@ export class RecordedConnections {
   ): boolean {
     const isDeny = ({ action, origin }: PolicyRule) => action === RuleAction.DENY && origin;
     if (!this.rulesOf(way, workload).some(isDeny)) return false;
-    const { peers, decisions } = this.#decide(way, workload, party, protocol, port);
+    const { peers, byCondition } = this.#decide(way, workload, party, protocol, port);
     const deniedBy = ({ steps }: Decision<PolicyRule>) =>
       steps.reduce((set, step) => (isDeny(step.rule) ? set | step.peers : set), EMPTY);
-    return peers !== EMPTY && decisions.every((each) => deniedBy(each) === peers);
+    return (
+      peers !== EMPTY && byCondition.some((all) => all.every((each) => deniedBy(each) === peers))
+    );
   }
 
   /**
@@ -158,14 +170,18 @@ export class RecordedConnections {
     protocol: Protocol | undefined,
     port: number | undefined,
   ): RecordedVerdict | undefined {
-    const key = `${way} ${this.profileOf(workload)} ${this.#members[party]} ${protocol} ${port}`;
+    const [profile, names] = [this.profileOf(workload), this.#names[party]];
+    const conditions = names ? `as ${this.#conditionsOf(profile, directionOf(way)).of(names)}` : "";
+    const key = `${way} ${profile} ${this.#members[party]} ${protocol} ${port} ${conditions}`;
     if (this.#verdicts.has(key)) return this.#verdicts.get(key);
-    const { peers, decisions } = this.#decide(way, workload, party, protocol, port);
-    const allowed = decisions.every((each) => each.allowed === peers);
-    const isClear =
-      peers !== EMPTY && (allowed || decisions.every((each) => each.allowed === EMPTY));
-    const step = decisions[0]?.steps.find(({ rule }) => rule.action !== RuleAction.PASS);
-    const verdict = isClear ? { allowed, rule: step?.rule.id ?? "" } : undefined;
+    const { peers, byCondition } = this.#decide(way, workload, party, protocol, port);
+    const verdicts = byCondition.map((decisions) => verdictOf(decisions, peers));
+    let [verdict] = verdicts;
+    // As in the kernel, any one of an address's names opens it.
+    if (names !== undefined) verdict = verdicts.find((each) => each?.allowed) ?? verdict;
+    else if (verdict?.allowed === false && verdicts.some((each) => each?.allowed !== false)) {
+      verdict = { allowed: false, rule: "", isConditional: true };
+    }
     this.#verdicts.set(key, verdict);
     return verdict;
   }
@@ -181,33 +197,57 @@ export class RecordedConnections {
   }
 
   /**
-   * Returns those of `rules` that may decide a recorded connection with one of `parties`, in any
+   * Returns a workload's rules that may decide a recorded connection with one of `parties`, in any
    * mode. If the address or port is not known exactly, every possibility counts.
    */
   decidingRules(
     way: "inbound" | "outbound",
-    rules: readonly PolicyRule[],
+    workload: string,
     parties: Iterable<number>,
     protocol: Protocol | undefined,
     port: number | undefined,
   ): readonly PolicyRule[] {
     const { classes } = this.#fleet;
-    const families = groupBy([...parties], (party) => this.#isV6[party]);
+    const rules = this.rulesOf(way, workload);
+    const known = this.#conditionsOf(this.profileOf(workload), directionOf(way));
+    const conditionsOf = (party = 0) => [
+      ...known.of(this.#names[party]),
+      ...known.omitted(this.#names[party]),
+    ];
+    const families = groupBy([...parties], (party) =>
+      this.#names[party] ? `${this.#isV6[party]} ${conditionsOf(party)}` : this.#isV6[party],
+    );
     return [...families.values()].flatMap((family) => {
       const traffic = this.#traffic(directionOf(way), family[0] ?? 0, protocol, port);
       const members = family.map((party) => this.#members[party] ?? []);
       const hasUnknown = members.some(({ length }) => length === 0);
       const peers = hasUnknown ? classes.all : bitSet(members.flat(), classes.size);
-      return this.#decisions(rules, traffic, peers).flatMap(({ steps }) =>
-        steps.map(({ rule }) => rule),
-      );
+      return conditionsOf(family[0])
+        .flatMap((each) => this.#decisions(rules, traffic, peers, each))
+        .flatMap(({ steps }) => steps.map(({ rule }) => rule));
     });
   }
 
   #decide(...[way, workload, party, protocol, port]: Parameters<RecordedConnections["verdict"]>) {
     const peers = bitSet(this.#members[party] ?? [], this.#fleet.classes.size);
     const traffic = this.#traffic(directionOf(way), party, protocol, port);
-    return { peers, decisions: this.#decisions(this.rulesOf(way, workload), traffic, peers) };
+    const rules = this.rulesOf(way, workload);
+    const conditions = this.#conditionsOf(this.profileOf(workload), traffic.direction).of(
+      this.#names[party],
+    );
+    return {
+      peers,
+      byCondition: conditions.map((each) => this.#decisions(rules, traffic, peers, each)),
+    };
+  }
+
+  #conditionsOf(profile: number, direction: RuleDirection): RecordedConditions {
+    const key = profile * 4 + direction;
+    const known = this.#conditions.get(key);
+    if (known !== undefined) return known;
+    const conditions = new RecordedConditions(this.#fleet, profile, direction);
+    this.#conditions.set(key, conditions);
+    return conditions;
   }
 
   /** Evaluates `rules` once for each range of ports that the traffic may have used. */
@@ -215,12 +255,15 @@ export class RecordedConnections {
     rules: readonly PolicyRule[],
     { direction, protocol, span }: RecordedTraffic,
     peers: BitSet,
+    condition: Condition,
   ): Decision<PolicyRule>[] {
-    const peersOf = (rule: PolicyRule) => this.#fleet.after.rules.peersOf(rule);
+    const traffic = { direction, protocol, ...(condition && { interface: condition }) };
+    const peersOf = (rule: PolicyRule) =>
+      condition && hasDomain(rule, [condition]) ? peers : this.#fleet.after.rules.peersOf(rule);
     return (span.start === span.end ? [span] : distinctPortRanges(rules, protocol))
       .filter(({ start, end }) => start <= span.end && end >= span.start)
       .map(({ start }) => Math.max(start, span.start))
-      .map((port) => decide(rules, { direction, protocol, port }, peers, peersOf));
+      .map((port) => decide(rules, { ...traffic, port }, peers, peersOf));
   }
 
   #traffic(
@@ -243,9 +286,32 @@ export class RecordedConnections {
     const group = this.#called.get(workload);
     // The workload is gone or is not enforced after the change, so nothing is newly denied.
     if (group === undefined || !group.is) return "same";
+    const conditions = this.#conditionsOf(group.profile, traffic.direction);
+    if (conditions.isEmpty) return this.#outcomeUnder(undefined, group, party, traffic);
+    const names = this.#names[party];
+    const outcomesOf = (list: readonly Condition[]) =>
+      list.map((each) => this.#outcomeUnder(each, group, party, traffic));
+    const outcomes = outcomesOf(conditions.of(names));
+    if (names !== undefined && outcomes.includes("closed")) {
+      const { protocol, span } = traffic;
+      const port = span.start === span.end ? span.start : undefined;
+      // The other names may have been denied already.
+      if (this.verdict("outbound", workload, party, protocol, port)?.allowed === false)
+        return "closed";
+    }
+    if (group.was) outcomes.push(...outcomesOf(conditions.omitted(names)));
+    return outcomes.reduce((one, other) => (one === other ? one : "conditional"));
+  }
+
+  #outcomeUnder(
+    condition: Condition,
+    group: CachedGroup,
+    party: number,
+    traffic: RecordedTraffic,
+  ): RecordedOutcome {
     const members = this.#members[party] ?? [];
     let outcome: RecordedOutcome | undefined;
-    for (const closed of this.#closed(group, traffic)) {
+    for (const closed of this.#closed(group, traffic, condition)) {
       const next = outcomeOf(closed, members);
       if (outcome !== undefined && outcome !== next) return "unclear";
       outcome = next;
@@ -253,13 +319,18 @@ export class RecordedConnections {
     return outcome ?? "same";
   }
 
-  #closed(group: CachedGroup, traffic: RecordedTraffic): readonly MemberTest[] {
+  #closed(
+    group: CachedGroup,
+    traffic: RecordedTraffic,
+    condition: Condition,
+  ): readonly MemberTest[] {
     const { direction, span } = traffic;
-    const key = ((traffic.protocol * PORTS + span.start) * PORTS + span.end) * 4 + direction;
+    const target = ((traffic.protocol * PORTS + span.start) * PORTS + span.end) * 4 + direction;
+    const key = condition === undefined ? target : `${target} ${condition}`;
     const known = group.closed.get(key);
     if (known !== undefined) return known;
     const protocol = this.#fleet.protocolClass(traffic.protocol);
-    const { older, newer } = this.#fleet.allowed(group, direction);
+    const { older, newer } = this.#fleet.allowed(group, direction, condition);
     const cuts = (span.start === span.end ? [] : [...older, ...newer])
       .flatMap((grant) => (grant.protocol === protocol ? [grant.start, grant.end + 1] : []))
       .filter((port) => span.start < port && port <= span.end);
@@ -333,6 +404,16 @@ function outcomeOf(closed: MemberTest, members: readonly number[]): RecordedOutc
   if (members.length === 0) return closed === MATCH_ALL ? "closed" : "unclear";
   const lost = members.reduce((count, each) => count + (closed(each) ? 1 : 0), 0);
   return lost === 0 ? "same" : lost === members.length ? "closed" : "unclear";
+}
+
+function verdictOf(
+  decisions: readonly Decision<PolicyRule>[],
+  peers: BitSet,
+): RecordedVerdict | undefined {
+  const allowed = decisions.every((each) => each.allowed === peers);
+  const isClear = peers !== EMPTY && (allowed || decisions.every((each) => each.allowed === EMPTY));
+  const step = decisions[0]?.steps.find(({ rule }) => rule.action !== RuleAction.PASS);
+  return isClear ? { allowed, rule: step?.rule.id ?? "" } : undefined;
 }
 
 function isHostRoute(source: string): boolean {

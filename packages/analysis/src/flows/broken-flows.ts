@@ -67,7 +67,7 @@ export class BrokenFlows {
 
 /** Identifies a flow to one workload across days. */
 export function flowKey({ source, protocol, port }: ObservedFlow): string {
-  return `${source.cidr} ${protocol} ${port}`;
+  return `${source.cidr} ${protocol} ${port} ${source.names ?? ""}`;
 }
 
 /** Merges one workload's flows across days. */

@@ -19,12 +19,20 @@ import { closingHeldPods } from "./held-pods.ts";
 import { splitNoise } from "./noise.ts";
 import { protocolOf, recordedPort, targetText, VRRP } from "./protocol.ts";
 import { type ReplicaHistory, replicaHistories } from "./replicas.ts";
-import { candidatesOf, recordedCaller, type Source, withLaterHolders } from "./source.ts";
+import {
+  candidatesOf,
+  namesText,
+  recordedCaller,
+  type Source,
+  withLaterHolders,
+} from "./source.ts";
 import type { FlowDirection, ObservedFlow, StoredDay } from "./stored-day.ts";
 import { standbyAdvertisements } from "./vrrp-standby.ts";
 
 /** Number of workloads processed between two yields. */
 const WORKLOADS_PER_STEP = 500;
+/** Keeps a response with 1,000 gaps within one message. */
+const DETAIL_LENGTH = 140;
 
 /** The recorded flows of one direction. */
 export interface FlowEvidence {
@@ -161,6 +169,7 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
     if (at % WORKLOADS_PER_STEP === 0) yield;
     const { workload, direction, days, gaps } = end;
     const closed: ObservedFlow[] = [];
+    const conditional: ObservedFlow[] = [];
     for (const flow of flowsOf(days)) {
       const party = callers.places[next] ?? -1;
       next += 1;
@@ -169,6 +178,10 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
       const outcome = outcomeOf(end, party, flow);
       if (outcome === "closed") closed.push(flow);
       if (outcome === "unclear") unknown.push({ workload, direction, gap: unclearGap(flow) });
+      if (outcome === "conditional") conditional.push(flow);
+    }
+    for (const flow of splitNoise(mergeAcrossDays(conditional)).needed) {
+      unknown.push({ workload, direction, gap: conditionalGap(flow, direction) });
     }
     // Flows are unique within a day, so a single day needs no merging.
     const { needed, noise } = splitNoise(days.length > 1 ? mergeAcrossDays(closed) : closed);
@@ -187,7 +200,9 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
       protocol: VRRP,
       port: 0,
     });
-    const mayBeDenied = isExact ? outcome !== "same" : outcome === "closed";
+    const mayBeDenied = isExact
+      ? outcome !== "same"
+      : outcome === "closed" || outcome === "conditional";
     if (mayBeDenied) unknown.push({ workload, direction, gap });
   }
   const brokenCount = broken.count;
@@ -328,4 +343,19 @@ function unclearGap({ source, protocol, port, firstS, lastS }: ObservedFlow): Fl
   }
   const detail = port === 0 ? source.cidr : `${source.cidr} to port ${port}`;
   return create(FlowGapSchema, { kind: FlowGapKind.SOURCE_IN_PART, ...times, detail });
+}
+
+/** Returns the gap for a flow that a draft denies under only some names or interfaces. */
+function conditionalGap(
+  { source, protocol, port, firstS, lastS }: ObservedFlow,
+  direction: FlowDirection,
+): FlowGap {
+  const flow = `${source.party.workload || source.cidr}, ${targetText(protocol, port)}`;
+  if (direction === "inbound")
+    return { ...gapOf(FlowGapKind.INTERFACE_UNKNOWN, firstS, lastS), detail: flow };
+  const detail = `${flow} (${namesText(source.names) || "no name recorded"})`;
+  return {
+    ...gapOf(FlowGapKind.NAME_UNKNOWN, firstS, lastS),
+    detail: detail.length > DETAIL_LENGTH ? `${flow} (several names)` : detail,
+  };
 }

@@ -69,9 +69,10 @@ function batchEvaluator(
   const remote = parties
     .flatMap(({ source, holders }) => [bareAddress(source), ...holders.map(({ id }) => id)])
     .flatMap((name) => byName.get(name) ?? []);
-  const local = ids.flatMap(
-    (id) => byName.get(id) ?? placeholder({ id, labels: table.days(id).at(-1)?.labels ?? {} }),
-  );
+  const local = ids.flatMap((id) => {
+    const { labels = {}, host } = table.days(id).at(-1) ?? {};
+    return byName.get(id) ?? { ...placeholder({ id, labels }), ...(host && { host }) };
+  });
   const involved = [...new Set([...local, ...remote])];
   const recorded = new RecordedConnections(configuration, configuration, involved, parties);
   return (workload, flow) => {
@@ -87,6 +88,8 @@ function batchEvaluator(
       recorded
         .rulesOf(direction, workload)
         .some(({ id, peers }) => id === flow.rule && peers.some((peer) => peer.workloads));
+    if (found.isConditional && !wasSelected)
+      return { ...flow, verdict: FlowVerdict.UNKNOWN, rule: "", deniedBy: "" };
     if (wasSelected || flow.verdict === FlowVerdict.UNSPECIFIED) return flow;
     return { ...flow, verdict: FlowVerdict.NOT_ALLOWED, rule: "", deniedBy: rule };
   };

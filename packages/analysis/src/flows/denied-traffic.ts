@@ -55,7 +55,8 @@ export function* deniedTraffic(fleet: RecordedFleet): Generator<void, DeniedTraf
       for (const page of table.days(workload)) {
         const sums = days.get(page.day);
         for (const flow of page.flows(span.sinceS)) {
-          if (flow.verdict !== FlowVerdict.NOT_ALLOWED) continue;
+          if (flow.verdict !== FlowVerdict.NOT_ALLOWED && flow.verdict !== FlowVerdict.UNKNOWN)
+            continue;
           if (evaluate(workload, flow).verdict !== FlowVerdict.NOT_ALLOWED) continue;
           if (sums) sums[page.isEnforced ? "denied" : "wouldBeDenied"] += flow.connections;
           flows.push(flow);

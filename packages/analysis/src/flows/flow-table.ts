@@ -50,7 +50,7 @@ export class FlowTable {
   put(record: FlowRecord): StoredDay {
     const stored = new StoredDay(
       record,
-      (cidr, party) => this.#intern(cidr, party ?? EMPTY_PARTY),
+      (cidr, party, names) => this.#intern(cidr, party ?? EMPTY_PARTY, names),
       this.direction,
     );
     this.remove(record.workload, stored.day, stored.runS);
@@ -100,12 +100,12 @@ export class FlowTable {
     for (const day of this.days(workload)) yield* day.flows(sinceS);
   }
 
-  #intern(cidr: string, party: FlowParty): Source {
-    const key = `${cidr} ${partyKey(party)}`;
+  #intern(cidr: string, party: FlowParty, names: readonly string[]): Source {
+    const key = `${cidr} ${partyKey(party)}${names}`;
     const known = this.#sources.get(key);
     if (known !== undefined) return known;
     if (this.#sources.size >= SHARED_SOURCES) this.#sources.clear();
-    const source = { cidr, party };
+    const source = names.length === 0 ? { cidr, party } : { cidr, party, names };
     this.#sources.set(key, source);
     return source;
   }

@@ -9,7 +9,7 @@ type Labels = Readonly<Record<string, string>>;
 
 /** Connections between two groups to one port. */
 export interface GroupedFlows {
-  /** The source's value for each label key. For a non-workload, its address group or address. */
+  /** The source's value for each label key. For a non-workload, its address group, first name or address. */
   readonly caller: readonly string[];
   readonly callee: readonly string[];
   readonly protocol: number;
@@ -56,9 +56,9 @@ export function* groupFlows(
   return [...groups.values()].sort((a, b) => b.connections - a.connections);
 }
 
-function nameOfSource({ cidr, party }: Source, keys: readonly string[]): readonly string[] {
+function nameOfSource({ cidr, party, names }: Source, keys: readonly string[]): readonly string[] {
   return party.workload === ""
-    ? [party.addressGroup === "" ? cidr : party.addressGroup]
+    ? [party.addressGroup || names?.[0] || cidr]
     : valuesOf(party.labels, keys);
 }
 

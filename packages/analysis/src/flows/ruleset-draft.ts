@@ -1,5 +1,11 @@
 import { compareBytes } from "@ringwall/byte-order";
-import type { EntrySpec, PeerSpec, RuleSpec, SelectorSpec } from "@ringwall/policy";
+import {
+  type EntrySpec,
+  LIMITS,
+  type PeerSpec,
+  type RuleSpec,
+  type SelectorSpec,
+} from "@ringwall/policy";
 import type { Labels } from "./fleet-index.ts";
 
 /** Bytes of a ruleset's name that describe its scope. A name has at most 63. */
@@ -36,6 +42,7 @@ export class RulesetDraft {
     string,
     { readonly peer: DraftPeer; readonly ports: PortsByProtocol }
   >();
+  readonly #domains = new Set<string>();
 
   constructor(scope: Labels) {
     this.scope = scope;
@@ -46,22 +53,35 @@ export class RulesetDraft {
     this.title = words.slice(0, TITLE_BYTES).replace(/^-|-$/g, "") || "workloads";
   }
 
+  /** True if a policy can hold these names beside the draft's. */
+  hasRoomFor(names: readonly string[]): boolean {
+    const added = names.filter((name) => !this.#domains.has(name));
+    return this.#domains.size + added.length <= LIMITS.domainsPerPolicy;
+  }
+
   /** Allows a peer to reach a target. */
   allow(peer: DraftPeer, { protocol, port }: Target): void {
+    if (peer.spec.domain !== undefined) this.#domains.add(peer.spec.domain);
     const key = JSON.stringify(peer.spec);
     const ports: PortsByProtocol = this.#peers.get(key)?.ports ?? new Map();
     this.#peers.set(key, { peer, ports });
     ports.set(protocol, (ports.get(protocol) ?? new Set()).add(port));
   }
 
-  /** Returns the rules in a stable order. Peers that reach the same ports share a rule. */
+  /** Returns the rules in a stable order. Peers that reach the same ports share a rule, but names get their own. */
   rules(): readonly DraftRule[] {
     const shared = new Map<
       string,
       { readonly peers: DraftPeer[]; readonly ports: PortsByProtocol }
     >();
+    const domains = new Map<string, number>();
     for (const [, { peer, ports }] of [...this.#peers].sort(([a], [b]) => compareBytes(a, b))) {
-      const key = JSON.stringify(entriesOf(ports));
+      let key = JSON.stringify(entriesOf(ports));
+      if (peer.spec.domain !== undefined) {
+        const count = domains.get(key) ?? 0;
+        domains.set(key, count + 1);
+        key += Math.floor(count / LIMITS.domainsPerRule);
+      }
       const rule = shared.get(key) ?? { peers: [], ports };
       rule.peers.push(peer);
       shared.set(key, rule);

@@ -1,5 +1,12 @@
-import { bytesOfIp, formatIp, ipOfBytes, parseIp } from "@ringwall/addresses";
-import type { FlowParty } from "@ringwall/wire";
+import {
+  bytesOfIp,
+  formatIp,
+  ipOfBytes,
+  isDomainName,
+  MAX_NAMES_PER_FLOW,
+  parseIp,
+} from "@ringwall/addresses";
+import type { Flow, FlowParty } from "@ringwall/wire";
 import type { RecordedCaller } from "../connections/recorded-connections.ts";
 
 /** The remote address of a flow, and the workload or address group that it belonged to. */
@@ -7,6 +14,19 @@ export interface Source {
   /** Canonical prefix: a host route, or a shorter prefix if the address was aggregated. */
   readonly cidr: string;
   readonly party: FlowParty;
+  /** The names of an outbound flow's destination, sorted. Never empty. */
+  readonly names?: readonly string[];
+}
+
+/** Returns an outbound flow's valid names, sorted. A host can report any text, so read them only here. */
+export function destinationNames({ names, source, prefixLength }: Flow): string[] {
+  if (names.length === 0 || prefixLength !== source.length * 8) return [];
+  return [...new Set(names.slice(0, MAX_NAMES_PER_FLOW).filter(isDomainName))].sort();
+}
+
+/** Formats a destination's names. Empty if it has none. */
+export function namesText(names: readonly string[] = []): string {
+  return names.join(", ");
 }
 
 /** Formats a 4-byte or 16-byte address and a prefix length in CIDR notation. */
@@ -33,10 +53,11 @@ export function candidatesOf(party: FlowParty): readonly FlowParty[] {
 }
 
 /** Converts the remote end of a flow to the input of `RecordedConnections`. */
-export function recordedCaller({ cidr, party }: Source): RecordedCaller {
+export function recordedCaller({ cidr, party, names }: Source): RecordedCaller {
   const candidates = candidatesOf(party);
   return {
     source: cidr,
+    names,
     holders: candidates.flatMap(({ workload, labels }) =>
       workload === "" ? [] : [{ id: workload, labels }],
     ),

@@ -14,7 +14,7 @@ import {
   type GuestRun,
 } from "@ringwall/wire";
 import { VRRP } from "./protocol.ts";
-import { addressBytes, cidrOf, type Source } from "./source.ts";
+import { addressBytes, cidrOf, destinationNames, type Source } from "./source.ts";
 
 /** Seconds of a day. */
 export const DAY_S = 86_400;
@@ -67,6 +67,7 @@ const VERDICTS = [
   FlowVerdict.ALLOWED,
   FlowVerdict.NOT_ALLOWED,
   FlowVerdict.ALWAYS_ACCEPTED,
+  FlowVerdict.UNKNOWN,
 ];
 
 /**
@@ -119,8 +120,12 @@ export class StoredDay {
     this.run = run;
     this.host = record.host;
     this.#rules = ruleIds;
-    this.#sources = flows.map(({ source, prefixLength }, at) =>
-      intern(cidrOf(source, prefixLength), parties[flowParties[at] ?? 0]),
+    this.#sources = flows.map((flow, at) =>
+      intern(
+        cidrOf(flow.source, flow.prefixLength),
+        parties[flowParties[at] ?? 0],
+        direction === "outbound" ? destinationNames(flow) : [],
+      ),
     );
     this.#numbers = new Uint32Array(flows.length * WIDTH);
     for (const [at, flow] of flows.entries()) {
@@ -273,8 +278,12 @@ export function flowDataOf(record: FlowRecord, direction: FlowDirection): FlowDa
   return { fromUnixS, gaps, flows, flowParties };
 }
 
-/** Returns the shared `Source` object for a prefix and party. */
-export type Intern = (cidr: string, party: FlowRecord["parties"][number] | undefined) => Source;
+/** Returns the shared `Source` object for a prefix, party and names. */
+export type Intern = (
+  cidr: string,
+  party: FlowRecord["parties"][number] | undefined,
+  names: readonly string[],
+) => Source;
 
 const NO_PAGE: FlowPage = create(FlowPageSchema);
 
@@ -286,6 +295,7 @@ export function encodeFlow(flow: Omit<ObservedFlow, "rule" | "deniedBy">) {
     prefixLength: Number(length),
     protocol: flow.protocol,
     port: flow.port,
+    names: [...(flow.source.names ?? [])],
     open: flow.open,
     connections: BigInt(flow.connections),
     answer: flow.answer,

@@ -17,6 +17,7 @@ import {
 } from "./ruleset-draft.ts";
 import { candidatesOf, type Source } from "./source.ts";
 import type { ObservedFlow } from "./stored-day.ts";
+import { suggestedNames } from "./suggested-names.ts";
 
 /** The input of `suggestRules`. */
 export interface SuggestionRequest {
@@ -84,12 +85,17 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
     const key = JSON.stringify(scope);
     const draft = drafts.get(key) ?? new RulesetDraft(scope);
     const allowed: Call[] = [];
+    const namesOf = suggestedNames(table.flowsTo(id, span));
     const left = allowNeededFlows({ table, span, isDenied }, id, (flow) => {
       const target = targetOf(flow);
       if (target === undefined) return "other-protocol";
       if (isEmpty(scope)) return "no-labels";
       drafts.set(key, draft);
-      for (const { source, peer } of callers.resolve(flow.source)) {
+      const names = namesOf(flow);
+      for (const { source, peer } of callers.resolve(
+        flow.source,
+        draft.hasRoomFor(names) ? names : [],
+      )) {
         draft.allow(peer, target);
         allowed.push({ source, target });
       }
@@ -169,7 +175,17 @@ class CallerResolver {
     this.#index = index;
   }
 
-  resolve(source: Source): readonly Caller[] {
+  /** `names` replace an address or an address group, but never a workload. */
+  resolve(source: Source, names: readonly string[]): readonly Caller[] {
+    const callers = this.#withoutNames(source);
+    if (names.length === 0) return callers;
+    const candidates = candidatesOf(source.party);
+    return callers.flatMap((caller, at) =>
+      candidates[at]?.workload === "" ? names.map(byName) : caller,
+    );
+  }
+
+  #withoutNames(source: Source): readonly Caller[] {
     const callers =
       this.#resolved.get(source) ??
       candidatesOf(source.party).map(({ workload, labels, addressGroup }) =>
@@ -223,6 +239,11 @@ function pickLabels(labels: Labels, keys: readonly string[] | undefined): Labels
     ? Object.entries(labels).filter(([key]) => picked.includes(key))
     : Object.entries(stableLabels(labels));
   return Object.fromEntries(entries.sort(([a], [b]) => compareBytes(a, b)));
+}
+
+function byName(domain: string): Caller {
+  const source = `domain ${domain}`;
+  return { source, peer: { spec: { domain }, sources: () => [source] } };
 }
 
 function isSelected({ labels }: Labelled, selector: SelectorSpec): boolean {

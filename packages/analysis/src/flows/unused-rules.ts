@@ -103,7 +103,12 @@ export function* unusedRules(fleet: UnusedRulesInput): Generator<void, UnusedRul
     for (const [target, callers] of yield* callersByTarget(alike, parties)) {
       const [protocol, port] = [Math.floor(target / PORTS), target % PORTS];
       const traffic = [protocolOf(protocol), recordedPort(protocol, port)] as const;
-      for (const rule of recorded.decidingRules(first.direction, rules, callers, ...traffic)) {
+      for (const rule of recorded.decidingRules(
+        first.direction,
+        first.workload,
+        callers,
+        ...traffic,
+      )) {
         used.add(rule.authoredId);
       }
     }

@@ -60,7 +60,7 @@ export function flowsCommand(context: CommandContext): Command {
     .option("--workload <id>", "only flows that this workload recorded")
     .option(
       "--peer <peer>",
-      "only flows whose other end is this workload id, selector, address, prefix or group:NAME",
+      "only flows whose other end is this workload id, selector, address, prefix, domain or group:NAME",
     )
     .option("--port <port>", "only flows to this port, for example 443, 53/udp or icmp")
     .option("--group-by <keys>", "group both ends by these labels, for example role or app,env")
@@ -224,7 +224,7 @@ async function list(
   out.result({ flows: rows, missing }, () => [
     ...(rows.length === 0
       ? foldLine(formatNoFlows(selector), out.columns, 2)
-      : flowTable(out, rows)),
+      : flowTable(out, rows, outbound)),
     ...formatFlowGaps(out, found.missing),
   ]);
 }

@@ -61,6 +61,13 @@ export async function suggestPolicies(
       data,
     });
   }
+  const hasNames = suggestion.pods.some((id) =>
+    [...tables.outbound.flowsTo(id, request.span)].some(
+      ({ source }) => source.names && source.party.workload === "",
+    ),
+  );
+  if (hasNames)
+    out.note("review: a NetworkPolicy cannot hold names; --format ruleset --outbound can");
   const gaps = new Set([...inbound.missing, ...outbound.missing].map(({ workload }) => workload));
   const incomplete = suggestion.pods.filter((id) => gaps.has(id));
   if (incomplete.length > 0)

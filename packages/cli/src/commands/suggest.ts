@@ -2,7 +2,7 @@ import { FlowTable, suggestRules } from "@ringwall/analysis";
 import { count, listFlows, OperatorError, readFleet } from "@ringwall/client";
 import { isLabelKey } from "@ringwall/labels";
 import { Command, InvalidArgumentError, Option } from "commander";
-import { omittedJson, omittedLines, suggestionLines } from "../output/suggestion.ts";
+import { nameHintLines, omittedJson, omittedLines, suggestionLines } from "../output/suggestion.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { readSelector } from "./mode.ts";
 import { sinceOption } from "./options.ts";
@@ -22,6 +22,7 @@ export function suggestCommand(context: CommandContext): Command {
     .description(
       "Writes rulesets that allow the observed flows to these workloads, for you to review and apply. " +
         "Scopes stay within the selector, and peers are as narrow as their labels allow. " +
+        "A destination outside the fleet is written by name if its host recorded one. " +
         "Closed ports, past ephemeral ports and flows that a deny rule decides get no rule.\n" +
         "With --format networkpolicy, it writes one policy for each application, for `kubectl apply`. " +
         "Each restricts ingress and egress, or with --outbound only egress, and allows DNS.",
@@ -88,7 +89,7 @@ async function suggest(
   for (const record of found.records) table.put(record);
   const suggestion = suggestRules({ ...request, table });
   const { rulesets, pairs, omitted } = suggestion;
-  for (const line of omittedLines(omitted)) out.note(line);
+  for (const line of [...omittedLines(omitted), ...nameHintLines(suggestion)]) out.note(line);
   if (rulesets.length === 0) {
     throw new OperatorError(
       "refused",

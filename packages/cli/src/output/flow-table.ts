@@ -1,3 +1,4 @@
+import { namesText } from "@ringwall/analysis";
 import { type FlowRow, timeText } from "@ringwall/client";
 import { type FittedColumn, fittedTable } from "./fitted-table.ts";
 import type { Out } from "./out.ts";
@@ -10,7 +11,7 @@ export const LAST_SEEN: FittedColumn<{ readonly last: string }> = {
 };
 
 /** Formats rows as a table. */
-export function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[] {
+export function flowTable(out: Out, rows: readonly FlowRow[], outbound = false): readonly string[] {
   const { paint } = out;
   return fittedTable<FlowRow>(
     out,
@@ -22,8 +23,12 @@ export function flowTable(out: Out, rows: readonly FlowRow[]): readonly string[]
       LAST_SEEN,
       {
         title: "",
-        cell: ({ verdict, deniedBy, answer, otherHolders }) =>
+        cell: ({ verdict, deniedBy, answer, otherHolders, names, to }) =>
           [
+            ...(names && namesText(names) !== to ? [`as ${namesText(names)}`] : []),
+            ...(verdict === "UNKNOWN"
+              ? [paint.yellow(`unknown: no ${outbound ? "name" : "interface"} recorded`)]
+              : []),
             ...(verdict === "NOT_ALLOWED"
               ? [
                   paint.yellow(

@@ -1,4 +1,4 @@
-import { cidrOf, targetText } from "@ringwall/analysis";
+import { cidrOf, destinationNames, namesText, targetText } from "@ringwall/analysis";
 import {
   count,
   enumName,
@@ -134,7 +134,9 @@ export function deniedFlowText(broken: BrokenFlow, nowS: number): string {
 
 function partyText({ caller, flow }: BrokenFlow): string {
   const source = flow === undefined ? "" : cidrOf(flow.source, flow.prefixLength);
-  const name = ({ workload, addressGroup }: FlowParty) => workload || addressGroup || source;
+  const names = namesText(flow && destinationNames(flow));
+  const name = ({ workload, addressGroup }: FlowParty) =>
+    workload || names || addressGroup || source;
   if (caller === undefined) return source;
   return [...new Set([caller, ...caller.others].map(name))].join(" or ");
 }

@@ -1,3 +1,4 @@
+import { PRIVATE_NETWORKS } from "@ringwall/addresses";
 import type {
   NetworkPolicy,
   OmittedFlow,
@@ -5,12 +6,14 @@ import type {
   SkippedWorkload,
   Suggestion,
 } from "@ringwall/analysis";
+import { namesText } from "@ringwall/analysis";
 import { count, targetJson } from "@ringwall/client";
-import { groupBy, rulesetText } from "@ringwall/policy";
+import { containsCidr, groupBy, rulesetText } from "@ringwall/policy";
 import { stringify } from "yaml";
 
 /** Maximum number of omitted flows listed for each reason. */
 const OMITTED_SHOWN = 10;
+const NEVER_PUBLIC = [...PRIVATE_NETWORKS, "224.0.0.0/3", "ff00::/8"];
 
 const HEADINGS: Readonly<Record<OmittedFlow["reason"], string>> = {
   denied: "left out: a deny rule decides these flows (`ringwall explain` names it)",
@@ -45,6 +48,22 @@ export function suggestionLines({ rulesets, pairs }: Suggestion): readonly strin
   );
   const text = rulesetText(rulesets, (ruleset, rule) => comments.get(`${ruleset} ${rule}`));
   return text.trimEnd().split("\n");
+}
+
+/** Points to `--dns-observe` if outbound rules have public addresses, which tend to change. */
+export function nameHintLines({ rulesets }: Suggestion): readonly string[] {
+  const hasPublicAddress = rulesets
+    .flatMap(({ outbound = [] }) => outbound)
+    .filter(({ entries = [] }) =>
+      entries.some(({ ports = [] }) => ports.some((port) => port !== "53")),
+    )
+    .flatMap(({ peers }) => peers.flatMap(({ cidr }) => cidr ?? []))
+    .some((cidr) => !NEVER_PUBLIC.some((network) => containsCidr(network, cidr)));
+  if (!hasPublicAddress) return [];
+  return [
+    "review: public addresses can change. To get rules by name, run the agents with",
+    "  --dns-observe yes, and use --since to leave out the time before that",
+  ];
 }
 
 /** Formats policies for kubectl, which reads YAML 1.1: a label value such as `no` needs quotes. */
@@ -93,7 +112,7 @@ export function flowsJson(flows: readonly ListedFlow[]) {
 }
 
 function flowJson({ workload, direction, flow: { source, protocol, port } }: ListedFlow) {
-  const remote = source.party.workload || source.cidr;
+  const remote = source.party.workload || namesText(source.names) || source.cidr;
   const [from, to] = direction === "inbound" ? [remote, workload] : [workload, remote];
   return { from, to, ...targetJson(protocol, port) };
 }

@@ -50,6 +50,8 @@ export interface FlowTableRow {
   readonly isPeerWorkload: boolean;
   /** Addresses of the other end. */
   readonly addresses: readonly string[];
+  /** The names that resolved to an outbound flow's destination. */
+  readonly names?: readonly string[];
   readonly port: string;
   readonly verdict: FlowVerdictText;
   readonly isNotAllowed: boolean;
@@ -58,7 +60,7 @@ export interface FlowTableRow {
   readonly connections: number;
   readonly open: number;
   readonly lastUnixMs: number;
-  /** `unanswered`, `past ephemeral port`, or empty. */
+  /** `unanswered`, `past ephemeral port`, why the verdict is unknown, or empty. */
   readonly note: string;
 }
 

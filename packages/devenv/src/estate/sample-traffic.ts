@@ -1,4 +1,5 @@
 import { isIP } from "node:net";
+import { isDomainName } from "@ringwall/addresses";
 import { SetupError } from "@ringwall/installation";
 import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
 import { readYamlValues } from "@ringwall/text-formats";
@@ -7,6 +8,7 @@ import type { EstateWorkload } from "./read-estate.ts";
 /** One end's view of sample traffic, as the agent reads it from `sampleFlows` in its fleet file. */
 export interface SampleFlowEntry {
   readonly address: string;
+  readonly name?: string;
   readonly outbound: boolean;
   readonly protocol: number;
   readonly port: number;
@@ -26,11 +28,11 @@ interface End {
 
 type Fail = (message: string) => never;
 
-const KEYS = ["from", "to", "port", "perDay", "daysAgo", "unanswered"];
+const KEYS = ["from", "to", "port", "perDay", "daysAgo", "unanswered", "name"];
 const PROTOCOLS = { icmp: 1, icmpv6: 58, tcp: 6, udp: 17 } as const;
 
 /**
- * Reads `sample-traffic.yaml`: `flows`, a list of `{from, to, port, perDay, daysAgo?, unanswered?}`.
+ * Reads `sample-traffic.yaml`: `flows`, a list of `{from, to, port, perDay, daysAgo?, unanswered?, name?}`.
  * An end is an address or a label selector. Both ends record each flow. Throws SetupError `invalid`.
  */
 export function readSampleTraffic(
@@ -45,6 +47,7 @@ export function readSampleTraffic(
     };
     const fields = new Map<string, unknown>(Object.entries(entry ?? {}));
     const { protocol, ...flow } = readFlow(fields, fail);
+    const named = readName(fields.get("name"), fail);
     const [sources, destinations] = [
       readEnds(fields.get("from"), workloads, fail),
       readEnds(fields.get("to"), workloads, fail),
@@ -55,7 +58,7 @@ export function readSampleTraffic(
         if (pair === undefined) continue;
         const isPing6 = protocol === PROTOCOLS.icmp && isIP(pair.from) === 6;
         const common = { ...flow, protocol: isPing6 ? PROTOCOLS.icmpv6 : protocol };
-        traffic.get(from.id ?? "")?.push({ ...common, address: pair.to, outbound: true });
+        traffic.get(from.id ?? "")?.push({ ...common, ...named, address: pair.to, outbound: true });
         traffic.get(to.id ?? "")?.push({ ...common, address: pair.from, outbound: false });
       }
     }
@@ -86,6 +89,12 @@ function readFlow(fields: ReadonlyMap<string, unknown>, fail: Fail) {
   if (typeof unanswered !== "boolean") fail("unanswered must be true or false");
   const name = target[2] === "tcp" || target[2] === "udp" ? target[2] : "icmp";
   return { protocol: PROTOCOLS[name], port, perDay, daysAgo, unanswered };
+}
+
+function readName(name: unknown, fail: Fail): Pick<SampleFlowEntry, "name"> {
+  if (name === undefined) return {};
+  if (typeof name !== "string" || !isDomainName(name)) fail("name must be like api.example.com");
+  return { name };
 }
 
 function isCount(value: unknown): value is number {

@@ -102,7 +102,7 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
   /** Reads the flow table, after creating, upgrading or repairing it. Rejects with `backend-unavailable`. */
   async read(nowS: () => number): Promise<ReadResult<Reading>> {
     const { driver } = this;
-    this.hasNames ||= ((await this.options.names?.counts())?.records ?? 0) > 0;
+    this.hasNames ||= this.options.names?.isActive === true;
     const isKept = this.#drift.length === 0 && (await this.#update(nowS));
     const sinceS = isKept ? 0 : await this.recreate(nowS);
     const repaired = this.#drift;

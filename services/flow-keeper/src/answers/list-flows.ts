@@ -96,6 +96,8 @@ export function* flowView(
   const evaluate = currentVerdicts(configuration, estate.members(drafts.log), table, ids);
   return (workload, recorded) => {
     const flow = evaluate(workload, recorded);
-    return !onlyNotAllowed || flow.verdict === FlowVerdict.NOT_ALLOWED ? flow : undefined;
+    const mayBeDenied =
+      flow.verdict === FlowVerdict.NOT_ALLOWED || flow.verdict === FlowVerdict.UNKNOWN;
+    return !onlyNotAllowed || mayBeDenied ? flow : undefined;
   };
 }

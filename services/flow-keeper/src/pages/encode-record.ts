@@ -1,8 +1,9 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type Task, yieldToMailbox } from "@ringwall/actor";
+import { destinationNames } from "@ringwall/analysis";
 import { PART_BYTES } from "@ringwall/streams";
 import { type FlowPage, type FlowParty, FlowRecordSchema } from "@ringwall/wire";
-import { type AttributedFlow, fitFlows } from "./fit-flows.ts";
+import { type AttributedFlow, fitFlows, withNames } from "./fit-flows.ts";
 
 /** Initial limit on the flows of each direction. It is halved until the record fits in one message. */
 const MAX_FLOWS = 8_192;
@@ -22,7 +23,12 @@ export interface AttributedPage {
  * Encodes a FlowRecord that fits in one message. Outbound flows get only the room that inbound flows
  * leave, so that a host that calls many addresses loses no inbound evidence.
  */
-export function* encodeRecord(page: AttributedPage): Task<Uint8Array> {
+export function* encodeRecord(reported: AttributedPage): Task<Uint8Array> {
+  const page = {
+    ...reported,
+    inbound: reported.inbound.map((each) => withNames(each, [])),
+    outbound: reported.outbound.map((each) => withNames(each, destinationNames(each.flow))),
+  };
   const whole = encode(page, MAX_FLOWS, MAX_FLOWS);
   if (whole.length <= PART_BYTES) return whole;
   const inbound = yield* shrink((most) => encode(page, most, undefined));

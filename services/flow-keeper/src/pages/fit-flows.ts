@@ -25,6 +25,8 @@ const STEPS: ReadonlyMap<number, readonly number[]> = new Map([
   [16, [64, 48, 32, 0]],
 ]);
 const STEP_COUNT = 4;
+/** The share of a full record that flows with names may take. They are not aggregated. */
+const NAMED_SHARE = 3 / 4;
 const DAY = BigInt(DAY_S);
 const UNKNOWN_PARTY = create(FlowPartySchema);
 
@@ -38,7 +40,8 @@ export function fitFlows(
   flows: readonly AttributedFlow[],
   most: number,
 ): { readonly flows: readonly AttributedFlow[]; readonly gap: FlowGap | undefined } {
-  let fitting = flows;
+  let fitting =
+    flows.length > most ? limitNamedFlows(flows, Math.floor(most * NAMED_SHARE)) : flows;
   for (let step = 0; step < STEP_COUNT && fitting.length > most; step += 1) {
     fitting = aggregateSources(fitting, step);
   }
@@ -55,6 +58,23 @@ export function fitFlows(
   return { flows: sorted.slice(0, most), gap };
 }
 
+/** Replaces a flow's names with some of them. */
+export function withNames(each: AttributedFlow, names: string[]): AttributedFlow {
+  return each.flow.names.length === 0 ? each : { ...each, flow: { ...each.flow, names } };
+}
+
+/** Leaves names only on the `most` flows with the most connections. */
+function limitNamedFlows(
+  flows: readonly AttributedFlow[],
+  most: number,
+): readonly AttributedFlow[] {
+  const named = flows.filter(({ flow }) => flow.names.length > 0);
+  const rest = new Set(
+    named.sort((a, b) => Number(b.flow.connections - a.flow.connections)).slice(most),
+  );
+  return flows.map((each) => (rest.has(each) ? withNames(each, []) : each));
+}
+
 function aggregateSources(
   flows: readonly AttributedFlow[],
   step: number,
@@ -62,7 +82,7 @@ function aggregateSources(
   const joined = new Map<string, AttributedFlow>();
   for (const { flow, party } of flows) {
     const length = STEPS.get(flow.source.length)?.[step] ?? flow.prefixLength;
-    const isShorter = party.workload === "" && party.others.length === 0;
+    const isShorter = party.workload === "" && party.others.length === 0 && flow.names.length === 0;
     const prefixLength = isShorter ? Math.min(length, flow.prefixLength) : flow.prefixLength;
     const source = bytesOfIp(maskIp(ipOfBytes(flow.source), prefixLength));
     const key = `${source.join()}/${prefixLength} ${flow.protocol}/${flow.port}`;

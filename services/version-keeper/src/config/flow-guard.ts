@@ -3,7 +3,9 @@ import {
   cidrOf,
   closingHeldPods,
   closingWorkloads,
+  destinationNames,
   FleetTooLargeError,
+  namesText,
   targetText,
 } from "@ringwall/analysis";
 import { callService } from "@ringwall/bus";
@@ -66,7 +68,9 @@ export function* guardFindings(
 }
 
 function scopesOf({ kubernetesPolicies = [] }: Configuration): string {
-  return JSON.stringify(kubernetesPolicies.map(({ scope }) => scope));
+  return JSON.stringify(
+    kubernetesPolicies.map(({ scope, domainNames = false }) => [scope, domainNames]),
+  );
 }
 
 /** The guard's window comes only from its own option. A client's verdict may cover a shorter one. */
@@ -96,7 +100,8 @@ export function findingsOf(answer: CheckFlowsResponse): readonly Finding[] {
 }
 
 function describeFlow({ workload, caller, flow, outbound }: BrokenFlow): string {
-  const party = caller?.workload || caller?.addressGroup;
+  const party =
+    caller?.workload || namesText(flow && destinationNames(flow)) || caller?.addressGroup;
   const { protocol = 0, port = 0, connections = 0n } = flow ?? {};
   const target = port === 0 ? targetText(protocol, port) : `port ${port}`;
   const address = flow === undefined ? "" : cidrOf(flow.source, flow.prefixLength);

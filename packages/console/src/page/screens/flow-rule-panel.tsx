@@ -49,7 +49,11 @@ function FlowRule({
   const { row, yaml, summary, warning } = answer;
   const { feedback, copy } = useCopy(yaml);
   const address = row.addresses[0]?.replace(/\/(32|128)$/, "") ?? "";
-  const peer = row.isPeerWorkload ? {} : outbound ? { to: address } : { from: address };
+  const peer = row.isPeerWorkload
+    ? {}
+    : outbound
+      ? { to: row.names?.[0] ?? address }
+      : { from: address };
   return (
     <>
       <h2>

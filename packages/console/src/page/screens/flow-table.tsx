@@ -21,7 +21,8 @@ const VERDICTS: Readonly<Record<FlowVerdictText, { sign: string; tone: string; m
   unknown: {
     sign: "?",
     tone: "quiet",
-    means: "no policy was installed, or it allows only part of this network",
+    means:
+      "no policy was installed, or the verdict depends on an unrecorded address, name or interface",
   },
 };
 
@@ -108,7 +109,10 @@ function Row({ row, outbound, isSelected }: RowProps) {
   return (
     <tr tabIndex={-1} class={isSelected ? "selected" : undefined} onKeyDown={press}>
       <td class="from">{outbound || isPeerWorkload ? <WorkloadLink id={from} /> : from}</td>
-      <td class="to">{!outbound || isPeerWorkload ? <WorkloadLink id={to} /> : to}</td>
+      <td class="to">
+        {!outbound || isPeerWorkload ? <WorkloadLink id={to} /> : to}
+        {row.names && <span class="names quiet">{destinationDetail(row)}</span>}
+      </td>
       <td class="port">{port}</td>
       <td class="outcome">
         <FlowVerdictBadge verdict={verdict} />{" "}
@@ -132,6 +136,13 @@ function Row({ row, outbound, isSelected }: RowProps) {
       </td>
     </tr>
   );
+}
+
+/** Returns a workload's names, or a name's addresses. */
+function destinationDetail({ isPeerWorkload, names = [], addresses }: FlowTableRow): string {
+  if (isPeerWorkload) return names.join(", ");
+  const [first = "", ...more] = addresses.map((cidr) => cidr.replace(/\/\d+$/, ""));
+  return more.length === 0 ? first : `${first} and ${formatNumber(more.length)} more`;
 }
 
 /** Flows summed by the label keys in `by`. */

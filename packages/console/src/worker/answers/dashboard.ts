@@ -1,4 +1,4 @@
-import { cidrOf, isRevisionLabel, targetText } from "@ringwall/analysis";
+import { cidrOf, destinationNames, isRevisionLabel, targetText } from "@ringwall/analysis";
 import { type Operator, readFlowSummary, ruleNames, unwrapResponse } from "@ringwall/client";
 import { compareBytes } from "@ringwall/labels";
 import { groupBy } from "@ringwall/policy";
@@ -136,7 +136,8 @@ function groupVerdict(keys: readonly string[], group: GroupReadiness): GroupVerd
 
 function namedFlow({ workload, caller, flow, outbound }: BrokenFlow): NamedFlow {
   const cidr = flow === undefined ? "" : cidrOf(flow.source, flow.prefixLength);
-  const remote = caller?.workload || cidr.replace(/\/(?:32|128)$/, "");
+  const [name] = flow === undefined ? [] : destinationNames(flow);
+  const remote = caller?.workload || name || cidr.replace(/\/(?:32|128)$/, "");
   return {
     from: outbound ? workload : remote,
     to: outbound ? remote : workload,

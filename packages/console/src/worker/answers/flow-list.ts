@@ -8,6 +8,7 @@ import {
   parseDuration,
   peerMatcher,
   portMatcher,
+  rowKey,
   ruleNames,
   toFlowRows,
 } from "@ringwall/client";
@@ -42,6 +43,7 @@ const VERDICTS: Readonly<Record<string, FlowVerdictText>> = {
   ALLOWED: "allowed",
   ALWAYS_ACCEPTED: "always accepted",
 };
+const UNKNOWN_NOTES = { inbound: "no interface recorded", outbound: "no name recorded" };
 const NOTES: Readonly<Record<string, string>> = {
   UNANSWERED: "unanswered",
   EPHEMERAL: "past ephemeral port",
@@ -164,17 +166,20 @@ export function tableRows(
     return known === undefined ? new Map<string, string>() : ruleNames(known.configuration);
   });
   const flows = flowsOf(loaded, workload, isWanted);
-  const peers = new Set(flows.map(({ source }) => source.party.workload));
+  const peers = new Set(flows.filter(({ source }) => source.party.workload !== "").map(flowRowKey));
   const { direction } = loaded.table;
   const denial = denialText(sources, workload);
   return toFlowRows(workload, direction, flows, names).map((row: FlowRow) => {
     const peer = direction === "inbound" ? row.from : row.to;
+    const key = rowKey(peer, row.target, row.names);
+    const unknown = row.verdict === "UNKNOWN" ? UNKNOWN_NOTES[direction] : "";
     const isNotAllowed = row.verdict === "NOT_ALLOWED";
     return {
-      id: `${workload} ${peer} ${row.target}`,
+      id: `${workload} ${key}`,
       from: row.from,
       to: row.to,
-      isPeerWorkload: peers.has(peer),
+      isPeerWorkload: peers.has(key),
+      ...(row.names && { names: row.names }),
       addresses: row.addresses,
       port: row.protocol ?? row.target,
       verdict: isNotAllowed ? denial : (VERDICTS[row.verdict] ?? "unknown"),
@@ -183,7 +188,7 @@ export function tableRows(
       connections: row.connections,
       open: row.open,
       lastUnixMs: Date.parse(row.last),
-      note: NOTES[row.answer] ?? "",
+      note: [unknown, NOTES[row.answer]].filter(Boolean).join(", "),
     };
   });
 }

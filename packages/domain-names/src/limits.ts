@@ -8,7 +8,6 @@ export const MAX_TCP_CONNECTIONS = 256;
 export const MAX_ADDRESSES = 65_536;
 export const MAX_ALIASES = 8192;
 export const MAX_OPEN_QUESTIONS = 16_384;
-export const MAX_NAMES_PER_FLOW = 4;
 /** Further answers pass unseen. */
 export const MAX_HELD_PACKETS = 4096;
 /** Further queries of one guest pass unseen. */

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { MAX_ADDRESSES, MAX_ADDRESSES_PER_PATTERN, MAX_RECORDS } from "../limits.ts";
-import { ANY_NAME, NameMemory } from "./name-memory.ts";
+import { NameMemory } from "./name-memory.ts";
 
 const GRACE_MS = 100;
 const HOUR_MS = 3_600_000;
@@ -25,8 +25,8 @@ function memoryWith(...patterns) {
 }
 
 it("adds an address to each matching pattern, once", () => {
-  const memory = memoryWith(API, "*.com", `*.${API}`, ANY_NAME);
-  expect(memory.learn(answer([API], [1]), 0)).toEqual([add(1), add(1, "*.com"), add(1, ANY_NAME)]);
+  const memory = memoryWith(API, "*.com", `*.${API}`);
+  expect(memory.learn(answer([API], [1]), 0)).toEqual([add(1), add(1, "*.com")]);
   expect(memory.learn(answer([API], [1]), 1)).toEqual([]);
 });
 
@@ -87,9 +87,9 @@ it("fills a new pattern from earlier answers that have not expired", () => {
   expect(memory.addressesOf(API)).toEqual([]);
 });
 
-it("keeps adopted addresses for two hours, and renews them only after an answer", () => {
+it("keeps adopted addresses for their lifetime, and renews them only after an answer", () => {
   const memory = memoryWith(API);
-  expect(memory.adopt(API, [ip(1), ip(2)], 0)).toEqual([]);
+  expect(memory.adopt(API, [ip(1), ip(2)], 0, 2 * HOUR_MS)).toEqual([]);
   expect(memory.list(0)[0]).toMatchObject({ name: API, patterns: [API], isAdopted: true });
   expect(memory.learn(answer([API], [2], 3 * HOUR_MS), 0)).toEqual([add(2)]);
   expect(memory.expire(HOUR_MS)).toEqual([add(2)]);

@@ -1,15 +1,12 @@
-import { isDomainName, patternsOfDomain } from "@ringwall/addresses";
+import { isDomainName, MAX_NAMES_PER_FLOW, patternsOfDomain } from "@ringwall/addresses";
 import type { LearnedAddress } from "../contract.ts";
-import { MAX_ALIASES, MAX_CNAME_STEPS, MAX_NAMES_PER_FLOW, MAX_RECORDS } from "../limits.ts";
+import { MAX_ALIASES, MAX_CNAME_STEPS, MAX_RECORDS } from "../limits.ts";
 import type { Answer } from "./answer.ts";
 import { PatternSets, type SetChange } from "./pattern-sets.ts";
 import { type NameRecord, RecordCache } from "./record-cache.ts";
 
 export type { SetChange };
 
-/** A pattern that matches every name. No rule can have it. */
-export const ANY_NAME = "*";
-const ADOPTION_MS = 2 * 3_600_000;
 /** These bound the work for one answer if a target has many aliases or addresses. */
 const MAX_EARLIER_ALIASES = 64;
 const MAX_CACHED_ADDRESSES = 64;
@@ -57,7 +54,7 @@ export class NameMemory {
     return [...earlier, ...chain]
       .filter(({ name }) => isDomainName(name))
       .flatMap(({ name, wasAsked, expiresAt: linkedUntil }) => {
-        const patterns = [...this.#rulePatterns(name), ANY_NAME];
+        const patterns = this.#rulePatterns(name);
         return addresses.flatMap(({ value, expiresAt }) => {
           const record = { name, value, wasAsked, expiresAt: Math.min(expiresAt, linkedUntil) };
           this.#addresses.add(record);
@@ -71,9 +68,7 @@ export class NameMemory {
     const added = this.#sets.setPatterns(new Set(patterns));
     if (added.size === 0) return [];
     return [...this.#addresses.all()].flatMap((record) => {
-      const matching = [...patternsOfDomain(record.name), ANY_NAME].filter((each) =>
-        added.has(each),
-      );
+      const matching = patternsOfDomain(record.name).filter((each) => added.has(each));
       return this.#admit(record, matching, now);
     });
   }
@@ -83,7 +78,7 @@ export class NameMemory {
     pattern: string,
     addresses: readonly string[],
     now: number,
-    lifetimeMs = ADOPTION_MS,
+    lifetimeMs: number,
   ): SetChange[] {
     const known = new Set(this.addressesOf(pattern));
     const expiresAt = now + lifetimeMs;
@@ -118,7 +113,7 @@ export class NameMemory {
 
   /** Returns every record, and every address in a set whose record is gone. */
   list(now: number): LearnedAddress[] {
-    const members = this.#sets.members().filter(({ pattern }) => pattern !== ANY_NAME);
+    const members = this.#sets.members();
     const open = new Set(members.map(({ pattern, address }) => `${pattern} ${address}`));
     const rows = new Map<string, LearnedAddress>();
     const addRow = (name: string, address: string, expiresAt: number, isAdopted: boolean) => {

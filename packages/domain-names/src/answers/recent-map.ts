@@ -1,6 +1,8 @@
 /** A map in the order of the last write, which drops its oldest entry when it is full. */
 export class RecentMap<Value> extends Map<string, Value> {
   readonly #limit: number;
+  /** Kept between evictions, because a new iterator walks past all deleted entries. */
+  #cursor: Iterator<[string, Value], undefined> | undefined;
 
   constructor(limit: number) {
     super();
@@ -11,11 +13,15 @@ export class RecentMap<Value> extends Map<string, Value> {
   put(key: string, value: Value): Value | undefined {
     this.delete(key);
     this.set(key, value);
-    return this.size > this.#limit ? this.takeOldest() : undefined;
+    if (this.size > this.#limit) return this.takeOldest();
+    // An idle iterator would retain each hash table that the map replaces.
+    this.#cursor = undefined;
+    return undefined;
   }
 
   takeOldest(): Value | undefined {
-    const [oldest] = this;
+    this.#cursor ??= this.entries();
+    const oldest = this.#cursor.next().value;
     if (oldest !== undefined) this.delete(oldest[0]);
     return oldest?.[1];
   }

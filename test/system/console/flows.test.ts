@@ -31,6 +31,7 @@ const DOCUMENTS = [
     kind: "Ruleset",
     scope: { role: ["db"] },
     rules: [FROM_API, ruleOf("discard", "db", 9)],
+    outbound: [{ ...ruleOf("backup", "", 443), peers: [{ domain: "backup.example.com" }] }],
   }),
   document("ruleset", "guard", {
     kind: "Ruleset",
@@ -47,7 +48,11 @@ const RULE_IDS = [
 ];
 const SCANNED_PORTS = 120;
 
-type Seen = readonly [peer: string, port: number, more?: { rule?: number; deniedBy?: number }];
+type Seen = readonly [
+  peer: string,
+  port: number,
+  more?: { rule?: number; deniedBy?: number; names?: string[] },
+];
 
 /** Builds today's record of a workload. Earlier days have none, which is a gap. */
 function recordOf(
@@ -110,8 +115,15 @@ describe.skipIf(NO_BROWSER !== "")("the Flows screen", () => {
       ["web-1", 22, { deniedBy: 2 }],
       ["api-1", 9, { deniedBy: 3 }],
     ];
+    const fromDb: Seen[] = [
+      ["198.51.100.1", 443, { names: ["mirror.example.com"] }],
+      ["198.51.100.2", 443, { names: ["mirror.example.com", "<img src=x>"] }],
+      ["198.51.100.3", 443, { names: ["api-1"] }],
+      ["198.51.100.4", 443],
+      ["api-1", 443, { names: ["api.shop.example.com"] }],
+    ];
     const records = [
-      recordOf("db-1", toDb, []),
+      recordOf("db-1", toDb, fromDb),
       recordOf("web-1", scan, [["api-1", 443, { rule: 0 }]]),
     ];
     recorded = started.use(await startRecordedPlane(DOCUMENTS, WORKLOADS, records));
@@ -193,12 +205,29 @@ describe.skipIf(NO_BROWSER !== "")("the Flows screen", () => {
   it.each([
     ["selector=role%3Ddb&verdict=denied&peer=role%3Dweb&since=7d", 2],
     ["workload=web-1&peer=192.0.2.0%2F24&port=1001", 1],
-    ["direction=outbound", 1],
+    ["direction=outbound&selector=role%3Dweb", 1],
   ])("agrees with its command for %s", async (search, count) => {
     await open(`view=flows&${search}`);
     const { flows } = await runShownCommand<{ flows: FlowRow[] }>();
     expect(flows).toHaveLength(count);
     await expect.poll(shown).toEqual(flows.map(rowText));
+  });
+
+  it("shows names as text, and offers a rule by name", async () => {
+    await open("view=flows&direction=outbound&selector=role%3Ddb");
+    await expect
+      .poll(() => rows().locator(".to").allInnerTexts())
+      .toEqual([
+        "mirror.example.com\n198.51.100.1 and 1 more",
+        "api-1\n198.51.100.3",
+        "198.51.100.4",
+        "api-1\napi.shop.example.com",
+      ]);
+    // Only the real workload is a link.
+    expect(await rows().locator(".to a").count()).toBe(1);
+    expect(await rows().nth(2).textContent()).toContain("unknown no name recorded");
+    await rows().first().getByRole("button", { name: "How to allow" }).click();
+    expect(await page.locator(".yaml").textContent()).toContain("- domain: mirror.example.com");
   });
 
   it("sums flows by label like --group-by", async () => {
@@ -228,7 +257,7 @@ describe.skipIf(NO_BROWSER !== "")("the Flows screen", () => {
     const lines = (await readFile(await download.path(), "utf8")).trimEnd().split("\r\n");
     expect(lines).toHaveLength(1 + SCANNED_PORTS + 4);
     expect(lines[4]).toContain(
-      `"api-1","db-1","10.0.0.1/32","9/tcp","would be denied","'=1+1","1"`,
+      `"api-1","db-1","10.0.0.1/32","9/tcp","would be denied","'=1+1","6"`,
     );
   });
 

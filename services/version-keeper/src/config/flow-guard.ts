@@ -100,11 +100,11 @@ export function findingsOf(answer: CheckFlowsResponse): readonly Finding[] {
 }
 
 function describeFlow({ workload, caller, flow, outbound }: BrokenFlow): string {
-  const party =
-    caller?.workload || namesText(flow && destinationNames(flow)) || caller?.addressGroup;
   const { protocol = 0, port = 0, connections = 0n } = flow ?? {};
   const target = port === 0 ? targetText(protocol, port) : `port ${port}`;
   const address = flow === undefined ? "" : cidrOf(flow.source, flow.prefixLength);
+  const names = namesText(flow && destinationNames(flow));
+  const party = caller?.workload || (names && `${names} (${address})`) || caller?.addressGroup;
   const [from, to] = outbound
     ? [workload, party || address]
     : [party || "an address outside the fleet", workload];

@@ -20,7 +20,8 @@ Each machine has its own namespaces and cgroups, and no route to the internet.
   hub      10.200.0.1       Kubernetes' control plane and DNS
   nodeN    10.200.0.(10+N)  containerd with NRI, kubelet and kube-proxy;
                             pods in 10.244.N.0/24 and fd00:244:N::/64
-  outside  10.200.0.100     an empty host that is not part of the cluster
+  outside  10.200.0.100     an empty host that is not part of the cluster;
+                            the DNS asks it for names in example.test
 
 Needs root, cgroup v1, micromamba, nft, ip, pgrep, jq and openssl.
 

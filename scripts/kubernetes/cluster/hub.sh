@@ -67,6 +67,10 @@ cluster.local {
     kubeconfig $KUBECONFIG test
   }
 }
+example.test {
+  bind 10.200.0.1
+  forward . 10.200.0.100
+}
 . {
   bind 10.200.0.1
   template ANY ANY {

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { OLDEST_SUPPORTED } from "../../../packages/cli/src/doctor/host-versions.ts";
 import { readPage } from "../../support/docs/pages.ts";
 import { IS_FULL_TIER } from "../../support/tier.ts";
+import { testDomainNames } from "./domain-names.ts";
 import type { Machine } from "./machine.ts";
 import { missingPrerequisites } from "./prerequisites.ts";
 import { DENIED_PORT, documented, releaseFile, Site } from "./site.ts";
@@ -80,6 +81,8 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     expect(await host.run("journalctl -u ringwall-agent")).not.toContain("address events");
     await host.run("ip address del 10.98.0.2/32 dev lo");
   });
+
+  describe("rules by domain name and by interface", () => testDomainNames(() => site));
 
   it("the runtime includes its licence and does not refer to the build machine", async () => {
     await host.run("grep -rq 'Node.js is licensed' /opt/ringwall/node/licenses");

@@ -77,6 +77,13 @@ export class Machine implements AsyncDisposable {
     execFileSync("nsenter", ["-t", `${this.#holder.pid}`, "--net", "ip", "link", "add", ...veth]);
   }
 
+  /** Gives the machine's network a name for `ip netns exec`, until the result is disposed of. */
+  nameNetwork(): Disposable & { readonly name: string } {
+    const name = basename(this.#folder);
+    execFileSync("ip", ["netns", "attach", name, `${this.#holder.pid}`]);
+    return { name, [Symbol.dispose]: () => void execFileSync("ip", ["netns", "delete", name]) };
+  }
+
   /** Returns the path under which the test reaches a file of the machine. */
   path(file: string): string {
     return join(`/proc/${this.#holder.pid}/root`, this.#folder, "root", file);

@@ -36,6 +36,14 @@ const CASES: readonly Case[] = [
     [HOOK, "type: spc_t"],
     ["name: setup"],
   ],
+  [
+    "agent.dns.grace=2h",
+    ['GRACE, value: "2h"', 'RESOLVERS, value: "auto"', 'OBSERVE, value: "no"'],
+  ],
+  [
+    "agent.dns.observe=true,agent.dns.resolvers={auto,fd00::53}",
+    ['GRACE, value: "10m"', 'RESOLVERS, value: "auto,fd00::53"', 'OBSERVE, value: "yes"'],
+  ],
   ["agent.priorityClassName=", [], ["priorityClassName", "ResourceQuota"]],
 ];
 

@@ -2,7 +2,7 @@ import type { V1Pod } from "@kubernetes/client-node";
 import { expect, it } from "vitest";
 import { kubectl, list, twoNodes } from "./harness/kubectl.ts";
 import { leftoversOn } from "./harness/leftovers.ts";
-import { CONTROLS_MACHINES } from "./harness/machines.ts";
+import { CONTROLS_MACHINES, onMachine } from "./harness/machines.ts";
 import { startPods } from "./harness/pods.ts";
 import { assertProbes, tcp } from "./harness/prober.ts";
 import { documentedBlock, run } from "./harness/shell.ts";
@@ -27,6 +27,8 @@ it("the control plane and NATS listen on every address of their pods", async () 
 it("helm uninstall opens present and future pods, and leaves nothing on the nodes", async () => {
   const { web, db } = await readShop();
   await assertProbes(web, tcp(db.addresses, 5432, false));
+  // An agent that crashes leaves this table behind.
+  if (CONTROLS_MACHINES) await onMachine(db.node, "nft add table inet ringwall_dns");
 
   const output = await run("bash", ["-ec", `exec 2>&1; ${documentedBlock("uninstall")}`]);
   expect(output).toMatch(/removed Ringwall's rules from \d+ nodes/);

@@ -4,9 +4,15 @@ import { dirname, join, resolve } from "node:path";
 import { CHART, provideHelm } from "../../../../../scripts/kubernetes/helm.ts";
 import { MAIN, NODE } from "../../../../support/cli/command.ts";
 import { kubectl, TEST_LABEL } from "./kubectl.ts";
-import { CONTROLS_MACHINES } from "./machines.ts";
+import { CONTROLS_MACHINES, RESOLVER_SERVICE } from "./machines.ts";
 import { converge } from "./ringwall.ts";
 import { documentedBlock, retry, run, runDocumented } from "./shell.ts";
+
+/** The CPU share keeps an agent in the DNS path on a busy machine. */
+const DNS_VALUES = [
+  `agent.dns.resolvers={auto,${RESOLVER_SERVICE}}`,
+  "agent.resources.requests.cpu=250m",
+];
 
 /**
  * Installs Ringwall with the commands of docs/kubernetes/overview.md, and enforces all pods. Sets the
@@ -36,8 +42,13 @@ export async function install(): Promise<AsyncDisposable> {
 /** Runs a block of the documentation, and adds the suite's values to its `helm` command. */
 export function runWithSuiteValues(block: string, ...more: readonly string[]): Promise<string> {
   const profile = process.env.RINGWALL_TEST_PROFILE || "small";
-  const values = [`profile=${profile}`, "startupTaint=ringwall.io/agent-not-ready", ...more].join();
-  const script = `helm() { command helm "$@" --set ${values}; }\n${documentedBlock(block)}`;
+  const values = [
+    `profile=${profile}`,
+    "startupTaint=ringwall.io/agent-not-ready",
+    ...(CONTROLS_MACHINES ? DNS_VALUES : []),
+    ...more,
+  ].join();
+  const script = `helm() { command helm "$@" --set '${values}'; }\n${documentedBlock(block)}`;
   return run("bash", ["-euo", "pipefail", "-c", script]);
 }
 

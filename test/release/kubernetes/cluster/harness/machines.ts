@@ -10,6 +10,9 @@ export const CONTROLS_MACHINES: boolean = SCRIPT !== undefined;
 /** The addresses of the machine `outside`. */
 export const OUTSIDE_ADDRESSES: readonly string[] = ["10.200.0.100", "fd00:200::100"];
 
+/** The Service address of a second resolver, which the agents trust besides the cluster's DNS. */
+export const RESOLVER_SERVICE = "10.96.0.53";
+
 /** Runs a command of scripts/kubernetes/cluster.sh. */
 export function cluster(...args: readonly string[]): Promise<string> {
   if (SCRIPT === undefined) throw new Error("this needs the project's own cluster");

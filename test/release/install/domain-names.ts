@@ -44,9 +44,9 @@ export function testDomainNames(site: () => Site): void {
     expect(await host.run("ringwall agent status")).toMatch(
       /domains +\*.example.test.*names +not learned/s,
     );
-    await server.run("ringwall quarantine web-1 --reason test --wait");
+    await server.run("ringwall quarantine web-1 --wait");
     expect((await server.attempt(`timeout 1 bash -c ': </dev/tcp/${HOST}/443'`)).code).toBe(124);
-    await server.run("ringwall release web-1 --wait");
+    await server.run("ringwall quarantine web-1 --release --wait");
     await server.waitFor(`${STATE} | grep 'names not learned: no resolver'`);
   });
 

@@ -90,7 +90,8 @@ agent:
   exemptNamespaces: [kube-system]
   # Ports that stay open on every node: SSH, the kubelet, the API server and etcd.
   alwaysAccept: [tcp/22, tcp/10250, tcp/6443, tcp/2379, tcp/2380]
-  # Rules by domain name: see docs/policies/domain-names.md.
+  # Rules by domain name: see docs/policies/domain-names.md. DNS answers then wait for the agent,
+  # so raise its CPU request on busy nodes.
   dns:
     # The trusted resolvers, as clients dial them. auto is the kubelet's clusterDNS, which covers
     # NodeLocal DNS. Add the nodes' own resolvers for rules on nodes, or on pods with another dnsPolicy.

@@ -70,9 +70,12 @@ function parseFilter(text: string): (row: NameRow) => boolean {
   });
 }
 
-function emptyLines({ observes, problem }: NamesView, wanted: string | undefined): string[] {
+function emptyLines(
+  { observes, counts, problem }: NamesView,
+  wanted: string | undefined,
+): string[] {
   const line = `no addresses learned${wanted === undefined ? "" : ` for ${wanted}`}`;
-  if (observes || problem !== "") return [line];
+  if (observes || counts.records > 0 || problem !== "") return [line];
   return [line, "The agent learns only while a rule has a domain, or with --dns-observe yes."];
 }
 

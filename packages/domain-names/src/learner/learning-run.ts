@@ -41,7 +41,7 @@ export class LearningRun {
   /** Opens the path, and asks for the exact names whose answers may have passed unseen. */
   async learn(inForce: ReadonlySet<string>, resolvers: readonly string[]): Promise<void> {
     if (await this.path.ensure(resolvers)) this.#lookedUp = new Set();
-    // The first load replaces a table, and the kernel would drop the answers that are held then.
+    // The first load may replace a table, and the kernel would drop the answers that are held then.
     await this.worker.call("setHolding", inForce.size > 0);
     const names = [...inForce].filter((name) => !this.#lookedUp.has(name) && isDomainName(name));
     this.#lookedUp = inForce;

@@ -3,7 +3,7 @@ import { AgentError } from "../errors.ts";
 import { planFullLoad, type TableUpdate } from "../planner/plan-update.ts";
 import { findDifferences, matchesModel } from "../table/compare.ts";
 import type { LiveTable } from "../table/live-table.ts";
-import { fullScript, removeScript } from "../table/script.ts";
+import { checkScript, removeScript } from "../table/script.ts";
 import type { Table } from "../table/table.ts";
 import { NftLister } from "./nftables-lister.ts";
 import { NftLoader } from "./nftables-loader.ts";
@@ -85,7 +85,7 @@ export class TableDriver<Model extends Table = Table> {
    * from parsed addresses, so nft's errors concern chains and declarations.
    */
   async check(table: Table): Promise<NftResponse> {
-    const script = await adaptVerdictMaps(this.#nft, fullScript(table, CHECK_SAMPLE));
+    const script = await adaptVerdictMaps(this.#nft, checkScript(table, CHECK_SAMPLE));
     return shorten(await this.#checker.run(script));
   }
 

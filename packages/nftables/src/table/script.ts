@@ -3,10 +3,18 @@ import { type AddressSet, BODY_CHAIN, type Chain, regularChain, type Table } fro
 
 /**
  * Returns the script that replaces the whole table. It is one transaction, so packets see either
- * the old table or the new one, never a mix. `limit` caps the elements of each address set.
+ * the old table or the new one, never a mix.
  */
-export function fullScript(table: Table, limit?: number): string {
-  return removeScript(table.name) + tableScript(table, limit);
+export function fullScript(table: Table): string {
+  return removeScript(table.name) + tableScript(table);
+}
+
+/**
+ * Like `fullScript`, for `nft -c`, with at most `limit` elements in each address set. The table is
+ * dormant, or the kernel would add and remove its hooks, which drops the packets in every queue.
+ */
+export function checkScript(table: Table, limit: number): string {
+  return removeScript(table.name) + tableScript(table, limit).replace("{", "{ flags dormant;");
 }
 
 /** Returns an idempotent script that deletes the table. */

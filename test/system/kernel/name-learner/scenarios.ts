@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Session } from "node:inspector";
-import { DNS_TABLE, nameSetName } from "@ringwall/domain-names";
+import { DNS_TABLE, learningChains, nameSetName, nameSets } from "@ringwall/domain-names";
 import { TableDriver } from "@ringwall/nftables";
 import { CommandSender } from "../../../../packages/domain-names/src/worker/command-sender.ts";
 import { PacketQueue } from "../../../../packages/domain-names/src/worker/packet-queue.ts";
-import { serveDns } from "../../../support/dns/resolver.ts";
+import { serveDns, takeClients } from "../../../support/dns/resolver.ts";
 import { IS_FULL_TIER } from "../../../support/tier.ts";
 import { type LearnerHost, PATTERN, RESOLVER, sh, TABLE, until } from "./learner-host.ts";
 
@@ -175,6 +175,19 @@ const CORE: Scenarios = {
       );
       assert(await host.learns());
     }
+  },
+
+  "loses no held answer when a table is checked": async (host) => {
+    await host.load();
+    const { relayPid } = host;
+    process.kill(relayPid, "SIGSTOP");
+    const asking = host.ask();
+    await until(async () => (await takeClients()).length > 0);
+    const chains = learningChains([PATTERN]);
+    const table = { name: TABLE, addressSets: [], dynamicSets: nameSets([PATTERN]), chains };
+    assert((await new TableDriver({ table: TABLE }).check(table)).ok);
+    process.kill(relayPid, "SIGCONT");
+    await asking;
   },
 
   "keeps its relay after SIGTERM, and replaces it after SIGKILL": (host) =>

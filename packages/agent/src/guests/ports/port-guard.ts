@@ -3,6 +3,7 @@ import {
   AgentError,
   type DriftReport,
   NO_DRIFT,
+  planReload,
   planUpdate,
   TableDriver,
 } from "@ringwall/nftables";
@@ -145,10 +146,18 @@ export class PortGuard {
     // The table works without `ip`, whose failure `#locate` reports.
     if (installed === undefined) await this.#read().catch(() => undefined);
     this.#mayExist = true;
+    if (installed === undefined && (await this.#reload(table))) return true;
     const update = installed && planUpdate(installed, table);
     const { ok, errorText } = await this.#driver.install(table, update);
     if (!ok) throw new AgentError("backend-unavailable", errorText);
     return update?.transactions.length !== 0;
+  }
+
+  /** Keeps an earlier process's base chains, because deleting one drops the DNS answers that are held. */
+  async #reload(table: PortTable): Promise<boolean> {
+    const live = await this.#driver.lister.listTerse().catch(() => undefined);
+    const reload = live && planReload(table, live, new Set());
+    return reload !== undefined && (await this.#driver.load(table, reload)).ok;
   }
 
   async #read(): Promise<void> {

@@ -39,10 +39,11 @@ export class LearningRun {
   }
 
   /** Opens the path, and asks for the exact names whose answers may have passed unseen. */
-  async learn(inForce: ReadonlySet<string>, resolvers: readonly string[]): Promise<void> {
+  async learn(demands: Demands, resolvers: readonly string[]): Promise<void> {
+    const inForce = demands.patternsInForce();
     if (await this.path.ensure(resolvers)) this.#lookedUp = new Set();
-    // The first load may replace a table, and the kernel would drop the answers that are held then.
-    await this.worker.call("setHolding", inForce.size > 0);
+    // Copies of the answers are enough for observing.
+    await this.worker.call("setHolding", demands.patterns().size > 0);
     const names = [...inForce].filter((name) => !this.#lookedUp.has(name) && isDomainName(name));
     this.#lookedUp = inForce;
     if (names.length > 0) await this.worker.call("lookUp", names, resolvers);

@@ -156,7 +156,7 @@ class SupervisedLearner implements NameLearner {
     if (this.problem !== undefined && !isCheckDue) return;
     const fault = isCheckDue ? await this.#run.path.check() : undefined;
     if (fault !== undefined) this.#options.log?.("warn", `repairing the DNS table: ${fault}`);
-    await this.#run.learn(this.#demands.patternsInForce(), this.#resolvers);
+    await this.#run.learn(this.#demands, this.#resolvers);
     if (isStarting || this.problem !== undefined) {
       this.#options.log?.("info", `learning domain names from ${this.#resolvers.join(", ")}`);
     }

@@ -70,6 +70,9 @@ const CORE: Scenarios = {
     assert.deepEqual(await clients(), ["10.0.0.9"]);
   },
 
+  "holds answers before the first rule is in force": (host) =>
+    host.load([PATTERN], TABLE, () => until(async () => (await host.dnsSet("alive")).length > 0)),
+
   "catches up with the answers and expiries during a load": async (host) => {
     await host.load();
     await host.ask({ ttl: 1 });

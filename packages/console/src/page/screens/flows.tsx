@@ -107,7 +107,7 @@ function Filters({ params, by, problems }: FiltersProps) {
             <FilterField
               label={outbound ? "Destinations" : "Sources"}
               value={peer}
-              placeholder="labels, id or address"
+              placeholder={outbound ? "labels, id, address or domain" : "labels, id or address"}
               problem={problems.peer ?? ""}
               onInput={(text) => setFilter({ peer: text })}
               onDown={focusFirstFlow}

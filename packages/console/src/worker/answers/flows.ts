@@ -70,6 +70,8 @@ export function addOutboundDenials(
   // An older flow-keeper ignores the request's `outbound` and returns inbound flows.
   for (const group of outbound ? groups : []) {
     const { caller, callee, notAllowed } = group;
+    // These flows may have been allowed by name.
+    if (notAllowed === 0n && group.connections > 0n) continue;
     const row = findLabelGroup(rows, caller);
     // A destination outside the fleet has one value and no column.
     const column = callee.length === 1 ? undefined : findLabelGroup(columns, callee);

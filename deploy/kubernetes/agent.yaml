@@ -43,7 +43,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
-          image: "ringwall:0.2.0"
+          image: "ringwall:0.3.0"
           imagePullPolicy: IfNotPresent
           args: ["agent"]
           env:

@@ -89,7 +89,15 @@ export const SUITES = [
     name: "kernel",
     description: "real nftables and packets in network namespaces (root)",
     command: "vitest run --config test/system/kernel/vitest.config.ts",
-    packages: [...NETWORK_TOOLS, ...DOCKER_TOOLS, "keepalived", "dnsmasq-base", "isc-dhcp-client"],
+    packages: [
+      ...NETWORK_TOOLS,
+      ...DOCKER_TOOLS,
+      "keepalived",
+      "dnsmasq-base",
+      "isc-dhcp-client",
+      "ethtool",
+      "systemd",
+    ],
     timeoutMinutes: 40,
   },
   {
@@ -170,7 +178,7 @@ export const SUITES = [
   },
   {
     name: "qemu",
-    description: "every table layout and IPVS on Debian's kernels 5.10, 6.1 and 6.12",
+    description: "tables, IPVS and domain names on Linux 5.10, 6.1 and 6.12 (root)",
     command: "vitest run --config test/system/qemu/vitest.config.ts",
     only: "full",
     packages: [

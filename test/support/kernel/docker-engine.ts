@@ -6,17 +6,19 @@ import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import type { Machine } from "./machine.ts";
 
+type DockerHost = Pick<Machine, "host" | "sh">;
+
 const START_MS = 60_000;
 
 /** A Docker engine in a machine's network namespace. It shares no socket or file with another engine. */
 export class DockerEngine implements AsyncDisposable {
-  readonly #machine: Machine;
+  readonly #machine: DockerHost;
   readonly #directory: string;
   readonly #child: ChildProcess;
   readonly #ended: Promise<unknown>;
   #log = "";
 
-  private constructor(machine: Machine, directory: string) {
+  private constructor(machine: DockerHost, directory: string, wrapper: readonly string[]) {
     this.#machine = machine;
     this.#directory = directory;
     // With its own /run, dockerd starts its own containerd. The PID namespace ends all of them together.
@@ -25,20 +27,24 @@ export class DockerEngine implements AsyncDisposable {
         --exec-opt native.cgroupdriver=cgroupfs --host unix://$PWD/socket`;
     // Unlike `ip netns exec`, nsenter keeps /sys, where the cgroups are mounted.
     const isolate = ["unshare", "--pid", "--kill-child", "--mount-proc", "sh", "-ec", script];
-    this.#child = spawn("nsenter", [`--net=/run/netns/${machine.host.netns}`, ...isolate], {
-      stdio: ["ignore", "ignore", "pipe"],
-    });
+    this.#child = spawn(
+      "nsenter",
+      [`--net=/run/netns/${machine.host.netns}`, ...wrapper, ...isolate],
+      {
+        stdio: ["ignore", "ignore", "pipe"],
+      },
+    );
     this.#child.stderr?.on("data", (part) => {
       this.#log += part;
     });
     this.#ended = once(this.#child, "close");
   }
 
-  /** Starts an engine with the image `busybox`, made from this machine's program. */
-  static async start(machine: Machine): Promise<DockerEngine> {
+  /** Starts an engine with the image `busybox`, made from this machine's program. `wrapper` runs dockerd. */
+  static async start(machine: DockerHost, wrapper: readonly string[] = []): Promise<DockerEngine> {
     const directory = await mkdtemp(join(tmpdir(), "docker-"));
     await writeFile(join(directory, "daemon.json"), "{}");
-    const engine = new DockerEngine(machine, directory);
+    const engine = new DockerEngine(machine, directory, wrapper);
     try {
       const ask = () =>
         engine.sh("docker ps --quiet").catch(() => `down: ${engine.#log.slice(-500)}`);
@@ -60,6 +66,12 @@ export class DockerEngine implements AsyncDisposable {
   sh(script: string): Promise<string> {
     return this.#machine.sh(`unset DOCKER_CONTEXT
       export DOCKER_HOST=unix://${this.#directory}/socket DOCKER_CONFIG=${this.#directory}\n${script}`);
+  }
+
+  /** Returns the path of a container's network namespace. */
+  async networkNamespace(container: string): Promise<string> {
+    const pid = await this.sh(`docker inspect -f '{{.State.Pid}}' ${container}`);
+    return `/proc/${this.#child.pid}/root/proc/${pid.trim()}/ns/net`;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

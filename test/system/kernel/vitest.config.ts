@@ -7,10 +7,14 @@ const WAITING = [
   "test/system/kernel/{guests-file,host-faults,late-network,locked-out,lost-carrier}.test.ts",
   "test/system/kernel/{guests-guide,outbound-flows,released-*,sequences,suggested}.test.ts",
   "test/system/kernel/limited-restart.test.ts",
+  "test/system/kernel/domain-names/*.test.ts",
 ];
 
 /** Tests that only `.ci/run --full` runs. */
-const LONG = omitFromCore(["test/system/kernel/{admitted,announced,demo,limited-restart}.test.ts"]);
+const LONG = omitFromCore([
+  "test/system/kernel/domain-names/{docker,lifetimes,resolved}.test.ts",
+  "test/system/kernel/{admitted,announced,demo,limited-restart}.test.ts",
+]);
 
 const COMMON = {
   root: new URL("../../..", import.meta.url).pathname,

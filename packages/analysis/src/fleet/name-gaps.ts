@@ -1,5 +1,6 @@
 /** Gaps that arise because a verdict knows neither a name's addresses nor an address's names. */
 import { effectiveWorkloads } from "@ringwall/policy";
+import { decodeReason, StatusReason } from "@ringwall/wire";
 import { isV6 } from "../connections/address-classes.ts";
 import { ANY_PATTERN, hasDomainRules } from "../connections/conditions.ts";
 import {
@@ -18,12 +19,23 @@ type Decide = (question: Question) => ConnectionVerdict;
 
 /** Returns the verdict of `decide`, with a gap wherever a DNS answer can reverse it. */
 export function withNameGaps(question: Question, decide: Decide): ConnectionVerdict {
-  let verdict = decide(question);
+  let verdict = withLearningProblem(question, decide);
   if (verdict.domain !== undefined) {
     const note = "the name is not resolved: this assumes a public address outside the fleet";
     verdict = withOtherAddresses(question, withNote(verdict, note), decide);
   }
   return withOtherNames(question, verdict, decide);
+}
+
+/** Adds a gap if only a domain rule allows the connection, and the source's agent learns no names. */
+function withLearningProblem(question: Question, decide: Decide): ConnectionVerdict {
+  const verdict = decide(question);
+  const { workload = "" } = verdict.outbound ?? {};
+  const { reason, cause } = decodeReason(question.fleet.statuses.get(workload));
+  if (reason !== StatusReason.NAMES_NOT_LEARNED || !verdict.allowed) return verdict;
+  if (decide({ ...question, names: [] }).allowed) return verdict;
+  const message = `the agent of ${workload} learns no names, so this may be denied: ${cause}`;
+  return withGap(verdict, { kind: "names-not-learned", workload, message });
 }
 
 /** Names the prefixes in which a name's address would get the opposite verdict. */

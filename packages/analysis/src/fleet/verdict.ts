@@ -22,7 +22,8 @@ export type GapKind =
   | "dhcp"
   | "link-local"
   | "domain"
-  | "name-address";
+  | "name-address"
+  | "names-not-learned";
 
 /** A reason why real packets may differ from a verdict. */
 export interface Gap {

@@ -58,6 +58,7 @@ export function formatExplanation(
       ...inboundLines(paint, document, notes),
     ];
     const modeText = paint.dim(`(${destination} is in ${paintMode(mode, paint)} mode)`);
+    if (document.interfaces !== undefined) return [title, ...indent([modeText, ...lines])];
     return [`${title}  ${modeText}`, ...indent(lines)];
   }
   const sending = [

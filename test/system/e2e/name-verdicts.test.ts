@@ -54,7 +54,7 @@ beforeAll(async () => {
   );
   await must("mode", "db-1", "enforced", "--wait=60");
   await must("workload", "admit", "vm", "role=db", "--host", "db-1");
-  await must("pull", "--repo", repo());
+  await must("pull", "--repo", repo(), "--yes");
 }, 180_000);
 
 afterAll(() => plane?.[Symbol.asyncDispose]());

@@ -1,6 +1,6 @@
 import type { Configuration, PortRange, WorkloadSpec } from "@ringwall/policy";
 import { groupBy } from "@ringwall/policy";
-import { RuleDirection } from "@ringwall/wire";
+import { memoize, RuleDirection } from "@ringwall/wire";
 import type { Callers } from "./address-classes.ts";
 import { type BitSet, EMPTY, memberTest } from "./bit-set.ts";
 import { ComparedFleet, type Endpoint, type RuleGroup } from "./compared-fleet.ts";
@@ -111,15 +111,20 @@ export function closingWorkloads(
   // Weakening closes nothing, so it does not matter if a weakened workload is left out.
   const fleet = new ComparedFleet(...narrowChange(before, after, workloads), { weakened });
   const groups = fleet.ruleGroups();
+  // Groups with the same rules share their grants.
+  const known = memoize((_newer: readonly Grant[]) => new Map<readonly Grant[], boolean>());
   const closing = (direction: RuleDirection) =>
     groups.filter(fleet.touchedGroups(direction)).flatMap((group) => {
-      const closes = (condition: string | undefined) => {
-        const { older, newer } = fleet.allowed(group, direction, condition);
-        return subtractGrants(older, newer).size > 0;
-      };
-      return group.is && [undefined, ...fleet.patterns(group, direction)].some(closes)
-        ? group.ids
-        : [];
+      if (!group.is) return [];
+      const { older, newer } = fleet.allowed(group, direction);
+      const isClosing =
+        known(newer).get(older) ??
+        [undefined, ...fleet.patterns(group, direction)].some((condition) => {
+          const allowed = fleet.allowed(group, direction, condition);
+          return subtractGrants(allowed.older, allowed.newer).size > 0;
+        });
+      known(newer).set(older, isClosing);
+      return isClosing ? group.ids : [];
     });
   return {
     inbound: closing(RuleDirection.INBOUND),

@@ -59,13 +59,16 @@ export class RuleSide {
    * `condition` is the interface or the destination's name. Without it, no rule matches by either.
    */
   grants(profile: number, direction: RuleDirection, condition?: string): readonly Grant[] {
-    const met = this.#conditionalRules(profile, direction).map((rule) =>
-      Number(matchesCondition(rule, condition)),
+    const conditional = this.#conditionalRules(profile, direction);
+    const met = conditional.filter((rule) => matchesCondition(rule, condition));
+    // A matching name stands for every address, so rules that differ only in peers share a result.
+    const effects = met.map((rule) =>
+      rule.domains ? trafficKey(rule) : conditional.indexOf(rule),
     );
-    const key = `${this.#keyOf(profile, direction)}|${met.join("")}`;
+    const key = `${this.#keyOf(profile, direction)}|${conditional.length}|${effects.join()}`;
     const grants =
       this.#grants.get(key) ??
-      this.#evaluate(profile, direction, met.includes(1) ? condition : undefined);
+      this.#evaluate(profile, direction, met.length > 0 ? condition : undefined);
     this.#grants.set(key, grants);
     return grants;
   }
@@ -144,7 +147,9 @@ export class RuleSide {
       );
     }
     return decideGrants(
-      joinPolicyRules([rules]),
+      joinPolicyRules([
+        rules.filter((rule) => rule.peers.length > 0 || matchesCondition(rule, condition)),
+      ]),
       direction,
       this.traffic,
       this.classes.all,
@@ -172,8 +177,11 @@ export class RuleSide {
 
 /** Returns a key that is equal for rules that treat a matching peer alike. */
 export function effectKey(rule: PolicyRule): string {
-  const { tier, order, action, protocol, ports, interfaces, domains } = rule;
-  let key = `${tier} ${order} ${action} ${protocol} ${interfaces ?? domains ?? ""}`;
+  return `${trafficKey(rule)} ${rule.interfaces ?? rule.domains ?? ""}`;
+}
+
+function trafficKey({ tier, order, action, protocol, ports }: PolicyRule): string {
+  let key = `${tier} ${order} ${action} ${protocol}`;
   for (const { start, end } of ports) key += ` ${start}-${end}`;
   return key;
 }

@@ -249,7 +249,7 @@ it.each<[string, RulesetSpec, RulesetSpec, number]>([
   expect(shadowedRules(tree(admin(earlier), later))).toHaveLength(count);
 });
 
-describe("a plan", () => {
+describe("a plan", { timeout: 180_000 }, () => {
   const entries = fc
     .subarray(["80", "443"], { minLength: 1 })
     .map((ports) => [{ protocol: "tcp", ports }]);

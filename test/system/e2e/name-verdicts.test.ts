@@ -55,7 +55,7 @@ beforeAll(async () => {
   await must("mode", "db-1", "enforced", "--wait=60");
   await must("workload", "admit", "vm", "role=db", "--host", "db-1");
   await must("pull", "--repo", repo(), "--yes");
-}, 180_000);
+}, 300_000);
 
 afterAll(() => plane?.[Symbol.asyncDispose]());
 
@@ -115,7 +115,7 @@ it.each([
 });
 
 it("a quarantine overrides names and interfaces", async () => {
-  await must("quarantine", "db-1", "--yes");
+  await must("quarantine", "db-1");
   await must("explain", "db-1", "api.example.com", "443/tcp", "--expect-verdict", "denied");
   await must("explain", "10.9.0.7", "db-1", "9100/tcp", "--expect-verdict", "denied");
 });

@@ -28,6 +28,7 @@ export interface Authored {
   readonly tier: (typeof TIERS)[number];
   readonly order: number;
   readonly peers: readonly PeerSpec[];
+  readonly interfaces?: readonly string[] | undefined;
   readonly entries: readonly EntrySpec[];
 }
 
@@ -48,6 +49,7 @@ export function authoredOf(ruleset: RulesetSpec, { services }: Configuration): A
           tier: tier ?? "ordinary",
           order: tier === undefined ? 0 : 1000 * priority + position,
           peers: rule.peers,
+          interfaces: rule.interfaces,
           entries: [...named, ...(rule.entries ?? [])],
         },
       ];

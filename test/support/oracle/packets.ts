@@ -11,6 +11,7 @@ import {
   TIERS,
 } from "./authored.ts";
 import { byBytes, effective, selects } from "./inventory.ts";
+import { domainCovers, interfaceCovers } from "./names.ts";
 import { nameOf, nameOfNumber, portsOf, typesOf } from "./protocols.ts";
 
 /** The first packet of a connection. */
@@ -22,6 +23,10 @@ export interface Packet {
   readonly protocol: number;
   /** Destination port or ICMP type. Ignored for other protocols. */
   readonly port: number;
+  /** The interface on which it arrives. Without one, no rule with `interfaces` matches. */
+  readonly interface?: string | undefined;
+  /** The names for which a trusted resolver gave the destination to the sender's host. */
+  readonly names?: readonly string[] | undefined;
 }
 
 /** What the rules of one workload say about a packet, whatever its mode. */
@@ -68,12 +73,14 @@ export class PacketOracle {
 
   /** Evaluates the rules of the workload that sends or receives a packet. */
   decide(id: string, direction: Direction, packet: Packet): EndVerdict {
-    const { labels } = this.#member(id);
+    const { labels, workload } = this.#member(id);
+    const arrival = workload.host === undefined ? packet.interface : undefined;
     const own = this.#rulesets.filter(({ ruleset }) => selects(ruleset.scope, labels));
     const rules = own.flatMap((each) => each.rules).filter((rule) => rule.direction === direction);
     for (const tier of TIERS) {
       const [first] = rules
         .filter((rule) => rule.tier === tier && this.#matches(rule, packet))
+        .filter((rule) => admitsInterface(rule, arrival))
         .sort(
           (a, b) =>
             a.order - b.order ||
@@ -95,7 +102,12 @@ export class PacketOracle {
     const hasAddress = (peer: PeerSpec) =>
       isIn(selectedAddresses(peer, action, this.#members)) ||
       (isIn(namedPrefixes(peer, this.#configuration)) && !isIn(peer.except ?? []));
-    return entries.some((entry) => entryMatches(entry, packet)) && peers.some(hasAddress);
+    const hasName = ({ domain }: PeerSpec) =>
+      domain !== undefined && (packet.names ?? []).some((name) => domainCovers(domain, name));
+    return (
+      entries.some((entry) => entryMatches(entry, packet)) &&
+      (peers.some(hasAddress) || peers.some(hasName))
+    );
   }
 
   #member(id: string): Member {
@@ -103,6 +115,13 @@ export class PacketOracle {
     if (member === undefined) throw new Error(`the oracle has no workload ${id}`);
     return member;
   }
+}
+
+/** `arrival` is undefined for a guest, whose interfaces its host does not see. */
+function admitsInterface({ interfaces }: Authored, arrival: string | undefined): boolean {
+  return (
+    interfaces?.some((each) => arrival !== undefined && interfaceCovers(each, arrival)) ?? true
+  );
 }
 
 function entryMatches(entry: EntrySpec, { source, protocol, port }: Packet): boolean {

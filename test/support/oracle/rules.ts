@@ -11,6 +11,7 @@ import {
   selectedAddresses,
 } from "./authored.ts";
 import { byBytes, selects } from "./inventory.ts";
+import { domainText } from "./names.ts";
 import { enumValueOf, nameOf, type Ports, portsOf, typesOf } from "./protocols.ts";
 
 /** A rendered rule. */
@@ -31,6 +32,8 @@ export interface OracleOrdering {
   readonly order: number;
   readonly icmpTypes: number[];
   readonly icmpv6Types: number[];
+  readonly interfaces: string[];
+  readonly domains: string[];
 }
 
 const DIRECTIONS = { inbound: RuleDirection.INBOUND, outbound: RuleDirection.OUTBOUND };
@@ -85,6 +88,9 @@ function closing(id: string, direction: Direction): OracleRule[] {
 
 /** Renders one rule for each protocol of an authored rule. */
 function render(rule: Authored, peerCidrs: readonly string[]): OracleRule[] {
+  const interfaces = [...new Set(rule.interfaces)].sort(byBytes);
+  const written = rule.peers.flatMap(({ domain }) => domain ?? []);
+  const domains = [...new Set(written.map(domainText))].sort(byBytes);
   return Array.from(new Set(rule.entries.map(nameOf)), (name) => {
     const entries = rule.entries.filter((entry) => nameOf(entry) === name);
     const [icmpTypes, icmpv6Types] = [mergedTypes(entries, 4), mergedTypes(entries, 6)];
@@ -92,6 +98,7 @@ function render(rule: Authored, peerCidrs: readonly string[]): OracleRule[] {
       rule.direction === "inbound" &&
       rule.tier === "ordinary" &&
       rule.action === "allow" &&
+      interfaces.length === 0 &&
       ["tcp", "udp", "icmp"].includes(name) &&
       icmpTypes.length + icmpv6Types.length === 0;
     const ordered = {
@@ -101,6 +108,8 @@ function render(rule: Authored, peerCidrs: readonly string[]): OracleRule[] {
       order: rule.order,
       icmpTypes,
       icmpv6Types,
+      interfaces,
+      domains,
     };
     return {
       id: `${rule.id}/${name}`,

@@ -50,8 +50,8 @@ export class HistoryGenerator {
 
   /**
    * `workloads` is the maximum number of workloads. With `ordered`, documents also use tiers,
-   * outbound rules, every protocol, `except` and selector operators. With `quarantines`, workloads
-   * are quarantined and released, and have hosts and container bridges.
+   * outbound rules, every protocol, `except`, selector operators, domains and interfaces. With
+   * `quarantines`, workloads are quarantined and released, and have hosts and container bridges.
    */
   constructor(seed: number, { workloads = 8, ordered = false, quarantines = false } = {}) {
     this.#hasQuarantines = quarantines;

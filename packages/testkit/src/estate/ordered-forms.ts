@@ -1,4 +1,4 @@
-/** Random documents that use tiers, outbound rules, every protocol, `except` and operators. */
+/** Random documents that use tiers, outbound rules, every protocol, `except`, operators and names. */
 import { EVERY_WORKLOAD } from "@ringwall/labels";
 import type {
   EntrySpec,
@@ -31,14 +31,19 @@ const ICMP_TYPES = [
   "v6-128",
 ];
 
+const DOMAINS = ["api.example.com", "API.Example.com.", "*.example.com", "*.b.example.net"];
+const INTERFACES = ["wg0", "wg*", "WG0", "eth0.7"] as const;
+
 /** Generators for each kind of document that has such forms. */
 export const ORDERED_FORMS = { ruleset, service, unit };
 
 function ruleset(name: string, chance: SeededRandom): RulesetSpec {
   const tier = chance.pick([undefined, undefined, "admin", "baseline"] as const);
-  const rules = () =>
+  const rules = (extend: typeof withDomains) =>
     Array.from({ length: chance.between(0, 3) }, (_, index) =>
       rule(`${name}-${index}`, tier !== undefined, chance),
+    ).map((each) =>
+      (each.action ?? "allow") === "allow" && chance.happens(0.3) ? extend(each, chance) : each,
     );
   const lists = chance.pick(["in", "out", "both"] as const);
   return {
@@ -49,8 +54,8 @@ function ruleset(name: string, chance: SeededRandom): RulesetSpec {
       ? { priority: chance.pick([0, 1, 1_000] as const) }
       : {}),
     scope: selector(chance),
-    ...(lists === "out" ? {} : { rules: rules() }),
-    ...(lists === "in" ? {} : { outbound: rules() }),
+    ...(lists === "out" ? {} : { rules: rules(withInterfaces) }),
+    ...(lists === "in" ? {} : { outbound: rules(withDomains) }),
   };
 }
 
@@ -72,6 +77,15 @@ function rule(name: string, isTiered: boolean, chance: SeededRandom): RuleSpec {
     services: chance.some(SERVICE_NAMES, 1),
     entries: chance.happens(0.9) ? entries(chance) : [],
   };
+}
+
+function withInterfaces(rule: RuleSpec, chance: SeededRandom): RuleSpec {
+  return { ...rule, interfaces: [chance.pick(INTERFACES), ...chance.some(INTERFACES, 2)] };
+}
+
+function withDomains(rule: RuleSpec, chance: SeededRandom): RuleSpec {
+  const named = chance.some(DOMAINS, 3).map((domain) => ({ domain }));
+  return { ...rule, peers: chance.shuffled([...rule.peers, ...named]) };
 }
 
 function peer(chance: SeededRandom): PeerSpec {

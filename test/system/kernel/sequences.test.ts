@@ -9,10 +9,11 @@ import { drawSequence } from "./sequences/draw.ts";
 import { Fleet } from "./sequences/fleet.ts";
 import { Network } from "./sequences/network.ts";
 
+const CORE_SEEDS = 3;
 /** Set RINGWALL_SEED to run other seeds, separated by commas. */
 const SEEDS =
   process.env.RINGWALL_SEED?.split(",").map(Number) ??
-  Array.from({ length: IS_FULL_TIER ? 12 : 3 }, (_, index) => index + 1);
+  Array.from({ length: IS_FULL_TIER ? 12 : CORE_SEEDS }, (_, index) => index + 1);
 
 kernelSuite("random sequences of changes on a real fleet", () => {
   it.each(SEEDS)(
@@ -33,8 +34,12 @@ kernelSuite("random sequences of changes on a real fleet", () => {
         expect(faults, ["after these steps:", ...done, ...fleet.warnings()].join("\n")).toEqual([]);
       }
       const { passed, dropped, kept, cut } = checker.counts;
-      process.stdout.write(`seed ${seed}: ${JSON.stringify(checker.counts)}\n`);
+      const named = { ...checker.sites.counts, ...checker.tunnelCounts };
+      process.stdout.write(`seed ${seed}: ${JSON.stringify({ ...checker.counts, ...named })}\n`);
       expect(Math.min(passed, dropped, kept, cut)).toBeGreaterThan(0);
+      // In other seeds, wider rules may hide those by name or by interface.
+      if (seed <= CORE_SEEDS)
+        expect(Object.entries(named).filter(([, count]) => count === 0)).toEqual([]);
     },
     900_000,
   );

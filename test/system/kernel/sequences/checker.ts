@@ -10,9 +10,19 @@ import {
   readFleet,
 } from "@ringwall/client";
 import { AgentState, type WorkloadStatus } from "@ringwall/wire";
+import { PacketOracle } from "../../../support/oracle/packets.ts";
 import { DEADLINE_MS, type Fleet } from "./fleet.ts";
-import { addressesOf, type Member, WORKLOADS } from "./network.ts";
-import { allProbes, linkLocalProbes, type Probe, passes, SILENCE_MS } from "./probes.ts";
+import { addressesOf, arrivalOf, type Member, WORKLOADS } from "./network.ts";
+import {
+  allProbes,
+  linkLocalProbes,
+  type Outcome,
+  type Probe,
+  packetOf,
+  passes,
+  SILENCE_MS,
+} from "./probes.ts";
+import { SiteChecker } from "./site-checker.ts";
 
 const POLL_MS = 200;
 
@@ -22,15 +32,16 @@ interface View {
   readonly statuses: readonly WorkloadStatus[];
 }
 
-interface Result {
-  readonly probe: Probe;
+interface Result extends Outcome {
   readonly verdict: ConnectionVerdict;
-  readonly passed: boolean;
 }
 
 export class Checker {
   /** How many new connections passed, were dropped or met a gap, and how many open ones were kept or cut. */
   readonly counts = { passed: 0, dropped: 0, gaps: 0, kept: 0, cut: 0 };
+  /** Connections that only a tunnel admits: how many came through it, and how many came another way. */
+  readonly tunnelCounts = { throughTunnel: 0, besideTunnel: 0 };
+  readonly sites: SiteChecker;
   readonly #fleet: Fleet;
   readonly #operator: Operator;
   /** The names of the probes that have an open connection. */
@@ -38,6 +49,7 @@ export class Checker {
 
   constructor(fleet: Fleet, operator: Operator) {
     this.#fleet = fleet;
+    this.sites = new SiteChecker(fleet);
     this.#operator = operator;
   }
 
@@ -50,20 +62,26 @@ export class Checker {
     const deadline = performance.now() + DEADLINE_MS;
     for (;;) {
       const view = await this.#settledView();
-      const [results, linkLocal] = await Promise.all([
-        this.#probe(view),
+      const { configuration, registry } = view.snapshot;
+      const model = new FleetModel(registry.workloads, view.statuses);
+      const [results, sites, linkLocal] = await Promise.all([
+        this.#probe(view, model),
+        this.sites.probe(configuration, model),
         this.#linkLocalFaults(view),
       ]);
       const wrong = results.filter((result) => !this.#isRight(result, view));
-      const faults = [...wrong.map(describe), ...linkLocal];
+      const faults = [...wrong.map(describe), ...sites.faults, ...linkLocal];
       if (faults.length === 0) faults.push(...(await this.#commandFaults(results)));
       if (faults.length === 0) {
         for (const { verdict, passed } of results) {
           this.counts[verdict.gaps.length > 0 ? "gaps" : passed ? "passed" : "dropped"] += 1;
         }
-        return this.#openConnectionFaults(results);
+        this.#countTunnels(results, new PacketOracle(configuration, model.workloads));
+        this.sites.accept(sites);
+        return this.#openConnectionFaults([...results, ...sites.outcomes]);
       }
-      if (isInForce && wrong.some(({ passed }) => passed)) return faults;
+      const surprises = [...wrong, ...sites.outcomes.filter(({ isRight }) => !isRight)];
+      if (isInForce && surprises.some(({ passed }) => passed)) return faults;
       if (performance.now() > deadline) return faults;
     }
   }
@@ -99,11 +117,27 @@ export class Checker {
     });
   }
 
-  #probe({ snapshot, statuses }: View): Promise<Result[]> {
-    const model = new FleetModel(snapshot.registry.workloads, statuses);
+  #countTunnels(results: readonly Result[], oracle: PacketOracle): void {
+    for (const { probe, passed } of results) {
+      const { from, to } = probe;
+      if (to.tunnel === undefined || !["laptop", "office"].includes(from.name)) continue;
+      const admits = (name?: string) =>
+        oracle.passes(undefined, to.name, { ...packetOf(probe), interface: name });
+      if (admits() || !admits(to.tunnel)) continue;
+      if (passed === (from.name === "laptop"))
+        this.tunnelCounts[passed ? "throughTunnel" : "besideTunnel"] += 1;
+    }
+  }
+
+  #probe({ snapshot }: View, model: FleetModel): Promise<Result[]> {
     const explained = allProbes(this.#fleet.network).map((probe) => {
       const { source: from, address: to, protocol, port } = probe.attempt;
-      const query = { from, to, ...parseConnectionTarget(`${port}/${protocol}`) };
+      const query = {
+        from,
+        to,
+        interface: arrivalOf(probe.from, probe.to),
+        ...parseConnectionTarget(`${port}/${protocol}`),
+      };
       const verdict = connectionVerdict(snapshot.configuration, model, query);
       return { probe, verdict };
     });
@@ -166,6 +200,7 @@ export class Checker {
       source,
       address,
       `${port}/${protocol}`,
+      `--interface=${arrivalOf(probe.from, probe.to)}`,
       "--json",
     ]);
     const { allowed, gaps } = JSON.parse(text) as ConnectionVerdict;
@@ -177,12 +212,12 @@ export class Checker {
    * An open connection must go on if a new one passes, and must stop under a quarantine. It may
    * outlast any other denial. Afterwards, every TCP probe that passes has an open connection.
    */
-  async #openConnectionFaults(results: readonly Result[]): Promise<string[]> {
+  async #openConnectionFaults(results: readonly Outcome[]): Promise<string[]> {
     const earlier = this.#open;
     this.#open = new Set();
     const faults: string[] = [];
     // A timed rollback can come after the probe, so `passed` may no longer hold.
-    const checkOne = async ({ probe, passed }: Result) => {
+    const checkOne = async ({ probe, passed }: Outcome) => {
       const { name, attempt } = probe;
       const { peer } = probe.from.machine;
       if (!earlier.has(name)) {

@@ -16,25 +16,30 @@ import {
   type Name,
   type Network,
 } from "./network.ts";
+import { Sites } from "./sites.ts";
 
 export const DEADLINE_MS = 120_000;
 
 export class Fleet implements AsyncDisposable {
   readonly plane: ControlPlane;
   readonly network: Network;
+  readonly sites: Sites;
   /** The quarantined members, with the addresses that `--allow` admits. */
   readonly quarantines = new Map<Member, readonly string[]>();
   /** Guests that have moved, and are still registered with their former host. */
   readonly misplaced = new Set<Member>();
   readonly #agents = new Map<Name, AgentProcess>();
   #isOnTrial = false;
+  #lastStep: Step | undefined;
 
   constructor(plane: ControlPlane, network: Network) {
     this.plane = plane;
     this.network = network;
+    this.sites = new Sites(network);
   }
 
   async start(): Promise<void> {
+    await this.sites.serve();
     for (const names of [HOSTS, GUESTS]) {
       await Promise.all(names.map((name) => this.#admit(this.network.get(name))));
     }
@@ -45,6 +50,8 @@ export class Fleet implements AsyncDisposable {
   /** Performs a step. Returns true if `--wait` has promised that it is in force everywhere. */
   async perform(step: Step): Promise<boolean> {
     const { network, plane } = this;
+    this.#lastStep = step;
+    await this.sites.rotate();
     switch (step.kind) {
       case "commit":
         return this.#apply(step.documents);
@@ -80,10 +87,26 @@ export class Fleet implements AsyncDisposable {
         this.misplaced.delete(network.get(step.name));
         await this.#admit(network.get(step.name));
         return false;
+      case "drift":
+        await this.#drift(network.get(step.name));
+        return false;
+      case "tunnel":
+        await network.replaceTunnel(network.get(step.name), step.device);
+        return false;
       case "restart":
         await this.#restartAgent(step.name, step.how);
         return false;
     }
+  }
+
+  /**
+   * True if the last step may have cost a host its learned addresses. A new agent knows only those
+   * in the kernel's sets, and a timed rollback can replace the sets at any moment.
+   */
+  mayHaveForgotten({ name }: Member): boolean {
+    const step = this.#lastStep;
+    if (step?.kind !== "restart") return step?.kind === "trial";
+    return step.name === name && (step.how === "flush" || this.#isOnTrial);
   }
 
   /** Returns the warnings and errors of the running agents. */
@@ -94,6 +117,7 @@ export class Fleet implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(Array.from(this.#agents.values(), (agent) => agent.crash()));
+    this.sites[Symbol.dispose]();
   }
 
   /** Leaves out the modes of quarantined workloads if the commit is refused because of them. */
@@ -142,10 +166,23 @@ export class Fleet implements AsyncDisposable {
     const agent = new AgentProcess(this.network.get(name).machine.host, {
       stateDir: join(this.plane.directory, "agents", name),
       natsUrl: name === "hv2" ? BUS_URLS.v6 : BUS_URLS.v4,
-      args: name === "web" ? [] : ["--guests", this.#guestsFile(name)],
+      args: [
+        `--dns-resolvers=${this.sites.resolvers}`,
+        ...(name === "web" ? [] : ["--guests", this.#guestsFile(name)]),
+      ],
     });
     this.#agents.set(name, agent);
     return agent;
+  }
+
+  /** Deletes a host's policy and DNS tables, and waits until its agent has restored the policies. */
+  async #drift({ name, machine }: Member): Promise<void> {
+    const list = () => machine.sh("nft list tables | sed -En '/ringwall(_guests)?$/p' | sort");
+    const before = await list();
+    await machine.sh(
+      "nft list tables | sed -En '/ringwall(_guests|_dns)?$/s/^/delete /p' | nft -f -",
+    );
+    await eventually(`the tables of ${name}`, list, (now) => now === before, DEADLINE_MS);
   }
 
   /** With `flush`, the agent's tables are deleted while it is down. */

@@ -6,8 +6,10 @@ export const HYPERVISORS = ["hv1", "hv2"] as const;
 export const HOSTS = [...HYPERVISORS, "web"] as const;
 export const GUESTS = ["routed1", "routed2", "bridged1", "bridged2", "nat1", "nat2"] as const;
 export const WORKLOADS = [...HOSTS, ...GUESTS] as const;
-/** `office` is outside the fleet. */
-export const NAMES = [...WORKLOADS, "office"] as const;
+/** Outside the fleet, `provider` serves DNS and the sites, and `laptop` calls through tunnels. */
+export const NAMES = [...WORKLOADS, "office", "provider", "laptop"] as const;
+/** The provider answers at all of these addresses. */
+export const SITE_PREFIXES = ["198.18.0.0/16", "2001:db8::/64"] as const;
 export const FAMILIES = [4, 6] as const;
 export const PORTS: readonly PeerPort[] = [
   { protocol: "tcp", port: 8080 },
@@ -27,9 +29,12 @@ export interface Member {
   host: Member | undefined;
   /** The last part of its addresses. */
   number: number;
+  /** The name of a host's interface to the laptop. */
+  tunnel?: string;
 }
 
 const LAN = 1;
+const VPN = 9;
 
 /** Numbers a machine for good, whatever its addresses. */
 function idOf({ name }: Member): number {
@@ -37,7 +42,8 @@ function idOf({ name }: Member): number {
 }
 
 /** Returns the N of a member's prefixes, 10.N.0.0/24 and fd00:N::/64. */
-function subnetOf({ link, host }: Pick<Member, "link" | "host">): number {
+function subnetOf({ name, link, host }: Partial<Member>): number {
+  if (name === "laptop") return VPN;
   if (host === undefined || link === "bridged") return LAN;
   return (link === "nat" ? 20 : 30) + idOf(host);
 }
@@ -55,15 +61,28 @@ export function linkLocalOf(member: Member): string {
   return `fe80::${idOf(member)}`;
 }
 
+/** Returns the interface of `to`, or of its host, on which packets from `from` arrive. */
+export function arrivalOf(from: Member, to: Member): string {
+  const host = to.host ?? to;
+  if (from.name === "laptop") return host.tunnel ?? "";
+  if (from.host !== host || from.link === "bridged") return uplinkOf(host);
+  return from.link === "nat" ? "docker0" : `v-${from.name}`;
+}
+
+function uplinkOf({ name }: Member): string {
+  return name.startsWith("hv") ? "br0" : "eth0";
+}
+
 /** True if packets would get from one member to another without any filter. */
 export function hasPath(from: Member, to: Member): boolean {
-  if (from === to) return false;
+  if (from === to || to.name === "laptop") return false;
+  if (from.name === "laptop") return to.tunnel !== undefined || to.link === "routed";
   return (
     to.link !== "nat" || from === to.host || (from.host === to.host && from.link !== "bridged")
   );
 }
 
-/** Two hypervisors with one guest of each kind, a plain host and an outsider, on one LAN. */
+/** Two hypervisors with one guest of each kind, a plain host and two outsiders on one LAN, and a laptop. */
 export class Network implements AsyncDisposable {
   readonly lab: Netlab;
   readonly members: Member[] = [];
@@ -77,6 +96,7 @@ export class Network implements AsyncDisposable {
     const network = new Network(await Netlab.open("sq"));
     try {
       for (const name of NAMES) await network.#add(name);
+      for (const name of HOSTS) await network.replaceTunnel(network.get(name), "wg0");
       return network;
     } catch (error) {
       await network[Symbol.asyncDispose]();
@@ -94,6 +114,21 @@ export class Network implements AsyncDisposable {
   async readdress(member: Member): Promise<void> {
     member.number = this.#nextNumber++;
     await this.#configure(member);
+    await this.#routeLaptop();
+  }
+
+  /** Gives a host a new interface to the laptop, as a VPN does when it starts. */
+  async replaceTunnel(host: Member, device: string): Promise<void> {
+    const laptop = this.get("laptop");
+    const via = `via inet6 ${linkLocalOf(laptop)} dev ${device}`;
+    const peer = `t-${host.name} netns ${laptop.machine.host.netns}`;
+    if (host.tunnel !== undefined) await host.machine.sh(`ip link delete ${host.tunnel}`);
+    host.tunnel = device;
+    await host.machine.sh(`ip link add ${device} address 02:00:00:00:03:0${idOf(host)} up type veth peer ${peer}
+      ip address add ${linkLocalOf(host)}/64 dev ${device} nodad
+      ip -4 route add 10.${VPN}.0.0/24 ${via}; ip -6 route add fd00:${VPN}::/64 ${via}`);
+    await laptop.machine.sh(`ip link set t-${host.name} master eth0 up`);
+    await this.#routeLaptop();
   }
 
   /** Moves a guest to the other hypervisor. Only a bridged guest keeps its addresses. */
@@ -103,6 +138,7 @@ export class Network implements AsyncDisposable {
     guest.host = target;
     await this.#plug(guest, target);
     await this.#configure(guest);
+    await this.#routeLaptop();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -114,7 +150,7 @@ export class Network implements AsyncDisposable {
     const link = (["routed", "bridged", "nat"] as const).find((kind) => name.startsWith(kind));
     const host = link && this.get(`hv${name.at(-1)}`);
     const number = this.#nextNumber++;
-    const addresses = host ? [] : [`10.${LAN}.0.${number}/24`];
+    const addresses = host || name === "laptop" ? [] : [`10.${LAN}.0.${number}/24`];
     const machine = await Machine.add(this.lab, name, { addresses, ports: PORTS });
     const member = { name, machine, link, host, number };
     this.members.push(member);
@@ -125,7 +161,24 @@ export class Network implements AsyncDisposable {
       );
       await this.#plug(member, host);
     } else if (name.startsWith("hv")) await addBridges(member);
+    else if (name === "laptop")
+      await machine.sh("ip link add eth0 address 02:00:00:00:04:01 type bridge");
+    else if (name === "provider")
+      await machine.sh(SITE_PREFIXES.map((each) => `ip route add local ${each} dev lo`).join("\n"));
     await this.#configure(member);
+  }
+
+  async #routeLaptop(): Promise<void> {
+    const laptop = this.get("laptop");
+    const routes = this.members
+      .filter((each) => hasPath(laptop, each))
+      .flatMap((to) =>
+        FAMILIES.map(
+          (family) =>
+            `ip -${family} route replace ${addressOf(to, family)} via inet6 ${linkLocalOf(to.host ?? to)} dev eth0`,
+        ),
+      );
+    await laptop.machine.sh(routes.join("\n"));
   }
 
   async #plug({ name, link }: Member, host: Member): Promise<void> {
@@ -139,7 +192,7 @@ export class Network implements AsyncDisposable {
   /** Every next hop is a link-local address, so no route depends on an address that changes. */
   async #configure(member: Member): Promise<void> {
     const { name, link, host, machine } = member;
-    const device = name.startsWith("hv") ? "br0" : "eth0";
+    const device = uplinkOf(member);
     const [v4, v6] = addressesOf(member);
     const routes = (prefix4: string, prefix6: string, router?: Member) => {
       const via = router ? `via inet6 ${linkLocalOf(router)}` : "";
@@ -158,6 +211,7 @@ export class Network implements AsyncDisposable {
       ip address add ${v4}/${link === "routed" ? 32 : 24} dev ${device}
       ip address add ${v6}/${link === "routed" ? 128 : 64} dev ${device} nodad
       ${routes("default", "default", isOnLan ? undefined : host)}
+      ${isOnLan && name !== "provider" ? routes(...SITE_PREFIXES, { ...member, name: "provider" }) : ""}
       ${toRoutedGuests.join("\n")}`);
     if (link !== "routed") return;
     await host?.machine.sh(`ip -4 route flush dev v-${name}; ip -6 route flush dev v-${name} proto boot

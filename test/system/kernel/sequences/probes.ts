@@ -1,7 +1,9 @@
 /** The connections that are tried after each step. */
 import type { Attempt } from "@ringwall/devenv";
+import type { Packet } from "../../../support/oracle/packets.ts";
 import {
   addressOf,
+  arrivalOf,
   FAMILIES,
   hasPath,
   linkLocalOf,
@@ -21,6 +23,18 @@ export interface Probe {
   readonly attempt: Required<Attempt>;
 }
 
+export interface Outcome {
+  readonly probe: Probe;
+  readonly passed: boolean;
+}
+
+/** Returns a probe's first packet, as the oracle takes it. */
+export function packetOf({ from, to, attempt }: Probe): Packet {
+  const { source, address: destination, port } = attempt;
+  const protocol = attempt.protocol === "tcp" ? 6 : 17;
+  return { source, destination, protocol, port, interface: arrivalOf(from, to) };
+}
+
 function probe(from: Member, to: Member, attempt: Required<Attempt>): Probe {
   const { source, address, port, protocol } = attempt;
   const end = ({ name, host }: Member) => (host ? `${name}@${host.name}` : name);
@@ -34,10 +48,11 @@ function probe(from: Member, to: Member, attempt: Required<Attempt>): Probe {
 }
 
 /** Returns a probe for every pair that has a path, in both families and on every port. */
-export function allProbes({ members }: Network): Probe[] {
+export function allProbes(network: Network): Probe[] {
+  const members = network.members.filter(({ name }) => name !== "provider");
   const between = (from: Member, to: Member) => {
-    // The host's UDP server can answer from the address of docker0, which the guest did not call.
-    const isTcpOnly = from.link !== "bridged" && from.host === to;
+    // The host's UDP server can answer from the address of docker0, which the client did not call.
+    const isTcpOnly = to.name.startsWith("hv") && arrivalOf(from, to) !== "br0";
     return PORTS.filter(({ protocol }) => protocol === "tcp" || !isTcpOnly).flatMap((port) =>
       FAMILIES.map((family) =>
         probe(from, to, {
@@ -50,6 +65,19 @@ export function allProbes({ members }: Network): Probe[] {
   };
   return members.flatMap((from) =>
     members.flatMap((to) => (hasPath(from, to) ? between(from, to) : [])),
+  );
+}
+
+/** Returns TCP probes to a site. The provider's UDP server would answer from another address. */
+export function siteProbes(from: Member, provider: Member, addresses: readonly string[]): Probe[] {
+  return PORTS.filter(({ protocol }) => protocol === "tcp").flatMap((port) =>
+    addresses.map((address) =>
+      probe(from, provider, {
+        ...port,
+        address,
+        source: addressOf(from, address.includes(":") ? 6 : 4),
+      }),
+    ),
   );
 }
 

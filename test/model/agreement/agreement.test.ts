@@ -1,7 +1,7 @@
 import { admit, hasErrors } from "@ringwall/policy";
 import { SeededRandom } from "@ringwall/testkit";
 import { describe, expect, it } from "vitest";
-import { drawFleet } from "../../support/agreement/draw-fleet.ts";
+import { drawNamedFleet } from "../../support/agreement/draw-fleet.ts";
 import { findDisagreements } from "./check-agreement.ts";
 
 /** `.ci/run agreement` runs many more. */
@@ -9,7 +9,9 @@ const SEEDS = Array.from({ length: 32 }, (_, at) => at + 1);
 
 describe("random ordered policies", { timeout: 180_000 }, () => {
   it("pass admission", () => {
-    const findings = SEEDS.map((seed) => admit(drawFleet(new SeededRandom(seed)).configuration));
+    const findings = SEEDS.map((seed) =>
+      admit(drawNamedFleet(new SeededRandom(seed)).configuration),
+    );
     expect(findings.filter(hasErrors)).toEqual([]);
   });
 

@@ -8,7 +8,7 @@ import {
 } from "@ringwall/analysis";
 import { renderPolicies } from "@ringwall/engine/testing";
 import { containsCidr, containsTraffic, groupBy, type RulesetSpec } from "@ringwall/policy";
-import { decideOne, provenance, rulesInOrder } from "@ringwall/rendered";
+import { decideOne, hasDomain, provenance, rulesInOrder } from "@ringwall/rendered";
 import { SeededRandom } from "@ringwall/testkit";
 import {
   icmpPort,
@@ -17,7 +17,8 @@ import {
   protocolOfIpNumber,
   RuleDirection,
 } from "@ringwall/wire";
-import { type DrawnFleet, drawFleet } from "../../support/agreement/draw-fleet.ts";
+import { type DrawnFleet, drawNamedFleet } from "../../support/agreement/draw-fleet.ts";
+import { withContext } from "../../support/agreement/draw-names.ts";
 import {
   ADDRESSES,
   allProbes,
@@ -49,7 +50,7 @@ const ADDRESS_CHOICES: readonly Addresses[] = [
 /** Returns one line for each answer that differs from the oracle's, on the fleet of a seed. */
 export function findDisagreements(seed: number): string[] {
   const chance = new SeededRandom(seed);
-  const fleet = drawFleet(chance);
+  const fleet = drawNamedFleet(chance);
   const addresses = ADDRESS_CHOICES[seed % ADDRESS_CHOICES.length] ?? ADDRESSES;
   const workloads = fleet.workloads.map((each) => ({
     ...each,
@@ -63,7 +64,7 @@ export function findDisagreements(seed: number): string[] {
 /** Compares the verdict and the deciding rule at each end of every probe. */
 function compareEngine({ configuration, workloads }: DrawnFleet): string[] {
   const oracle = new PacketOracle(configuration, workloads);
-  const probes = allProbes();
+  const probes = allProbes().map(withContext);
   const covers = memoizedCovers();
   return Array.from(renderPolicies(configuration, workloads)).flatMap(([id, policy]) =>
     (["inbound", "outbound"] as const).flatMap((end) => {
@@ -75,8 +76,9 @@ function compareEngine({ configuration, workloads }: DrawnFleet): string[] {
         if (own !== id) return [];
         const { allowed, rule } = decideOne(
           rules,
-          { direction, ...trafficOf(probe) },
-          ({ peerCidrs }) => peerCidrs.some((cidr) => covers(cidr, peer)),
+          { direction, interface: probe.interface ?? "", ...trafficOf(probe) },
+          (each) =>
+            hasDomain(each, probe.names ?? []) || each.peerCidrs.some((cidr) => covers(cidr, peer)),
         );
         const expected = oracle.decide(id, end, probe);
         const by = rule === undefined ? undefined : provenance(rule.id).authoredId;

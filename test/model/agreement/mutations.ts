@@ -10,6 +10,7 @@ const DECIDE = "packages/rendered/src/decide/decide.ts";
 const COMPILER = "packages/policy/src/compile-ruleset.ts";
 const NFT_RULES = "packages/nftables/src/rules/";
 const NFTABLES = "packages/agent/src/nftables/";
+const ADDRESSES = "packages/addresses/src/";
 const FLEET = "packages/analysis/src/fleet/";
 
 function mutation(
@@ -100,8 +101,8 @@ export const MUTATIONS: readonly RuleMutation[] = [
     "compile-except",
     "`except` is ignored",
     COMPILER,
-    "withoutExcept(rule.peers, context)",
-    "rule.peers",
+    "withoutExcept(addressed, context)",
+    "addressed",
   ),
   mutation(
     "except-upper-half",
@@ -208,5 +209,61 @@ export const MUTATIONS: readonly RuleMutation[] = [
     "packages/agent/src/guests/table/fixed-chains.ts",
     'baseChain("to_host", dispatchRules("outbound"))',
     'baseChain("to_host", [])',
+  ),
+  mutation(
+    "decide-interface",
+    "decide ignores interfaces",
+    DECIDE,
+    "!coversInterface(rule, traffic.interface)",
+    "false",
+  ),
+  mutation(
+    "interface-prefix",
+    "an interface's name matches longer names",
+    `${ADDRESSES}interface-names.ts`,
+    "name === pattern",
+    "name.startsWith(pattern)",
+  ),
+  mutation(
+    "domain-apex",
+    "a wildcard matches its parent domain",
+    `${ADDRESSES}domain-names.ts`,
+    "name.endsWith(pattern.slice(1))",
+    "name.endsWith(pattern.slice(2))",
+  ),
+  mutation(
+    "domain-suffix",
+    "an exact name matches its subdomains",
+    `${ADDRESSES}domain-names.ts`,
+    "name === pattern",
+    "name.endsWith(pattern)",
+  ),
+  mutation(
+    "compile-plain-interface",
+    "a rule by interface is rendered as a plain rule",
+    COMPILER,
+    "interfaces === undefined &&",
+    "",
+  ),
+  mutation(
+    "compile-domain-peers",
+    "a domain replaces the rule's other peers",
+    COMPILER,
+    "({ domain }) => domain === undefined",
+    "() => false",
+  ),
+  mutation(
+    "nft-interface",
+    "IPv6 rules match on every interface",
+    `${NFTABLES}policy-rules.ts`,
+    'through("iifname", of("ip6"))',
+    'of("ip6")',
+  ),
+  mutation(
+    "nft-domains",
+    "only a rule's first domain is matched",
+    `${NFTABLES}rule-chains.ts`,
+    "...rule.nameSets",
+    "...rule.nameSets.slice(0, 2)",
   ),
 ];

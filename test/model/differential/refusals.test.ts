@@ -149,20 +149,22 @@ describe("the engine's policy limits", { timeout: 180_000 }, () => {
     );
   });
 
-it("count each domain of a policy once, however many rules have it", () => {
-const having = (count: number): SourceChange => {
- const outbound = Array.from({ length: count - 1 }, (_, at) => ({
-  id: `rule-${at}`,
-  peers: [{ domain: `site-${at}.example.com` }, { domain: `SITE-${at + 1}.example.com.` }],
-  entries: [{ protocol: "tcp" }, { protocol: "udp" }],
- }));
- const rulesets = [{ name: "sites", scope: { guarded: ["yes"] }, outbound }];
- return { kind: "configuration", configuration: { ...EMPTY_STATE.configuration, rulesets } };
-};
-const checked = new Checked();
-expect(checked.flush([guarded, having(1_025)])).toBe("domainsPerPolicy: 1025, allowed are 1024");
-expect(checked.flush([having(1_024)])).toMatch(/^[0-9a-f]{64}$/);
-});
+  it("count each domain of a policy once, however many rules have it", () => {
+    const having = (count: number): SourceChange => {
+      const outbound = Array.from({ length: count - 1 }, (_, at) => ({
+        id: `rule-${at}`,
+        peers: [{ domain: `site-${at}.example.com` }, { domain: `SITE-${at + 1}.example.com.` }],
+        entries: [{ protocol: "tcp" }, { protocol: "udp" }],
+      }));
+      const rulesets = [{ name: "sites", scope: { guarded: ["yes"] }, outbound }];
+      return { kind: "configuration", configuration: { ...EMPTY_STATE.configuration, rulesets } };
+    };
+    const checked = new Checked();
+    expect(checked.flush([guarded, having(1_025)])).toBe(
+      "domainsPerPolicy: 1025, allowed are 1024",
+    );
+    expect(checked.flush([having(1_024)])).toMatch(/^[0-9a-f]{64}$/);
+  });
 
   it("count the bytes of ordered rules", () => {
     const large = withOrderedRules(configuration(10, [prefixes(45_000, v6)]));

@@ -10,6 +10,7 @@ import type {
   WorkloadSpec,
 } from "@ringwall/policy";
 import type { SeededRandom } from "@ringwall/testkit";
+import { drawNames } from "./draw-names.ts";
 import { ADDRESSES, HOSTS } from "./probes.ts";
 
 /** A configuration and the workloads that it applies to. */
@@ -104,6 +105,13 @@ export function drawFleet(chance: SeededRandom, topology = THREE_HOSTS): DrawnFl
     inventory,
   };
   return { configuration, workloads };
+}
+
+/** Like `drawFleet`, but two fleets in three also have rules by domain and by interface. */
+export function drawNamedFleet(chance: SeededRandom, topology = THREE_HOSTS): DrawnFleet {
+  const fleet = drawFleet(chance, topology);
+  if (chance.happens(1 / 3)) return fleet;
+  return { ...fleet, configuration: drawNames(fleet.configuration, chance) };
 }
 
 function drawRuleset(

@@ -8,7 +8,7 @@ const MOST = {
   rulesPerPolicy: 8_192,
   peersPerRule: 65_536,
   peersPerPolicy: 2_000_000,
-domainsPerPolicy: 1_024,
+  domainsPerPolicy: 1_024,
   policyBytes: 32 * 1024 * 1024,
 };
 /** Upper bound on the encoded size of one peer or endpoint. */
@@ -36,7 +36,10 @@ export function refusalOf(
     above("rulesPerPolicy", rules.length) ??
     above("peersPerRule", counts.find((count) => count > MOST.peersPerRule) ?? 0) ??
     above("peersPerPolicy", total) ??
-above("domainsPerPolicy", new Set(rules.flatMap(({ ordered }) => ordered?.domains ?? [])).size) ??
+    above(
+      "domainsPerPolicy",
+      new Set(rules.flatMap(({ ordered }) => ordered?.domains ?? [])).size,
+    ) ??
     ((total + endpoints) * TEXT_BYTES > MOST.policyBytes
       ? above("policyBytes", policyBytes(mode, rules, routes))
       : undefined)

@@ -18,7 +18,7 @@ import {
   RuleDirection,
 } from "@ringwall/wire";
 import { type DrawnFleet, drawNamedFleet } from "../../support/agreement/draw-fleet.ts";
-import { withContext } from "../../support/agreement/draw-names.ts";
+import { ARRIVALS, NAMES, withContext } from "../../support/agreement/draw-names.ts";
 import {
   ADDRESSES,
   allProbes,
@@ -28,7 +28,9 @@ import {
   type PacketProbe,
   workloadOf,
 } from "../../support/agreement/probes.ts";
+import { interfaceCovers } from "../../support/oracle/names.ts";
 import { PacketOracle } from "../../support/oracle/packets.ts";
+import { compareNames } from "./compare-names.ts";
 
 type Addresses = typeof ADDRESSES;
 
@@ -55,10 +57,13 @@ export function findDisagreements(seed: number): string[] {
   const workloads = fleet.workloads.map((each) => ({
     ...each,
     addresses: addresses.get(each.id) ?? [],
+    ...(chance.happens(0.2) && { host: "hypervisor" }),
   }));
-  return [...compareEngine(fleet), ...compareAnalysis({ ...fleet, workloads }, addresses)].map(
-    (line) => `seed ${seed}: ${line}`,
-  );
+  return [
+    ...compareEngine(fleet),
+    ...compareAnalysis({ ...fleet, workloads }, addresses, chance),
+    ...compareNames(fleet),
+  ].map((line) => `seed ${seed}: ${line}`);
 }
 
 /** Compares the verdict and the deciding rule at each end of every probe. */
@@ -92,7 +97,7 @@ function compareEngine({ configuration, workloads }: DrawnFleet): string[] {
   );
 }
 
-function compareAnalysis(fleet: DrawnFleet, addresses: Addresses): string[] {
+function compareAnalysis(fleet: DrawnFleet, addresses: Addresses, chance: SeededRandom): string[] {
   const { configuration, workloads } = fleet;
   const oracle = new PacketOracle(configuration, workloads);
   const isAllowedByRules = (probe: PacketProbe) =>
@@ -102,11 +107,18 @@ function compareAnalysis(fleet: DrawnFleet, addresses: Addresses): string[] {
   const groups = groupBy(allProbes(addresses), (probe) =>
     [...endsOf(probe), probe.protocol, probe.port].join(),
   );
-  return Array.from(groups.values()).flatMap((probes) => {
-    const [probe] = probes;
+  return Array.from(groups.values()).flatMap((group) => {
+    const [probe] = group;
     if (probe === undefined) return [];
+    // A question without an interface is about any of them.
+    const arrival = chance.pick([undefined, undefined, ...ARRIVALS]);
+    const probes = (arrival ? [arrival] : ARRIVALS).flatMap((name) =>
+      group.map((each) => ({ ...each, interface: name })),
+    );
+    const names = chance.some(NAMES, 2);
+    const title = `${describeProbe(probe)}, on ${arrival ?? "any interface"}`;
     const passes = probes.some((each) =>
-      oracle.passes(workloadOf(each.from), workloadOf(each.to), each),
+      oracle.passes(workloadOf(each.from), workloadOf(each.to), { ...each, names }),
     );
     const { protocol, port } = trafficOf(probe);
     const types =
@@ -119,19 +131,18 @@ function compareAnalysis(fleet: DrawnFleet, addresses: Addresses): string[] {
       ...endsOf(probe),
       port,
       protocol,
-      types,
+      { ...types, interface: arrival, names },
     );
     const wrong = [];
     if (explained.allowed !== passes)
-      wrong.push(`explain: ${describeProbe(probe)}: ${explained.reason}`);
+      wrong.push(`explain: ${title}, named [${names}]: ${explained.reason}`);
     // The matrix counts the last addresses of an expired workload among those outside the fleet.
     if (workloads.some(({ id, presence }) => id === probe.from && presence === "expired"))
       return wrong;
-    const isListed = byMatrix(probe);
+    const isListed = byMatrix({ ...probe, interface: arrival });
     // For hosts with both IP versions, the matrix lists all of ICMP even if only one version passes.
     if (isListed && protocol === Protocol.ICMP && addresses === ADDRESSES) return wrong;
-    if (isListed !== probes.some(isAllowedByRules))
-      wrong.push(`matrix: ${describeProbe(probe)}: ${isListed}`);
+    if (isListed !== probes.some(isAllowedByRules)) wrong.push(`matrix: ${title}: ${isListed}`);
     return wrong;
   });
 }
@@ -163,7 +174,10 @@ function matrixOf({ configuration, workloads }: DrawnFleet): (probe: PacketProbe
           ? addressColumn(reach, [cidrOf(probe.destination)], groups)[row]
           : cells[row]?.[column];
     const { protocol, port } = trafficOf(probe);
-    return containsTraffic(cell?.ports ?? [], protocol, port);
+    const isArrival = (pattern: string) =>
+      !probe.interface || interfaceCovers(pattern, probe.interface);
+    const listed = cell?.ports.filter(({ interfaces }) => interfaces?.some(isArrival) ?? true);
+    return containsTraffic(listed ?? [], protocol, port);
   };
 }
 

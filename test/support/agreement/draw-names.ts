@@ -5,6 +5,8 @@ import type { PacketProbe } from "./probes.ts";
 
 /** The interfaces of the labs' machines, a tunnel, and names that are close to theirs. */
 const INTERFACES = ["eth0", "eth*", "eth0*", "eth", "ETH0", "wg0", "w*"] as const;
+/** Each pattern matches at least one of these. */
+export const ARRIVALS = ["eth0", "eth0.7", "eth", "ETH0", "wg0", "wlan0", "tun0"] as const;
 const DOMAINS = [
   "api.example.com",
   "API.Example.com.",
@@ -22,6 +24,7 @@ export const NAMES_BY_ADDRESS: ReadonlyMap<string, readonly string[]> = new Map(
   ["10.1.1.2", ["example.com", "cdn.example.net"]],
   ["fd00:1::3", ["www.api.example.com"]],
 ]);
+export const NAMES: readonly string[] = [...NAMES_BY_ADDRESS.values()].flat();
 
 /** Returns a probe that arrives on `eth0`, and whose destination has been looked up. */
 export function withContext(probe: PacketProbe): PacketProbe {

@@ -136,6 +136,7 @@ export class Checker {
         from,
         to,
         interface: arrivalOf(probe.from, probe.to),
+        names: [],
         ...parseConnectionTarget(`${port}/${protocol}`),
       };
       const verdict = connectionVerdict(snapshot.configuration, model, query);
@@ -204,7 +205,9 @@ export class Checker {
       "--json",
     ]);
     const { allowed, gaps } = JSON.parse(text) as ConnectionVerdict;
-    const agrees = allowed === verdict.allowed && isDeepStrictEqual(gaps, verdict.gaps);
+    // Unlike this test, the command cannot know that no name has this address.
+    const others = gaps.filter(({ kind }) => kind !== "domain");
+    const agrees = allowed === verdict.allowed && isDeepStrictEqual(others, verdict.gaps);
     return agrees ? [] : [`the command differs on ${probe.name}: ${text}`];
   }
 

@@ -1,4 +1,4 @@
-/** Looks up the provider's sites, calls them, and compares the outcome with the oracle. */
+/** Looks up the provider's sites, calls them, and compares the outcome with the oracle and `explain`. */
 import { connectionVerdict, type FleetModel } from "@ringwall/analysis";
 import type { Configuration } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
@@ -44,17 +44,13 @@ export class SiteChecker {
         const outcome = await this.#try(oracle, probe, site.name, given);
         const title = `${probe.name} (${site.name}, given ${given})`;
         if (!outcome.isRight) faults.push(`${title} ${outcome.passed ? "passed" : "was dropped"}`);
-        // Otherwise the address can decide, and a question by name has none.
-        if (given === "now" && (outcome.needsName || this.#isIsolated(client))) {
-          const query = {
-            from: client.name,
-            to: site.name,
-            port: probe.attempt.port,
-            protocol: Protocol.TCP,
-          };
-          const { allowed, reason } = connectionVerdict(configuration, model, query);
-          if (allowed !== outcome.needsName) faults.push(`${title}; explain: ${reason}`);
-        }
+        if (given === "before") return outcome;
+        const { source: from, address: to, port } = probe.attempt;
+        const names = given === "now" ? [site.name] : [];
+        const query = { from, to, port, protocol: Protocol.TCP, names };
+        const { allowed, reason } = connectionVerdict(configuration, model, query);
+        if (outcome.isRight && allowed !== outcome.passed)
+          faults.push(`${title}; explain: ${reason}`);
         return outcome;
       });
     const clients = WORKLOADS.map((name) => network.get(name)).filter(

@@ -1,6 +1,7 @@
 # Made-up traffic, which the agents of `ringwall dev` report as a week of sample flows.
 # `from` and `to` are label selectors or addresses. `perDay` is the average for each pair.
-# `daysAgo` limits a flow to some days. The rules decide the verdicts.
+# `daysAgo` limits a flow to some days, and `name` is the name that the source looked up.
+# The rules decide the verdicts.
 flows:
   # --- customers
   - { from: 10.20.0.4, to: role=web env=prod, port: 443/tcp, perDay: 92000 }
@@ -10,6 +11,11 @@ flows:
   - { from: role=api env=prod, to: role=cart env=prod, port: 8080/tcp, perDay: 12000 }
   - { from: role=api|cart env=prod, to: role=cache env=prod, port: 6379/tcp, perDay: 8400 }
   - { from: role=api|cart env=prod, to: role=payments env=prod, port: 8444/tcp, perDay: 1900 }
+  - from: role=payments env=prod
+    to: 198.51.100.20
+    name: api.payments.example.com
+    port: 443/tcp
+    perDay: 5200
   - from: role=api|cart|payments env=prod
     to: role=db-primary env=prod
     port: 5432/tcp
@@ -56,4 +62,9 @@ flows:
     perDay: 600
     daysAgo: [5]
     unanswered: true
-  - { from: role=payments env=prod, to: 203.0.113.40, port: 443/tcp, perDay: 24, unanswered: true }
+  - from: role=payments env=prod
+    to: 203.0.113.40
+    name: updates.example.net
+    port: 443/tcp
+    perDay: 24
+    unanswered: true

@@ -5,6 +5,7 @@ import { createInterface } from "node:readline";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { cleanEnvironment, MAIN, runCommand } from "../../support/cli/command.ts";
+import { runIn } from "../../support/kernel/packet-probes.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
@@ -63,6 +64,23 @@ kernelSuite("ringwall demo --kernel", () => {
     expect(matrix?.tried).toBeGreaterThan(1000);
     expect(new Set(Object.values(matrix?.modes ?? {}))).toEqual(
       new Set(["visibility", "simulation", "enforced"]),
+    );
+  });
+
+  it("learns names only from the lab, and leaves no workload DEGRADED", {
+    timeout: DEADLINE_MS,
+  }, async () => {
+    const context = events.find(({ event }) => event === "started")?.context ?? "";
+    const list = () =>
+      runIn(`rwlab${child.pid}-payments-1`, ["nft", "list", "table", "inet", "ringwall_dns"]);
+    expect(
+      await eventually("the DNS table", () => list().catch(() => ""), Boolean, DEADLINE_MS),
+    ).toContain("10.255.255.254");
+    await eventually(
+      "every workload is SYNCED",
+      () => runCommand(["--context", context, "get", "workloads"]),
+      ({ stdout }) => stdout.includes("SYNCED") && !stdout.includes("DEGRADED"),
+      DEADLINE_MS,
     );
   });
 

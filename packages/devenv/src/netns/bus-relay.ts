@@ -10,6 +10,9 @@ const V4 = "10.255.255.254";
 const V6 = "fd00:ffff::1";
 const PORT = 4222;
 
+/** The addresses of the lab's switch, which every host can reach. */
+export const SWITCH_ADDRESSES: readonly string[] = [V4, V6];
+
 /** NATS URLs for lab hosts. They point to the relay, which is the hosts' only path to NATS. */
 export const BUS_URLS = { v4: `nats://${V4}:${PORT}`, v6: `nats://[${V6}]:${PORT}` } as const;
 

@@ -4,7 +4,7 @@ import type { SetupError } from "@ringwall/installation";
 import { findProgram } from "@ringwall/installation";
 import type { EstateWorkload } from "../estate/read-estate.ts";
 import { SupervisedProcess } from "../stack/supervised-process.ts";
-import { BUS_URLS, BusRelay } from "./bus-relay.ts";
+import { BUS_URLS, BusRelay, SWITCH_ADDRESSES } from "./bus-relay.ts";
 import { inNetns, Netlab } from "./netlab.ts";
 import { Peer } from "./peer.ts";
 import type { PeerPort } from "./peer-messages.ts";
@@ -86,6 +86,9 @@ export class DemoLab implements AsyncDisposable {
         keys,
         "--prefix",
         prefix,
+        // The machine's resolvers are outside the lab. The switch refuses queries, so names stay closed.
+        "--dns-resolvers",
+        SWITCH_ADDRESSES.join(),
       ]);
       this.#agents.push(
         new SupervisedProcess({

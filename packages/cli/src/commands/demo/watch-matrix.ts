@@ -15,6 +15,7 @@ import {
   probeTargets,
   targetText,
 } from "@ringwall/devenv";
+import { enforcesLatestPolicy } from "@ringwall/wire";
 import type { BusOperator } from "../../connection/bus-operator.ts";
 import type { Session } from "../../session.ts";
 import { cliInvocation, type DevAccess } from "../dev/try-commands.ts";
@@ -77,7 +78,12 @@ function throwOnMismatch(matrix: ProbeMatrix): void {
 
 async function isSynced(operator: BusOperator): Promise<boolean> {
   const [estate, statuses] = await Promise.all([readFleet(operator), listStatus(operator)]);
-  return workloadViews(estate, statuses).every(({ state }) => state === "SYNCED");
+  // No probe depends on a name, so the demo also runs on a kernel where names cannot be learned.
+  const lacksOnlyNames = (id: string) =>
+    enforcesLatestPolicy(statuses.find(({ workload }) => workload === id));
+  return workloadViews(estate, statuses).every(
+    ({ id, state }) => state === "SYNCED" || (state === "DEGRADED" && lacksOnlyNames(id)),
+  );
 }
 
 /** Probes every connection once, then retries mismatches against the latest configuration. */

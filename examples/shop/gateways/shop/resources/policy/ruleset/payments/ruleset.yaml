@@ -30,3 +30,10 @@ outbound:
       - workloads:
           role: [metrics]
     services: [statsd]
+  # The provider's addresses change, so the rule follows its name.
+  - name: to-the-provider
+    peers:
+      - domain: api.payments.example.com
+    entries:
+      - protocol: tcp
+        ports: ["443"]

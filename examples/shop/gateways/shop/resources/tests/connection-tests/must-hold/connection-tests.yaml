@@ -13,3 +13,8 @@ tests:
   - from: role=api env=prod
     to: role=payments env=prod
     allowed: [8444/tcp]
+  # Card data goes to the provider, and only over TLS.
+  - from: role=payments env=prod
+    to: domain:api.payments.example.com
+    allowed: [443/tcp]
+    denied: [80/tcp]

@@ -266,4 +266,18 @@ export const MUTATIONS: readonly RuleMutation[] = [
     "...rule.nameSets",
     "...rule.nameSets.slice(0, 2)",
   ),
+  mutation(
+    "explain-guest-interface",
+    "explain lets an interface match for a guest",
+    "packages/analysis/src/explain/explain-connection.ts",
+    "local.workload.host === undefined ? arrival : undefined",
+    "arrival",
+  ),
+  mutation(
+    "matrix-name",
+    "a name's column ignores the rules by domain",
+    "packages/analysis/src/connections/connection-matrix.ts",
+    "reach.outOf(at, name)",
+    "reach.outOf(at)",
+  ),
 ];

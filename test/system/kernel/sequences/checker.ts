@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type ConnectionVerdict, connectionVerdict, FleetModel } from "@ringwall/analysis";
 import {
   type FleetSnapshot,
+  listStatus,
   type Operator,
   parseConnectionTarget,
   readFleet,
@@ -90,7 +91,7 @@ export class Checker {
     const deadline = performance.now() + DEADLINE_MS;
     for (; ; await sleep(POLL_MS)) {
       const snapshot = await readFleet(this.#operator);
-      const view = { snapshot, statuses: await this.#fleet.plane.operator.statuses() };
+      const view = { snapshot, statuses: await listStatus(this.#operator) };
       const faults = this.#stateFaults(view);
       if (faults.length === 0) return view;
       if (performance.now() > deadline) throw new Error(faults.join("\n"));

@@ -118,6 +118,7 @@ kernelSuite("rules with interfaces", () => {
 
   it("matches a device without Ethernet headers by its whole name or a prefix", async () => {
     await enforce(policy(through(["fifteen-letters", "tailscale*", "wg0"])));
+    await lab.send([], ["node"]);
     const names = ["wg0", "tailscale", "fifteen-letters", "wg01", "wg", "tailscal"];
     await lab.sh(
       "node",

@@ -49,6 +49,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "engine",
     "labels",
     "policy",
+    "rendered",
     "routes",
     "streams",
     "text-formats",

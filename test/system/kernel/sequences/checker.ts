@@ -121,7 +121,7 @@ export class Checker {
   #countTunnels(results: readonly Result[], oracle: PacketOracle): void {
     for (const { probe, passed } of results) {
       const { from, to } = probe;
-      if (to.tunnel === undefined || !["laptop", "office"].includes(from.name)) continue;
+      if (to.tunnel === undefined || from.link === "nat") continue;
       const admits = (name?: string) =>
         oracle.passes(undefined, to.name, { ...packetOf(probe), interface: name });
       if (admits() || !admits(to.tunnel)) continue;

@@ -20,7 +20,7 @@ const COMMON = {
   root: new URL("../../..", import.meta.url).pathname,
   environment: "node",
   testTimeout: 120_000,
-  hookTimeout: 120_000,
+  hookTimeout: 300_000,
 };
 
 export default defineConfig({

@@ -33,6 +33,24 @@ kernelSuite("rules by domain name under faults", () => {
 
   outageCases(() => fleet);
 
+  // A fast agent could pass the other tests by winning a race against the client.
+  it("holds the answers on every path until the agent has seen them", async () => {
+    let unproven = network.paths(RESOLVERS);
+    const pauseAndAsk = async () => {
+      await network.awaitLearning([]);
+      await fleet.signal("SIGSTOP");
+      const outcomes = await Promise.all(
+        unproven.map((path) => network.lookUpNew(path, { waitMs: 200 })),
+      );
+      await fleet.signal("SIGCONT");
+      unproven = unproven.filter((_, at) => outcomes[at]?.answers !== 0);
+      return unproven.map(({ title }) => title);
+    };
+    await eventually("each path holds an answer", pauseAndAsk, (titles) => titles.length === 0);
+    await network.awaitLearning();
+    await expectFirstPackets();
+  });
+
   it("loses no query and no call in a restart, and adopts the known addresses", async () => {
     const known = await network.expectAnswers();
     const use = () =>

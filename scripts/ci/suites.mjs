@@ -190,7 +190,7 @@ export const SUITES = [
       "kmod",
       "xz-utils",
     ],
-    timeoutMinutes: 20,
+    timeoutMinutes: 40,
   },
   {
     name: "faults",

@@ -35,7 +35,7 @@ export const PORTS = { allowed: 443, other: 444 };
 export const SILENCE_MS = 300;
 
 /** Long enough for an agent to start under emulation. */
-const DEADLINE_MS = 240_000;
+const DEADLINE_MS = 480_000;
 const INTERNET = ["198.18.0.0/15", "2001:db8::/32"] as const;
 const SERVERS = [
   ["far", [...RESOLVERS.remote, ...RESOLVERS.masqueraded, ...UNTRUSTED]],

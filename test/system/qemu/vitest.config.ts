@@ -5,7 +5,7 @@ export default defineConfig({
     root: new URL("../../..", import.meta.url).pathname,
     globalSetup: "test/support/temporary-folder.ts",
     include: ["test/system/qemu/*.test.ts"],
-    testTimeout: 300_000,
+    testTimeout: 600_000,
     hookTimeout: 600_000,
   },
 });

@@ -64,12 +64,17 @@ const MASQUERADE = `table inet proxy {
 }`;
 
 /** Returns the lines for `ipvsadm -R` that lead a port to a backend. */
-function virtualServers(addresses: readonly string[], port: number, backend: Name): string[] {
+export function virtualServers(
+  addresses: readonly string[],
+  port: number,
+  backend: Name,
+  backendPort = PORTS.backend,
+): string[] {
   const host = (address = "") => (address.includes(":") ? `[${address}]` : address);
   return addresses.flatMap((address, at) =>
     ["-t", "-u"].flatMap((protocol) => [
       `-A ${protocol} ${host(address)}:${port} -s rr`,
-      `-a ${protocol} ${host(address)}:${port} -r ${host(ADDRESSES[backend][at])}:${PORTS.backend} -m`,
+      `-a ${protocol} ${host(address)}:${port} -r ${host(ADDRESSES[backend][at])}:${backendPort} -m`,
     ]),
   );
 }

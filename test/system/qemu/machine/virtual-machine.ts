@@ -2,6 +2,7 @@
 import { type ChildProcessWithoutNullStreams, execFile, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -9,8 +10,21 @@ import { promisify } from "node:util";
 
 const KERNELS = join(import.meta.dirname, "../../../../node_modules/.cache/ringwall/kernels");
 
+/** The clock counts instructions, so that slow emulation makes no program miss a deadline. */
+const INSTRUCTION_CLOCK = ["-icount", "shift=0"];
+
 function runScript(name: string, ...args: readonly string[]): Promise<unknown> {
   return promisify(execFile)("bash", [join(import.meta.dirname, name), ...args]);
+}
+
+/** Returns a folder with the nft of a Debian release. The first use downloads it. */
+export function fetchNft(release: string): Promise<string> {
+  return fetchOnce("fetch-nft.sh", release, join(KERNELS, `nft-${release}`));
+}
+
+async function fetchOnce(script: string, release: string, folder: string): Promise<string> {
+  if (!existsSync(folder)) await runScript(script, release, folder);
+  return folder;
 }
 
 /** Returns a shell command that runs an nft script. */
@@ -26,14 +40,20 @@ export class VirtualMachine implements AsyncDisposable {
   /** Settles when the machine is ready for the next script. */
   #idle: Promise<unknown>;
 
-  private constructor(kernel: string, directory: string) {
+  private constructor(kernel: string, directory: string, extraArgs: readonly string[]) {
     this.#directory = directory;
     this.#qemu = spawn("qemu-system-x86_64", [
-      ...["-accel", "tcg", "-m", "512", "-nodefaults", "-nic", "none", "-display", "none"],
+      ...["-accel", "tcg", "-m", "1536", "-nodefaults", "-nic", "none", "-display", "none"],
+      ...extraArgs,
       ...["-kernel", join(kernel, "vmlinuz"), "-initrd", join(directory, "initramfs")],
-      // On a busy host, the kernel's check of its timer can fail.
-      ...["-append", "console=ttyS0 quiet panic=-1 oops=panic mitigations=off no_timer_check"],
+      // On a busy host, the kernel's check of its timer can fail. With fixed addresses, qemu
+      // translates each program only once.
+      ...[
+        "-append",
+        "console=ttyS0 quiet panic=-1 oops=panic mitigations=off no_timer_check norandmaps",
+      ],
       ...["-no-reboot", "-serial", `file:${join(directory, "console")}`, "-serial", "stdio"],
+      ...["-serial", `unix:${join(directory, "port")},server=on,wait=off`],
     ]);
     const note = (error: unknown) => {
       this.#errors += String(error);
@@ -44,13 +64,20 @@ export class VirtualMachine implements AsyncDisposable {
     this.#idle = this.#readAnswer();
   }
 
-  /** Boots the kernel of a Debian release, such as `bookworm`. The first use downloads it. */
-  static async boot(release: string): Promise<VirtualMachine> {
-    const kernel = join(KERNELS, release);
-    if (!existsSync(kernel)) await runScript("fetch-kernel.sh", release, kernel);
+  /**
+   * Boots the kernel of a Debian release, such as `bookworm`. The first use downloads it. With
+   * `payload`, the machine also has Node, and that folder as /payload.
+   */
+  static async boot(release: string, payload?: string): Promise<VirtualMachine> {
+    const kernel = await fetchOnce("fetch-kernel.sh", release, join(KERNELS, release));
     const directory = await mkdtemp(join(tmpdir(), "ringwall-qemu-"));
-    await runScript("build-initramfs.sh", kernel, directory);
-    return new VirtualMachine(kernel, directory);
+    await runScript(
+      "build-initramfs.sh",
+      kernel,
+      directory,
+      ...(payload ? [payload, process.execPath] : []),
+    );
+    return new VirtualMachine(kernel, directory, payload ? INSTRUCTION_CLOCK : []);
   }
 
   /** Runs shell commands as root, and returns their output. Rejects at the first that fails. */
@@ -62,6 +89,11 @@ export class VirtualMachine implements AsyncDisposable {
     });
     this.#idle = answer.catch(() => undefined);
     return answer;
+  }
+
+  /** Connects to the running machine's /dev/ttyS2. */
+  openPort(): Socket {
+    return connect(join(this.#directory, "port"));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

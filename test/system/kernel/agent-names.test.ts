@@ -108,7 +108,9 @@ kernelSuite("what an agent shows of domain names", () => {
     await startAndLearn();
     expect((await read("names", "192.0.2.7")).names).toMatchObject([{ patterns: domains }]);
     expect(await read("status")).toMatchObject({ stored: { interfaces, domains }, agrees: true });
-    expect((await read("counters")).rules).toMatchObject([
+    const { rules, others } = await read("counters");
+    expect(others).not.toContainEqual(expect.objectContaining({ rule: "learn" }));
+    expect(rules).toMatchObject([
       { effect: "allow tcp 22 from 1 peer through wg0", interfaces },
       { effect: "allow tcp 443 to *.example.test", domains },
     ]);

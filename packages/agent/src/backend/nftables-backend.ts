@@ -222,7 +222,11 @@ export class NftablesBackend implements EnforcementBackend {
    */
   async chainPackets(): Promise<ReadonlyMap<string, bigint>> {
     const live = await this.#driver.lister.listTerse();
-    return packetsByComment(live, (chain) => !holdsPolicyRules(chain));
+    // The chains that fill the name sets see commands, not traffic.
+    return packetsByComment(
+      live,
+      (chain) => !holdsPolicyRules(chain) && !chain.startsWith("learn_names"),
+    );
   }
 
   repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {

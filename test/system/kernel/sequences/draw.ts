@@ -116,7 +116,7 @@ function drawDomainRule(chance: SeededRandom): object {
   return {
     name: "by-name",
     peers: domains.map((domain) => ({ domain })),
-    entries: chance.pick([ANY, [{ protocol: "tcp", ports: [8080] }]]),
+    entries: chance.pick<object[]>([ANY, [{ protocol: "tcp", ports: [8080] }]]),
   };
 }
 
@@ -127,7 +127,7 @@ function drawNamedRulesets(chance: SeededRandom): (Record<string, unknown> & { n
     name,
     peers: EVERYWHERE,
     interfaces,
-    entries: chance.pick([ANY, [{ protocol: "tcp", ports: [5432] }]]),
+    entries: chance.pick<object[]>([ANY, [{ protocol: "tcp", ports: [5432] }]]),
   });
   const deny = (peers: typeof SITES) => ({ name: "sites", action: "deny", peers, entries: ANY });
   const tunnel = through("tunnel", chance.pick([["wg0"], ["wg*"], ["tun0", "wg0"]]));

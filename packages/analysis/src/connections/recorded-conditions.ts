@@ -1,7 +1,7 @@
 import { MAX_NAMES_PER_FLOW, patternsOfDomain } from "@ringwall/addresses";
 import type { RuleDirection } from "@ringwall/wire";
 import type { ComparedFleet } from "./compared-fleet.ts";
-import type { Grant } from "./grants.ts";
+import { matchesCondition } from "./conditions.ts";
 
 /** An interface or a name, as in conditions.ts. Undefined stands for one that no rule matches. */
 export type Condition = string | undefined;
@@ -20,15 +20,15 @@ export class RecordedConditions {
 
   constructor({ before, after }: ComparedFleet, profile: number, direction: RuleDirection) {
     const former = before.patterns(profile, direction);
-    const distinct: { pattern: string; older: readonly Grant[]; newer: readonly Grant[] }[] = [];
+    const rules = [before, after].flatMap((side) => side.rulesOf(profile, direction));
+    const byRules = new Map<string, string>();
     for (const pattern of new Set([...former, ...after.patterns(profile, direction)])) {
-      const older = before.grants(profile, direction, pattern);
-      const newer = after.grants(profile, direction, pattern);
-      const alike = distinct.find((each) => each.older === older && each.newer === newer);
-      if (alike === undefined) distinct.push({ pattern, older, newer });
-      this.#representatives.set(pattern, alike?.pattern ?? pattern);
+      const key = rules.map((rule) => Number(matchesCondition(rule, pattern))).join("");
+      const first = byRules.get(key) ?? pattern;
+      byRules.set(key, first);
+      this.#representatives.set(pattern, first);
     }
-    this.#all = [undefined, ...distinct.map(({ pattern }) => pattern)];
+    this.#all = [undefined, ...byRules.values()];
     this.#former = [...new Set(former.map((each) => this.#representatives.get(each)))];
   }
 

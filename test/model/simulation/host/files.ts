@@ -94,3 +94,7 @@ function at<T>(path: string, work: (disk: Disk) => T): Promise<T> {
   const disk = path.startsWith(host.spare) ? host.memory : host.disk;
   return new Promise((resolve) => resolve(work(disk)));
 }
+
+export function readlink(path: string): Promise<string> {
+  return Promise.reject(new Error(`${path} is not a link: a simulated disk has none`));
+}

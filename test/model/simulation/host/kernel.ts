@@ -58,7 +58,8 @@ export class Kernel {
     if (this.trouble !== undefined) return failed("Could not process rule: Cannot allocate memory");
     let table: Table | undefined;
     try {
-      table = afterScript(this.#table, script);
+      // Only a check may declare the table dormant.
+      table = afterScript(this.#table, check ? script.replace(" flags dormant;", "") : script);
     } catch (error) {
       if (error instanceof NoSuchThing) {
         return failed("Could not process rule: No such file or directory", error.message);

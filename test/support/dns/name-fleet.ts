@@ -120,8 +120,9 @@ export class NameFleet implements AgentOnNode, AsyncDisposable {
       natsUrl: "nats://bus.test:4222",
       args: ["--guests", this.file("guests.yaml"), "--addresses", ADDRESSES.node.join(), ...args],
       environment: { RUNTIME_DIRECTORY: this.plane.directory },
-      // Answers bypass an agent that gets no processor time for a second.
-      wrapper: ["nice", "-n", "-20", ...(wrapper ?? (await this.withEtc("agent", etc)))],
+      // Answers bypass an agent that gets no processor time for a second. A much higher priority
+      // would starve the control planes of the tests that run beside this one.
+      wrapper: ["nice", "-n", "-5", ...(wrapper ?? (await this.withEtc("agent", etc)))],
     });
   }
 

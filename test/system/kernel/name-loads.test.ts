@@ -93,7 +93,7 @@ kernelSuite("name sets in loads", () => {
     // The priority keeps the learner in the DNS path on a busy machine.
     backends = spawn(
       "nice",
-      ["-n", "-20", ...inNetns(lab.netns("node"), [process.execPath, main, lab.directory])],
+      ["-n", "-5", ...inNetns(lab.netns("node"), [process.execPath, main, lab.directory])],
       {
         stdio: ["ignore", "ignore", "inherit", "ipc"],
         serialization: "advanced",

@@ -62,7 +62,7 @@ kernelSuite("flows with names", () => {
     const agent = new AgentProcess(host.host, {
       stateDir: join(host.directory, "agent"),
       natsUrl: BUS_URLS.v4,
-      wrapper: ["nice", "-n", "-20"],
+      wrapper: ["nice", "-n", "-5"],
       args: [
         ...["--guests", guests, "--addresses", HOST, "--flow-interval-ms", "1000"],
         ...["--dns-observe", "yes", "--dns-resolvers", RESOLVER],

@@ -56,8 +56,13 @@ function isRare({ kind, labels }: ReturnType<typeof metricsOf>[number]): boolean
   return kind === "counter" && Object.keys(labels).length > 1;
 }
 
-/** Only an agent that uses nftables has these; test/system/kernel/host-addresses.test.ts checks them. */
-const KERNEL_ONLY = ["ringwall_agent_conntrack_entries", "ringwall_agent_conntrack_entries_limit"];
+/** Only an agent that uses nftables has these; the kernel tests check them. */
+const KERNEL_ONLY = [
+  "ringwall_agent_conntrack_entries",
+  "ringwall_agent_conntrack_entries_limit",
+  "ringwall_agent_dns_failing",
+  "ringwall_agent_dns_records",
+];
 
 describe("the metrics pages", () => {
   it.each(PROCESSES)("of the %s show every documented metric and nothing else", async (name) => {

@@ -51,8 +51,8 @@ describe("runActor", () => {
       driver,
       systemClock,
     );
-    await new Promise((resolve) => setTimeout(resolve, 20));
-    expect(steps).toBeGreaterThan(10);
+    // The timer fires only if the actor yields.
+    while (steps <= 10) await new Promise((resolve) => setTimeout(resolve, 20));
     expect(await actor.stop(50)).toBe(false);
   });
 

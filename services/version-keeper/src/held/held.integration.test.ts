@@ -84,6 +84,16 @@ describe("the version keeper's held state", () => {
     expect((await rig.bus.jsm.streams.info("rw-VERSIONS")).state.messages).toBe(0);
   });
 
+  it("is not reported while a starting keeper reads a large commit", async () => {
+    const { keeper } = await running();
+    const files = Array.from({ length: 1000 }, (_, at) => serviceFile(`s${at}`, 80));
+    expect((await rig.commit(files)).result.case).not.toBe("error");
+    await rig.end(keeper);
+    rig.lines.length = 0;
+    await rig.says(await rig.keeper(FAST), "");
+    expect(rig.lines.filter((line) => line.includes("the control plane is"))).toEqual([]);
+  });
+
   it("begins when the store is wiped under a running keeper", async () => {
     const { keeper } = await running();
     await nats.kill();

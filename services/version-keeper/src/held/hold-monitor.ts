@@ -216,14 +216,14 @@ export class HoldMonitor {
   }
 
   #setVerdict(verdict: HeldVerdict): void {
-    const isFirst = !this.#known;
+    const formerReason = this.reason;
     this.#verdict = verdict;
     this.#known = true;
     const { reason } = this;
     const { outbox } = this.#context;
-    const hasChanged = reason !== this.#loggedReason;
-    if (isFirst || hasChanged) outbox.gauge("ringwall_held", reason === undefined ? 0 : 1);
-    if (!hasChanged) return;
+    if (reason !== formerReason) outbox.gauge("ringwall_held", reason === undefined ? 0 : 1);
+    // Reading the head is part of every start. A failed read has a verdict of its own.
+    if (verdict === HEAD_PENDING || reason === this.#loggedReason) return;
     this.#loggedReason = reason;
     if (reason === undefined) {
       outbox.log("info", "the control plane is not held");

@@ -4,6 +4,8 @@
 export interface NameDemand {
   /** The patterns for which the table has sets. */
   readonly patterns: readonly string[];
+  /** The patterns for which it has no room. They match nothing. */
+  readonly omitted?: readonly string[];
   /** The addresses of the guests whose policies have domains. The host is always a client. */
   readonly clients: readonly string[];
   /** The addresses of the other guests. They are clients only while names are observed. */
@@ -62,7 +64,9 @@ export interface NameLearner {
   readonly isActive: boolean;
   /** Why nothing is learned although it should be. */
   readonly problem: string | undefined;
-  /** Calls `changed` when `problem` changes. Returns a function that stops this. */
+  /** The patterns that the tables in force have omitted. */
+  readonly omitted?: readonly string[];
+  /** Calls `changed` when `problem` or `omitted` changes. Returns a function that stops this. */
   watch(changed: () => void): () => void;
   /** Releases all held answers and leaves the DNS path. The name sets keep their addresses. */
   close(): Promise<void>;

@@ -112,8 +112,8 @@ export async function bootAgents(
         flows,
         ...hosted,
       });
-      names?.watch(() => agent.reportNameProblem(names.problem));
-      agent.reportNameProblem(names?.problem);
+      names?.watch(() => agent.reportNameProblem(names.problem, names.omitted));
+      agent.reportNameProblem(names?.problem, names?.omitted);
       guests?.reportAddressesTo((guest, addresses, instance) =>
         agent.reportGuest(guest, { ...inventoryReport({ addresses }), instance }),
       );

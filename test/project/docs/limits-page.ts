@@ -137,11 +137,11 @@ const NAMES = section(
   "Domain names",
   [
     "These apply to each agent. A full store evicts its oldest entry. DNS traffic beyond a limit passes, and opens nothing.",
-    "A guest's policy is refused if it would take its host over the limit on domains.",
+    "A guest's domains that do not fit match nothing. The guest is DEGRADED until there is room, and its other rules apply.",
   ],
   [
     ["Trusted resolvers", count(dns.MAX_RESOLVERS)],
-    ["Domains in the rules of a host and its guests", count(LIMITS.domainsPerPolicy)],
+    ["Domains in the rules of all guests together", count(LIMITS.domainsPerPolicy)],
     ["Addresses of one domain in a rule", count(dns.MAX_ADDRESSES_PER_PATTERN)],
     ["Addresses of all domains", count(dns.MAX_ADDRESSES)],
     ["Remembered address records", count(dns.MAX_RECORDS)],

@@ -10,20 +10,8 @@ import {
   type TableDriverOptions,
   type TableUpdate,
 } from "@ringwall/nftables";
-import { memoize } from "@ringwall/wire";
 import { NO_DEMAND, type PolicyTable } from "../nftables/name-demand.ts";
 import { byAddress, fillScript, type ListedSets, readNameElements } from "./name-elements.ts";
-
-/** The demands in force, by table. The tables of one host share their learner. */
-const demandsOf = memoize((_: NameLearner) => new Map<string, NameDemand>());
-
-/** Returns the patterns that are in force in one of the tables that `learner` fills. */
-export function patternsInForce(
-  learner: NameLearner | undefined,
-  table: string,
-): readonly string[] {
-  return (learner && demandsOf(learner).get(table)?.patterns) ?? NO_DEMAND.patterns;
-}
 
 /**
  * Drives a table that can have name sets. No load loses their addresses, with or without a learner.
@@ -34,6 +22,7 @@ export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> 
   readonly #learner: NameLearner | undefined;
   /** The listing that the running drift check has taken. */
   #listed: ListedSets;
+  #demand = NO_DEMAND;
 
   constructor(options: TableDriverOptions, learner: NameLearner | undefined) {
     super(options);
@@ -53,7 +42,7 @@ export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> 
       result = await (update ? this.#loadFilled(table, update, created) : this.#loadWhole(table));
       return result;
     } finally {
-      await (result?.ok ? this.#commit(names, created) : this.#commit(undefined, []));
+      await (result?.ok ? this.#commit(names, created) : this.#commit(this.#demand, []));
     }
   }
 
@@ -131,11 +120,8 @@ export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> 
     if (incomplete.length > 0) await this.#commit(names, incomplete);
   }
 
-  /** Without `next`, the former demand stays in force. */
-  async #commit(next: NameDemand | undefined, created: readonly string[]): Promise<void> {
-    if (this.#learner === undefined) return;
-    const demands = demandsOf(this.#learner);
-    if (next !== undefined) demands.set(this.#name, next);
-    await this.#learner.commit(this.#name, demands.get(this.#name) ?? NO_DEMAND, created);
+  async #commit(demand: NameDemand, created: readonly string[]): Promise<void> {
+    this.#demand = demand;
+    await this.#learner?.commit(this.#name, demand, created);
   }
 }

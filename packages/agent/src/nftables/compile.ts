@@ -47,7 +47,8 @@ export function compileRuleset(
 ): Ruleset {
   const rules = policyRules(policy);
   const patterns = patternsOf(rules);
-  if (patterns.length > MAX_PATTERNS) throw inexpressible(describeExcess(patterns.length));
+  if (patterns.length > MAX_PATTERNS)
+    throw inexpressible(describeExcess("this host", patterns.length));
   const named = nameParts(patterns, former?.named);
   const layout = {
     hasOutbound: rules.some((rule) => rule.direction === RuleDirection.OUTBOUND),

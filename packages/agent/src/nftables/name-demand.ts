@@ -19,7 +19,7 @@ export interface NameParts {
 
 export const NO_DEMAND: NameDemand = { patterns: [], clients: [], otherGuests: [] };
 
-/** The number of distinct patterns of a host and its guests. Each takes two kernel sets. */
+/** The number of distinct patterns in one table. Each takes two kernel sets. */
 export const MAX_PATTERNS = 1024;
 
 /** Returns the distinct patterns of the rules, sorted. */
@@ -35,7 +35,7 @@ export function nameParts(patterns: readonly string[], former: NameParts | undef
   return { patterns, sets: nameSets(patterns), chains: learningChains(patterns) };
 }
 
-/** Returns the reason for refusing a policy that would bring the host to `count` patterns. */
-export function describeExcess(count: number): string {
-  return `this host and its guests would have ${count} domains, but at most ${MAX_PATTERNS} are allowed: remove some, or use wildcards`;
+/** Explains that the policies of `owner` have too many patterns. */
+export function describeExcess(owner: string, count: number): string {
+  return `the rules of ${owner} have ${count} domains, but at most ${MAX_PATTERNS} fit: remove some, or use wildcards`;
 }

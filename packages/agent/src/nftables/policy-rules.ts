@@ -25,7 +25,11 @@ export interface PolicyRule extends Pick<BodyRule, "direction" | "action" | "tie
   readonly peers: readonly string[];
   readonly domains: readonly string[];
   /** The sets with the addresses of `domains`, which all rules of a table share. */
-  readonly nameSets: readonly { readonly name: string; readonly family: Family }[];
+  readonly nameSets: readonly {
+    readonly name: string;
+    readonly pattern: string;
+    readonly family: Family;
+  }[];
   readonly comment: string;
   /** Equal for rules that differ only in their peers. */
   readonly shape: string;
@@ -83,7 +87,7 @@ const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
     peers,
     domains,
     nameSets: domains.flatMap((pattern) =>
-      FAMILIES.map((family) => ({ name: nameSetName(pattern, family), family })),
+      FAMILIES.map((family) => ({ name: nameSetName(pattern, family), pattern, family })),
     ),
     shape: JSON.stringify([id, direction, action, tier, traffic, interfaces, domains]),
     comment: toNftComment(id),

@@ -169,9 +169,9 @@ export class AgentDriver {
     this.#step({ kind: "guest-inventory", guest, report: inventory });
   }
 
-  /** Reports why no addresses are learned from DNS answers, or that they are learned again. */
-  reportNameProblem(cause: string | undefined): void {
-    this.#step({ kind: "name-problem", cause });
+  /** Reports why no addresses are learned from DNS answers, if so, and the patterns without room. */
+  reportNameProblem(cause: string | undefined, omitted?: readonly string[]): void {
+    this.#step({ kind: "name-problem", cause, omitted });
   }
 
   /** Ends the session. The policy stays installed. */

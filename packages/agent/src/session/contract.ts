@@ -34,7 +34,11 @@ export type AgentMessage =
   /** The host's inventory was read or has changed. */
   | { readonly kind: "inventory"; readonly report: InventoryReport }
   /** The agent has stopped learning addresses from DNS answers, or has resumed. */
-  | { readonly kind: "name-problem"; readonly cause: string | undefined }
+  | {
+      readonly kind: "name-problem";
+      readonly cause: string | undefined;
+      readonly omitted?: readonly string[] | undefined;
+    }
   /** The result of a successful `check-drift` effect. */
   | { readonly kind: "drift"; readonly repaired: number; readonly detail: string }
   /** The result of a `check-drift` effect that failed. */

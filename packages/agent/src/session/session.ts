@@ -127,6 +127,7 @@ export class AgentSession {
         break;
       case "name-problem":
         this.#names.cause = message.cause;
+        this.#names.omitted = message.omitted ?? [];
         break;
       case "drift":
         host.queue.onChecked(message);

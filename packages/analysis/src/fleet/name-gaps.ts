@@ -27,14 +27,14 @@ export function withNameGaps(question: Question, decide: Decide): ConnectionVerd
   return withOtherNames(question, verdict, decide);
 }
 
-/** Adds a gap if only a domain rule allows the connection, and the source's agent learns no names. */
+/** Adds a gap if only a domain rule allows the connection, and the source's agent misses names. */
 function withLearningProblem(question: Question, decide: Decide): ConnectionVerdict {
   const verdict = decide(question);
   const { workload = "" } = verdict.outbound ?? {};
   const { reason, cause } = decodeReason(question.fleet.statuses.get(workload));
   if (reason !== StatusReason.NAMES_NOT_LEARNED || !verdict.allowed) return verdict;
   if (decide({ ...question, names: [] }).allowed) return verdict;
-  const message = `the agent of ${workload} learns no names, so this may be denied: ${cause}`;
+  const message = `the agent of ${workload} does not learn every name, so this may be denied: ${cause}`;
   return withGap(verdict, { kind: "names-not-learned", workload, message });
 }
 

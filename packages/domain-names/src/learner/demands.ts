@@ -42,6 +42,10 @@ export class Demands {
     return new Set([...this.#tables.values()].flatMap(({ inForce }) => inForce.patterns));
   }
 
+  omitted(): string[] {
+    return [...this.#tables.values()].flatMap(({ inForce }) => inForce.omitted ?? []);
+  }
+
   clients(): Set<string> {
     return new Set(
       this.#all().flatMap(({ clients, otherGuests }) =>

@@ -26,6 +26,7 @@ export function createNameLearner(options: NameLearnerOptions): NameLearner {
 /** Every event records what it changes, and then `#reconcile` runs, one pass at a time. */
 class SupervisedLearner implements NameLearner {
   problem: string | undefined;
+  omitted: readonly string[] = [];
   readonly #options: NameLearnerOptions;
   readonly #nft: readonly string[];
   readonly #demands: Demands;
@@ -70,6 +71,7 @@ class SupervisedLearner implements NameLearner {
 
   async commit(table: string, demand: NameDemand, created: readonly string[]): Promise<void> {
     const hasChanged = this.#demands.commit(table, demand);
+    this.#setOmitted(this.#demands.omitted());
     // A worker that fails here is replaced, and its successor starts from the kernel's sets.
     if (created.length > 0) await this.#run?.worker.call("rewrite", created).catch(() => undefined);
     if (this.#run === undefined && !this.isActive) {
@@ -200,6 +202,18 @@ class SupervisedLearner implements NameLearner {
     if (problem === this.problem) return;
     this.problem = problem;
     if (problem !== undefined) this.#options.log?.("warn", `cannot learn domain names: ${problem}`);
+    for (const changed of this.#watchers) changed();
+  }
+
+  #setOmitted(omitted: readonly string[]): void {
+    if (isSameList(omitted, this.omitted)) return;
+    this.omitted = omitted;
+    if (omitted.length > 0) {
+      this.#options.log?.(
+        "warn",
+        `no room for ${omitted.length} of the domains, such as ${omitted[0]}`,
+      );
+    }
     for (const changed of this.#watchers) changed();
   }
 

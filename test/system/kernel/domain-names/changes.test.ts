@@ -104,6 +104,37 @@ outbound: [{ action: deny, peers: [{ cidr: ${denied}/32 }], entries: [{ protocol
     },
   );
 
+  it("quarantines a guest whose domains do not fit, and opens them once there is room", async () => {
+    const ruleset = (name: string, scope: string, lists: string[][]) => {
+      const outbound = lists.map((domains) => ({
+        peers: domains.map((domain) => ({ domain })),
+        entries: [{ protocol: "any" }],
+      }));
+      return fleet.apply(JSON.stringify({ kind: "Ruleset", name, scope, outbound }));
+    };
+    // With the fleet's own pattern, these make 1,024.
+    const filling = Array.from({ length: 31 }, (_, rule) =>
+      Array.from({ length: 33 }, (_, at) => `*.n${at}.r${rule}.test`),
+    );
+    await ruleset("filling", "dns=server", filling);
+    await ruleset("excess", "dns=client", [["*.excess.test"]]);
+    await fleet.awaitState("routed1", /DEGRADED[\s\S]*1025\s+domains/);
+    for (const name of ["node", "routed2", "bridged2"]) await fleet.awaitState(name, /SYNCED/);
+    const known = await network.expectAnswers();
+    const waiting = await network.expectAnswers(network.paths(), { name: newName("excess.test") });
+    await network.expectOpen(known);
+    await network.expectClosed(waiting);
+
+    await fleet.ringwall("quarantine routed1 --wait=90");
+    await network.expectClosed(known, ["routed1"]);
+    await fleet.ringwall("quarantine routed1 --release --wait=90");
+
+    await fleet.ringwall("delete ruleset filling --wait=90");
+    await fleet.awaitState("routed1", /SYNCED/);
+    await network.expectOpen(waiting, ["routed1", "bridged1"]);
+    await fleet.ringwall("delete ruleset excess --wait=90");
+  });
+
   it("drops nothing in simulation, and keeps what it learned there", async () => {
     await fleet.ringwall("mode lab=yes simulation --expect 5 --wait=90");
     const [known, unknown] = [await network.expectAnswers(), [newAddress(4), newAddress(6)]];

@@ -8,7 +8,7 @@ import type { GuestBody } from "../guest.ts";
 import { type GuestRule, guestRules } from "./body-rules.ts";
 import { bodyPrologue, deniedChain } from "./fixed-chains.ts";
 import type { SharedRules } from "./shared-rules.ts";
-import { ruleMatches, type SharedSets } from "./shared-sets.ts";
+import { type MatchedSets, ruleMatches } from "./shared-sets.ts";
 
 /** The chains of one direction. They never change: other rules get other chains. */
 export interface DirectionChains {
@@ -32,15 +32,19 @@ export const shapeOf = memoize((body: GuestBody): string => {
  * Returns a key that is equal only for bodies with the same chains, in a table and its successors. A
  * body keeps its key when its sets change in place.
  */
-export function chainsKey(body: GuestBody, sets: SharedSets, shared: SharedRules): string {
-  const names = [...guestRules(body).values()].map(
+export function chainsKey(body: GuestBody, sets: MatchedSets, shared: SharedRules): string {
+  const rules = [...guestRules(body).values()];
+  const omitted = rules.flatMap(({ rule }) =>
+    rule.domains.filter((each) => sets.omitted.has(each)),
+  );
+  const names = rules.map(
     ({ key, setKey }) => shared.byKey.get(key)?.chain.name ?? sets.byKey.get(setKey)?.number,
   );
-  return `${shapeOf(body)} ${names.join()}`;
+  return `${shapeOf(body)} ${names.join()} ${omitted.join()}`;
 }
 
 /** Compiles a body whose rules all have a set. Throws AgentError `policy-not-expressible`. */
-export function compileBody(body: GuestBody, sets: SharedSets, shared: SharedRules): BodyChains {
+export function compileBody(body: GuestBody, sets: MatchedSets, shared: SharedRules): BodyChains {
   const rules = [...guestRules(body).values()];
   const of = (direction: Direction) => {
     const own = rules.filter((rule) => rule.direction === direction);
@@ -53,7 +57,7 @@ function compileDirection(
   direction: Direction,
   mode: EnforcementMode,
   rules: readonly GuestRule[],
-  sets: SharedSets,
+  sets: MatchedSets,
   shared: SharedRules,
 ): DirectionChains {
   const denied = deniedChain(direction, mode);

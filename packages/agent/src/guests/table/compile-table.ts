@@ -18,7 +18,7 @@ import { type BodyChains, chainsKey, compileBody } from "./body-chains.ts";
 import { guestRules } from "./body-rules.ts";
 import { RENEWAL_SETS } from "./dhcp.ts";
 import { fixedChains, type Perimeter, waitingChain } from "./fixed-chains.ts";
-import { findExcess, guestDemand } from "./guest-names.ts";
+import { guestDemand } from "./guest-names.ts";
 import { markMap } from "./marks.ts";
 import { assignSharedRules, NO_SHARED_RULES, type SharedRules } from "./shared-rules.ts";
 import { assignSets, NO_SETS, type SetMoves, type SharedSets } from "./shared-sets.ts";
@@ -40,8 +40,6 @@ export interface TableOptions extends Omit<Perimeter, "isEnforcing" | "closedNet
   readonly logPerSecond?: number | undefined;
   /** The TCP ports on which this agent reaches NATS. */
   readonly natsPorts?: readonly number[] | undefined;
-  /** The domains of the host's own policy, which count towards the same limit. */
-  readonly hostPatterns?: readonly string[];
 }
 
 /** A compiled table, or the bodies that cannot be expressed, with the reason. */
@@ -71,12 +69,7 @@ export function compileTable(
     attempt(body, () => ({ body, rules: [...guestRules(body).values()] })),
   );
   const allBodies = bodies.map(({ body }) => body);
-  for (const [digest, reason] of findExcess(
-    allBodies,
-    options.hostPatterns,
-    before?.names.patterns,
-  ))
-    refused.set(digest, reason);
+  const names = guestDemand(source, allBodies, before?.names.patterns);
   const allRules = bodies.flatMap(({ rules }) => rules);
   const sets = assignSets(
     allRules,
@@ -87,15 +80,16 @@ export function compileTable(
       for (const { body } of users) refused.set(body.digest, refusalOf(thrown));
     },
   );
+  const ruleSets = { byKey: sets.byKey, omitted: new Set(names.omitted) };
   const compileChains = (mayRewrite: boolean): Compilation => {
     const former = before?.sharedRules ?? NO_SHARED_RULES;
-    const sharedRules = assignSharedRules(allRules, sets, former, mayRewrite);
+    const sharedRules = assignSharedRules(allRules, ruleSets, former, mayRewrite);
     const chainsOf = new Map<BodyDigest, BodyChains>();
     const bodyChains = new Map<string, BodyChains>();
     for (const { body } of bodies.filter(({ body }) => !refused.has(body.digest))) {
       attempt(body, () => {
-        const key = chainsKey(body, sets, sharedRules);
-        const chains = before?.bodyChains.get(key) ?? compileBody(body, sets, sharedRules);
+        const key = chainsKey(body, ruleSets, sharedRules);
+        const chains = before?.bodyChains.get(key) ?? compileBody(body, ruleSets, sharedRules);
         bodyChains.set(key, chains);
         chainsOf.set(body.digest, chains);
       });
@@ -111,7 +105,6 @@ export function compileTable(
       closedNetworks: closedNetworks(source),
     };
     const quarantine = guestQuarantine(source, options.natsPorts);
-    const names = guestDemand(source, allBodies);
     const named = nameParts(names.patterns, before?.named);
     const table = {
       name: GUEST_TABLE,

@@ -62,31 +62,36 @@ it("compiles nothing if only peers change beside a domain", () => {
 
 describe("the limit of 1,024 patterns", () => {
   const [large, small] = [calling(many(1000, "large")), calling(many(24, "small"))];
-  function refusedOf(
-    bodies: GuestBody[],
-    hostPatterns: string[],
-    before?: CompiledTable,
-  ): string[] {
-    const plan = planTable(guests(bodies), { ...LINKS, hostPatterns }, before);
-    return plan.ok ? [] : [...plan.refused.keys()];
+  function install(bodies: GuestBody[], before?: CompiledTable): CompiledTable {
+    const plan = planTable(guests(bodies), LINKS, before);
+    if (!plan.ok) throw new Error("the table was refused");
+    return plan.table;
   }
+  const countSets = (table: CompiledTable) =>
+    [...table.bindings.values()].map(({ outbound }) => setsBehind(table, outbound).length);
 
   it("counts a shared pattern once", () => {
-    expect(refusedOf([large, small, calling(["n1.large"])], ["n1.small"])).toEqual([]);
+    const table = install([large, small, calling(["n1.large"])]);
+    expect(countSets(table)).toEqual([1000, 24, 1]);
+    expect(table.names.omitted).toBeUndefined();
   });
 
-  it("includes the host's patterns, and refuses only the largest new body", () => {
-    expect(refusedOf([large, small, calling([])], ["host.test"])).toEqual([large.digest]);
+  it("omits patterns of the largest new body", () => {
+    const table = install([large, small, calling(["one.test"])]);
+    expect(countSets(table)).toEqual([999, 24, 1]);
+    expect(table.names.omitted).toEqual(["n999.large"]);
+    expect(table.named.sets).toHaveLength(2048);
   });
 
-  it("never refuses a body whose patterns are installed", () => {
-    const changed = calling(many(1000, "large"), 81);
-    expect(refusedOf([small, changed], many(99, "host"), compile(guests([large])))).toEqual([
-      small.digest,
-    ]);
-  });
-
-  it("frees the room of a body that leaves", () => {
-    expect(refusedOf([calling(many(1000, "next"))], [], compile(guests([large])))).toEqual([]);
-  });
+  it.each([1, 4])(
+    "keeps installed patterns, and gives freed room to %i waiting bodies",
+    (count) => {
+      const late = Array.from({ length: count }, (_, at) => calling(["one.test"], 80 + at));
+      const full = install([large, small, ...late], install([large, small]));
+      expect(countSets(full)).toEqual([1000, 24, ...late.map(() => 0)]);
+      const freed = install([large, calling([]), ...late], full);
+      expect(countSets(freed)).toEqual([1000, 0, ...late.map(() => 1)]);
+      expect(freed.names.omitted).toBeUndefined();
+    },
+  );
 });

@@ -10,8 +10,7 @@ import {
 import { type BodyDigest, GuestGapKind } from "@ringwall/wire";
 import type { DriftReport } from "../../backend/backend.ts";
 import { interfaceAddresses } from "../../backend/interface-addresses.ts";
-import { PolicyDriver, patternsInForce } from "../../backend/policy-driver.ts";
-import { TABLE } from "../../nftables/ruleset.ts";
+import { PolicyDriver } from "../../backend/policy-driver.ts";
 import { endDeniedConnections, guestReleases } from "../../quarantine/released-connections.ts";
 import type { AddressGap, AddressGaps } from "../gaps/address-gap.ts";
 import { DETACHED, findLinkGaps } from "../gaps/link-gaps.ts";
@@ -125,8 +124,7 @@ export class NftablesGuestBackend implements GuestBackend {
   ): Promise<ReadonlyMap<BodyDigest, string>> {
     const before = this.#table;
     const natsPorts = this.#options.natsPorts?.();
-    const hostPatterns = patternsInForce(this.#options.names, TABLE);
-    const plan = planTable(source, { ...options, natsPorts, hostPatterns }, before);
+    const plan = planTable(source, { ...options, natsPorts }, before);
     if (!plan.ok) return plan.refused;
     const { table, isCompiled } = plan;
     this.#connections ??= await this.#inheritConnections();

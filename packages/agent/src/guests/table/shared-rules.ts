@@ -3,7 +3,7 @@
 import type { Chain } from "@ringwall/nftables";
 import { RuleAction } from "@ringwall/wire";
 import type { GuestRule, RuleChange } from "./body-rules.ts";
-import { ruleMatches, type SharedSets } from "./shared-sets.ts";
+import { type MatchedSets, ruleMatches } from "./shared-sets.ts";
 
 /** The chain of one rule. Bodies jump to it. */
 interface SharedRule {
@@ -41,7 +41,7 @@ const INTERVAL_LIST = /\{[^}]*\d-\d/;
  */
 export function assignSharedRules(
   rules: readonly GuestRule[],
-  sets: SharedSets,
+  sets: MatchedSets,
   before: SharedRules,
   mayRewrite: boolean,
 ): SharedRules {

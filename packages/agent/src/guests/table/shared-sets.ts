@@ -35,6 +35,12 @@ export interface SharedSets {
   readonly nextNumber: number;
 }
 
+/** The sets that a table's rules can refer to. */
+export interface MatchedSets extends Pick<SharedSets, "byKey"> {
+  /** The patterns that have no sets. */
+  readonly omitted: ReadonlySet<string>;
+}
+
 /**
  * For each set that a bound guest uses, the keys that those guests' rules have in the next table.
  * Of the sets that the next table does not need, packets can reach only these.
@@ -152,11 +158,12 @@ export function changeSetsInPlace(
 }
 
 /** Returns the alternative nft matches for the packets that a rule covers. */
-export function ruleMatches({ rule, direction, setKey }: GuestRule, sets: SharedSets): string[] {
+export function ruleMatches({ rule, direction, setKey }: GuestRule, sets: MatchedSets): string[] {
   // The interfaces are those of a host, so the rule allows a guest nothing.
   if (rule.hasInterfaces) return [];
   const field = direction === "outbound" ? "daddr" : "saddr";
-  return [...(sets.byKey.get(setKey)?.parts ?? []), ...rule.nameSets].flatMap(({ family, name }) =>
+  const nameSets = rule.nameSets.filter(({ pattern }) => !sets.omitted.has(pattern));
+  return [...(sets.byKey.get(setKey)?.parts ?? []), ...nameSets].flatMap(({ family, name }) =>
     rule.matches[family].map((match) => joinRule(`${family} ${field} @${name}`, match)),
   );
 }

@@ -27,8 +27,8 @@ export {
   type InboundAccess,
   Reachability,
 } from "./connections/reachability.ts";
+export type { RecordedCaller } from "./connections/recorded-callers.ts";
 export {
-  type RecordedCaller,
   RecordedConnections,
   type RecordedOutcome,
 } from "./connections/recorded-connections.ts";

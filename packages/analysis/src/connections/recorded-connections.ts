@@ -8,23 +8,12 @@ import {
 } from "@ringwall/policy";
 import { type Decision, decide, distinctPortRanges, hasDomain } from "@ringwall/rendered/decide";
 import { icmpPort, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
-import { hostRoute, isV6, routesOf } from "./address-classes.ts";
+import { isV6 } from "./address-classes.ts";
 import { type BitSet, bitSet, EMPTY, type MemberTest, memberTest } from "./bit-set.ts";
-import { ComparedFleet, type RuleGroup } from "./compared-fleet.ts";
+import type { ComparedFleet, RuleGroup } from "./compared-fleet.ts";
 import { allowedPeers } from "./grants.ts";
+import { placeCallers, type RecordedCaller } from "./recorded-callers.ts";
 import { type Condition, RecordedConditions } from "./recorded-conditions.ts";
-
-/** The remote end of a recorded flow: its source, or its destination if the flow is outbound. */
-export interface RecordedCaller {
-  /** Canonical prefix: a host route, or a shorter prefix if the exact address was not kept. */
-  readonly source: string;
-  /** The workloads that had the address at the time, with the labels they had then. */
-  readonly holders: readonly Pick<WorkloadSpec, "id" | "labels">[];
-  /** True if the source may have been something other than a workload. */
-  readonly isMaybeNobody: boolean;
-  /** The recorded names of a destination. Never empty. */
-  readonly names?: readonly string[] | undefined;
-}
 
 /**
  * The effect of a change on a recorded connection:
@@ -83,20 +72,9 @@ export class RecordedConnections {
     callers: readonly RecordedCaller[],
     weakened: readonly string[] = [],
   ) {
-    const present = new Map(workloads.map((each, at) => [each.id, at]));
-    const ghosts = new PlaceholderWorkloads(workloads.length);
-    const behind = callers.map(({ holders }) =>
-      holders.map((each) => present.get(each.id) ?? ghosts.indexOf(each)),
-    );
-    const routes = workloads.map(routesOf);
-    const former = callers.flatMap(({ source }, at) =>
-      (isHostRoute(source) ? (behind[at] ?? []) : [])
-        .filter((holder) => routesFor(source, routes[holder]).length === 0)
-        .map((holder) => ({ route: source, holder })),
-    );
-    const everybody = [...workloads, ...ghosts.list];
-    this.#fleet = new ComparedFleet(before, after, everybody, { weakened, former });
-    this.#members = callers.map((caller, at) => this.#membersOf(caller, behind[at] ?? [], routes));
+    const placed = placeCallers(before, after, workloads, callers, weakened);
+    this.#fleet = placed.fleet;
+    this.#members = placed.members;
     this.#names = callers.map(({ names }) => names);
     this.#isV6 = callers.map(({ source }) => isV6(source));
     const groups = this.#fleet
@@ -342,56 +320,6 @@ export class RecordedConnections {
     group.closed.set(key, closed);
     return closed;
   }
-
-  /** Returns every address class that a recorded source may belong to today. */
-  #membersOf(
-    { source, isMaybeNobody }: RecordedCaller,
-    places: readonly number[],
-    routesAt: readonly (readonly string[])[],
-  ): readonly number[] {
-    const { classes, profileOf } = this.#fleet;
-    if (!isHostRoute(source)) return classes.ofPrefix(source);
-    const members = places.flatMap((place) => {
-      const routes = routesFor(source, routesAt[place]);
-      return routes.length === 0
-        ? classes.ofFormer(source, profileOf[place] ?? 0)
-        : routes.flatMap((route) => classes.ofAddress(route));
-    });
-    const nobody = isMaybeNobody
-      ? [...classes.ofUnassigned(source), ...classes.ofAddress(source)]
-      : [];
-    return [...new Set([...members, ...nobody])];
-  }
-}
-
-/**
- * Placeholder workloads for removed sources. They have labels for rules to match, but no addresses.
- */
-class PlaceholderWorkloads {
-  readonly list: WorkloadSpec[] = [];
-  readonly #first: number;
-  readonly #places = new Map<string, number>();
-
-  constructor(first: number) {
-    this.#first = first;
-  }
-
-  /** Returns the placeholder's index. Placeholders are numbered after the registered workloads. */
-  indexOf({ id, labels }: Pick<WorkloadSpec, "id" | "labels">): number {
-    const key = JSON.stringify([id, labels]);
-    const known = this.#places.get(key);
-    if (known !== undefined) return known;
-    const place = this.#first + this.list.length;
-    this.list.push(placeholder({ id, labels }));
-    this.#places.set(key, place);
-    return place;
-  }
-}
-
-/** Returns a stand-in for a workload that is no longer registered. */
-export function placeholder({ id, labels }: Pick<WorkloadSpec, "id" | "labels">): WorkloadSpec {
-  const nothing = { addresses: [], rows: [], outbounds: [] };
-  return { id, labels, ...nothing, presence: "expired", enforced: false };
 }
 
 function directionOf(way: "inbound" | "outbound"): RuleDirection {
@@ -414,17 +342,4 @@ function verdictOf(
   const isClear = peers !== EMPTY && (allowed || decisions.every((each) => each.allowed === EMPTY));
   const step = decisions[0]?.steps.find(({ rule }) => rule.action !== RuleAction.PASS);
   return isClear ? { allowed, rule: step?.rule.id ?? "" } : undefined;
-}
-
-function isHostRoute(source: string): boolean {
-  return hostRoute(source) === source;
-}
-
-/**
- * Returns a workload's current source addresses: the recorded one if the workload still has it,
- * otherwise all of its addresses in the same family.
- */
-function routesFor(source: string, routes: readonly string[] = []): readonly string[] {
-  if (routes.includes(source)) return [source];
-  return routes.filter((route) => route.includes(":") === source.includes(":"));
 }

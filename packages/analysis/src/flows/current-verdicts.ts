@@ -2,7 +2,8 @@ import { append, type Configuration, clusterHoldReason, type WorkloadSpec } from
 import { FlowVerdict } from "@ringwall/wire";
 import { bareAddress } from "../connections/address-classes.ts";
 import { FleetTooLargeError } from "../connections/compared-fleet.ts";
-import { placeholder, RecordedConnections } from "../connections/recorded-connections.ts";
+import { placeholder } from "../connections/recorded-callers.ts";
+import { RecordedConnections } from "../connections/recorded-connections.ts";
 import type { FlowTable } from "./flow-table.ts";
 import { protocolOf, recordedPort } from "./protocol.ts";
 import { recordedCaller } from "./source.ts";

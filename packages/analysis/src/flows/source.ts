@@ -7,7 +7,7 @@ import {
   parseIp,
 } from "@ringwall/addresses";
 import type { Flow, FlowParty } from "@ringwall/wire";
-import type { RecordedCaller } from "../connections/recorded-connections.ts";
+import type { RecordedCaller } from "../connections/recorded-callers.ts";
 
 /** The remote address of a flow, and the workload or address group that it belonged to. */
 export interface Source {

@@ -8,6 +8,7 @@ import {
   type WorkloadSpec,
 } from "@ringwall/policy";
 import { authoredIdOf } from "@ringwall/rendered/decide";
+import { placeholder } from "../connections/recorded-callers.ts";
 import { RecordedConnections } from "../connections/recorded-connections.ts";
 import { type FlowEvidence, type RecordedEnd, recordedEnds } from "./check-flows.ts";
 import type { Span } from "./flow-table.ts";
@@ -63,7 +64,7 @@ export function* unusedRules(fleet: UnusedRulesInput): Generator<void, UnusedRul
   const registered = new Set(fleet.workloads.map(({ id }) => id));
   // A job has no pod between its runs, so its rules are evaluated for a deleted one.
   const deleted = deletedGroups(fleet.inbound.table, registered, span.sinceS);
-  const workloads = [...fleet.workloads, ...deleted.map(placeholderFor)];
+  const workloads = [...fleet.workloads, ...deleted.map(placeholder)];
   const ids = workloads.map(({ id }) => id);
   const ends = (["inbound", "outbound"] as const).flatMap((direction) =>
     recordedEnds(ids, direction, fleet[direction], span, registered),
@@ -116,11 +117,6 @@ export function* unusedRules(fleet: UnusedRulesInput): Generator<void, UnusedRul
   return allowRules(configuration)
     .filter(({ id }) => !used.has(id))
     .map((rule) => ({ ...rule, workloads: 0, missing: guestGaps, ...counts.get(rule.id) }));
-}
-
-function placeholderFor({ id, labels }: Pick<WorkloadSpec, "id" | "labels">): WorkloadSpec {
-  const nothing = { addresses: [], rows: [], outbounds: [] };
-  return { id, labels, ...nothing, presence: "expired", enforced: false };
 }
 
 /** Returns the authored ids of the rules that hosts reported, also for workloads that are gone. */

@@ -1,0 +1,104 @@
+/** Finds the remote ends of recorded flows in today's fleet. */
+import type { Configuration, WorkloadSpec } from "@ringwall/policy";
+import { hostRoute, routesOf } from "./address-classes.ts";
+import { ComparedFleet } from "./compared-fleet.ts";
+
+/** The remote end of a recorded flow: its source, or its destination if the flow is outbound. */
+export interface RecordedCaller {
+  /** Canonical prefix: a host route, or a shorter prefix if the exact address was not kept. */
+  readonly source: string;
+  /** The workloads that had the address at the time, with the labels they had then. */
+  readonly holders: readonly Pick<WorkloadSpec, "id" | "labels">[];
+  /** True if the source may have been something other than a workload. */
+  readonly isMaybeNobody: boolean;
+  /** The recorded names of a destination. Never empty. */
+  readonly names?: readonly string[] | undefined;
+}
+
+/** Returns the fleet, with placeholders for removed callers, and the address classes of each caller. */
+export function placeCallers(
+  before: Configuration,
+  after: Configuration,
+  workloads: readonly WorkloadSpec[],
+  callers: readonly RecordedCaller[],
+  weakened: readonly string[],
+): { readonly fleet: ComparedFleet; readonly members: readonly (readonly number[])[] } {
+  const present = new Map(workloads.map((each, at) => [each.id, at]));
+  const removed = new PlaceholderWorkloads(workloads.length);
+  const behind = callers.map(({ holders }) =>
+    holders.map((each) => present.get(each.id) ?? removed.indexOf(each)),
+  );
+  const routes = workloads.map(routesOf);
+  const former = callers.flatMap(({ source }, at) =>
+    (isHostRoute(source) ? (behind[at] ?? []) : [])
+      .filter((holder) => routesFor(source, routes[holder]).length === 0)
+      .map((holder) => ({ route: source, holder })),
+  );
+  const everybody = [...workloads, ...removed.list];
+  const fleet = new ComparedFleet(before, after, everybody, { weakened, former });
+  const members = callers.map((caller, at) => membersOf(fleet, caller, behind[at] ?? [], routes));
+  return { fleet, members };
+}
+
+/** Returns every address class that a recorded source may belong to today. */
+function membersOf(
+  { classes, profileOf }: ComparedFleet,
+  { source, isMaybeNobody }: RecordedCaller,
+  places: readonly number[],
+  routesAt: readonly (readonly string[])[],
+): readonly number[] {
+  if (!isHostRoute(source)) return classes.ofPrefix(source);
+  const members = places.flatMap((place) => {
+    const routes = routesFor(source, routesAt[place]);
+    return routes.length === 0
+      ? classes.ofFormer(source, profileOf[place] ?? 0)
+      : routes.flatMap((route) => classes.ofAddress(route));
+  });
+  const nobody = isMaybeNobody
+    ? [...classes.ofUnassigned(source), ...classes.ofAddress(source)]
+    : [];
+  return [...new Set([...members, ...nobody])];
+}
+
+/**
+ * Placeholder workloads for removed sources. They have labels for rules to match, but no addresses.
+ */
+class PlaceholderWorkloads {
+  readonly list: WorkloadSpec[] = [];
+  readonly #first: number;
+  readonly #places = new Map<string, number>();
+
+  constructor(first: number) {
+    this.#first = first;
+  }
+
+  /** Returns the placeholder's index. Placeholders are numbered after the registered workloads. */
+  indexOf({ id, labels }: Pick<WorkloadSpec, "id" | "labels">): number {
+    const key = JSON.stringify([id, labels]);
+    const known = this.#places.get(key);
+    if (known !== undefined) return known;
+    const place = this.#first + this.list.length;
+    this.list.push(placeholder({ id, labels }));
+    this.#places.set(key, place);
+    return place;
+  }
+}
+
+/** Returns a stand-in for a workload that is no longer registered. */
+export function placeholder({ id, labels }: Pick<WorkloadSpec, "id" | "labels">): WorkloadSpec {
+  const nothing = { addresses: [], rows: [], outbounds: [] };
+  return { id, labels, ...nothing, presence: "expired", enforced: false };
+}
+
+function isHostRoute(source: string): boolean {
+  return hostRoute(source) === source;
+}
+
+/**
+ * Returns a workload's current source addresses: the recorded one if the workload still has it,
+ * otherwise all of its addresses in the same family.
+ */
+function routesFor(source: string, routes: readonly string[] = []): readonly string[] {
+  if (routes.includes(source)) return [source];
+  return routes.filter((route) => route.includes(":") === source.includes(":"));
+}

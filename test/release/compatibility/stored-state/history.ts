@@ -22,6 +22,7 @@ export async function writeHistory(release: Release, confirms: boolean): Promise
 
   await release.read("workload", "admit", "node-1", "--node");
   await commit(...apply("ordered-rules"));
+  await commit(...apply("names"));
   await commit("mode", "role=db", "enforced", "--expect", "1", "-m", "Enforce the database");
   await commit("label", "web-1", "role=api", "-m", "Give web-1 access to the database");
   await commit(...apply("cluster"));

@@ -5,6 +5,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GuestFileStore } from "@ringwall/agent";
+import { nameSetName } from "@ringwall/domain-names";
 import { eventually, freePort } from "@ringwall/testkit";
 import { EnforcementMode } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -24,6 +25,9 @@ const SETTLED = listFixtures().filter((name) => name !== UNCONFIRMED_FIXTURE);
 
 /** The Kubernetes node of the fixtures with guests. */
 const NODE = "node-1";
+
+/** Its release already has what `afterUpgrade` adds. */
+const NAMES_FIXTURE = "format-2-names";
 
 let stateDir: string;
 
@@ -59,12 +63,12 @@ function afterUpgrade(workload: StateReport["workloads"][number], hasQuarantines
 
 it("has a fixture for each released format", () => {
   expect(listFixtures()).toEqual(
-    expect.arrayContaining(["format-1", "format-2", "format-2-guests"]),
+    expect.arrayContaining(["format-1", "format-2", "format-2-guests", NAMES_FIXTURE]),
   );
 });
 
-it("opens the guests' policies that a host stored", async () => {
-  await unpackFixture("format-2-guests", stateDir);
+it.each(["format-2-guests", NAMES_FIXTURE])("opens the guests' policies in %s", async (fixture) => {
+  await unpackFixture(fixture, stateDir);
   const store = new GuestFileStore("node-1", join(stateDir, "agents", "node-1"));
   const { saved, isLost, faults } = await store.load();
   expect({ isLost, faults }).toEqual({ isLost: false, faults: [] });
@@ -80,7 +84,9 @@ describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
     const report = await unpackFixture(fixture, stateDir);
     const { commits, rulesets, quarantines } = report;
     const hasQuarantines = (quarantines ?? []).length > 0;
-    const workloads = report.workloads.map((each) => afterUpgrade(each, hasQuarantines));
+    const workloads = report.workloads.map((each) =>
+      fixture === NAMES_FIXTURE ? each : afterUpgrade(each, hasQuarantines),
+    );
     const policies = await readPolicies();
     await using release = await openFixture(stateDir, report);
 
@@ -142,6 +148,10 @@ describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
     expect(rules).toContain('drop comment "denied"');
     expect(rules).toContain("5432");
     expect(rules).toContain("192.0.2.31");
+    if (fixture === NAMES_FIXTURE) {
+      expect(rules).toContain('iifname "tailscale*"');
+      expect(rules).toContain(`@${nameSetName("*.example.net", "ip")}`);
+    }
     expect(await readFile(join(directory, "policy"))).toEqual(policy);
   });
 });

@@ -43,7 +43,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
-          image: "ringwall:0.3.0"
+          image: "ringwall:0.3.1"
           imagePullPolicy: IfNotPresent
           args: ["agent"]
           env:

@@ -18,6 +18,8 @@ export interface AnswerEvidence {
   readonly nowS: number;
   /** Unix seconds at which a full set last failed to record a TCP answer. */
   readonly answerLostS: number;
+  /** Unix seconds of the earliest known attempt of undecided flows. `firstS` is only a lower bound. */
+  readonly attempts?: WeakMap<ObservedFlow, number>;
 }
 
 /**
@@ -43,11 +45,16 @@ function classifyDelivery(flow: ObservedFlow, evidence: AnswerEvidence): FlowAns
   return key.protocol === L4.udp ? udpAnswer(flow, evidence) : answer;
 }
 
-function tcpAnswer(flow: ObservedFlow, { reading, nowS, answerLostS }: AnswerEvidence): FlowAnswer {
+function tcpAnswer(
+  flow: ObservedFlow,
+  { reading, nowS, answerLostS, attempts }: AnswerEvidence,
+): FlowAnswer {
   if (isDuring(flow, reading.answered.get(formatFlowKey(flow.key)), nowS))
     return FlowAnswer.ANSWERED;
   if (flow.firstS <= answerLostS) return FlowAnswer.UNSPECIFIED;
-  return nowS - flow.lastS >= ANSWER_TIMEOUT_S ? FlowAnswer.UNANSWERED : flow.answer;
+  // Retries do not restart the wait, or a persistent caller would never count as unanswered.
+  const waitedS = nowS - (attempts?.get(flow) ?? flow.lastS);
+  return waitedS >= ANSWER_TIMEOUT_S ? FlowAnswer.UNANSWERED : flow.answer;
 }
 
 /** UDP needs no reply to be real traffic: syslog and statsd never send one. A socket at the port is enough. */

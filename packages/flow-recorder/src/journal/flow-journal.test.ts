@@ -174,7 +174,7 @@ describe("FlowJournal and answers", () => {
   };
 
   it("marks TCP as unanswered only after a reply was due", () => {
-    const journal = begun();
+    const journal = begun(0);
     journal.addReading(reading(2), MORNING_S + 60);
     expect(journal.today?.flows.get(TEXT)?.answer).toBe(FlowAnswer.UNSPECIFIED);
     const { news = 0 } = journal.today ?? {};
@@ -184,6 +184,12 @@ describe("FlowJournal and answers", () => {
     expect(answerAfter(journal, reading(3, 1, { answered }), MORNING_S + 180)).toBe(
       FlowAnswer.ANSWERED,
     );
+  });
+
+  it("marks TCP as unanswered although the caller keeps retrying", () => {
+    const journal = begun();
+    expect(answerAfter(journal, reading(3), MORNING_S + 2)).toBe(FlowAnswer.UNSPECIFIED);
+    expect(answerAfter(journal, reading(60), MORNING_S + 60)).toBe(FlowAnswer.UNANSWERED);
   });
 
   it("does not mark TCP as unanswered when the set of replies overflowed", () => {

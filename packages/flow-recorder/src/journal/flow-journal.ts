@@ -55,6 +55,7 @@ export class FlowJournal {
   #pollError = "";
   /** Unix seconds at which a full set last failed to record a TCP answer. */
   #answerLostS: number;
+  readonly #attempts = new WeakMap<ObservedFlow, number>();
   /** The flows that had traffic in the last reading, or were open after it. */
   readonly #seen = new Set<ObservedFlow>();
 
@@ -264,8 +265,13 @@ export class FlowJournal {
   }
 
   #findAnswers(today: DayPage, reading: FlowTableReading, nowS: number): void {
-    const evidence = { reading, nowS, answerLostS: this.#answerLostS };
-    for (const flow of today.flows.values()) setAnswer(today, flow, classifyAnswer(flow, evidence));
+    const attempts = this.#attempts;
+    const evidence = { reading, nowS, answerLostS: this.#answerLostS, attempts };
+    for (const flow of today.flows.values()) {
+      setAnswer(today, flow, classifyAnswer(flow, evidence));
+      if (flow.answer === FlowAnswer.UNSPECIFIED && !attempts.has(flow))
+        attempts.set(flow, flow.lastS);
+    }
   }
 }
 

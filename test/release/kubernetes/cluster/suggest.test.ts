@@ -154,13 +154,14 @@ describe("the guide's way from observed traffic to enforced policies", () => {
     await runDocumented("enforce");
     const replaced = await deploy("2");
     await converge({ pods: replaced });
-    await probe(replaced, "all");
 
     // The flows of the replaced pods still count, for a suggestion and for a preview.
     const file = join(workDirectory(), "policies.yaml");
     const policies = await readFile(file, "utf8");
     await runDocumented("suggest");
     expect(await readFile(file, "utf8")).toBe(policies);
+    // Only now, because a denied attempt counts as traffic while it may still be answered.
+    await probe(replaced, "all");
     if (!IS_FULL_TIER) return;
     // A pod inherits the flows of its replicas with its own first report, which takes a minute.
     await retry(async () => {

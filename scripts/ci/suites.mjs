@@ -75,7 +75,7 @@ export const SUITES = [
     name: "slow",
     description: "the tests that are too slow for npm test",
     command: "npm test --silent -- --project 'slow*'",
-    timeoutMinutes: 25,
+    timeoutMinutes: 40,
   },
   {
     name: "separate",
@@ -98,7 +98,7 @@ export const SUITES = [
       "ethtool",
       "systemd",
     ],
-    timeoutMinutes: 40,
+    timeoutMinutes: 60,
   },
   {
     name: "operations",

@@ -1,5 +1,5 @@
 /**
- * `pnpm generate pictures` runs the development control plane in a pseudo-terminal (`script` from util-linux)
+ * `pnpm generate pictures` runs `npm start` in a pseudo-terminal (`script` from util-linux)
  * and renders its final screen to docs/images/npm-start.svg.
  */
 import { execFile } from "node:child_process";
@@ -8,7 +8,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { freePort } from "@ringwall/testkit";
-import { MAIN } from "../../support/cli/command.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 import { type Cell, Terminal } from "./terminal.ts";
 
@@ -25,7 +24,7 @@ const state = await mkdtemp(join(tmpdir(), "ringwall-picture-"));
 try {
   const port = await freePort();
   const flags = `--port ${port} --state-dir ${state} --fresh --exit-when-synced`;
-  const command = `stty cols ${COLUMNS} rows 48; exec ${process.execPath} ${MAIN} dev ${flags}`;
+  const command = `stty cols ${COLUMNS} rows 48; exec npm start --silent -- ${flags}`;
   const { stdout } = await run("script", ["-qec", command, "/dev/null"], {
     cwd: ROOT,
     env: { PATH: process.env.PATH, HOME: process.env.HOME, TERM: "xterm-256color" },

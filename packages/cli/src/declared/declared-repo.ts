@@ -23,6 +23,7 @@ import {
   isDocumentPath,
   type ParsedTree,
   PolicyTree,
+  readDocument,
   type TreeFile,
 } from "@ringwall/policy";
 import { formatFindingCounts } from "../commands/commit-result.ts";
@@ -146,17 +147,25 @@ export async function readDeclaredRepo(
  */
 export function checkNewFiles({ findings, rendered, folder }: DeclaredRepo, live: LiveTrees): void {
   const written = new Set<string>();
-  const tooCostly: Finding[] = [];
+  const refusals: Finding[] = [];
   for (const layer of ["core", "environment"] as const) {
     for (const [path, content] of rendered.layers[layer]) {
       if (!isDocumentPath(path) || live[layer].get(path)?.sha256 === content.sha256) continue;
       written.add(`${layer}/${path}`);
       const finding = documentCostFinding(content.text() ?? "", `${layer}/${path}`);
-      if (finding !== undefined) tooCostly.push(finding);
+      if (finding !== undefined) refusals.push(finding);
+      else if (layer === "core" && rendered.layers.environment.has(path)) {
+        refusals.push(...secretFindings(content.text() ?? "", `${layer}/${path}`));
+      }
     }
   }
-  const all = [...tooCostly, ...downgradeUnlessWritten(findings, written)];
+  const all = [...refusals, ...downgradeUnlessWritten(findings, written)];
   if (hasErrors(all)) throw invalidRepoError(locateFindings(all, rendered, folder));
+}
+
+/** An overridden file need not be valid, but it is uploaded, so it must not hold a sink's secret. */
+function secretFindings(text: string, file: string): Finding[] {
+  return readDocument(text, file).findings.filter(({ rule }) => rule === "url");
 }
 
 /**

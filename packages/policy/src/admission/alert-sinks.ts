@@ -44,6 +44,13 @@ function urlProblem(text: string): string | undefined {
   if (url.protocol !== "https:" && url.protocol !== "http:") {
     return `scheme ${url.protocol} is not supported; use an https or http URL, or secret:NAME`;
   }
+  return urlCredentialsProblem(text);
+}
+
+/** Returns the validation error for a URL with a user name or password. */
+export function urlCredentialsProblem(text: string): string | undefined {
+  if (!URL.canParse(text)) return undefined;
+  const url = new URL(text);
   return url.username === "" && url.password === ""
     ? undefined
     : "contains credentials; keep secrets out of the config tree";

@@ -1,5 +1,6 @@
 import { LabelsError, parseWildcardSelector } from "@ringwall/labels";
 import { ALERT_FORMATS, type AlertFormat, isWorkloadId } from "@ringwall/wire";
+import { urlCredentialsProblem } from "../admission/alert-sinks.ts";
 import { isAddress, isCidr } from "../cidr.ts";
 import type { FindingRule } from "../finding.ts";
 import type {
@@ -245,8 +246,12 @@ function checkKeyIsSecret(
   { url, format = "ringwall" }: Partial<AlertSinkSpec>,
   cursor: Cursor,
 ): void {
-  if (format === "ringwall" || format === "alertmanager") return;
   if (url === undefined || url.startsWith("secret:")) return;
+  if (format === "ringwall" || format === "alertmanager") {
+    const problem = urlCredentialsProblem(url);
+    if (problem !== undefined) cursor.report("url", problem, "url");
+    return;
+  }
   const secret = format === "pagerduty" ? "integration key" : "webhook URL";
   const message = `format ${format} needs secret:NAME; put the ${secret} in the file NAME of the server's --alert-secrets-dir`;
   cursor.report("url", message, "url");

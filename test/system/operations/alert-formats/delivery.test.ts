@@ -1,9 +1,9 @@
 import { once } from "node:events";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { json } from "node:stream/consumers";
 import { freePort } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -136,12 +136,33 @@ describe("alerts in a receiver's format", () => {
     }
   });
 
-  it("apply -f does not upload a sink that holds its key", async () => {
+  it.each([
+    ["key", `format: slack, url: "http://127.0.0.1/${KEY}"`, "needs secret:NAME"],
+    ["password", `url: "http://ops:${KEY}@127.0.0.1/"`, "contains credentials"],
+  ])("apply does not upload a sink that holds its %s", async (name, fields, message) => {
     const subjects = async () => (await plane.bus.jsm.streams.info("rw-BLOBS")).state.num_subjects;
     const before = await subjects();
-    const sink = `{kind: AlertSink, name: chat, format: slack, url: "http://127.0.0.1/${KEY}"}`;
-    const stderr = expect.stringContaining("needs secret:NAME");
-    expect(await plane.ringwall(["apply", "-f", "-"], sink)).toMatchObject({ code: 3, stderr });
+    const sink = `{kind: AlertSink, name: chat, ${fields}}`;
+    const refused = { code: 3, stderr: expect.stringContaining(message) };
+    expect(await plane.ringwall(["apply", "-f", "-"], sink)).toMatchObject(refused);
+    expect(await subjects()).toBe(before);
+
+    const repo = join(plane.directory, name);
+    const write = async (path: string, text: string) => {
+      await mkdir(dirname(join(repo, path)), { recursive: true });
+      await writeFile(join(repo, path), text);
+    };
+    const apply = () => plane.ringwall(["apply", "--repo", repo, "--env", "prod", "--dry-run"]);
+    const unit = "resources/policy/alert-sink/chat/alert-sink.yaml";
+    await write(
+      "targets/prod.yaml",
+      "{schema_version: 1, gateway: a, environment: prod, os: linux}",
+    );
+    await write("gateways/a/manifest.yaml", "{schema_version: 1, types: [policy/alert-sink]}");
+    await write(`gateways/a/${unit}`, sink);
+    expect(await apply()).toMatchObject(refused);
+    await write(`gateways/a/modes/prod/${unit}`, '{kind: AlertSink, name: chat, url: "secret:a"}');
+    expect(await apply(), "overridden by the environment").toMatchObject(refused);
     expect(await subjects()).toBe(before);
   });
 

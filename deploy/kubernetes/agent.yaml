@@ -43,7 +43,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
-          image: "ringwall:0.3.1"
+          image: "ringwall:0.3.2"
           imagePullPolicy: IfNotPresent
           args: ["agent"]
           env:

@@ -227,8 +227,10 @@ export class NftSession {
           settle(() =>
             resolve({ ok: errorText === "", errorText: errorText.slice(0, STDERR_LIMIT) }),
           );
-        } else if (detectHostError(this.#options.command, text.slice(-TAIL)) !== undefined) {
-          fail(text.slice(-TAIL));
+        } else {
+          // The meaning of "busy" depends on the rest of the response.
+          const tail = text.slice(-TAIL).replace(/resource busy/gi, "");
+          if (detectHostError(this.#options.command, tail) !== undefined) fail(tail);
         }
       };
       const failed = (error: Error) => fail(error.message);

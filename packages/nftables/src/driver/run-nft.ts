@@ -22,6 +22,9 @@ const HOST_ERROR_PATTERN = new RegExp(
   "i",
 );
 
+/** The kernel also says "busy" to the deletion of an object in use. nft prints the command on the next line. */
+const OBJECT_IN_USE = /resource busy(?=\n.*\bdelete (?:set|map|chain) )/gi;
+
 /**
  * Runs nft once. Rejects with `backend-unavailable` if nft is missing, lacks permission, or does
  * not exit in time.
@@ -65,7 +68,10 @@ export function detectHostError(
       { isPermissionDenied: true },
     );
   }
-  const trouble = errorText.split("\n").find((line) => HOST_ERROR_PATTERN.test(line));
+  const trouble = errorText
+    .replace(OBJECT_IN_USE, "")
+    .split("\n")
+    .find((line) => HOST_ERROR_PATTERN.test(line));
   return trouble === undefined
     ? undefined
     : new AgentError(

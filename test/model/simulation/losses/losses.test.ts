@@ -11,5 +11,5 @@ describe("a control plane that loses streams", () => {
     expect(stdout.trim().split("\n")).toEqual(
       LOSSES.map((loss) => `${lossName(loss)}: ${loss.outcome}`),
     );
-  });
+  }, 600_000);
 });

@@ -9,10 +9,14 @@ import type { Release } from "./release.ts";
 /** One directory for each stored format, each with an archive and a report. */
 export const FIXTURES = fileURLToPath(new URL("fixtures", import.meta.url));
 export const ARCHIVE_FILE = "state.tar.gz";
+export const BACKUP_FILE = "state.backup";
 export const REPORT_FILE = "expected.json";
 
 /** This fixture has an overdue commit, which is rolled back as soon as the fixture is opened. */
 export const UNCONFIRMED_FIXTURE = "format-2-unconfirmed";
+
+/** The fixture of 0.3.2. It has deleted pods and a backup archive. */
+export const DELETED_FIXTURE = "format-2-deleted";
 
 /** What a release reports about its state. */
 export interface StateReport {
@@ -29,6 +33,8 @@ export interface StateReport {
   readonly rulesets?: readonly object[];
   /** Only in fixtures with guests. */
   readonly quarantines?: readonly object[];
+  /** The last version of each deleted pod, in fixtures that have any. */
+  readonly deleted?: Readonly<Record<string, number>>;
 }
 
 /** Reads commits, workloads and version histories through the CLI. */

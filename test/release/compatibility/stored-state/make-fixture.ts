@@ -1,13 +1,15 @@
-// Has a release write a small store and agent state, and saves both as a fixture. See README.md.
+// Has a release write a small store and agent state, and saves both and a backup as a fixture. See README.md.
 import { execFileSync } from "node:child_process";
 import { existsSync, globSync, statSync } from "node:fs";
-import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { homedir, hostname, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { eventually } from "@ringwall/testkit";
+import { churnPods } from "./deleted-pods.ts";
 import {
   ARCHIVE_FILE,
+  BACKUP_FILE,
   FIXTURES,
   REPORT_FILE,
   reportRules,
@@ -47,7 +49,9 @@ async function writeState(
   const hasCheckpoint = () => globSync(checkpoints).some((file) => statSync(file).size > 0);
   await eventually("a checkpoint is stored", hasCheckpoint, Boolean, 60_000);
   await writeHistory(release, confirms);
-  const report = { ...(await reportState(release)), ...(await reportRules(release)) };
+  const deleted = await churnPods(release, cluster.server);
+  const report = { ...(await reportState(release)), ...(await reportRules(release)), deleted };
+  await release.read("backup", join(stateDir, BACKUP_FILE), "--flows");
   if (await endsWithRollback(release)) throw new Error("the deadline passed too early; try again");
   return report;
 }
@@ -74,6 +78,7 @@ async function makeFixture(checkout: string, name: string, confirms: boolean): P
       .sort();
     await checkPortable(stateDir, files, checkout);
     await mkdir(target, { recursive: true });
+    await copyFile(join(stateDir, BACKUP_FILE), join(target, BACKUP_FILE));
     const anonymous = ["--owner=0", "--group=0", "--numeric-owner"];
     const archive = join(target, ARCHIVE_FILE);
     execFileSync("tar", ["-czf", archive, ...anonymous, "-C", stateDir, ...files]);

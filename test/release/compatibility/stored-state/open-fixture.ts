@@ -1,3 +1,4 @@
+import type { ClusterServer } from "@ringwall/testkit";
 import { ROOT } from "../../../support/plane/paths.ts";
 import type { StateReport } from "./fixture.ts";
 import { startFixtureCluster } from "./fixture-cluster.ts";
@@ -7,12 +8,15 @@ import { GUEST_FLEET, type Release, startRelease } from "./release.ts";
 export const KEEP_HISTORY = { RINGWALL_KEEPER_TRIM_AFTER_MS: String(Number.MAX_SAFE_INTEGER) };
 
 /** Runs the current code on an unpacked fixture, with the fleet and the cluster that wrote it. */
-export async function openFixture(stateDir: string, report: StateReport): Promise<Release> {
+export async function openFixture(
+  stateDir: string,
+  report: StateReport,
+): Promise<Release & { readonly cluster?: ClusterServer }> {
   if (report.rulesets === undefined) return startRelease(ROOT, stateDir, KEEP_HISTORY);
   await using stack = new AsyncDisposableStack();
-  const { environment } = stack.use(await startFixtureCluster());
+  const { environment, server } = stack.use(await startFixtureCluster());
   const variables = { ...KEEP_HISTORY, ...environment };
   const release = stack.use(await startRelease(ROOT, stateDir, variables, GUEST_FLEET));
   const running = stack.move();
-  return { ...release, [Symbol.asyncDispose]: () => running.disposeAsync() };
+  return { ...release, cluster: server, [Symbol.asyncDispose]: () => running.disposeAsync() };
 }

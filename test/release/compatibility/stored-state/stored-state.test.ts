@@ -11,7 +11,9 @@ import { EnforcementMode } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { cleanEnvironment } from "../../../support/cli/command.ts";
 import { program } from "../../../support/programs.ts";
+import { awaitJobVersions, jobPods } from "./deleted-pods.ts";
 import {
+  DELETED_FIXTURE,
   listFixtures,
   reportRules,
   reportState,
@@ -26,8 +28,8 @@ const SETTLED = listFixtures().filter((name) => name !== UNCONFIRMED_FIXTURE);
 /** The Kubernetes node of the fixtures with guests. */
 const NODE = "node-1";
 
-/** Its release already has what `afterUpgrade` adds. */
-const NAMES_FIXTURE = "format-2-names";
+/** Fixtures with rules by name. Their releases already have what `afterUpgrade` adds. */
+const WITH_NAMES = ["format-2-names", DELETED_FIXTURE];
 
 let stateDir: string;
 
@@ -63,11 +65,11 @@ function afterUpgrade(workload: StateReport["workloads"][number], hasQuarantines
 
 it("has a fixture for each released format", () => {
   expect(listFixtures()).toEqual(
-    expect.arrayContaining(["format-1", "format-2", "format-2-guests", NAMES_FIXTURE]),
+    expect.arrayContaining(["format-1", "format-2", "format-2-guests", ...WITH_NAMES]),
   );
 });
 
-it.each(["format-2-guests", NAMES_FIXTURE])("opens the guests' policies in %s", async (fixture) => {
+it.each(["format-2-guests", ...WITH_NAMES])("opens the guests' policies in %s", async (fixture) => {
   await unpackFixture(fixture, stateDir);
   const store = new GuestFileStore("node-1", join(stateDir, "agents", "node-1"));
   const { saved, isLost, faults } = await store.load();
@@ -79,13 +81,22 @@ it.each(["format-2-guests", NAMES_FIXTURE])("opens the guests' policies in %s", 
   });
 });
 
+it("gives higher versions to returning pods that an earlier release deleted", async () => {
+  const report = await unpackFixture(DELETED_FIXTURE, stateDir);
+  await using release = await openFixture(stateDir, report);
+  const pods = jobPods(3);
+  for (const pod of pods) release.cluster?.put(pod);
+  for (const [id, version] of Object.entries(await awaitJobVersions(release, pods.length)))
+    expect(version, id).toBeGreaterThan(report.deleted?.[id] ?? Number.NaN);
+}, 600_000);
+
 describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
   it("opens with its history, versions and modes, and accepts new changes", async () => {
     const report = await unpackFixture(fixture, stateDir);
     const { commits, rulesets, quarantines } = report;
     const hasQuarantines = (quarantines ?? []).length > 0;
     const workloads = report.workloads.map((each) =>
-      fixture === NAMES_FIXTURE ? each : afterUpgrade(each, hasQuarantines),
+      WITH_NAMES.includes(fixture) ? each : afterUpgrade(each, hasQuarantines),
     );
     const policies = await readPolicies();
     await using release = await openFixture(stateDir, report);
@@ -148,7 +159,7 @@ describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
     expect(rules).toContain('drop comment "denied"');
     expect(rules).toContain("5432");
     expect(rules).toContain("192.0.2.31");
-    if (fixture === NAMES_FIXTURE) {
+    if (WITH_NAMES.includes(fixture)) {
       expect(rules).toContain('iifname "tailscale*"');
       expect(rules).toContain(`@${nameSetName("*.example.net", "ip")}`);
     }

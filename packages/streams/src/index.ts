@@ -45,7 +45,9 @@ export {
   type CompleteCheckpoint,
   type PartitionSnapshot,
 } from "./versions/checkpoints.ts";
+export { CLAIM_LIMIT, predatesAcceptance } from "./versions/claim-limit.ts";
 export { encodeConfigCheckpoint } from "./versions/config-checkpoint.ts";
+export { MAX_TOMBSTONES, TOMBSTONE_TTL_MS } from "./versions/head-table.ts";
 export { PartitionLog, type RecordPosition, type VersionChange } from "./versions/partition-log.ts";
 export { type AppliedVersionRecord, VersionLog } from "./versions/version-log.ts";
 export { VersionReader } from "./versions/version-reader.ts";

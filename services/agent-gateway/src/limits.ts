@@ -42,9 +42,6 @@ export const GATHER_MS = 100;
 /** Longest time for which a push waits for a change whose batches keep arriving. */
 export const MAX_GATHER_MS = 1000;
 
-/** If an agent reports a version more than this far above the head, its workload is HELD. */
-export const CLAIM_LIMIT = 2 ** 20;
-
 /** Highest session number. Keeps session numbers exactly representable as JavaScript numbers. */
 export const SESSION_LIMIT = 2 ** 52;
 

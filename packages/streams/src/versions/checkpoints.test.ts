@@ -72,6 +72,27 @@ describe("Checkpoints", () => {
     book.fold(record("a", 1, old, 1));
     book.fold(record("a", 0, partsOf(100, 1)[0] ?? new Uint8Array(0), 2));
     expect(book.ofPartition(3)[0]?.coveredSequence).toBe(100);
+    const subject = NAMES.checkpoint("version", 3, "a", 1);
+    expect(book.leftoverParts(3)).toEqual([{ subject, sequence: 1 }]);
+    expect(book.fold(record("a", 1, new Uint8Array(0), 3))).toBe(true);
+    expect(book.leftoverParts(3)).toEqual([]);
+    expect(book.ofPartition(3)[0]?.coveredSequence).toBe(100);
+  });
+
+  it("does not take the parts of a checkpoint that is being written for leftovers", () => {
+    const book = new Checkpoints(NAMES);
+    book.fold(record("a", 0, partsOf(50, 1)[0] ?? new Uint8Array(0), 1));
+    for (const [index, payload] of partsOf(100, 9_000).slice(0, -1).entries()) {
+      book.fold(record("a", index, payload, 2 + index));
+    }
+    expect(book.leftoverParts(3)).toEqual([]);
+  });
+
+  it("prefers the later of two checkpoints that cover the same records", () => {
+    const book = new Checkpoints(NAMES);
+    book.fold(record("a", 0, partsOf(50, 2)[0] ?? new Uint8Array(0), 1));
+    book.fold(record("b", 0, partsOf(50, 1)[0] ?? new Uint8Array(0), 2));
+    expect(book.ofPartition(3).map(({ slot }) => slot)).toEqual(["b", "a"]);
   });
 
   it("prefers a later epoch to a higher covered sequence", () => {

@@ -1,15 +1,13 @@
 import type { StoredRecord } from "@ringwall/actor";
-import {
-  type ConfigCheckpoint,
-  type Inputs,
-  type LogPosition,
-  readMessage,
-  toHex,
-  type VersionCheckpoint,
-  VersionCheckpointSchema,
-} from "@ringwall/wire";
+import type { ConfigCheckpoint, Inputs, LogPosition } from "@ringwall/wire";
 import type { Names } from "../names.ts";
-import { isCompleteCheckpoint, isSameCheckpoint } from "./checkpoint-parts.ts";
+import {
+  type CheckpointPart,
+  decodeHeads,
+  isCompleteCheckpoint,
+  isSameCheckpoint,
+  readCheckpointPart,
+} from "./checkpoint-parts.ts";
 import { readConfigCheckpoint } from "./config-checkpoint.ts";
 import type { HeadState } from "./version-records.ts";
 
@@ -27,19 +25,32 @@ export interface CompleteCheckpoint {
   readonly inputs: Inputs | undefined;
   /** Position of the last RENDERED batch that had been versioned at the checkpoint. */
   readonly rendered: LogPosition | undefined;
+  /** The sequence in CHECKPOINTS and the time of the record that completed the checkpoint. */
+  readonly sequence: number;
+  readonly timeUnixMs: number;
+  readonly partCount: number;
+  readonly tombstones: number;
 }
 
 /** The state of one partition in a checkpoint. */
 export interface PartitionSnapshot
-  extends Pick<CompleteCheckpoint, "epoch" | "coveredSequence" | "inputs" | "rendered"> {
+  extends Pick<
+    CompleteCheckpoint,
+    "epoch" | "coveredSequence" | "inputs" | "rendered" | "timeUnixMs"
+  > {
   readonly heads: Iterable<readonly [string, HeadState]>;
 }
 
+type StoredPart = Pick<StoredRecord, "subject" | "sequence">;
+
 interface SlotState {
-  parts: Map<number, VersionCheckpoint>;
+  /** The parts of a checkpoint that is not complete yet, by index. */
+  parts: Map<number, CheckpointPart>;
+  /** The last record of each index that is not empty. */
+  readonly stored: Map<number, StoredPart>;
   whole: CompleteCheckpoint | undefined;
   /** Parts of the complete checkpoint, kept until start-up has restored their heads. */
-  heads: readonly VersionCheckpoint[];
+  heads: readonly Uint8Array[];
 }
 
 /** The state of CHECKPOINTS: the complete checkpoints, and the last sequence of each subject. */
@@ -67,9 +78,9 @@ export class Checkpoints {
       if (checkpoint !== undefined) this.#configs.set(slot, checkpoint);
       return checkpoint !== undefined;
     }
-    const part = readMessage(VersionCheckpointSchema, record.payload);
+    const part = readCheckpointPart(record.payload);
     if (kind !== "version" || part === undefined) return false;
-    this.#addPart(Number(partition), slot, Number(index), part);
+    this.#addPart(Number(partition), slot, Number(index), part, record);
     return true;
   }
 
@@ -86,8 +97,20 @@ export class Checkpoints {
   /** Returns a partition's complete checkpoints, newest first. */
   ofPartition(partition: number): readonly CompleteCheckpoint[] {
     const found = SLOTS.flatMap((slot) => this.#slots.get(slotKey(partition, slot))?.whole ?? []);
-    return found.sort((x, y) =>
-      x.epoch === y.epoch ? y.coveredSequence - x.coveredSequence : x.epoch < y.epoch ? 1 : -1,
+    return found.sort(
+      (x, y) =>
+        Number(y.epoch - x.epoch) ||
+        y.coveredSequence - x.coveredSequence ||
+        y.sequence - x.sequence,
+    );
+  }
+
+  /** Returns the parts that longer checkpoints of a partition left behind when they were replaced. */
+  leftoverParts(partition: number): StoredPart[] {
+    return this.ofPartition(partition).flatMap(({ slot, partCount, sequence }) =>
+      [...(this.#slots.get(slotKey(partition, slot))?.stored ?? [])]
+        .filter(([index, part]) => index >= partCount && part.sequence < sequence)
+        .map(([, part]) => part),
     );
   }
 
@@ -99,7 +122,7 @@ export class Checkpoints {
     const newest = this.ofPartition(partition)[0];
     if (newest === undefined || !this.#keepsHeads) return undefined;
     const parts = this.#slots.get(slotKey(partition, newest.slot))?.heads ?? [];
-    return { ...newest, heads: headsOf(parts) };
+    return { ...newest, heads: decodeHeads(parts) };
   }
 
   /** Frees the heads after start-up, and stops retaining them. */
@@ -118,11 +141,22 @@ export class Checkpoints {
     this.#sequences.clear();
   }
 
-  #addPart(partition: number, slot: Slot, index: number, part: VersionCheckpoint): void {
+  #addPart(
+    partition: number,
+    slot: Slot,
+    index: number,
+    part: CheckpointPart,
+    record: StoredRecord,
+  ): void {
     const name = slotKey(partition, slot);
-    const nothing: SlotState = { parts: new Map(), whole: undefined, heads: [] };
+    const nothing: SlotState = { parts: new Map(), stored: new Map(), whole: undefined, heads: [] };
     const place = this.#slots.get(name) ?? nothing;
     this.#slots.set(name, place);
+    if (part.count === 0) {
+      place.stored.delete(index);
+      return;
+    }
+    place.stored.set(index, { subject: record.subject, sequence: record.sequence });
     const [other] = place.parts.values();
     if (other !== undefined && !isSameCheckpoint(other, part)) place.parts = new Map();
     place.parts.set(index, part);
@@ -130,8 +164,9 @@ export class Checkpoints {
     const parts = [...place.parts].sort(([a], [b]) => a - b).map(([, one]) => one);
     place.parts = new Map();
     if (isCompleteCheckpoint(parts)) {
-      place.whole = toCompleteCheckpoint(slot, part);
-      place.heads = this.#keepsHeads ? parts : [];
+      const tombstones = parts.reduce((sum, each) => sum + each.tombstones, 0);
+      place.whole = toCompleteCheckpoint(slot, part, record, tombstones);
+      place.heads = this.#keepsHeads ? parts.map(({ bytes }) => bytes) : [];
       this.#completed(partition);
     }
   }
@@ -141,7 +176,12 @@ function slotKey(partition: number, slot: Slot): string {
   return `${partition}.${slot}`;
 }
 
-function toCompleteCheckpoint(slot: Slot, part: VersionCheckpoint): CompleteCheckpoint {
+function toCompleteCheckpoint(
+  slot: Slot,
+  part: CheckpointPart,
+  { sequence, timeUnixMs }: StoredRecord,
+  tombstones: number,
+): CompleteCheckpoint {
   return {
     slot,
     epoch: part.epoch,
@@ -150,17 +190,9 @@ function toCompleteCheckpoint(slot: Slot, part: VersionCheckpoint): CompleteChec
     registryCreatedUnixNs: part.registryCreatedUnixNs,
     inputs: part.inputs,
     rendered: part.rendered,
+    sequence,
+    timeUnixMs,
+    partCount: part.count,
+    tombstones,
   };
-}
-
-function* headsOf(parts: readonly VersionCheckpoint[]): Generator<readonly [string, HeadState]> {
-  const bodies = new Map<string, string>();
-  for (const part of parts) {
-    for (const { workload, version, digest } of part.heads) {
-      const hex = toHex(digest);
-      const body = bodies.get(hex) ?? hex;
-      bodies.set(body, body);
-      yield [workload, { version: Number(version), digest: body }];
-    }
-  }
 }

@@ -8,7 +8,8 @@ import {
   type VersionRecord,
 } from "@ringwall/wire";
 import type { PartitionSnapshot } from "./checkpoints.ts";
-import type { Advance, HeadState } from "./version-records.ts";
+import { HeadTable } from "./head-table.ts";
+import { type Advance, decodeHead, type HeadState } from "./version-records.ts";
 
 /** The sequence of a record and the time it was stored. */
 export type RecordPosition = Pick<StoredRecord, "sequence" | "timeUnixMs">;
@@ -18,6 +19,8 @@ export interface VersionChange {
   readonly advances: readonly Advance[];
   /** Workloads that were removed, refused or accepted again, which can affect their delivery. */
   readonly touched: readonly string[];
+  /** Removed workloads whose tombstones were dropped. */
+  readonly forgotten: readonly string[];
   /** True if a new epoch starts, which affects every workload of the partition. */
   readonly all: boolean;
 }
@@ -28,7 +31,9 @@ export interface VersionChange {
  * records are ignored.
  */
 export class PartitionLog {
-  readonly heads = new Map<string, HeadState>();
+  readonly #table = new HeadTable();
+  /** The heads of the live and the recently removed workloads. */
+  readonly heads: ReadonlyMap<string, HeadState> = this.#table.heads;
   /** Maps each workload whose newest body the renderer refused to the reason. */
   readonly refused = new Map<string, string>();
   #epoch = 0n;
@@ -39,6 +44,11 @@ export class PartitionLog {
   #lastSequence = 0;
   #unread = 0n;
   #suspicion: string | undefined;
+
+  /** The highest version of any forgotten workload. A workload without a head starts above it. */
+  get floor(): number {
+    return this.#table.floor;
+  }
 
   /** Epoch of the partition; 0 before its first record. */
   get epoch(): bigint {
@@ -85,6 +95,11 @@ export class PartitionLog {
     this.#suspicion ??= reason;
   }
 
+  /** Returns the heads and the floor, as a checkpoint or the start of an epoch stores them. */
+  headsToStore(): [string, HeadState][] {
+    return this.#table.toEntries();
+  }
+
   /** Restores the state from a checkpoint. */
   restore(snapshot: PartitionSnapshot): void {
     this.#epoch = snapshot.epoch;
@@ -92,8 +107,10 @@ export class PartitionLog {
     this.#inputs = snapshot.inputs;
     this.#reached = snapshot.inputs;
     this.#rendered = snapshot.rendered;
-    this.heads.clear();
-    for (const [workload, head] of snapshot.heads) this.heads.set(workload, head);
+    this.#table.clear();
+    const { heads, timeUnixMs } = snapshot;
+    for (const [workload, head] of heads) this.#table.set(workload, head, timeUnixMs);
+    this.#table.prune(timeUnixMs);
   }
 
   reset(): void {
@@ -105,12 +122,12 @@ export class PartitionLog {
   }
 
   /** Applies a record and returns its effect, or undefined if the record was ignored. */
-  fold(record: VersionRecord["record"], { sequence }: RecordPosition): VersionChange | undefined {
+  fold(record: VersionRecord["record"], position: RecordPosition): VersionChange | undefined {
     switch (record.case) {
       case "batch":
-        return this.#applyBatch(record.value, sequence);
+        return this.#applyBatch(record.value, position.sequence);
       case "epochBegin":
-        return this.#applyEpoch(record.value, sequence);
+        return this.#applyEpoch(record.value, position);
       case undefined:
         return undefined;
     }
@@ -119,18 +136,19 @@ export class PartitionLog {
   #applyBatch(batch: VersionBatch, sequence: number): VersionChange | undefined {
     if (batch.epoch > this.#unread) this.#unread = batch.epoch;
     if (batch.epoch !== this.#epoch || sequence <= this.#lastSequence) return undefined;
+    const timeUnixMs = Number(batch.timeUnixMs);
     const advances: Advance[] = [];
     for (const step of batch.steps) {
       const fromDigest = toHex(step.fromDigest);
       const toDigest = toHex(step.toDigest);
       for (const { workload, fromVersion: from, toVersion: to } of step.advances) {
         const toVersion = Number(to);
-        this.#setHead(workload, { version: toVersion, digest: toDigest });
+        this.#setHead(workload, { version: toVersion, digest: toDigest }, timeUnixMs);
         advances.push({ workload, fromVersion: Number(from), toVersion, fromDigest, toDigest });
       }
     }
     for (const { workload, version } of batch.tombstones) {
-      this.#setHead(workload, { version: Number(version), digest: "" });
+      this.#setHead(workload, { version: Number(version), digest: "" }, timeUnixMs);
     }
     for (const { workload, reason } of batch.refused) this.refused.set(workload, reason);
     for (const workload of batch.accepted) this.refused.delete(workload);
@@ -139,32 +157,34 @@ export class PartitionLog {
     this.#rendered = batch.rendered;
     this.#lastSequence = sequence;
     const touched = [...batch.tombstones, ...batch.refused].map(({ workload }) => workload);
-    return { advances, touched: [...touched, ...batch.accepted], all: false };
+    const forgotten = this.#table.prune(timeUnixMs);
+    return { advances, touched: [...touched, ...batch.accepted], forgotten, all: false };
   }
 
-  #setHead(workload: string, head: HeadState): void {
-    this.heads.set(workload, head);
+  #setHead(workload: string, head: HeadState, timeUnixMs: number): void {
+    this.#table.set(workload, head, timeUnixMs);
     if (this.refused.size > 0) this.refused.delete(workload);
   }
 
-  #applyEpoch(begin: EpochBegin, sequence: number): VersionChange | undefined {
+  #applyEpoch(
+    begin: EpochBegin,
+    { sequence, timeUnixMs }: RecordPosition,
+  ): VersionChange | undefined {
     const continues = begin.epoch === this.#epoch && this.#isEpochOpen;
     if (!continues && begin.epoch <= this.#epoch) return undefined;
     if (!continues) {
-      this.heads.clear();
+      this.#table.clear();
       this.refused.clear();
       this.#epoch = begin.epoch;
       this.#rendered = undefined;
       this.#suspicion = undefined;
     }
-    for (const { workload, version, digest } of begin.heads) {
-      this.heads.set(workload, { version: Number(version), digest: toHex(digest) });
-    }
+    for (const head of begin.heads) this.#table.set(head.workload, decodeHead(head), timeUnixMs);
     this.#inputs = begin.inputs;
     this.#reached = begin.inputs;
     this.#isEpochOpen = begin.more;
     this.#lastSequence = sequence;
-    return { advances: [], touched: [], all: true };
+    return { advances: [], touched: [], forgotten: this.#table.prune(timeUnixMs), all: true };
   }
 }
 
@@ -174,4 +194,5 @@ const EMPTY_SNAPSHOT: PartitionSnapshot = {
   inputs: undefined,
   rendered: undefined,
   heads: [],
+  timeUnixMs: 0,
 };

@@ -5,6 +5,7 @@ import {
   HeadSchema,
   type Inputs,
   type LogPosition,
+  toHex,
   type VersionBatch,
   VersionBatchSchema,
   type VersionRecord,
@@ -16,10 +17,10 @@ import { PART_BYTES } from "../objects.ts";
 /** The current policy version of one workload. */
 export interface HeadState {
   readonly version: number;
-  /**
-   * Hex digest of the body; empty for a removed workload, whose version counter is kept forever.
-   */
+  /** Hex digest of the body; empty in a tombstone, the head of a removed workload. */
   readonly digest: string;
+  /** When the workload was removed. Only the tombstones in checkpoints and epochs have it. */
+  readonly removedUnixMs?: number;
 }
 
 /** One workload's version change from one body to another. */
@@ -145,8 +146,18 @@ export function splitHeads(heads: Iterable<readonly [string, HeadState]>): Head[
 
 /** Converts a head to a protobuf message. */
 export function encodeHead(workload: string, head: HeadState): Head {
-  const { version, digest } = head;
-  return create(HeadSchema, { workload, version: BigInt(version), digest: fromHex(digest) });
+  return create(HeadSchema, {
+    workload,
+    version: BigInt(head.version),
+    digest: fromHex(head.digest),
+    removedUnixMs: BigInt(Math.trunc(head.removedUnixMs ?? 0)),
+  });
+}
+
+/** The inverse of `encodeHead`. */
+export function decodeHead({ version, digest, removedUnixMs }: Head): HeadState {
+  const head = { version: Number(version), digest: toHex(digest) };
+  return removedUnixMs === 0n ? head : { ...head, removedUnixMs: Number(removedUnixMs) };
 }
 
 /** Encodes a VERSIONS record. */

@@ -1,7 +1,6 @@
-import { isBelow } from "@ringwall/streams";
+import { CLAIM_LIMIT, isBelow, predatesAcceptance } from "@ringwall/streams";
 import { AgentState, StatusReason } from "@ringwall/wire";
 import { hasRecord, whyNotForInstance } from "../guests/guest-decision.ts";
-import { CLAIM_LIMIT } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
 import type { Member } from "./session.ts";
@@ -85,10 +84,11 @@ function admitCommand({ workload, key }: Member["agent"]): string {
 }
 
 function checkWorkload(
-  { agent, sync }: Member,
+  member: Member,
   logs: Logs,
   headDigest: string | undefined,
 ): Decision | undefined {
+  const { agent, sync } = member;
   // Fast path: nearly all agents' inputs are known, and need neither of the next two checks.
   const inputs = logs.hasInputs(sync.inputs) ? undefined : sync.inputs;
   if (inputs !== undefined && inputs.configSequence > 0n && !logs.config.has(inputs)) {
@@ -103,7 +103,7 @@ function checkWorkload(
       `agent has revision ${inputs.registryRevision} of another REGISTRY; restore it, or accept the state`,
     );
   }
-  if (headDigest === "") {
+  if (headDigest === "" || (headDigest === undefined && wasForgotten(member, logs))) {
     return withhold(AgentState.REMOVED, "workload was removed; its agent keeps its last policy");
   }
   if (logs.registry.has(agent.workload)) return undefined;
@@ -113,6 +113,17 @@ function checkWorkload(
     : withhold(AgentState.PENDING, `not registered yet; to register it, run: ${how}`);
 }
 
+/**
+ * True if a workload without a head was removed, and its tombstone was dropped later. Its policy must
+ * come from this control plane's own past: after a restore, the workload may have been lost instead.
+ */
+function wasForgotten({ agent, sync }: Member, logs: Logs): boolean {
+  const { floor, inputs } = logs.partition(agent.partition);
+  const { version } = sync.has;
+  if (version === 0 || version > floor || logs.registry.has(agent.workload)) return false;
+  return sync.inputs?.generation === logs.config.generation && !isBelow(inputs, sync.inputs);
+}
+
 function checkLog(
   { has, inputs }: Readonly<SyncState>,
   partition: Partition,
@@ -120,7 +131,9 @@ function checkLog(
   headVersion: number,
 ): Decision | undefined {
   if (partition.blocked !== "") return withhold(AgentState.PENDING, partition.blocked);
-  if (has.version > headVersion + CLAIM_LIMIT) {
+  // Versions of different epochs cannot be compared.
+  const isFarAhead = has.epoch === partition.epoch && has.version > headVersion + CLAIM_LIMIT;
+  if (isFarAhead && !predatesAcceptance(inputs, partition.inputs)) {
     return withhold(
       AgentState.HELD,
       `agent reports policy version ${has.version}, more than ${CLAIM_LIMIT} above the latest (${headVersion})`,

@@ -71,8 +71,8 @@ export class LivenessMonitor {
       const { agent, sync, presence } = session;
       if (monotonicMs - presence.seenMs > patienceMs) {
         outbox.count("ringwall_sessions_dead_total");
-        // A workload that has a head stays listed as offline. Any other is forgotten.
-        if (this.#logs.partition(agent.partition).heads.has(agent.workload)) {
+        // A workload that has a policy stays listed as offline. Any other is forgotten.
+        if (this.#logs.partition(agent.partition).heads.get(agent.workload)?.digest) {
           table.markOffline(session);
         } else {
           table.forget(agent.workload);

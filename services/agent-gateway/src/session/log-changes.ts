@@ -100,7 +100,7 @@ export class LogChanges {
       }
       events.addAdvance(advance, log.epoch);
     }
-    for (const workload of change.touched) {
+    for (const workload of [...change.touched, ...change.forgotten]) {
       index.touch(workload);
       const member = table.get(workload) ?? guests.get(workload);
       if (member !== undefined) queue.add(member);

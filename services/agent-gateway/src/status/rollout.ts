@@ -93,7 +93,9 @@ export class Rollout {
     if (!head?.digest || this.#logs.registry.isOnHostNetwork(workload)) return undefined;
     const changes = this.#changesIn(partition);
     const version = changes === undefined ? head.version : changes.get(workload);
-    return version === undefined ? undefined : missingReason(delivery, version);
+    if (version === undefined) return undefined;
+    // A version above the head is from a log that was lost, and says nothing about this commit.
+    return missingReason(delivery, delivery.ackedVersion > head.version ? 0 : version);
   }
 }
 

@@ -1,5 +1,10 @@
 import { attempt, EffectFailed, pause, streamState, type Task } from "@ringwall/actor";
-import { append, encodeCheckpointParts, encodeConfigCheckpoint } from "@ringwall/streams";
+import {
+  append,
+  encodeCheckpointParts,
+  encodeConfigCheckpoint,
+  MAX_TOMBSTONES,
+} from "@ringwall/streams";
 import { fromHex } from "@ringwall/wire";
 import { commitInputs } from "../config/summaries.ts";
 import type { KeeperLogs } from "../context.ts";
@@ -74,6 +79,14 @@ export class CheckpointWriter {
       if (this.#mayWrite() && this.#isDue(partition, partitionLog)) {
         yield* this.#writePartition(partition, partitionLog);
       }
+      if (this.#mayWrite()) yield* this.#emptyLeftoverParts(partition);
+    }
+  }
+
+  /** Overwrites unused parts. Readers would not see a purge, and would keep outdated fences. */
+  *#emptyLeftoverParts(partition: number): Task<void> {
+    for (const { subject, sequence } of this.#context.checkpoints.leftoverParts(partition)) {
+      yield* this.#store(subject, new Uint8Array(0), sequence);
     }
   }
 
@@ -123,8 +136,11 @@ export class CheckpointWriter {
       return false;
     }
     const nowMs = moment().monotonicMs;
-    const newest = checkpoints.ofPartition(partition)[0];
+    const stored = checkpoints.ofPartition(partition);
+    const [newest] = stored;
     if (newest === undefined || newest.epoch < epoch) return true;
+    // Releases before 0.4.0 kept every tombstone. Replace their checkpoints even if the log is idle.
+    if (stored.some(({ tombstones }) => tombstones > MAX_TOMBSTONES)) return true;
     const seen = this.#progress.get(partition);
     if (seen === undefined || seen.covered !== newest.coveredSequence) {
       const { coveredSequence } = newest;
@@ -154,7 +170,7 @@ export class CheckpointWriter {
     };
     // Use the empty slot, or overwrite the older checkpoint.
     const slot = checkpoints.ofPartition(partition)[0]?.slot === "a" ? "b" : "a";
-    const parts = yield* encodeCheckpointParts(frame, [...partitionLog.heads]);
+    const parts = yield* encodeCheckpointParts(frame, partitionLog.headsToStore());
     for (const [index, payload] of parts.entries()) {
       yield* this.#store(names.checkpoint("version", partition, slot, index), payload);
     }
@@ -163,14 +179,17 @@ export class CheckpointWriter {
     outbox.count("ringwall_checkpoints_total", { kind: "version" });
   }
 
-  *#store(subject: string, payload: Uint8Array): Task<void> {
-    const { checkpoints, nextWrite } = this.#context;
+  *#store(
+    subject: string,
+    payload: Uint8Array,
+    sequence: number = this.#context.checkpoints.sequence(subject),
+  ): Task<void> {
     yield* append({
       stream: "CHECKPOINTS",
       subject,
       payload,
       headers: { "Rw-Type": "Checkpoint" },
-      fence: { sequence: checkpoints.sequence(subject), write: nextWrite() },
+      fence: { sequence, write: this.#context.nextWrite() },
     });
   }
 }

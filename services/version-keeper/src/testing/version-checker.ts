@@ -35,7 +35,10 @@ export class VersionChecker {
         for (const { workload, fromVersion, toVersion } of advances) {
           const head = log.heads.get(workload) ?? { version: 0, digest: "" };
           must(Number(fromVersion) === head.version, `${workload} from ${fromVersion}`);
-          must(toVersion === fromVersion + 1n, `${workload} to ${toVersion}`);
+          must(
+            Number(toVersion) === (head.version || log.floor) + 1,
+            `${workload} to ${toVersion}`,
+          );
           must(toHex(fromDigest) === head.digest, `${workload} from another body`);
         }
       }

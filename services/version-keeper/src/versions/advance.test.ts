@@ -72,6 +72,7 @@ function logWith(heads: Readonly<Record<string, readonly [number, string]>>): Ke
     coveredSequence: 1,
     inputs: inputs(1),
     rendered: undefined,
+    timeUnixMs: 1,
     heads: Object.entries(heads).map(([workload, [version, digest]]) => [
       workload,
       { version, digest },
@@ -297,12 +298,13 @@ describe("KeeperPartition", () => {
       coveredSequence: 50,
       inputs: inputs(1),
       rendered: undefined,
-      heads: [],
+      heads: [["one", { version: 2, digest: B }]],
+      timeUnixMs: 1,
     });
     expect(
       log.fold(record?.record ?? { case: undefined }, { sequence: 40, timeUnixMs: 1 }),
     ).toBeUndefined();
-    expect(log.heads.size).toBe(0);
+    expect([...log.heads]).toEqual([["one", { version: 2, digest: B }]]);
     expect(log.history.newestFirst("one")).toEqual([40]);
   });
 });

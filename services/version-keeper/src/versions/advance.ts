@@ -1,5 +1,5 @@
 import { type Task, yieldToMailbox } from "@ringwall/actor";
-import type { Advance, Advances, CompleteBatch, HeadState, PartitionLog } from "@ringwall/streams";
+import type { Advance, Advances, CompleteBatch, PartitionLog } from "@ringwall/streams";
 import { type RenderBatch, toHex } from "@ringwall/wire";
 
 /** Workloads processed per step: about 2 ms of work. */
@@ -7,9 +7,9 @@ const WORKLOADS_PER_STEP = 5_000;
 
 /**
  * Computes the version changes that a render batch causes. An unchanged body keeps its version and
- * a changed one gets the next. The first body is version 1, even if empty. A removed workload that
- * returns continues from its last version. `belongs` returns whether a workload is valid in this
- * partition.
+ * a changed one gets the next. A workload without a head starts above the partition's floor, so one
+ * that returns exceeds its last version even if it was forgotten. `belongs` returns whether a
+ * workload is valid in this partition.
  */
 export function* advancesOf(
   batch: CompleteBatch,
@@ -23,7 +23,7 @@ export function* advancesOf(
   for (const [workload, digest] of named.set) {
     looked += 1;
     if (looked % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
-    const advance = advanceOf(workload, log.heads.get(workload), digest);
+    const advance = advanceOf(workload, log, digest);
     if (advance !== undefined) {
       advances.push(advance);
     } else if (log.refused.has(workload) && !named.refused.has(workload)) {
@@ -105,14 +105,11 @@ function* findUnlisted(log: PartitionLog, named: BatchEntries): Task<string[]> {
   return gone;
 }
 
-function advanceOf(
-  workload: string,
-  head: HeadState | undefined,
-  toDigest: string,
-): Advance | undefined {
+function advanceOf(workload: string, log: PartitionLog, toDigest: string): Advance | undefined {
+  const head = log.heads.get(workload);
   const fromVersion = head?.version ?? 0;
   const fromDigest = head?.digest ?? "";
   return fromDigest === toDigest
     ? undefined
-    : { workload, fromDigest, toDigest, fromVersion, toVersion: fromVersion + 1 };
+    : { workload, fromDigest, toDigest, fromVersion, toVersion: (head?.version ?? log.floor) + 1 };
 }

@@ -1,8 +1,11 @@
-import { type HeadState, isBelow, type PartitionLog } from "@ringwall/streams";
+import {
+  CLAIM_LIMIT,
+  type HeadState,
+  isBelow,
+  type PartitionLog,
+  predatesAcceptance,
+} from "@ringwall/streams";
 import { type ClaimRequest, toHex } from "@ringwall/wire";
-
-/** A claimed version further above the head than this is rejected as implausible. */
-const MAX_VERSIONS_ABOVE = 2n ** 20n;
 
 /** A claimed epoch further ahead of the clock than this is rejected as implausible. */
 const MAX_MS_AHEAD = 24 * 60 * 60 * 1000;
@@ -13,7 +16,7 @@ type ConflictVerdict =
   | { readonly kind: "fits"; readonly head: HeadState }
   /** The workload's head must move above the claimed version. */
   | { readonly kind: "move"; readonly head: HeadState; readonly toVersion: number }
-  /** The claim has a newer epoch than the log, so the partition must start a higher one. */
+  /** The claim is too far ahead of the log for a move, so the partition must start a higher epoch. */
   | { readonly kind: "epoch"; readonly above: bigint }
   | {
       readonly kind: "refuse";
@@ -46,7 +49,7 @@ export function evaluateConflict(
     return { kind: "refuse", code: "refused", message };
   }
   if (has.epoch > log.epoch) return evaluateEpoch(has, nowUnixMs);
-  return has.epoch < log.epoch ? { kind: "fits", head } : evaluateVersion(has, head);
+  return has.epoch < log.epoch ? { kind: "fits", head } : evaluateVersion(has, head, log);
 }
 
 function evaluateEpoch(has: ClaimRequest, nowUnixMs: number): ConflictVerdict {
@@ -56,9 +59,10 @@ function evaluateEpoch(has: ClaimRequest, nowUnixMs: number): ConflictVerdict {
   return { kind: "refuse", code: "held", message };
 }
 
-function evaluateVersion(has: ClaimRequest, head: HeadState): ConflictVerdict {
-  const allowed = BigInt(head.version) + MAX_VERSIONS_ABOVE;
+function evaluateVersion(has: ClaimRequest, head: HeadState, log: PartitionLog): ConflictVerdict {
+  const allowed = BigInt(head.version + CLAIM_LIMIT);
   if (has.version > allowed) {
+    if (predatesAcceptance(has.inputs, log.inputs)) return { kind: "epoch", above: has.epoch };
     const message = `the agent of ${has.workload} reports policy version ${has.version}, the highest plausible one is ${allowed}`;
     return { kind: "refuse", code: "held", message };
   }

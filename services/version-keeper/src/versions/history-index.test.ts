@@ -12,7 +12,7 @@ function removal(workload: string): VersionBatch {
 }
 
 it("forgets a removed workload only once the log has none of its records", () => {
-  const index = new HistoryIndex();
+  const index = new HistoryIndex(() => true);
   const ids = ["twice", "gone", "back"];
   const batches = [...ids.map(removal), advance("back"), advance("twice"), removal("twice")];
   for (const [at, batch] of batches.entries()) index.addBatch(batch, at + 1);

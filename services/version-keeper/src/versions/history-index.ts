@@ -11,17 +11,30 @@ export class HistoryIndex {
   readonly #sequences = new Map<string, number[]>();
   /** The sequence of each workload's last removal, oldest first. It may have returned since. */
   readonly #removals = new Map<string, number>();
+  readonly #isKnown: (workload: string) => boolean;
+
+  /** `isKnown` keeps a replay of the log from indexing workloads that were forgotten since. */
+  constructor(isKnown: (workload: string) => boolean) {
+    this.#isKnown = isKnown;
+  }
 
   /** Indexes the workloads that the batch at `sequence` advanced or removed. */
   addBatch({ steps, tombstones }: VersionBatch, sequence: number): void {
     for (const { advances } of steps) {
-      for (const { workload } of advances) this.#add(workload, sequence);
+      for (const { workload } of advances)
+        if (this.#isKnown(workload)) this.#add(workload, sequence);
     }
     for (const { workload } of tombstones) {
+      if (!this.#isKnown(workload)) continue;
       this.#add(workload, sequence);
       this.#removals.delete(workload);
       this.#removals.set(workload, sequence);
     }
+  }
+
+  forget(workload: string): void {
+    this.#sequences.delete(workload);
+    this.#removals.delete(workload);
   }
 
   /** Forgets the removed workloads whose records all precede the log's first sequence. */

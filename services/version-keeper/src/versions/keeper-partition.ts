@@ -12,7 +12,7 @@ import { HistoryIndex } from "./history-index.ts";
  * been verified against CONFIG and REGISTRY.
  */
 export class KeeperPartition extends PartitionLog {
-  readonly history = new HistoryIndex();
+  readonly history = new HistoryIndex((workload) => this.heads.has(workload));
   #isConfirmed = false;
   #remembered: Inputs | undefined;
   #records = 0;
@@ -77,11 +77,12 @@ export class KeeperPartition extends PartitionLog {
   override fold(record: VersionRecord["record"], place: RecordPosition): VersionChange | undefined {
     const { sequence } = place;
     this.#seen = Math.max(this.#seen, sequence);
-    if (record.case === "batch" && record.value.epoch <= this.epoch) {
-      this.history.addBatch(record.value, sequence);
-    }
     const { epoch } = this;
     const change = super.fold(record, place);
+    if (record.case === "batch" && record.value.epoch <= epoch) {
+      this.history.addBatch(record.value, sequence);
+    }
+    for (const workload of change?.forgotten ?? []) this.history.forget(workload);
     this.#records += change === undefined ? 0 : 1;
     this.#isConfirmed &&= epoch === this.epoch;
     return change;

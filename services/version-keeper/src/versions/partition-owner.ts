@@ -323,7 +323,8 @@ export class PartitionOwner {
     const now = BigInt(Math.trunc(wallMs));
     const epoch = highestOf([now, this.#log.epoch + 1n, above + 1n]);
     const first = this.#log.epoch === 0n;
-    for (const record of buildEpochRecords(epoch, reason, [...this.#log.heads], this.#log.inputs)) {
+    const heads = this.#log.headsToStore();
+    for (const record of buildEpochRecords(epoch, reason, heads, this.#log.inputs)) {
       yield* this.#store(record);
     }
     this.#context.outbox.count("ringwall_epochs_begun_total");
@@ -343,7 +344,7 @@ export class PartitionOwner {
     if (settled.above !== undefined) {
       this.#conflictEpochAtMs = monotonicMs;
       yield* this.#beginEpoch(
-        "an agent has a policy of a later epoch than the policy version log",
+        "an agent has a later epoch or a far higher version than the policy version log",
         settled.above,
       );
       yield* this.#readRendered();

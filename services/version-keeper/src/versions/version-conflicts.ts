@@ -19,7 +19,7 @@ interface Waiting {
 export interface ConflictResolution {
   readonly moves: readonly Advance[];
   /**
-   * The highest claimed epoch that is newer than the log's. Such claims are evaluated again once a
+   * The highest epoch of the claims that need a new one. Such claims are evaluated again once a
    * higher epoch has begun.
    */
   readonly above: bigint | undefined;

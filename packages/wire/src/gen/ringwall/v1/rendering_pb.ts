@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/rendering.proto.
  */
 export const file_ringwall_v1_rendering: GenFile = /*@__PURE__*/
-  fileDesc("ChtyaW5nd2FsbC92MS9yZW5kZXJpbmcucHJvdG8SC3Jpbmd3YWxsLnYxIpkCCgtSZW5kZXJCYXRjaBIjCgZpbnB1dHMYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDAoEZnVsbBgCIAEoCBINCgVpbmRleBgDIAEoDRINCgVjb3VudBgEIAEoDRIoCgNzZXQYBSADKAsyGy5yaW5nd2FsbC52MS5Cb2R5QXNzaWdubWVudBIPCgdyZW1vdmVkGAYgAygJEi0KB3JlZnVzZWQYByADKAsyHC5yaW5nd2FsbC52MS5SZWZ1c2VkV29ya2xvYWQSMwoJdW5jaGFuZ2VkGAggAygLMiAucmluZ3dhbGwudjEuVW5jaGFuZ2VkUGFydGl0aW9ucxIaChJjaGFuZ2VkX3BhcnRpdGlvbnMYCSABKAYicgoTVW5jaGFuZ2VkUGFydGl0aW9ucxIiCgViYXRjaBgBIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIjCgZpbnB1dHMYAiABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSEgoKcGFydGl0aW9ucxgDIAMoDSIzCg5Cb2R5QXNzaWdubWVudBIOCgZkaWdlc3QYASABKAwSEQoJd29ya2xvYWRzGAIgAygJIjMKD1JlZnVzZWRXb3JrbG9hZBIQCgh3b3JrbG9hZBgBIAEoCRIOCgZyZWFzb24YAiABKAkidQoNVmVyc2lvblJlY29yZBIqCgViYXRjaBgBIAEoCzIZLnJpbmd3YWxsLnYxLlZlcnNpb25CYXRjaEgAEi4KC2Vwb2NoX2JlZ2luGAIgASgLMhcucmluZ3dhbGwudjEuRXBvY2hCZWdpbkgAQggKBnJlY29yZCLEAgoMVmVyc2lvbkJhdGNoEg0KBWVwb2NoGAEgASgEEiMKBmlucHV0cxgCIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIqCghyZW5kZXJlZBgDIAEoCzIYLnJpbmd3YWxsLnYxLkxvZ1Bvc2l0aW9uEicKBXN0ZXBzGAQgAygLMhgucmluZ3dhbGwudjEuVmVyc2lvblN0ZXASKgoKdG9tYnN0b25lcxgFIAMoCzIWLnJpbmd3YWxsLnYxLlRvbWJzdG9uZRItCgdyZWZ1c2VkGAYgAygLMhwucmluZ3dhbGwudjEuUmVmdXNlZFdvcmtsb2FkEhAKCGFjY2VwdGVkGAcgAygJEhQKDHRpbWVfdW5peF9tcxgIIAEoBBIMCgRtb3JlGAkgASgIEhoKEmNoYW5nZWRfcGFydGl0aW9ucxgKIAEoBiI/CgtMb2dQb3NpdGlvbhIeChZzdHJlYW1fY3JlYXRlZF91bml4X25zGAEgASgEEhAKCHNlcXVlbmNlGAIgASgEImUKC1ZlcnNpb25TdGVwEhMKC2Zyb21fZGlnZXN0GAEgASgMEhEKCXRvX2RpZ2VzdBgCIAEoDBIuCghhZHZhbmNlcxgDIAMoCzIcLnJpbmd3YWxsLnYxLldvcmtsb2FkQWR2YW5jZSJNCg9Xb3JrbG9hZEFkdmFuY2USEAoId29ya2xvYWQYASABKAkSFAoMZnJvbV92ZXJzaW9uGAIgASgEEhIKCnRvX3ZlcnNpb24YAyABKAQiLgoJVG9tYnN0b25lEhAKCHdvcmtsb2FkGAEgASgJEg8KB3ZlcnNpb24YAiABKAQigAEKCkVwb2NoQmVnaW4SDQoFZXBvY2gYASABKAQSDgoGcmVhc29uGAIgASgJEiAKBWhlYWRzGAMgAygLMhEucmluZ3dhbGwudjEuSGVhZBIjCgZpbnB1dHMYBCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDAoEbW9yZRgFIAEoCCI5CgRIZWFkEhAKCHdvcmtsb2FkGAEgASgJEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMIrYCChFWZXJzaW9uQ2hlY2twb2ludBINCgVlcG9jaBgBIAEoBBIeChZzdHJlYW1fY3JlYXRlZF91bml4X25zGAIgASgEEhgKEGNvdmVyZWRfc2VxdWVuY2UYAyABKAQSIwoGaW5wdXRzGAQgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEioKCHJlbmRlcmVkGAUgASgLMhgucmluZ3dhbGwudjEuTG9nUG9zaXRpb24SIAoFaGVhZHMYBiADKAsyES5yaW5nd2FsbC52MS5IZWFkEhQKDHRvdGFsX2RpZ2VzdBgHIAEoDBINCgVjb3VudBgIIAEoDRIgChhyZWdpc3RyeV9jcmVhdGVkX3VuaXhfbnMYCSABKAQSHgoWY29uZmlnX2NyZWF0ZWRfdW5peF9ucxgKIAEoBCIeCgtDb250ZW50V2FudBIPCgdkaWdlc3RzGAEgAygMIiIKDUZ1bGxCYXRjaFdhbnQSEQoJcGFydGl0aW9uGAEgASgNIlcKC0hlbGRSZXF1ZXN0EiEKBHJlYWQYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSJQoIcmVuZGVyZWQYAiABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMiHgoMSGVsZFJlc3BvbnNlEg4KBnJlYXNvbhgBIAEoCSJ1CgxDbGFpbVJlcXVlc3QSEAoId29ya2xvYWQYASABKAkSDQoFZXBvY2gYAiABKAQSDwoHdmVyc2lvbhgDIAEoBBIOCgZkaWdlc3QYBCABKAwSIwoGaW5wdXRzGAUgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzInQKDUNsYWltUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIfCgRoZWFkGAIgASgLMhEucmluZ3dhbGwudjEuSGVhZBINCgVlcG9jaBgDIAEoBBINCgVtb3ZlZBgEIAEoCGIGcHJvdG8z", [file_ringwall_v1_config, file_ringwall_v1_inputs]);
+  fileDesc("ChtyaW5nd2FsbC92MS9yZW5kZXJpbmcucHJvdG8SC3Jpbmd3YWxsLnYxIpkCCgtSZW5kZXJCYXRjaBIjCgZpbnB1dHMYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDAoEZnVsbBgCIAEoCBINCgVpbmRleBgDIAEoDRINCgVjb3VudBgEIAEoDRIoCgNzZXQYBSADKAsyGy5yaW5nd2FsbC52MS5Cb2R5QXNzaWdubWVudBIPCgdyZW1vdmVkGAYgAygJEi0KB3JlZnVzZWQYByADKAsyHC5yaW5nd2FsbC52MS5SZWZ1c2VkV29ya2xvYWQSMwoJdW5jaGFuZ2VkGAggAygLMiAucmluZ3dhbGwudjEuVW5jaGFuZ2VkUGFydGl0aW9ucxIaChJjaGFuZ2VkX3BhcnRpdGlvbnMYCSABKAYicgoTVW5jaGFuZ2VkUGFydGl0aW9ucxIiCgViYXRjaBgBIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIjCgZpbnB1dHMYAiABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSEgoKcGFydGl0aW9ucxgDIAMoDSIzCg5Cb2R5QXNzaWdubWVudBIOCgZkaWdlc3QYASABKAwSEQoJd29ya2xvYWRzGAIgAygJIjMKD1JlZnVzZWRXb3JrbG9hZBIQCgh3b3JrbG9hZBgBIAEoCRIOCgZyZWFzb24YAiABKAkidQoNVmVyc2lvblJlY29yZBIqCgViYXRjaBgBIAEoCzIZLnJpbmd3YWxsLnYxLlZlcnNpb25CYXRjaEgAEi4KC2Vwb2NoX2JlZ2luGAIgASgLMhcucmluZ3dhbGwudjEuRXBvY2hCZWdpbkgAQggKBnJlY29yZCLEAgoMVmVyc2lvbkJhdGNoEg0KBWVwb2NoGAEgASgEEiMKBmlucHV0cxgCIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIqCghyZW5kZXJlZBgDIAEoCzIYLnJpbmd3YWxsLnYxLkxvZ1Bvc2l0aW9uEicKBXN0ZXBzGAQgAygLMhgucmluZ3dhbGwudjEuVmVyc2lvblN0ZXASKgoKdG9tYnN0b25lcxgFIAMoCzIWLnJpbmd3YWxsLnYxLlRvbWJzdG9uZRItCgdyZWZ1c2VkGAYgAygLMhwucmluZ3dhbGwudjEuUmVmdXNlZFdvcmtsb2FkEhAKCGFjY2VwdGVkGAcgAygJEhQKDHRpbWVfdW5peF9tcxgIIAEoBBIMCgRtb3JlGAkgASgIEhoKEmNoYW5nZWRfcGFydGl0aW9ucxgKIAEoBiI/CgtMb2dQb3NpdGlvbhIeChZzdHJlYW1fY3JlYXRlZF91bml4X25zGAEgASgEEhAKCHNlcXVlbmNlGAIgASgEImUKC1ZlcnNpb25TdGVwEhMKC2Zyb21fZGlnZXN0GAEgASgMEhEKCXRvX2RpZ2VzdBgCIAEoDBIuCghhZHZhbmNlcxgDIAMoCzIcLnJpbmd3YWxsLnYxLldvcmtsb2FkQWR2YW5jZSJNCg9Xb3JrbG9hZEFkdmFuY2USEAoId29ya2xvYWQYASABKAkSFAoMZnJvbV92ZXJzaW9uGAIgASgEEhIKCnRvX3ZlcnNpb24YAyABKAQiLgoJVG9tYnN0b25lEhAKCHdvcmtsb2FkGAEgASgJEg8KB3ZlcnNpb24YAiABKAQigAEKCkVwb2NoQmVnaW4SDQoFZXBvY2gYASABKAQSDgoGcmVhc29uGAIgASgJEiAKBWhlYWRzGAMgAygLMhEucmluZ3dhbGwudjEuSGVhZBIjCgZpbnB1dHMYBCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDAoEbW9yZRgFIAEoCCJSCgRIZWFkEhAKCHdvcmtsb2FkGAEgASgJEg8KB3ZlcnNpb24YAiABKAQSDgoGZGlnZXN0GAMgASgMEhcKD3JlbW92ZWRfdW5peF9tcxgEIAEoBCK2AgoRVmVyc2lvbkNoZWNrcG9pbnQSDQoFZXBvY2gYASABKAQSHgoWc3RyZWFtX2NyZWF0ZWRfdW5peF9ucxgCIAEoBBIYChBjb3ZlcmVkX3NlcXVlbmNlGAMgASgEEiMKBmlucHV0cxgEIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIqCghyZW5kZXJlZBgFIAEoCzIYLnJpbmd3YWxsLnYxLkxvZ1Bvc2l0aW9uEiAKBWhlYWRzGAYgAygLMhEucmluZ3dhbGwudjEuSGVhZBIUCgx0b3RhbF9kaWdlc3QYByABKAwSDQoFY291bnQYCCABKA0SIAoYcmVnaXN0cnlfY3JlYXRlZF91bml4X25zGAkgASgEEh4KFmNvbmZpZ19jcmVhdGVkX3VuaXhfbnMYCiABKAQiHgoLQ29udGVudFdhbnQSDwoHZGlnZXN0cxgBIAMoDCIiCg1GdWxsQmF0Y2hXYW50EhEKCXBhcnRpdGlvbhgBIAEoDSJXCgtIZWxkUmVxdWVzdBIhCgRyZWFkGAEgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEiUKCHJlbmRlcmVkGAIgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzIh4KDEhlbGRSZXNwb25zZRIOCgZyZWFzb24YASABKAkidQoMQ2xhaW1SZXF1ZXN0EhAKCHdvcmtsb2FkGAEgASgJEg0KBWVwb2NoGAIgASgEEg8KB3ZlcnNpb24YAyABKAQSDgoGZGlnZXN0GAQgASgMEiMKBmlucHV0cxgFIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cyJ0Cg1DbGFpbVJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISHwoEaGVhZBgCIAEoCzIRLnJpbmd3YWxsLnYxLkhlYWQSDQoFZXBvY2gYAyABKAQSDQoFbW92ZWQYBCABKAhiBnByb3RvMw", [file_ringwall_v1_config, file_ringwall_v1_inputs]);
 
 /**
  * The changes to one partition from one debounce window. A large batch is split into parts and is
@@ -262,7 +262,7 @@ export type VersionBatch = Message<"ringwall.v1.VersionBatch"> & {
   steps: VersionStep[];
 
   /**
-   * Removed workloads. Their version counters are kept.
+   * Removed workloads.
    *
    * @generated from field: repeated ringwall.v1.Tombstone tombstones = 5;
    */
@@ -389,7 +389,7 @@ export type WorkloadAdvance = Message<"ringwall.v1.WorkloadAdvance"> & {
   workload: string;
 
   /**
-   * Version before; 0 for the first.
+   * Version before; 0 for a workload that is new or was forgotten.
    *
    * @generated from field: uint64 from_version = 2;
    */
@@ -424,7 +424,7 @@ export type Tombstone = Message<"ringwall.v1.Tombstone"> & {
   workload: string;
 
   /**
-   * The workload's last version, kept forever.
+   * The workload's last version. If the workload returns, it continues above this version.
    *
    * @generated from field: uint64 version = 2;
    */
@@ -494,7 +494,8 @@ export const EpochBeginSchema: GenMessage<EpochBegin> = /*@__PURE__*/
  */
 export type Head = Message<"ringwall.v1.Head"> & {
   /**
-   * Workload id.
+   * Workload id, or "*" for the partition's floor: the highest version of the removed workloads
+   * that are no longer listed. A workload without a head starts above the floor.
    *
    * @generated from field: string workload = 1;
    */
@@ -513,6 +514,13 @@ export type Head = Message<"ringwall.v1.Head"> & {
    * @generated from field: bytes digest = 3;
    */
   digest: Uint8Array;
+
+  /**
+   * When the workload was removed, in Unix milliseconds; 0 if it is live or the time is unknown.
+   *
+   * @generated from field: uint64 removed_unix_ms = 4;
+   */
+  removedUnixMs: bigint;
 };
 
 /**
@@ -565,7 +573,7 @@ export type VersionCheckpoint = Message<"ringwall.v1.VersionCheckpoint"> & {
   rendered?: LogPosition | undefined;
 
   /**
-   * Heads, removed workloads included.
+   * Heads, including the floor and the recently removed workloads.
    *
    * @generated from field: repeated ringwall.v1.Head heads = 6;
    */
@@ -579,7 +587,7 @@ export type VersionCheckpoint = Message<"ringwall.v1.VersionCheckpoint"> & {
   totalDigest: Uint8Array;
 
   /**
-   * Total number of parts.
+   * Total number of parts. 0 in the empty record that replaces a part which is no longer used.
    *
    * @generated from field: uint32 count = 8;
    */

@@ -1,0 +1,77 @@
+import type { HeadState } from "./version-records.ts";
+
+/** How long a removed workload's version is kept. */
+export const TOMBSTONE_TTL_MS = 7 * 24 * 3_600_000;
+
+/** Maximum tombstones per partition. The oldest is forgotten first. */
+export const MAX_TOMBSTONES = 1_000;
+
+/**
+ * The floor is stored as a tombstone of this id, which no workload can have. Releases before 0.4.0
+ * would drop a new field, but they copy every tombstone into their checkpoints and epochs.
+ */
+export const FLOOR_ID = "*";
+
+/**
+ * The heads of one partition: those of the live workloads, and a bounded number of tombstones. Each
+ * reader forgets tombstones by itself. Readers need not agree, because for each of them a removed
+ * workload either has a tombstone or had no version above the floor.
+ */
+export class HeadTable {
+  readonly #heads = new Map<string, HeadState>();
+  /** When each workload with a tombstone was removed, oldest first. */
+  readonly #removedUnixMs = new Map<string, number>();
+  #floor = 0;
+
+  get heads(): ReadonlyMap<string, HeadState> {
+    return this.#heads;
+  }
+
+  /** The highest version of any forgotten workload. */
+  get floor(): number {
+    return this.#floor;
+  }
+
+  /** Sets a head. A tombstone without a time of its own dates from `nowUnixMs`. */
+  set(workload: string, head: HeadState, nowUnixMs: number): void {
+    const { version, digest, removedUnixMs = nowUnixMs } = head;
+    if (workload === FLOOR_ID) {
+      this.#floor = Math.max(this.#floor, version);
+      return;
+    }
+    this.#heads.set(workload, { version, digest });
+    this.#removedUnixMs.delete(workload);
+    if (digest === "") this.#removedUnixMs.set(workload, removedUnixMs);
+  }
+
+  /** Forgets the tombstones that are too old or too many, and returns their workloads. */
+  prune(nowUnixMs: number): string[] {
+    const forgotten: string[] = [];
+    for (const [workload, removedUnixMs] of this.#removedUnixMs) {
+      const isExpired = nowUnixMs - removedUnixMs > TOMBSTONE_TTL_MS;
+      if (!isExpired && this.#removedUnixMs.size <= MAX_TOMBSTONES) break;
+      this.#floor = Math.max(this.#floor, this.#heads.get(workload)?.version ?? 0);
+      this.#heads.delete(workload);
+      this.#removedUnixMs.delete(workload);
+      forgotten.push(workload);
+    }
+    return forgotten;
+  }
+
+  clear(): void {
+    this.#heads.clear();
+    this.#removedUnixMs.clear();
+    this.#floor = 0;
+  }
+
+  /** Returns the entries from which `set` rebuilds this table. */
+  toEntries(): [string, HeadState][] {
+    const entries = [...this.#heads].filter(([, { digest }]) => digest !== "");
+    if (this.#floor > 0) entries.unshift([FLOOR_ID, { version: this.#floor, digest: "" }]);
+    for (const [workload, removedUnixMs] of this.#removedUnixMs) {
+      const version = this.#heads.get(workload)?.version ?? 0;
+      entries.push([workload, { version, digest: "", removedUnixMs }]);
+    }
+    return entries;
+  }
+}

@@ -1,6 +1,7 @@
 import { FIRST_GUEST_SEED } from "./schedule/guests.ts";
 import { FIRST_MARKER_SEED } from "./schedule/markers.ts";
 import { FIRST_ORDERED_SEED } from "./schedule/ordered-rules.ts";
+import { FIRST_RETURN_SEED } from "./schedule/returns.ts";
 
 /** One simulation of the corpus. */
 export interface CorpusEntry {
@@ -116,8 +117,8 @@ const WITH_GUESTS: readonly Omit<CorpusEntry, "partitions">[] = [
 
 /**
  * Returns the corpus in run order: regression seeds, seeds with 64 partitions, a range of
- * single-server seeds, a range of cluster seeds, a range with ordered rules, seeds with guests, and
- * a range with expired removal markers.
+ * single-server seeds, a range of cluster seeds, a range with ordered rules, seeds with guests, a
+ * range with expired removal markers, and ranges in which forgotten workloads return.
  */
 export function corpus(): readonly CorpusEntry[] {
   const onOneServer = [
@@ -155,5 +156,13 @@ export function corpus(): readonly CorpusEntry[] {
       partitions: 4,
       singleServer: false,
     })),
+    ...[1, 4, 64].flatMap((partitions) =>
+      Array.from({ length: 4 }, (_, index) => ({
+        seed: FIRST_RETURN_SEED + 10 + index,
+        steps: 150,
+        partitions,
+        singleServer: false,
+      })),
+    ),
   ];
 }

@@ -2,7 +2,8 @@
 import { simulateHosts } from "./host/simulated-host.ts";
 import { HELP, readOptions } from "./options.ts";
 import { patchSources } from "./patch-sources.ts";
-import { partitionsPatch, READ_ONCE, SHORT_MARKERS } from "./patches.ts";
+import { partitionsPatch, READ_ONCE, SHORT_MARKERS, shortTombstones } from "./patches.ts";
+import { FIRST_RETURN_SEED } from "./schedule/returns.ts";
 
 if (process.argv.includes("--help")) {
   process.stdout.write(HELP);
@@ -17,6 +18,7 @@ if (process.argv.includes("--help")) {
       partitionsPatch(options.partitions),
       READ_ONCE,
       SHORT_MARKERS,
+      ...(options.seed >= FIRST_RETURN_SEED ? shortTombstones(options.partitions) : []),
       ...(options.mutation?.patches ?? []),
     ]);
     simulateHosts();

@@ -21,6 +21,22 @@ export const SHORT_MARKERS: SourcePatch = {
 };
 
 /**
+ * Makes readers forget removed workloads within a run. With many partitions, few workloads share
+ * one, so no later record would push a tombstone out.
+ */
+export function shortTombstones(partitions: number): SourcePatch[] {
+  const file = "packages/streams/src/versions/head-table.ts";
+  return [
+    { file, find: "TOMBSTONE_TTL_MS = 7 * 24 * 3_600_000;", replace: "TOMBSTONE_TTL_MS = 10_000;" },
+    {
+      file,
+      find: "MAX_TOMBSTONES = 1_000;",
+      replace: `MAX_TOMBSTONES = ${partitions > 4 ? 0 : 1};`,
+    },
+  ];
+}
+
+/**
  * Caches parsed documents by layer, path and text, across all services and seeds in the process.
  */
 export const READ_ONCE: SourcePatch = {

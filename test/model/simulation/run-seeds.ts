@@ -16,6 +16,7 @@ export interface Tally {
   steps: number;
   actorSteps: number;
   rendersChecked: number;
+  returns: number;
   virtualMs: number;
   cpuMs: number;
   /** Invariants that were broken, with the seed. */
@@ -30,6 +31,7 @@ export async function runSeeds(options: Options): Promise<number> {
     steps: 0,
     actorSteps: 0,
     rendersChecked: 0,
+    returns: 0,
     virtualMs: 0,
     cpuMs: 0,
     violations: [],
@@ -62,6 +64,7 @@ function add(tally: Tally, outcome: Outcome, steps: number): void {
   tally.steps += Math.min(outcome.atStep + 1, steps);
   tally.actorSteps += outcome.actorSteps;
   tally.rendersChecked += outcome.rendersChecked;
+  tally.returns += outcome.returns;
   tally.virtualMs += Math.round(outcome.virtualMs);
   if (violation === undefined) {
     tally.passed += 1;

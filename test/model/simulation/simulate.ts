@@ -21,6 +21,8 @@ export interface Outcome {
   readonly actorSteps: number;
   /** Number of version batches compared with a full render. */
   readonly rendersChecked: number;
+  /** How often a workload returned after the version-keeper had forgotten it. */
+  readonly returns: number;
   readonly virtualMs: number;
 }
 
@@ -48,6 +50,7 @@ export async function simulate(run: Run, setting: Setting): Promise<Outcome> {
     atStep,
     actorSteps: world.bus.steps,
     rendersChecked: world.checker.rendersChecked,
+    returns: world.checker.versions.returns,
     virtualMs: world.bus.nowMs,
   };
 }

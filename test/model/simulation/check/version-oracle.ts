@@ -27,7 +27,13 @@ export interface PartitionFold {
   open: boolean;
 }
 
-/** Reference model of VERSIONS: each partition's heads, and every body that the logs ever named. */
+/** The id under which the start of an epoch stores the highest forgotten version. */
+const FLOOR = "*";
+
+/**
+ * Reference model of VERSIONS: each partition's heads, and every body that the logs ever named. Unlike
+ * the services, it forgets no removed workload within an epoch.
+ */
 export class VersionOracle {
   readonly #partitions = new Map<string, PartitionFold>();
   readonly #named = new Map<string, Set<string>>();
@@ -36,6 +42,8 @@ export class VersionOracle {
   readonly #before = new Map<StoredRecord, StoredRecord | undefined>();
   /** The last record of each log. */
   readonly #last = new Map<string, StoredRecord>();
+  /** How often a workload returned after the version-keeper had forgotten it. */
+  returns = 0;
   #lives = 0;
   #renderedLost = false;
 
@@ -158,15 +166,15 @@ export class VersionOracle {
     for (const { fromDigest, advances } of batch.steps) {
       for (const { workload, fromVersion, toVersion } of advances) {
         const head = fold.heads.get(workload) ?? { version: 0n, digest: "" };
-        if (head.version !== fromVersion || head.digest !== hex(fromDigest)) {
+        const isForgotten = fromVersion === 0n && head.version > 0n && head.digest === "";
+        if (isForgotten) this.returns += 1;
+        if ((head.version !== fromVersion && !isForgotten) || head.digest !== hex(fromDigest)) {
           const words = `${where} steps ${workload} from ${fromVersion} ${short(hex(fromDigest))}`;
           throw new Violation("I10", `${words}, its head is ${head.version} ${short(head.digest)}`);
         }
-        if (toVersion <= fromVersion) {
-          throw new Violation(
-            "I1",
-            `${where} steps ${workload} from ${fromVersion} to ${toVersion}`,
-          );
+        const highest = head.version || (fold.heads.get(FLOOR)?.version ?? 0n);
+        if (toVersion <= highest) {
+          throw new Violation("I1", `${where} steps ${workload} from ${highest} to ${toVersion}`);
         }
       }
     }

@@ -1,5 +1,6 @@
 import type { SourcePatch } from "../patch-sources.ts";
 import { FIRST_MARKER_SEED } from "../schedule/markers.ts";
+import { FIRST_RETURN_SEED } from "../schedule/returns.ts";
 import type { Mutation } from "./mutation.ts";
 
 const KEEPER = "version-keeper/src";
@@ -84,6 +85,24 @@ export const STORING: readonly Mutation[] = [
         file: `${KEEPER}/versions/advance.ts`,
         find: "      tombstones.push({ workload, version: head.version });\n",
         replace: "",
+      },
+    ],
+  },
+  {
+    name: "ignore-floor",
+    description: "the keeper starts a forgotten workload at version 1",
+    firstSeed: FIRST_RETURN_SEED,
+    patches: [{ file: `${KEEPER}/versions/advance.ts`, find: "?? log.floor", replace: "?? 0" }],
+  },
+  {
+    name: "lose-floor",
+    description: "checkpoints omit the highest forgotten version",
+    firstSeed: FIRST_RETURN_SEED,
+    patches: [
+      {
+        file: "packages/streams/src/versions/head-table.ts",
+        find: "if (this.#floor > 0)",
+        replace: "if (false)",
       },
     ],
   },

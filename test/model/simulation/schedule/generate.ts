@@ -6,6 +6,7 @@ import { FIRST_GUEST_SEED, someGuestChange } from "./guests.ts";
 import { FIRST_MARKER_SEED, MARKER_OUTAGE_MS } from "./markers.ts";
 import type { Action, Move, Setting } from "./move.ts";
 import { FIRST_ORDERED_SEED, someOrderedRuleset, someVisitor } from "./ordered-rules.ts";
+import { FIRST_RETURN_SEED, someReturn } from "./returns.ts";
 
 type WeightedKind = Exclude<Action["kind"], "visit" | "guest" | "miss-removal">;
 
@@ -137,6 +138,9 @@ const GUEST_SHARE = 0.3;
 /** Share of the moves that a seed with expiring markers spends on long outages. */
 const MARKER_SHARE = 0.02;
 
+/** Share of the moves that start an episode in which forgotten workloads return. */
+const RETURN_SHARE = 0.1;
+
 /** Longer than a lease lasts with short intervals. */
 const EXPIRY_MS = 50_000;
 
@@ -160,9 +164,10 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
   const ordered = dice(seed, "ordered");
   const guests = dice(seed, "guests");
   const markers = dice(seed, "markers");
+  const returns = dice(seed, "returns");
   const hasGuests = seed >= FIRST_GUEST_SEED;
   const moves: Move[] = [];
-  for (let step = 0; step < steps; step += 1) {
+  for (let step = 0; moves.length < steps; step += 1) {
     const action = someAction(weights, instances, chance);
     const isLater = later.random() < LATER_SHARE && laterWeights.length > 0;
     const anywhere = isLater ? someAction(laterWeights, instances, later) : action;
@@ -170,7 +175,10 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
     const isOrdered = seed >= FIRST_ORDERED_SEED && ordered.random() < ORDERED_SHARE;
     const usual = isCluster ? someAction(CLUSTER, instances, cluster) : anywhere;
     const move = { action: usual, thenMs: someGap(chance) };
-    if (seed >= FIRST_MARKER_SEED && markers.random() < MARKER_SHARE) {
+    if (seed >= FIRST_RETURN_SEED && returns.random() < RETURN_SHARE) {
+      const streams = returns.pick(LOSSES.filter((group) => group.includes("VERSIONS")));
+      moves.push(...someReturn(step, instances, streams, returns));
+    } else if (seed >= FIRST_MARKER_SEED && markers.random() < MARKER_SHARE) {
       const service = `${markers.pick(SERVICES)}-${1 + markers.below(instances)}`;
       const declaration = someVisitor(`visitor-${step}`, markers.pick);
       moves.push({
@@ -183,7 +191,7 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
       moves.push(isOrdered ? { ...move, ...orderedMove(step, hurried, ordered) } : move);
     }
   }
-  return { instances, hurried, hasGuests, moves };
+  return { instances, hurried, hasGuests, moves: moves.slice(0, steps) };
 }
 
 function orderedMove(step: number, hurried: boolean, { pick, below }: Dice): Partial<Move> {

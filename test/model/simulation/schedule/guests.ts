@@ -57,22 +57,25 @@ export function guestPrefix(host: string): string {
   return `10.200.${[...NODES.keys()].indexOf(host) + 1}.`;
 }
 
-/** Returns a random change. `step` makes the instance of a new pod unique. */
-export function someGuestChange(step: number, { pick, below }: Dice): GuestChange {
-  const id = pick(GUESTS);
+/** Returns a guest with a random host and labels. `step` makes the instance of a pod unique. */
+export function someGuest(id: string, step: number, { pick }: Dice): GuestDeclaration {
   const hosts = [...NODES].flatMap(([host, source]) =>
     isPod(id) || source === "local" ? host : [],
   );
   const host = pick(hosts);
   const role = pick(ROLES);
   const labels = pick([{ role, env: "prod" }, { role, env: "prod" }, { role, env: "dev" }, {}]);
+  return { workload: id, host, instance: isPod(id) ? `uid-${step}` : "", labels, addresses: [] };
+}
+
+/** Returns a random change. */
+export function someGuestChange(step: number, dice: Dice): GuestChange {
+  const { pick, below } = dice;
+  const guest = someGuest(pick(GUESTS), step, dice);
+  const { workload: id, host, labels } = guest;
   const delay = () => below(pick([1, 50, 1000, 10_000]));
   const roll = below(24);
-  if (roll < 12) {
-    const instance = isPod(id) ? `uid-${step}` : "";
-    const guest = { workload: id, host, instance, labels, addresses: [] };
-    return { kind: "place", guest, startMs: delay(), stopMs: delay() };
-  }
+  if (roll < 12) return { kind: "place", guest, startMs: delay(), stopMs: delay() };
   if (roll < 17) return { kind: "relabel", id, labels };
   if (roll < 20) return { kind: "remove", id, stopMs: delay() };
   if (roll < 21) return { kind: "stop", id };

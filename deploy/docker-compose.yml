@@ -92,6 +92,9 @@ services:
     ports: ["127.0.0.1:${RINGWALL_NATS_PORT:-4222}:4222"]
     networks: [control, fleet]
     mem_limit: 1g
+    environment:
+      # 80% of mem_limit: docs/setup/sizing.md
+      GOMEMLIMIT: 819MiB
 
   registrar:
     <<: *service

@@ -130,6 +130,8 @@ spec:
             - name: NATS_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - { name: NATS_ADVERTISE, value: "$(NATS_NAME).nats-peers:6222" }
+            # Keep this at 80% of the memory limit. Go otherwise lets its heap grow to twice the live data.
+            - { name: GOMEMLIMIT, value: 819MiB }
           ports:
             - { name: client, containerPort: 4222 }
             - { name: route, containerPort: 6222 }

@@ -49,6 +49,7 @@ nats:
   serviceType: ClusterIP
   # The node port of those two types.
   nodePort: 30422
+  # The server's GOMEMLIMIT is 80% of the memory limit.
   resources:
     requests: { cpu: 250m, memory: 256Mi }
     limits: { memory: 1Gi }

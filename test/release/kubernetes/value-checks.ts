@@ -25,6 +25,13 @@ const CASES: readonly Case[] = [
   ["nats.storage=4Gi", ["max_file_store: 3276MB"]],
   ["nats.storage=100G", ["max_file_store: 76293MB"]],
   ["nats.storage=2.5Ti", ["max_file_store: 2048GB"]],
+  ["nats.resources.requests.memory=512Mi", ["GOMEMLIMIT, value: 819MiB"]],
+  ["nats.resources.limits.memory=2.5Gi", ["GOMEMLIMIT, value: 2048MiB"]],
+  ["nats.resources.limits.memory=2000000000", ["GOMEMLIMIT, value: 1525MiB"]],
+  // Helm formats a plain number from a values file like this.
+  ["nats.resources.limits.memory=2e+09", ["GOMEMLIMIT, value: 1525MiB"]],
+  ["nats.resources.limits.memory=null", [], ["GOMEMLIMIT"]],
+  ["nats.resources.limits=null", [], ["GOMEMLIMIT"]],
   ["setup.enabled=true", ["--mode=simulation", HOOK, "--timeout=120"]],
   [
     "setup.enabled=true,setup.initialMode=enforced,uninstall.removeRules=false",

@@ -89,11 +89,17 @@ $(NATS_PORT)
       requests: { storage: {{ .size }} }
 {{- end }}
 
-{{/* 80% of a volume's size. The rest is for Raft logs and compaction. NATS's units are binary. */}}
+{{/* 80% of a Kubernetes quantity, in MiB. 0 if it cannot be parsed. */}}
+{{- define "ringwall.usableMiB" -}}
+{{- $units := dict "" 1 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- $quantity := toString . }}
+{{- $number := regexFind "^[0-9.]+([eE][+]?[0-9]+)?" $quantity }}
+{{- divf (mulf $number (get $units (trimPrefix $number $quantity)) 0.8) 1048576 | int64 }}
+{{- end }}
+
+{{/* The store's share of a volume. The rest is for Raft logs and compaction. NATS's units are binary. */}}
 {{- define "ringwall.storeLimit" -}}
-{{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
-{{- $number := regexFind "^[0-9.]+([eE][0-9]+)?" . }}
-{{- $megabytes := divf (mulf $number (get $units (trimPrefix $number .)) 0.8) 1048576 | int64 }}
+{{- $megabytes := include "ringwall.usableMiB" . | int64 }}
 {{- if lt $megabytes 1 }}
 {{- fail (printf "nats.storage is %q; write a size such as 10Gi" .) }}
 {{- end }}

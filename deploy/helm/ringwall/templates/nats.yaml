@@ -77,6 +77,10 @@ spec:
             - name: NATS_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - { name: NATS_ADVERTISE, value: "$(NATS_NAME).nats-peers:6222" }
+            {{- with include "ringwall.usableMiB" (.Values.nats.resources.limits).memory | int64 }}
+            # Keep this at 80% of the memory limit. Go otherwise lets its heap grow to twice the live data.
+            - { name: GOMEMLIMIT, value: {{ . }}MiB }
+            {{- end }}
           ports:
             - { name: client, containerPort: 4222 }
             - { name: route, containerPort: 6222 }

@@ -196,6 +196,23 @@ describe.each([2_000, 8_000])("CONTENT under the churn of a set of %i peers", (p
   });
 });
 
+it("CONTENT keeps one replaced object for each 4 KiB of its limit, and deletes the oldest", () => {
+  const limit = 5_000;
+  const plane = start(0, 0, { keeper: { contentBytes: 4096 * limit } });
+  const apps = Array.from({ length: 100 }, (_, n) => `app-${n}`);
+  for (const app of apps) plane.report(workload(app, app));
+  plane.commit(apps.map((app) => admits(app, "pod")));
+  churn(plane, 80, 4_000);
+  plane.bus.run(10_000);
+  const { size, lastSequence } = plane.bus.stream("CONTENT");
+  expect(lastSequence).toBeGreaterThan(1.5 * limit);
+  expect(size.messages).toBeGreaterThan(0.75 * limit);
+  expect(size.messages).toBeLessThan(limit + 2 * apps.length);
+  expect(plane.peersOf("app-0", 10n)).toBeUndefined();
+  expect(plane.peersOf("app-0", 60n)).toHaveLength(1);
+  expect(plane.peersOf("app-0")).toEqual([`${newAddress(79)}/32`]);
+});
+
 it.each([30, 120])("every stream stays bounded while %i bodies share a changing set", (bodies) => {
   const limit = 2_500 * bodies;
   const keeper = { contentBytes: limit, versionsBytes: limit, checkpointLookMs: 2_000 };

@@ -145,7 +145,7 @@ export class SimStream {
 
   /** Deletes messages of subjects that match the filter, those before `below` if it is given. */
   purge(filter: string, below = Number.POSITIVE_INFINITY): void {
-    for (const subject of [...this.#bySubject.keys()]) {
+    for (const subject of /[*>]/.test(filter) ? [...this.#bySubject.keys()] : [filter]) {
       if (subjectMatches(filter, subject)) this.#removeSubject(subject, below);
     }
   }

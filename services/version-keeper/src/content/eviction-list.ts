@@ -4,6 +4,15 @@ import { HEADER, PART_BYTES, partCount } from "@ringwall/streams";
 /** What the server stores for each message besides its subject and payload: framing and headers. */
 const OVERHEAD_BYTES = 76;
 
+/** A message counts as at least this large, because the server indexes each subject in memory. */
+export const MIN_CHARGE_BYTES = 4096;
+
+/** How much an eviction should delete. Either number may be negative. */
+interface Excess {
+  readonly bytes: number;
+  readonly messages: number;
+}
+
 /** One message of CONTENT. */
 export type StoredPart = Pick<StoredRecord, "subject" | "sequence">;
 
@@ -22,12 +31,12 @@ export function storedBytes({ subject, headers }: StoredRecord): number {
  * first, so the copies of one large set do not displace the history of every other workload.
  */
 export class EvictionList {
-  readonly #wantedBytes: number;
+  readonly #excess: Excess;
   readonly #capacity: number;
   readonly #candidates: Candidate[] = [];
 
-  constructor(wantedBytes: number, capacity: number) {
-    this.#wantedBytes = wantedBytes;
+  constructor(excess: Excess, capacity: number) {
+    this.#excess = excess;
     this.#capacity = capacity;
   }
 
@@ -36,18 +45,20 @@ export class EvictionList {
     const bytes = storedBytes(record);
     // The parts of an object rank together, because each is useless without the others.
     const objectBytes = partCount(record) > 1 ? partCount(record) * PART_BYTES : bytes;
-    const score = objectBytes * Math.max(1, ageMs);
+    const minBytes = this.#excess.messages > 0 ? MIN_CHARGE_BYTES : 0;
+    const score = Math.max(objectBytes, minBytes) * Math.max(1, ageMs);
     const count = this.#candidates.push({ subject, sequence, bytes, score });
     if (count >= 2 * this.#capacity) this.select();
   }
 
-  /** Returns the best candidates that free the wanted bytes, but at most `capacity` of them. */
+  /** Returns the best candidates that remove the excess, but at most `capacity` of them. */
   select(): { readonly parts: readonly StoredPart[]; readonly bytes: number } {
     const parts = this.#candidates.sort((a, b) => b.score - a.score);
     let bytes = 0;
     let count = 0;
     for (const part of parts) {
-      if (bytes >= this.#wantedBytes || count === this.#capacity) break;
+      const isEnough = bytes >= this.#excess.bytes && count >= this.#excess.messages;
+      if (isEnough || count === this.#capacity) break;
       bytes += part.bytes;
       count += 1;
     }

@@ -13,7 +13,7 @@ import {
 import { CONTENT_REUSE_MS, partCount, readVersionRecord } from "@ringwall/streams";
 import type { KeeperLogs } from "../context.ts";
 import type { ContentStore } from "./content-store.ts";
-import { EvictionList, type StoredPart, storedBytes } from "./eviction-list.ts";
+import { EvictionList, MIN_CHARGE_BYTES, type StoredPart, storedBytes } from "./eviction-list.ts";
 import { RetainedBodies } from "./retained-bodies.ts";
 
 /** Fraction of the size limit that may be written between two evictions. */
@@ -28,6 +28,9 @@ const RECENT_MS = 2 * CONTENT_REUSE_MS;
 
 /** Fraction of the size limit that applies while the NATS store is full or nearly full. */
 const LOW_SPACE_SHARE = 0.125;
+
+/** This many replaced objects cost the server little memory, so even a small store may keep them. */
+const MIN_MESSAGE_LIMIT = 4096;
 
 /** Maximum number of messages that one eviction deletes. */
 const MAX_EVICTED = 100_000;
@@ -52,8 +55,9 @@ interface GarbageCollectorDeps {
  *
  * - Expiry deletes objects that are older than `collectAfterMs` and were unmarked in two consecutive
  *   rounds. It also marks the bodies in force within `keepBodiesMs`, and each workload's last 8.
- * - Eviction keeps CONTENT near `contentBytes`. It marks only the heads, because under churn the
- *   last bodies of removed pods alone refer to every copy of a set.
+ * - Eviction keeps CONTENT near `contentBytes`, with at most one replaced object for each
+ *   `MIN_CHARGE_BYTES` of that. It marks only the heads, because under churn the last bodies of
+ *   removed pods alone refer to every copy of a set.
  *
  * A wrong deletion only delays a policy, because renderers store missing content again on request.
  */
@@ -63,6 +67,8 @@ export class GarbageCollector {
   #unmarked = new Set<string>();
   /** What the last eviction left, if it ran out of objects to delete. */
   #floor: { readonly bytes: number; readonly atMs: number } | undefined;
+  /** The number of objects that the last eviction marked. */
+  #liveCount = 0;
 
   constructor(deps: GarbageCollectorDeps) {
     this.#deps = deps;
@@ -103,10 +109,17 @@ export class GarbageCollector {
     const { options, moment, tasks } = context;
     const limit = options.contentBytes * (isLowOnSpace() ? LOW_SPACE_SHARE : 1);
     const { size, lastSequence } = yield* streamState("CONTENT");
-    if (size === undefined || !this.#isEvictionDue(size.bytes, limit)) return;
+    if (size === undefined) return;
+    const messageLimit = Math.max(options.contentBytes / MIN_CHARGE_BYTES, MIN_MESSAGE_LIMIT);
+    const hasTooMany = size.messages - this.#liveCount > messageLimit;
+    if (!hasTooMany && !this.#isTooLarge(size.bytes, limit)) return;
     const live = yield* this.#liveObjects();
+    this.#liveCount = live.size;
     const missing = new Set(live);
-    const excess = size.bytes - limit * (1 - HEADROOM);
+    const excess = {
+      bytes: size.bytes - limit * (1 - HEADROOM),
+      messages: size.messages - live.size - messageLimit * (1 - HEADROOM),
+    };
     const candidates = new EvictionList(excess, MAX_EVICTED);
     const { wallMs, monotonicMs } = moment();
     let newerBytes = size.bytes;
@@ -130,7 +143,7 @@ export class GarbageCollector {
   }
 
   /** Avoids a scan at every check while the objects that must stay exceed the limit. */
-  #isEvictionDue(bytes: number, limit: number): boolean {
+  #isTooLarge(bytes: number, limit: number): boolean {
     if (bytes <= limit) return false;
     if (this.#floor === undefined || bytes > this.#floor.bytes + limit * HEADROOM) return true;
     return this.#deps.context.moment().monotonicMs - this.#floor.atMs >= RECENT_MS;

@@ -1,8 +1,9 @@
 import { packetCidr } from "@ringwall/addresses";
+import { copyString } from "@ringwall/streams";
 import type { WorkloadRecord } from "@ringwall/wire";
 
-/** How long address history is kept. Flows from a disconnected host can arrive this late. */
-const RETENTION_S = 14 * 86_400;
+/** Maximum number of ended assignments, at 160 to 320 bytes each. The oldest are forgotten first. */
+export const MAX_ENDED_ASSIGNMENTS = 200_000;
 
 /** Allowance for a workload that opens connections before its registration is stored. */
 const REGISTRATION_GRACE_S = 300;
@@ -12,16 +13,23 @@ const NO_HOLDERS: readonly string[] = [];
 /** A period in which one workload had an address. */
 interface Assignment {
   readonly id: string;
+  readonly route: string;
   /** Start of the period, in Unix seconds. */
   readonly sinceS: number;
   /** End of the period, in Unix seconds. Infinity while the workload still has the address. */
   endS: number;
+  /** `sinceS`, backdated by `REGISTRATION_GRACE_S` but not into a previous holder's period. */
+  earliestS: number;
+  /** Up to this time, a forgotten holder may have had the address too. */
+  forgottenS: number;
+  /** The assignment that ended next, of any address. */
+  nextEnded: Assignment | undefined;
 }
 
 /** The workloads that had an address during a period. */
 export interface Holders {
   readonly ids: readonly string[];
-  /** False if the holder at the start of the period is unknown. */
+  /** False if the holder at the start of the period is unknown, or one has been forgotten. */
   readonly isSure: boolean;
 }
 
@@ -31,6 +39,17 @@ export interface Holders {
 export class AddressHistory {
   readonly #assignments = new Map<string, Assignment[]>();
   readonly #routes = new Map<string, readonly string[]>();
+  readonly #limit: number;
+  /** The ended assignments, as a queue linked by `nextEnded`. */
+  #firstEnded: Assignment | undefined;
+  #lastEnded: Assignment | undefined;
+  #endedCount = 0;
+  /** The latest end of a forgotten assignment. */
+  #forgottenS = 0;
+
+  constructor(limit: number = MAX_ENDED_ASSIGNMENTS) {
+    this.#limit = limit;
+  }
 
   /**
    * Records a workload's addresses as of `nowS`. An undefined `record` means that it was removed.
@@ -39,21 +58,25 @@ export class AddressHistory {
     const before = this.#routes.get(id) ?? [];
     const routes = [...new Set(record?.addresses.map(packetCidr) ?? [])];
     for (const route of before) if (!routes.includes(route)) this.#end(route, id, nowS);
-    for (const route of routes) {
-      if (before.includes(route)) continue;
-      const holdings = this.#assignments.get(route) ?? [];
-      const kept = holdings.filter(({ endS }) => endS > nowS - RETENTION_S);
-      // Unlike a spread, `concat` leaves no spare capacity.
-      this.#assignments.set(route, kept.concat({ id, sinceS: nowS, endS: Infinity }));
-    }
+    for (const route of routes) if (!before.includes(route)) this.#begin(route, id, nowS);
     if (record === undefined) this.#routes.delete(id);
     else this.#routes.set(id, routes);
+    while (this.#firstEnded && this.#endedCount > this.#limit) this.#forget(this.#firstEnded);
+  }
+
+  /** Forgets the assignments that ended before a time. */
+  forgetBefore(timeS: number): void {
+    while (this.#firstEnded && this.#firstEnded.endS < timeS) this.#forget(this.#firstEnded);
   }
 
   /** Clears the history before REGISTRY is re-read. */
   clear(): void {
     this.#assignments.clear();
     this.#routes.clear();
+    this.#firstEnded = undefined;
+    this.#lastEnded = undefined;
+    this.#endedCount = 0;
+    this.#forgottenS = 0;
   }
 
   /** Returns an address's holders since `sinceS` if it has changed hands. Nearly always empty. */
@@ -73,22 +96,52 @@ export class AddressHistory {
   /** Returns the holders of an address between two times, inclusive. */
   holders(route: string, fromS: number, toS: number): Holders {
     const all = this.#assignments.get(route) ?? [];
-    const holdings = all
-      .map((holding) => ({ ...holding, sinceS: earliest(holding, all) }))
-      .filter(({ sinceS, endS }) => sinceS <= toS && endS >= fromS);
+    const holdings = all.filter(({ earliestS, endS }) => earliestS <= toS && endS >= fromS);
     const ids = [...new Set(holdings.map(({ id }) => id))];
-    return { ids, isSure: holdings.some(({ sinceS }) => sinceS <= fromS) };
+    const isSure = holdings.some((each) => each.earliestS <= fromS && each.forgottenS < fromS);
+    return { ids, isSure };
+  }
+
+  #begin(route: string, id: string, nowS: number): void {
+    const holdings = this.#assignments.get(route) ?? [];
+    let earliestS = nowS - REGISTRATION_GRACE_S;
+    for (const { endS } of holdings) if (endS <= nowS) earliestS = Math.max(earliestS, endS);
+    const assignment: Assignment = {
+      id: copyString(id),
+      route: holdings[0]?.route ?? copyString(route),
+      sinceS: nowS,
+      endS: Infinity,
+      earliestS,
+      forgottenS: this.#forgottenS,
+      nextEnded: undefined,
+    };
+    // Unlike a spread, `concat` leaves no spare capacity.
+    this.#assignments.set(assignment.route, holdings.concat(assignment));
   }
 
   #end(route: string, id: string, nowS: number): void {
     for (const holding of this.#assignments.get(route) ?? []) {
-      if (holding.id === id) holding.endS = Math.min(holding.endS, nowS);
+      // The next holder's record can precede this one within the same second.
+      if (holding.sinceS >= nowS) holding.earliestS = Math.max(holding.earliestS, nowS);
+      if (holding.endS !== Infinity || holding.id !== id) continue;
+      holding.endS = nowS;
+      if (this.#lastEnded === undefined) this.#firstEnded = holding;
+      else this.#lastEnded.nextEnded = holding;
+      this.#lastEnded = holding;
+      this.#endedCount += 1;
     }
   }
-}
 
-/** Backdates the start of a holding by `REGISTRATION_GRACE_S`, but not into a previous holder's period. */
-function earliest({ sinceS }: Assignment, all: readonly Assignment[]): number {
-  const ends = all.flatMap(({ endS }) => (endS <= sinceS ? [endS] : []));
-  return ends.reduce((a, b) => Math.max(a, b), sinceS - REGISTRATION_GRACE_S);
+  /** Removes the head of the queue. */
+  #forget(first: Assignment): void {
+    const { route, endS, nextEnded } = first;
+    this.#firstEnded = nextEnded;
+    if (nextEnded === undefined) this.#lastEnded = undefined;
+    this.#endedCount -= 1;
+    this.#forgottenS = Math.max(this.#forgottenS, endS);
+    const holdings = this.#assignments.get(route) ?? [];
+    holdings.splice(holdings.indexOf(first), 1);
+    for (const holding of holdings) holding.forgottenS = Math.max(holding.forgottenS, endS);
+    if (holdings.length === 0) this.#assignments.delete(route);
+  }
 }

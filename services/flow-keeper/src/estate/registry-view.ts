@@ -1,10 +1,12 @@
 import { create } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
+import { DAY_S } from "@ringwall/analysis";
 import { ApiFailure } from "@ringwall/bus";
 import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
 import {
   ClusterRecords,
   type ConfigLog,
+  FLOW_DAYS,
   isStillEnforced,
   nextWorkload,
   RegistryFollower,
@@ -14,6 +16,9 @@ import { type CommitPlace, type FlowParty, FlowPartySchema, NodeRole } from "@ri
 import type { FlowContext } from "../context.ts";
 import { AddressHistory } from "./address-history.ts";
 import { FormerGuests } from "./former-guests.ts";
+
+/** How long former addresses and guests are kept. A disconnected host's flows can arrive this late. */
+const RETENTION_S = (FLOW_DAYS + 1) * DAY_S;
 
 interface Member {
   readonly spec: WorkloadSpec;
@@ -76,6 +81,12 @@ export class RegistryView {
 
   start(): void {
     this.#follower.start();
+  }
+
+  /** Forgets the former addresses and guests that no acceptable page can refer to. */
+  forgetExpired(nowS: number): void {
+    this.addresses.forgetBefore(nowS - RETENTION_S);
+    this.formerGuests.forgetBefore(nowS - RETENTION_S);
   }
 
   /**

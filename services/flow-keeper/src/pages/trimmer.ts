@@ -23,10 +23,11 @@ export class FlowTrimmer {
     this.#isOwner = isOwner;
   }
 
-  /** Starts the periodic check. */
+  /** Starts the periodic check, which also expires the history of addresses and guests. */
   start(): void {
-    const { tasks } = this.#context;
+    const { tasks, moment } = this.#context;
     tasks.every(CHECK_INTERVAL_MS, () => {
+      this.#registry.forgetExpired(moment().wallMs / 1_000);
       tasks.start(this.#trim());
     });
   }

@@ -1,13 +1,7 @@
 import { create } from "@bufbuild/protobuf";
-import { type FlowParty, FlowPartySchema, type FlowRecord } from "@ringwall/wire";
-import type { Source } from "./source.ts";
+import { FlowPartySchema, type FlowRecord } from "@ringwall/wire";
+import { SourceInterner } from "./source-interner.ts";
 import { type FlowDirection, type ObservedFlow, StoredDay } from "./stored-day.ts";
-
-/**
- * Maximum size of the source intern table, about 60 MB. It may hold sources that no day uses any
- * more. When full it is cleared, which only costs some sharing.
- */
-const SHARED_SOURCES = 100_000;
 
 const EMPTY_PARTY = create(FlowPartySchema);
 const NO_DAYS: readonly StoredDay[] = [];
@@ -23,7 +17,7 @@ export class FlowTable {
   readonly direction: FlowDirection;
   /** Days of each workload, in order. */
   readonly #workloads = new Map<string, StoredDay[]>();
-  readonly #sources = new Map<string, Source>();
+  readonly #sources = new SourceInterner();
   #flows = 0;
   #sampleDays = 0;
 
@@ -50,7 +44,7 @@ export class FlowTable {
   put(record: FlowRecord): StoredDay {
     const stored = new StoredDay(
       record,
-      (cidr, party, names) => this.#intern(cidr, party ?? EMPTY_PARTY, names),
+      (cidr, party, names) => this.#sources.hold(cidr, party ?? EMPTY_PARTY, names),
       this.direction,
     );
     this.remove(record.workload, stored.day, stored.runS);
@@ -68,6 +62,7 @@ export class FlowTable {
     const days = this.#workloads.get(workload) ?? [];
     const gone = days.find((each) => each.day === day && each.runS === runS);
     if (gone === undefined) return;
+    for (const source of gone.sources(0)) this.#sources.release(source);
     this.#flows -= gone.size;
     if (gone.isSample) this.#sampleDays -= 1;
     if (days.length === 1) this.#workloads.delete(workload);
@@ -99,18 +94,4 @@ export class FlowTable {
   ): Generator<ObservedFlow, void, void> {
     for (const day of this.days(workload)) yield* day.flows(sinceS);
   }
-
-  #intern(cidr: string, party: FlowParty, names: readonly string[]): Source {
-    const key = `${cidr} ${partyKey(party)}${names}`;
-    const known = this.#sources.get(key);
-    if (known !== undefined) return known;
-    if (this.#sources.size >= SHARED_SOURCES) this.#sources.clear();
-    const source = names.length === 0 ? { cidr, party } : { cidr, party, names };
-    this.#sources.set(key, source);
-    return source;
-  }
-}
-
-function partyKey({ workload, labels, addressGroup, others }: FlowParty): string {
-  return JSON.stringify([workload, labels, addressGroup, others.map(partyKey)]);
 }

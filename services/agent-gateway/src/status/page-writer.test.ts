@@ -1,4 +1,4 @@
-import { Context, type Effect, Outbox } from "@ringwall/actor";
+import { Context, type Effect, type Headers, Outbox } from "@ringwall/actor";
 import { names } from "@ringwall/streams";
 import { describe, expect, it } from "vitest";
 import { PAGE_SIZE } from "../limits.ts";
@@ -34,6 +34,8 @@ class Bench {
   readonly written: number[] = [];
   /** The time of each page's last write, by subject. */
   readonly lastWrites = new Map<string, number>();
+  readonly #pages: StatusPageWriter;
+  lastHeaders: Headers | undefined;
   nowMs = 10_000;
 
   constructor(sessions = 1) {
@@ -46,9 +48,14 @@ class Bench {
       guestLog: { storedBeforeMs: 0 },
       changed: () => {},
     });
+    this.#pages = pages;
     pages.start();
     for (const each of this.#sessions) pages.add(each);
     this.#perform();
+  }
+
+  removeAll(): void {
+    for (const each of this.#sessions) this.#pages.remove(each);
   }
 
   tenths(count: number, isBusy: boolean): void {
@@ -77,6 +84,7 @@ class Bench {
       } else if (effect.kind === "cancel-timer") {
         this.#timers.delete(effect.id);
       } else if (effect.kind === "append") {
+        this.lastHeaders = effect.headers;
         this.written.push(this.nowMs);
         this.lastWrites.set(effect.subject, this.nowMs);
         this.#tasks.handleMessage({ kind: "appended", tag: effect.tag, sequence: 1 });
@@ -117,6 +125,14 @@ describe("StatusPageWriter", () => {
     const perRound = later.map((time) => later.filter((other) => other === time).length);
     expect(Math.max(...perRound)).toBe(8);
     expect(Math.min(...bench.lastWrites.values())).toBeGreaterThan(12_500);
+  });
+
+  it("deletes an empty page with a marker that expires", () => {
+    const bench = new Bench();
+    bench.tenths(10, false);
+    bench.removeAll();
+    bench.tenths(10, false);
+    expect(bench.lastHeaders).toMatchObject({ "KV-Operation": "PURGE", "Nats-TTL": "24h" });
   });
 
   it("are written again after ten seconds without a change", () => {

@@ -26,6 +26,12 @@ const MIN_WRITE_INTERVAL_MS = 900;
  */
 const EARLY_WRITES_PER_ROUND = 8;
 
+/**
+ * Lifetime of an empty page's delete marker, which nothing else removes once this gateway is gone.
+ * A reader that misses the marker takes the page for a dead gateway's after the same time.
+ */
+const EMPTY_PAGE_TTL = "24h";
+
 interface PageWriterDeps {
   readonly context: GatewayContext;
   readonly heads: HeadLookup;
@@ -159,7 +165,7 @@ export class StatusPageWriter {
       stream: "STATUS",
       subject: names.status(instance, page.index),
       payload: isEmpty ? new Uint8Array() : this.#encodePage(members),
-      headers: isEmpty ? purgeHeaders() : {},
+      headers: isEmpty ? purgeHeaders(EMPTY_PAGE_TTL) : {},
     });
     if ((yield* attempt(write)) instanceof EffectFailed) page.markDirty();
     page.isWriting = false;

@@ -6,9 +6,12 @@
  * - `peer20`, `peer1000`: a peer joins or leaves a set that 20 or 1,000 workloads allow
  * - `move`: a workload moves to another application
  * - `all`: a rule changes for all workloads
+ * - `minute`: twelve `peer20` changes a minute
  *
  * It prints the idle CPU time, and then each change's median wall time and CPU time above idle: for
- * the first PEER_ROUNDS rounds (cold), and for as many after PEER_WARM_UP more (warm).
+ * the first PEER_ROUNDS rounds (cold), and for as many after PEER_WARM_UP more (warm). For `minute` it
+ * prints all CPU time per minute, with idle and periodic work. That is the mean of PEER_MINUTES
+ * minutes (default 5, because an agent lists a changing table once in five minutes).
  *
  * PEER_N sets the number of guests (default 1,000), PEER_HOSTS that of hosts (default 10, at most
  * 20), and PEER_CHANGES the changes. PEER_OVN=0 leaves out OVN. RINGWALL_BENCH_SYNCED=1 makes NATS

@@ -7,6 +7,8 @@ import type { Cpu, System } from "./system.ts";
 const ROUND_MS = 1200;
 /** Enough rounds to include the hosts' periodic listings. */
 const IDLE_ROUNDS = 50;
+const MINUTE_MS = 60_000;
+const CHANGES_PER_MINUTE = 12;
 
 /** What one round cost one system. */
 export interface Sample extends Cpu {
@@ -42,6 +44,29 @@ export class Meter {
     return this.#round((system) => system.make(edit, hosts));
   }
 
+  /** Makes evenly spaced changes, and prints the CPU time per minute with nothing subtracted. */
+  async measureMinutes(minutes: number, next: () => Edit, hosts: number): Promise<void> {
+    const runs = this.#systems.map((system) => ({ system, before: system.cpu() }));
+    const sinceMs = performance.now();
+    for (let change = 1; change <= minutes * CHANGES_PER_MINUTE; change += 1) {
+      const edit = next();
+      for (const system of this.#systems) await system.make(edit, hosts);
+      const dueMs = sinceMs + (change * MINUTE_MS) / CHANGES_PER_MINUTE;
+      await setTimeout(Math.max(0, dueMs - performance.now()));
+    }
+    const totals = runs.map(({ system, before }) => {
+      const after = system.cpu();
+      const used = (part: keyof Cpu) => Math.round((after[part] - before[part]) / minutes);
+      const [centralCpu, hostsCpu] = [used("central"), used("hosts")];
+      return { system: system.name, cpu: centralCpu + hostsCpu, centralCpu, hostsCpu };
+    });
+    for (const figures of totals) {
+      const [own = figures] = totals;
+      const ratios = figures !== own && { cpuRatio: ratioOf(own.cpu, figures.cpu) };
+      report({ bench: "peer", case: "minute", minutes, unit: "ms/min", ...figures, ...ratios });
+    }
+  }
+
   /** Prints the medians of some rounds. The ratios divide Ringwall's figures by another system's. */
   print(name: string, state: string, rounds: readonly (readonly Sample[])[]): void {
     const medians = this.#systems.map((system, index) => {
@@ -57,7 +82,7 @@ export class Meter {
     });
     for (const figures of medians) {
       const [own = figures] = medians;
-      const ratio = (key: "wall" | "cpu") => Number((own[key] / figures[key]).toFixed(1));
+      const ratio = (key: "wall" | "cpu") => ratioOf(own[key], figures[key]);
       const ratios = figures !== own && { wallRatio: ratio("wall"), cpuRatio: ratio("cpu") };
       report({ bench: "peer", case: name, state, unit: "ms", ...figures, ...ratios });
     }
@@ -77,6 +102,10 @@ export class Meter {
       return { wall, central: used("central"), hosts: used("hosts") };
     });
   }
+}
+
+function ratioOf(own: number, other: number): number {
+  return Number((own / other).toFixed(1));
 }
 
 function median(values: readonly number[]): number {

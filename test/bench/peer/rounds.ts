@@ -11,9 +11,10 @@ import { startRingwall } from "./ringwall.ts";
 
 const ROUNDS = Number(process.env.PEER_ROUNDS ?? 9);
 const WARM_UP_ROUNDS = Number(process.env.PEER_WARM_UP ?? 30);
-const NAMES = (process.env.PEER_CHANGES ?? "noop,peer20,peer1000,move,all").split(",");
-/** Lets the agents finish their first drift check, which is part of their start. */
-const START_MS = 35_000;
+const MINUTES = Number(process.env.PEER_MINUTES ?? 5);
+const NAMES = (process.env.PEER_CHANGES ?? "noop,peer20,peer1000,move,all,minute").split(",");
+/** Lets the agents finish the drift check that follows their start or a change of rules. */
+const SETTLE_MS = 35_000;
 /** Lets the work of the warm-up end. */
 const REST_MS = 3000;
 
@@ -27,7 +28,11 @@ interface Series {
 
 process.setMaxListeners(0);
 const ring = new Ring(SIZE, HOSTS);
-const allSeries = NAMES.map(seriesOf);
+const allSeries = NAMES.filter((name) => name !== "minute").map(seriesOf);
+const minuteSeries = NAMES.includes("minute")
+  ? (allSeries.find(({ name }) => name === "peer20") ?? seriesOf("peer20"))
+  : undefined;
+const usedSeries = new Set(allSeries.concat(minuteSeries ?? []));
 await using cleanup = new AsyncDisposableStack();
 const directory = await mkdtemp(join(tmpdir(), "ringwall-bench-"));
 cleanup.defer(() => rm(directory, { recursive: true, force: true }));
@@ -35,17 +40,21 @@ const systems = [await startRingwall(ring, process.argv.slice(2), directory, cle
 if (IS_WITH_OVN) systems.push(await startOvn(ring, join(directory, "ovn"), cleanup));
 const meter = new Meter(systems);
 
-await setTimeout(START_MS);
+await setTimeout(SETTLE_MS);
 await meter.measureIdle();
 for (const series of allSeries) await measure(series, "cold");
 for (let round = 0; round < WARM_UP_ROUNDS; round += 1) {
-  for (const series of allSeries) await makeNext(series);
+  for (const series of usedSeries) await makeNext(series);
 }
 await setTimeout(REST_MS);
 for (const system of systems) await system.profile?.("start");
 for (const series of allSeries) await measure(series, "warm");
 for (const system of systems) await system.profile?.("stop");
-for (const series of allSeries) await checkRules(series);
+if (minuteSeries !== undefined) {
+  await setTimeout(SETTLE_MS);
+  await meter.measureMinutes(MINUTES, minuteSeries.next, minuteSeries.hosts);
+}
+for (const series of usedSeries) await checkRules(series);
 
 function seriesOf(name: string): Series {
   const change = ring.changes().get(name);

@@ -15,7 +15,7 @@ export { type NftRun, runNft } from "./driver/run-nft.ts";
 export { runProgram } from "./driver/run-program.ts";
 export * from "./driver/table-driver.ts";
 export { AgentError, type AgentErrorCode } from "./errors.ts";
-export { canReadNetlink } from "./netlink/dump.ts";
+export { canReadNetlink } from "./netlink/requests.ts";
 export * from "./planner/plan-reload.ts";
 export * from "./planner/plan-update.ts";
 export {

@@ -1,6 +1,4 @@
 /** What a drift check reads while nothing changes, and that it still finds every change. */
-import type { ChildProcess } from "node:child_process";
-import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { Socket } from "node:net";
 import type { NftablesGuestBackend } from "@ringwall/agent";
 import { inNetns } from "@ringwall/devenv";
@@ -10,6 +8,7 @@ import fc from "fast-check";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { PORT_TABLE } from "../../../packages/agent/src/guests/ports/port-table.ts";
 import { NftLister } from "../../../packages/nftables/src/driver/nftables-lister.ts";
+import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
 import { GuestLab, guestBody } from "../../support/kernel/guest-lab.ts";
 import { enforced } from "../../support/kernel/policies.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -31,21 +30,18 @@ const HARMFUL = [
 
 kernelSuite("drift checks on an idle host", () => {
   let lab: GuestLab;
-  const children: ChildProcess[] = [];
-  const record = (event: unknown) => children.push((event as { process: ChildProcess }).process);
-  const relays = (purpose: "list" | "monitor") =>
-    children.filter(({ spawnargs }) => spawnargs.includes("perl") && spawnargs.at(-1) === purpose);
+  let children: ChildRecorder;
   const listedBytes = () =>
-    relays("list").reduce((sum, { stdout }) => sum + (stdout as Socket).bytesRead, 0);
+    children.relays("requests").reduce((sum, { stdout }) => sum + (stdout as Socket).bytesRead, 0);
 
   beforeAll(async () => {
     lab = await GuestLab.open("ic");
     await lab.sh("node", "ip link delete cni0", "ip route add 10.9.0.0/24 dev routed1");
-    subscribe("child_process", record);
+    children = new ChildRecorder();
   });
 
   afterAll(async () => {
-    unsubscribe("child_process", record);
+    children?.[Symbol.dispose]();
     await lab?.[Symbol.asyncDispose]();
   });
 
@@ -79,11 +75,14 @@ kernelSuite("drift checks on an idle host", () => {
   it("reads the same bytes for 5 and 50 guests, also while other tables change", async () => {
     const costOf = async (guests: number) => {
       const backend = await start(guests);
-      const [bytes, started] = [listedBytes(), relays("list").length];
+      const [bytes, started] = [listedBytes(), children.relays("requests").length];
       await lab.nft("node", "table inet busy { chain input { counter; }; }");
       expect(await backend.repairDrift()).toEqual(NO_DRIFT);
       backend.close();
-      return { bytes: listedBytes() - bytes, started: relays("list").length - started };
+      return {
+        bytes: listedBytes() - bytes,
+        started: children.relays("requests").length - started,
+      };
     };
     const few = await costOf(5);
     expect(few.bytes).toBeLessThan(1000);
@@ -106,10 +105,10 @@ kernelSuite("drift checks on an idle host", () => {
   it.each([
     ["monitor", "SIGSTOP"],
     ["monitor", "SIGKILL"],
-    ["list", "SIGKILL"],
+    ["requests", "SIGKILL"],
   ] as const)("repairs an edit after the %s relays got %s", async (purpose, signal) => {
     const backend = await start(2);
-    for (const relay of relays(purpose)) relay.kill(signal);
+    for (const relay of children.relays(purpose)) relay.kill(signal);
     await lab.nft("node", OPENING);
     expect((await backend.repairDrift()).detail).toBe("chains or rules differ");
   });

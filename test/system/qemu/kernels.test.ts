@@ -6,18 +6,12 @@ import { bridgePortCases } from "./cases/bridge-ports.ts";
 import { ipvsCases } from "./cases/ipvs.ts";
 import { layoutCases } from "./cases/layouts.ts";
 import { openVirtualLab } from "./machine/virtual-lab.ts";
-import { VirtualMachine } from "./machine/virtual-machine.ts";
-
-const KERNELS = [
-  ["5.10", "bullseye"],
-  ["6.1", "bookworm"],
-  ["6.12", "trixie"],
-] as const;
+import { DEBIAN_KERNELS, VirtualMachine } from "./machine/virtual-machine.ts";
 
 /** Each of these gets a node with routed and bridged guests of its own. */
 const LAB_CASES = { IPVS: ipvsCases, NodeLocal: nodeLocalDnsCases, Ports: bridgePortCases };
 
-describe.each(KERNELS)("Linux %s of %s", (version, release) => {
+describe.each(DEBIAN_KERNELS)("Linux %s of %s", (version, release) => {
   let vm: VirtualMachine;
 
   beforeAll(async () => {

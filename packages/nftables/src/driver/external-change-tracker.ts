@@ -17,7 +17,7 @@ export class ExternalChangeTracker {
   #isUnchanged = true;
   #awaited: { readonly number: number; readonly settle: (isHeard: boolean) => void } | undefined;
 
-  /** `load` runs an nft transaction as the agent. */
+  /** `load` runs a transaction as the agent. */
   constructor(load: (script: string) => Promise<NftResponse>, signatures: Signatures) {
     this.#load = load;
     this.#signatures = signatures;

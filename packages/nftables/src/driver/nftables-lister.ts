@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "../errors.ts";
-import { withDumps } from "../netlink/dump.ts";
+import { withDumps } from "../netlink/requests.ts";
 import { TableDump } from "../netlink/table-dump.ts";
 import { matchesModel, type RulesetListing } from "../table/compare.ts";
 import { type LiveTable, readLiveTable, terseListCommand } from "../table/live-table.ts";

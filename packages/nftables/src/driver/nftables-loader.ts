@@ -1,3 +1,6 @@
+import { encodeBatch } from "../netlink/batch.ts";
+import { commitBatch } from "../netlink/requests.ts";
+import type { Table } from "../table/table.ts";
 import { type NftResponse, NftSession } from "./nftables-session.ts";
 import { runNft, TIMEOUT_MS } from "./run-nft.ts";
 import { adaptVerdictMaps } from "./verdict-maps.ts";
@@ -6,9 +9,26 @@ const ELEMENT_COMMAND = /^(add|delete) element /m;
 /** A change of elements has stalled after this time, plus 1 ms for each `CHARACTERS_PER_MS` of its script. */
 const STALL_MS = 10_000;
 const CHARACTERS_PER_MS = 50;
+/**
+ * The least time between a transaction and the next batch. The planner's order is safe for a packet
+ * that overlaps one commit, and the kernel does not wait for packets. nft is slow enough by itself,
+ * but two batches could both commit while one packet is in a long chain.
+ */
+const BATCH_SPACING_MS = 2;
+
+/** The circumstances of a script. */
+export interface ScriptContext {
+  /** See `NftSession.run`. */
+  readonly ending?: string | undefined;
+  /** The table before the update that the script is part of. */
+  readonly from?: Table | undefined;
+  /** The table after that update. */
+  readonly to?: Table | undefined;
+}
 
 /**
- * Runs the transactions on one table. Calls must not overlap.
+ * Runs the transactions on one table: over netlink if `encodeBatch` can translate them, and
+ * otherwise with nft. Calls must not overlap.
  *
  * Before nft changes an element, it reads the interval sets of all tables, and starts again after
  * any transaction. Next to a large blocklist that keeps changing, it never finishes. After one such
@@ -21,6 +41,8 @@ export class NftLoader {
   readonly #table: string;
   readonly #session: NftSession;
   #hasStalled = false;
+  #hasRelay = true;
+  #lastEndedMs = 0;
 
   constructor(nft: readonly string[], table: string, directory: string | undefined) {
     this.#nft = nft;
@@ -28,20 +50,45 @@ export class NftLoader {
     this.#session = new NftSession({ command: nft, directory, purpose: "load" });
   }
 
-  /** Like `NftSession.run`. `findChain` returns a chain that the table has after the script. */
-  async run(text: string, ending = "", findChain?: () => string | undefined): Promise<NftResponse> {
+  /** Runs a script as one transaction. Rejects like `NftSession.run`. */
+  async run(script: string, context: ScriptContext = {}): Promise<NftResponse> {
+    try {
+      if (await this.#tryNetlink(script, context)) return { ok: true, errorText: "" };
+      return await this.#runNft(script, context);
+    } finally {
+      this.#lastEndedMs = performance.now();
+    }
+  }
+
+  close(): void {
+    this.#session.close();
+  }
+
+  /**
+   * Returns false if nft has to run the script, which includes every failure: nft explains errors.
+   * If a relay died after its commit, the second run changes nothing or is refused.
+   */
+  async #tryNetlink(script: string, { ending = "", to }: ScriptContext): Promise<boolean> {
+    if (!this.#hasRelay) return false;
+    const batch = encodeBatch(script + ending, this.#table, to?.addressSets ?? []);
+    if (batch === undefined) return false;
+    try {
+      this.#hasRelay = await commitBatch(this.#nft, batch, this.#lastEndedMs + BATCH_SPACING_MS);
+      return this.#hasRelay;
+    } catch {
+      return false;
+    }
+  }
+
+  async #runNft(text: string, { ending = "", from, to }: ScriptContext): Promise<NftResponse> {
     const script = await adaptVerdictMaps(this.#nft, text);
     if (!ELEMENT_COMMAND.test(script)) return this.#session.run(script, ending);
-    if (this.#hasStalled) return this.#runTerse(script + ending, findChain?.());
+    if (this.#hasStalled) return this.#runTerse(script + ending, findKeptChain(from, to));
     const limitMs = Math.min(TIMEOUT_MS, STALL_MS + Math.round(script.length / CHARACTERS_PER_MS));
     const timer = setTimeout(() => {
       this.#hasStalled = true;
     }, limitMs);
     return this.#session.run(script, ending, limitMs).finally(() => clearTimeout(timer));
-  }
-
-  close(): void {
-    this.#session.close();
   }
 
   async #runTerse(script: string, chain: string | undefined): Promise<NftResponse> {
@@ -54,4 +101,9 @@ export class NftLoader {
     this.#hasStalled = ok || !script.includes(`delete table ${this.#table}\n`);
     return { ok, errorText };
   }
+}
+
+/** Returns a chain that exists throughout an update. */
+function findKeptChain(from: Table | undefined, to: Table | undefined): string | undefined {
+  return from?.chains.find(({ name }) => to?.chains.some((chain) => chain.name === name))?.name;
 }

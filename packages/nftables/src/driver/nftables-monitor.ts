@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { constants } from "node:os";
 import { createInterface } from "node:readline";
-import { type EventRelay, followEvents } from "../netlink/events.ts";
+import { type EventRelay, followEvents, type Revision } from "../netlink/events.ts";
 import { ExternalChangeTracker } from "./external-change-tracker.ts";
 import { type NftResponse, setReferenced } from "./nftables-session.ts";
 import { Signatures } from "./signatures.ts";
@@ -11,7 +11,7 @@ export interface NftMonitorOptions {
   readonly command: readonly string[];
   /** The table to watch. */
   readonly table: string;
-  /** Runs an nft transaction as the agent. */
+  /** Runs a transaction as the agent. */
   readonly load: (script: string) => Promise<NftResponse>;
   /** Called when another process changed the agent's table, or when events were lost. */
   readonly changed: () => void;
@@ -63,7 +63,7 @@ export class NftMonitor {
   }
 
   /** See `EventRelay.revision`. Undefined while no relay is listening. */
-  async revision(): Promise<symbol | undefined> {
+  async revision(): Promise<Revision | undefined> {
     return this.#relay?.child === this.#child ? this.#relay?.revision() : undefined;
   }
 

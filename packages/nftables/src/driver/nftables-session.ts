@@ -55,7 +55,7 @@ type State =
   | { readonly kind: "one-shot" };
 
 /**
- * Runs scripts in a long-lived `nft -i` to avoid process startup: changing one peer takes about 1
+ * Runs scripts in a long-lived `nft -i` to avoid process startup: changing one prefix takes about 1
  * ms instead of 10. Each script is one transaction. Calls must not overlap.
  */
 export class NftSession {

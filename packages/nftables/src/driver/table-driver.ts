@@ -5,6 +5,7 @@ import { findDifferences, matchesModel } from "../table/compare.ts";
 import type { LiveTable } from "../table/live-table.ts";
 import { checkScript, removeScript } from "../table/script.ts";
 import type { Table } from "../table/table.ts";
+import { ListingSchedule } from "./listing-schedule.ts";
 import { NftLister } from "./nftables-lister.ts";
 import { NftLoader } from "./nftables-loader.ts";
 import { NftMonitor } from "./nftables-monitor.ts";
@@ -47,8 +48,6 @@ const MONITORED_LOAD = 1000;
 const CHECK_SAMPLE = 128;
 /** Maximum length of nft's error output or of a list of differences in a result. */
 export const DETAIL_LIMIT = 1024;
-/** An unchanged table is still listed after this many checks, in case the kernel omits an event. */
-const MAX_SKIPPED_LISTINGS = 120;
 const NOT_IN_FORCE = "the policy was not in force";
 
 /**
@@ -61,10 +60,9 @@ export class TableDriver<Model extends Table = Table> {
   readonly #nft: readonly string[];
   readonly #checker: NftSession;
   readonly #loader: NftLoader;
+  readonly #schedule = new ListingSchedule();
   #monitor: NftMonitor | undefined;
   #loaded: { readonly table: Model; readonly reference: ReferenceListing } | undefined;
-  /** The last comparison, if it found no difference. */
-  #verified: { readonly table: Model; readonly revision: symbol; skipped: number } | undefined;
 
   constructor(options: TableDriverOptions) {
     const { table, directory, nft: command = ["nft"] } = options;
@@ -110,7 +108,7 @@ export class TableDriver<Model extends Table = Table> {
   async load(table: Model, update = planFullLoad(table)): Promise<LoadResult> {
     const { scope, transactions, size } = update;
     const before = this.#loaded;
-    if (transactions.length > 0) this.#verified = undefined;
+    if (scope !== "elements" || before === undefined) this.#schedule.reset();
     // The next drift check finds external changes made during the pause.
     const paused = size > MONITORED_LOAD ? this.#monitor : undefined;
     // Take any deferred listing now, while the monitor can still confirm it.
@@ -130,12 +128,15 @@ export class TableDriver<Model extends Table = Table> {
           table,
         );
         if (answer.ok) continue;
+        this.#schedule.reset();
         if (index === 0) this.#loaded = before;
         return { ...answer, scope };
       }
     } finally {
       if (paused === this.#monitor) paused?.resume();
     }
+    if (scope === "elements" && table !== before?.table)
+      this.#schedule.recordElementUpdate(transactions.length);
     const print = () => this.lister.listStructure(table);
     let reference = scope === "table" ? undefined : before?.reference;
     if (scope === "rules") reference = reference?.afterUpdate(print, tracker);
@@ -149,6 +150,7 @@ export class TableDriver<Model extends Table = Table> {
    */
   adopt(table: Model, live: LiveTable): boolean {
     if (!matchesModel(table, live)) return false;
+    this.#schedule.reset();
     const listing = Promise.resolve({ ruleset: table, frame: live.frame });
     this.#loaded = { table, reference: new ReferenceListing(() => listing) };
     return true;
@@ -160,9 +162,7 @@ export class TableDriver<Model extends Table = Table> {
   }
 
   async #run(script: string, from: Table | undefined, to: Table | undefined): Promise<NftResponse> {
-    const findChain = () =>
-      from?.chains.find(({ name }) => to?.chains.some((chain) => chain.name === name))?.name;
-    return shorten(await this.#loader.run(script, this.#monitor?.sign(), findChain));
+    return shorten(await this.#loader.run(script, { ending: this.#monitor?.sign(), from, to }));
   }
 
   /** Returns one message per difference between the installed table and a listing. Use `structure` for a terse one. */
@@ -176,7 +176,7 @@ export class TableDriver<Model extends Table = Table> {
 
   /** Compares the kernel with `table`, and repairs any difference by a full load. */
   async repair(table: Model): Promise<DriftReport> {
-    const found = table === this.installed ? await this.#compare(table) : [NOT_IN_FORCE];
+    const found = table === this.installed ? await this.#compare() : [NOT_IN_FORCE];
     if (found.length > 0) {
       const { ok, errorText } = await this.load(table);
       if (!ok) throw new AgentError("backend-unavailable", `drift can't be repaired: ${errorText}`);
@@ -184,22 +184,10 @@ export class TableDriver<Model extends Table = Table> {
     return { repaired: found.length, detail: found.join("; ").slice(0, DETAIL_LIMIT) };
   }
 
-  /** Lists the table, unless no transaction has touched it since it last matched. */
-  async #compare(table: Model): Promise<readonly string[]> {
-    const revision = await this.#monitor?.revision();
-    const last = this.#verified;
-    if (
-      last?.table === table &&
-      last.revision === revision &&
-      last.skipped < MAX_SKIPPED_LISTINGS
-    ) {
-      last.skipped += 1;
-      return [];
-    }
-    this.#verified = undefined;
-    const found = await this.differences(await this.lister.listFull());
-    if (revision && found.length === 0) this.#verified = { table, revision, skipped: 0 };
-    return found;
+  async #compare(): Promise<readonly string[]> {
+    return this.#schedule.check(await this.#monitor?.revision(), async () =>
+      this.differences(await this.lister.listFull()),
+    );
   }
 
   /** Calls `changed` when another process modifies the table. Returns a function that stops this. */
@@ -207,7 +195,11 @@ export class TableDriver<Model extends Table = Table> {
     this.#monitor ??= new NftMonitor({
       command: this.#nft,
       table: this.#options.table,
-      load: (script) => this.#loader.run(script),
+      load: async (barrier) => {
+        const answer = await this.#loader.run(barrier);
+        if (answer.ok) this.#schedule.recordBarrier();
+        return answer;
+      },
       changed,
     });
     return () => this.#stopMonitor();

@@ -5,6 +5,8 @@ import {
   type Attributes,
   align,
   attributesOf,
+  ELEMENT,
+  ELEMENT_LIST,
   readAttributes,
   readComment,
   readList,
@@ -14,17 +16,6 @@ import {
   serialize,
 } from "./messages.ts";
 
-const ELEMENT_LIST = 3;
-const ELEMENT = {
-  key: 1,
-  data: 2,
-  flags: 3,
-  expiration: 5,
-  userData: 6,
-  expression: 7,
-  keyEnd: 10,
-  expressions: 11,
-} as const;
 const INTERVAL_END = 1;
 const VERDICTS: Readonly<Record<number, string>> = {
   0: "drop",
@@ -106,7 +97,7 @@ export function serializeElements(messages: readonly Buffer[]): string {
 }
 
 function elementsOf(message: Buffer): Attributes[] {
-  return readList(attributesOf(message)[ELEMENT_LIST]);
+  return readList(attributesOf(message)[ELEMENT_LIST.elements]);
 }
 
 /** A key of a type that no layout uses is read as hexadecimal digits. */

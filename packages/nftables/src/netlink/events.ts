@@ -14,13 +14,20 @@ import { type Relay, startRelay } from "./relay.ts";
 /** A relay that lags by more than this is not trusted. */
 const CATCH_UP_MS = 2000;
 
+/** A position in a table's history. Counts are comparable only if they have the same listener. */
+export interface Revision {
+  readonly listener: symbol;
+  /** The number of transactions on the table, by any process, that the listener has seen. */
+  readonly transactions: number;
+}
+
 export interface EventRelay extends Relay {
   /**
-   * Returns a value that stays the same until any process changes the table. Undefined if the relay
-   * does not answer. Its request is acknowledged behind all earlier events, and a lost event ends
-   * the relay, so no finished transaction is missed.
+   * Returns the table's revision, or undefined if the relay does not answer. Its request is
+   * acknowledged behind all earlier events, and a lost event ends the relay, so no finished
+   * transaction is missed.
    */
-  revision(): Promise<symbol | undefined>;
+  revision(): Promise<Revision | undefined>;
 }
 
 /**
@@ -33,20 +40,26 @@ export function followEvents(
   receive: (line: string) => void,
 ): EventRelay | undefined {
   const id = parseTableId(table);
-  let revision: symbol | undefined;
+  const listener = Symbol(table);
+  let transactions = 0;
+  /** True once the transaction whose events are arriving has been counted. */
+  let isCounted = false;
   /** Set while a request is unanswered, even after its timeout. */
-  let acknowledge: ((revision: symbol) => void) | undefined;
+  let acknowledge: ((revision: Revision) => void) | undefined;
   const relay = startRelay(nft, "monitor", (message) => {
     const type = typeOf(message);
     if (type === MESSAGE.error) {
-      revision ??= Symbol(table);
-      acknowledge?.(revision);
+      acknowledge?.({ listener, transactions });
       acknowledge = undefined;
       return;
     }
-    if (type === MESSAGE.newGeneration) return receive("# new generation");
+    if (type === MESSAGE.newGeneration) {
+      isCounted = false;
+      return receive("# new generation");
+    }
     if (!isAboutTable(message, id)) return;
-    revision = undefined;
+    if (!isCounted) transactions += 1;
+    isCounted = true;
     if (type !== MESSAGE.newChain) return receive(`change ${table}`);
     receive(`add chain ${table} ${readString(attributesOf(message)[CHAIN.name])}`);
   });
@@ -55,7 +68,7 @@ export function followEvents(
     ...relay,
     async revision() {
       if (acknowledge !== undefined) return undefined;
-      const { promise, resolve } = deferred<symbol | undefined>();
+      const { promise, resolve } = deferred<Revision | undefined>();
       acknowledge = resolve;
       const timer = setTimeout(() => resolve(undefined), CATCH_UP_MS);
       relay.child.stdin.write(encodeNoop());

@@ -7,12 +7,17 @@ export const MESSAGE = {
   noop: 1,
   error: 2,
   done: 3,
+  beginBatch: 16,
+  endBatch: 17,
   getTables: 0xa01,
   newChain: 0xa03,
   getChains: 0xa04,
+  deleteChain: 0xa05,
   getRules: 0xa07,
   getSets: 0xa0a,
+  newElements: 0xa0c,
   getElements: 0xa0d,
+  deleteElements: 0xa0e,
   newGeneration: 0xa0f,
   getObjects: 0xa13,
   getFlowtables: 0xa17,
@@ -21,6 +26,17 @@ export const MESSAGE = {
 /** Every message about a table or its contents names the table in this attribute. */
 export const TABLE_ATTRIBUTE = 1;
 export const CHAIN = { name: 3, hook: 4, policy: 5, type: 7, flags: 10, userData: 12 } as const;
+export const ELEMENT_LIST = { set: 2, elements: 3 } as const;
+export const ELEMENT = {
+  key: 1,
+  data: 2,
+  flags: 3,
+  expiration: 5,
+  userData: 6,
+  expression: 7,
+  keyEnd: 10,
+  expressions: 11,
+} as const;
 
 const FAMILY_NUMBERS: Readonly<Record<string, number>> = { inet: 1, ip: 2, bridge: 7, ip6: 10 };
 export const HEADER_BYTES = 16;

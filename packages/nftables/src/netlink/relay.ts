@@ -7,12 +7,16 @@ import { align, HEADER_BYTES } from "./messages.ts";
  * streams: docs/adr/0021-tables-are-read-over-netlink.md. It needs no module. It writes an empty
  * message once the socket is open, and exits with the errno of a failed call.
  *
+ * A batch waits until its end has arrived, and goes out in one send. The kernel would abort a part
+ * of one, and still acknowledge its commands.
+ *
  * A relay for packets outlives a SIGTERM to the whole service, because the kernel drops the packets
  * of a queue whose socket closes. It also ignores overflows: the kernel lets those packets pass.
  */
 const RELAY = String.raw`
   my ($AF_NETLINK, $SOCK_RAW, $NETFILTER, $SOL_SOCKET, $SO_RCVBUF, $SO_RCVBUFFORCE) = (16, 3, 12, 1, 8, 33);
   my ($SOL_NETLINK, $NO_ENOBUFS, $DONTWAIT, $EINTR, $EAGAIN) = (270, 5, 64, 4, 11);
+  my ($BATCH_BEGIN, $BATCH_END) = (16, 17);
   my $groups = $ARGV[0] eq "monitor" ? 64 : 0;
   my ($on_silence, $on_exit) = map { pack "H*", $_ } @ARGV[1, 2];
   socket(my $kernel, $AF_NETLINK, $SOCK_RAW, $NETFILTER) or die "$!\n";
@@ -35,10 +39,12 @@ const RELAY = String.raw`
     if (vec($ready, 0, 1)) {
       sysread(STDIN, $requests, 1 << 16, length $requests) or exit;
       alarm 2 if $on_silence;
-      my $whole = 0;
-      while (my $length = unpack("L", substr($requests, $whole, 4))) {
-        last if $whole + $length > length $requests;
-        $whole += $length;
+      my ($at, $whole, $in_batch) = (0, 0, 0);
+      while ($at + 16 <= length $requests) {
+        my ($length, $type) = unpack("LS", substr($requests, $at, 6));
+        last if !$length or ($at += $length) > length $requests;
+        $in_batch = $type == $BATCH_BEGIN || $in_batch && $type != $BATCH_END;
+        $whole = $at unless $in_batch;
       }
       send($kernel, substr($requests, 0, $whole, ""), 0) or die "$!\n" if $whole;
     }
@@ -72,7 +78,7 @@ export interface PacketFallbacks {
  */
 export function startRelay(
   nft: readonly string[],
-  purpose: "list" | "monitor" | PacketFallbacks,
+  purpose: "requests" | "monitor" | PacketFallbacks,
   receive: (message: Buffer) => void,
 ): Relay | undefined {
   if (!SYSTEM_NFT.test(nft.at(-1) ?? "") || endianness() !== "LE") return undefined;

@@ -1,5 +1,4 @@
 import { buildLiveTable, type ListedObject, type LiveTable } from "../table/live-table.ts";
-import type { Dump } from "./dump.ts";
 import { decodeElements, serializeElements } from "./elements.ts";
 import {
   type Attributes,
@@ -19,6 +18,7 @@ import {
   TABLE_ATTRIBUTE,
   type TableId,
 } from "./messages.ts";
+import type { Dump } from "./requests.ts";
 
 /** The attribute with the name of a set, a stateful object or a flowtable. */
 const NAME = 2;

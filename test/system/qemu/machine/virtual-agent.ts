@@ -3,13 +3,12 @@ import { cp, mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { testKeys } from "@ringwall/testkit";
-import { build } from "esbuild";
 import { NameFleet } from "../../../support/dns/name-fleet.ts";
 import { NameNetwork } from "../../../support/dns/name-network.ts";
 import type { AgentOnNode } from "../../../support/dns/outage-cases.ts";
 import { ADDRESSES, type Machines } from "../../../support/kernel/guest-lab.ts";
 import { program } from "../../../support/programs.ts";
-import { fetchNft, type VirtualMachine } from "./virtual-machine.ts";
+import { bundleProgram, fetchNft, type VirtualMachine } from "./virtual-machine.ts";
 import { connectPeers } from "./virtual-peers.ts";
 
 /** Returns a folder with the programs, each release's nft, and the state of an agent that ran here. */
@@ -20,14 +19,7 @@ export async function packAgent(nftReleases: readonly string[]): Promise<string>
   for (const release of nftReleases) await copy(await fetchNft(release), release);
   await copy(dirname(program("agent")), "programs");
   await copy(join(await testKeys(), "everything"), "keys");
-  await build({
-    entryPoints: [join(import.meta.dirname, "piped-peer.ts")],
-    outfile: join(folder, "peer.mjs"),
-    bundle: true,
-    platform: "node",
-    format: "esm",
-    banner: { js: "const require = process.getBuiltinModule;" },
-  });
+  await bundleProgram(join(import.meta.dirname, "piped-peer.ts"), join(folder, "peer.mjs"));
   await using fleet = await NameFleet.open("nq");
   await fleet.signal("SIGTERM");
   for (const name of ["state", "guests.yaml"]) await copy(fleet.file(name), name);

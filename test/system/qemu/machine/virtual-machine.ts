@@ -7,6 +7,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
+import { build } from "esbuild";
+
+/** Each kernel version, with the Debian release that has it. */
+export const DEBIAN_KERNELS = [
+  ["5.10", "bullseye"],
+  ["6.1", "bookworm"],
+  ["6.12", "trixie"],
+] as const;
 
 const KERNELS = join(import.meta.dirname, "../../../../node_modules/.cache/ringwall/kernels");
 
@@ -25,6 +33,18 @@ export function fetchNft(release: string): Promise<string> {
 async function fetchOnce(script: string, release: string, folder: string): Promise<string> {
   if (!existsSync(folder)) await runScript(script, release, folder);
   return folder;
+}
+
+/** Bundles a program into one file, for a machine's payload. */
+export async function bundleProgram(source: string, outfile: string): Promise<void> {
+  await build({
+    entryPoints: [source],
+    outfile,
+    bundle: true,
+    platform: "node",
+    format: "esm",
+    banner: { js: "const require = process.getBuiltinModule;" },
+  });
 }
 
 /** Returns a shell command that runs an nft script. */

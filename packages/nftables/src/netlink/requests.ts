@@ -1,0 +1,154 @@
+/** Sends dumps and batches through a small pool of relays. */
+import { constants } from "node:os";
+import { getSystemErrorMap } from "node:util";
+import { type Deferred, deferred } from "@ringwall/actor";
+import { setReferenced } from "../driver/nftables-session.ts";
+import { encodeDump, HEADER_BYTES, MESSAGE, typeOf } from "./messages.ts";
+import { type Relay, startRelay } from "./relay.ts";
+
+const LISTING_TIMEOUT_MS = 120_000;
+const BATCH_TIMEOUT_MS = 10_000;
+/** Starting a relay costs more than most requests, so a few stay for the next check or update. */
+const MAX_IDLE_RELAYS = 2;
+const IDLE_MS = 90_000;
+
+/** Asks the kernel for all objects of a kind. Empty if their table or set is missing. Calls must not overlap. */
+export type Dump = (type: number, family: number, names: readonly string[]) => Promise<Buffer[]>;
+
+/** The kernel's answer to a request. `code` is a negative errno if the request failed. */
+interface Answer {
+  readonly code: number;
+  readonly messages: Buffer[];
+}
+
+type Send = (request: Buffer) => Promise<Answer>;
+
+/** A relay that serves one request at a time. */
+interface RequestRelay extends Relay {
+  readonly send: Send;
+}
+
+/** By nft command, the relays that await another request, each with the timer that ends it. */
+const idleRelays = new Map<string, Map<RequestRelay, NodeJS.Timeout>>();
+
+/** Runs `work` with sole use of a netlink socket. Returns undefined if this host cannot open one. */
+export function withDumps<Result>(
+  nft: readonly string[],
+  work: (dump: Dump) => Promise<Result>,
+): Promise<{ readonly result: Result } | undefined> {
+  return withRelay(nft, LISTING_TIMEOUT_MS, (send) =>
+    work(async (type, family, names) => {
+      const { code, messages } = await send(encodeDump(type, family, names));
+      if (code >= 0) return messages;
+      if (code === -constants.errno.ENOENT) return [];
+      throw kernelError(code);
+    }),
+  );
+}
+
+/**
+ * Commits the result of `encodeBatch`, once `performance.now()` has reached `notBeforeMs`. Returns
+ * false if this host cannot open a netlink socket. Rejects if the kernel refuses the batch, or if
+ * the relay ends, in which case the batch may have taken effect.
+ */
+export async function commitBatch(
+  nft: readonly string[],
+  batch: Buffer,
+  notBeforeMs = 0,
+): Promise<boolean> {
+  const committed = await withRelay(nft, BATCH_TIMEOUT_MS, async (send) => {
+    while (performance.now() < notBeforeMs)
+      await new Promise((resolve) =>
+        setTimeout(resolve, Math.ceil(notBeforeMs - performance.now())),
+      );
+    const { code } = await send(batch);
+    // Throwing also ends the relay, so no later request takes this batch's other answers for its own.
+    if (code !== 0) throw kernelError(code);
+  });
+  return committed !== undefined;
+}
+
+function kernelError(code: number): Error {
+  return new Error(getSystemErrorMap().get(code)?.[1] ?? `netlink error ${-code}`);
+}
+
+async function withRelay<Result>(
+  nft: readonly string[],
+  timeoutMs: number,
+  work: (send: Send) => Promise<Result>,
+): Promise<{ readonly result: Result } | undefined> {
+  const key = JSON.stringify(nft);
+  const [reused] = idleRelays.get(key)?.keys() ?? [];
+  const relay = reused ?? startRequestRelay(nft);
+  if (relay === undefined) return undefined;
+  removeIdle(key, relay);
+  const { child } = relay;
+  setReferenced(child, true);
+  let isTimedOut = false;
+  const timer = setTimeout(() => {
+    isTimedOut = true;
+    child.kill("SIGKILL");
+  }, timeoutMs);
+  try {
+    if (!(await relay.isSupported)) return undefined;
+    const result = await work(relay.send);
+    keepIdle(key, relay);
+    return { result };
+  } catch (thrown) {
+    const hasDied = !isTimedOut && (child.exitCode ?? child.signalCode) !== null;
+    child.kill("SIGKILL");
+    // A relay may have died while it was idle.
+    if (reused && hasDied) return withRelay(nft, timeoutMs, work);
+    throw thrown;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+function keepIdle(key: string, relay: RequestRelay): void {
+  const idle = idleRelays.get(key) ?? new Map<RequestRelay, NodeJS.Timeout>();
+  const end = () => {
+    removeIdle(key, relay);
+    relay.child.kill("SIGKILL");
+  };
+  setReferenced(relay.child, false);
+  if (idle.size >= MAX_IDLE_RELAYS) end();
+  else idleRelays.set(key, idle.set(relay, setTimeout(end, IDLE_MS).unref()));
+}
+
+function removeIdle(key: string, relay: RequestRelay): void {
+  const idle = idleRelays.get(key);
+  clearTimeout(idle?.get(relay));
+  idle?.delete(relay);
+  if (idle?.size === 0) idleRelays.delete(key);
+}
+
+function startRequestRelay(nft: readonly string[]): RequestRelay | undefined {
+  let request: (Deferred<Answer> & { readonly messages: Buffer[] }) | undefined;
+  let ended: Error | undefined;
+  const relay = startRelay(nft, "requests", (message) => {
+    if (typeOf(message) !== MESSAGE.done && typeOf(message) !== MESSAGE.error) {
+      request?.messages.push(message);
+      return;
+    }
+    request?.resolve({ code: message.readInt32LE(HEADER_BYTES), messages: request.messages });
+    request = undefined;
+  });
+  if (relay === undefined) return undefined;
+  relay.child.once("close", (code, signal) => {
+    ended = new Error(`perl ended with ${signal ?? code}`);
+    request?.reject(ended);
+  });
+  const send: Send = (bytes) => {
+    if (ended !== undefined) return Promise.reject(ended);
+    request = { ...deferred<Answer>(), messages: [] };
+    relay.child.stdin.write(bytes);
+    return request.promise;
+  };
+  return { ...relay, send };
+}
+
+/** True if tables are read over netlink, and false if `nft` has to list them. */
+export async function canReadNetlink(nft: readonly string[]): Promise<boolean> {
+  return (await withDumps(nft, () => Promise.resolve()).catch(() => undefined)) !== undefined;
+}

@@ -9,6 +9,9 @@ import {
   toStatusRow,
 } from "./status-row.ts";
 
+/** Maximum gateways whose log start is kept. A restarted gateway usually has a new name. */
+const MAX_LOG_STARTS = 1_000;
+
 /** Says that a gateway has stopped listing a guest. */
 interface Removal {
   readonly page: StoredStatusPage;
@@ -37,7 +40,7 @@ export class StatusView {
   readonly #entries = new Map<string, readonly (StatusRow | Removal)[]>();
   readonly #linksByKey = new Map<string, AgentLink>();
   readonly #links = new Map<AgentLink, { readonly key: string; rows: number }>();
-  /** The position at which each gateway's guest log starts. */
+  /** The position at which each gateway's guest log starts, least recently moved first. */
   readonly #logStarts = new Map<string, number>();
 
   /** Queues a record of STATUS. */
@@ -123,7 +126,10 @@ export class StatusView {
   /** Delete markers expire, so a reader that was disconnected may have missed them. */
   #trimLog(gateway: string, start: number, former: FormerRows): void {
     if (start <= (this.#logStarts.get(gateway) ?? 0)) return;
+    this.#logStarts.delete(gateway);
     this.#logStarts.set(gateway, start);
+    const [oldest = ""] = this.#logStarts.keys();
+    if (this.#logStarts.size > MAX_LOG_STARTS) this.#logStarts.delete(oldest);
     for (const { page } of this.#pages.values()) {
       if (isInLog(page, gateway) && page.logPosition < start) this.#dropPage(page.subject, former);
     }

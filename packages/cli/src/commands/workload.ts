@@ -43,7 +43,7 @@ export function workloadCommand(context: CommandContext): Command {
     .summary("remove a workload and its endpoints")
     .description(
       "Removes a workload, so it is no longer a peer in any policy. Its agent keeps its last " +
-        "policy, and its version counter is kept permanently.",
+        "policy. If the workload returns, it continues with a higher version.",
     )
     .argument("<id>", "workload id, or a pod's namespace/name", readWorkloadName)
     .action((id: string, _options: unknown, command: Command) =>

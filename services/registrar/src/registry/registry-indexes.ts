@@ -1,3 +1,4 @@
+import { NAMESPACE_LABEL } from "@ringwall/policy";
 import { memoize, Presence, type WorkloadRecord } from "@ringwall/wire";
 import { InvertedIndex } from "./inverted-index.ts";
 import { SortedIds } from "./sorted-ids.ts";
@@ -45,6 +46,11 @@ export class RegistryIndexes {
   /** Workloads with this source label. */
   labelled(key: string, value: string): ReadonlySet<string> {
     return this.#labels.of(labelTerm(key, value));
+  }
+
+  /** True if any pod of this Kubernetes namespace is registered. */
+  hasPods(namespace: string): boolean {
+    return this.labelled(NAMESPACE_LABEL, namespace).size > 0;
   }
 
   /** Workloads that hold a refused row, in no order. */

@@ -1,7 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { isLaterCommit } from "@ringwall/streams";
 import {
-  type CommitPlace,
   type PartitionOwner,
   PartitionOwnerSchema,
   type RegistryPlace,
@@ -9,9 +7,8 @@ import {
 } from "@ringwall/wire";
 import { registryPosition, type StoredOwner } from "../registry/stored-workload.ts";
 import type { EnforcedMark } from "../reports/report.ts";
-
-/** Maximum enforced marks of removed workloads kept per partition. The oldest are dropped. */
-const ENFORCED_REMOVED_MAX = 512;
+import { hasGeneratedName } from "./removed-kinds.ts";
+import type { RemovedMarks } from "./removed-marks.ts";
 
 /** Maximum takeovers recorded per partition. The oldest are dropped. */
 const TAKE_OVERS_MAX = 128;
@@ -24,8 +21,7 @@ const TAKE_OVERS_MAX = 128;
  */
 export class OwnerKey {
   readonly #instance: string;
-  /** The commit at which each removed workload was last enforced, by id. */
-  #enforcedRemoved = new Map<string, CommitPlace | undefined>();
+  readonly #marks: RemovedMarks;
   #takeOvers: readonly RegistryPlace[] = [];
   /** The revision of this instance's takeover, until that record's timestamp has been read. */
   #takenAt: number | undefined;
@@ -34,7 +30,8 @@ export class OwnerKey {
   #due = false;
   #adopted: PartitionOwner | undefined;
 
-  constructor(instance: string) {
+  constructor(instance: string, marks: RemovedMarks) {
+    this.#marks = marks;
     this.#instance = instance;
   }
 
@@ -45,10 +42,7 @@ export class OwnerKey {
 
   /** Returns the enforced mark of a workload that was removed while enforced. */
   markOf(id: string): EnforcedMark | undefined {
-    const enforcedAt = this.#enforcedRemoved.get(id);
-    return this.#enforcedRemoved.has(id)
-      ? { enforced: true, ...(enforcedAt && { enforcedAt }) }
-      : undefined;
+    return this.#marks.get(id);
   }
 
   /** Marks the key as due for a write. */
@@ -58,30 +52,22 @@ export class OwnerKey {
 
   /**
    * Saves the mark of an enforced workload that is about to be removed. A new mark makes the key
-   * due.
+   * due, except that of a pod with a random name, which can wait for the write after the removal.
    */
-  remember({ id, enforcedAt }: WorkloadRecord): void {
-    const isKnown = this.#enforcedRemoved.has(id);
-    if (!isKnown || isLaterCommit(enforcedAt, this.#enforcedRemoved.get(id))) {
-      this.#enforcedRemoved.set(id, enforcedAt);
-      this.#due = true;
-    }
+  remember(record: WorkloadRecord): void {
+    if (this.#marks.add(record) && !hasGeneratedName(record)) this.#due = true;
   }
 
   /** Drops the saved mark of a workload that is about to be removed while not enforced. */
   forget(id: string): void {
-    this.#enforcedRemoved.delete(id);
+    this.#marks.delete(id);
   }
 
   /** Merges in the stored value's marks of removed workloads. The later of two marks wins. */
   adopt(stored: PartitionOwner | undefined): void {
     if (stored === undefined || stored === this.#adopted) return;
     this.#adopted = stored;
-    const marks = new Map(stored.enforcedRemoved.map((id) => [id, stored.enforcedRemovedAt[id]]));
-    for (const [id, at] of this.#enforcedRemoved) {
-      if (!isLaterCommit(marks.get(id), at)) marks.set(id, at);
-    }
-    this.#enforcedRemoved = marks;
+    this.#marks.merge(stored);
   }
 
   /**
@@ -116,8 +102,7 @@ export class OwnerKey {
    * Returns the encoded value to write and clears `due`. Drops the oldest entries over the limits.
    */
   write(wallMs: number): Uint8Array {
-    const kept = [...this.#enforcedRemoved].slice(-ENFORCED_REMOVED_MAX);
-    this.#enforcedRemoved = new Map(kept);
+    this.#marks.trim();
     this.#takeOvers = this.#takeOvers.slice(-TAKE_OVERS_MAX);
     this.#lacksTakeOver = this.#takenAt !== undefined;
     this.#due = false;
@@ -126,8 +111,7 @@ export class OwnerKey {
       create(PartitionOwnerSchema, {
         instance: this.#instance,
         timeUnixMs: BigInt(wallMs),
-        enforcedRemoved: kept.map(([id]) => id),
-        enforcedRemovedAt: Object.fromEntries(kept.flatMap(([id, at]) => (at ? [[id, at]] : []))),
+        ...this.#marks.encode(),
         claims: [...this.#takeOvers],
       }),
     );

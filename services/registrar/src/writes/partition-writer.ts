@@ -22,6 +22,7 @@ import { JobQueue } from "./job-queue.ts";
 import { LatestWorkloads } from "./latest-workloads.ts";
 import { OwnerKey } from "./owner-key.ts";
 import { PartitionReload } from "./partition-reload.ts";
+import { RemovedMarks } from "./removed-marks.ts";
 import { traceWrite } from "./write-trace.ts";
 import { recordOf, type WrittenWorkload } from "./written-workload.ts";
 
@@ -98,7 +99,8 @@ export class PartitionWriter {
     this.#host = host;
     this.#partition = partition;
     this.#signal = `writer.${partition}`;
-    this.#ownerKey = new OwnerKey(host.context.instance);
+    const marks = new RemovedMarks((namespace) => host.registry.indexes.hasPods(namespace));
+    this.#ownerKey = new OwnerKey(host.context.instance, marks);
     this.#latest = new LatestWorkloads(host.registry);
   }
 

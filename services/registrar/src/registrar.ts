@@ -19,6 +19,7 @@ import { EXPIRE_AFTER_MS, type RegistrarEnv, STALE_AFTER_MS } from "./options.ts
 import { Readiness } from "./readiness.ts";
 import { REGISTRY_ADVANCED, readOperations } from "./reads/read-operations.ts";
 import { WorkloadWatches } from "./reads/workload-watches.ts";
+import { type LocalRegistry, localRegistry } from "./registry/local-registry.ts";
 import { Registry, type RegistryChange } from "./registry/registry.ts";
 import { RegistryMetrics } from "./registry/registry-metrics.ts";
 import { Scopes } from "./reports/scopes.ts";
@@ -41,6 +42,7 @@ const MISSING_PODS_LISTED = 5;
  * partition to one writer, and the partition's fence enforces that.
  */
 export class Registrar implements Reducer {
+  readonly localRegistry: LocalRegistry;
   readonly #context: RegistrarContext;
   readonly #slots: Slots;
   readonly #registry: Registry;
@@ -108,6 +110,7 @@ export class Registrar implements Reducer {
       batching: new Set<number>(),
     };
     this.#writers = ALL_PARTITIONS.map((partition) => new PartitionWriter(host, partition));
+    this.localRegistry = localRegistry(host, () => this.#follower.isCaughtUp);
     this.#reads = readOperations(context, registry);
     this.#watches = new WorkloadWatches(context, registry);
     this.#leases = new LeaseKeeper({

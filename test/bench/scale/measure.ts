@@ -12,7 +12,7 @@ import type { Settings } from "./settings.ts";
 const JETSTREAM = "sync_interval: always\nmax_memory_store: 256MB\nmax_file_store: 8GB";
 
 /** The Node settings of docs/setup/sizing.md. */
-const SETTINGS = {
+export const SETTINGS = {
   registrar: { nodeArgs: ["--max-semi-space-size=8"] },
   renderer: {
     nodeArgs: ["--max-semi-space-size=4"],

@@ -1,5 +1,6 @@
 import { matches } from "@ringwall/labels";
 import type { SelectorSpec } from "@ringwall/policy";
+import type { Pod } from "../workloads/pod.ts";
 import {
   digestOf,
   HOST_NETWORK_LABEL,
@@ -9,7 +10,7 @@ import {
   OVERFLOW_LABEL,
 } from "../workloads/pod-labels.ts";
 import { mergeRequirements, type Requirement } from "./label-selector.ts";
-import { type LabelledPod, labelledPod, type PodAspect, type PodGroups } from "./pod-groups.ts";
+import type { PodAspect, PodGroups } from "./pod-groups.ts";
 import { NAMESPACE_NAME_LABEL, type PodSelection } from "./read-peers.ts";
 
 type Labels = Readonly<Record<string, string>>;
@@ -61,7 +62,7 @@ export class ClusterIndex {
   }
 
   /** Returns the selected pods that have a named port, in no particular order. */
-  pods(selection: PodSelection, depend: Depend): LabelledPod[] {
+  pods(selection: PodSelection, depend: Depend): Pod[] {
     const selector = this.#selector(selection, depend);
     if (selector === undefined) return [];
     depend(
@@ -70,7 +71,7 @@ export class ClusterIndex {
     );
     return [...this.#pods.candidates([selector])]
       .filter(({ hasNamedPort, complete }) => hasNamedPort && matches(selector, complete))
-      .flatMap(({ pods }) => Array.from(pods, labelledPod));
+      .flatMap(({ pods }) => [...pods]);
   }
 
   /**

@@ -1,16 +1,9 @@
 import type { SelectorSpec } from "@ringwall/policy";
+import { memoize } from "@ringwall/wire";
 import type { Pod } from "../workloads/pod.ts";
 import { digestOf, NAMESPACE_LABEL, type PodLabels, podLabels } from "../workloads/pod-labels.ts";
 
-/** A pod with its workload labels. */
-export interface LabelledPod extends PodLabels {
-  readonly pod: Pod;
-  /** Equal for pods with the same complete labels. */
-  readonly key: string;
-}
-
-/** Most pods stay the same object from one translation to the next. */
-const labelled = new WeakMap<Pod, LabelledPod>();
+const keyOf = memoize(({ complete }: PodLabels) => digestOf(JSON.stringify(complete)));
 
 /** The pods that have the same labels. Selectors are matched once for each group. */
 export interface PodGroup extends PodLabels {
@@ -24,7 +17,7 @@ export type PodAspect = "pod-labels" | "pod-addresses" | "named-ports" | `named-
 
 /** A cluster's pods, grouped by namespace and labels, and kept current one pod at a time. */
 export class PodGroups {
-  /** By the namespace label, and then by `LabelledPod.key`. */
+  /** By the namespace label, and then by `groupKey`. */
   readonly #groups = new Map<string, Map<string, PodGroup>>();
   readonly #overflowing = new Set<PodGroup>();
   readonly #versions = new Map<PodAspect, number>();
@@ -72,7 +65,8 @@ export class PodGroups {
   }
 
   #add(pod: Pod, changed: PodAspect[]): PodGroup {
-    const { key, labels, complete, dropped } = labelledPod(pod);
+    const { labels, complete, dropped } = podLabels(pod);
+    const key = groupKey(pod);
     const label = namespaceLabelOf(pod);
     const groups = this.#groups.get(label) ?? new Map<string, PodGroup>();
     let group = groups.get(key);
@@ -95,7 +89,7 @@ export class PodGroups {
   }
 
   #delete(pod: Pod, changed: PodAspect[]): PodGroup | undefined {
-    const { key } = labelledPod(pod);
+    const key = groupKey(pod);
     const label = namespaceLabelOf(pod);
     const groups = this.#groups.get(label);
     const group = groups?.get(key);
@@ -128,12 +122,7 @@ function namespaceLabelOf(pod: Pod): string {
   return podLabels(pod).labels[NAMESPACE_LABEL] ?? "";
 }
 
-/** Returns a pod with its workload labels, which are computed once. */
-export function labelledPod(pod: Pod): LabelledPod {
-  const known = labelled.get(pod);
-  if (known !== undefined) return known;
-  const labels = podLabels(pod);
-  const result = { pod, ...labels, key: digestOf(JSON.stringify(labels.complete)) };
-  labelled.set(pod, result);
-  return result;
+/** Returns a key that is equal for pods with the same complete labels. It is computed once. */
+export function groupKey(pod: Pod): string {
+  return keyOf(podLabels(pod));
 }

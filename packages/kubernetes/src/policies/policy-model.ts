@@ -6,7 +6,7 @@ import { BudgetTracker, type NodeExcess } from "./budget/budget-tracker.ts";
 import { type Budgets, DEFAULT_BUDGETS } from "./budget/budgets.ts";
 import { ADDED_RULESETS_MAX, closeExcess } from "./budget/close-excess.ts";
 import { type Aspect, ClusterIndex } from "./cluster-index.ts";
-import { labelledPod, PodGroups } from "./pod-groups.ts";
+import { groupKey, PodGroups } from "./pod-groups.ts";
 import { PolicyTranslator, type TranslatedPolicy } from "./policy-translator.ts";
 import {
   type PolicyObject,
@@ -74,7 +74,7 @@ export class PolicyModel {
       if (changed.some((aspect) => this.#latest?.aspects.has(aspect))) this.#latest = undefined;
     } else if (after !== undefined && this.#policies.size > 0) {
       // Computing the labels of all pods at once would block a large cluster's registrar.
-      labelledPod(after);
+      groupKey(after);
     }
   }
 

@@ -9,10 +9,9 @@ import {
   type RuleSpec,
   type RulesetSpec,
 } from "@ringwall/policy";
-import type { ContainerPort } from "../workloads/pod.ts";
+import type { ContainerPort, Pod } from "../workloads/pod.ts";
 import { digestOf, portLabel } from "../workloads/pod-labels.ts";
 import type { ClusterIndex, Depend } from "./cluster-index.ts";
-import type { LabelledPod } from "./pod-groups.ts";
 import { EVERY_ADDRESS, type IpBlock, type Peer, type PodSelection } from "./read-peers.ts";
 import type { Policy, Rule } from "./read-policy.ts";
 
@@ -112,7 +111,7 @@ function domainPeerLists({ domains = [] }: Rule): PeerSpec[][] {
   );
 }
 
-function destinationsOf({ peers }: Rule, context: PolicyContext): LabelledPod[] {
+function destinationsOf({ peers }: Rule, context: PolicyContext): Pod[] {
   return peers.flatMap((peer) => podsOf("cidr" in peer ? EVERY_POD : peer, context));
 }
 
@@ -120,8 +119,8 @@ function destinationsOf({ peers }: Rule, context: PolicyContext): LabelledPod[] 
 export function countPortNumbers(policy: Policy, context: PolicyContext): Map<string, number> {
   const { subject, ingress = [], egress = [] } = policy;
   const numbers = new Map<string, Set<string>>();
-  const add = (rule: Rule, pods: readonly LabelledPod[]) => {
-    for (const { pod } of pods) {
+  const add = (rule: Rule, pods: readonly Pod[]) => {
+    for (const pod of pods) {
       for (const port of pod.ports.filter((each) => namesPort(rule, each))) {
         numbers.set(pod.namespace, (numbers.get(pod.namespace) ?? new Set()).add(portText(port)));
       }
@@ -144,7 +143,7 @@ function peersWithPort(rule: Rule, port: ContainerPort, context: PolicyContext):
     if (!("cidr" in peer)) return peerSpecs(withPort(peer, port), context);
     // A peer cannot combine a network with a selector, so list the addresses that are in both.
     context.depend("pod-addresses");
-    const hosts = podsOf(withPort(EVERY_POD, port), context).flatMap(({ pod }) => pod.ips);
+    const hosts = podsOf(withPort(EVERY_POD, port), context).flatMap((pod) => pod.ips);
     return [...new Set(hosts.map((address) => packetCidr(address)))]
       .filter((host) => isInBlock(peer, host))
       .sort()
@@ -184,14 +183,14 @@ function ruleSpec(
 /** Returns the distinct container ports of the pods that the rules refer to by name. */
 function resolveNames(
   rules: readonly Rule[],
-  listPods: () => readonly LabelledPod[],
+  listPods: () => readonly Pod[],
   { depend }: PolicyContext,
 ): ContainerPort[] {
   if (!rules.some(hasPortName)) return [];
   // Listing the pods records the namespaces that matter.
   depend("named-ports", []);
   const ports = listPods()
-    .flatMap(({ pod }) => pod.ports)
+    .flatMap((pod) => pod.ports)
     .filter((port) => rules.some((rule) => namesPort(rule, port)));
   return [...new Map(ports.map((port) => [portText(port), port]))]
     .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -208,9 +207,9 @@ function numberedEntries({ ports }: Rule): EntrySpec[] {
   return ports.flatMap((match) => ("name" in match ? [] : [match]));
 }
 
-function podsOf(selection: PodSelection, context: PolicyContext): LabelledPod[] {
+function podsOf(selection: PodSelection, context: PolicyContext): Pod[] {
   const { cluster, depend, unresolved } = context;
-  return cluster.pods(selection, depend).filter(({ pod }) => !unresolved?.has(pod.namespace));
+  return cluster.pods(selection, depend).filter((pod) => !unresolved?.has(pod.namespace));
 }
 
 function withPort({ namespaces, pods }: PodSelection, port: ContainerPort): PodSelection {

@@ -296,3 +296,36 @@ describe("workload ids", () => {
     expect(ids).toEqual(["a__b", "a-b", "a_b"]);
   });
 });
+
+describe("replicas", () => {
+  const web = service("web", {
+    selector: { app: "web" },
+    ports: [{ port: 80, targetPort: "web" }],
+  });
+  const reportOf = (...items: object[]) => {
+    const model = new KubernetesModel();
+    for (const item of [web, ...items]) model.put(item);
+    return model.reports();
+  };
+
+  it("share the labels and services of their reports", () => {
+    const [first, second] = reportOf(pod(), pod({ name: "web-2" }));
+    expect(second?.labels).toBe(first?.labels);
+    expect(second?.services).toBe(first?.services);
+  });
+
+  it.each<PodInit>([
+    { spec: { nodeName: "other" }, status: { podIP: "10.1.0.5" } },
+    { spec: { hostNetwork: true } },
+    { spec: { serviceAccountName: "admin" } },
+    { spec: { containers: [{ ports: [{ name: "web", containerPort: 4000 }] }] } },
+    { status: { conditions: [] } },
+    { metadata: { deletionTimestamp: "2026-01-01T00:00:00Z" } },
+    { annotations: { "endpoint.aether.io/weight": "5" } },
+  ])("get the report that they would get alone if they differ in %j", (difference) => {
+    const other = pod({ name: "web-2", ...difference });
+    const [, report] = reportOf(pod(), other);
+    expect([report]).toEqual(reportOf(other));
+    expect([report]).not.toEqual(reportOf(pod({ name: "web-2" })));
+  });
+});

@@ -267,10 +267,12 @@ export class KubernetesModel {
     const pod = this.#newest(id);
     if (pod === undefined || (this.#scheduledOnly && pod.node === "")) return undefined;
     if (this.#deletedNodes.has(nodeWorkloadId(pod.node))) return undefined;
-    const services = [...(this.#servicesByNamespace.get(pod.namespace) ?? [])]
-      .flatMap((uid) => this.#services.get(uid) ?? [])
-      .filter((service) => selects(service, pod.labels))
-      .sort((a, b) => (a.name < b.name ? -1 : 1));
+    const services: Service[] = [];
+    for (const uid of this.#servicesByNamespace.get(pod.namespace) ?? []) {
+      const service = this.#services.get(uid);
+      if (service !== undefined && selects(service, pod.labels)) services.push(service);
+    }
+    services.sort((a, b) => (a.name < b.name ? -1 : 1));
     return podReport(pod, services, { strict: this.#strict });
   }
 
@@ -288,7 +290,12 @@ export class KubernetesModel {
   }
 
   #podsOf(id: string): Pod[] {
-    return [...(this.#podsByWorkload.get(id) ?? [])].flatMap((uid) => this.#pods.get(uid) ?? []);
+    const pods: Pod[] = [];
+    for (const uid of this.#podsByWorkload.get(id) ?? []) {
+      const pod = this.#pods.get(uid);
+      if (pod !== undefined) pods.push(pod);
+    }
+    return pods;
   }
 
   #problem(object: string, code: KubernetesProblem["code"], message: string): void {

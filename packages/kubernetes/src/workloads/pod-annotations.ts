@@ -48,7 +48,8 @@ export function declaresEndpoint(pod: Pod): boolean {
   return Object.keys(pod.annotations).some((key) => key.startsWith("endpoint.aether.io/"));
 }
 
-function ownAnnotations(pod: Pod): Record<string, string> {
+/** Returns those of a pod's annotations that configure endpoints and routes. */
+export function ownAnnotations(pod: Pod): Record<string, string> {
   return Object.fromEntries(
     Object.entries(pod.annotations).filter(([key]) =>
       PREFIXES.some((prefix) => key.startsWith(prefix)),

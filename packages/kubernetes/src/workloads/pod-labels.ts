@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { isLabelKey, isLabelValue, LABELS_PER_WORKLOAD_MAX } from "@ringwall/labels";
-import { HOST_NETWORK_LABEL, NAMESPACE_LABEL, OVERFLOW_LABEL } from "@ringwall/policy";
+import { HOST_NETWORK_LABEL, Interner, NAMESPACE_LABEL, OVERFLOW_LABEL } from "@ringwall/policy";
 import type { ContainerPort, Pod } from "./pod.ts";
 
 export { HOST_NETWORK_LABEL, NAMESPACE_LABEL, OVERFLOW_LABEL };
@@ -29,6 +29,10 @@ export interface PodLabels {
 
 /** A pod's problems, its report and the translation of policies all need its labels. */
 const computed = new WeakMap<Pod, PodLabels>();
+
+/** A list has the replicas of an application next to each other, so few templates need be kept. */
+const TEMPLATES_KEPT = 1_024;
+const byTemplate = new Interner<PodLabels>(TEMPLATES_KEPT);
 
 /** Returns 128 bits of the SHA-256 of a text, in hex. */
 export function digestOf(text: string): string {
@@ -66,9 +70,13 @@ export function portLabel({ name, protocol, port }: ContainerPort): string {
 /**
  * Returns a pod's own labels, mapped into the label grammar, and the labels derived from its spec.
  * Over the limit, `OVERFLOW_LABEL` replaces the last ones. Labels that need no mapping come first.
+ * Pods share a result only if their namespace, service account, network, labels and ports are equal.
  */
 export function podLabels(pod: Pod): PodLabels {
-  const labels = computed.get(pod) ?? computeLabels(pod);
+  const known = computed.get(pod);
+  if (known !== undefined) return known;
+  const template = [pod.namespace, pod.serviceAccount, pod.hostNetwork, pod.labels, pod.ports];
+  const labels = byTemplate.get(JSON.stringify(template), () => computeLabels(pod));
   computed.set(pod, labels);
   return labels;
 }

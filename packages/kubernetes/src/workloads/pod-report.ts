@@ -12,17 +12,27 @@ import { workloadReport } from "../report.ts";
 import type { Pod } from "./pod.ts";
 import {
   declaresEndpoint,
+  ownAnnotations,
   podAnnotations,
   serviceRows,
   targetOf,
   withoutTraffic,
 } from "./pod-annotations.ts";
-import { podLabels } from "./pod-labels.ts";
+import { type PodLabels, podLabels } from "./pod-labels.ts";
 import type { Service } from "./service.ts";
 import { nodeWorkloadId, podWorkloadId } from "./workload-id.ts";
 
 /** Keeps a Service with thousands of ports from making its pods' records too large to store. */
 const CLUSTER_PORTS_MAX = 256;
+
+/** The part of a report that replicas have in common, and its inputs other than their labels. */
+interface SharedReport {
+  readonly state: string;
+  readonly services: readonly Service[];
+  readonly report: ReportWorkloadRequest;
+}
+
+const latestShared = new WeakMap<PodLabels, SharedReport>();
 
 /**
  * Builds the report for an unfinished pod, given the services that select it. A pod that is not ready
@@ -30,6 +40,8 @@ const CLUSTER_PORTS_MAX = 256;
  * `publishNotReadyAddresses`; without such a service it is draining. A host-network pod serves at
  * its node's address but is not a peer, because allowing that address would allow everything on
  * the node. It is not a guest either: the node's own policy covers it.
+ *
+ * The reports of replicas share their lists and maps, so they must not be modified.
  */
 export function podReport(
   pod: Pod,
@@ -37,6 +49,35 @@ export function podReport(
   options: { readonly strict: boolean },
 ): ReportWorkloadRequest {
   const isReady = pod.ready && !pod.deleting;
+  const labels = podLabels(pod);
+  const state = JSON.stringify([isReady, options.strict, ownAnnotations(pod)]);
+  let shared = latestShared.get(labels);
+  if (shared?.state !== state || !isSameList(shared.services, services)) {
+    shared = { state, services, report: sharedReport(pod, services, isReady, options.strict) };
+    latestShared.set(labels, shared);
+  }
+  return {
+    ...shared.report,
+    id: podWorkloadId(pod.namespace, pod.name),
+    addresses: pod.hostNetwork ? [] : [...pod.ips],
+    serviceAddresses: pod.hostNetwork ? [...pod.ips] : [],
+    host: nodeWorkloadId(pod.node),
+    instance: pod.node === "" ? "" : pod.runtimeUid,
+    attributes: { namespace: pod.namespace, node: pod.node, pod: pod.name, uid: pod.uid },
+  };
+}
+
+function isSameList(a: readonly Service[], b: typeof a): boolean {
+  return a.length === b.length && a.every((service, at) => service === b[at]);
+}
+
+/** Builds a pod's report without the fields in which its replicas differ. */
+function sharedReport(
+  pod: Pod,
+  services: readonly Service[],
+  isReady: boolean,
+  strict: boolean,
+): ReportWorkloadRequest {
   const draining = !isReady && !services.some((service) => service.publishesNotReady);
   const keys = serviceKeys(pod, services);
   const annotations = podAnnotations(pod, services);
@@ -51,25 +92,24 @@ export function podReport(
       : rows.map((row) => ({ service: key, annotations: row }));
   });
   return workloadReport({
-    id: podWorkloadId(pod.namespace, pod.name),
+    id: "",
     source: WorkloadSource.KUBERNETES,
     namespace: pod.namespace,
     labels: podLabels(pod).labels,
-    addresses: pod.hostNetwork ? [] : pod.ips,
-    serviceAddresses: pod.hostNetwork ? pod.ips : [],
+    addresses: [],
+    serviceAddresses: [],
     services: keys,
     annotations,
     serviceAnnotations,
-    ...(pod.node === "" ? {} : { host: nodeWorkloadId(pod.node), instance: pod.runtimeUid }),
     hostNetwork: pod.hostNetwork,
     clusterPorts: services
       .flatMap((service) => clusterPorts(pod, service, isReady))
       .slice(0, CLUSTER_PORTS_MAX),
     outbounds: [],
-    attributes: { namespace: pod.namespace, node: pod.node, pod: pod.name, uid: pod.uid },
+    attributes: {},
     draining,
     existingOnly: false,
-    strict: options.strict,
+    strict,
   });
 }
 

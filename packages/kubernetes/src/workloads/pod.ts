@@ -40,7 +40,11 @@ export function readPod(value: Json): Pod | undefined {
   const status = asObject(value.status);
   const phase = asString(status.phase);
   return {
-    ...meta,
+    // A spread here would make V8 add every later field one by one.
+    namespace: meta.namespace,
+    name: meta.name,
+    uid: meta.uid,
+    resourceVersion: meta.resourceVersion,
     kind: "pod",
     labels: stringMap(metadata.labels),
     annotations: stringMap(metadata.annotations),

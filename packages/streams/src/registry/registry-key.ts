@@ -5,6 +5,8 @@ import { partitionOf } from "../partition.ts";
 /** Key of a partition's owner record. It cannot collide with workload ids, which are lower case. */
 export const OWNER_KEY = "OWNER";
 
+const PARTITION_KEY = /^w\.(\d{1,3})\.([^.]+)$/;
+
 /** A parsed REGISTRY subject. */
 export type RegistryKey =
   | { readonly kind: "owner"; readonly partition: number }
@@ -14,12 +16,10 @@ export type RegistryKey =
 export function parseRegistryKey(names: Names, subject: string): RegistryKey | undefined {
   const head = names.registryAll.slice(0, -1);
   if (!subject.startsWith(head)) return undefined;
-  const [kind, number, key, ...rest] = subject.slice(head.length).split(".");
-  if (kind !== "w" || number === undefined || key === undefined || rest.length > 0) {
-    return undefined;
-  }
-  const partition = Number(number);
-  if (!/^\d{1,3}$/.test(number) || partition >= PARTITIONS) return undefined;
+  const match = PARTITION_KEY.exec(subject.slice(head.length));
+  const partition = Number(match?.[1]);
+  const key = match?.[2];
+  if (key === undefined || partition >= PARTITIONS) return undefined;
   if (key === OWNER_KEY) return { kind: "owner", partition };
   return isWorkloadId(key) && partitionOf(key) === partition
     ? { kind: "workload", partition, id: key }

@@ -24,6 +24,7 @@ export async function runAdapter(
   registrar: ServiceReducer,
   signal: AbortSignal,
 ): Promise<void> {
+  if (!(registrar instanceof Registrar)) throw new TypeError("the adapter needs a registrar");
   const base = { service: "registrar", instance: options.instance };
   const bus = await connectBus({
     ...resolveAccess(options.keys, "control", options),
@@ -41,12 +42,11 @@ export async function runAdapter(
       names: bus.names,
       startupTaint: options.own.startupTaint,
       servePreviews: (translate: EditTranslator) => answerEditRequests(bus, translate),
-      isActive: () => registrar.status?.().slots?.includes(LEASE_SLOT) === true,
-      incarnation: () => (registrar instanceof Registrar ? registrar.registryIncarnation : 0),
+      isActive: () => registrar.status().slots.includes(LEASE_SLOT),
+      incarnation: () => registrar.registryIncarnation,
+      registry: registrar.localRegistry,
       budgets: { namespaceMib: options.own.namespaceBudgetMib, nodeMib: options.own.nodeBudgetMib },
-      onKept: (kept: KeptPods) => {
-        if (registrar instanceof Registrar) registrar.setKeptPods(kept);
-      },
+      onKept: (kept: KeptPods) => registrar.setKeptPods(kept),
       // Use the same format as the services' logs.
       log: (level: string, message: string, fields: object) => {
         const line = { level, time: Date.now(), ...base, ...fields, message };

@@ -27,6 +27,14 @@ describe("RecordInterner", () => {
     }
   });
 
+  it("copies every field of the schema, and unknown fields", () => {
+    const full = create(WorkloadRecordSchema, { enforcedAt: { generation: 1n } });
+    full.$unknown = [{ no: 99, wireType: 0, data: Uint8Array.of(1) }];
+    const copy = new RecordInterner().intern(full);
+    expect(copy).toEqual(full);
+    for (const { localName } of WorkloadRecordSchema.fields) expect(copy).toHaveProperty(localName);
+  });
+
   it("keeps working when there are more distinct parts than its capacity", () => {
     const parts = new RecordInterner(10);
     for (let each = 0; each < 100; each += 1) {

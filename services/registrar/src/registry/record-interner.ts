@@ -32,8 +32,20 @@ export class RecordInterner {
    */
   intern(record: WorkloadRecord): WorkloadRecord {
     const { clusterPorts } = record;
-    return {
-      ...record,
+    // Spreading such a record is several times slower than naming its fields.
+    const copy: WorkloadRecord = {
+      $typeName: record.$typeName,
+      id: record.id,
+      source: record.source,
+      presence: record.presence,
+      enforced: record.enforced,
+      attributes: record.attributes,
+      timeUnixMs: record.timeUnixMs,
+      draining: record.draining,
+      leased: record.leased,
+      instance: record.instance,
+      nodeRole: record.nodeRole,
+      hostNetwork: record.hostNetwork,
       labels: this.#internLabels(record.labels),
       rows: record.rows.map((row) => (this.#known.has(row) ? row : this.#internRow(row))),
       clusterPorts: this.#clusterPorts.get(JSON.stringify(clusterPorts), () => clusterPorts),
@@ -47,6 +59,9 @@ export class RecordInterner {
       subnets: compact(record.subnets),
       guestNetworks: compact(record.guestNetworks),
     };
+    if (record.enforcedAt !== undefined) copy.enforcedAt = record.enforcedAt;
+    if (record.$unknown !== undefined) copy.$unknown = record.$unknown;
+    return copy;
   }
 
   #internLabels(labels: Record<string, string>): Record<string, string> {

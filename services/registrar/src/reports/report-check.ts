@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import { isPublicKey } from "@ringwall/keys";
 import { labelProblems } from "@ringwall/labels";
 import { LIMITS } from "@ringwall/policy";
-import { isWorkloadId, type ReportWorkloadRequest, WorkloadSource } from "@ringwall/wire";
+import { isWorkloadId, memoize, type ReportWorkloadRequest, WorkloadSource } from "@ringwall/wire";
 import { REPORT_LIMITS } from "./limits.ts";
 
 const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
@@ -10,6 +10,9 @@ const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const INSTANCE = /^[\w.-]{0,128}$/;
 
 const SOURCES: readonly WorkloadSource[] = Object.values(WorkloadSource);
+
+/** Memoized, because the Kubernetes adapter gives replicas one label set. */
+const labelFaults = memoize(validateLabels);
 
 /** Returns all validation errors that cause a report to be refused entirely. */
 export function validateReport(request: ReportWorkloadRequest): string[] {
@@ -20,7 +23,7 @@ export function validateReport(request: ReportWorkloadRequest): string[] {
     );
   }
   if (request.source !== WorkloadSource.AGENT) {
-    for (const fault of [...validateLabels(request.labels), ...validateKeys(request.keys)])
+    for (const fault of [...labelFaults(request.labels), ...validateKeys(request.keys)])
       faults.push(fault);
     if (request.host !== "") faults.push(...validateWorkloadId(request.host));
     if (!INSTANCE.test(request.instance)) {

@@ -9,7 +9,8 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { type EnforcedMark, evaluateReport, sameRecord } from "./report.ts";
+import { type EnforcedMark, evaluateReport } from "./report.ts";
+import { sameRecord } from "./same-record.ts";
 import { Scopes } from "./scopes.ts";
 
 type Init = MessageInitShape<typeof ReportWorkloadRequestSchema>;

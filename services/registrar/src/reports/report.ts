@@ -1,4 +1,4 @@
-import { create, equals } from "@bufbuild/protobuf";
+import { create } from "@bufbuild/protobuf";
 import {
   bridgeAttributes,
   NodeRole,
@@ -8,7 +8,6 @@ import {
   RowProblemSchema,
   readBridgeAddresses,
   type WorkloadRecord,
-  WorkloadRecordSchema,
   WorkloadSource,
 } from "@ringwall/wire";
 import type { ParsedServices } from "./parse-result.ts";
@@ -89,11 +88,6 @@ export function evaluateReport(
   const { record, problems } = buildRecord(request, existing, { namespace, services, ...context });
   const refusedFirst = [...problems, ...strict].sort((a, b) => +b.refused - +a.refused);
   return { kind: "record", record, problems: refusedFirst };
-}
-
-/** Returns whether two records are equal apart from their timestamps. */
-export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
-  return equals(WorkloadRecordSchema, a, { ...b, timeUnixMs: a.timeUnixMs });
 }
 
 /** The record fields that say whether a workload is enforced, and as of which commit. */

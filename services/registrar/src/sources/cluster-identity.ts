@@ -38,7 +38,8 @@ export class ClusterIdentity {
 
   /** Adds the cluster's id to a pod's report. */
   stamp(report: ReportWorkloadRequest): ReportWorkloadRequest {
-    return { ...report, attributes: { ...report.attributes, cluster: this.#id } };
+    // With this key first, the attributes are in the order in which they are stored.
+    return { ...report, attributes: { cluster: this.#id, ...report.attributes } };
   }
 
   /**

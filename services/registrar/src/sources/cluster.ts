@@ -25,6 +25,14 @@ export function resourceOf(kind: Kind): { group: string; version: string; plural
 /** The kinds from which pods' workloads are derived. */
 export const KINDS: readonly Kind[] = ["Pod", "Service"];
 
+/**
+ * Every kind is listed as plain JSON, through the client's call for custom objects, with its own path
+ * in place of this one. The typed calls copy each object field by field, rename `from`, and drop the
+ * unknown fields that must fail closed.
+ */
+const ANY_KIND = { group: "GROUP", version: "VERSION", plural: "PLURAL" } as const;
+const ANY_KIND_PATH = "/apis/GROUP/VERSION/PLURAL";
+
 /** Page size of list requests. */
 const PAGE = 500;
 
@@ -104,10 +112,11 @@ export async function createClusterClient(
   const groups = config.makeApiClient(CustomObjectsApi);
   const discovery = config.makeApiClient(ApisApi);
   const watch = new Watch(config);
-  const optionsFor = (deadline: AbortSignal) => {
+  const optionsFor = (deadline: AbortSignal, path?: string) => {
     const abortable: ObservableMiddleware = {
       pre: (context) => {
         context.setSignal(deadline);
+        if (path !== undefined) context.setUrl(context.getUrl().replace(ANY_KIND_PATH, path));
         return new Observable(Promise.resolve(context));
       },
       post: (context) => new Observable(Promise.resolve(context)),
@@ -116,18 +125,11 @@ export async function createClusterClient(
   };
   const pageOf = (kind: Kind, request: PageRequest, signal: AbortSignal) =>
     withDeadline(requestTimeoutMs, signal, async (deadline): Promise<Page> => {
-      const options = optionsFor(deadline);
-      if (kind === "Node") return await api.listNode(request, options);
-      if (kind === "Namespace") return await api.listNamespace(request, options);
-      if (kind === "Pod") return await api.listPodForAllNamespaces(request, options);
-      if (kind === "Service") return await api.listServiceForAllNamespaces(request, options);
-      // The typed client would rename `from`, and drop the unknown fields that must fail closed.
-      const { group, version, plural } = resourceOf(kind);
       const { items, metadata } = await groups.listClusterCustomObject(
-        { ...request, group, version, plural },
-        options,
+        { ...request, ...ANY_KIND },
+        optionsFor(deadline, PATHS[kind]),
       );
-      if (!Array.isArray(items)) throw new Error(`the list of ${plural} has no items`);
+      if (!Array.isArray(items)) throw new Error(`the list at ${PATHS[kind]} has no items`);
       return { items, metadata: { ...metadata, _continue: metadata?.continue } };
     });
   return {
@@ -179,10 +181,8 @@ export async function createClusterClient(
       for (;;) {
         const request = { limit: PAGE, ...(next === undefined ? {} : { _continue: next }) };
         const page = await pageOf(kind, request, signal);
-        // The client parses timestamps into dates and list items have no `kind`. Restore the plain
-        // JSON form.
-        const plain: unknown[] = JSON.parse(JSON.stringify(page.items));
-        for (const item of plain) items.push(Object.assign({ kind }, item));
+        // The items of a list have no `kind`.
+        for (const item of page.items) items.push(Object.assign({ kind }, item));
         next = page.metadata?._continue;
         if (next === undefined || next === "") {
           return { items, resourceVersion: page.metadata?.resourceVersion ?? "" };

@@ -1,11 +1,16 @@
 import { KubeConfig } from "@kubernetes/client-node";
-import { type Api, api, type RunningService, recordStore } from "@ringwall/bus";
+import { type Api, api, recordStore } from "@ringwall/bus";
 import { kubernetesReports } from "@ringwall/kubernetes";
 import { ClusterServer, eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { kubernetesEstate, podJson } from "../testing/kubernetes-estate.ts";
-import { freshPrefix, registrarClient, startRegistrar } from "../testing/registrar-client.ts";
+import {
+  freshPrefix,
+  type RunningRegistrar,
+  registrarClient,
+  startRegistrar,
+} from "../testing/registrar-client.ts";
 import { type Cluster, createClusterClient } from "./cluster.ts";
 import { runKubernetes } from "./kubernetes.ts";
 
@@ -17,7 +22,7 @@ afterAll(() => nats.stop());
 
 let cluster: ClusterServer;
 let kubeconfig: string;
-let service: RunningService;
+let service: RunningRegistrar;
 let adapters: { stop: AbortController; running: Promise<void> }[];
 let lines: string[];
 beforeEach(async () => {
@@ -45,6 +50,7 @@ async function startAdapter(
     api: api(service.bus),
     records: recordStore(service.bus, "REGISTRY"),
     names: service.bus.names,
+    registry: service.registry,
     isActive,
     startupTaint: "starting",
     log: (level: string, message: string) => lines.push(`${level}: ${message}`),
@@ -101,17 +107,38 @@ describe("the Kubernetes adapter", () => {
     await settled(["shop_b"]);
   });
 
-  it("reports a pod that is new after a restart first, and then checks all others", async () => {
-    for (let at = 0; at < 100; at += 1) cluster.put(pod(`old-${at}`));
+  it("reports a pod that is new after a restart first, then a changed one, and no other", async () => {
+    for (let at = 0; at < 100; at += 1) cluster.put(pod(`old-${at}`, { ips: [`10.0.1.${at}`] }));
     await startAdapter();
     await eventually("all pods", async () => (await ids()).length === 100);
     await stopAdapters();
-    cluster.put(pod("old-7", { labels: { app: "db" } }));
+    cluster.put(pod("old-7", { ips: ["10.0.1.7"], labels: { app: "db" } }));
     cluster.put(pod("young"));
     const calls = vi.spyOn(await startAdapter(), "call");
     await eventually("the new label", async () => (await labelsOf("shop_old-7")).app === "db");
     const first = calls.mock.calls.find(([name]) => name === "workload.report");
     expect(first?.[1]).toMatchObject({ id: "shop_young", more: [] });
+    const reports = calls.mock.calls.filter(([name]) => name === "workload.report");
+    expect(reports.at(-1)?.[1]).toMatchObject({ id: "shop_old-7", more: [] });
+    expect(JSON.stringify(reports)).not.toMatch(/shop_old-(?!7")/);
+  });
+
+  it("repairs an unchanged pod after a late write of the former adapter, but no deleted one", async () => {
+    const [kept, deleted] = [pod("kept", { ips: ["10.0.0.2"] }), pod("deleted")];
+    cluster.put(kept);
+    cluster.put(deleted);
+    await startAdapter();
+    await settled(["shop_deleted", "shop_kept"]);
+    await stopAdapters();
+    lines.length = 0;
+    await startAdapter();
+    await eventually("the list", () => lines.some((line) => /was read/.test(line)));
+    cluster.delete(deleted);
+    await settled(["shop_kept"]);
+    const late = { id: "shop_kept", source: WorkloadSource.KUBERNETES, labels: { app: "old" } };
+    expect(await registrarClient(service).report(late)).toMatchObject({ changed: true });
+    await eventually("the repair", async () => (await labelsOf("shop_kept")).app === "web");
+    expect(await ids()).toEqual(["shop_kept"]);
   });
 
   it("hands pods, labels and pod CIDRs to a node that joins after they were read", async () => {

@@ -10,12 +10,14 @@ import { pause } from "./pause.ts";
 import { PolicySync, type PolicySyncDeps } from "./policy-sync.ts";
 import {
   isRegisteredAs,
+  type LocalRegistryDeps,
   type Registered,
   type RegisteredWorkloads,
-  readRegistered,
+  readLocalRegistered,
 } from "./registered-workloads.ts";
 import { RegistryWriter, type WriteResult } from "./registry-writer.ts";
 import type { StartupTaintDeps } from "./startup-taint.ts";
+import { UnchangedPods } from "./unchanged-pods.ts";
 
 /** Changes within this time are written together. */
 const BATCH_WINDOW_MS = 50;
@@ -29,7 +31,11 @@ const POLL_INTERVAL_MS = 1_000;
  */
 const OBJECTS_PER_SLICE = 250;
 
-interface KubernetesAdapterDeps extends PolicySyncDeps, MissingPodsDeps, StartupTaintDeps {
+interface KubernetesAdapterDeps
+  extends PolicySyncDeps,
+    MissingPodsDeps,
+    StartupTaintDeps,
+    LocalRegistryDeps {
   /** Returns true while this instance is the one that syncs the cluster. */
   readonly isActive: () => boolean;
   /**
@@ -83,7 +89,8 @@ class KubernetesSync {
   readonly #writer: PolicySync;
   readonly #unlisted = new Set<Kind>(KINDS);
   readonly #identity: ClusterIdentity;
-  /** The reports from a list whose pods are registered already. */
+  readonly #unchanged: UnchangedPods;
+  /** The reports from a list whose pods are registered already, but differ or have problems. */
   readonly #resyncs = new WeakSet<ReportWorkloadRequest>();
   /** The pods that the latest list lacks. */
   #missing: MissingPods | undefined;
@@ -94,6 +101,7 @@ class KubernetesSync {
     this.#deps = deps;
     this.#signal = signal;
     this.#identity = new ClusterIdentity(deps.cluster);
+    this.#unchanged = new UnchangedPods(deps.registry, (report) => this.#identity.stamp(report));
     const onWritten = ({ id, error, problems }: WriteResult): void => {
       if (error !== undefined || problems.length > 0) {
         const codes = problems.map((problem) => problem.code);
@@ -164,17 +172,24 @@ class KubernetesSync {
     if (this.#signal.aborted) return;
     // `MissingPods` decides about registered pods. Any other pod's report may still be queued.
     const guarded = new Map(registered?.pods.map((pod) => [pod.id, pod]));
+    // Only the first list repeats pods. The model yields just the changes of a later one.
+    const uncompared = wasComplete ? undefined : new Map(guarded);
     while (isLast && this.#model.hasChanges) {
       const { reports, removes } = this.#model.takeChanges(OBJECTS_PER_SLICE);
-      // Only the first list repeats pods. The model yields just the changes of a later one.
-      this.#report(reports, wasComplete ? undefined : guarded);
-      for (const id of removes) if (!guarded.has(id)) this.#writer.remove(id);
+      this.#report(reports, uncompared);
+      for (const id of removes) {
+        if (guarded.has(id)) this.#unchanged.delete(id);
+        else this.#remove(id);
+      }
       if (this.#model.hasChanges && !(await this.#yield())) return;
     }
     this.#unlisted.delete(kind);
+    if (isLast && !wasComplete) {
+      void this.#unchanged.watch((report) => this.#report([report]), this.#signal);
+    }
     if (registered !== undefined) {
       this.#missing?.stop();
-      this.#missing = new MissingPods(this.#deps, this.#identity, (id) => this.#writer.remove(id));
+      this.#missing = new MissingPods(this.#deps, this.#identity, (id) => this.#remove(id));
       this.#missing.start(registered, this.#model.reports());
     }
     this.#writer.wake();
@@ -182,7 +197,7 @@ class KubernetesSync {
 
   /** Compares the listed pods with the registered workloads, and returns the latter. */
   async #identifyCluster(): Promise<RegisteredWorkloads> {
-    const registered = await readRegistered(this.#deps, this.#signal);
+    const registered = await readLocalRegistered(this.#deps, this.#signal);
     const uids = new Set(this.#model.pods().map(({ uid }) => uid));
     await this.#identity.identify(registered.pods, uids, this.#signal);
     return registered;
@@ -220,17 +235,24 @@ class KubernetesSync {
     this.#flushTimer = undefined;
     const { reports, removes } = this.#model.takeChanges();
     this.#report(reports);
-    for (const id of removes) this.#writer.remove(id);
+    for (const id of removes) this.#remove(id);
   }
 
-  #report(
-    reports: readonly ReportWorkloadRequest[],
-    stored?: ReadonlyMap<string, Registered>,
-  ): void {
+  #remove(id: string): void {
+    this.#unchanged.delete(id);
+    this.#writer.remove(id);
+  }
+
+  /** Takes each pod out of `uncompared`, because its next report may have to replace a queued one. */
+  #report(reports: readonly ReportWorkloadRequest[], uncompared?: Map<string, Registered>): void {
     for (const report of reports) {
       this.#missing?.podReported(report);
+      this.#unchanged.delete(report.id);
+      const isRegistered = isRegisteredAs(uncompared?.get(report.id), report);
+      uncompared?.delete(report.id);
+      if (isRegistered && this.#unchanged.add(report)) continue;
       const stamped = this.#identity.stamp(report);
-      if (isRegisteredAs(stored?.get(report.id), report)) this.#resyncs.add(stamped);
+      if (isRegistered) this.#resyncs.add(stamped);
       this.#writer.report(stamped);
     }
   }

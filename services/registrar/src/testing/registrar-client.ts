@@ -1,8 +1,13 @@
+import { deferred } from "@ringwall/actor";
 import { api, BusError, type RunningService, serviceOptions, startService } from "@ringwall/bus";
 import { partitionOf } from "@ringwall/streams";
 import { eventually, type NatsServer } from "@ringwall/testkit";
 import type { CallName, CallRequestInit, CallResponse } from "@ringwall/wire";
 import { createRegistrar, type RegistrarOptions } from "../index.ts";
+import type { LocalRegistry } from "../registry/local-registry.ts";
+
+/** A registrar in this process. */
+export type RunningRegistrar = RunningService & { readonly registry: LocalRegistry };
 
 let prefixes = 0;
 
@@ -19,18 +24,22 @@ export async function startRegistrar(
   nats: NatsServer,
   prefix: string,
   options: RegistrarOptions = {},
-): Promise<RunningService> {
+): Promise<RunningRegistrar> {
+  const created = deferred<LocalRegistry>();
   const service = await startService({
     createsStreams: true,
     service: "registrar",
     description: "Tracks workloads and their endpoints",
     options: serviceOptions([...nats.flags, "--prefix", prefix], {}),
-    create: ({ names, instance, environment }) =>
-      createRegistrar({ names, instance, environment, options }),
+    create: ({ names, instance, environment }) => {
+      const registrar = createRegistrar({ names, instance, environment, options });
+      created.resolve(registrar.localRegistry);
+      return registrar;
+    },
     logDestination: { write: () => undefined },
   });
   await eventually("ready", () => service.problems().length === 0);
-  return service;
+  return Object.assign(service, { registry: await created.promise });
 }
 
 /**

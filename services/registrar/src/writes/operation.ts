@@ -38,7 +38,6 @@ import {
   type ReportContext,
   refused,
   restrictToNamespace,
-  sameRecord,
   sortedMap,
   type WriteDecision,
 } from "../reports/report.ts";
@@ -48,6 +47,7 @@ import {
   validateNamespace,
   validateWorkloadId,
 } from "../reports/report-check.ts";
+import { sameRecord } from "../reports/same-record.ts";
 
 /** A requested change to one workload. */
 export type Operation =

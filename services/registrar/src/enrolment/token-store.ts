@@ -8,6 +8,8 @@ import type { RevocationList } from "../revocations/revocation-list.ts";
 /** How long an expired token stays listed. */
 const RETENTION_MS = 30 * 24 * 3600 * 1000;
 
+const SWEEP_INTERVAL_MS = 3600 * 1000;
+
 /** Maximum attempts to update a token under concurrent writes. */
 const ATTEMPTS = 8;
 
@@ -37,6 +39,15 @@ export class TokenStore {
         lost: () => this.#known.clear(),
       },
     );
+    tasks.every(SWEEP_INTERVAL_MS, () => this.#sweep());
+  }
+
+  /** NATS removes a token at the end of its retention without telling any reader. */
+  #sweep(): void {
+    const oldestMs = this.#context.moment().wallMs - RETENTION_MS;
+    for (const [key, { expiresUnixMs }] of this.#known) {
+      if (expiresUnixMs < oldestMs) this.#known.delete(key);
+    }
   }
 
   /** All tokens that this instance has read, oldest first. */

@@ -29,7 +29,10 @@ function changed(count: number, workloads: number): Registry {
 /** Returns a log of `count` changes, round-robin over the workloads. */
 function filled(count: number, workloads: number, removes: boolean) {
   const latest = new Map<string, number>();
-  const log = new ChangeLog(({ id, sequence }) => latest.get(id) === sequence);
+  const log = new ChangeLog(
+    ({ id, sequence }) => latest.get(id) === sequence,
+    () => workloads,
+  );
   for (let sequence = 1; sequence <= count; sequence += 1) {
     const id = `w-${sequence % workloads}`;
     latest.set(id, sequence);

@@ -4,11 +4,12 @@ import type { WorkloadRecord } from "@ringwall/wire";
 /** The record fields that filters use. */
 export type Filterable = Pick<WorkloadRecord, "id" | "labels" | "rows">;
 
-/** Number of recent changes kept in full, including superseded ones. */
-const CHANGES_KEPT = 50_000;
-
-/** Maximum removals kept for resuming readers. */
-const REMOVALS_KEPT = 100_000;
+/**
+ * The log keeps one recent change for each workload of the fleet, within these limits, and twice as
+ * many removals. A snapshot is cheaper for a reader that has missed more.
+ */
+const MIN_CHANGES_KEPT = 5_000;
+const MAX_CHANGES_KEPT = 50_000;
 
 /** One change of a workload. */
 export interface LoggedChange {
@@ -28,12 +29,14 @@ export interface LoggedChange {
 export class ChangeLog {
   /** Returns whether a change is its workload's latest. */
   readonly isLatest: (change: LoggedChange) => boolean;
+  readonly #fleetSize: () => number;
   #changes: LoggedChange[] = [];
   #floor = 0;
   #wholeFrom = 0;
-  #compactAt = 2 * CHANGES_KEPT;
+  #compactAt = 2 * MIN_CHANGES_KEPT;
 
-  constructor(isLatest: (change: LoggedChange) => boolean) {
+  constructor(isLatest: (change: LoggedChange) => boolean, fleetSize: () => number) {
+    this.#fleetSize = fleetSize;
     this.isLatest = isLatest;
   }
 
@@ -71,9 +74,10 @@ export class ChangeLog {
   }
 
   #compact(): void {
-    const whole = this.#changes.length - CHANGES_KEPT;
+    const limit = Math.min(Math.max(this.#fleetSize(), MIN_CHANGES_KEPT), MAX_CHANGES_KEPT);
+    const whole = this.#changes.length - limit;
     const kept = this.#changes.filter((each, index) => index >= whole || this.isLatest(each));
-    let excess = kept.filter(({ removes }) => removes).length - REMOVALS_KEPT;
+    let excess = kept.filter(({ removes }) => removes).length - 2 * limit;
     let floor = 0;
     this.raise(0, this.#changes[whole - 1]?.sequence ?? 0);
     this.#changes = kept.filter(({ removes, sequence }) => {
@@ -83,6 +87,6 @@ export class ChangeLog {
       return false;
     });
     this.raise(floor, 0);
-    this.#compactAt = this.#changes.length + CHANGES_KEPT;
+    this.#compactAt = this.#changes.length + limit;
   }
 }

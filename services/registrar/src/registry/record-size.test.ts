@@ -2,11 +2,12 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { fromBinary } from "@bufbuild/protobuf";
 import { KubernetesModel } from "@ringwall/kubernetes";
+import { PolicyModel } from "@ringwall/kubernetes/policies";
 import { workloadSpec } from "@ringwall/policy";
 import { names } from "@ringwall/streams";
 import { WorkloadRecordSchema } from "@ringwall/wire";
 import { expect, it } from "vitest";
-import { storedRecord } from "../testing/stored.ts";
+import { storedRecord, storedRemoval } from "../testing/stored.ts";
 import { Registry } from "./registry.ts";
 
 const PODS = 4000;
@@ -16,14 +17,14 @@ setFlagsFromString("--expose-gc");
 const collectGarbage: () => void = runInNewContext("gc");
 
 /** Returns the live bytes that each call of `add` leaves, after as many calls to warm up. */
-function bytesPerPod(add: (index: number) => unknown): number {
+function bytesPerPod(add: (index: number) => unknown, count = PODS): number {
   const kept: unknown[] = [];
-  const [before = 0, after = 0] = [0, PODS].map((first) => {
-    for (let index = first; index < first + PODS; index += 1) kept.push(add(index));
+  const [before = 0, after = 0] = [0, count].map((first) => {
+    for (let index = first; index < first + count; index += 1) kept.push(add(index));
     collectGarbage();
     return process.memoryUsage().heapUsed;
   });
-  return (after - before) / PODS;
+  return (after - before) / count;
 }
 
 const addressOf = (index: number) => `10.0.${index >> 8}.${index & 255}`;
@@ -62,4 +63,27 @@ it("keeps a pod that was read from Kubernetes in under 2.5 KB", () => {
     model.takeChanges();
   };
   expect(bytesPerPod(add)).toBeLessThan(2500);
+});
+
+it("keeps nothing of the removed pods of Jobs, which each have their own labels", () => {
+  const registry = new Registry(NAMES);
+  const replace = (index: number) => {
+    const id = `job-${index}`;
+    registry.apply(storedRecord(NAMES, 2 * index + 1, { id, labels: { "job-name": id } }));
+    registry.apply(storedRemoval(NAMES, 2 * index + 2, id));
+  };
+  expect(bytesPerPod(replace, 15_000)).toBeLessThan(60);
+});
+
+it("keeps nothing of a node whose pods have gone in the budgets of policies", () => {
+  const policies = new PolicyModel();
+  const model = new KubernetesModel({ onPod: (was, is) => policies.podChanged(was, is) });
+  const from = [..."abcdefghijklmnop"].map((app) => ({ podSelector: { matchLabels: { app } } }));
+  const metadata = { namespace: "shop", name: "web" };
+  policies.put({ kind: "NetworkPolicy", metadata, spec: { podSelector: {}, ingress: [{ from }] } });
+  const move = (index: number) => {
+    model.replace("pod", [{ kind: "Pod", metadata, spec: { nodeName: `node-${index}` } }]);
+    policies.current(() => model.pods());
+  };
+  expect(bytesPerPod(move)).toBeLessThan(150);
 });

@@ -26,6 +26,9 @@ import {
  */
 const MARKER_SAFE_AGE_MS = (MARKER_TTL_MS * 23) / 24;
 
+/** The interner lasts for at least this many replaced records, and for one for each workload. */
+const MIN_INTERNER_LIFE = 5_000;
+
 /** A change of one workload. */
 export interface RegistryChange {
   readonly id: string;
@@ -48,16 +51,21 @@ interface AppliedRecord {
  */
 export class Registry {
   readonly indexes = new RegistryIndexes();
-  readonly log = new ChangeLog(({ id, sequence, removes }) => {
-    const stored = this.#workloads.get(id);
-    return removes ? stored === undefined : stored?.sequence === sequence;
-  });
+  readonly log: ChangeLog = new ChangeLog(
+    ({ id, sequence, removes }) => {
+      const stored = this.#workloads.get(id);
+      return removes ? stored === undefined : stored?.sequence === sequence;
+    },
+    () => this.size,
+  );
   /** This instance's writes that have not been read back yet. */
   readonly writes = new OwnWrites();
   /** The policies of the Kubernetes cluster. */
   readonly cluster: ClusterRecords;
   readonly #names: Names;
-  readonly #interner = new RecordInterner();
+  #interner = new RecordInterner();
+  /** The records replaced or removed since the interner was created. */
+  #replaced = 0;
   readonly #workloads = new Map<string, StoredWorkload>();
   readonly #partitions: Set<string>[] = Array.from({ length: PARTITIONS }, () => new Set());
   readonly #fences: number[] = new Array(PARTITIONS).fill(0);
@@ -218,6 +226,14 @@ export class Registry {
     return this.#changed({ id, partition, before, after: undefined, sequence });
   }
 
+  /** An interner also holds the parts of former records, such as the labels of every Job. */
+  #countReplaced(): void {
+    this.#replaced += 1;
+    if (this.#replaced < Math.max(this.size, MIN_INTERNER_LIFE)) return;
+    this.#replaced = 0;
+    this.#interner = new RecordInterner();
+  }
+
   #changed(change: RegistryChange): RegistryChange {
     const { id, partition, before, after, sequence } = change;
     const ids = this.#partitions[partition];
@@ -226,6 +242,7 @@ export class Registry {
     } else {
       ids?.add(id);
     }
+    if (before !== undefined) this.#countReplaced();
     this.indexes.change(id, before, after);
     const { labels, rows } = before?.record ?? {};
     const former = labels && rows && { id, labels, rows };

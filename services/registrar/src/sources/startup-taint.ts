@@ -52,7 +52,7 @@ export class StartupTaint {
         const reason =
           whyUnprotected(node, registered.get(id)) ?? (await this.#patch(node, signal));
         if (reason === undefined || reason === this.#reasons.get(id) || signal.aborted) continue;
-        this.#reasons.set(id, reason);
+        if (this.#tainted.has(id)) this.#reasons.set(id, reason);
         this.#deps.log("info", "a node keeps its start-up taint", { node: node.name, reason });
       }
     };

@@ -190,8 +190,15 @@ export class BudgetTracker {
     if (count === 0 || !groups.has(group)) this.#dirtyNodes.add(pod.node);
     if (count === 0) groups.delete(group);
     else groups.set(group, count);
-    if (groups.size === 0) this.#nodes.delete(pod.node);
+    if (groups.size === 0) this.#forgetNode(pod.node);
     else this.#nodes.set(pod.node, groups);
+  }
+
+  #forgetNode(node: string): void {
+    this.#nodes.delete(node);
+    for (const { nodes } of this.#selectors.values()) nodes.delete(node);
+    // `excess` is not called while the policies cannot be read.
+    if (!this.#excessByNode.has(node)) this.#dirtyNodes.delete(node);
   }
 
   #countPeer(selector: TrackedSelector, addresses: number): void {

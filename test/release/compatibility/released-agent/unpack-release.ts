@@ -7,9 +7,9 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { ROOT } from "../../../support/plane/paths.ts";
 
-/** Unpacks a release's agent into a new temporary directory and links its dependencies. */
+/** Unpacks a release's archive into a new temporary directory and links its dependencies. */
 export function unpackRelease(
-  release: "c95794e" | "0ebe184" | "526b281" = "c95794e",
+  release: "c95794e" | "0ebe184" | "526b281" | "e813421" = "c95794e",
 ): Promise<string> {
   return unpack([release]);
 }

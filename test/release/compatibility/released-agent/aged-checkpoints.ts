@@ -1,0 +1,108 @@
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { fromBinary } from "@bufbuild/protobuf";
+import type { Bus } from "@ringwall/bus";
+import { partitionOf } from "@ringwall/streams";
+import { eventually } from "@ringwall/testkit";
+import { toHex, type VersionCheckpoint, VersionCheckpointSchema } from "@ringwall/wire";
+
+const SLOTS = ["a", "b"] as const;
+const DEADLINE_MS = 180_000;
+
+/** A workload and its head, as 0.3.2 keeps them. A tombstone has no digest. */
+type ReleasedHead = readonly [string, { readonly version: number; readonly digest: string }];
+
+/** Returns the id and the last version of the n-th pod that a cluster has deleted. */
+export function deletedPod(n: number): { readonly id: string; readonly version: number } {
+  return {
+    id: `shop_checkout-7d9c6b5f48-${n.toString(36).padStart(5, "0")}`,
+    version: 50 + (n % 50),
+  };
+}
+
+/** Returns the parts in each used slot of a partition, the newest checkpoint first. */
+export async function readCheckpoints(bus: Bus, partition: number): Promise<VersionCheckpoint[][]> {
+  const checkpoints: VersionCheckpoint[][] = [];
+  for (const slot of SLOTS) {
+    const parts: VersionCheckpoint[] = [];
+    while (parts.length < (parts[0]?.count ?? 1)) {
+      const query = {
+        last_by_subj: bus.names.checkpoint("version", partition, slot, parts.length),
+      };
+      const record = await bus.jsm.streams.getMessage(bus.names.stream("CHECKPOINTS"), query);
+      if (record === null) break;
+      parts.push(fromBinary(VersionCheckpointSchema, record.data));
+    }
+    if (parts.length > 0) checkpoints.push(parts);
+  }
+  return checkpoints.sort(([a], [b]) => Number(b?.coveredSequence) - Number(a?.coveredSequence));
+}
+
+/** Returns the ids in either checkpoint of a partition. */
+export async function checkpointedIds(bus: Bus, partition: number): Promise<Set<string>> {
+  const parts = (await readCheckpoints(bus, partition)).flat();
+  return new Set(parts.flatMap(({ heads }) => heads.map(({ workload }) => workload)));
+}
+
+/** Waits until each partition has a checkpoint that covers its last record. */
+export async function awaitCheckpoints(bus: Bus, partitions: readonly number[]): Promise<void> {
+  for (const partition of partitions) {
+    const isCovered = async () => {
+      const query = { last_by_subj: bus.names.version(partition) };
+      const last = await bus.jsm.streams.getMessage(bus.names.stream("VERSIONS"), query);
+      const [newest] = (await readCheckpoints(bus, partition)).flat();
+      return newest !== undefined && newest.coveredSequence >= (last?.seq ?? 0);
+    };
+    await eventually(`the checkpoint of partition ${partition}`, isCovered, Boolean, DEADLINE_MS);
+  }
+}
+
+/**
+ * Adds tombstones to both checkpoints of `partitions`, for their share of the first `count` deleted pods.
+ * They are encoded by 0.3.2, which is unpacked in `root`. No version-keeper may be running.
+ */
+export async function injectTombstones(
+  bus: Bus,
+  root: string,
+  partitions: readonly number[],
+  count: number,
+): Promise<void> {
+  const released = createRequire(import.meta.url)(join(root, "packages/streams/src/index.ts"));
+  const stream = bus.jsm.jetstream();
+  const pods = new Map<number, number[]>(partitions.map((partition) => [partition, []]));
+  for (let n = 0; n < count; n += 1) {
+    pods.get(partitionOf(deletedPod(n).id))?.push(n);
+    // The connection must keep answering the server's pings.
+    if (n % 10_000 === 0) await setImmediate();
+  }
+  for (const partition of partitions) {
+    const [parts = []] = await readCheckpoints(bus, partition);
+    if (parts[0] === undefined) throw new Error(`partition ${partition} has no checkpoint`);
+    const { $typeName, totalDigest, ...frame } = parts[0];
+    const heads = parts
+      .flatMap((part) => part.heads)
+      .map(
+        ({ workload, version, digest }): ReleasedHead => [
+          workload,
+          { version: Number(version), digest: toHex(digest) },
+        ],
+      );
+    for (const { id, version } of (pods.get(partition) ?? []).map(deletedPod))
+      heads.push([id, { version, digest: "" }]);
+    const payloads = runToEnd<Uint8Array[]>(released.encodeCheckpointParts(frame, heads));
+    for (const slot of SLOTS) {
+      for (const [index, payload] of payloads.entries())
+        await stream.publish(bus.names.checkpoint("version", partition, slot, index), payload, {
+          timeout: DEADLINE_MS,
+        });
+    }
+  }
+}
+
+function runToEnd<Result>(task: Generator<unknown, Result>): Result {
+  for (;;) {
+    const step = task.next();
+    if (step.done) return step.value;
+  }
+}

@@ -1,0 +1,189 @@
+import { execFile } from "node:child_process";
+import { rm, writeFile } from "node:fs/promises";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { MemoryBackend } from "@ringwall/agent/testing";
+import { api } from "@ringwall/bus";
+import { partitionOf } from "@ringwall/streams";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { cleanEnvironment } from "../../../support/cli/command.ts";
+import { ControlPlane, DELIVERY_SERVICES } from "../../../support/plane/control-plane.ts";
+import { rules } from "../../../support/plane/estate.ts";
+import { GuestHost } from "../../../support/plane/guest-host.ts";
+import {
+  awaitCheckpoints,
+  checkpointedIds,
+  deletedPod,
+  injectTombstones,
+} from "./aged-checkpoints.ts";
+import { unpackRelease } from "./unpack-release.ts";
+
+const POLL = { timeout: 120_000, interval: 250 };
+const INSTANCE = { old: 1, new: 2 };
+/** A pod that is deleted while its node is offline, so that the node keeps its policy. */
+const STRANDED = "shop_db-0";
+const STRANDED_ADDRESS = "10.88.1.2";
+const PARTITION = partitionOf(STRANDED);
+/** The partition's share of these needs checkpoints of two parts. */
+const DELETED_PODS = 320_000;
+
+const cleanup = new AsyncDisposableStack();
+/** The partition's oldest tombstones, which are forgotten first. */
+const forgotten = Array.from({ length: 2000 }, (_, n) => deletedPod(n)).filter(
+  ({ id }) => partitionOf(id) === PARTITION,
+);
+/** The addresses of the pods on `node`, by id. */
+const pods = new Map<string, string>();
+let root: string;
+let plane: ControlPlane;
+let node: GuestHost;
+let offlineNode: GuestHost;
+let port = 5432;
+
+const versionOn = (host: GuestHost, id: string) =>
+  Number(host.link?.policies().get(id)?.policy.version);
+const currentRules = () => ({ inboundRules: [{ ports: [{ start: port }] }] });
+
+async function startPod(host: GuestHost, id: string, address: string): Promise<void> {
+  await host.setGuest(id, address);
+  const labels = { app: "shop", role: "db" };
+  await plane.operator.report({ id, labels, addresses: [address], host: host.id });
+}
+
+/** Starts a pod under a forgotten id and waits for its rules. Returns its version less its former one. */
+async function bringBack(): Promise<number> {
+  const { id, version } = forgotten[pods.size] ?? expect.unreachable();
+  const address = `10.88.0.${pods.size + 2}`;
+  pods.set(id, address);
+  await startPod(node, id, address);
+  await expect.poll(() => node.rulesOf(address), POLL).toMatchObject(currentRules());
+  await expect.poll(() => versionOn(node, id), POLL).toBeGreaterThan(0);
+  return versionOn(node, id) - version;
+}
+
+/** Changes the rules, which must be on the node as soon as `--wait` returns. */
+async function changeRules(run = (args: string[]) => plane.must(args)): Promise<void> {
+  port += 1;
+  const file = join(plane.directory, "rules.yaml");
+  await writeFile(file, rules(port));
+  await run(["apply", "-f", file, "--wait=90"]);
+  for (const address of pods.values()) expect(node.rulesOf(address)).toMatchObject(currentRules());
+}
+
+/** Leaves the version-keeper and the gateway of one release running. */
+async function switchTo(release: "old" | "new"): Promise<void> {
+  for (const service of ["version-keeper", "agent-gateway"] as const) {
+    await plane.stop([service]);
+    plane.process(service, INSTANCE[release]).start();
+  }
+  await plane.ready();
+}
+
+async function runOldCli(args: readonly string[]): Promise<string> {
+  const reach = ["--context", plane.nats.keysOf("admin"), "--nats-url", plane.nats.url];
+  const command = [join(root, "packages/cli/src/main.ts"), ...reach, "--json", ...args];
+  return (await promisify(execFile)(process.execPath, command, { env: cleanEnvironment() })).stdout;
+}
+
+beforeAll(async () => {
+  root = await unpackRelease("e813421");
+  cleanup.defer(() => rm(root, { recursive: true, force: true }));
+  const load = (file: string) => createRequire(import.meta.url)(join(root, "packages", file));
+  // All servers and clients of this process now use the old release's keys and permissions.
+  await load("test-server/src/test-keys.ts").testKeys();
+  const args = ["--checkpoint-ms", "1000", "--checkpoint-look-ms", "500"];
+  const settings = { "version-keeper": { args } };
+  plane = cleanup.use(await ControlPlane.start({ root, separate: DELIVERY_SERVICES, settings }));
+  await plane.must(["apply", "-f", "-"], rules(port));
+  const release = { ...load("agent/src/index.ts"), MemoryBackend };
+  const startNode = async (n: number) => {
+    const host = cleanup.use(new GuestHost(`node-${n}`, plane.nats.url, plane.directory));
+    await host.start({ release });
+    await plane.operator.report({
+      id: host.id,
+      labels: { role: "web" },
+      addresses: [`10.30.0.${n}`],
+    });
+    await host.connect();
+    return host;
+  };
+  node = await startNode(1);
+  offlineNode = await startNode(2);
+  await startPod(offlineNode, STRANDED, STRANDED_ADDRESS);
+  await plane.synced(3);
+  await changeRules();
+  await changeRules();
+  await offlineNode.start({ release });
+  await api(plane.bus).call("workload.deregister", { id: STRANDED }, { partition: PARTITION });
+  await changeRules();
+  await awaitCheckpoints(plane.bus, [PARTITION]);
+  await plane.stop(["version-keeper"]);
+  await injectTombstones(plane.bus, root, [PARTITION], DELETED_PODS);
+  await switchTo("old");
+}, 600_000);
+
+afterAll(() => cleanup.disposeAsync());
+
+// Each test continues from the state that the one before it left. Both nodes run the old agent.
+describe("0.3.2 on a store that forgets deleted pods", { timeout: 300_000 }, () => {
+  it("its gateway, which remembers an id, delivers the version of a keeper that forgot it", async () => {
+    await plane.add("version-keeper");
+    await plane.process("version-keeper", INSTANCE.old).stop();
+    await plane.ready();
+    const ids = [STRANDED, ...forgotten.map(({ id }) => id)];
+    const stored = async () =>
+      [...(await checkpointedIds(plane.bus, PARTITION))].filter((id) => ids.includes(id));
+    await expect.poll(stored, POLL).toEqual([]);
+    expect(await bringBack()).toBeGreaterThan(0);
+    await changeRules();
+  });
+
+  it("its version-keeper and gateway run beside new ones", async () => {
+    plane.process("version-keeper", INSTANCE.old).start();
+    await plane.add("agent-gateway");
+    await plane.ready();
+    await bringBack();
+    await changeRules();
+  });
+
+  it("its services start from the new checkpoints, and list only real workloads", async () => {
+    await switchTo("old");
+    await bringBack();
+    await changeRules();
+    const listed = (await plane.operator.statuses()).map(({ workload }) => workload);
+    expect(listed.sort()).toEqual([node.id, offlineNode.id, ...pods.keys()].sort());
+  });
+
+  it("its services replace the policy that a node has kept for a forgotten id", async () => {
+    const kept = versionOn(offlineNode, STRANDED);
+    expect(kept).toBeGreaterThan(1);
+    await startPod(offlineNode, STRANDED, STRANDED_ADDRESS);
+    await offlineNode.connect();
+    await expect
+      .poll(() => offlineNode.rulesOf(STRANDED_ADDRESS), POLL)
+      .toMatchObject(currentRules());
+  });
+
+  it("its checkpoints keep the floor for the next upgrade", async () => {
+    for (const _slot of ["a", "b"]) {
+      await changeRules();
+      await awaitCheckpoints(plane.bus, [PARTITION]);
+    }
+    await switchTo("new");
+    expect(await bringBack()).toBeGreaterThan(0);
+  });
+
+  it("its CLI commits, reports and backs up through the new services", async () => {
+    await changeRules(runOldCli);
+    const id = [...pods.keys()].at(-1) ?? "";
+    for (const args of [["history", id], ["get", "policy", id], ["trace"], ["topology", "diff"]]) {
+      const expected = JSON.parse(await runOldCli(args));
+      expect(JSON.parse(await plane.must(["--json", ...args]))).toMatchObject(expected);
+    }
+    expect(JSON.parse(await runOldCli(["status"])).agents).toMatchObject({ SYNCED: pods.size + 3 });
+    const archive = join(plane.directory, "archive");
+    await runOldCli(["backup", archive]);
+    await plane.must(["restore", "--check", archive]);
+  });
+});

@@ -38,6 +38,7 @@ import { DEFAULT_OPTIONS, type KeeperOptions } from "./options.ts";
 import { KeeperPartition } from "./versions/keeper-partition.ts";
 import { versionSignal } from "./versions/open-partition.ts";
 import { PartitionOwner } from "./versions/partition-owner.ts";
+import { RenderedReader } from "./versions/rendered-reader.ts";
 
 const partitionSlot = (partition: number) => `keeper.${partition}`;
 const CONFIG_SLOT = "keeper.config";
@@ -146,6 +147,7 @@ class Keeper implements ServiceReducer {
     this.#held = held;
     this.#heldOperation = heldOperation(context, held);
     const host = {
+      rendered: new RenderedReader(tasks),
       stored: () => held.invalidateSoon(),
       countServed: (partitions: bigint) => countPartitions(partitions & this.#servedPartitions),
     };

@@ -42,6 +42,7 @@ import {
   versionSignal,
 } from "./open-partition.ts";
 import { RenderedQueue } from "./rendered-queue.ts";
+import type { RenderedReader } from "./rendered-reader.ts";
 import { replyToClaims, VersionConflicts } from "./version-conflicts.ts";
 
 /** Mean delay before reopening the partition after a failure. */
@@ -58,6 +59,7 @@ const MAX_BACKOFF_FACTOR = 16;
 
 /** How an owner interacts with the rest of its instance. */
 interface OwnerHost {
+  readonly rendered: RenderedReader;
   /** Called after each record that the owner appends. */
   readonly stored: () => void;
   /** Counts the partitions of a bit mask that this instance serves. */
@@ -95,8 +97,8 @@ export class PartitionOwner {
     this.#partition = partition;
     this.#log = context.versions.partition(partition);
     this.#host = host;
-    this.#queue = new RenderedQueue(context, partition, () => this.wake());
     const { names, tasks, outbox } = context;
+    this.#queue = new RenderedQueue(host.rendered, names.rendered(partition), () => this.wake());
     this.#end = new FencedAppender(context, names.version(partition), (reason) =>
       this.#log.markSuspect(reason),
     );

@@ -1,5 +1,5 @@
 import type { StoredRecord } from "@ringwall/actor";
-import type { KeeperContext } from "../context.ts";
+import type { RenderedReader } from "./rendered-reader.ts";
 
 /** Maximum queued batches per partition. Further ones are read later. */
 const MAX_RECORDS = 1_000;
@@ -12,7 +12,7 @@ const MAX_BYTES = 8 * 1024 * 1024;
  * resumes at the same position once it has drained.
  */
 export class RenderedQueue {
-  readonly #context: KeeperContext;
+  readonly #reader: RenderedReader;
   readonly #subject: string;
   readonly #changed: () => void;
   #records: StoredRecord[] = [];
@@ -23,9 +23,9 @@ export class RenderedQueue {
   #lost = false;
 
   /** `changed` is called for each new batch, and when the stream is recreated or rolled back. */
-  constructor(context: KeeperContext, partition: number, changed: () => void) {
-    this.#context = context;
-    this.#subject = context.names.rendered(partition);
+  constructor(reader: RenderedReader, subject: string, changed: () => void) {
+    this.#reader = reader;
+    this.#subject = subject;
     this.#changed = changed;
   }
 
@@ -67,16 +67,13 @@ export class RenderedQueue {
   }
 
   #follow(from: number): void {
-    this.#stop = this.#context.tasks.follow(
-      { stream: "RENDERED", filters: [this.#subject], from },
-      {
-        record: (record) => this.#add(record),
-        lost: () => {
-          this.#lost = true;
-          this.#changed();
-        },
+    this.#stop = this.#reader.follow(this.#subject, from, {
+      record: (record) => this.#add(record),
+      lost: () => {
+        this.#lost = true;
+        this.#changed();
       },
-    );
+    });
   }
 
   #add(record: StoredRecord): void {

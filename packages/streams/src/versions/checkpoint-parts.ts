@@ -1,9 +1,8 @@
 import { createHash } from "node:crypto";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { type Task, yieldToMailbox } from "@ringwall/actor";
-import { readMessage, type VersionCheckpoint, VersionCheckpointSchema } from "@ringwall/wire";
-import { copyInputs } from "../detached-copy.ts";
-import { FLOOR_ID } from "./head-table.ts";
+import { HeadSchema, type VersionCheckpoint, VersionCheckpointSchema } from "@ringwall/wire";
 import { decodeHead, type HeadState, splitHeads } from "./version-records.ts";
 
 /** The fields of a partition checkpoint other than its heads. */
@@ -39,19 +38,46 @@ export function* encodeCheckpointParts(
   return parts;
 }
 
-/** Returns undefined if the message is unreadable. */
+/** Decodes a message without its heads. Returns undefined if it is unreadable. */
 export function readCheckpointPart(payload: Uint8Array): CheckpointPart | undefined {
-  const message = readMessage(VersionCheckpointSchema, payload);
-  if (message === undefined) return undefined;
-  const { heads, ...frame } = message;
-  const bytes =
-    frame.totalDigest.length === 0
-      ? payload
-      : toBinary(VersionCheckpointSchema, { ...message, totalDigest: new Uint8Array(0) });
-  const removed = heads.filter(
-    ({ workload, digest }) => digest.length === 0 && workload !== FLOOR_ID,
-  );
-  return { ...frame, inputs: copyInputs(frame.inputs), bytes, tombstones: removed.length };
+  const { heads, totalDigest } = VersionCheckpointSchema.field;
+  const reader = new BinaryReader(payload);
+  const frame: Uint8Array[] = [];
+  let bytes = payload;
+  let tombstones = 0;
+  try {
+    while (reader.pos < reader.len) {
+      const start = reader.pos;
+      const [field, type] = reader.tag();
+      if (field === heads.number) {
+        if (skipHead(reader) === "tombstone") tombstones += 1;
+        continue;
+      }
+      reader.skip(type);
+      frame.push(payload.subarray(start, reader.pos));
+      if (field === totalDigest.number) {
+        bytes = Buffer.concat([payload.subarray(0, start), payload.subarray(reader.pos)]);
+      }
+    }
+    return {
+      ...fromBinary(VersionCheckpointSchema, new Uint8Array(Buffer.concat(frame))),
+      bytes,
+      tombstones,
+    };
+  } catch {
+    return undefined;
+  }
+}
+
+function skipHead(reader: BinaryReader): "live" | "tombstone" {
+  const length = reader.uint32();
+  let hasDigest = false;
+  for (const end = reader.pos + length; reader.pos < end; ) {
+    const [field, type] = reader.tag();
+    hasDigest ||= field === HeadSchema.field.digest.number;
+    reader.skip(type);
+  }
+  return hasDigest ? "live" : "tombstone";
 }
 
 /** Decodes the heads of a checkpoint, one part at a time. Equal digests share one string. */

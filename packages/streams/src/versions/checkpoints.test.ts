@@ -50,6 +50,7 @@ describe("Checkpoints", () => {
     }
     const snapshot = book.snapshot(3);
     expect(snapshot).toMatchObject({ epoch: 1n, coveredSequence: 100, rendered: { sequence: 9n } });
+    expect(snapshot).toMatchObject({ partCount: parts.length, tombstones: 1 });
     const heads = new Map(snapshot?.heads ?? []);
     expect(heads.size).toBe(9_000);
     expect(heads.get("workload-with-a-long-name-0")).toEqual({ version: 1, digest: "" });

@@ -29,6 +29,7 @@ export interface CompleteCheckpoint {
   readonly sequence: number;
   readonly timeUnixMs: number;
   readonly partCount: number;
+  /** The number of heads without a body, of which one may be the floor. */
   readonly tombstones: number;
 }
 

@@ -10,7 +10,7 @@ export const MAX_TOMBSTONES = 1_000;
  * The floor is stored as a tombstone of this id, which no workload can have. Releases before 0.4.0
  * would drop a new field, but they copy every tombstone into their checkpoints and epochs.
  */
-export const FLOOR_ID = "*";
+const FLOOR_ID = "*";
 
 /**
  * The heads of one partition: those of the live workloads, and a bounded number of tombstones. Each

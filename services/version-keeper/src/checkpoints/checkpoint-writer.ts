@@ -140,7 +140,7 @@ export class CheckpointWriter {
     const [newest] = stored;
     if (newest === undefined || newest.epoch < epoch) return true;
     // Releases before 0.4.0 kept every tombstone. Replace their checkpoints even if the log is idle.
-    if (stored.some(({ tombstones }) => tombstones > MAX_TOMBSTONES)) return true;
+    if (stored.some(({ tombstones }) => tombstones > MAX_TOMBSTONES + 1)) return true;
     const seen = this.#progress.get(partition);
     if (seen === undefined || seen.covered !== newest.coveredSequence) {
       const { coveredSequence } = newest;

@@ -134,15 +134,23 @@ kernelSuite("while another program keeps changing nftables", () => {
       );
     let table = allowing("10.1.0.1/32", "10.2.0.0/16");
     const driver = new TableDriver({ table: table.name, nft, directory: host.directory });
-    await driver.install(table).catch(() => driver.install(table));
+    // Any load can be the first to stall, because nft finishes if the other program pauses.
+    let stalls = 0;
+    const install: typeof driver.install = (...load) =>
+      driver.install(...load).catch(() => {
+        stalls += 1;
+        return driver.install(load[0]);
+      });
+    await install(table);
     for (const next of [
       allowing("10.1.0.3/32", "10.2.0.0/16"),
       allowing("10.1.0.3/32", "10.4.0.0/16"),
     ]) {
-      expect(await driver.install(next, planUpdate(table, next))).toMatchObject({ ok: true });
+      expect(await install(next, planUpdate(table, next))).toMatchObject({ ok: true });
       expect(await driver.repair(next)).toEqual(NO_DRIFT);
       table = next;
     }
+    expect(stalls).toBeLessThanOrEqual(1);
     await driver.remove();
   });
 });

@@ -20,6 +20,8 @@ import { readSettings } from "./scale/settings.ts";
 /** A registrar is idle once it uses less than this share of a core for `IDLE_WINDOW_MS`. */
 const IDLE_SHARE = 0.08;
 const IDLE_WINDOW_MS = 3_000;
+/** Markers last for a day, so this is one replaced pod a second. */
+const MARKERS = 86_400;
 const MARKERS_IN_FLIGHT = 64;
 
 interface Setup {
@@ -49,7 +51,7 @@ export async function bench(): Promise<void> {
     await createStreams(setup, baseline || ROOT);
     await measureStart(setup, "empty-store", ROOT);
     for (const [name, root] of checkouts) await measureStart(setup, name, root);
-    await addMarkers(bus, pods);
+    await addMarkers(bus, MARKERS);
     for (const [name, root] of checkouts) await measureStart(setup, `${name}-with-markers`, root);
     await rm(logDirectory, { recursive: true });
   }

@@ -230,6 +230,14 @@ export const SUITES = [
     background: true,
   },
   {
+    name: "growth",
+    description: "deleted workloads leave nothing in memory or in the store",
+    command: "node test/resilience/growth/run.ts",
+    full: "--rollouts 60",
+    singleCheck: true,
+    background: true,
+  },
+  {
     name: "differential",
     description: "the engine against the oracle on random histories",
     command: "node test/model/differential/run.ts",

@@ -13,8 +13,12 @@ export interface HeapSnapshot {
   readonly strings: readonly string[];
 }
 
-const CODE = "(compiled code and object shapes)";
+export const CODE = "(compiled code and object shapes)";
+export const WEAK_TABLES = "(tables of WeakMaps)";
 const OTHER = "(Node and module variables)";
+
+/** V8 keeps these lists and wrappers for optimized code. */
+const COMPILER_DATA = /^system \/ (WeakArrayList|ProtectedFixedArray|SharedFunctionInfoWrapper)/;
 
 /**
  * Sums the live bytes by retainer: the last `Class.#field` on the shortest path from the roots. An
@@ -34,15 +38,20 @@ export function bytesByRetainer(heap: HeapSnapshot): Map<string, number> {
   const retainers = new Map([[0, OTHER]]);
   for (const [at, retainer] of retainers) {
     const type = node_types[0][node(at, "type")];
-    const row = type === "code" || type === "object shape" ? CODE : retainer;
+    const owner = heap.strings[node(at, "name")];
+    const isCode = type === "code" || type === "object shape" || COMPILER_DATA.test(owner ?? "");
+    const row = isCode ? CODE : retainer;
     bytes.set(row, (bytes.get(row) ?? 0) + node(at, "self_size"));
+    // These tables keep nothing alive. A WeakMap's value is also linked from its key, which does.
+    if (retainer === WEAK_TABLES || owner === "(Internalized strings)") continue;
     for (let link = firstEdges[at] ?? 0; link < (firstEdges[at + 1] ?? 0); link += 1) {
       const kind = edge_types[0][edge(link, "type")];
       const target = edge(link, "to_node") / node_fields.length;
       if (kind === "weak" || retainers.has(target)) continue;
       const field = kind === "property" ? heap.strings[edge(link, "name_or_index")] : undefined;
-      const owner = heap.strings[node(at, "name")];
-      retainers.set(target, field?.startsWith("#") ? `${owner}.${field}` : retainer);
+      const isWeakTable = owner === "WeakMap" && node_types[0][node(target, "type")] === "array";
+      if (isWeakTable) retainers.set(target, WEAK_TABLES);
+      else retainers.set(target, field?.startsWith("#") ? `${owner}.${field}` : retainer);
     }
   }
   return bytes;

@@ -54,6 +54,7 @@ export class SimBus {
   #created = 0n;
   #inboxes = 0;
   #steps = 0;
+  #skippedMs = 0;
 
   constructor(options: SimBusOptions) {
     this.seed = options.seed;
@@ -76,7 +77,7 @@ export class SimBus {
 
   /** The simulated wall clock without skew, in Unix milliseconds. */
   get wallMs(): number {
-    return WALL_START_MS + this.#schedule.nowMs;
+    return WALL_START_MS + this.#skippedMs + this.#schedule.nowMs;
   }
 
   /** Steps of all actors so far. */
@@ -160,6 +161,17 @@ export class SimBus {
     }
     this.#schedule.moveTo(untilMs);
     return true;
+  }
+
+  /**
+   * Moves the wall clock ahead without running timers, and expires the messages on disk that are
+   * then too old. Streams in memory keep theirs, so that no lease lapses.
+   */
+  skipCalendar(forMs: number): void {
+    this.#skippedMs += forMs;
+    for (const stream of this.#streams.values()) {
+      if (stream.settings.storage === "file") stream.expireAt(this.wallMs);
+    }
   }
 
   /** Runs until a condition holds; throws with the seed if it does not within the limit. */

@@ -155,6 +155,14 @@ export class SimStream {
     this.#remove(sequence);
   }
 
+  /** Deletes the messages that have outlived their TTL or the stream's maximum age. */
+  expireAt(wallMs: number): void {
+    const maxAgeMs = this.settings.max_age / 1e6 || Number.POSITIVE_INFINITY;
+    for (const { sequence, headers, timeUnixMs } of this.#records.values()) {
+      if (wallMs - timeUnixMs >= (ttlMs(headers["Nats-TTL"]) ?? maxAgeMs)) this.#remove(sequence);
+    }
+  }
+
   /** A copy of what is stored. */
   copy(): StreamCopy {
     return {

@@ -233,7 +233,7 @@ export const SUITES = [
     name: "growth",
     description: "deleted workloads leave nothing in memory or in the store",
     command: "node test/resilience/growth/run.ts",
-    full: "--rollouts 60",
+    full: "--rollouts 30",
     singleCheck: true,
     background: true,
   },

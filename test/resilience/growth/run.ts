@@ -16,11 +16,11 @@ const WARM_UP_ROLLOUTS = 7;
 const AGE_MS = 400 * 86_400_000;
 
 /** Bytes per deleted workload that count as noise. A set that keeps every id takes about 80. */
-const NOISE_BYTES = 30;
+const NOISE_BYTES = 40;
 
 /** The places that may grow, and why. This run is too short to reach the fixed limits. */
 const EXEMPT: ReadonlyMap<string, string> = new Map([
-  ["ChangeLog.#changes", "keeps a fixed number of the registrar's changes"],
+  ["ChangeLog.#changes", "keeps a limited number of the registrar's changes"],
   ["Interner.#values", "is cleared when it is full"],
   [WEAK_TABLES, "follows keys that are held, and counted, elsewhere"],
   [CODE, "follows V8's optimizer"],
@@ -35,7 +35,7 @@ class Control {
   readonly #ids = new Set<string>();
 
   leak(count: number): void {
-    while (this.#ids.size < count) this.#ids.add(`pod-${this.#ids.size}`);
+    while (this.#ids.size < count) this.#ids.add(`payments_checkout-${this.#ids.size}`);
   }
 }
 

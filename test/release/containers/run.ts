@@ -1,5 +1,5 @@
 /**
- * The Compose suite: runs scenario.ts as a separate Compose project, and removes that project. The image
+ * The Compose suite: runs scenario.ts and upgrade.ts as a separate Compose project, and removes it. The image
  * and its build cache stay. Prints `N passed, M failed` last. Without a Docker engine it skips and
  * prints the reason.
  */
@@ -10,6 +10,7 @@ import { ROOT } from "../../support/plane/paths.ts";
 import { readBlocks } from "./documented.ts";
 import { ContainerPlane } from "./plane.ts";
 import { runScenario } from "./scenario.ts";
+import { runUpgrade } from "./upgrade.ts";
 import { IMAGE, PROJECT, Workstation } from "./workstation.ts";
 
 const LOG_LINES = 30;
@@ -86,7 +87,9 @@ async function main(): Promise<void> {
     return hasPassed;
   };
   try {
-    await runScenario({ plane, workstation, check: checkAndReport });
+    const deps = { plane, workstation, check: checkAndReport };
+    await runScenario(deps);
+    if (passed > 0) await runUpgrade(deps);
     if (failed === 0) await reportImage(client);
   } finally {
     await check("down -v leaves nothing", async () => {

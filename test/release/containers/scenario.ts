@@ -21,9 +21,9 @@ export interface ScenarioDeps {
 }
 
 const AGENTS = 4;
-const SYNCED_MS = 60_000;
-const CLI = "docker compose run --rm ringwall";
-const CONSOLE_URL = /http:\/\/127\.0\.0\.1:\d+\/\?token=\S+(?=\n)/;
+export const SYNCED_MS = 60_000;
+export const CLI = "docker compose run --rm ringwall";
+export const CONSOLE_URL = /http:\/\/127\.0\.0\.1:\d+\/\?token=\S+(?=\n)/;
 /** Matches warnings and errors of the services, the CLI and NATS, crashes, and lines about one partition. */
 const NOISE =
   /"level":"(?:warn|error|fatal)"|\| .*\b(?:[wW]arning|error)[:[]|\[(?:WRN|ERR|FTL)\]|"partition":|exited with code [1-9]/;
@@ -50,7 +50,8 @@ const CHANGED_CONNECTIONS: readonly Connection[] = [
 /** Follows the README, docs/setup/compose.md and docs/operations/tracing.md. Each part builds on the one before. */
 export async function runScenario(deps: ScenarioDeps): Promise<void> {
   if (!(await checkFirstStart(deps))) return;
-  await checkExamples(deps);
+  await checkTour(deps);
+  await checkHostAccess(deps);
   if (!(await checkSecondUp(deps))) return;
   await checkFailures(deps);
   await checkTracing(deps);
@@ -98,7 +99,8 @@ async function checkFirstStart({ plane, workstation, check }: ScenarioDeps): Pro
   return true;
 }
 
-async function checkExamples({ plane, workstation, check }: ScenarioDeps): Promise<void> {
+/** Runs the documented examples, and compares their output. */
+export async function checkTour({ plane, workstation, check }: ScenarioDeps): Promise<void> {
   await check("packets pass or are dropped as the example's rules say", async () => {
     await listenInDatabase(plane);
     await Promise.all(CONNECTIONS.map((each) => expectConnection(plane, each)));
@@ -109,6 +111,9 @@ async function checkExamples({ plane, workstation, check }: ScenarioDeps): Promi
       assert.ok(matchesOutput(actual, output), `documented:\n${output}\nactual:\n${actual}`);
     });
   }
+}
+
+async function checkHostAccess({ workstation, check }: ScenarioDeps): Promise<void> {
   await check("pulled files belong to the owner of the working directory", async () => {
     const { home } = workstation;
     assert.equal((await stat(join(home, "policy/targets/prod.yaml"))).uid, (await stat(home)).uid);

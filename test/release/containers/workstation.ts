@@ -48,9 +48,14 @@ export class Workstation implements AsyncDisposable {
 
   /** Interrupts the previous long-running command, and starts this one. */
   async start(command: string, variables: NodeJS.ProcessEnv = {}): Promise<Terminal> {
-    await this.#foreground?.interrupt();
+    await this.stop();
     this.#foreground = this.#open(command, variables);
     return this.#foreground;
+  }
+
+  /** Interrupts the long-running command. */
+  async stop(): Promise<void> {
+    await this.#foreground?.interrupt();
   }
 
   /** Runs a command in a second terminal and returns its standard output. Throws if it fails. */
@@ -69,7 +74,7 @@ export class Workstation implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#foreground?.interrupt();
+    await this.stop();
     await rm(this.home, { recursive: true, force: true });
   }
 }

@@ -32,15 +32,19 @@ export class ScratchCheckout implements AsyncDisposable {
     this.#port = port;
   }
 
-  /** Creates the checkout, runs `npm start` in it and waits until every workload is SYNCED. */
-  static async start(): Promise<ScratchCheckout> {
+  /**
+   * Creates the checkout, runs `npm start` in it and waits until every workload is SYNCED. `writeState`
+   * fills the state directory first.
+   */
+  static async start(writeState?: (stateDir: string) => Promise<void>): Promise<ScratchCheckout> {
     const home = await mkdtemp(join(tmpdir(), "ringwall-reader-"));
     const checkout = new ScratchCheckout(home, await freePort());
     try {
       await checkout.#fill();
+      await writeState?.(checkout.#stateDir);
       await checkout.#npmStart();
       // Put the admin's keys where the Compose instructions put them.
-      const keys = join(checkout.root, ".ringwall", "dev", "keys", "admin");
+      const keys = join(checkout.#stateDir, "keys", "admin");
       await cp(keys, join(home, ".ringwall-admin"), { recursive: true });
       return checkout;
     } catch (error) {
@@ -48,6 +52,10 @@ export class ScratchCheckout implements AsyncDisposable {
       await checkout[Symbol.asyncDispose]();
       throw error;
     }
+  }
+
+  get #stateDir(): string {
+    return join(this.root, ".ringwall", "dev");
   }
 
   async #fill(): Promise<void> {
@@ -117,7 +125,7 @@ export class ScratchCheckout implements AsyncDisposable {
       // A documented `kubectl` must never reach the developer's own cluster.
       KUBECONFIG: join(this.#home, "no-kubeconfig"),
       RINGWALL_DEV_PORT: String(this.#port),
-      RINGWALL_DEV_STATE_DIR: join(this.root, ".ringwall", "dev"),
+      RINGWALL_DEV_STATE_DIR: this.#stateDir,
     };
   }
 }

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { eventually } from "@ringwall/testkit";
+import { bundlePrograms } from "../../../scripts/release/bundles.ts";
+import { unpackRelease } from "../compatibility/released-agent/unpack-release.ts";
+import { readBlocks } from "./documented.ts";
+import { CLI, CONSOLE_URL, checkTour, type ScenarioDeps, SYNCED_MS } from "./scenario.ts";
+import { IMAGE, type Workstation } from "./workstation.ts";
+
+const OLD_IMAGE = "ringwall:released";
+
+/** Has 0.3.2 fill new volumes, and follows the README on them. The current image must exist. */
+export async function runUpgrade(deps: ScenarioDeps): Promise<void> {
+  const { plane, workstation, check } = deps;
+  const readHistory = async (variables = "") =>
+    JSON.parse(await workstation.run(`${variables} ${CLI} history --json`));
+  let history: unknown;
+  const isWritten = await check("0.3.2 starts on new volumes", async () => {
+    await workstation.stop();
+    await plane.down();
+    await rm(join(workstation.home, "policy"), { recursive: true, force: true });
+    await buildOldImage(workstation);
+    const up = await workstation.start("docker compose up", { RINGWALL_IMAGE: OLD_IMAGE });
+    await up.waitFor(CONSOLE_URL);
+    assert.match(
+      await workstation.run(
+        "docker compose exec registrar node /opt/ringwall/ringwall.mjs --version",
+      ),
+      /\b0\.3\.2\b/,
+    );
+    history = await readHistory(`RINGWALL_IMAGE=${OLD_IMAGE}`);
+  });
+  if (!isWritten) return;
+  const isUp = await check("the README's command upgrades it, and keeps its history", async () => {
+    const [upCommand = "", ...others] = readBlocks("start").split("\n");
+    const up = await workstation.start(upCommand);
+    await up.waitFor(CONSOLE_URL);
+    await plane.healthy();
+    // Docker refuses this while a container still uses the image.
+    await workstation.run(`docker image rm ${OLD_IMAGE}`);
+    assert.partialDeepStrictEqual(await readHistory(), history);
+    const isSynced = (output: string) => /^4 workloads, 4 synced$/m.test(output);
+    await eventually(
+      "the workloads",
+      () => workstation.run(others.join("\n")),
+      isSynced,
+      SYNCED_MS,
+    );
+  });
+  if (isUp) await checkTour({ ...deps, check: (name, work) => check(`upgraded: ${name}`, work) });
+}
+
+/** Replaces the programs in the current image with those of 0.3.2. */
+async function buildOldImage(workstation: Workstation): Promise<void> {
+  const root = await unpackRelease("e813421");
+  try {
+    const context = join(root, "image");
+    await bundlePrograms(root, join(context, "dist"));
+    await writeFile(join(context, "Dockerfile"), `FROM ${IMAGE}\nCOPY dist /opt/ringwall\n`);
+    await workstation.run(`docker build --tag ${OLD_IMAGE} '${context}'`);
+  } finally {
+    await rm(root, { recursive: true, force: true });
+  }
+}

@@ -1413,8 +1413,9 @@ export type PartitionOwner = Message<"ringwall.v1.PartitionOwner"> & {
   timeUnixMs: bigint;
 
   /**
-   * Removed workloads that were enforced, newest last; bounded. If one registers again, it is
-   * enforced until a weaker mode is stored for it.
+   * Removed workloads that were enforced; bounded. If one registers again, it is enforced until a
+   * weaker mode is stored for it. Entries in capitals end the sections of pods, numbered pods and
+   * hosts, each of which has its newest last.
    *
    * @generated from field: repeated string enforced_removed = 3;
    */

@@ -12,6 +12,7 @@ import { KEEP_HISTORY, openFixture } from "./open-fixture.ts";
 const ARCHIVES = [
   ["format-2", join(import.meta.dirname, "archives", "format-1.backup")],
   [DELETED_FIXTURE, join(FIXTURES, DELETED_FIXTURE, BACKUP_FILE)],
+  ["format-2-marks", join(FIXTURES, "format-2-marks", BACKUP_FILE)],
 ] as const;
 
 it.each(ARCHIVES)(

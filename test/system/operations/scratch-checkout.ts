@@ -95,8 +95,10 @@ export class ScratchCheckout implements AsyncDisposable {
     const cwd = join(this.root, folder);
     for (const file of askedFiles(page)) await writeFile(join(cwd, file.name), file.text);
     const env = { ...this.#environment(), HOME: this.#home };
+    // A top-level bash whose input is a socket reads the bashrc files, as it does under sshd.
+    const args = ["--norc", "-euo", "pipefail", "-c", text];
     return new Promise((resolve) => {
-      execFile("bash", ["-euo", "pipefail", "-c", text], { cwd, env }, (error, stdout, stderr) => {
+      execFile("bash", args, { cwd, env }, (error, stdout, stderr) => {
         resolve({ code: Number(error?.code ?? 0), said: `${stdout}${stderr}` });
       });
     });

@@ -20,10 +20,8 @@ export function faultsPage(rows: readonly Row[], former: string): string {
   return [
     "# Packets during faults",
     "",
-    "One of these faults opens an enforced host. **If nft fails for more than 15 s at boot, the network starts without rules,** so that",
-    "you can reach the host to repair it. The host and its guests are then open until nft works: `ringwall-rules` and the agent both keep",
-    "trying. The guest here is routed and listed in a guests file. For other cases, see [guests](../setup/guests.md#restarts-and-other-gaps)",
-    "and [pods](../kubernetes/overview.md#limits).",
+    "One of these faults opens an enforced host: **if nft fails for more than 15 s at boot, the network starts without rules.** The guest here",
+    "is routed and listed in a guests file. [What Ringwall does not protect](../limits-of-protection.md#after-a-failure) has the other cases.",
     "",
     "`pnpm generate faults` writes this page. It injects each fault into real services and agents, with nftables in network namespaces.",
     "Meanwhile a commit tightens the policy of one host and its guest, loosens that of a second host, and leaves a third alone.",

@@ -54,6 +54,10 @@ export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";
 export { MemoryGuestBackend } from "./guests/table/memory-guest-backend.ts";
 export { NftablesGuestBackend } from "./guests/table/nftables-guest-backend.ts";
+export { type AlwaysAccept, type CompileOptions, compileNftables } from "./host-table/compile.ts";
+export { namesFile, outboundName } from "./host-table/names-file.ts";
+export { type RouteShare, routeShares } from "./host-table/route-shares.ts";
+export { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "./host-table/ruleset.ts";
 export {
   type HostInventory,
   inventoryReport,
@@ -69,10 +73,6 @@ export {
   serveNames,
 } from "./names/names-socket.ts";
 export { createResolverReader, parseResolvers, type ResolverSources } from "./names/resolvers.ts";
-export { type AlwaysAccept, type CompileOptions, compileNftables } from "./nftables/compile.ts";
-export { namesFile, outboundName } from "./nftables/names-file.ts";
-export { type RouteShare, routeShares } from "./nftables/route-shares.ts";
-export { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "./nftables/ruleset.ts";
 export type { PolicyRecord } from "./record.ts";
 export { AddressMonitor } from "./runtime/address-monitor.ts";
 export { type AgentDeps, AgentDriver } from "./runtime/agent-driver.ts";

@@ -9,7 +9,7 @@ export interface RuleMutation extends Mutation {
 const DECIDE = "packages/rendered/src/decide/decide.ts";
 const COMPILER = "packages/policy/src/compile-ruleset.ts";
 const NFT_RULES = "packages/nftables/src/rules/";
-const NFTABLES = "packages/agent/src/nftables/";
+const NFTABLES = "packages/agent/src/host-table/";
 const ADDRESSES = "packages/addresses/src/";
 const FLEET = "packages/analysis/src/fleet/";
 

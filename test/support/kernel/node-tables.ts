@@ -3,7 +3,7 @@ import { fullScript } from "@ringwall/nftables";
 import type { Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import type { TableOptions } from "../../../packages/agent/src/guests/table/compile-table.ts";
-import { compileRuleset } from "../../../packages/agent/src/nftables/compile.ts";
+import { compileRuleset } from "../../../packages/agent/src/host-table/compile.ts";
 import { GUEST_FLOW_LAYOUT } from "../../../packages/flow-recorder/src/guests/guest-layout.ts";
 import { INBOUND_LAYOUT_WITH_GUESTS } from "../../../packages/flow-recorder/src/tables/inbound-layout.ts";
 import { outboundTableLayout } from "../../../packages/flow-recorder/src/tables/outbound-layout.ts";

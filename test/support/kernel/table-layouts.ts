@@ -6,7 +6,7 @@ import {
   compileTable,
   type TableOptions,
 } from "../../../packages/agent/src/guests/table/compile-table.ts";
-import { compileRuleset } from "../../../packages/agent/src/nftables/compile.ts";
+import { compileRuleset } from "../../../packages/agent/src/host-table/compile.ts";
 import { compileBridgeTable } from "../../../packages/agent/src/quarantine/bridge-table.ts";
 import { GUEST_FLOW_LAYOUT } from "../../../packages/flow-recorder/src/guests/guest-layout.ts";
 import {

@@ -4,7 +4,7 @@ import { replaceFile } from "@ringwall/durable-file";
 import { AgentError, DETAIL_LIMIT, RefusalClassifier } from "@ringwall/nftables";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import { type BodyDigest, EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
-import { type CompileOptions, compileNftables, NO_RULES } from "../nftables/compile.ts";
+import { type CompileOptions, compileNftables, NO_RULES } from "../host-table/compile.ts";
 import type {
   BackendResult,
   CounterReading,

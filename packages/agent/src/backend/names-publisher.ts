@@ -1,8 +1,8 @@
 import { utimes } from "node:fs/promises";
 import { join } from "node:path";
 import type { OutboundRoute } from "@ringwall/wire";
+import { namesFile } from "../host-table/names-file.ts";
 import { updateHostsFile } from "../names/hosts-block.ts";
-import { namesFile } from "../nftables/names-file.ts";
 import { DerivedFile } from "./derived-file.ts";
 
 /** File with the names of outbound services in the backend's directory. */

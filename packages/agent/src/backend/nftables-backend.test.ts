@@ -5,7 +5,7 @@ import { create } from "@bufbuild/protobuf";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol, WorkloadPolicySchema } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { compileNftables } from "../nftables/compile.ts";
+import { compileNftables } from "../host-table/compile.ts";
 import { NftablesBackend } from "./nftables-backend.ts";
 
 /**

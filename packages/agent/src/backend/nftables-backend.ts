@@ -17,10 +17,10 @@ import {
 } from "@ringwall/nftables";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import { ProblemKind, type WorkloadPolicy } from "@ringwall/wire";
-import type { CompileOptions } from "../nftables/compile.ts";
-import { compileRuleset, NO_RULES } from "../nftables/compile.ts";
-import { planIncrementalUpdate } from "../nftables/incremental-update.ts";
-import { holdsPolicyRules, type Ruleset, TABLE } from "../nftables/ruleset.ts";
+import type { CompileOptions } from "../host-table/compile.ts";
+import { compileRuleset, NO_RULES } from "../host-table/compile.ts";
+import { planIncrementalUpdate } from "../host-table/incremental-update.ts";
+import { holdsPolicyRules, type Ruleset, TABLE } from "../host-table/ruleset.ts";
 import { BridgeQuarantine } from "../quarantine/bridge-table.ts";
 import { quarantineAgentChains } from "../quarantine/exemptions.ts";
 import { hostReleases } from "../quarantine/released-connections.ts";

@@ -2,7 +2,7 @@ import { type EvaluatedFlow, evaluateFlows } from "@ringwall/flow-recorder";
 import type { AlwaysAccept, Flow } from "@ringwall/nftables";
 import { PORT_L4, type PortlessFlow } from "@ringwall/nftables";
 import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
-import { CUT_SETS, TABLE } from "../nftables/ruleset.ts";
+import { CUT_SETS, TABLE } from "../host-table/ruleset.ts";
 import { withAddressRulesOnly } from "./address-rules.ts";
 
 /** Returns the flows that an enforced policy would deny as new connections, on some interface. */

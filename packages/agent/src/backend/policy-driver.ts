@@ -10,7 +10,7 @@ import {
   type TableDriverOptions,
   type TableUpdate,
 } from "@ringwall/nftables";
-import { NO_DEMAND, type PolicyTable } from "../nftables/name-demand.ts";
+import { NO_DEMAND, type PolicyTable } from "../host-table/name-demand.ts";
 import { byAddress, fillScript, type ListedSets, readNameElements } from "./name-elements.ts";
 
 /**

@@ -1,6 +1,6 @@
 import type { LiveTable, NftLister } from "@ringwall/nftables";
 import { EnforcementMode } from "@ringwall/wire";
-import { readDenied } from "../nftables/denied.ts";
+import { readDenied } from "../host-table/denied.ts";
 import {
   DENIED_SETS,
   type DeniedSets,
@@ -9,7 +9,7 @@ import {
   modeOfComment,
   OUTBOUND_DENIED_SETS,
   type Ruleset,
-} from "../nftables/ruleset.ts";
+} from "../host-table/ruleset.ts";
 import type { CounterReading } from "./backend.ts";
 
 const WOULD_DROPS_LIMIT = 100;

@@ -1,7 +1,7 @@
 import { packetCidr } from "@ringwall/addresses";
 import { AgentError, forgetConnections, listFlows, readConnections } from "@ringwall/nftables";
 import { memoize, type OutboundRoute } from "@ringwall/wire";
-import { clusterPortsOf, portsOf } from "../nftables/route-shares.ts";
+import { clusterPortsOf, portsOf } from "../host-table/route-shares.ts";
 
 /**
  * The conntrack entries that must not outlast their endpoint.

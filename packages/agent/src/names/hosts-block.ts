@@ -4,7 +4,7 @@ import { type FileHandle, open, readFile } from "node:fs/promises";
 import { parseV4, parseV6 } from "@ringwall/addresses";
 import { isCode } from "@ringwall/durable-file";
 import { VIRTUAL_V6_CIDR } from "@ringwall/routes";
-import { NAMES_DOMAIN } from "../nftables/names-file.ts";
+import { NAMES_DOMAIN } from "../host-table/names-file.ts";
 
 const BEGIN = "# BEGIN Ringwall routes: changes to these names are overwritten";
 const END = "# END Ringwall routes";

@@ -12,7 +12,7 @@ import {
 } from "@ringwall/nftables";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { listLinks } from "../guests/ports/ip-tool.ts";
-import { LOAD_GUARD_SETS } from "../nftables/load-guard.ts";
+import { LOAD_GUARD_SETS } from "../host-table/load-guard.ts";
 import { allowedMatch, deniedCallers, deniedPeers } from "./denied-peers.ts";
 import { DROP, spare } from "./exemptions.ts";
 

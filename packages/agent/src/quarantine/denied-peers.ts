@@ -9,8 +9,8 @@ import {
   RuleDirection,
   type WorkloadPolicy,
 } from "@ringwall/wire";
-import { LOADED_SETS } from "../nftables/load-guard.ts";
-import { SET_KINDS } from "../nftables/rule-chains.ts";
+import { LOADED_SETS } from "../host-table/load-guard.ts";
+import { SET_KINDS } from "../host-table/rule-chains.ts";
 
 /** The peers of all quarantine rules that have one role and direction. */
 export interface DeniedPeers {

@@ -18,7 +18,7 @@ import {
   trafficOf,
 } from "@ringwall/nftables";
 import { Protocol } from "@ringwall/wire";
-import type { CompileOptions } from "../nftables/compile-options.ts";
+import type { CompileOptions } from "../host-table/compile-options.ts";
 import {
   allowedMatch,
   connectionEnd,

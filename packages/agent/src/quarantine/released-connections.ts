@@ -21,7 +21,7 @@ import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wir
 import { withAddressRulesOnly } from "../backend/address-rules.ts";
 import type { GuestTable } from "../guests/guest-backend.ts";
 import { checkAddress } from "../guests/table/bindings.ts";
-import type { CompileOptions } from "../nftables/compile-options.ts";
+import type { CompileOptions } from "../host-table/compile-options.ts";
 import { deniedPeers, RULE_DIRECTIONS } from "./denied-peers.ts";
 import { natsTraffic } from "./exemptions.ts";
 

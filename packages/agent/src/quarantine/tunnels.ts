@@ -5,7 +5,7 @@
  */
 import { type Chain, type Direction, FAMILIES, regularChain } from "@ringwall/nftables";
 import { VXLAN_PORTS } from "@ringwall/wire";
-import { PATHS } from "../nftables/ruleset.ts";
+import { PATHS } from "../host-table/ruleset.ts";
 import { type DeniedPeers, deniedMatches } from "./denied-peers.ts";
 import { DEFAULT_NATS_PORT, spare } from "./exemptions.ts";
 

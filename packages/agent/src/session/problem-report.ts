@@ -9,7 +9,7 @@ import {
 } from "@ringwall/wire";
 import type { ProblemCauses } from "../backend/backend.ts";
 import type { GuestState } from "../guests/guest-record.ts";
-import { describeExcess, MAX_PATTERNS } from "../nftables/name-demand.ts";
+import { describeExcess, MAX_PATTERNS } from "../host-table/name-demand.ts";
 import { truncateDetail } from "./encode-up.ts";
 import type { Link } from "./link.ts";
 

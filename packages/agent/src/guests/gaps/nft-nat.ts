@@ -1,6 +1,6 @@
 /** Reads source NAT rules from nftables, including those that iptables-nft has written. */
 import { isJsonObject, lastListing, terseListCommand } from "@ringwall/nftables";
-import { TABLE } from "../../nftables/ruleset.ts";
+import { TABLE } from "../../host-table/ruleset.ts";
 import {
   addressMatch,
   type NatAction,

@@ -2,7 +2,7 @@ import type { Direction } from "@ringwall/nftables";
 import { inexpressible } from "@ringwall/nftables";
 import { contentSets } from "@ringwall/rendered";
 import { memoize, RuleAction, RuleDirection } from "@ringwall/wire";
-import { type PolicyRule, policyRules } from "../../nftables/policy-rules.ts";
+import { type PolicyRule, policyRules } from "../../host-table/policy-rules.ts";
 import type { GuestBody } from "../guest.ts";
 
 /** A rule of a guest's body. */

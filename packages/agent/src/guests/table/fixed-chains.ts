@@ -18,8 +18,8 @@ import {
   UNTRACKED_DNS_ANSWERS,
 } from "@ringwall/nftables";
 import { EnforcementMode } from "@ringwall/wire";
-import { logRules, modeRule } from "../../nftables/denial-rules.ts";
-import { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "../../nftables/ruleset.ts";
+import { logRules, modeRule } from "../../host-table/denial-rules.ts";
+import { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "../../host-table/ruleset.ts";
 import { boundMatch, familyOf, GUEST_SETS, mapName } from "./bindings.ts";
 import { FROM_DHCP_CLIENT, RENEWAL_CHAIN } from "./dhcp.ts";
 import { MARK_MAP, MARKED_GROUP_FRAME, TO_HOST_MARK } from "./marks.ts";

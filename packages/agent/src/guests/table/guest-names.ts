@@ -1,7 +1,7 @@
 /** The domains in the policies of a host's guests. */
 import type { NameDemand } from "@ringwall/domain-names";
 import { memoize } from "@ringwall/wire";
-import { MAX_PATTERNS, patternsOf } from "../../nftables/name-demand.ts";
+import { MAX_PATTERNS, patternsOf } from "../../host-table/name-demand.ts";
 import type { GuestBody } from "../guest.ts";
 import type { GuestTable } from "../guest-backend.ts";
 import { guestRules } from "./body-rules.ts";

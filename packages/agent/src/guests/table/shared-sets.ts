@@ -10,8 +10,8 @@ import {
   peerCover,
 } from "@ringwall/nftables";
 import { RuleAction } from "@ringwall/wire";
-import type { PolicyRule } from "../../nftables/policy-rules.ts";
-import { SET_KINDS } from "../../nftables/rule-chains.ts";
+import type { PolicyRule } from "../../host-table/policy-rules.ts";
+import { SET_KINDS } from "../../host-table/rule-chains.ts";
 import type { GuestRule, RuleChange } from "./body-rules.ts";
 
 /** The nftables sets of all rules that have the same action and peers. */

@@ -4,11 +4,11 @@ import { dirname } from "node:path";
 
 const GENERATORS: ReadonlyMap<string, string> = new Map([
   ["proto", "buf generate && buf generate --template services/agent/buf.gen.yaml"],
-  ["reference", "node test/project/docs/reference.ts"],
+  ["reference", "node scripts/docs/reference.ts"],
   ["versions", "node scripts/versions.ts && node scripts/kubernetes/generate.ts"],
   ["manifests", "node scripts/kubernetes/generate.ts"],
   ["surface", "node test/release/compatibility/surface/main.ts"],
-  ["pictures", "node test/project/docs/picture.ts && node test/system/console/pictures.ts"],
+  ["pictures", "node scripts/docs/picture.ts && node test/system/console/pictures.ts"],
   ["faults", "node test/resilience/faults/run.ts --write"],
 ]);
 

@@ -61,7 +61,7 @@ export const SUITES = [
   {
     name: "reference",
     description: "docs/reference is current",
-    command: "node test/project/docs/reference.ts --check",
+    command: "node scripts/docs/reference.ts --check",
     timeoutMinutes: 5,
   },
   {

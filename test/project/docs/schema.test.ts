@@ -1,6 +1,6 @@
 import { type DocumentKind, readDocuments } from "@ringwall/policy";
 import { describe, expect, it } from "vitest";
-import { documentSchema, interfaceOf, KINDS, type Schema } from "./schema.ts";
+import { documentSchema, interfaceOf, KINDS, type Schema } from "../../../scripts/docs/schema.ts";
 
 /** The JSON Schema definition of an object. */
 interface ObjectSchema extends Schema {

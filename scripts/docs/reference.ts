@@ -5,7 +5,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ROOT } from "../../support/plane/paths.ts";
+import { ROOT } from "../../test/support/plane/paths.ts";
 import { cliPage } from "./cli-page.ts";
 import { configurationPage } from "./configuration-page.ts";
 import { documentsPage } from "./documents-page.ts";

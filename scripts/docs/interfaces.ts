@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../support/plane/paths.ts";
+import { ROOT } from "../../test/support/plane/paths.ts";
 
 /** A member of an interface, as written in the source. */
 export interface Member {

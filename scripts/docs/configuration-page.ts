@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { TELEMETRY_VARIABLES } from "@ringwall/telemetry";
-import { program } from "../../support/programs.ts";
+import { TELEMETRY_VARIABLES } from "../../packages/telemetry/src/index.ts";
+import { program } from "../../test/support/programs.ts";
 
 const run = promisify(execFile);
 

@@ -1,23 +1,23 @@
-import { LIMITS as REPO_LIMITS } from "@ringwall/declared";
-import { SELECTOR_LIMITS } from "@ringwall/labels";
-import { LIMITS } from "@ringwall/policy";
-import { INPUT_FILE_LIMIT_BYTES } from "../../../packages/cli/src/input/read-input.ts";
-import * as dns from "../../../packages/domain-names/src/limits.ts";
-import { YAML_LIMITS } from "../../../packages/text-formats/src/index.ts";
+import { INPUT_FILE_LIMIT_BYTES } from "../../packages/cli/src/input/read-input.ts";
+import { LIMITS as REPO_LIMITS } from "../../packages/declared/src/index.ts";
+import * as dns from "../../packages/domain-names/src/limits.ts";
+import { SELECTOR_LIMITS } from "../../packages/labels/src/index.ts";
+import { LIMITS } from "../../packages/policy/src/index.ts";
+import { YAML_LIMITS } from "../../packages/text-formats/src/index.ts";
 import {
   MESSAGES_PER_SECOND,
   UNREGISTERED_LIMIT,
-} from "../../../services/agent-gateway/src/limits.ts";
-import { MAX_ENDED_ASSIGNMENTS } from "../../../services/flow-keeper/src/estate/address-history.ts";
-import { MAX_DEPARTURES } from "../../../services/flow-keeper/src/estate/former-guests.ts";
-import { TOKEN_LIMITS } from "../../../services/registrar/src/enrolment/token-check.ts";
-import { REPORT_LIMITS } from "../../../services/registrar/src/reports/limits.ts";
+} from "../../services/agent-gateway/src/limits.ts";
+import { MAX_ENDED_ASSIGNMENTS } from "../../services/flow-keeper/src/estate/address-history.ts";
+import { MAX_DEPARTURES } from "../../services/flow-keeper/src/estate/former-guests.ts";
+import { TOKEN_LIMITS } from "../../services/registrar/src/enrolment/token-check.ts";
+import { REPORT_LIMITS } from "../../services/registrar/src/reports/limits.ts";
 import {
   AUTHOR_BYTES,
   MESSAGE_BYTES,
   REVISION_BYTES,
-} from "../../../services/version-keeper/src/config/commit-responses.ts";
-import { HISTORY_VERSIONS } from "../../../services/version-keeper/src/versions/history-index.ts";
+} from "../../services/version-keeper/src/config/commit-responses.ts";
+import { HISTORY_VERSIONS } from "../../services/version-keeper/src/versions/history-index.ts";
 
 type Row = readonly [what: string, limit: string];
 

@@ -7,8 +7,8 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { freePort } from "@ringwall/testkit";
-import { ROOT } from "../../support/plane/paths.ts";
+import { freePort } from "../../packages/testkit/src/index.ts";
+import { ROOT } from "../../test/support/plane/paths.ts";
 import { type Cell, Terminal } from "./terminal.ts";
 
 const run = promisify(execFile);

@@ -1,5 +1,5 @@
-import { DOCUMENT_TYPES, type DocumentKind } from "@ringwall/policy";
-import { ALERT_FORMATS } from "@ringwall/wire";
+import { DOCUMENT_TYPES, type DocumentKind } from "../../packages/policy/src/index.ts";
+import { ALERT_FORMATS } from "../../packages/wire/src/index.ts";
 import { type Described, type Member, readInterfaces } from "./interfaces.ts";
 
 /** A JSON schema, or a part of one. */

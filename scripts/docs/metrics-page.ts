@@ -1,4 +1,9 @@
-import { allMetrics, type MetricDescription, metricsOf, PROCESSES } from "@ringwall/telemetry";
+import {
+  allMetrics,
+  type MetricDescription,
+  metricsOf,
+  PROCESSES,
+} from "../../packages/telemetry/src/index.ts";
 
 const SERVICES: readonly string[] = PROCESSES.filter((process) => process !== "agent");
 

@@ -9,9 +9,9 @@ import {
   PROTOCOL_ANNOTATION,
   SERVICE_PORTS_ANNOTATION,
   WEIGHT_ANNOTATION,
-} from "@ringwall/endpointmeta";
-import { DOCUMENT_TYPES, type DocumentKind, folderOf } from "@ringwall/policy";
-import { ALERT_FORMATS } from "@ringwall/wire";
+} from "../../packages/endpointmeta/src/index.ts";
+import { DOCUMENT_TYPES, type DocumentKind, folderOf } from "../../packages/policy/src/index.ts";
+import { ALERT_FORMATS } from "../../packages/wire/src/index.ts";
 import { type Described, type Member, readConstants, readInterfaces } from "./interfaces.ts";
 import { DOCUMENTS, ESTATE, interfaceOf, KINDS } from "./schema.ts";
 

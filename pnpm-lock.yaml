@@ -68,18 +68,15 @@ importers:
       '@ringwall/domain-names':
         specifier: workspace:*
         version: link:../domain-names
-      '@ringwall/durable-file':
-        specifier: workspace:*
-        version: link:../durable-file
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../endpointmeta
+      '@ringwall/files':
+        specifier: workspace:*
+        version: link:../files
       '@ringwall/flow-recorder':
         specifier: workspace:*
         version: link:../flow-recorder
-      '@ringwall/lock-file':
-        specifier: workspace:*
-        version: link:../lock-file
       '@ringwall/nftables':
         specifier: workspace:*
         version: link:../nftables
@@ -146,9 +143,9 @@ importers:
       '@ringwall/client':
         specifier: workspace:*
         version: link:../client
-      '@ringwall/durable-file':
+      '@ringwall/files':
         specifier: workspace:*
-        version: link:../durable-file
+        version: link:../files
       '@ringwall/streams':
         specifier: workspace:*
         version: link:../streams
@@ -443,9 +440,9 @@ importers:
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../byte-order
-      '@ringwall/lock-file':
+      '@ringwall/files':
         specifier: workspace:*
-        version: link:../lock-file
+        version: link:../files
       '@ringwall/text-formats':
         specifier: workspace:*
         version: link:../text-formats
@@ -470,6 +467,9 @@ importers:
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../endpointmeta
+      '@ringwall/files':
+        specifier: workspace:*
+        version: link:../files
       '@ringwall/installation':
         specifier: workspace:*
         version: link:../installation
@@ -479,9 +479,6 @@ importers:
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../labels
-      '@ringwall/lock-file':
-        specifier: workspace:*
-        version: link:../lock-file
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../policy
@@ -510,8 +507,6 @@ importers:
       '@types/dns-packet':
         specifier: 5.6.5
         version: 5.6.5
-
-  packages/durable-file: {}
 
   packages/endpointmeta:
     dependencies:
@@ -552,6 +547,8 @@ importers:
         specifier: workspace:*
         version: link:../wire
 
+  packages/files: {}
+
   packages/flow-recorder:
     dependencies:
       '@bufbuild/protobuf':
@@ -566,12 +563,9 @@ importers:
       '@ringwall/domain-names':
         specifier: workspace:*
         version: link:../domain-names
-      '@ringwall/durable-file':
+      '@ringwall/files':
         specifier: workspace:*
-        version: link:../durable-file
-      '@ringwall/lock-file':
-        specifier: workspace:*
-        version: link:../lock-file
+        version: link:../files
       '@ringwall/nftables':
         specifier: workspace:*
         version: link:../nftables
@@ -643,8 +637,6 @@ importers:
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../byte-order
-
-  packages/lock-file: {}
 
   packages/nftables:
     dependencies:
@@ -732,15 +724,15 @@ importers:
       '@ringwall/console-server':
         specifier: workspace:*
         version: link:../console-server
+      '@ringwall/files':
+        specifier: workspace:*
+        version: link:../files
       '@ringwall/installation':
         specifier: workspace:*
         version: link:../installation
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../keys
-      '@ringwall/lock-file':
-        specifier: workspace:*
-        version: link:../lock-file
       '@ringwall/streams':
         specifier: workspace:*
         version: link:../streams

@@ -25,7 +25,7 @@ const SLOW = [
   "packages/bus/src/{slots,run-together}.test.ts",
   "packages/declared/src/fs/folder-swap.test.ts",
   "packages/analysis/src/flows/evidence.test.ts",
-  "packages/lock-file/src/lock-file.test.ts",
+  "packages/files/src/lock-file.test.ts",
   "packages/analysis/src/connections/connection-{changes,matrix}.test.ts",
   "packages/analysis/src/agreement.test.ts",
 ];

@@ -1,5 +1,5 @@
 import { normalizeCidr, parseIp, parseLength } from "@ringwall/addresses";
-import { bootId } from "@ringwall/lock-file";
+import { bootId } from "@ringwall/files";
 import type { AlwaysAccept } from "@ringwall/nftables";
 import { AgentError } from "@ringwall/nftables";
 import type { FlowSource } from "./flow-recorder.ts";

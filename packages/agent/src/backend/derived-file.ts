@@ -1,5 +1,5 @@
 import { readFile, rm } from "node:fs/promises";
-import { replaceFile } from "@ringwall/durable-file";
+import { replaceFile } from "@ringwall/files";
 import { AgentError } from "@ringwall/nftables";
 
 /** A file generated from the installed policy for other programs to read. */

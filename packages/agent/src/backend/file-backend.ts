@@ -1,6 +1,6 @@
 import { readFile, rm } from "node:fs/promises";
 import { dirname } from "node:path";
-import { replaceFile } from "@ringwall/durable-file";
+import { replaceFile } from "@ringwall/files";
 import { AgentError, DETAIL_LIMIT, RefusalClassifier } from "@ringwall/nftables";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import { type BodyDigest, EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";

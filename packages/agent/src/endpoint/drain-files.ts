@@ -1,7 +1,7 @@
 /** The files in the state directory through which `ringwall agent drain` and the agent talk. */
 import { lstat, open, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { isCode, removeFile, replaceFile, syncDirectory } from "@ringwall/durable-file";
+import { isCode, removeFile, replaceFile, syncDirectory } from "@ringwall/files";
 
 /** The host is draining while this file exists, so a drain outlasts a reboot. */
 const DRAINING = "draining";

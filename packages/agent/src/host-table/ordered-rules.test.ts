@@ -1,5 +1,5 @@
 import { create, fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
-import { unframe } from "@ringwall/durable-file";
+import { unframe } from "@ringwall/files";
 import { evaluateFlows } from "@ringwall/flow-recorder";
 import { parseAlwaysAccept, parseAlwaysSend } from "@ringwall/nftables";
 import { bodyDigest, canonical } from "@ringwall/rendered";

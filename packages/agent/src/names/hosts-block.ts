@@ -2,7 +2,7 @@
 import { constants } from "node:fs";
 import { type FileHandle, open, readFile } from "node:fs/promises";
 import { parseV4, parseV6 } from "@ringwall/addresses";
-import { isCode } from "@ringwall/durable-file";
+import { isCode } from "@ringwall/files";
 import { VIRTUAL_V6_CIDR } from "@ringwall/routes";
 import { NAMES_DOMAIN } from "../host-table/names-file.ts";
 

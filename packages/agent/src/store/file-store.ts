@@ -2,7 +2,7 @@ import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { uptime } from "node:os";
 import { join } from "node:path";
 import { toBinary } from "@bufbuild/protobuf";
-import { commitFile, prepareFile, removeFile, replaceFile } from "@ringwall/durable-file";
+import { commitFile, prepareFile, removeFile, replaceFile } from "@ringwall/files";
 import { type BodyDigest, type Inputs, InputsSchema, readMessage } from "@ringwall/wire";
 import type { PolicyRecord } from "../record.ts";
 import { decodePolicyFile, encodePolicyFile, type ReadPolicy } from "./policy-file.ts";

@@ -1,6 +1,6 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { isCode, syncDirectory } from "@ringwall/durable-file";
+import { isCode, syncDirectory } from "@ringwall/files";
 import { type GuestState, hasStandIn } from "../guests/guest-record.ts";
 import { isStoredAlike } from "./guest-change.ts";
 import { GuestJournal, type ReplayedGuests, replayJournal } from "./guest-journal.ts";

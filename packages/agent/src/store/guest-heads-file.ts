@@ -1,6 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
-import { frame, unframe } from "@ringwall/durable-file";
+import { frame, unframe } from "@ringwall/files";
 import { WireWriter } from "@ringwall/rendered";
 import { EnforcementMode, GuestPushSchema, type Inputs } from "@ringwall/wire";
 import { digestToHex } from "../digest.ts";

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { decodeJournal, JournalFile } from "@ringwall/durable-file";
+import { decodeJournal, JournalFile } from "@ringwall/files";
 import { type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { applyChange, encodeChange, isStoredAlike } from "./guest-change.ts";
 

@@ -1,6 +1,6 @@
 import { readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { isCode, prepareFile, syncDirectory } from "@ringwall/durable-file";
+import { isCode, prepareFile, syncDirectory } from "@ringwall/files";
 import { assemble, RenderedError } from "@ringwall/rendered";
 import {
   createHeldBody,

@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
-import { decodeJournal, isCode, JournalFile } from "@ringwall/durable-file";
+import { decodeJournal, isCode, JournalFile } from "@ringwall/files";
 import { EnforcementMode } from "@ringwall/wire";
 import {
   createStandIn,

@@ -1,6 +1,6 @@
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { replaceFile } from "@ringwall/durable-file";
+import { replaceFile } from "@ringwall/files";
 import type { LocalGuest } from "../guests/bindings.ts";
 import type { FoundTable } from "../guests/guest-backend.ts";
 import { parseGuestsFile } from "../guests/guests-file.ts";

@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import { readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
-import { frame, prepareFile, unframe } from "@ringwall/durable-file";
+import { frame, prepareFile, unframe } from "@ringwall/files";
 import { content } from "@ringwall/rendered";
 import { fromHex, toHex } from "@ringwall/wire";
 import type { HeldBody } from "../guests/guest-record.ts";

@@ -1,6 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
-import { frame, unframe } from "@ringwall/durable-file";
+import { frame, unframe } from "@ringwall/files";
 import { bodyDigest, canonical, schemaLevelOf } from "@ringwall/rendered";
 import { type Down, DownSchema, WorkloadPolicySchema } from "@ringwall/wire";
 import { digestBytes, digestToHex } from "../digest.ts";

@@ -1,4 +1,4 @@
-import { frame, unframe } from "@ringwall/durable-file";
+import { frame, unframe } from "@ringwall/files";
 import type { PolicyRecord } from "../record.ts";
 import { decodePolicyFile, encodePolicyFile } from "./policy-file.ts";
 import type { PendingRollback } from "./policy-store.ts";

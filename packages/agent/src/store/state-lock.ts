@@ -1,6 +1,6 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { acquireLock, LockHeldError, type Unlock } from "@ringwall/lock-file";
+import { acquireLock, LockHeldError, type Unlock } from "@ringwall/files";
 import { AgentError } from "@ringwall/nftables";
 
 /**

@@ -3,7 +3,7 @@ import { type FileHandle, open, realpath, rename, rm, stat } from "node:fs/promi
 import { dirname } from "node:path";
 import { promisify } from "node:util";
 import { constants, deflateRaw } from "node:zlib";
-import { syncDirectory } from "@ringwall/durable-file";
+import { syncDirectory } from "@ringwall/files";
 import { fileError } from "./file-error.ts";
 import {
   type ArchivedRecord,

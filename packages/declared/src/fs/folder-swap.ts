@@ -11,7 +11,7 @@ import {
   symlink,
 } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
-import { acquireLock, LockHeldError, type Unlock } from "@ringwall/lock-file";
+import { acquireLock, LockHeldError, type Unlock } from "@ringwall/files";
 import { DeclaredError } from "../errors.ts";
 import type { Content } from "../tree/content.ts";
 import { parentOf } from "../tree/path.ts";

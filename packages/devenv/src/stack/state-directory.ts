@@ -1,8 +1,8 @@
 import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { messageOf } from "@ringwall/client";
+import { acquireLock, LockHeldError, type Unlock } from "@ringwall/files";
 import { SetupError, systemCode } from "@ringwall/installation";
-import { acquireLock, LockHeldError, type Unlock } from "@ringwall/lock-file";
 
 /** Where one development control plane keeps its state. */
 export interface StateDirectory extends AsyncDisposable {

@@ -1,4 +1,4 @@
-import { bootId } from "@ringwall/lock-file";
+import { bootId } from "@ringwall/files";
 import type { FlowNames } from "../flow-names.ts";
 import type { KernelTable } from "../table-reader.ts";
 import { sinceName } from "../tables/recording-layout.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { frame, replaceFile } from "@ringwall/durable-file";
+import { frame, replaceFile } from "@ringwall/files";
 import {
   FlowJournalSchema,
   type GuestFlowJournal,

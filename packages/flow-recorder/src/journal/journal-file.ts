@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { frame, replaceFile, unframe } from "@ringwall/durable-file";
+import { frame, replaceFile, unframe } from "@ringwall/files";
 import {
   type Flow,
   type FlowJournal as FlowJournalMessage,

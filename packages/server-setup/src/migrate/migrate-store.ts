@@ -1,7 +1,7 @@
 import { chown, mkdir, open, rename, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { OperatorError } from "@ringwall/client";
-import { acquireLock, LockHeldError } from "@ringwall/lock-file";
+import { acquireLock, LockHeldError } from "@ringwall/files";
 import {
   accountDirectory,
   GLOBAL_ACCOUNT,

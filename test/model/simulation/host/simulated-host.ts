@@ -1,7 +1,8 @@
 import { registerHooks } from "node:module";
 
 /** Modules of these packages get the simulated file system, processes and timers. */
-const ON_HOSTS = /\/packages\/(agent|durable-file|flow-recorder|nftables)\/src\//;
+const ON_HOSTS =
+  /\/packages\/((agent|flow-recorder|nftables)\/src\/|files\/src\/(durable|journal)-file)/;
 
 const here = (file: string) => new URL(file, import.meta.url).href;
 

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { removeFile } from "@ringwall/durable-file";
+import { removeFile } from "@ringwall/files";
 import { adaptVerdictMaps, fullScript, type KernelSupport, type Table } from "@ringwall/nftables";
 import { DerivedFile } from "../../backend/derived-file.ts";
 import { unwritableError } from "../../store/unwritable.ts";

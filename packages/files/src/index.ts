@@ -8,3 +8,5 @@ export {
 } from "./durable-file.ts";
 export { frame, unframe } from "./frame.ts";
 export { decodeJournal, JournalFile } from "./journal-file.ts";
+export { acquireLock, LockHeldError, type Unlock } from "./lock-file.ts";
+export { bootId } from "./process-identity.ts";

@@ -50,7 +50,11 @@ importers:
         specifier: 5.1.2
         version: 5.1.2(@opentelemetry/api@1.10.0)(@types/node@20.19.43)(vite@8.4.0(@types/node@20.19.43)(esbuild@0.28.2)(yaml@2.9.1))
 
-  packages/actor: {}
+  packages/actor:
+    dependencies:
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
 
   packages/addresses: {}
 
@@ -65,6 +69,9 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/domain-names':
         specifier: workspace:*
         version: link:../domain-names
@@ -104,6 +111,9 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../byte-order
@@ -137,12 +147,12 @@ importers:
       '@ringwall/actor':
         specifier: workspace:*
         version: link:../actor
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../bus
-      '@ringwall/client':
-        specifier: workspace:*
-        version: link:../client
       '@ringwall/files':
         specifier: workspace:*
         version: link:../files
@@ -156,6 +166,8 @@ importers:
       '@ringwall/test-server':
         specifier: workspace:*
         version: link:../test-server
+
+  packages/basics: {}
 
   packages/bus:
     dependencies:
@@ -174,6 +186,9 @@ importers:
       '@ringwall/actor':
         specifier: workspace:*
         version: link:../actor
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../keys
@@ -216,6 +231,9 @@ importers:
       '@ringwall/backup':
         specifier: workspace:*
         version: link:../backup
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../bus
@@ -307,6 +325,9 @@ importers:
       '@ringwall/analysis':
         specifier: workspace:*
         version: link:../analysis
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/engine':
         specifier: workspace:*
         version: link:../engine
@@ -373,6 +394,9 @@ importers:
       '@ringwall/analysis':
         specifier: workspace:*
         version: link:../analysis
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/client':
         specifier: workspace:*
         version: link:../client
@@ -406,6 +430,9 @@ importers:
       '@bufbuild/protobuf':
         specifier: 2.17.0
         version: 2.17.0
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../bus
@@ -437,6 +464,9 @@ importers:
 
   packages/declared:
     dependencies:
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../byte-order
@@ -461,9 +491,9 @@ importers:
       '@ringwall/analysis':
         specifier: workspace:*
         version: link:../analysis
-      '@ringwall/client':
+      '@ringwall/basics':
         specifier: workspace:*
-        version: link:../client
+        version: link:../basics
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../endpointmeta
@@ -497,6 +527,9 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/nftables':
         specifier: workspace:*
         version: link:../nftables
@@ -525,6 +558,9 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../byte-order
@@ -547,7 +583,11 @@ importers:
         specifier: workspace:*
         version: link:../wire
 
-  packages/files: {}
+  packages/files:
+    dependencies:
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
 
   packages/flow-recorder:
     dependencies:
@@ -560,6 +600,9 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/domain-names':
         specifier: workspace:*
         version: link:../domain-names
@@ -578,9 +621,9 @@ importers:
 
   packages/host-import:
     dependencies:
-      '@ringwall/client':
+      '@ringwall/basics':
         specifier: workspace:*
-        version: link:../client
+        version: link:../basics
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../endpointmeta
@@ -602,11 +645,15 @@ importers:
 
   packages/installation:
     dependencies:
-      '@ringwall/client':
+      '@ringwall/basics':
         specifier: workspace:*
-        version: link:../client
+        version: link:../basics
 
-  packages/keys: {}
+  packages/keys:
+    dependencies:
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
 
   packages/kubernetes:
     dependencies:
@@ -616,6 +663,9 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../endpointmeta
@@ -643,18 +693,15 @@ importers:
       '@bufbuild/protobuf':
         specifier: 2.17.0
         version: 2.17.0
-      '@ringwall/actor':
-        specifier: workspace:*
-        version: link:../actor
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../rendered
-      '@ringwall/streams':
-        specifier: workspace:*
-        version: link:../streams
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../wire
@@ -664,6 +711,9 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../byte-order
@@ -718,9 +768,9 @@ importers:
 
   packages/server-setup:
     dependencies:
-      '@ringwall/client':
+      '@ringwall/basics':
         specifier: workspace:*
-        version: link:../client
+        version: link:../basics
       '@ringwall/console-server':
         specifier: workspace:*
         version: link:../console-server
@@ -748,6 +798,9 @@ importers:
       '@ringwall/actor':
         specifier: workspace:*
         version: link:../actor
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../byte-order
@@ -853,6 +906,9 @@ importers:
       '@ringwall/agent':
         specifier: workspace:*
         version: link:../../packages/agent
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../packages/basics
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../packages/bus
@@ -896,6 +952,9 @@ importers:
       '@ringwall/actor':
         specifier: workspace:*
         version: link:../../packages/actor
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../packages/basics
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../packages/bus
@@ -964,6 +1023,9 @@ importers:
       '@ringwall/analysis':
         specifier: workspace:*
         version: link:../../packages/analysis
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../packages/basics
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../packages/bus
@@ -1001,6 +1063,9 @@ importers:
       '@ringwall/actor':
         specifier: workspace:*
         version: link:../../packages/actor
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../packages/basics
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../packages/bus
@@ -1041,6 +1106,9 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../../packages/addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../packages/basics
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../packages/bus
@@ -1081,6 +1149,9 @@ importers:
       '@ringwall/analysis':
         specifier: workspace:*
         version: link:../../packages/analysis
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../packages/basics
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../../packages/bus
@@ -1151,6 +1222,9 @@ importers:
       '@ringwall/backup':
         specifier: workspace:*
         version: link:../packages/backup
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../packages/basics
       '@ringwall/bus':
         specifier: workspace:*
         version: link:../packages/bus

@@ -1,13 +1,15 @@
 // Enforces the architecture's layering: which packages may import which, and what pure code may
 // use.
 import { readdirSync, readFileSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { libraryFolders } from "./release/libraries.ts";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
 /** The workspace packages that each package may import. Imports point only to lower layers. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
+  basics: [],
   "byte-order": [],
   wire: [],
   addresses: [],
@@ -58,7 +60,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   telemetry: ["actor"],
   bus: ["actor", "keys", "streams", "telemetry", "wire"],
   "config-tree": ["actor", "bus", "byte-order", "policy", "streams", "wire"],
-  nftables: ["actor", "addresses", "rendered", "streams", "wire"],
+  nftables: ["addresses", "rendered", "wire"],
   "flow-recorder": ["actor", "addresses", "domain-names", "files", "nftables", "rendered", "wire"],
   "domain-names": ["addresses", "nftables"],
   agent: [
@@ -75,11 +77,10 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "text-formats",
     "wire",
   ],
-  installation: ["client"],
+  installation: [],
   devenv: [
     "addresses",
     "analysis",
-    "client",
     "endpointmeta",
     "files",
     "installation",
@@ -90,17 +91,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "wire",
   ],
   "console-server": ["bus", "client", "installation", "keys", "text-formats", "wire"],
-  "host-import": ["client", "endpointmeta", "labels", "text-formats", "wire"],
-  "server-setup": [
-    "client",
-    "console-server",
-    "files",
-    "installation",
-    "keys",
-    "streams",
-    "text-formats",
-  ],
-  backup: ["actor", "bus", "client", "files", "streams", "wire"],
+  "host-import": ["endpointmeta", "labels", "text-formats", "wire"],
+  "server-setup": ["console-server", "files", "installation", "keys", "streams", "text-formats"],
+  backup: ["actor", "bus", "files", "streams", "wire"],
   cli: [
     "addresses",
     "backup",
@@ -153,6 +146,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "wire",
   ],
 };
+/** The released libraries. Every other package may also import `basics`, which is private. */
+const RELEASED = new Set(libraryFolders().map((folder) => basename(folder)));
 /** Packages that only tests may import. */
 const FOR_TESTS = new Set(["testkit", "test-server"]);
 const SERVICES_MAY_IMPORT = Object.keys(MAY_IMPORT).filter((name) => !FOR_TESTS.has(name));
@@ -163,6 +158,7 @@ const PARTS = readdirSync(join(root, "services")).filter((name) => name !== WHOL
 
 /** Packages whose shipped code reads no clock, random, I/O or logger. */
 const PURE = new Set([
+  "basics",
   "addresses",
   "byte-order",
   "text-formats",
@@ -179,8 +175,8 @@ const PURE = new Set([
   "declared",
   "client",
 ]);
-/** The I/O folders that pure packages are allowed: file system access and the browser's socket. */
-const EDGE = /^packages\/(declared\/src\/fs|client\/src\/socket)\//;
+/** The I/O that pure packages are allowed: file system access, programs and the browser's socket. */
+const EDGE = /^packages\/(declared\/src\/fs\/|client\/src\/socket\/|basics\/src\/run-program)/;
 /** In services everything is a pure reducer but the entry point and the adapters. */
 const SERVICE_EDGE = /^services\/[^/]+\/src\/(main\.ts|edge\/|sources\/)/;
 
@@ -244,7 +240,8 @@ function checkFile(
   const test = /\.test\.ts$|\/testing\//.test(path);
   const text = withoutComments(readFileSync(file, "utf8"));
   const service = name === WHOLE ? [...SERVICES_MAY_IMPORT, ...PARTS] : SERVICES_MAY_IMPORT;
-  const allowed = kind === "services" ? service : (MAY_IMPORT[name] ?? []);
+  const layers = kind === "services" ? service : (MAY_IMPORT[name] ?? []);
+  const allowed = RELEASED.has(name) ? layers : [...layers, "basics"];
   const pure =
     !test &&
     ((kind === "packages" && PURE.has(name) && !EDGE.test(path)) ||

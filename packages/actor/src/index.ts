@@ -1,7 +1,6 @@
 export { Actor, MAILBOX_HIGH_WATER_MARK } from "./actor.ts";
 export { APPEND_WINDOW } from "./chain.ts";
 export { type Clock, systemClock } from "./clock.ts";
-export { type Deferred, deferred } from "./deferred.ts";
 export * from "./driver.ts";
 export type * from "./effect.ts";
 export type * from "./message.ts";

@@ -1,6 +1,6 @@
+import { deferred } from "@ringwall/basics";
 import { Actor } from "./actor.ts";
 import type { Clock } from "./clock.ts";
-import { deferred } from "./deferred.ts";
 import type { Driver } from "./driver.ts";
 import type { Reducer } from "./reducer.ts";
 

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { AgentError } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { EnforcementMode, WorkloadPolicySchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";

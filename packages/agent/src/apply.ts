@@ -1,4 +1,4 @@
-import { AgentError } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
 import type { Canonical } from "@ringwall/rendered";
 import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import type { EnforcementBackend, InstalledPolicy } from "./backend/backend.ts";

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
-import { deferred } from "@ringwall/actor";
+import { deferred } from "@ringwall/basics";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
   type Down,

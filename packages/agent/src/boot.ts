@@ -1,4 +1,4 @@
-import { AgentError } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
 import { EnforcementMode, type Inputs } from "@ringwall/wire";
 import { type ApplyOutcome, applyPolicy } from "./apply.ts";
 import type { EnforcementBackend } from "./backend/backend.ts";

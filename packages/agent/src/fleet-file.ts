@@ -1,5 +1,5 @@
+import { AgentError } from "@ringwall/basics";
 import { parseSampleFlows, type SampleFlow } from "@ringwall/flow-recorder";
-import { AgentError } from "@ringwall/nftables";
 import { isWorkloadId } from "@ringwall/wire";
 import type { HostInventory } from "./inventory.ts";
 

@@ -12,8 +12,6 @@ export {
   removeFlowTables,
 } from "@ringwall/flow-recorder";
 export {
-  AgentError,
-  type AgentErrorCode,
   type AgentTraffic,
   agentExemptions,
   type Casualty,

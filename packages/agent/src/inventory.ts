@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { AgentError } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
 import { type InventoryReport, InventoryReportSchema } from "@ringwall/wire";
 
 /** Maximum size of an annotations file. */

@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { AgentError, BODY_CHAIN, runNft } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
+import { BODY_CHAIN, runNft } from "@ringwall/nftables";
 import { BOOT_FILE, NftablesBackend } from "./backend/nftables-backend.ts";
 import { FileStore } from "./store/file-store.ts";
 

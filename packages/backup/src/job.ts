@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import { isDenied } from "@ringwall/bus/store";
-import { messageOf, OperatorError } from "@ringwall/client";
 
 /** How long NATS may be unavailable or make no progress. Enough for a cluster to start. */
 export const PATIENCE_MS = 120_000;

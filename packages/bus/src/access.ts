@@ -1,3 +1,4 @@
+import { messageOf } from "@ringwall/basics";
 import {
   type AccountName,
   type ConnectionFlags,
@@ -26,6 +27,6 @@ export function resolveAccess(
     const files = folder === "" ? standaloneFiles(natsCreds) : folderFiles(folder, account, flags);
     return resolveContext(files, flags);
   } catch (error) {
-    throw new BusError("invalid-option", error instanceof Error ? error.message : String(error));
+    throw new BusError("invalid-option", messageOf(error));
   }
 }

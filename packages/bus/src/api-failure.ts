@@ -1,3 +1,5 @@
+import { RingwallError } from "@ringwall/basics";
+
 /** Stable error codes of API operations. */
 type ApiCode =
   | "held"
@@ -13,12 +15,6 @@ type ApiCode =
   | "stale-request";
 
 /** Thrown by an operation's handler to send the caller an error response. */
-export class ApiFailure extends Error {
-  readonly code: ApiCode;
-
-  constructor(code: ApiCode, message: string) {
-    super(message);
-    this.name = "ApiFailure";
-    this.code = code;
-  }
+export class ApiFailure extends RingwallError<ApiCode> {
+  override readonly name = "ApiFailure";
 }

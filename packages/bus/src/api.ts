@@ -1,4 +1,5 @@
 import { NoRespondersError, RequestError, TimeoutError } from "@nats-io/nats-core";
+import { messageOf } from "@ringwall/basics";
 import { isReadOnlyOperation } from "@ringwall/keys";
 import { HEADER } from "@ringwall/streams";
 import {
@@ -103,17 +104,21 @@ export class Api {
 }
 
 function callError(subject: string, timeoutMs: number, error: unknown): BusError {
-  if (isDenied(error)) return new BusError("denied", `no permission to call ${subject}`, error);
+  if (isDenied(error))
+    return new BusError("denied", `no permission to call ${subject}`, { cause: error });
   // `request` wraps NoRespondersError in a RequestError; `requestMany` throws it directly.
   if (
     error instanceof NoRespondersError ||
     (error instanceof RequestError && error.isNoResponders())
   ) {
-    return new BusError("no-responders", `no running service answers ${subject}`, error);
+    return new BusError("no-responders", `no running service answers ${subject}`, { cause: error });
   }
   if (error instanceof TimeoutError) {
-    return new BusError("timeout", `${subject} was not answered within ${timeoutMs} ms`, error);
+    return new BusError("timeout", `${subject} was not answered within ${timeoutMs} ms`, {
+      cause: error,
+    });
   }
-  const reason = error instanceof Error ? error.message : String(error);
-  return new BusError("closed", `${subject} could not be called: ${reason}`, error);
+  return new BusError("closed", `${subject} could not be called: ${messageOf(error)}`, {
+    cause: error,
+  });
 }

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { JetStreamApiError, type StreamInfo } from "@nats-io/jetstream";
+import { messageOf } from "@ringwall/basics";
 import {
   PARTITIONS,
   RESTORE_METADATA,
@@ -172,10 +173,8 @@ function diffSettings(settings: StreamSettings, info: StreamInfo): TopologyChang
 
 function topologyError(what: string, name: string, error: unknown): BusError {
   const code = error instanceof JetStreamApiError ? ` (${error.code})` : "";
-  const errorText = `${error instanceof Error ? error.message : String(error)}${code}`;
-  return new BusError(
-    "topology",
-    `the server refused to ${what} stream ${name}: ${errorText}`,
-    error,
-  );
+  const errorText = `${messageOf(error)}${code}`;
+  return new BusError("topology", `the server refused to ${what} stream ${name}: ${errorText}`, {
+    cause: error,
+  });
 }

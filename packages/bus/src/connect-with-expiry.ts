@@ -1,3 +1,4 @@
+import { systemCode } from "@ringwall/basics";
 import { type Bus, type BusOptions, connectBus as connect } from "./connect.ts";
 import { BusError } from "./errors.ts";
 import { EXPIRY_KINDS, type Expiry, localExpiries, readExpiries } from "./expiry.ts";
@@ -57,13 +58,16 @@ export async function connectBus(options: ExpiryOptions): Promise<Bus> {
 async function explain(error: unknown, options: BusOptions, signal: AbortSignal): Promise<unknown> {
   if (!(error instanceof BusError) || !["denied", "unreachable"].includes(error.code)) return error;
   const { cause } = error;
-  const isTls = cause instanceof Error && "code" in cause && cause.code === "CERT_HAS_EXPIRED";
+  const isTls = systemCode(cause) === "CERT_HAS_EXPIRED";
   const expired = (isTls ? await readExpiries(options, signal) : localExpiries(options)).find(
     isExpired,
   );
   if (expired === undefined) return error;
   const { renewal } = EXPIRY_KINDS[expired.kind];
-  return new BusError(error.code, `${error.message}; ${describe(expired)}`, cause, renewal);
+  return new BusError(error.code, `${error.message}; ${describe(expired)}`, {
+    cause,
+    hint: renewal,
+  });
 }
 
 function isExpired({ atMs }: Expiry): boolean {

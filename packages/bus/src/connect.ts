@@ -5,7 +5,7 @@ import {
   type NatsConnection,
   PermissionViolationError,
 } from "@nats-io/nats-core";
-import { deferred } from "@ringwall/actor";
+import { deferred, messageOf, systemCode } from "@ringwall/basics";
 import { type Keys, type Login, logIn, signRequest, type TransportSettings } from "@ringwall/keys";
 import { type Names, names } from "@ringwall/streams";
 import { Acknowledgements } from "./acknowledgements.ts";
@@ -96,16 +96,16 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
       return new Bus({ nc, jsm, names: busNames, inboxPrefix }, user, log);
     } catch (error) {
       if (error instanceof BusError) throw error;
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       const refusal = describeAuthError(error);
       const denied = refusal !== undefined;
       const message = `NATS at ${redactedUrl} ${refusal ?? "is not reachable"}: ${reason}`;
       const isOver = options.failFast === true || performance.now() - started >= patienceMs;
       if (isOver || (denied && options.endIfDenied === true)) {
-        throw new BusError(denied ? "denied" : "unreachable", message, error);
+        throw new BusError(denied ? "denied" : "unreachable", message, { cause: error });
       }
       if (options.signal?.aborted === true) {
-        throw new BusError("closed", "stopped before NATS was reachable", error);
+        throw new BusError("closed", "stopped before NATS was reachable", { cause: error });
       }
       if (!told) {
         told = true;
@@ -123,7 +123,7 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
  */
 function describeAuthError(error: unknown): string | undefined {
   if (error instanceof AuthorizationError) return "refuses the credentials";
-  const code = error instanceof Error && "code" in error ? String(error.code) : "";
+  const code = systemCode(error) ?? "";
   return UNTRUSTED.has(code) ? "has an untrusted certificate" : undefined;
 }
 
@@ -341,7 +341,7 @@ function readKeys(keys: Keys): Login {
   try {
     return keys();
   } catch (error) {
-    throw new BusError("invalid-option", error instanceof Error ? error.message : String(error));
+    throw new BusError("invalid-option", messageOf(error));
   }
 }
 

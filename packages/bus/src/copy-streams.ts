@@ -1,5 +1,6 @@
 import { jetstreamManager, type StreamState } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/nats-core";
+import { messageOf } from "@ringwall/basics";
 import { streamSettings } from "@ringwall/streams";
 import type { Bus } from "./connect.ts";
 import { BusError } from "./errors.ts";
@@ -83,13 +84,11 @@ async function connectSource(from: string): Promise<NatsConnection> {
       ...(url.protocol === "tls:" ? { tls: {} } : {}),
     });
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     const code = /authorization/i.test(reason) ? "denied" : "unreachable";
-    throw new BusError(
-      code,
-      `can't connect to the source NATS server at ${url.host}: ${reason}`,
-      error,
-    );
+    throw new BusError(code, `can't connect to the source NATS server at ${url.host}: ${reason}`, {
+      cause: error,
+    });
   }
 }
 

@@ -1,5 +1,6 @@
 import { JetStreamApiCodes, JetStreamApiError } from "@nats-io/jetstream";
 import { PermissionViolationError } from "@nats-io/nats-core";
+import { RingwallError } from "@ringwall/basics";
 
 /** The codes of BusError. */
 export type BusErrorCode =
@@ -15,17 +16,8 @@ export type BusErrorCode =
   | "closed";
 
 /** A failure to connect to NATS, call an operation or start a service. */
-export class BusError extends Error {
+export class BusError extends RingwallError<BusErrorCode> {
   override readonly name = "BusError";
-  readonly code: BusErrorCode;
-  /** Advice for the user, if the cause allows something more specific than the code does. */
-  readonly hint: string | undefined;
-
-  constructor(code: BusErrorCode, message: string, cause?: unknown, hint?: string) {
-    super(message, cause === undefined ? undefined : { cause });
-    this.code = code;
-    this.hint = hint;
-  }
 }
 
 /** Streams are missing, and this service may not create them. */

@@ -1,5 +1,5 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { deferred } from "@ringwall/actor";
+import { deferred } from "@ringwall/basics";
 import {
   type ConnectionFlags,
   type JoinToken,

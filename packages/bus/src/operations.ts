@@ -1,5 +1,6 @@
 import { create, type DescMessage, toBinary } from "@bufbuild/protobuf";
 import { type Context, type Delivery, EffectFailed, type Task } from "@ringwall/actor";
+import { messageOf } from "@ringwall/basics";
 import type { Names } from "@ringwall/streams";
 import {
   CALLS,
@@ -153,7 +154,7 @@ export class Operations {
   #reportError(operation: CallName, error: unknown): [code: string, message: string] {
     const { context, failed } = this.#deps;
     const code = error instanceof ApiFailure ? error.code : "unavailable";
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     failed?.(operation, code);
     if (error instanceof EffectFailed) {
       context.out.log("warn", `an operation failed: ${message}`, { operation });

@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { parseArgs } from "node:util";
+import { messageOf } from "@ringwall/basics";
 import { DEFAULT_NATS_URL } from "@ringwall/keys";
 import { DEFAULT_PREFIX } from "@ringwall/streams";
 import { BusError } from "./errors.ts";
@@ -105,6 +106,6 @@ function parse(argv: readonly string[], own: object): Readonly<Record<string, un
   try {
     return parseArgs({ args: [...argv], options }).values;
   } catch (error) {
-    throw new BusError("invalid-option", error instanceof Error ? error.message : String(error));
+    throw new BusError("invalid-option", messageOf(error));
   }
 }

@@ -1,5 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { deferred, type RunningActor, runActor, systemClock } from "@ringwall/actor";
+import { type RunningActor, runActor, systemClock } from "@ringwall/actor";
+import { deferred, messageOf } from "@ringwall/basics";
 import type { AccountName } from "@ringwall/keys";
 import { names } from "@ringwall/streams";
 import { startTelemetry, type Telemetry } from "@ringwall/telemetry";
@@ -179,7 +180,9 @@ class Service<Own extends object> implements RunningService {
       });
       void bus?.nc.closed().then((error) => {
         if (this.#stopping === undefined) {
-          this.#ended.reject(new BusError("closed", "the connection to NATS ended", error));
+          this.#ended.reject(
+            new BusError("closed", "the connection to NATS ended", { cause: error }),
+          );
         }
       });
     }
@@ -252,7 +255,7 @@ class Service<Own extends object> implements RunningService {
           // An actor that is already running would read the half-restored streams.
           (error instanceof UnfinishedRestoreError && this.#actor !== undefined);
         if (final || failFast || this.#definition.signal?.aborted || this.#stopping) throw error;
-        const message = error instanceof Error ? error.message : String(error);
+        const message = messageOf(error);
         if (error instanceof MissingStreamsError && systemClock.monotonicMs() < graceEndMs) {
           if (this.#topologyProblem === "") {
             this.telemetry.log.info({}, "waiting for the version-keeper to create the streams");

@@ -1,3 +1,4 @@
+import { messageOf } from "@ringwall/basics";
 import { fetchMonitorPage, field } from "./monitor-page.ts";
 
 /** Services ask while they start, when the machine is busiest. */
@@ -42,7 +43,6 @@ export async function syncWarning(monitorUrl: string): Promise<string | undefine
       typeof intervalNs === "number" ? `every ${intervalNs / 1e9} s` : "only periodically";
     return `nats-server syncs its store ${every}: a power failure can lose acknowledged writes; set sync_interval: always`;
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    return `cannot check whether nats-server syncs its store: ${monitorUrl} does not answer (${reason})`;
+    return `cannot check whether nats-server syncs its store: ${monitorUrl} does not answer (${messageOf(error)})`;
   }
 }

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { type ConnectionOptions, checkServerIdentity, createSecureContext } from "node:tls";
 import type { TlsOptions } from "@nats-io/nats-core";
+import { messageOf } from "@ringwall/basics";
 import { type Context, SERVER_NAME } from "@ringwall/keys";
 import { BusError } from "./errors.ts";
 
@@ -30,9 +31,9 @@ export function tlsSettings(
   try {
     createSecureContext({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     const message = `cannot use client certificate ${certFile} with key ${keyFile}: ${reason}`;
-    throw new BusError("invalid-option", message, error);
+    throw new BusError("invalid-option", message, { cause: error });
   }
   // The NATS client reads both files at every connect, so a renewed certificate needs no restart.
   return { ...server, certFile, keyFile };

@@ -1,8 +1,4 @@
-import { OperatorError, type OperatorErrorCode } from "@ringwall/client";
-import { SetupError } from "@ringwall/installation";
-
-export { type FindingLine, messageOf } from "@ringwall/client";
-export { systemCode } from "@ringwall/installation";
+import { OperatorError, type OperatorErrorCode } from "@ringwall/basics";
 
 /** Exit code of the process for each error code; 0 is success. */
 export const EXIT_CODES: Readonly<Record<OperatorErrorCode, number>> = {
@@ -29,11 +25,4 @@ export class ExitStatus extends Error {
     this.name = "ExitStatus";
     this.exitCode = exitCode;
   }
-}
-
-/** Converts a SetupError to an OperatorError. Returns any other error unchanged. */
-export function fromSetupError(error: unknown): unknown {
-  return error instanceof SetupError
-    ? new OperatorError(error.code, error.message, error.details)
-    : error;
 }

@@ -1,6 +1,6 @@
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { CommanderError } from "commander";
-import { EXIT_CODES, ExitStatus, fromSetupError } from "./errors.ts";
+import { EXIT_CODES, ExitStatus } from "./errors.ts";
 import { Out, type OutOptions } from "./output/out.ts";
 
 /** Prints the error that ended a run, unless it is printed already, and returns the exit code. */
@@ -20,9 +20,7 @@ export function reportFailure(
     colour: !argv.includes("--no-color"),
     environment: context.environment,
   });
-  return out.failure(
-    usage ? new OperatorError("usage", usageMessage(error)) : fromSetupError(error),
-  );
+  return out.failure(usage ? new OperatorError("usage", usageMessage(error)) : error);
 }
 
 function usageMessage(error: CommanderError): string {

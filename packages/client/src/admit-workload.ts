@@ -1,6 +1,6 @@
+import { OperatorError } from "@ringwall/basics";
 import { partitionOf } from "@ringwall/streams";
 import { NodeRole } from "@ringwall/wire";
-import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
 /** A workload to register manually. An omitted field keeps its stored value. */

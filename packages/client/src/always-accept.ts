@@ -1,6 +1,7 @@
 /** Groups agents' always-accept and always-send ports for display. */
 import { type ConnectionChanges, type ExemptPorts, overlaps } from "@ringwall/analysis";
-import { ALL_PORTS, groupBy, type PortRange } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
+import { ALL_PORTS, type PortRange } from "@ringwall/policy";
 import { formatProtocolPorts, Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
 
 /** The caveat for any output that shows what the rules deny to guests. */

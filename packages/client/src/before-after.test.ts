@@ -1,8 +1,8 @@
 import { create } from "@bufbuild/protobuf";
+import { OperatorError } from "@ringwall/basics";
 import { GetTreeResponseSchema, Layer } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { readBeforeAfter } from "./before-after.ts";
-import { OperatorError } from "./errors.ts";
 import { apiFailure, type Operator } from "./operator.ts";
 
 const PATH = "policy/inventory/web/inventory.yaml";

@@ -1,4 +1,5 @@
 import type { FleetModel } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import {
   type Configuration,
   type ParsedTree,
@@ -10,7 +11,6 @@ import { mapParallel } from "./blobs.ts";
 import { textOf } from "./bytes.ts";
 import type { Change } from "./change.ts";
 import { clusterMerger } from "./cluster-policies.ts";
-import { OperatorError } from "./errors.ts";
 import { readFleetModel } from "./fleet.ts";
 import type { LiveFile } from "./live-file.ts";
 import type { Operator } from "./operator.ts";

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
+import { OperatorError } from "@ringwall/basics";
 import { toHex } from "@ringwall/wire";
 import { concatBytes } from "./bytes.ts";
-import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
 /** Maximum size in bytes of the blob chunk in one message. */

@@ -1,3 +1,4 @@
+import { messageOf, OperatorError } from "@ringwall/basics";
 import {
   answerOf,
   type CallName,
@@ -7,7 +8,6 @@ import {
   type WatchFrame,
   type WatchName,
 } from "@ringwall/wire";
-import { messageOf, OperatorError } from "./errors.ts";
 import type { CallOptions, Operator } from "./operator.ts";
 
 /** Base class that implements Operator's typed calls on top of a transport of raw bytes. */

@@ -1,6 +1,7 @@
 import type { MatrixCell } from "@ringwall/analysis";
 import { throughText } from "@ringwall/analysis";
-import { ALL_PORTS, formatTargets, groupBy, type PortRange } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
+import { ALL_PORTS, formatTargets, type PortRange } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 
 /** A range whose ports are open for the same number of pairs. A partly open pair counts half. */

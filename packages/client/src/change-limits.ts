@@ -1,5 +1,5 @@
+import { OperatorError } from "@ringwall/basics";
 import { allowedTreeSize, isQuarantineChange, LIMITS, type TreeSize } from "@ringwall/policy";
-import { OperatorError } from "./errors.ts";
 import type { LiveFile } from "./live-file.ts";
 
 type Place = Pick<LiveFile, "layer" | "path">;

@@ -1,4 +1,6 @@
 /** Computes the configuration before and after an edit of a Kubernetes cluster's policies. */
+
+import { OperatorError } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import {
   clusterHoldReason,
@@ -14,7 +16,6 @@ import type { TranslateEditResponse } from "@ringwall/wire";
 import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change } from "./change.ts";
 import { readClusterPolicies } from "./cluster-policies.ts";
-import { OperatorError } from "./errors.ts";
 import { apiFailure, type Operator } from "./operator.ts";
 
 const VERB = "workload.translate";

@@ -1,5 +1,6 @@
 /** Reads the policies of the Kubernetes cluster that the registrar follows. */
 import { create } from "@bufbuild/protobuf";
+import { OperatorError } from "@ringwall/basics";
 import {
   CLUSTER_FORMAT,
   type Configuration,
@@ -10,7 +11,6 @@ import {
   withClusterPolicies,
 } from "@ringwall/policy";
 import { type ClusterPolicyIndex, ClusterPolicyIndexSchema } from "@ringwall/wire";
-import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
 const DIGESTS_PER_REQUEST = 2_000;

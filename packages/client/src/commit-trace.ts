@@ -1,7 +1,7 @@
 import { sharedNodeOf } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import { partitionOf } from "@ringwall/streams";
 import type { TraceCommitResponse, WorkloadStatus, WorkloadTrace } from "@ringwall/wire";
-import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";
 import { listStatus } from "./status.ts";

@@ -1,4 +1,5 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { QUARANTINE_LABEL } from "@ringwall/policy";
 import {
   ChangeListSchema,
@@ -15,7 +16,6 @@ import { mapParallel, putBlob, sha256 } from "./blobs.ts";
 import type { Change, FrozenAgents, ModeEffect, Put } from "./change.ts";
 import { checkChangeLimits } from "./change-limits.ts";
 import { commitWarnings } from "./connection-tests.ts";
-import { type FindingLine, OperatorError } from "./errors.ts";
 import { refuseEssentialServices } from "./essential-services.ts";
 import { confirmFrozen, previewFrozenAgents } from "./frozen-agents.ts";
 import { shortHex } from "./hex.ts";

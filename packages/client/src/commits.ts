@@ -1,5 +1,5 @@
+import { OperatorError } from "@ringwall/basics";
 import { type CommitSummary, toHex } from "@ringwall/wire";
-import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
 const PAGE = 500;

@@ -1,5 +1,5 @@
+import { OperatorError } from "@ringwall/basics";
 import type { CommitSummary, GetTreeResponse, WaitingCommit } from "@ringwall/wire";
-import { OperatorError } from "./errors.ts";
 import { type LiveFile, liveFile } from "./live-file.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 

@@ -1,6 +1,7 @@
 /** Parses and checks the connection that `explain` is asked about. */
 import type { TrafficQuery } from "@ringwall/analysis";
 import { hasRuleForName } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import {
   DOMAIN_PREFIX,
   isAddress,
@@ -9,7 +10,6 @@ import {
   parseTestTarget,
 } from "@ringwall/policy";
 import { icmpTypesOfPorts, Protocol, protocolHasPorts } from "@ringwall/wire";
-import { OperatorError } from "./errors.ts";
 import { type FleetSnapshot, findWorkload } from "./fleet.ts";
 
 /** Parses `5432/tcp`, `icmp`, `icmp/echo-request`, `gre` or `ip-89`. Throws OperatorError `usage`. */

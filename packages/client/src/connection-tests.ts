@@ -1,4 +1,5 @@
 import { type FleetModel, testFindings } from "@ringwall/analysis";
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   clusterHoldReason,
   type Finding,
@@ -10,7 +11,6 @@ import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change } from "./change.ts";
 import { withLivePolicies } from "./cluster-policies.ts";
 import { withSizeLimitError } from "./connection-effect.ts";
-import { type FindingLine, OperatorError } from "./errors.ts";
 import { readFleetModel } from "./fleet.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";

@@ -1,3 +1,4 @@
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { LabelIndex } from "@ringwall/engine";
 import {
   authoredRules,
@@ -21,7 +22,6 @@ import {
 import { memoize } from "@ringwall/wire";
 import { textOf } from "./bytes.ts";
 import type { Put } from "./change.ts";
-import { type FindingLine, OperatorError } from "./errors.ts";
 import { type FleetSnapshot, readFleet } from "./fleet.ts";
 import type { Operator } from "./operator.ts";
 import { unmatchedText } from "./unmatched.ts";

@@ -1,8 +1,8 @@
+import { OperatorError } from "@ringwall/basics";
 import { essentialServiceMessage, readTree } from "@ringwall/policy";
 import { textOf } from "./bytes.ts";
 import type { Change } from "./change.ts";
 import { withLivePolicies } from "./cluster-policies.ts";
-import { OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";
 
 /**

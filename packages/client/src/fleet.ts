@@ -1,7 +1,7 @@
 import { FleetModel } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import { type EffectiveWorkload, effectiveWorkloads, workloadSpec } from "@ringwall/policy";
 import type { WorkloadRecord } from "@ringwall/wire";
-import { OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads, type Registry } from "./registry.ts";
 import { tryListStatus } from "./status.ts";

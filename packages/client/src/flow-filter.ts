@@ -1,9 +1,9 @@
 import { matchesDomain, normalizeDomain } from "@ringwall/addresses";
 import { type ObservedFlow, protocolOf, recordedPort, type Source } from "@ringwall/analysis";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import { matches, parseBoundedSelector } from "@ringwall/labels";
 import { containsCidr, isAddress, isCidr } from "@ringwall/policy";
 import { parseConnectionTarget } from "./connection-query.ts";
-import { messageOf, OperatorError } from "./errors.ts";
 
 /** A test for recorded flows. */
 export type FlowMatcher = (flow: ObservedFlow) => boolean;

@@ -1,7 +1,7 @@
+import { OperatorError } from "@ringwall/basics";
 import { formatSelector } from "@ringwall/labels";
 import type { WorkloadSpec } from "@ringwall/policy";
 import type { FlowRecord, MissingEvidence } from "@ringwall/wire";
-import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
 const VERB = "flow.list";

@@ -1,3 +1,4 @@
+import { OperatorError } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import {
   CLOSED_IN,
@@ -16,7 +17,6 @@ import type { WorkloadRecord, WorkloadStatus } from "@ringwall/wire";
 import { type BeforeAfter, readConfigurations } from "./before-after.ts";
 import type { Change, FrozenAgents } from "./change.ts";
 import { count } from "./count.ts";
-import { OperatorError } from "./errors.ts";
 import { formatIdList } from "./id-list.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";

@@ -54,13 +54,6 @@ export { ENDPOINT_STATE_TEXTS } from "./endpoint-states.ts";
 export { type EndpointView, endpointPortsText, endpointViews } from "./endpoint-views.ts";
 export { enumName } from "./enum-name.ts";
 export {
-  type FindingLine,
-  messageOf,
-  OperatorError,
-  type OperatorErrorCode,
-  type OperatorErrorDetails,
-} from "./errors.ts";
-export {
   type FleetSnapshot,
   findWorkload,
   missingWorkload,

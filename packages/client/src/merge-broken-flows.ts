@@ -1,4 +1,4 @@
-import { groupBy } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
 import type { BrokenFlow, CheckFlowsResponse, Flow } from "@ringwall/wire";
 
 /** Merges the flows that differ only in which address of a workload or name they used, as with dual stack. */

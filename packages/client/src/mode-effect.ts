@@ -1,3 +1,4 @@
+import { OperatorError } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import {
   type Configuration,
@@ -10,7 +11,6 @@ import {
 import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change, ModeEffect } from "./change.ts";
 import { count } from "./count.ts";
-import { OperatorError } from "./errors.ts";
 import { frozenLines } from "./frozen-agents.ts";
 import { formatIdList } from "./id-list.ts";
 import type { Operator } from "./operator.ts";

@@ -1,3 +1,4 @@
+import { OperatorError, type OperatorErrorCode, type OperatorErrorDetails } from "@ringwall/basics";
 import { STORE_FULL } from "@ringwall/streams";
 import type {
   ApiError,
@@ -7,7 +8,6 @@ import type {
   WatchFrame,
   WatchName,
 } from "@ringwall/wire";
-import { OperatorError, type OperatorErrorCode, type OperatorErrorDetails } from "./errors.ts";
 
 /** Options of one call. */
 export interface CallOptions {

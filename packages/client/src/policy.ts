@@ -1,7 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
+import { OperatorError } from "@ringwall/basics";
 import { type GetPolicyResponse, type WorkloadPolicy, WorkloadPolicySchema } from "@ringwall/wire";
 import { concatBytes } from "./bytes.ts";
-import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
 /** A rendered policy, and the API response with its metadata. */

@@ -6,9 +6,9 @@ import {
   FleetModel,
   translate,
 } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import { isAddress, isCidr } from "@ringwall/policy";
 import { readClusterIndex } from "./cluster-policies.ts";
-import { OperatorError } from "./errors.ts";
 import type { FleetSnapshot } from "./fleet.ts";
 import type { Operator } from "./operator.ts";
 import { NOT_SYNCED, tryListStatus } from "./status.ts";

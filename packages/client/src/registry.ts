@@ -1,5 +1,5 @@
+import { OperatorError } from "@ringwall/basics";
 import type { RefusedRow, WorkloadRecord } from "@ringwall/wire";
-import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
 /** The registry at one revision. */

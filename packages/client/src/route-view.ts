@@ -13,10 +13,9 @@ import {
   RouteModel,
   type RouteWarning,
 } from "@ringwall/analysis";
-import { groupBy } from "@ringwall/policy";
+import { groupBy, OperatorError } from "@ringwall/basics";
 import { explainRoute, type Route, type RouteVerdict, type SplitShare } from "@ringwall/routes";
 import { withSizeLimitError } from "./connection-effect.ts";
-import { OperatorError } from "./errors.ts";
 import { type FleetSnapshot, findWorkload } from "./fleet.ts";
 
 /** Where the calls to one port of one virtual address go. */

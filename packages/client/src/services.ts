@@ -1,5 +1,5 @@
+import { OperatorError } from "@ringwall/basics";
 import type { ServiceStatusResponse } from "@ringwall/wire";
-import { OperatorError } from "./errors.ts";
 import type { Operator } from "./operator.ts";
 import type { LiveTree } from "./tree.ts";
 

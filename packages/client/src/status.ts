@@ -1,3 +1,4 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   AgentState,
   EnforcementMode,
@@ -5,7 +6,6 @@ import {
   type WorkloadStatus,
 } from "@ringwall/wire";
 import { enumName } from "./enum-name.ts";
-import { OperatorError } from "./errors.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
 const PAGES_LIMIT = 10_000;

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 
 /** The files that Docker and Podman create in their containers. */
 const MARKER_FILES: readonly string[] = ["/.dockerenv", "/run/.containerenv"];

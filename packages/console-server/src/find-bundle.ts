@@ -3,8 +3,8 @@ import { existsSync } from "node:fs";
 import { mkdir, readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { OperatorError } from "@ringwall/client";
-import { INSTALLATION_ROOT, IS_CHECKOUT, systemCode } from "@ringwall/installation";
+import { OperatorError, systemCode } from "@ringwall/basics";
+import { INSTALLATION_ROOT, IS_CHECKOUT } from "@ringwall/installation";
 
 /** The exports of `scripts/bundle-console.ts`. */
 interface Bundler {

@@ -1,7 +1,6 @@
 import { once } from "node:events";
 import type { AddressInfo, Server } from "node:net";
-import { OperatorError } from "@ringwall/client";
-import { systemCode } from "@ringwall/installation";
+import { OperatorError, systemCode } from "@ringwall/basics";
 
 /** Starts listening and returns the actual port. Throws OperatorError `usage` if it cannot. */
 export async function listen(server: Server, host: string, port: number): Promise<number> {

@@ -1,5 +1,6 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { messageOf, OperatorError, READ_ONLY_STREAMS, READ_ONLY_VERBS } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
+import { READ_ONLY_STREAMS, READ_ONLY_VERBS } from "@ringwall/client";
 import {
   CALLS,
   ConsoleFrameSchema,

@@ -1,3 +1,4 @@
+import { RingwallError } from "@ringwall/basics";
 import type { Finding } from "./finding.ts";
 
 /**
@@ -21,14 +22,12 @@ export type DeclaredErrorCode =
   | "changed";
 
 /** This package's only error class. Its message and findings never contain values from files. */
-export class DeclaredError extends Error {
-  readonly code: DeclaredErrorCode;
+export class DeclaredError extends RingwallError<DeclaredErrorCode> {
+  override readonly name = "DeclaredError";
   readonly findings: readonly Finding[];
 
   constructor(code: DeclaredErrorCode, message: string, findings: readonly Finding[] = []) {
-    super(message);
-    this.name = "DeclaredError";
-    this.code = code;
+    super(code, message);
     this.findings = findings;
   }
 }

@@ -1,5 +1,6 @@
 import { type FileHandle, link, mkdir, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
+import { systemCode } from "@ringwall/basics";
 
 // These functions keep file system calls to a minimum, because acknowledgements wait for them. Each
 // call is a round trip to the thread pool, which usually takes longer than the operation.
@@ -11,7 +12,7 @@ import { dirname } from "node:path";
 export async function prepareFile(path: string, bytes: Uint8Array): Promise<void> {
   const create = () => open(`${path}.tmp`, "w", 0o600);
   const file = await create().catch(async (thrown: unknown) => {
-    if (!isCode(thrown, "ENOENT")) throw thrown;
+    if (systemCode(thrown) !== "ENOENT") throw thrown;
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
     return create();
   });
@@ -56,8 +57,8 @@ async function keep(path: string, keepAs: string): Promise<void> {
   try {
     await link(path, temporary);
   } catch (thrown) {
-    if (isCode(thrown, "ENOENT")) return;
-    if (!isCode(thrown, "EEXIST")) throw thrown;
+    if (systemCode(thrown) === "ENOENT") return;
+    if (systemCode(thrown) !== "EEXIST") throw thrown;
     await rm(temporary);
     await link(path, temporary);
   }
@@ -79,9 +80,4 @@ export async function syncDirectory(path: string): Promise<void> {
  */
 export function release(file: FileHandle): void {
   file.close().catch(() => undefined);
-}
-
-/** True for a system error with this code. */
-export function isCode(thrown: unknown, code: string): boolean {
-  return thrown instanceof Error && "code" in thrown && thrown.code === code;
 }

@@ -1,6 +1,5 @@
 export {
   commitFile,
-  isCode,
   prepareFile,
   removeFile,
   replaceFile,

@@ -1,5 +1,6 @@
 import { createHash, randomUUID } from "node:crypto";
 import { link, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { systemCode } from "@ringwall/basics";
 import { isRunning, pidOf, processIdentity } from "./process-identity.ts";
 
 /** Attempts to acquire a lock whose holder keeps changing, before giving up. */
@@ -13,7 +14,7 @@ export type Unlock = () => Promise<void>;
 
 /** Thrown when the lock is already held, by another process or by this one. */
 export class LockHeldError extends Error {
-  override readonly name = "LockTaken";
+  override readonly name = "LockHeldError";
   /** PID of the process that holds the lock or is taking it over. Undefined under contention. */
   readonly holder: number | undefined;
 
@@ -92,10 +93,6 @@ async function tryLink(from: string, to: string): Promise<boolean> {
     if (systemCode(error) === "EEXIST") return false;
     throw error;
   }
-}
-
-function systemCode(error: unknown): unknown {
-  return error instanceof Error && "code" in error ? error.code : undefined;
 }
 
 /** Reads a lock file. Returns undefined if it does not exist. */

@@ -1,7 +1,7 @@
 import { normalizeCidr, parseIp, parseLength } from "@ringwall/addresses";
+import { AgentError } from "@ringwall/basics";
 import { bootId } from "@ringwall/files";
 import type { AlwaysAccept } from "@ringwall/nftables";
-import { AgentError } from "@ringwall/nftables";
 import type { FlowSource } from "./flow-recorder.ts";
 import { GuestFlowTable } from "./guests/guest-flow-table.ts";
 import { JournalFile } from "./journal/journal-file.ts";

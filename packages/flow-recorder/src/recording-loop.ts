@@ -1,5 +1,5 @@
 import type { Clock } from "@ringwall/actor";
-import { AgentError } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
 import { DAY_S } from "./journal/day-page.ts";
 
 /** Normal interval between readings of the kernel's flow table. */

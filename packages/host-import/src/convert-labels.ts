@@ -1,4 +1,4 @@
-import type { FindingLine } from "@ringwall/client";
+import type { FindingLine } from "@ringwall/basics";
 import { isLabelValue } from "@ringwall/labels";
 import { errorAt, type HostEntries, type HostEntry, warningAt } from "./hosts.ts";
 import { isPlaceholder, normalizeText, toLabelKey, toLabelValue } from "./label-text.ts";

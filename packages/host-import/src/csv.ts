@@ -1,5 +1,4 @@
-import type { FindingLine } from "@ringwall/client";
-import { OperatorError } from "@ringwall/client";
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { CsvError, parse } from "csv-parse/sync";
 import { isFreeText } from "./free-text.ts";
 import {

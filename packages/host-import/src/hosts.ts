@@ -1,4 +1,4 @@
-import type { FindingLine } from "@ringwall/client";
+import type { FindingLine } from "@ringwall/basics";
 import { isReadableAddress, usableAddresses } from "@ringwall/endpointmeta";
 import { compareBytes, isLabelValue, labelProblems } from "@ringwall/labels";
 import { isWorkloadId } from "@ringwall/wire";

@@ -6,12 +6,6 @@ export {
   userDirectory,
 } from "./default-keys.ts";
 export {
-  SetupError,
-  type SetupErrorCode,
-  type SetupErrorDetails,
-  systemCode,
-} from "./errors.ts";
-export {
   findProgram,
   INSTALLATION_ROOT,
   IS_CHECKOUT,

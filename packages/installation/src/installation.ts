@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { SetupError } from "./errors.ts";
+import { OperatorError } from "@ringwall/basics";
 import { ENTRY_POINTS, type ProgramName } from "./programs.ts";
 
 /** Environment variables. */
@@ -19,11 +19,11 @@ export const INSTALLATION_ROOT: string = fileURLToPath(
 /** Folder of the shop example. */
 export const SHOP_EXAMPLE: string = join(INSTALLATION_ROOT, "examples", "shop");
 
-/** Returns the file that Node runs for a program. Throws SetupError `refused` if it is not installed. */
+/** Returns the file that Node runs for a program. Throws OperatorError `refused` if it is not installed. */
 export function findProgram(name: ProgramName): string {
   const file = join(INSTALLATION_ROOT, IS_CHECKOUT ? ENTRY_POINTS[name] : `${name}.mjs`);
   if (existsSync(file)) return file;
-  throw new SetupError("refused", `${name} is not installed: ${file} does not exist`, {
+  throw new OperatorError("refused", `${name} is not installed: ${file} does not exist`, {
     hint: "install the npm package `ringwall`, or use the container image",
   });
 }

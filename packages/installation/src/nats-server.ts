@@ -1,10 +1,10 @@
-import { SetupError } from "./errors.ts";
+import { OperatorError } from "@ringwall/basics";
 import { toolsDirectory } from "./installation.ts";
 import { type NatsBinary, provideNatsServerIn } from "./tools/nats-server.mjs";
 
 /**
  * Finds a nats-server that is new enough: `$RINGWALL_NATS_SERVER`, one on PATH, or an earlier download.
- * Otherwise downloads one into `toolsDirectory()` and reports progress through `say`. Throws SetupError
+ * Otherwise downloads one into `toolsDirectory()` and reports progress through `say`. Throws OperatorError
  * `usage` with what was tried.
  */
 export async function provideNatsServer(
@@ -16,6 +16,6 @@ export async function provideNatsServer(
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     const [message = "", ...lines] = error.message.split("\n");
-    throw new SetupError("usage", message, { lines });
+    throw new OperatorError("usage", message, { lines });
   }
 }

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { systemCode } from "@ringwall/basics";
 import { formatCredentials } from "./credentials.ts";
 import { KeysError } from "./errors.ts";
 import { AUTHORITY_FILE, credentialsFile, type Keys, keysOf, type Login } from "./login.ts";
@@ -46,8 +47,10 @@ export function readContextFiles(file: string): ContextFiles {
   try {
     fields = Object(JSON.parse(readFileSync(file, "utf8")));
   } catch (error) {
-    const reason = error instanceof Error && "code" in error ? String(error.code) : "invalid JSON";
-    throw new KeysError("invalid-folder", `cannot read context ${file}: ${reason}`, error);
+    const reason = systemCode(error) ?? "invalid JSON";
+    throw new KeysError("invalid-folder", `cannot read context ${file}: ${reason}`, {
+      cause: error,
+    });
   }
   const { url, creds, ca } = fields;
   if (typeof url !== "string" || typeof creds !== "string" || typeof ca !== "string") {

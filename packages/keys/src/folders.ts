@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { systemCode } from "@ringwall/basics";
 import { createUser } from "./account.ts";
 import { createServerCertificate } from "./certificate.ts";
 import { writeLogin } from "./context.ts";
@@ -170,7 +171,7 @@ export async function readIfExists(file: string): Promise<string | undefined> {
   try {
     return await readFile(file, "utf8");
   } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
-    throw new KeysError("invalid-folder", `${file} can't be read`, error);
+    if (systemCode(error) === "ENOENT") return undefined;
+    throw new KeysError("invalid-folder", `${file} can't be read`, { cause: error });
   }
 }

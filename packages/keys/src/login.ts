@@ -59,6 +59,6 @@ export function readKeyFile(file: string): string {
     return readFileSync(file, "utf8");
   } catch (error) {
     const reason = error instanceof Error && "code" in error ? ` (${error.code})` : "";
-    throw new KeysError("invalid-folder", `keys can't be read: ${file}${reason}`, error);
+    throw new KeysError("invalid-folder", `keys can't be read: ${file}${reason}`, { cause: error });
   }
 }

@@ -102,7 +102,6 @@ export {
   hasErrors,
   sortFindings,
 } from "./finding.ts";
-export { groupBy } from "./group-by.ts";
 export { Interner } from "./interner.ts";
 export { findLockedOutWorkloads } from "./inventory/closed.ts";
 export { editUnit, newUnit, ownUnitName, type UnitEdit } from "./inventory/edit-unit.ts";

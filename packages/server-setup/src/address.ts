@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { type Address, hostPort } from "@ringwall/text-formats";
 
 const DEFAULT_PORT = 4222;

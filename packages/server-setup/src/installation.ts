@@ -1,7 +1,6 @@
 import { cp, mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { OperatorError } from "@ringwall/client";
-import { systemCode } from "@ringwall/installation";
+import { OperatorError, systemCode } from "@ringwall/basics";
 import { initKeys, SERVICE_NAMES } from "@ringwall/keys";
 import { writeConsoleSecrets } from "./console-setup.ts";
 import { type Server, writeServerFolder } from "./server-folder.ts";

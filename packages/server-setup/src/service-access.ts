@@ -1,6 +1,6 @@
 import { realpathSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { INSTALLATION_ROOT } from "@ringwall/installation";
 
 /** Directories that ProtectHome= and PrivateTmp= hide from a service. */

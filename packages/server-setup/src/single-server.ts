@@ -1,8 +1,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { parseEnv } from "node:util";
-import { OperatorError } from "@ringwall/client";
-import { systemCode } from "@ringwall/installation";
+import { OperatorError, systemCode } from "@ringwall/basics";
 import { contextFile, readContextFiles } from "@ringwall/keys";
 import { natsUrl, parseAddress } from "./address.ts";
 import { CONSOLE_ENVIRONMENT_FILE, CONSOLE_FOLDER, ENVIRONMENT_FILE } from "./units.ts";

@@ -19,7 +19,6 @@ export { planRevert, type RevertPlan } from "./config/revert-plan.ts";
 export { requestContent } from "./content-requests.ts";
 export type { LogContext } from "./context.ts";
 export { copyInputs, copyString } from "./detached-copy.ts";
-export { firstIndex } from "./first-index.ts";
 export { GenerationalCache } from "./generational-cache.ts";
 export { HEADER, purgeHeaders } from "./headers.ts";
 export { type CommitPosition, commitName, isBelow, isLaterCommit, sameInputs } from "./inputs.ts";

@@ -1,4 +1,5 @@
-import { AgentError, type BackendDeps, parseAlwaysAccept, parseAlwaysSend } from "@ringwall/agent";
+import { type BackendDeps, parseAlwaysAccept, parseAlwaysSend } from "@ringwall/agent";
+import { AgentError } from "@ringwall/basics";
 import { usableAddresses } from "@ringwall/endpointmeta";
 import type { AgentOptions } from "./options.ts";
 import { readListOption } from "./workloads.ts";

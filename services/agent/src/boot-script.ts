@@ -1,4 +1,5 @@
 import { type AgentLog, loadNewerBootScript } from "@ringwall/agent";
+import { messageOf } from "@ringwall/basics";
 import type { WorkloadConfig } from "./workloads.ts";
 
 /** Keeps a host without a boot unit from returning to an older stored policy. Never rejects. */
@@ -13,7 +14,7 @@ export async function restoreBootScript(
       log("error", `${problem}; loaded those instead`, { workload });
     }
   } catch (thrown) {
-    const reason = thrown instanceof Error ? thrown.message : String(thrown);
+    const reason = messageOf(thrown);
     log("error", `${problem}, which cannot be loaded`, { workload, reason });
   }
 }

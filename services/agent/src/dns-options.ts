@@ -1,4 +1,5 @@
-import { AgentError, parseResolvers, type ResolverSources } from "@ringwall/agent";
+import { parseResolvers, type ResolverSources } from "@ringwall/agent";
+import { AgentError } from "@ringwall/basics";
 import { parseDuration } from "@ringwall/text-formats/duration";
 import { type AgentOptions, DEFAULT_DNS_GRACE } from "./options.ts";
 

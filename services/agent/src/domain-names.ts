@@ -5,6 +5,7 @@ import {
   type NamesView,
   serveNames,
 } from "@ringwall/agent";
+import { messageOf } from "@ringwall/basics";
 import {
   createNameLearner,
   MAX_RESOLVERS,
@@ -73,7 +74,7 @@ export class DomainNames {
     try {
       this.#closeSocket = await serveNames(this.#directory, (detail) => this.#view(detail));
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       this.#telemetry.log.warn({ reason }, "cannot open the socket for `ringwall agent names`");
     }
   }

@@ -1,4 +1,5 @@
-import { AgentError, parsePrefixes } from "@ringwall/agent";
+import { parsePrefixes } from "@ringwall/agent";
+import { AgentError } from "@ringwall/basics";
 import type { AgentOptions } from "./options.ts";
 
 /** A Kubernetes namespace is an RFC 1123 label. */

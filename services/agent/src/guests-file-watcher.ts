@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { type GuestsFileCopy, type LocalGuest, parseGuestsFile } from "@ringwall/agent";
+import { messageOf } from "@ringwall/basics";
 
 /** Polling also follows symbolic links, renames and network file systems, which inotify does not. */
 const POLL_INTERVAL_MS = 250;
@@ -83,8 +84,4 @@ function read(path: string): Promise<Content> {
 function isSame(a: Content, b: Content): boolean {
   if (a instanceof Error) return b instanceof Error && a.message === b.message;
   return !(b instanceof Error) && a.equals(b);
-}
-
-function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
 }

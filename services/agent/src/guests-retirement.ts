@@ -1,4 +1,5 @@
 import { type AgentLog, GuestsFileCopy, NftablesGuestBackend } from "@ringwall/agent";
+import { messageOf } from "@ringwall/basics";
 import type { AgentOptions } from "./options.ts";
 
 /**
@@ -13,7 +14,7 @@ export async function retireGuests({ stateDir, nft }: AgentOptions, log: AgentLo
     }
     await new GuestsFileCopy(stateDir).remove();
   } catch (thrown) {
-    const reason = thrown instanceof Error ? thrown.message : String(thrown);
+    const reason = messageOf(thrown);
     log("error", "cannot remove what this host stored for guests; they may stay closed", {
       reason,
     });

@@ -1,4 +1,5 @@
 import { type AgentRuntime, type HostInventory, inventoryReport, Semaphore } from "@ringwall/agent";
+import { messageOf } from "@ringwall/basics";
 import type { Telemetry } from "@ringwall/telemetry";
 import { ProblemKind } from "@ringwall/wire";
 import { EndpointMonitor } from "./endpoint-monitor.ts";
@@ -70,7 +71,7 @@ export class InventoryReporter {
     try {
       await this.#report(reported);
     } catch (error) {
-      reason = error instanceof Error ? error.message : String(error);
+      reason = messageOf(error);
       this.#log.warn({ workload, reason }, "cannot read the host's inventory");
     }
     this.#runtime.get(workload)?.reportProblem(ProblemKind.ADDRESSES_NOT_REPORTED, reason);

@@ -1,4 +1,4 @@
-import { AgentError } from "@ringwall/agent";
+import { AgentError } from "@ringwall/basics";
 import { BusError, optionsHelp, serviceOptions } from "@ringwall/bus";
 import { KeysError } from "@ringwall/keys";
 import { AGENT_OPTIONS } from "./options.ts";

@@ -4,6 +4,7 @@ import {
   type EnforcementBackend,
   formatAlwaysAccept,
 } from "@ringwall/agent";
+import { messageOf } from "@ringwall/basics";
 import { type Bus, type BusLog, serverPorts } from "@ringwall/bus";
 
 /**
@@ -61,7 +62,7 @@ export class NatsExemption {
     try {
       await backend.exemptAgent?.(this.traffic);
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       this.#log.warn({ reason }, "cannot exempt the NATS ports from the outbound rules");
     }
   }

@@ -1,7 +1,6 @@
 import type { Server } from "node:http";
 import { systemClock } from "@ringwall/actor";
 import {
-  AgentError,
   AgentRuntime,
   type AgentRuntimeOptions,
   inspectNodeNetwork,
@@ -11,6 +10,7 @@ import {
   networkDirectoryOf,
   runtimeDirectoryOf,
 } from "@ringwall/agent";
+import { AgentError, messageOf } from "@ringwall/basics";
 import { SERVICE_VERSION, type ServiceOptions } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { startTelemetry, type Telemetry } from "@ringwall/telemetry";
@@ -239,7 +239,7 @@ export class AgentProcess {
       await this.#identity.rejoin([workload], log, this.#shutdown.signal);
       log.info({}, "this node has joined again");
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       log.warn({ reason }, "this node was removed from the registry and cannot join again");
     }
   }
@@ -268,7 +268,7 @@ export class AgentProcess {
         log.info({}, "host key renewed");
       }
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       log.warn({ reason }, "cannot renew the host key");
     }
   }
@@ -282,7 +282,7 @@ export class AgentProcess {
       this.#unlocks.push(await take());
     } catch (error) {
       if (error instanceof AgentError) throw error;
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       this.#telemetry.log.warn({ reason }, "cannot take the agent lock; continuing without it");
     }
   }

@@ -1,7 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import {
-  AgentError,
   createAddressReader,
   createBridgeAddressFilter,
   type FleetWorkload,
@@ -9,6 +8,7 @@ import {
   parseAnnotations,
   parseFleetFile,
 } from "@ringwall/agent";
+import { AgentError } from "@ringwall/basics";
 import { nodeWorkloadId } from "@ringwall/kubernetes";
 import { bridgeAttributes, isWorkloadId } from "@ringwall/wire";
 import type { AgentOptions } from "./options.ts";

@@ -1,4 +1,5 @@
 import type { Effect, Message, StepClock, Task } from "@ringwall/actor";
+import { messageOf } from "@ringwall/basics";
 import {
   Operations,
   partitionOfSlot,
@@ -158,7 +159,7 @@ class FlowKeeper implements ServiceReducer {
       yield* this.#writer.store(workload, page, host);
       return { stored: true };
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       this.#context.outbox.count("ringwall_flow_pages_total", { result: "failed" });
       this.#context.outbox.log("warn", "failed to store an agent's traffic report", {
         workload,

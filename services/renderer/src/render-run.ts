@@ -11,9 +11,10 @@ import {
   waitForSignal,
   yieldToMailbox,
 } from "@ringwall/actor";
+import { groupBy } from "@ringwall/basics";
 import { Admission, HeadTree } from "@ringwall/config-tree";
 import { Engine } from "@ringwall/engine";
-import { type Configuration, groupBy, POLICY_MODULE } from "@ringwall/policy";
+import { type Configuration, POLICY_MODULE } from "@ringwall/policy";
 import {
   ALL_PARTITIONS,
   ConfigReader,

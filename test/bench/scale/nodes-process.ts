@@ -7,8 +7,9 @@ import {
   TableEnforcer,
 } from "@ringwall/agent";
 import { MemoryBackend, MemoryGuestStore, MemoryStore } from "@ringwall/agent/testing";
+import { firstIndex } from "@ringwall/basics";
 import { connectBus } from "@ringwall/bus";
-import { firstIndex, names } from "@ringwall/streams";
+import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
 import {
   EnforcementMode,

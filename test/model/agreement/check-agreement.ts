@@ -6,8 +6,9 @@ import {
   explainConnection,
   Reachability,
 } from "@ringwall/analysis";
+import { groupBy } from "@ringwall/basics";
 import { renderPolicies } from "@ringwall/engine/testing";
-import { containsCidr, containsTraffic, groupBy, type RulesetSpec } from "@ringwall/policy";
+import { containsCidr, containsTraffic, type RulesetSpec } from "@ringwall/policy";
 import { decideOne, hasDomain, provenance, rulesInOrder } from "@ringwall/rendered";
 import { SeededRandom } from "@ringwall/testkit";
 import {

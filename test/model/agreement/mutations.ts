@@ -26,7 +26,7 @@ function mutation(
     patches: [{ file, find, replace }],
     flags: /\/(fleet|guests)\//.test(file)
       ? ["--cluster"]
-      : file.includes("/nftables/")
+      : /\/(nftables|host-table)\//.test(file)
         ? ["--kernel"]
         : [],
   };

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { AgentError, parseAlwaysAccept, parseAnnotations, parseFleetFile } from "@ringwall/agent";
+import { parseAlwaysAccept, parseAnnotations, parseFleetFile } from "@ringwall/agent";
+import { AgentError } from "@ringwall/basics";
 import {
   DEFAULT_PORT,
   EndpointError,

@@ -1,5 +1,5 @@
 /** Writing set elements over netlink, and what is left to nft. */
-import { deferred } from "@ringwall/actor";
+import { deferred } from "@ringwall/basics";
 import { inNetns, Netlab } from "@ringwall/devenv";
 import { NO_DRIFT, planUpdate, type Table, TableDriver } from "@ringwall/nftables";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";

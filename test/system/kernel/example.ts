@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { OperatorError } from "@ringwall/basics";
 import { filesOfRepo } from "@ringwall/cli";
-import { OperatorError } from "@ringwall/client";
 import { readEstateFile, type Target } from "@ringwall/devenv";
 import { readRow } from "@ringwall/endpointmeta";
 import {

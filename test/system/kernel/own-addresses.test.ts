@@ -1,5 +1,7 @@
 /** The rules for a kernel without `fib`, on this one. The qemu suite has a kernel that really lacks it. */
-import { fullScript, matchesModel, readLiveTable, runProgram } from "@ringwall/nftables";
+
+import { runProgram } from "@ringwall/basics/run-program";
+import { fullScript, matchesModel, readLiveTable } from "@ringwall/nftables";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { compileNftables } from "../../../packages/agent/src/host-table/compile.ts";
 import {

@@ -1,12 +1,11 @@
+import { RingwallError } from "@ringwall/basics";
 import type { FailureCode } from "../message.ts";
 
 /** Thrown inside a task when an effect that it waits for fails. */
-export class EffectFailed extends Error {
+export class EffectFailed extends RingwallError<FailureCode> {
   override readonly name = "EffectFailed";
-  readonly code: FailureCode;
 
   constructor(effect: string, code: FailureCode, detail: string) {
-    super(`${effect} failed (${code}): ${detail}`);
-    this.code = code;
+    super(code, `${effect} failed (${code}): ${detail}`);
   }
 }

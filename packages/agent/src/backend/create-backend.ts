@@ -1,7 +1,7 @@
 import { join } from "node:path";
+import { AgentError } from "@ringwall/basics";
 import type { NameLearner } from "@ringwall/domain-names";
 import type { AgentTraffic, AlwaysAccept } from "@ringwall/nftables";
-import { AgentError } from "@ringwall/nftables";
 import type { EnforcementBackend } from "./backend.ts";
 import { FileBackend, SCRIPT_FILE } from "./file-backend.ts";
 import type { NftChecker } from "./nft-check.ts";

@@ -1,6 +1,6 @@
 import { readFile, rm } from "node:fs/promises";
+import { AgentError, messageOf } from "@ringwall/basics";
 import { replaceFile } from "@ringwall/files";
-import { AgentError } from "@ringwall/nftables";
 
 /** A file generated from the installed policy for other programs to read. */
 export class DerivedFile {
@@ -36,7 +36,7 @@ export class DerivedFile {
   }
 
   #unwritable(what: string, thrown: unknown): AgentError {
-    const why = thrown instanceof Error ? thrown.message : String(thrown);
+    const why = messageOf(thrown);
     const text = `${this.#path} can't be ${what} (${why}); check free disk space and the agent's write permission`;
     return new AgentError("store-unwritable", text, { cause: thrown });
   }

@@ -1,7 +1,8 @@
 import { readFile, rm } from "node:fs/promises";
 import { dirname } from "node:path";
+import { AgentError, systemCode } from "@ringwall/basics";
 import { replaceFile } from "@ringwall/files";
-import { AgentError, DETAIL_LIMIT, RefusalClassifier } from "@ringwall/nftables";
+import { DETAIL_LIMIT, RefusalClassifier } from "@ringwall/nftables";
 import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import { type BodyDigest, EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import { type CompileOptions, compileNftables, NO_RULES } from "../host-table/compile.ts";
@@ -123,7 +124,7 @@ export class FileBackend implements EnforcementBackend {
     try {
       return await readFile(this.#options.path, "utf8");
     } catch (thrown) {
-      if (thrown instanceof Error && "code" in thrown && thrown.code === "ENOENT") return undefined;
+      if (systemCode(thrown) === "ENOENT") return undefined;
       throw AgentError.from(thrown, "backend-unavailable");
     }
   }

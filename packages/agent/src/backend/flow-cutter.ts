@@ -1,7 +1,7 @@
+import { AgentError } from "@ringwall/basics";
 import { listeningPorts } from "@ringwall/flow-recorder";
 import type { AlwaysAccept, NftResponse } from "@ringwall/nftables";
 import {
-  AgentError,
   type Flow,
   forgetFlow,
   listFlows,

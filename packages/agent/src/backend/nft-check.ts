@@ -1,5 +1,6 @@
+import { AgentError } from "@ringwall/basics";
 import type { NftResponse } from "@ringwall/nftables";
-import { AgentError, KernelSupport, runNft } from "@ringwall/nftables";
+import { KernelSupport, runNft } from "@ringwall/nftables";
 import { Semaphore } from "../runtime/semaphore.ts";
 
 /** Checks scripts with the host's nft, with limited concurrency. */

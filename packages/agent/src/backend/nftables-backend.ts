@@ -1,7 +1,7 @@
 import { join } from "node:path";
+import { AgentError } from "@ringwall/basics";
 import type { NameLearner } from "@ringwall/domain-names";
 import {
-  AgentError,
   type AgentTraffic,
   agentChain,
   type Chain,

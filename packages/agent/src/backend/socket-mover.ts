@@ -1,5 +1,6 @@
 import { packetCidr } from "@ringwall/addresses";
-import { AgentError, forgetConnections, listFlows, readConnections } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
+import { forgetConnections, listFlows, readConnections } from "@ringwall/nftables";
 import { memoize, type OutboundRoute } from "@ringwall/wire";
 import { clusterPortsOf, portsOf } from "../host-table/route-shares.ts";
 

@@ -1,7 +1,8 @@
 /** The files in the state directory through which `ringwall agent drain` and the agent talk. */
 import { lstat, open, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { isCode, removeFile, replaceFile, syncDirectory } from "@ringwall/files";
+import { systemCode } from "@ringwall/basics";
+import { removeFile, replaceFile, syncDirectory } from "@ringwall/files";
 
 /** The host is draining while this file exists, so a drain outlasts a reboot. */
 const DRAINING = "draining";
@@ -77,7 +78,7 @@ async function exists(path: string): Promise<boolean> {
     await lstat(path);
     return true;
   } catch (thrown) {
-    if (isCode(thrown, "ENOENT") || isCode(thrown, "ENOTDIR")) return false;
+    if (systemCode(thrown) === "ENOENT" || systemCode(thrown) === "ENOTDIR") return false;
     throw thrown;
   }
 }

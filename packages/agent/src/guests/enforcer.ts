@@ -1,5 +1,5 @@
+import { AgentError } from "@ringwall/basics";
 import type { BoundGuests } from "@ringwall/flow-recorder";
-import { AgentError } from "@ringwall/nftables";
 import type { BodyDigest } from "@ringwall/wire";
 import type { HostFault } from "../host-fault.ts";
 import { Semaphore } from "../runtime/semaphore.ts";

@@ -1,4 +1,4 @@
-import { AgentError } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
 import type { BodyDigest } from "@ringwall/wire";
 import type { HostFault } from "../host-fault.ts";
 import type { GuestEnforcer, GuestList, GuestStatus } from "./guest.ts";

@@ -1,6 +1,7 @@
 import { normalizeCidr, parseIp, parseLength } from "@ringwall/addresses";
+import { AgentError } from "@ringwall/basics";
 import { isServiceKey } from "@ringwall/endpointmeta";
-import { AgentError, isJsonObject } from "@ringwall/nftables";
+import { isJsonObject } from "@ringwall/nftables";
 import { decodeText, readYamlValues } from "@ringwall/text-formats";
 import { isWorkloadId } from "@ringwall/wire";
 import { canonicalAddress, type LocalGuest } from "./bindings.ts";

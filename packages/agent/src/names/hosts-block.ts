@@ -2,7 +2,7 @@
 import { constants } from "node:fs";
 import { type FileHandle, open, readFile } from "node:fs/promises";
 import { parseV4, parseV6 } from "@ringwall/addresses";
-import { isCode } from "@ringwall/files";
+import { systemCode } from "@ringwall/basics";
 import { VIRTUAL_V6_CIDR } from "@ringwall/routes";
 import { NAMES_DOMAIN } from "../host-table/names-file.ts";
 
@@ -49,7 +49,7 @@ export function withNames(hosts: string, names: string): string {
  */
 export async function updateHostsFile(path: string, names: string): Promise<boolean> {
   const seen = await readFile(path, BYTES).catch((thrown: unknown) => {
-    if (isCode(thrown, "ENOENT") && withNames("", names) === "") return "";
+    if (systemCode(thrown) === "ENOENT" && withNames("", names) === "") return "";
     throw thrown;
   });
   if (withNames(seen, names) === seen) return false;
@@ -87,7 +87,7 @@ async function overwrite(file: FileHandle, before: string, after: string): Promi
 export async function readNamesFile(path: string): Promise<string> {
   const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
   const file = await open(path, flags).catch((thrown: unknown) => {
-    if (!isCode(thrown, "ENOENT")) throw thrown;
+    if (systemCode(thrown) !== "ENOENT") throw thrown;
   });
   if (file === undefined) return "";
   try {

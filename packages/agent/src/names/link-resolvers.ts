@@ -3,7 +3,7 @@
  * only some domains, and its own files about them are private, so `resolvectl` has to ask it.
  */
 import { existsSync, statSync } from "node:fs";
-import { runProgram } from "@ringwall/nftables";
+import { runProgram } from "@ringwall/basics/run-program";
 
 const STATE = "/run/systemd/resolve";
 /** A change of a link's servers replaces a file in one of these folders. */

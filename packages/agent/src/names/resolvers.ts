@@ -2,8 +2,8 @@
 
 import { readFileSync } from "node:fs";
 import { formatIp, isMappedIpv4, parseIp } from "@ringwall/addresses";
+import { AgentError } from "@ringwall/basics";
 import { MAX_RESOLVERS } from "@ringwall/domain-names";
-import { AgentError } from "@ringwall/nftables";
 
 /** The second file has systemd-resolved's upstreams. Its NSS clients send no packets to its stub. */
 const SYSTEM_FILES = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];

@@ -1,6 +1,7 @@
 /** Stops a quarantined host from bridging. Without br_netfilter, its own table never sees those frames. */
+
+import { AgentError } from "@ringwall/basics";
 import {
-  AgentError,
   type DriftReport,
   FAMILIES,
   fullScript,

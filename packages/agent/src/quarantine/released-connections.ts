@@ -2,9 +2,10 @@
  * A quarantine only drops packets, so its connections are still established when it is lifted. Those
  * that the next policy denies must lose that state first, or they would resume.
  */
+
+import { AgentError } from "@ringwall/basics";
 import { evaluateFlows } from "@ringwall/flow-recorder";
 import {
-  AgentError,
   type AlwaysAccept,
   type Connection,
   DIRECTIONS,

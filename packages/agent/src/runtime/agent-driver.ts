@@ -1,4 +1,5 @@
 import type { Clock, SpanEffect, StepClock } from "@ringwall/actor";
+import { AgentError, messageOf } from "@ringwall/basics";
 import {
   FlowRecorder,
   type FlowRecorderDeps,
@@ -8,7 +9,6 @@ import {
   SampleRecorder,
   type SampleSource,
 } from "@ringwall/flow-recorder";
-import { AgentError } from "@ringwall/nftables";
 import type { InventoryReport, ProblemKind } from "@ringwall/wire";
 import { applyPolicy } from "../apply.ts";
 import type { EnforcementBackend } from "../backend/backend.ts";
@@ -194,7 +194,7 @@ export class AgentDriver {
     await this.#guests?.stop().catch((thrown: unknown) => {
       this.#deps.log("warn", "cannot write the guests' snapshot; their journal is kept", {
         workload: this.#deps.env.workload,
-        detail: thrown instanceof Error ? thrown.message : String(thrown),
+        detail: messageOf(thrown),
       });
     });
     await Promise.all([this.#recorder?.stop(), this.#guestRecorder?.stop()]);

@@ -1,7 +1,7 @@
 import type { Clock, SpanEffect } from "@ringwall/actor";
 import { systemClock } from "@ringwall/actor";
+import { AgentError } from "@ringwall/basics";
 import type { FlowSource, SampleSource } from "@ringwall/flow-recorder";
-import { AgentError } from "@ringwall/nftables";
 import type { InventoryReport } from "@ringwall/wire";
 import type { EnforcementBackend } from "../backend/backend.ts";
 import type { AgentSubjects } from "../session/contract.ts";

@@ -1,6 +1,6 @@
 import type { Clock } from "@ringwall/actor";
+import { AgentError } from "@ringwall/basics";
 import type { GuestFlowRecorderDeps } from "@ringwall/flow-recorder";
-import { AgentError } from "@ringwall/nftables";
 import { withVersion } from "@ringwall/rendered";
 import type { Up } from "@ringwall/wire";
 import type { GuestEnforcer } from "../guests/guest.ts";

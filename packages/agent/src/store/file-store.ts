@@ -2,6 +2,7 @@ import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { uptime } from "node:os";
 import { join } from "node:path";
 import { toBinary } from "@bufbuild/protobuf";
+import { systemCode } from "@ringwall/basics";
 import { commitFile, prepareFile, removeFile, replaceFile } from "@ringwall/files";
 import { type BodyDigest, type Inputs, InputsSchema, readMessage } from "@ringwall/wire";
 import type { PolicyRecord } from "../record.ts";
@@ -228,7 +229,7 @@ export class FileStore implements PolicyStore {
     try {
       return await readFile(this.#path(name));
     } catch (thrown) {
-      if (!(thrown instanceof Error && "code" in thrown && thrown.code === "ENOENT")) {
+      if (systemCode(thrown) !== "ENOENT") {
         faults.push(`${this.#path(name)} can't be read: ${String(thrown)}`);
       }
       return undefined;

@@ -1,6 +1,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { isCode, syncDirectory } from "@ringwall/files";
+import { messageOf, systemCode } from "@ringwall/basics";
+import { syncDirectory } from "@ringwall/files";
 import { type GuestState, hasStandIn } from "../guests/guest-record.ts";
 import { isStoredAlike } from "./guest-change.ts";
 import { GuestJournal, type ReplayedGuests, replayJournal } from "./guest-journal.ts";
@@ -106,8 +107,9 @@ export class GuestDirectory {
       if (lost) faults.push(describeLostBody(lost.workload, `body ${lost.digest} is missing`));
       return found;
     } catch (thrown) {
-      const why = thrown instanceof Error ? thrown.message : String(thrown);
-      if (!isCode(thrown, "ENOENT")) faults.push(`${this.#journalPath} can't be used: ${why}`);
+      const why = messageOf(thrown);
+      if (systemCode(thrown) !== "ENOENT")
+        faults.push(`${this.#journalPath} can't be used: ${why}`);
       return undefined;
     }
   }

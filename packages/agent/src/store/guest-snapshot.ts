@@ -1,6 +1,7 @@
 import { readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { isCode, prepareFile, syncDirectory } from "@ringwall/files";
+import { systemCode } from "@ringwall/basics";
+import { prepareFile, syncDirectory } from "@ringwall/files";
 import { assemble, RenderedError } from "@ringwall/rendered";
 import {
   createHeldBody,
@@ -60,7 +61,7 @@ export class GuestSnapshot {
     try {
       names = await readdir(this.#path);
     } catch (thrown) {
-      const isMissing = isCode(thrown, "ENOENT");
+      const isMissing = systemCode(thrown) === "ENOENT";
       if (!isMissing) faults.push(`${this.#path} can't be read: ${String(thrown)}`);
       return {
         saved: undefined,
@@ -127,7 +128,7 @@ export class GuestSnapshot {
     this.#encoded = undefined;
     this.#packs = new ObjectPacks(this.#path);
     const names = await readdir(this.#path).catch((thrown: unknown): string[] => {
-      if (isCode(thrown, "ENOENT")) return [];
+      if (systemCode(thrown) === "ENOENT") return [];
       throw thrown;
     });
     const heads = HEADS_FILES.filter((file) => names.includes(file));

@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
-import { decodeJournal, isCode, JournalFile } from "@ringwall/files";
+import { messageOf, systemCode } from "@ringwall/basics";
+import { decodeJournal, JournalFile } from "@ringwall/files";
 import { EnforcementMode } from "@ringwall/wire";
 import {
   createStandIn,
@@ -43,9 +44,8 @@ export class GuestWatermark {
     try {
       this.#guests = replay(this.#host, await readFile(this.#path));
     } catch (thrown) {
-      this.#isUnknown = !isCode(thrown, "ENOENT");
-      const why = thrown instanceof Error ? thrown.message : String(thrown);
-      if (this.#isUnknown) faults.push(`${this.#path} is ignored: ${why}`);
+      this.#isUnknown = systemCode(thrown) !== "ENOENT";
+      if (this.#isUnknown) faults.push(`${this.#path} is ignored: ${messageOf(thrown)}`);
     }
     return this.#guests;
   }

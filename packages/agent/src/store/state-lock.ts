@@ -1,7 +1,7 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { AgentError } from "@ringwall/basics";
 import { acquireLock, LockHeldError, type Unlock } from "@ringwall/files";
-import { AgentError } from "@ringwall/nftables";
 
 /**
  * Locks a state directory, so that no second agent installs and stores policies for the same

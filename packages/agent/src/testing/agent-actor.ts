@@ -1,5 +1,5 @@
 import type { Effect, Message, Reducer, StepClock } from "@ringwall/actor";
-import { AgentError } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
 import type { Canonical } from "@ringwall/rendered";
 import type { BodyDigest, InventoryReport, WorkloadPolicy } from "@ringwall/wire";
 import type { ApplyOutcome, ApplyRequest } from "../apply.ts";

@@ -1,9 +1,10 @@
 /** The connections of a test that guests make differently from what the rules say. */
+
+import { groupBy } from "@ringwall/basics";
 import {
   type Configuration,
   type ConnectionTestSpec,
   containsCidr,
-  groupBy,
   type Quarantine,
   type WorkloadSpec,
 } from "@ringwall/policy";

@@ -1,7 +1,8 @@
 /** Resolves the `from` and `to` of connection tests to address classes. */
 
 import { matchesDomain } from "@ringwall/addresses";
-import { groupBy, type PartySpec, type PortRange, type WorkloadSpec } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
+import type { PartySpec, PortRange, WorkloadSpec } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 import { bareAddress, lastRoutesOf, routesOf } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY, membersOf, memberTest } from "../connections/bit-set.ts";

@@ -1,3 +1,4 @@
+import { groupBy } from "@ringwall/basics";
 import { LabelIndex } from "@ringwall/engine";
 import type {
   Configuration,
@@ -6,7 +7,7 @@ import type {
   SelectorSpec,
   WorkloadSpec,
 } from "@ringwall/policy";
-import { groupBy, LIMITS, modeChange, withPeerAddresses, workloadRoles } from "@ringwall/policy";
+import { LIMITS, modeChange, withPeerAddresses, workloadRoles } from "@ringwall/policy";
 import { distinctProtocols } from "@ringwall/rendered/decide";
 import { Protocol, parseProtocol, type RuleDirection } from "@ringwall/wire";
 import { AddressClasses, isV6, lastRoutesOf, routesOf } from "./address-classes.ts";

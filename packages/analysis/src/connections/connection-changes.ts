@@ -1,5 +1,5 @@
+import { groupBy } from "@ringwall/basics";
 import type { Configuration, PortRange, WorkloadSpec } from "@ringwall/policy";
-import { groupBy } from "@ringwall/policy";
 import { memoize, RuleDirection } from "@ringwall/wire";
 import type { Callers } from "./address-classes.ts";
 import { type BitSet, EMPTY, memberTest } from "./bit-set.ts";

@@ -1,4 +1,4 @@
-import { groupBy } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
 import { type BitSet, EMPTY } from "./bit-set.ts";
 import type { AllowedRange, InboundAccess, Reachability } from "./reachability.ts";
 

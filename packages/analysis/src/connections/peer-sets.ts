@@ -1,6 +1,6 @@
+import { groupBy } from "@ringwall/basics";
 import { LabelIndex } from "@ringwall/engine";
 import type { SelectorSpec } from "@ringwall/policy";
-import { groupBy } from "@ringwall/policy";
 import type { AddressClasses } from "./address-classes.ts";
 import { type BitSet, EMPTY } from "./bit-set.ts";
 

@@ -1,3 +1,4 @@
+import { groupBy } from "@ringwall/basics";
 import type {
   Configuration,
   ModeName,
@@ -6,7 +7,7 @@ import type {
   RulesetSpec,
   WorkloadSpec,
 } from "@ringwall/policy";
-import { append, groupBy } from "@ringwall/policy";
+import { append } from "@ringwall/policy";
 import { RuleAction, RuleDirection } from "@ringwall/wire";
 import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
 import { routesOf } from "./address-classes.ts";

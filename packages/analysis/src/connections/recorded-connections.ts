@@ -1,7 +1,7 @@
+import { groupBy } from "@ringwall/basics";
 import {
   ALL_PORTS,
   type Configuration,
-  groupBy,
   type PolicyRule,
   type PortSpan,
   type WorkloadSpec,

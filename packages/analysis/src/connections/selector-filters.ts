@@ -2,10 +2,11 @@
  * Cheap filters that cut a fleet and its rulesets down before an exact analysis. They keep everything
  * that matches, and may keep more.
  */
+
+import { groupBy } from "@ringwall/basics";
 import { selectorTerms } from "@ringwall/labels";
 import {
   type Configuration,
-  groupBy,
   type RulesetSpec,
   type SelectorSpec,
   type WorkloadSpec,

@@ -1,4 +1,5 @@
-import { groupBy, type PortRange } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
+import type { PortRange } from "@ringwall/policy";
 import { NAMED_PROTOCOLS, Protocol } from "@ringwall/wire";
 import { type BitSet, EMPTY } from "./bit-set.ts";
 import { allowedPeers, type Grant } from "./grants.ts";

@@ -1,5 +1,5 @@
+import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
-import { groupBy } from "@ringwall/policy";
 
 /** The workloads that share one value of a label. */
 export interface WorkloadGroup {

@@ -1,7 +1,8 @@
+import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
 import { matches } from "@ringwall/labels";
 import type { Configuration, PolicyRule, RuleList, RulesetSpec } from "@ringwall/policy";
-import { authoredRules, groupBy, joinPolicyRules, rulesetCompiler } from "@ringwall/policy";
+import { authoredRules, joinPolicyRules, rulesetCompiler } from "@ringwall/policy";
 import { appliesTo, compareRules, type Decision, decide } from "@ringwall/rendered/decide";
 import { memoize, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { type BitSet, EMPTY } from "../connections/bit-set.ts";

@@ -1,6 +1,7 @@
 /** Resolves a ClusterIP or a route's virtual address to the endpoints that the rules see. */
 
-import { type Configuration, containsCidr, groupBy, parseNamedDestination } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
+import { type Configuration, containsCidr, parseNamedDestination } from "@ringwall/policy";
 import { VIRTUAL_V4_CIDR, VIRTUAL_V6_CIDR } from "@ringwall/routes/virtual-addresses";
 import { protocolName } from "@ringwall/wire";
 import { hostRoute, isV6 } from "../connections/address-classes.ts";

@@ -1,5 +1,5 @@
 import { packetCidr } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
 
 /** Label values by key. */
 export type Labels = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
+import { groupBy } from "@ringwall/basics";
 import {
   type Configuration,
-  groupBy,
   type InventorySpec,
   type WorkloadSpec,
   workloadRoles,

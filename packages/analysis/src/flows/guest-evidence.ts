@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { groupBy } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
 import { type FlowGap, FlowGapKind, FlowGapSchema } from "@ringwall/wire";
 import { type HostFlowStatus, missingEvidence } from "./evidence.ts";
 import type { Span } from "./flow-table.ts";

@@ -1,4 +1,4 @@
-import { groupBy } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
 import { FlowAnswer, Protocol } from "@ringwall/wire";
 import { protocolOf } from "./protocol.ts";
 import type { ObservedFlow } from "./stored-day.ts";

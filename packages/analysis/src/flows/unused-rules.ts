@@ -1,9 +1,9 @@
+import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
 import {
   authoredRuleId,
   authoredRules,
   type Configuration,
-  groupBy,
   isClusterRuleset,
   type WorkloadSpec,
 } from "@ringwall/policy";

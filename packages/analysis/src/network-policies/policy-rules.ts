@@ -1,5 +1,5 @@
+import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
-import { groupBy } from "@ringwall/policy";
 import type { FlowDirection } from "../flows/stored-day.ts";
 import type { Application, Applications, LabelSelector } from "./applications.ts";
 

@@ -1,7 +1,8 @@
 /** Previews how a change moves calls between endpoints, and what goes wrong with them. */
+
+import { groupBy } from "@ringwall/basics";
 import {
   type Configuration,
-  groupBy,
   hasClusterRoutes,
   isHostedPod,
   type WorkloadSpec,

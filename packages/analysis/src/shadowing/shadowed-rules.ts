@@ -1,5 +1,6 @@
 /** Finds rules that can never take effect, because an earlier rule matches all that they match. */
 import type { AddressRange } from "@ringwall/addresses";
+import { groupBy } from "@ringwall/basics";
 import type {
   AssembledConfiguration,
   Configuration,
@@ -10,13 +11,7 @@ import type {
   RulesetSpec,
   SelectorSpec,
 } from "@ringwall/policy";
-import {
-  ALL_PORTS,
-  groupBy,
-  locateFindings,
-  peerPrefixes,
-  rulesetCompiler,
-} from "@ringwall/policy";
+import { ALL_PORTS, locateFindings, peerPrefixes, rulesetCompiler } from "@ringwall/policy";
 import { compareRules, hasDomain } from "@ringwall/rendered/decide";
 import { Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { addressRanges, coversRanges, coversSelector, mergeRanges } from "./covering.ts";

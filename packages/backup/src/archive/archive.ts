@@ -1,6 +1,6 @@
 import { type FileHandle, open, stat } from "node:fs/promises";
 import { inflateRawSync } from "node:zlib";
-import { messageOf, OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import { type Job, jobFailure } from "../job.ts";
 import { fileError } from "./file-error.ts";
 import {

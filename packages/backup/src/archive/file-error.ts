@@ -1,4 +1,4 @@
-import { messageOf, OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
 
 /** Converts a file system error, leaving out Node's error code and the name of the call. */
 export function fileError(action: "read" | "write", path: string, error: unknown): OperatorError {

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { headers } from "@nats-io/nats-core";
-import { deferred } from "@ringwall/actor";
+import { deferred } from "@ringwall/basics";
 import { ensureTopology } from "@ringwall/bus";
 import { creationTime } from "@ringwall/bus/store";
 import { names } from "@ringwall/streams";

@@ -1,5 +1,5 @@
+import { OperatorError } from "@ringwall/basics";
 import type { Bus } from "@ringwall/bus/store";
-import { OperatorError } from "@ringwall/client";
 import { ConfigLog, readConfigRecord, type UnconfirmedCommit } from "@ringwall/streams";
 import { ArchiveWriter } from "../archive/archive-writer.ts";
 import { ARCHIVED_STREAMS, type ArchiveSummary, type StreamCut } from "../archive/format.ts";

@@ -1,4 +1,4 @@
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import type { StreamCut } from "../archive/format.ts";
 import type { StreamCopy } from "./stream-copy.ts";
 

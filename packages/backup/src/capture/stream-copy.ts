@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Message, StoredRecord } from "@ringwall/actor";
+import { OperatorError } from "@ringwall/basics";
 import { type Bus, creationTime, headerLines, Readers } from "@ringwall/bus/store";
-import { OperatorError } from "@ringwall/client";
 import { ALL_PARTITIONS, type StreamName } from "@ringwall/streams";
 import type { ArchiveWriter } from "../archive/archive-writer.ts";
 import { type Job, notAdmin, PATIENCE_MS, withRetry } from "../job.ts";

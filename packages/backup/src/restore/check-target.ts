@@ -1,6 +1,6 @@
 import { RequestError, TimeoutError } from "@nats-io/nats-core";
+import { OperatorError } from "@ringwall/basics";
 import { type Bus, isServerAtLeast } from "@ringwall/bus/store";
-import { OperatorError } from "@ringwall/client";
 import type { Manifest } from "../archive/format.ts";
 import { findUsedStreams } from "../store-state.ts";
 import { SNAPSHOT_SERVER_VERSION } from "./snapshot.ts";

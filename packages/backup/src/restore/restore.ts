@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
+import { OperatorError } from "@ringwall/basics";
 import { type Bus, ensureTopology, isStreamNotFound } from "@ringwall/bus/store";
-import { OperatorError } from "@ringwall/client";
 import { RESTORE_METADATA, STREAMS, type StreamName, streamSettings } from "@ringwall/streams";
 import type { Archive } from "../archive/archive.ts";
 import { type Job, jobFailure, withRetry } from "../job.ts";

@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import type { Clock } from "@ringwall/actor";
-import { deferred, type Sender } from "@ringwall/actor";
+import type { Clock, Sender } from "@ringwall/actor";
+import { deferred } from "@ringwall/basics";
 import type { Telemetry } from "@ringwall/telemetry";
 import { type AuditRecord, AuditRecordSchema } from "@ringwall/wire";
 import { sanitizeAuthor } from "../claimed-author.ts";

@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { type Msg, TimeoutError } from "@nats-io/nats-core";
 import { type AppendEffect, type BatchedRecord, failure, type Outcome } from "@ringwall/actor";
+import { messageOf } from "@ringwall/basics";
 import { HEADER, STORE_FULL } from "@ringwall/streams";
 import { ACK_TIMEOUT_MS } from "../acknowledgements.ts";
 import { type Bus, isServerAtLeast } from "../connect.ts";
@@ -225,7 +226,7 @@ async function attemptOnce(bus: Bus, messages: readonly StoreMessage[]): Promise
 }
 
 function classifyPublishError(error: unknown): Attempt {
-  const detail = error instanceof Error ? error.message : String(error);
+  const detail = messageOf(error);
   if (isDenied(error)) return { kind: "failed", outcome: failure("denied", detail) };
   if (error instanceof TimeoutError) {
     // After a failed write to its disk, the server answers no write to that stream until it restarts.

@@ -12,6 +12,7 @@ import {
   type ReplyEffect,
   type RequestEffect,
 } from "@ringwall/actor";
+import { messageOf } from "@ringwall/basics";
 import { HEADER } from "@ringwall/streams";
 import type { Telemetry } from "@ringwall/telemetry";
 import { AuditLog } from "../audit/audit-log.ts";
@@ -220,7 +221,7 @@ export class NatsDriver implements Driver {
         message: { kind: "response", tag: effect.tag, payload: answer.data.slice() },
       };
     } catch (error) {
-      const detail = `${effect.subject}: ${error instanceof Error ? error.message : String(error)}`;
+      const detail = `${effect.subject}: ${messageOf(error)}`;
       if (isDenied(error)) return failure("denied", detail);
       if (error instanceof RequestError && error.isNoResponders()) {
         return failure("no-responders", detail);
@@ -241,6 +242,6 @@ export class NatsDriver implements Driver {
 // Completes an effect, turning any unexpected rejection into an `unavailable` failure.
 function settle(outcome: Promise<Outcome>, done: (outcome: Outcome) => void): void {
   outcome.then(done, (error: unknown) => {
-    done(failure("unavailable", error instanceof Error ? error.message : String(error)));
+    done(failure("unavailable", messageOf(error)));
   });
 }

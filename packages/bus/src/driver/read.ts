@@ -1,5 +1,6 @@
 import { JetStreamApiError, type StoredMsg, type StreamInfo } from "@nats-io/jetstream";
 import { failure, type Outcome, type StoredRecord, type StreamState } from "@ringwall/actor";
+import { messageOf } from "@ringwall/basics";
 import type { Bus } from "../connect.ts";
 import { isDenied, isStreamNotFound } from "../errors.ts";
 import { creationTime } from "../restore-stream.ts";
@@ -57,7 +58,7 @@ export function unixNs(text: string): bigint {
 
 /** Turns an error of the client library into a failed outcome. */
 export function failureOf(error: unknown): Outcome {
-  const detail = error instanceof Error ? error.message : String(error);
+  const detail = messageOf(error);
   if (isDenied(error)) return failure("denied", detail);
   if (isStreamNotFound(error)) return failure("not-found", detail);
   return failure("unavailable", detail);

@@ -1,6 +1,7 @@
 import { AckPolicy, type ConsumerConfig, DeliverPolicy } from "@nats-io/jetstream";
 import { createInbox, type Msg, nanos, type Subscription } from "@nats-io/nats-core";
 import type { FollowEffect, Inbox, StoredRecord, StreamState } from "@ringwall/actor";
+import { messageOf } from "@ringwall/basics";
 import { HEADER } from "@ringwall/streams";
 import type { Bus } from "../connect.ts";
 import { isDenied, isStreamNotFound } from "../errors.ts";
@@ -365,7 +366,7 @@ export class OrderedReader {
    * not ready until the server accepts the reader.
    */
   #handleDenied(error: unknown): void {
-    const detail = error instanceof Error ? error.message : String(error);
+    const detail = messageOf(error);
     const known = this.#problem !== undefined;
     this.#problem = `following ${this.#stream}: ${detail}`;
     this.#scheduleRestart(DENIED_RETRY_MS);

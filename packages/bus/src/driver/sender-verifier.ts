@@ -1,4 +1,5 @@
 import type { Sender } from "@ringwall/actor";
+import { messageOf } from "@ringwall/basics";
 import {
   ACCOUNT_LOOKUP,
   isReadOnlyOperation,
@@ -105,7 +106,7 @@ export class SenderVerifier {
       this.#fetchedMs = performance.now();
       return "";
     } catch (error) {
-      return error instanceof Error ? error.message : String(error);
+      return messageOf(error);
     }
   }
 }

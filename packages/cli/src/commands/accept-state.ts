@@ -1,4 +1,5 @@
-import { count, formatIdList, listStatus, OperatorError, unwrapResponse } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count, formatIdList, listStatus, unwrapResponse } from "@ringwall/client";
 import { AgentState, type Inputs, toHex, type WorkloadStatus } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";

@@ -1,4 +1,5 @@
-import { OperatorError, unwrapResponse } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { unwrapResponse } from "@ringwall/client";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 

@@ -1,3 +1,4 @@
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   type Change,
   type ConnectionEffect,
@@ -9,7 +10,6 @@ import {
   type LiveTree,
   type ModeEffect,
   modeLines,
-  OperatorError,
   type Put,
   readLiveTree,
   restoreLostBlobs,
@@ -17,7 +17,6 @@ import {
   wireFindings,
 } from "@ringwall/client";
 import { Command, Option } from "commander";
-import type { FindingLine } from "../errors.ts";
 import { Checkout } from "../input/checkout.ts";
 import { filesOf, filesOfRepo, type InputFile, isDeclaredRepo } from "../input/find-files.ts";
 import { KubernetesManifests } from "../input/kubernetes-manifests.ts";

@@ -7,7 +7,8 @@ import {
   readPendingState,
   restore,
 } from "@ringwall/backup";
-import { count, formatIdList, OperatorError, timeText } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count, formatIdList, timeText } from "@ringwall/client";
 import { accountOf } from "@ringwall/keys";
 import { Command, Option } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";

@@ -1,3 +1,4 @@
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   type Change,
   type CommitOutcome,
@@ -6,14 +7,12 @@ import {
   isoTime,
   listServices,
   type ModeEffect,
-  OperatorError,
   OVERRIDE_HINT,
   shortHex,
   timeText,
   wireFindings,
 } from "@ringwall/client";
 import { type CommitAccepted, type CommitSummary, toHex } from "@ringwall/wire";
-import type { FindingLine } from "../errors.ts";
 import { countedNoun } from "../output/counted-noun.ts";
 import { findingLines } from "../output/findings.ts";
 import type { Session } from "../session.ts";

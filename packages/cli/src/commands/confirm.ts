@@ -1,10 +1,10 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   conflictError,
   environmentFor,
   idOf,
   type LiveTree,
   type Operator,
-  OperatorError,
   readLiveTree,
   submit,
 } from "@ringwall/client";

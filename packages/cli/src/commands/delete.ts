@@ -1,11 +1,5 @@
-import {
-  confirmClosed,
-  environmentFor,
-  modeLines,
-  OperatorError,
-  readLiveTree,
-  submit,
-} from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { confirmClosed, environmentFor, modeLines, readLiveTree, submit } from "@ringwall/client";
 import { DOCUMENT_TYPES, type DocumentKind, folderOf, isDocumentKind } from "@ringwall/policy";
 import { Argument, Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";

@@ -1,11 +1,10 @@
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import { readEstateFile } from "@ringwall/devenv";
 import { INSTALLATION_ROOT, SHOP_EXAMPLE } from "@ringwall/installation";
 import { Command, Option } from "commander";
-import { messageOf } from "../errors.ts";
 import { decodeInput } from "../input/read-input.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { runDemo } from "./demo/run-demo.ts";

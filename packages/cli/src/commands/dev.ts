@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError, systemCode } from "@ringwall/basics";
 import {
   type EstateWorkload,
   readEstateFile,
@@ -10,7 +10,6 @@ import {
 } from "@ringwall/devenv";
 import { INSTALLATION_ROOT, SHOP_EXAMPLE } from "@ringwall/installation";
 import { Command, Option } from "commander";
-import { messageOf, systemCode } from "../errors.ts";
 import { decodeInput, readInput } from "../input/read-input.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { runDev } from "./dev/run-dev.ts";

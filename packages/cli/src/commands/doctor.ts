@@ -1,5 +1,6 @@
+import { messageOf, OperatorError } from "@ringwall/basics";
 import { readExpiries } from "@ringwall/bus/client";
-import { listServices, OperatorError } from "@ringwall/client";
+import { listServices } from "@ringwall/client";
 import { Command } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { parseClusterUrl } from "../connection/cluster-url.ts";
@@ -16,7 +17,7 @@ import {
   kubernetesChecks,
 } from "../doctor/kubernetes-checks.ts";
 import { nodeCheck } from "../doctor/node-check.ts";
-import { EXIT_CODES, ExitStatus, messageOf } from "../errors.ts";
+import { EXIT_CODES, ExitStatus } from "../errors.ts";
 import { foldLine } from "../output/fold-line.ts";
 import type { Out } from "../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";

@@ -1,4 +1,5 @@
-import { count, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/client";
 
 /**
  * Checks `--expect` against the workloads that a selector matched. Throws OperatorError `usage`,

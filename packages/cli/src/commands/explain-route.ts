@@ -1,4 +1,5 @@
 import { hostOf, percentText } from "@ringwall/analysis";
+import { groupBy } from "@ringwall/basics";
 import {
   alikePorts,
   count,
@@ -9,7 +10,6 @@ import {
   readFleetModel,
   routeView,
 } from "@ringwall/client";
-import { groupBy } from "@ringwall/policy";
 import { type Route, type RouteVerdict, routeName, type SplitShare } from "@ringwall/routes";
 import { Command } from "commander";
 import { readWorkloadName } from "../input/workload-name.ts";

@@ -1,8 +1,8 @@
 import { isInterfacePattern } from "@ringwall/addresses";
 import { type ConnectionVerdict, ruleLabel } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import {
   checkConnectionEnds,
-  OperatorError,
   parseConnectionTarget,
   readFleet,
   readVerdict,

@@ -1,13 +1,13 @@
 import { writeFile } from "node:fs/promises";
 import { create, toJsonString } from "@bufbuild/protobuf";
 import { FlowTable } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import {
   count,
   denyRuleOf,
   type FlowMatcher,
   type FlowQuery,
   listFlows,
-  OperatorError,
   OutboundFlowsUnavailableError,
   peerMatcher,
   portMatcher,

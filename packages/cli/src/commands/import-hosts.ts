@@ -1,4 +1,5 @@
-import { count, OperatorError } from "@ringwall/client";
+import { type FindingLine, OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/client";
 import {
   type AnsibleChoices,
   type CsvColumns,
@@ -15,7 +16,6 @@ import {
 import { isLabelKey } from "@ringwall/labels";
 import { Command, InvalidArgumentError } from "commander";
 import { stringify } from "yaml";
-import type { FindingLine } from "../errors.ts";
 import { LOCAL_FILES, readInventoryInput, readInventoryText } from "../import/read-text.ts";
 import { registerHosts } from "../import/register-hosts.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";

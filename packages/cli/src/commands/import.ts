@@ -1,11 +1,5 @@
-import {
-  count,
-  listWorkloads,
-  mapParallel,
-  type Operator,
-  OperatorError,
-  unwrapResponse,
-} from "@ringwall/client";
+import { type FindingLine, OperatorError } from "@ringwall/basics";
+import { count, listWorkloads, mapParallel, type Operator, unwrapResponse } from "@ringwall/client";
 import { type KubernetesProblem, kubernetesReports } from "@ringwall/kubernetes";
 import { partitionOf } from "@ringwall/streams";
 import {
@@ -14,7 +8,6 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { Command, Option } from "commander";
-import type { FindingLine } from "../errors.ts";
 import { printPolicies } from "../import/kubernetes-policies.ts";
 import { readKubernetesFile } from "../input/kubernetes-file.ts";
 import { readInput } from "../input/read-input.ts";

@@ -1,12 +1,12 @@
 import { lstat, mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { count, OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/client";
 import { environmentProblem } from "@ringwall/declared";
 import { quoteShellWord } from "@ringwall/text-formats/shell-words";
 import { Command } from "commander";
 import { gatewayNameProblem } from "../declared/options.ts";
 import { starterRepo } from "../declared/starter-repo.ts";
-import { messageOf } from "../errors.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { commandName } from "./dev/command-name.ts";
 

@@ -1,5 +1,5 @@
 import type { V1Pod } from "@kubernetes/client-node";
-import { messageOf } from "@ringwall/client";
+import { messageOf } from "@ringwall/basics";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { withKeyErrors } from "../input/key-errors.ts";
 import type * as Actions from "../kubernetes/actions.ts";

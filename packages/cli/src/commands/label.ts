@@ -1,8 +1,8 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   confirmClosed,
   type FleetSnapshot,
   findWorkload,
-  OperatorError,
   readFleet,
   readTexts,
 } from "@ringwall/client";

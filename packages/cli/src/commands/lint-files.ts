@@ -1,6 +1,6 @@
-import { count, OperatorError } from "@ringwall/client";
+import { type FindingLine, OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/client";
 import { admitTree, PolicyTree } from "@ringwall/policy";
-import type { FindingLine } from "../errors.ts";
 import { locateInRepo } from "../input/file-location.ts";
 import { filesOf, type InputFile } from "../input/find-files.ts";
 import { KubernetesManifests } from "../input/kubernetes-manifests.ts";

@@ -1,8 +1,8 @@
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   count,
   countTests,
   environmentFor,
-  OperatorError,
   readConfigTree,
   readLiveTree,
   runHostTests,
@@ -18,7 +18,6 @@ import {
 } from "../declared/declared-repo.ts";
 import { readCommit } from "../declared/live-snapshot.ts";
 import { warningsWithShadowed } from "../declared/shadow-warnings.ts";
-import type { FindingLine } from "../errors.ts";
 import { listTargets } from "../input/missing-target.ts";
 import { type Session, withSnapshot } from "../session.ts";
 import { formatFindingCounts, showWarnings } from "./commit-result.ts";

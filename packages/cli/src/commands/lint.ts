@@ -1,11 +1,11 @@
 import { parseAnnotations } from "@ringwall/agent";
-import { count, OperatorError } from "@ringwall/client";
+import { type FindingLine, messageOf, OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/client";
 import { readEstateFile } from "@ringwall/devenv";
 import { type Problem, strictCheck } from "@ringwall/endpointmeta";
 import { readYamlValues } from "@ringwall/text-formats";
 import { Command } from "commander";
 import { gatewayOption } from "../declared/options.ts";
-import { type FindingLine, messageOf } from "../errors.ts";
 import { filesOf, type InputFile, isDeclaredRepo } from "../input/find-files.ts";
 import { decodeInput } from "../input/read-input.ts";
 import { readStandardInput } from "../input/standard-input.ts";

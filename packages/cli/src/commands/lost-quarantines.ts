@@ -1,10 +1,5 @@
-import {
-  listServices,
-  listWorkloads,
-  type Operator,
-  OperatorError,
-  readConfiguration,
-} from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { listServices, listWorkloads, type Operator, readConfiguration } from "@ringwall/client";
 import { authoredRuleId, findQuarantines, quarantineRuleId } from "@ringwall/policy";
 import type { ServiceStatusResponse, WorkloadStatus } from "@ringwall/wire";
 

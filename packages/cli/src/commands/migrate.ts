@@ -1,6 +1,7 @@
 import { join, resolve } from "node:path";
+import { messageOf, OperatorError, systemCode } from "@ringwall/basics";
 import { BusError, CopyRefused, copyStreams } from "@ringwall/bus/client";
-import { count, OperatorError } from "@ringwall/client";
+import { count } from "@ringwall/client";
 import {
   accountDirectory,
   listDirectory,
@@ -10,7 +11,6 @@ import {
 } from "@ringwall/server-setup";
 import { Command, Option } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
-import { messageOf, systemCode } from "../errors.ts";
 import { withKeyErrors } from "../input/key-errors.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 

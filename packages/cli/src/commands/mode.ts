@@ -1,3 +1,4 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   confirmClosed,
   count,
@@ -6,7 +7,6 @@ import {
   formatIdList,
   listNotEnforcing,
   NOT_ENFORCING_FIX,
-  OperatorError,
   readFleet,
   readTexts,
   tryListStatus,

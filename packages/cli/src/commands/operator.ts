@@ -1,7 +1,8 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { OperatorError } from "@ringwall/basics";
 import { pushAccounts } from "@ringwall/bus/client";
-import { count, OperatorError, timeText } from "@ringwall/client";
+import { count, timeText } from "@ringwall/client";
 import { findDefaultKeys } from "@ringwall/installation";
 import {
   contextFile,

@@ -4,7 +4,7 @@ import { mkdtemp, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
-import { messageOf, OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import { interruptedError } from "../connection/interruption.ts";
 
 export class PipedArchive implements AsyncDisposable {

@@ -1,4 +1,5 @@
 import { guestInterfaceFindings } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import {
   type BeforeAfter,
   type ConnectionEffect,
@@ -9,7 +10,6 @@ import {
   type ModeEffect,
   modeLines,
   NO_EFFECT,
-  OperatorError,
   previewFrozenAgents,
   testChange,
   touchesInventory,

@@ -1,3 +1,4 @@
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   type Change,
   type ClusterEdit,
@@ -5,14 +6,13 @@ import {
   checkListedFlowImpact,
   computeConnectionEffect,
   count,
-  OperatorError,
   readClusterEdit,
   testChange,
   wireFindings,
 } from "@ringwall/client";
 import { ignoredDomainNames } from "@ringwall/policy";
 import { type Command, Option } from "commander";
-import { EXIT_CODES, ExitStatus, type FindingLine } from "../errors.ts";
+import { EXIT_CODES, ExitStatus } from "../errors.ts";
 import type { Position } from "../input/kubernetes-manifests.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
 import { foldLine } from "../output/fold-line.ts";

@@ -1,3 +1,4 @@
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   type Change,
   type ConnectionEffect,
@@ -5,10 +6,8 @@ import {
   connectionEffect,
   count,
   type FlowImpact,
-  OperatorError,
   OVERRIDE_HINT,
 } from "@ringwall/client";
-import type { FindingLine } from "../errors.ts";
 import { findingLines } from "../output/findings.ts";
 import type { Session } from "../session.ts";
 

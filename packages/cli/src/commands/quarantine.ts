@@ -1,10 +1,10 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   count,
   type FleetSnapshot,
   formatIdList,
   type ModeEffect,
   modeLines,
-  OperatorError,
   readFleet,
   tryListStatus,
 } from "@ringwall/client";

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { OperatorError } from "@ringwall/basics";
 import {
   listStatus,
   listWorkloads,
   type Operator,
-  OperatorError,
   readConfiguration,
   unwrapResponse,
 } from "@ringwall/client";

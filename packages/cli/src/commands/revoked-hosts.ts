@@ -1,4 +1,5 @@
-import { isRevoked, listWorkloads, type Operator, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { isRevoked, listWorkloads, type Operator } from "@ringwall/client";
 
 /**
  * Maps each of the workloads whose agent is revoked to that agent's host: the workload itself, or a

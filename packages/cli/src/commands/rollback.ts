@@ -1,3 +1,4 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   commitsNewestFirst,
   confirmClosed,
@@ -9,7 +10,6 @@ import {
   type ModeEffect,
   modeLines,
   type Operator,
-  OperatorError,
   readConfigTree,
   submit,
 } from "@ringwall/client";

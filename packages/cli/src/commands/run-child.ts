@@ -1,6 +1,5 @@
 import { spawn } from "node:child_process";
-import { OperatorError } from "@ringwall/client";
-import { messageOf } from "../errors.ts";
+import { messageOf, OperatorError } from "@ringwall/basics";
 
 /**
  * Preloaded into the child. The kernel closes the IPC channel however the parent ends, even by SIGKILL,

@@ -1,6 +1,6 @@
 import { realpath } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import type { SharedOptions } from "@ringwall/console-server";
 import {
   findProgram,
@@ -25,7 +25,6 @@ import {
 } from "@ringwall/server-setup";
 import type { Address } from "@ringwall/text-formats";
 import { Command } from "commander";
-import { messageOf } from "../errors.ts";
 import { withKeyErrors } from "../input/key-errors.ts";
 import { requireRoot } from "../input/root-keys.ts";
 import { nextSteps } from "../output/server-next-steps.ts";

@@ -1,3 +1,4 @@
+import { groupBy, OperatorError } from "@ringwall/basics";
 import {
   authorText,
   convergenceOf,
@@ -10,7 +11,6 @@ import {
   listStatus,
   type NotEnforcing,
   type Operator,
-  OperatorError,
   pendingCommitJson,
   pendingCommitText,
   readFleetSummary,
@@ -18,7 +18,6 @@ import {
   shortHex,
   timeText,
 } from "@ringwall/client";
-import { groupBy } from "@ringwall/policy";
 import { AgentState, decodeReason, type ServiceStatusResponse, StatusReason } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CopiedHost, copiedHosts, copiedLines } from "../copied-hosts.ts";

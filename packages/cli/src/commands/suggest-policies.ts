@@ -6,13 +6,13 @@ import {
   type SuggestionRequest,
   suggestNetworkPolicies,
 } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import {
   count,
   type FleetSnapshot,
   listFlows,
   namespacesSelector,
   type Operator,
-  OperatorError,
   type RecordedFlows,
 } from "@ringwall/client";
 import { NAMESPACE_LABEL, podIdentity } from "@ringwall/kubernetes";

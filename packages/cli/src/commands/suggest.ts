@@ -1,5 +1,6 @@
 import { FlowTable, suggestRules } from "@ringwall/analysis";
-import { count, listFlows, OperatorError, readFleet } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count, listFlows, readFleet } from "@ringwall/client";
 import { isLabelKey } from "@ringwall/labels";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { nameHintLines, omittedJson, omittedLines, suggestionLines } from "../output/suggestion.ts";

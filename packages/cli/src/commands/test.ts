@@ -1,4 +1,5 @@
 import { unknownPortsText } from "@ringwall/analysis";
+import type { FindingLine } from "@ringwall/basics";
 import {
   count,
   countTests,
@@ -12,7 +13,7 @@ import { RINGWALL } from "@ringwall/declared";
 import { readTree } from "@ringwall/policy";
 import { Command } from "commander";
 import { checkAllFiles, readDeclaredRepo, testedRepo } from "../declared/declared-repo.ts";
-import { ExitStatus, type FindingLine } from "../errors.ts";
+import { ExitStatus } from "../errors.ts";
 import { findingLines } from "../output/findings.ts";
 import { type CommandContext, type Session, withSession, withSnapshot } from "../session.ts";
 import { estateOption } from "./options.ts";

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { OperatorError, timeText, unwrapResponse } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { timeText, unwrapResponse } from "@ringwall/client";
 import type { TokenRecord } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { parseClusterUrl } from "../connection/cluster-url.ts";

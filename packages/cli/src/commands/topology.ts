@@ -1,5 +1,5 @@
+import { OperatorError } from "@ringwall/basics";
 import { applyTopology, diffTopology, isDenied, type TopologyChange } from "@ringwall/bus/client";
-import { OperatorError } from "@ringwall/client";
 import { Command, Option } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { checkEnvironment } from "../connection/environment.ts";

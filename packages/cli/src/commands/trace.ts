@@ -1,8 +1,8 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   authorText,
   type CommitTrace,
   findCommit,
-  OperatorError,
   readLiveTree,
   shortHex,
   stateName,

@@ -1,4 +1,5 @@
-import { count, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/client";
 import { isSame } from "@ringwall/declared";
 import { Command } from "commander";
 import { readDeclaredRepo } from "../declared/declared-repo.ts";

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { type Operator, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import type { Operator } from "@ringwall/client";
 import { ConvergenceResponseSchema, ListWorkloadsResponseSchema, Presence } from "@ringwall/wire";
 import { expect, it } from "vitest";
 import { waitConverged } from "./wait-converged.ts";

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { convergenceOf, count, type Operator, OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
+import { convergenceOf, count, type Operator } from "@ringwall/client";
 import type { ConvergenceResponse } from "@ringwall/wire";
-import { messageOf } from "../errors.ts";
 import { findRevokedHosts } from "./revoked-hosts.ts";
 
 /** Timeout in seconds for `--wait` without a value. */

@@ -1,7 +1,7 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   type FilterableWorkload,
   type FleetSnapshot,
-  OperatorError,
   parseFilter,
   type WorkloadFilter,
 } from "@ringwall/client";

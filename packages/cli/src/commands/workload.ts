@@ -1,4 +1,5 @@
-import { admitWorkload, missingWorkload, OperatorError, unwrapResponse } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { admitWorkload, missingWorkload, unwrapResponse } from "@ringwall/client";
 import { partitionOf } from "@ringwall/streams";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command } from "commander";

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import { type Api, api, type Bus, BusError, connectBus, watch } from "@ringwall/bus/client";
-import { ByteOperator, type CallOptions, listServices, OperatorError } from "@ringwall/client";
+import { ByteOperator, type CallOptions, listServices } from "@ringwall/client";
 import { isReadOnlyOperation } from "@ringwall/keys";
 import type { CallRequestInit, WatchFrame, WatchName } from "@ringwall/wire";
-import { messageOf } from "../errors.ts";
 import type { Globals } from "../globals.ts";
 import type { Out } from "../output/out.ts";
 import { serviceProblems } from "../service-problems.ts";

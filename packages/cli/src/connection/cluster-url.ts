@@ -1,4 +1,4 @@
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 
 /** Where the Helm chart is installed. */
 export interface ClusterAddress {

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
+import { messageOf } from "@ringwall/basics";
 import type { CallOptions, Operator } from "@ringwall/client";
 import type { Telemetry } from "@ringwall/telemetry";
 import type { CallName, CallRequestInit, CallResponse } from "@ringwall/wire";
 import type { Command } from "commander";
 import { commandPath } from "../command-tree.ts";
-import { messageOf } from "../errors.ts";
 import { ForwardingOperator } from "./forwarding-operator.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,5 +1,5 @@
+import { OperatorError } from "@ringwall/basics";
 import type { Operator } from "@ringwall/client";
-import { OperatorError } from "@ringwall/client";
 
 /**
  * Throws OperatorError `refused` if the control plane serves an environment other than `wanted`. Call it

@@ -1,8 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { fromJsonString } from "@bufbuild/protobuf";
-import { OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import { type FlowFile, FlowFileSchema } from "@ringwall/wire";
-import { messageOf } from "../errors.ts";
 import { decodeInput } from "../input/read-input.ts";
 
 /** Reads exported flows, stored as a `FlowFile` in JSON. Throws OperatorError `usage`. */

@@ -1,4 +1,5 @@
-import { type CallOptions, type Operator, OperatorError, READ_ONLY_VERBS } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { type CallOptions, type Operator, READ_ONLY_VERBS } from "@ringwall/client";
 import type { CallName, CallRequestInit, CallResponse } from "@ringwall/wire";
 import { ForwardingOperator } from "./forwarding-operator.ts";
 import { interruptedError, stopIfInterrupted } from "./interruption.ts";

@@ -1,5 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
-import { count, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/client";
 
 /** Builds the error for an interrupted command. `done` is the number of completed writes. */
 export function interruptedError(done = 0): OperatorError {

@@ -1,12 +1,12 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { create, fromJsonString, toJsonString } from "@bufbuild/protobuf";
 import { ALWAYS_ACCEPT_FACT, FleetModel } from "@ringwall/analysis";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import {
   getBlob,
   listWorkloads,
   mapParallel,
   type Operator,
-  OperatorError,
   readClusterPolicies,
   readConfigTree,
   sha256,
@@ -30,7 +30,6 @@ import {
   type WorkloadRecord,
   WorkloadRecordSchema,
 } from "@ringwall/wire";
-import { messageOf } from "../errors.ts";
 import { decodeInput } from "../input/read-input.ts";
 
 /** Exports all workloads and the live tree to a snapshot file. Returns the workload count. */

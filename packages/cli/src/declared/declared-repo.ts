@@ -1,6 +1,6 @@
 import { join } from "node:path";
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import type { TestedTree } from "@ringwall/client";
-import { OperatorError } from "@ringwall/client";
 import {
   type Content,
   type LiveTrees,
@@ -27,7 +27,6 @@ import {
   type TreeFile,
 } from "@ringwall/policy";
 import { formatFindingCounts } from "../commands/commit-result.ts";
-import type { FindingLine } from "../errors.ts";
 import { missingTargetError } from "../input/missing-target.ts";
 import type { Session } from "../session.ts";
 import { asOperatorError } from "./failure.ts";

@@ -1,7 +1,5 @@
-import type { OperatorErrorCode } from "@ringwall/client";
-import { OperatorError } from "@ringwall/client";
+import { type FindingLine, OperatorError, type OperatorErrorCode } from "@ringwall/basics";
 import { DeclaredError, type DeclaredErrorCode, type Finding } from "@ringwall/declared";
-import type { FindingLine } from "../errors.ts";
 
 const EXIT_OF: Readonly<Record<DeclaredErrorCode, OperatorErrorCode>> = {
   deploy_tree_invalid: "invalid",

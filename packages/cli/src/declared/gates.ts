@@ -1,4 +1,5 @@
-import { count, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/client";
 import type { Plan } from "@ringwall/declared";
 import type { RevertedCommit } from "../input/reverted-commits.ts";
 import type { GateOptions } from "./options.ts";

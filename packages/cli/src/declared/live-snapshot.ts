@@ -1,10 +1,10 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   type ConfigTree,
   commitsNewestFirst,
   getBlob,
   idOf,
   type Operator,
-  OperatorError,
   readConfigTree,
   shortHex,
 } from "@ringwall/client";

@@ -1,4 +1,4 @@
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { IGNITION, PROFILES, type Profile } from "@ringwall/declared";
 import { type Command, Option } from "commander";
 

@@ -1,6 +1,6 @@
 import { join } from "node:path";
+import type { FindingLine } from "@ringwall/basics";
 import { findUnusedOverlays } from "@ringwall/declared/fs";
-import type { FindingLine } from "../errors.ts";
 import { asOperatorError } from "./failure.ts";
 
 /** Warns about each overlay of a gateway that is never applied, because no target uses it. */

@@ -1,11 +1,11 @@
 import { hasInterfaceRules } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import {
   type BeforeAfter,
   computeBeforeAfter,
   countTests,
   listWorkloads,
   mergeBeforeAfter,
-  OperatorError,
   readFleetModel,
   touchesInventory,
 } from "@ringwall/client";

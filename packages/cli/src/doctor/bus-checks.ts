@@ -1,7 +1,7 @@
+import { messageOf } from "@ringwall/basics";
 import { type Bus, diffTopology, isDenied, syncWarning } from "@ringwall/bus/client";
 import { STREAMS } from "@ringwall/streams";
 import type { StoreStatus } from "@ringwall/wire";
-import { messageOf } from "../errors.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 import { roomChecks } from "./room-checks.ts";
 import { checkServerVersion } from "./server-version.ts";

@@ -1,16 +1,15 @@
+import { messageOf, OperatorError } from "@ringwall/basics";
 import {
   convergenceOf,
   count,
   countStates,
   listNotEnforcing,
-  OperatorError,
   readLiveTree,
 } from "@ringwall/client";
 import { SERVICE_NAMES } from "@ringwall/keys";
 import type { ConvergenceResponse, ServiceStatusResponse } from "@ringwall/wire";
 import type { BusOperator } from "../connection/bus-operator.ts";
 import { copiedLines, listCopiedHosts } from "../copied-hosts.ts";
-import { messageOf } from "../errors.ts";
 import { countedNoun } from "../output/counted-noun.ts";
 import { NEEDED_SERVICES } from "../service-problems.ts";
 import { type Check, fail, ok, warn } from "./check.ts";

@@ -1,14 +1,13 @@
 import { readFileSync, statSync } from "node:fs";
 import { NRI_SOCKET, parseGuestsFile } from "@ringwall/agent";
+import { groupBy, messageOf } from "@ringwall/basics";
 import { count, listStatus, listWorkloads, type Operator } from "@ringwall/client";
-import { groupBy } from "@ringwall/policy";
 import {
   AgentState,
   masqueradesOf,
   type WorkloadRecord,
   type WorkloadStatus,
 } from "@ringwall/wire";
-import { messageOf } from "../errors.ts";
 import { agentSetting, type Variables } from "./agent-settings.ts";
 import { type Check, fail, listed, MAX_LISTED, ok, warn } from "./check.ts";
 

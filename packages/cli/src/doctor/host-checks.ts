@@ -8,6 +8,7 @@ import {
   KernelSupport,
   nftChecker,
 } from "@ringwall/agent";
+import { systemCode } from "@ringwall/basics";
 import type { Variables } from "./agent-settings.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 import { guestSourceChecks } from "./guest-checks.ts";
@@ -149,7 +150,7 @@ function checkStateDirectory(path: string): Check {
       ? ok(subject, path)
       : warn(subject, `${path} is world-writable`, `chmod o-w ${path}`);
   } catch (error) {
-    const missing = error instanceof Error && "code" in error && error.code === "ENOENT";
+    const missing = systemCode(error) === "ENOENT";
     return missing
       ? ok(subject, `${path} does not exist; the agent creates it`)
       : warn(subject, `${path} can't be written`, "run the agent as the directory's owner");

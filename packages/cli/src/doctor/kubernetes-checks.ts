@@ -1,4 +1,5 @@
 import type { KubeConfig } from "@kubernetes/client-node";
+import { messageOf } from "@ringwall/basics";
 import {
   type FleetSnapshot,
   listStatus,
@@ -9,7 +10,6 @@ import {
 import { NAMESPACE_LABEL, SERVICE_ACCOUNT_LABEL } from "@ringwall/kubernetes";
 import { readNewPodDecision } from "@ringwall/rendered";
 import type { ClusterAddress } from "../connection/cluster-url.ts";
-import { messageOf } from "../errors.ts";
 import { type Check, ok, warn } from "./check.ts";
 import { COMPONENT_LABEL, natsAccessCheck } from "./nats-access-check.ts";
 import { bridgeChecks, nodeChecks } from "./node-checks.ts";

@@ -3,7 +3,8 @@
 import { readFileSync } from "node:fs";
 import { matchesInterface } from "@ringwall/addresses";
 import { ANY_WORKLOAD, FileStore } from "@ringwall/agent";
-import { count, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/client";
 import { isOnlyInFile, patternsIn } from "../commands/agent/local.ts";
 import { readNamesView } from "../commands/agent/running-agent.ts";
 import type { Variables } from "./agent-settings.ts";

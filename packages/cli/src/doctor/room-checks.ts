@@ -1,4 +1,5 @@
 import { statfs } from "node:fs/promises";
+import { messageOf } from "@ringwall/basics";
 import {
   BALLAST_PART_BYTES,
   type Bus,
@@ -12,7 +13,6 @@ import {
   type StoreUsage,
 } from "@ringwall/bus/client";
 import type { StoreStatus } from "@ringwall/wire";
-import { messageOf } from "../errors.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 
 const RESERVE = "reserve";

@@ -1,5 +1,4 @@
-import type { FindingLine } from "@ringwall/client";
-import { OperatorError } from "@ringwall/client";
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { type Dependency, kubernetesRulesets } from "@ringwall/kubernetes/policies";
 import { rulesetDocument, rulesetText } from "@ringwall/policy";
 import type { Session } from "../session.ts";

@@ -1,6 +1,6 @@
 import { readdir, stat } from "node:fs/promises";
+import { systemCode } from "@ringwall/basics";
 import type { InventoryFiles } from "@ringwall/host-import";
-import { systemCode } from "../errors.ts";
 import { decodeInput, readInput, toReadError } from "../input/read-input.ts";
 import { readStandardInput } from "../input/standard-input.ts";
 

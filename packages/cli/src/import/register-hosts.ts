@@ -1,5 +1,5 @@
-import type { FindingLine } from "@ringwall/client";
-import { count, listWorkloads, mapParallel, type Operator, OperatorError } from "@ringwall/client";
+import { type FindingLine, OperatorError } from "@ringwall/basics";
+import { count, listWorkloads, mapParallel, type Operator } from "@ringwall/client";
 import { errorAt, type Host, warningAt } from "@ringwall/host-import";
 import { partitionOf } from "@ringwall/streams";
 import { type WorkloadRecord, WorkloadSource } from "@ringwall/wire";

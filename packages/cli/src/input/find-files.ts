@@ -1,14 +1,13 @@
 import type { Dirent } from "node:fs";
 import { readdir, realpath, stat } from "node:fs/promises";
 import { join, posix, relative, sep } from "node:path";
+import { type FindingLine, OperatorError, systemCode } from "@ringwall/basics";
 import type { LayerName } from "@ringwall/client";
-import { OperatorError } from "@ringwall/client";
 import { DOCUMENT_EXTENSION } from "@ringwall/declared";
 import { readRepoTarget } from "@ringwall/declared/fs";
 import { decodeText } from "@ringwall/text-formats";
 import { asOperatorError } from "../declared/failure.ts";
 import { overlayWarnings } from "../declared/overlay-warnings.ts";
-import { type FindingLine, systemCode } from "../errors.ts";
 import { missingTargetError } from "./missing-target.ts";
 import { readInput, toReadError } from "./read-input.ts";
 

@@ -1,5 +1,5 @@
+import { OperatorError } from "@ringwall/basics";
 import { BusError } from "@ringwall/bus/client";
-import { OperatorError } from "@ringwall/client";
 import { KeysError } from "@ringwall/keys";
 
 /** Runs a key operation and converts a KeysError or BusError to an OperatorError. */

@@ -1,4 +1,4 @@
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { readYamlValues } from "@ringwall/text-formats";
 import { decodeInput } from "./read-input.ts";
 

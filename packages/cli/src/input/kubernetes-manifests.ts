@@ -1,7 +1,7 @@
+import type { FindingLine } from "@ringwall/basics";
 import { asObject } from "@ringwall/kubernetes";
 import { type ManifestItem, readManifest } from "@ringwall/kubernetes/edits";
 import { isDocumentKind } from "@ringwall/policy";
-import type { FindingLine } from "../errors.ts";
 import { readKubernetesValues } from "./kubernetes-file.ts";
 import type { DocumentText } from "./split-documents.ts";
 

@@ -1,7 +1,6 @@
 import { open } from "node:fs/promises";
-import { OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError, systemCode } from "@ringwall/basics";
 import { decodeText } from "@ringwall/text-formats";
-import { messageOf, systemCode } from "../errors.ts";
 
 /** Maximum input file size in bytes, equal to the size limit of one commit. */
 export const INPUT_FILE_LIMIT_BYTES = 16 * 1024 * 1024;

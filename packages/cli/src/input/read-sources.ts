@@ -1,5 +1,5 @@
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import type { LayerName, Put } from "@ringwall/client";
-import { OperatorError } from "@ringwall/client";
 import { RINGWALL, relPathProblem, storedPath } from "@ringwall/declared";
 import {
   type DocumentResult,
@@ -9,7 +9,6 @@ import {
   readDocument,
 } from "@ringwall/policy";
 import { decodeText, toUtf8 } from "@ringwall/text-formats";
-import type { FindingLine } from "../errors.ts";
 import { locateInRepo } from "./file-location.ts";
 import type { InputFile } from "./find-files.ts";
 import type { KubernetesManifests } from "./kubernetes-manifests.ts";

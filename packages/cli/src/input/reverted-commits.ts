@@ -1,3 +1,4 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   type Change,
   commitsNewestFirst,
@@ -5,7 +6,6 @@ import {
   idOf,
   type LiveFile,
   type Operator,
-  OperatorError,
   readConfigTree,
 } from "@ringwall/client";
 import { type CommitSummary, toHex } from "@ringwall/wire";

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { isKeysDirectory, type Root, readRoot } from "@ringwall/keys";
 
 /** Reads the root keys of a keys directory. Throws OperatorError `usage` that says how to provide them. */

@@ -1,7 +1,8 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { AppsV1Api, CoreV1Api, type KubeConfig, type V1Pod } from "@kubernetes/client-node";
-import { count, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/client";
 import { setDefaultKeys, userDirectory } from "@ringwall/installation";
 import { readRoot, SECRET_FOLDERS, writeSecretFolder } from "@ringwall/keys";
 import type { ModeName } from "@ringwall/policy";

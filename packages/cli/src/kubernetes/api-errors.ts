@@ -1,5 +1,5 @@
 import { ApiException } from "@kubernetes/client-node";
-import { messageOf, OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
 
 /** Rethrows the failure of a Kubernetes request as an OperatorError. */
 export function throwApiError(error: unknown): never {

@@ -1,5 +1,5 @@
 import type { CoreV1Api, V1Secret } from "@kubernetes/client-node";
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { keysSecretName, type SecretData } from "@ringwall/keys";
 import { ignoreNotFound } from "./api-errors.ts";
 

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { CoreV1Api, KubeConfig, type User } from "@kubernetes/client-node";
-import { messageOf, OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import { proxyFor } from "@ringwall/installation";
 import { throwApiError } from "./api-errors.ts";
 import { withDeadline } from "./deadline.ts";

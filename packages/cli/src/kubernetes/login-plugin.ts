@@ -9,7 +9,7 @@ import { readFileSync } from "node:fs";
 import type { RequestOptions } from "node:https";
 import { text } from "node:stream/consumers";
 import type { Cluster } from "@kubernetes/client-node";
-import { messageOf, OperatorError } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
 
 /** The `exec` field of a kubeconfig's user. */
 export interface PluginSettings {

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import type { AppsV1Api, V1Pod } from "@kubernetes/client-node";
-import { messageOf } from "@ringwall/client";
+import { messageOf } from "@ringwall/basics";
 import { ignoreNotFound, throwApiError } from "./api-errors.ts";
 import { AGENT_PODS, JOIN_SECRET, type Release, readSecret, SETUP_LABEL } from "./key-secrets.ts";
 import { mapPages } from "./map-pages.ts";

@@ -3,7 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { PatchStrategy, setHeaderOptions, type V1Secret } from "@kubernetes/client-node";
-import { messageOf, type Operator, OperatorError, readLiveTree, submit } from "@ringwall/client";
+import { messageOf, OperatorError } from "@ringwall/basics";
+import { type Operator, readLiveTree, submit } from "@ringwall/client";
 import {
   folderSecret,
   initKeys,

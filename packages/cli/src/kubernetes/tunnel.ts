@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { CoreV1Api, PortForward } from "@kubernetes/client-node";
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import type { ClusterAddress } from "../connection/cluster-url.ts";
 import { throwApiError } from "./api-errors.ts";
 import { loadKubeConfig } from "./kubeconfig.ts";

@@ -1,8 +1,8 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   count,
   type FleetSummary,
   type Operator,
-  OperatorError,
   readClusterSummary,
   readConfiguration,
 } from "@ringwall/client";

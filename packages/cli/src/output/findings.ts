@@ -1,4 +1,4 @@
-import type { FindingLine } from "../errors.ts";
+import type { FindingLine } from "@ringwall/basics";
 import type { Paint } from "./paint.ts";
 
 /** Orders findings by file, then line, then field path. */

@@ -1,4 +1,4 @@
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { describe, expect, it } from "vitest";
 import { Out } from "./out.ts";
 

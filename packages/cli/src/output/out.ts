@@ -1,5 +1,5 @@
-import { OperatorError } from "@ringwall/client";
-import { exitCodeOf, messageOf } from "../errors.ts";
+import { messageOf, OperatorError } from "@ringwall/basics";
+import { exitCodeOf } from "../errors.ts";
 import { escapeJson, escapeTerminalLine } from "./escape.ts";
 import { findingLines } from "./findings.ts";
 import { columnsOf, foldMessage } from "./fold-line.ts";

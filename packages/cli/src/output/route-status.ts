@@ -1,5 +1,5 @@
+import { groupBy } from "@ringwall/basics";
 import { type FleetSummary, formatIdList } from "@ringwall/client";
-import { groupBy } from "@ringwall/policy";
 import type { Paint } from "./paint.ts";
 
 const MAX_MESSAGES = 5;

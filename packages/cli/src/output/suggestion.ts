@@ -7,8 +7,9 @@ import type {
   Suggestion,
 } from "@ringwall/analysis";
 import { namesText } from "@ringwall/analysis";
+import { groupBy } from "@ringwall/basics";
 import { count, targetJson } from "@ringwall/client";
-import { containsCidr, groupBy, rulesetText } from "@ringwall/policy";
+import { containsCidr, rulesetText } from "@ringwall/policy";
 import { stringify } from "yaml";
 
 /** Maximum number of omitted flows listed for each reason. */

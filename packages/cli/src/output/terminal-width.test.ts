@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from "node:util";
-import { type FlowRow, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import type { FlowRow } from "@ringwall/client";
 import { expect, it } from "vitest";
 import { runCli } from "../testing/index.ts";
 import { flowTable } from "./flow-table.ts";

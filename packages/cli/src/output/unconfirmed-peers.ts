@@ -1,4 +1,5 @@
-import { count, type Operator, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count, type Operator } from "@ringwall/client";
 import type { ServiceStatusResponse } from "@ringwall/wire";
 import type { Out } from "./out.ts";
 

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runCli } from "../testing/index.ts";
 import { markdownLines } from "./markdown.ts";

@@ -1,5 +1,5 @@
+import { OperatorError } from "@ringwall/basics";
 import type { ConsoleLink } from "@ringwall/wire";
-import { OperatorError } from "../errors.ts";
 
 /** State of the browser's connection to the `ringwall console` process. */
 export type Link =

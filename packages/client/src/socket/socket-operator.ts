@@ -1,4 +1,5 @@
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { OperatorError, type OperatorErrorCode } from "@ringwall/basics";
 import {
   type CallRequestInit,
   ConsoleFrameSchema,
@@ -11,7 +12,6 @@ import {
   type WatchName,
 } from "@ringwall/wire";
 import { ByteOperator } from "../byte-operator.ts";
-import { OperatorError, type OperatorErrorCode } from "../errors.ts";
 import type { CallOptions } from "../operator.ts";
 import { ResponseQueue } from "./response-queue.ts";
 import { type Link, SocketLink } from "./socket-link.ts";

@@ -1,5 +1,4 @@
-import { messageOf, OperatorError } from "@ringwall/client";
-import { systemCode } from "@ringwall/installation";
+import { messageOf, OperatorError, systemCode } from "@ringwall/basics";
 import * as oidc from "openid-client";
 import { authenticatingFetch } from "./client-authentication.ts";
 import { explainMissingGroups } from "./missing-groups.ts";

@@ -1,6 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { OperatorError } from "@ringwall/client";
-import { systemCode } from "@ringwall/installation";
+import { OperatorError, systemCode } from "@ringwall/basics";
 
 /** The variable that holds the client secret. No flag does, because others can read arguments. */
 export const SECRET_VARIABLE = "RINGWALL_CONSOLE_OIDC_CLIENT_SECRET";

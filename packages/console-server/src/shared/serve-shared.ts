@@ -1,6 +1,6 @@
 import { createServer, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";
-import { messageOf } from "@ringwall/client";
+import { messageOf } from "@ringwall/basics";
 import { hostPort } from "@ringwall/text-formats";
 import { listen } from "../listen.ts";
 import { type Pages, SECURITY_HEADERS } from "../pages.ts";

@@ -1,5 +1,6 @@
 import { isIP } from "node:net";
-import { OperatorError, parseDuration } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { parseDuration } from "@ringwall/client";
 import type { Address } from "@ringwall/text-formats";
 import {
   flagOf,

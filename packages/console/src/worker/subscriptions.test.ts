@@ -1,4 +1,4 @@
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { FromWorker, QueryName } from "../shared/queries.ts";
 import { type QueryHandler, Subscriptions } from "./subscriptions.ts";

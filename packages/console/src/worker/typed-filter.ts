@@ -1,3 +1,4 @@
+import { messageOf } from "@ringwall/basics";
 import { matchesFilter, parseFilter, type WorkloadFilter } from "@ringwall/client";
 import { DataUnavailableError } from "./cached-value.ts";
 import type { FleetMember } from "./fleet-view.ts";
@@ -21,7 +22,7 @@ export function readFilter(text: string): TypedFilter {
   try {
     return { text, filter: parseFilter(text), problem: "" };
   } catch (error) {
-    const problem = error instanceof Error ? error.message : String(error);
+    const problem = messageOf(error);
     const whole = text.replace(/\s*\S*$/, "");
     if (whole === text || whole === "") return { text: "", filter: MATCH_ALL, problem };
     return { ...readFilter(whole), problem };

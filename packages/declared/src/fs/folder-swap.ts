@@ -11,11 +11,12 @@ import {
   symlink,
 } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
+import { systemCode } from "@ringwall/basics";
 import { acquireLock, LockHeldError, type Unlock } from "@ringwall/files";
 import { DeclaredError } from "../errors.ts";
 import type { Content } from "../tree/content.ts";
 import { parentOf } from "../tree/path.ts";
-import { systemCode, transportError, writeError } from "./fs-errors.ts";
+import { transportError, writeError } from "./fs-errors.ts";
 
 /** A folder that is replaced atomically, and the location of its temporary files. */
 export interface SwappedFolder {

@@ -1,10 +1,5 @@
+import { messageOf, systemCode } from "@ringwall/basics";
 import { DeclaredError } from "../errors.ts";
-
-/** Reads the `code` of a system error such as `EACCES`; undefined for anything else. */
-export function systemCode(error: unknown): string | undefined {
-  if (!(error instanceof Error) || !("code" in error)) return undefined;
-  return typeof error.code === "string" ? error.code : undefined;
-}
 
 /** Turns a system error into a DeclaredError `transport` that names the file. */
 export function transportError(path: string, error: unknown): DeclaredError {
@@ -22,7 +17,7 @@ export function transportError(path: string, error: unknown): DeclaredError {
     EROFS: "the file system is read-only",
   };
   const reason = code === undefined ? undefined : (known[code] ?? code);
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   return new DeclaredError("transport", `${path}: ${reason ?? message}`);
 }
 

@@ -11,12 +11,13 @@ import {
   readFileSync,
 } from "node:fs";
 import { setImmediate } from "node:timers/promises";
+import { systemCode } from "@ringwall/basics";
 import { DeclaredError } from "../errors.ts";
 import { LIMITS } from "../limits.ts";
 import { Content } from "../tree/content.ts";
 import { sortPaths } from "../tree/path.ts";
 import type { Tree } from "../tree/tree.ts";
-import { systemCode, transportError } from "./fs-errors.ts";
+import { transportError } from "./fs-errors.ts";
 
 export interface ReadOptions {
   /** Returns true for files and folders to skip. The path is relative to the root. */

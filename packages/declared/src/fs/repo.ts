@@ -1,4 +1,5 @@
 import { lstat, mkdir, open, readdir, rename } from "node:fs/promises";
+import { systemCode } from "@ringwall/basics";
 import { decodeText } from "@ringwall/text-formats";
 import { DeclaredError } from "../errors.ts";
 import { MANIFEST_FILES, type Manifest, readManifest } from "../manifest/manifest.ts";
@@ -13,7 +14,7 @@ import {
   type SwapStep,
   syncFolder,
 } from "./folder-swap.ts";
-import { systemCode, transportError, writeError } from "./fs-errors.ts";
+import { transportError, writeError } from "./fs-errors.ts";
 import { readContentIfAny, readFolder } from "./read-folder.ts";
 
 /** The declared tree for one environment, as read from a repo. */

@@ -1,7 +1,8 @@
 import { readdir } from "node:fs/promises";
+import { systemCode } from "@ringwall/basics";
 import { DeclaredError } from "../errors.ts";
 import { environmentProblem } from "../manifest/target.ts";
-import { systemCode, transportError } from "./fs-errors.ts";
+import { transportError } from "./fs-errors.ts";
 import { readRepoTarget } from "./repo.ts";
 
 /** Returns the names below a gateway's `modes/` that no target uses, so that nothing applies them. */

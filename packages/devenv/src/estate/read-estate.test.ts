@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { SetupError } from "@ringwall/installation";
+import { OperatorError } from "@ringwall/basics";
 import { describe, expect, it } from "vitest";
 import { readEstateFile } from "./read-estate.ts";
 
@@ -38,8 +38,8 @@ describe("readEstateFile", () => {
       readEstateFile(text, "e.yaml");
       expect.unreachable();
     } catch (error) {
-      expect(error).toBeInstanceOf(SetupError);
-      const findings = error instanceof SetupError ? (error.details.findings ?? []) : [];
+      expect(error).toBeInstanceOf(OperatorError);
+      const findings = error instanceof OperatorError ? (error.details.findings ?? []) : [];
       expect(findings.map(({ line, rule, path }) => `${line} ${rule} ${path}`)).toEqual([
         "4 key-unknown workloads[0].extra",
         "3 type workloads[0].labels.x",

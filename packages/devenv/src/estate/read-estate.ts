@@ -1,5 +1,4 @@
-import type { FindingLine } from "@ringwall/client";
-import { SetupError } from "@ringwall/installation";
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { isLabelKey, isLabelValue } from "@ringwall/labels";
 import { parseYaml, readWithRepair, toValue } from "@ringwall/text-formats";
 import { isWorkloadId } from "@ringwall/wire";
@@ -38,13 +37,13 @@ type ReportFinding = (path: string, rule: string, message: string) => void;
 
 /**
  * Reads an estate file: `workloads`, a list of `{id, namespace?, host?, labels?, addresses?,
- * services?, annotations?, outbounds?, attributes?}`. Throws SetupError `invalid` with all findings
+ * services?, annotations?, outbounds?, attributes?}`. Throws OperatorError `invalid` with all findings
  * at once.
  */
 export function readEstateFile(text: string, file: string): EstateWorkload[] {
   const { workloads, problems } = readWithRepair(text, (source) => readWorkloads(source, file));
   if (problems.length === 0) return workloads;
-  throw new SetupError(
+  throw new OperatorError(
     "invalid",
     `${file}: ${problems.length} ${problems.length === 1 ? "finding" : "findings"}`,
     { findings: problems },
@@ -56,7 +55,7 @@ function readWorkloads(
   file: string,
 ): { readonly workloads: EstateWorkload[]; readonly problems: readonly FindingLine[] } {
   const { documents, counter, refusal } = parseYaml(text);
-  if (refusal) throw new SetupError("invalid", `${file}:${refusal.line}: ${refusal.message}`);
+  if (refusal) throw new OperatorError("invalid", `${file}:${refusal.line}: ${refusal.message}`);
   const findings: FindingLine[] = documents
     .flatMap(({ problems, duplicateKeys }) => [...problems, ...duplicateKeys])
     .map(({ line, message }) => ({ file, line, path: "", rule: "yaml", message, warning: false }));

@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 import { isDomainName } from "@ringwall/addresses";
-import { SetupError } from "@ringwall/installation";
+import { OperatorError } from "@ringwall/basics";
 import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
 import { readYamlValues } from "@ringwall/text-formats";
 import type { EstateWorkload } from "./read-estate.ts";
@@ -33,7 +33,7 @@ const PROTOCOLS = { icmp: 1, icmpv6: 58, tcp: 6, udp: 17 } as const;
 
 /**
  * Reads `sample-traffic.yaml`: `flows`, a list of `{from, to, port, perDay, daysAgo?, unanswered?, name?}`.
- * An end is an address or a label selector. Both ends record each flow. Throws SetupError `invalid`.
+ * An end is an address or a label selector. Both ends record each flow. Throws OperatorError `invalid`.
  */
 export function readSampleTraffic(
   text: string,
@@ -43,7 +43,7 @@ export function readSampleTraffic(
   const traffic = new Map(workloads.map(({ id }): [string, SampleFlowEntry[]] => [id, []]));
   for (const [index, entry] of readEntries(text, file).entries()) {
     const fail: Fail = (message) => {
-      throw new SetupError("invalid", `${file}: flows[${index}]: ${message}`);
+      throw new OperatorError("invalid", `${file}: flows[${index}]: ${message}`);
     };
     const fields = new Map<string, unknown>(Object.entries(entry ?? {}));
     const { protocol, ...flow } = readFlow(fields, fail);
@@ -69,10 +69,10 @@ export function readSampleTraffic(
 function readEntries(text: string, file: string): readonly unknown[] {
   const { values, problems } = readYamlValues(text, new Set(["from", "to", "port"]));
   const [fault] = problems;
-  if (fault) throw new SetupError("invalid", `${file}:${fault.line}: ${fault.message}`);
+  if (fault) throw new OperatorError("invalid", `${file}:${fault.line}: ${fault.message}`);
   const flows = new Map<string, unknown>(Object.entries(values[0] ?? {})).get("flows");
   if (values.length === 1 && Array.isArray(flows)) return flows;
-  throw new SetupError("invalid", `${file} must be one document with a list "flows"`);
+  throw new OperatorError("invalid", `${file} must be one document with a list "flows"`);
 }
 
 function readFlow(fields: ReadonlyMap<string, unknown>, fail: Fail) {

@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { SetupError } from "@ringwall/installation";
+import type { OperatorError } from "@ringwall/basics";
 import { findProgram } from "@ringwall/installation";
 import type { EstateWorkload } from "../estate/read-estate.ts";
 import { SupervisedProcess } from "../stack/supervised-process.ts";
@@ -21,7 +21,7 @@ export interface DemoLabOptions {
   readonly prefix: string;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly say: (text: string) => void;
-  readonly giveUp: (error: SetupError) => void;
+  readonly giveUp: (error: OperatorError) => void;
 }
 
 /** Fallback address, so that the agent of a workload without addresses can still reach NATS. */

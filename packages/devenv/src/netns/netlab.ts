@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { readdir } from "node:fs/promises";
-import { SetupError } from "@ringwall/installation";
+import { OperatorError } from "@ringwall/basics";
 import { runTool } from "./tool.ts";
 
 /** One host of a lab. */
@@ -38,10 +38,10 @@ export class Netlab implements AsyncDisposable {
     process.once("exit", this.#cleanUpOnExit);
   }
 
-  /** Creates an empty lab and removes those of dead processes. Throws SetupError without root. */
+  /** Creates an empty lab and removes those of dead processes. Throws OperatorError without root. */
   static async open(tag = ""): Promise<Netlab> {
     if (process.platform !== "linux" || process.getuid?.() !== 0) {
-      throw new SetupError("denied", "network namespaces need root on Linux");
+      throw new OperatorError("denied", "network namespaces need root on Linux");
     }
     await removeOrphans();
     const lab = new Netlab(`${PREFIX}${process.pid}${tag}`);

@@ -1,6 +1,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { findProgram, SetupError } from "@ringwall/installation";
+import { OperatorError } from "@ringwall/basics";
+import { findProgram } from "@ringwall/installation";
 import { inNetns, type LabHost } from "./netlab.ts";
 import type {
   Attempt,
@@ -125,13 +126,16 @@ export class Peer implements AsyncDisposable {
     const waiting = this.#waiting.get(id);
     this.#waiting.delete(id);
     if (answer !== undefined) waiting?.resolve(answer);
-    else waiting?.reject(new SetupError("refused", `${this.host.name}: ${error}`));
+    else waiting?.reject(new OperatorError("refused", `${this.host.name}: ${error}`));
   }
 
   #handleExit(errorOutput: string): void {
     for (const { reject } of this.#waiting.values()) {
       reject(
-        new SetupError("refused", `the peer in ${this.host.netns} exited: ${errorOutput.trim()}`),
+        new OperatorError(
+          "refused",
+          `the peer in ${this.host.netns} exited: ${errorOutput.trim()}`,
+        ),
       );
     }
     this.#waiting.clear();

@@ -1,37 +1,27 @@
-import { spawn } from "node:child_process";
-import { SetupError } from "@ringwall/installation";
+import { messageOf, OperatorError } from "@ringwall/basics";
+import { runProgram } from "@ringwall/basics/run-program";
 
-/** Runs a system tool and returns its stdout. On failure, throws a SetupError with its stderr. */
-export function runTool(binary: string, args: readonly string[], input = ""): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(binary, [...args]);
-    let output = "";
-    let errorOutput = "";
-    child.stdout.setEncoding("utf8").on("data", (part: string) => {
-      output += part;
-    });
-    child.stderr.setEncoding("utf8").on("data", (part: string) => {
-      errorOutput += part;
-    });
-    child.once("error", (error) => {
-      reject(
-        new SetupError("refused", `${binary} can't be run: ${error.message}`, {
-          hint: "install the packages iproute2, nftables and iputils-ping",
-        }),
-      );
-    });
-    child.once("close", (code) => {
-      if (code === 0) resolve(output);
-      else {
-        const what = `${binary} ${args.join(" ")}: ${errorOutput.trim() || `exit ${code}`}`;
-        reject(
-          new SetupError(/not permitted|denied/i.test(errorOutput) ? "denied" : "refused", what, {
-            hint: "network namespaces need root",
-          }),
-        );
-      }
-    });
-    child.stdin.on("error", () => undefined);
-    child.stdin.end(input);
-  });
+/** Long enough for `ip` to create a thousand namespaces on a busy machine. */
+const TIMEOUT_MS = 600_000;
+
+/** Runs a system tool and returns its stdout. On failure, throws an OperatorError with its stderr. */
+export async function runTool(
+  binary: string,
+  args: readonly string[],
+  input = "",
+): Promise<string> {
+  const { ok, output, errorText, signal } = await runProgram(binary, args, input, TIMEOUT_MS).catch(
+    (cause: unknown) => {
+      throw new OperatorError("refused", `${binary} can't be run: ${messageOf(cause)}`, {
+        hint: "install the packages iproute2, nftables and iputils-ping",
+        cause,
+      });
+    },
+  );
+  if (ok) return output;
+  throw new OperatorError(
+    /not permitted|denied/i.test(errorText) ? "denied" : "refused",
+    `${binary} ${args.join(" ")}: ${errorText || (signal ?? "failed without a message")}`,
+    { hint: "network namespaces need root" },
+  );
 }

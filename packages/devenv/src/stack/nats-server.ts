@@ -1,10 +1,10 @@
 import { writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join, relative } from "node:path";
-import { SetupError, systemCode } from "@ringwall/installation";
+import { OperatorError, systemCode } from "@ringwall/basics";
 import { formatServerConfig } from "@ringwall/keys";
 
-/** Throws SetupError if the port is in use or needs more privileges. */
+/** Throws OperatorError if the port is in use or needs more privileges. */
 export async function checkPort(host: string, port: number): Promise<void> {
   const probe = createServer();
   try {
@@ -15,7 +15,7 @@ export async function checkPort(host: string, port: number): Promise<void> {
   } catch (error) {
     switch (systemCode(error)) {
       case "EADDRINUSE":
-        throw new SetupError(
+        throw new OperatorError(
           "refused",
           `port ${port} is in use, perhaps by another NATS or \`dev\``,
           {
@@ -23,7 +23,7 @@ export async function checkPort(host: string, port: number): Promise<void> {
           },
         );
       case "EACCES":
-        throw new SetupError("denied", `port ${port} is a privileged port`, {
+        throw new OperatorError("denied", `port ${port} is a privileged port`, {
           hint: "choose a port above 1023 with --port",
         });
       default:

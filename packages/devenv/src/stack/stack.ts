@@ -2,12 +2,12 @@ import { writeFile } from "node:fs/promises";
 import { createConnection } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { OperatorError } from "@ringwall/basics";
 import type { ProgramName } from "@ringwall/installation";
 import {
   ALL_IN_ONE_NODE_OPTIONS,
   findProgram,
   provideNatsServer,
-  SetupError,
   withCompileCache,
 } from "@ringwall/installation";
 import { initKeys, SERVICE_NAMES } from "@ringwall/keys";
@@ -33,7 +33,7 @@ export interface StackOptions {
   /** Called with the process id of every child that starts. */
   readonly started: (name: string, pid: number, command: string) => void;
   /** Called when a process can't be kept running. */
-  readonly giveUp: (error: SetupError) => void;
+  readonly giveUp: (error: OperatorError) => void;
 }
 
 const HOST = "127.0.0.1";
@@ -74,7 +74,7 @@ export class Stack implements AsyncDisposable {
     const until = performance.now() + NATS_DEADLINE_MS;
     while (!(await sendsInfoLine(port))) {
       if (performance.now() > until) {
-        throw new SetupError("transport", `nats-server does not answer on port ${port}`, {
+        throw new OperatorError("transport", `nats-server does not answer on port ${port}`, {
           hint: `its log is ${this.#logOf("nats-server")}`,
         });
       }

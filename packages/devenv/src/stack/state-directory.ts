@@ -1,8 +1,7 @@
 import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { messageOf } from "@ringwall/client";
+import { messageOf, OperatorError, systemCode } from "@ringwall/basics";
 import { acquireLock, LockHeldError, type Unlock } from "@ringwall/files";
-import { SetupError, systemCode } from "@ringwall/installation";
 
 /** Where one development control plane keeps its state. */
 export interface StateDirectory extends AsyncDisposable {
@@ -20,7 +19,7 @@ const LOCK = "running.pid";
 
 /**
  * Creates and locks the state directory, so that two control planes never share a store. Throws
- * SetupError `denied` without write permission, and `refused` if another process holds the lock.
+ * OperatorError `denied` without write permission, and `refused` if another process holds the lock.
  */
 export async function openStateDirectory(path: string, fresh: boolean): Promise<StateDirectory> {
   const root = resolve(path);
@@ -50,7 +49,7 @@ export async function openStateDirectory(path: string, fresh: boolean): Promise<
       await mkdir(each, { recursive: true });
     }
   } catch (error) {
-    throw error instanceof SetupError ? error : directoryFailure(root, error);
+    throw error instanceof OperatorError ? error : directoryFailure(root, error);
   }
   return {
     ...directory,
@@ -74,28 +73,28 @@ async function lock(root: string): Promise<Unlock> {
     if (!(error instanceof LockHeldError)) throw error;
     if (error.holder === process.pid) return () => Promise.resolve();
     const by = error.holder === undefined ? "" : ` (process ${error.holder})`;
-    throw new SetupError("refused", `${root} is in use by another \`ringwall dev\`${by}`, {
+    throw new OperatorError("refused", `${root} is in use by another \`ringwall dev\`${by}`, {
       hint: "stop it with Ctrl-C, or use another --state-dir and --port",
     });
   }
 }
 
-function directoryFailure(root: string, error: unknown): SetupError {
+function directoryFailure(root: string, error: unknown): OperatorError {
   switch (systemCode(error)) {
     case "EACCES":
     case "EPERM":
     case "EROFS":
-      return new SetupError("denied", `no permission to write to the state directory ${root}`, {
+      return new OperatorError("denied", `no permission to write to the state directory ${root}`, {
         hint: "choose another with --state-dir, or change its owner",
       });
     case "ENOTDIR":
     case "EEXIST":
-      return new SetupError("usage", `the state directory ${root} is not a directory`, {
+      return new OperatorError("usage", `the state directory ${root} is not a directory`, {
         hint: "choose another with --state-dir",
       });
     case "ENOSPC":
-      return new SetupError("refused", `no space left for the state directory ${root}`);
+      return new OperatorError("refused", `no space left for the state directory ${root}`);
     default:
-      return new SetupError("refused", `state directory ${root}: ${messageOf(error)}`);
+      return new OperatorError("refused", `state directory ${root}: ${messageOf(error)}`);
   }
 }

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import { SetupError } from "@ringwall/installation";
+import { OperatorError } from "@ringwall/basics";
 
 /** Options of a supervised child process. */
 export interface SupervisedProcessOptions {
@@ -18,7 +18,7 @@ export interface SupervisedProcessOptions {
   /** Shows a one-line message to the user. */
   readonly say: (text: string) => void;
   /** Called when the process cannot be started or has exceeded the restart limit. */
-  readonly giveUp: (error: SetupError) => void;
+  readonly giveUp: (error: OperatorError) => void;
 }
 
 const STOP_DEADLINE_MS = 8_000;
@@ -107,7 +107,7 @@ export class SupervisedProcess {
     this.#stopping = true;
     void lastLines(this.#options.logFile).then((lines) =>
       this.#options.giveUp(
-        new SetupError("refused", `${this.name} ${what}`, {
+        new OperatorError("refused", `${this.name} ${what}`, {
           lines,
           hint: `its log is ${this.#options.logFile}`,
         }),

@@ -1,3 +1,4 @@
+import { messageOf } from "@ringwall/basics";
 import type {
   LearnedAddress,
   NameCounts,
@@ -156,7 +157,7 @@ class SupervisedLearner implements NameLearner {
       // A working thread stays, because it remembers the addresses.
       if (this.#run?.worker.failure !== undefined) await this.#stop();
       else await this.#run?.path.close().catch((error: Error) => this.#warnOfTable(error));
-      this.#setProblem(thrown instanceof Error ? thrown.message : String(thrown));
+      this.#setProblem(messageOf(thrown));
       this.#scheduleCheck(this.#retryMs);
       this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MAX_MS);
     }

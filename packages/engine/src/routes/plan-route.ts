@@ -1,6 +1,8 @@
 /** Decides which endpoints a route uses, with which weights, and in which address families. */
+
+import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
-import { groupBy, type Health } from "@ringwall/policy";
+import type { Health } from "@ringwall/policy";
 import type { Family } from "@ringwall/routes";
 import { type EndpointGroup, endpointsOf } from "./endpoint-groups.ts";
 

@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { systemCode } from "@ringwall/basics";
 import { frame, replaceFile, unframe } from "@ringwall/files";
 import {
   type Flow,
@@ -66,7 +67,7 @@ export async function readJournalFile<Value>(
     if (!framed.ok) throw new Error(framed.why);
     return { value: decode(framed.payload), fault: "" };
   } catch (thrown) {
-    const isNew = thrown instanceof Error && "code" in thrown && thrown.code === "ENOENT";
+    const isNew = systemCode(thrown) === "ENOENT";
     return { value: undefined, fault: isNew ? "" : `${path} can't be used: ${String(thrown)}` };
   }
 }

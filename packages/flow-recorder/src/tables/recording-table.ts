@@ -1,7 +1,7 @@
 import { networkInterfaces } from "node:os";
 import { interfaceAddresses } from "@ringwall/addresses";
+import { AgentError } from "@ringwall/basics";
 import {
-  AgentError,
   type LiveTable,
   listFlows,
   matchesModel,

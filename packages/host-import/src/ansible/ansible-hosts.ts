@@ -1,6 +1,5 @@
 import { dirname, join } from "node:path";
-import type { FindingLine } from "@ringwall/client";
-import { OperatorError } from "@ringwall/client";
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { isReadableAddress } from "@ringwall/endpointmeta";
 import {
   errorAt,

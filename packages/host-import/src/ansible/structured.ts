@@ -1,4 +1,4 @@
-import type { FindingLine } from "@ringwall/client";
+import type { FindingLine } from "@ringwall/basics";
 import { errorAt } from "../hosts.ts";
 import { addHostPattern } from "./host-pattern.ts";
 import { type Group, Inventory, Mapping, syntaxError, type Value } from "./inventory.ts";

@@ -1,4 +1,4 @@
-import type { FindingLine } from "@ringwall/client";
+import type { FindingLine } from "@ringwall/basics";
 import { repairWhitespace } from "@ringwall/text-formats";
 import {
   type Document,

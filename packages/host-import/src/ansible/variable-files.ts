@@ -1,5 +1,5 @@
 import { extname, join } from "node:path";
-import { type FindingLine, OperatorError } from "@ringwall/client";
+import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { warningAt } from "../hosts.ts";
 import { Mapping, syntaxError, type Value, type Variables } from "./inventory.ts";
 import { parseValues } from "./values.ts";

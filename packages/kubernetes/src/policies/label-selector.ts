@@ -1,4 +1,5 @@
-import { groupBy, type SelectorSpec } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
+import type { SelectorSpec } from "@ringwall/policy";
 import { isObject } from "../workloads/json.ts";
 import { mapLabelKey, mapLabelValue } from "../workloads/pod-labels.ts";
 import { invalid, readFields, readList, readText } from "./fields.ts";

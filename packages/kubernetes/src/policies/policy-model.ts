@@ -1,4 +1,5 @@
-import { diffLists, groupBy, type RulesetSpec } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
+import { diffLists, type RulesetSpec } from "@ringwall/policy";
 import { memoize } from "@ringwall/wire";
 import type { Pod } from "../workloads/pod.ts";
 import { mapLabelValue } from "../workloads/pod-labels.ts";

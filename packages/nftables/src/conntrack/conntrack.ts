@@ -1,8 +1,8 @@
 /** Lists and deletes the kernel's tracked connections. */
 
+import { AgentError } from "@ringwall/basics";
+import { runProgram } from "@ringwall/basics/run-program";
 import type { PortProtocolName, SocketProtocolName } from "@ringwall/wire";
-import { runProgram } from "../driver/run-program.ts";
-import { AgentError } from "../errors.ts";
 import { isClientPort } from "../rules/reversed.ts";
 import { deleteArguments, type PortlessFlow } from "./portless-flows.ts";
 

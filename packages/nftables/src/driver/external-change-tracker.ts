@@ -1,4 +1,4 @@
-import { deferred } from "@ringwall/actor";
+import { deferred } from "@ringwall/basics";
 import type { NftResponse } from "./nftables-session.ts";
 import type { Signatures } from "./signatures.ts";
 

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { AgentError } from "../errors.ts";
+import { AgentError } from "@ringwall/basics";
 import { withDumps } from "../netlink/requests.ts";
 import { TableDump } from "../netlink/table-dump.ts";
 import { matchesModel, type RulesetListing } from "../table/compare.ts";

@@ -2,7 +2,7 @@ import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from "n
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { AgentError } from "../errors.ts";
+import { AgentError, messageOf } from "@ringwall/basics";
 import { detectHostError, runNft, TIMEOUT_MS } from "./run-nft.ts";
 
 /** nft's response to a script. */
@@ -251,7 +251,7 @@ export class NftSession {
 class NoResponseError extends Error {}
 
 function throwHostError(thrown: unknown): never {
-  const why = thrown instanceof Error ? thrown.message : String(thrown);
+  const why = messageOf(thrown);
   throw thrown instanceof NoResponseError
     ? new AgentError("backend-unavailable", `nft did not respond: ${why}`)
     : thrown;

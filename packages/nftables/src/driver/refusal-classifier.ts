@@ -1,4 +1,4 @@
-import { AgentError } from "../errors.ts";
+import { AgentError } from "@ringwall/basics";
 import type { NftResponse } from "./nftables-session.ts";
 
 /** Minimum time between two refusals of a body before it is final, so that transient errors can clear. */

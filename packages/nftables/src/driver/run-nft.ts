@@ -1,5 +1,5 @@
-import { AgentError } from "../errors.ts";
-import { type ProgramRun, runProgram } from "./run-program.ts";
+import { AgentError } from "@ringwall/basics";
+import { type ProgramRun, runProgram } from "@ringwall/basics/run-program";
 
 /** The result of running nft once. */
 export type NftRun = Omit<ProgramRun, "signal">;

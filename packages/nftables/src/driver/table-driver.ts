@@ -1,5 +1,5 @@
 import { release } from "node:os";
-import { AgentError } from "../errors.ts";
+import { AgentError } from "@ringwall/basics";
 import { KernelSupport } from "../kernel/kernel-support.ts";
 import { planFullLoad, type TableUpdate } from "../planner/plan-update.ts";
 import { findDifferences, matchesModel } from "../table/compare.ts";

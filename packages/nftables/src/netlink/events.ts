@@ -1,4 +1,4 @@
-import { deferred } from "@ringwall/actor";
+import { deferred } from "@ringwall/basics";
 import {
   attributesOf,
   CHAIN,

@@ -1,7 +1,7 @@
 /** Sends dumps and batches through a small pool of relays. */
 import { constants } from "node:os";
 import { getSystemErrorMap } from "node:util";
-import { type Deferred, deferred } from "@ringwall/actor";
+import { type Deferred, deferred } from "@ringwall/basics";
 import { setReferenced } from "../driver/nftables-session.ts";
 import { encodeRefusedBatch } from "./batch.ts";
 import { encodeDump, HEADER_BYTES, MESSAGE, typeOf } from "./messages.ts";

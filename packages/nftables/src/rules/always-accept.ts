@@ -1,4 +1,6 @@
 /** The traffic that a host exempts from its policy: `--always-accept` and `--always-send`. */
+
+import { AgentError } from "@ringwall/basics";
 import {
   formatProtocolPorts,
   type ProtocolPorts,
@@ -8,7 +10,6 @@ import {
   protocolName,
   protocolProblem,
 } from "@ringwall/wire";
-import { AgentError } from "../errors.ts";
 
 /** A port or a protocol that stays open whatever the policy says. */
 export interface AlwaysAccept {

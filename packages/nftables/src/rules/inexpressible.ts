@@ -1,4 +1,4 @@
-import { AgentError } from "../errors.ts";
+import { AgentError } from "@ringwall/basics";
 
 /**
  * Creates the error for a policy that can't be expressed as nftables rules. The agent replies

@@ -1,4 +1,4 @@
-import { firstIndex } from "@ringwall/streams";
+import { firstIndex } from "@ringwall/basics";
 import { memoize } from "@ringwall/wire";
 import { type ListDifference, listDifference } from "./list-difference.ts";
 

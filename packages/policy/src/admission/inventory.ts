@@ -1,5 +1,5 @@
+import { groupBy } from "@ringwall/basics";
 import { isWorkloadId } from "@ringwall/wire";
-import { groupBy } from "../group-by.ts";
 import type { InventorySpec } from "../model.ts";
 import { isQuarantineMark } from "../quarantine/marks.ts";
 import type { AddFinding } from "./add-finding.ts";

@@ -1,9 +1,10 @@
 /** Finds the namespaces in which no rule could restrict a new pod. Any doubt closes a namespace. */
+
+import { groupBy } from "@ringwall/basics";
 import { hasPositiveTerm, type SelectorTerm, selectorTerms } from "@ringwall/labels";
 import type { NewPodDecision } from "@ringwall/rendered/decide";
 import { memoize } from "@ringwall/wire";
 import { diffLists } from "../diff-lists.ts";
-import { groupBy } from "../group-by.ts";
 import type {
   Configuration,
   InventorySpec,

@@ -1,7 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { OperatorError } from "@ringwall/client";
-import { systemCode } from "@ringwall/installation";
+import { OperatorError, systemCode } from "@ringwall/basics";
 import { readToken } from "@ringwall/keys";
 
 const ACCOUNT_TOKEN = /^\s*A[A-Z2-7]{55}: "([^"]+)"/gm;

@@ -1,6 +1,6 @@
 import { chown, mkdir, open, rename, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { acquireLock, LockHeldError } from "@ringwall/files";
 import {
   accountDirectory,

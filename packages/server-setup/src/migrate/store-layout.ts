@@ -1,6 +1,6 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { systemCode } from "@ringwall/installation";
+import { systemCode } from "@ringwall/basics";
 import { names, STREAMS } from "@ringwall/streams";
 
 // nats-server keeps a stream in <store_dir>/jetstream/<account>/streams/<name>, and can't

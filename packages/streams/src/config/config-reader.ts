@@ -6,6 +6,7 @@ import {
   type Task,
   waitForSignal,
 } from "@ringwall/actor";
+import { messageOf } from "@ringwall/basics";
 import { type Inputs, toHex } from "@ringwall/wire";
 import type { LogContext } from "../context.ts";
 import { readChange, readChangeList } from "./commit-codec.ts";
@@ -187,7 +188,7 @@ export class ConfigReader {
       const reading = yield* readBlob(this.#deps.context.names, changesBlob);
       return reading.ok ? readChange(readChangeList(reading.bytes)) : reading.problem;
     } catch (error) {
-      return `can't be read: ${error instanceof Error ? error.message : String(error)}`;
+      return `can't be read: ${messageOf(error)}`;
     }
   }
 }

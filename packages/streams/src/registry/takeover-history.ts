@@ -1,5 +1,5 @@
 import type { StoredRecord } from "@ringwall/actor";
-import { firstIndex } from "../first-index.ts";
+import { firstIndex } from "@ringwall/basics";
 import { readOwner } from "./registry-values.ts";
 
 /**

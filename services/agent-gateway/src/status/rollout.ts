@@ -1,8 +1,8 @@
+import { SortedIds } from "@ringwall/basics";
 import { AgentState, type MissingAgent, StatusReason } from "@ringwall/wire";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
 import type { DeliveryState, DeliveryStates } from "./delivery-states.ts";
-import { SortedIds } from "./sorted-ids.ts";
 import { Tally } from "./tally.ts";
 
 const MISSING_LIMIT = 1000;

@@ -5,7 +5,6 @@ import { expect, it } from "vitest";
 import type { Bench } from "../testing/bench.ts";
 import { GatewayPair } from "../testing/gateway-pair.ts";
 import { batch, body, commit, inputsAt } from "../testing/records.ts";
-import { SortedIds } from "./sorted-ids.ts";
 
 const HOSTS = ["n0", "n1", "n2"] as const;
 const GUESTS = ["p0", "p1", "p2", "p3", "p4", "p5", "p6", "p7"] as const;
@@ -217,22 +216,4 @@ it("a hold reaches idle guests with their host's next heartbeat", () => {
   pair.both(({ bench }) =>
     expect(idsOf(bench.list({ states: [AgentState.HELD] }).workloads)).toEqual(ALL),
   );
-});
-
-it("SortedIds equals a sorted array while its chunks split and empty", () => {
-  const random = new SeededRandom(1);
-  const [ids, model] = [new SortedIds(), new Set<string>()];
-  const all = Array.from({ length: 4000 }, (_, at) => `id-${at}`);
-  for (const action of ["add", "delete", "add"] as const) {
-    for (const [at, id] of random.shuffled([...all, ...all.slice(0, 500)]).entries()) {
-      ids[action](id);
-      model[action](id);
-      if (at % 150 !== 0) continue;
-      const later = [...model].filter((each) => each > id).sort();
-      expect([ids.countAfter(id), ids.after(id, 1500).join()]).toEqual([
-        later.length,
-        later.slice(0, 1500).join(),
-      ]);
-    }
-  }
 });

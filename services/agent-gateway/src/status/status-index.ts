@@ -1,4 +1,5 @@
 import { pause, type Task, yieldToMailbox } from "@ringwall/actor";
+import { SortedIds } from "@ringwall/basics";
 import { copyString } from "@ringwall/streams";
 import type { AgentState } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
@@ -6,7 +7,6 @@ import type { Logs } from "../logs/logs.ts";
 import type { DeliveryStates } from "./delivery-states.ts";
 import { FleetCounts } from "./fleet-counts.ts";
 import { Rollout, type RolloutProgress } from "./rollout.ts";
-import { SortedIds } from "./sorted-ids.ts";
 
 /** Interval at which changes are indexed without a query, so that a query finds few of them. */
 const UPDATE_INTERVAL_MS = 1000;

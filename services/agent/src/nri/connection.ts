@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { messageOf } from "@ringwall/basics";
 import { RequestSchema, ResponseSchema } from "./gen/nri_pb.ts";
 
 // NRI runs two ttrpc connections over one socket, one for each side's calls. A chunk of either starts
@@ -150,8 +151,4 @@ export class NriConnection {
     header.writeUInt8(type, 16);
     this.#socket.write(Buffer.concat([header, body]));
   }
-}
-
-function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
 }

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { messageOf } from "@ringwall/basics";
 import { BusError, journalDirectory, journalFolder, type ServiceEnv } from "@ringwall/bus";
 import { readSigners } from "@ringwall/keys";
 import type { RegistrarEnv, RegistrarFlags, Scope } from "../options.ts";
@@ -63,7 +64,7 @@ function parseFile(file: string): unknown {
 }
 
 function describe(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return messageOf(error);
 }
 
 function readScope(place: string, value: unknown): Scope {

@@ -1,4 +1,5 @@
 import { create, type UnknownField } from "@bufbuild/protobuf";
+import { firstAfter } from "@ringwall/basics";
 import {
   encodedField,
   type ListWorkloadsRequest,
@@ -7,7 +8,6 @@ import {
   type RefusedRow,
 } from "@ringwall/wire";
 import type { Registry } from "../registry/registry.ts";
-import { firstAfter } from "../registry/sorted-ids.ts";
 import type { StoredWorkload } from "../registry/stored-workload.ts";
 import { candidates } from "./candidates.ts";
 import { PAGE_BYTES, pageLimit } from "./page.ts";

@@ -1,8 +1,8 @@
 import { type Task, waitForSignal } from "@ringwall/actor";
+import { firstAfter } from "@ringwall/basics";
 import { ApiFailure, Operations } from "@ringwall/bus";
 import type { RegistrarContext } from "../context.ts";
 import type { Registry } from "../registry/registry.ts";
-import { firstAfter } from "../registry/sorted-ids.ts";
 import { answerClusterQuery } from "./cluster-policies.ts";
 import { listWorkloads } from "./list-workloads.ts";
 import { pageLimit } from "./page.ts";

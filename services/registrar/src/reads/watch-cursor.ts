@@ -1,9 +1,9 @@
 import { create, type UnknownField } from "@bufbuild/protobuf";
+import { firstAfter } from "@ringwall/basics";
 import type { WatchNext } from "@ringwall/bus";
 import { type ClusterPolicyIndex, encodedField, WorkloadChangesSchema } from "@ringwall/wire";
 import type { LoggedChange } from "../registry/change-log.ts";
 import type { Registry } from "../registry/registry.ts";
-import { firstAfter } from "../registry/sorted-ids.ts";
 import type { StoredWorkload } from "../registry/stored-workload.ts";
 import { candidates } from "./candidates.ts";
 import { type CompiledFilter, inFilter } from "./workload-filter.ts";

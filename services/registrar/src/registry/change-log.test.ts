@@ -1,10 +1,8 @@
 import { names } from "@ringwall/streams";
-import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { storedRecord, storedRemoval } from "../testing/stored.ts";
 import { ChangeLog } from "./change-log.ts";
 import { Registry } from "./registry.ts";
-import { firstAfter, SortedIds } from "./sorted-ids.ts";
 
 const NAMES = names("t");
 
@@ -79,33 +77,5 @@ describe("the change log", () => {
     registry.beginScan(0);
     registry.apply(storedRemoval(NAMES, 3, "w-9"));
     expect(registry.log.since(0)).toHaveLength(6);
-  });
-});
-
-describe("SortedIds", () => {
-  it("stays in byte order through additions and removals", () => {
-    const id = fc.stringMatching(/^[a-z0-9_-]{1,4}$/);
-    fc.assert(
-      fc.property(fc.array(id), fc.array(fc.tuple(id, fc.boolean())), (bulk, changes) => {
-        const ids = new SortedIds();
-        const wanted = new Set<string>();
-        for (const each of new Set(bulk)) {
-          ids.add(each);
-          wanted.add(each);
-        }
-        for (const [each, add] of changes) {
-          if (!add && wanted.delete(each)) {
-            ids.remove(each);
-          } else if (add && !wanted.has(each)) {
-            ids.add(each);
-            wanted.add(each);
-          }
-          if (each < "h") expect(ids.all()).toEqual([...wanted].sort());
-        }
-        expect(ids.all()).toEqual([...wanted].sort());
-        const [first = "m"] = ids.all();
-        expect(ids.all()[firstAfter(ids.all(), first)]).toBe(ids.all()[1]);
-      }),
-    );
   });
 });

@@ -1,4 +1,4 @@
-import { firstIndex } from "@ringwall/streams";
+import { firstIndex } from "@ringwall/basics";
 import type { WorkloadRecord } from "@ringwall/wire";
 
 /** The record fields that filters use. */

@@ -1,7 +1,7 @@
+import { SortedIds } from "@ringwall/basics";
 import { NAMESPACE_LABEL } from "@ringwall/policy";
 import { memoize, Presence, type WorkloadRecord } from "@ringwall/wire";
 import { InvertedIndex } from "./inverted-index.ts";
-import { SortedIds } from "./sorted-ids.ts";
 import type { StoredWorkload } from "./stored-workload.ts";
 
 /** The reasons for which a stored row can be refused. */
@@ -66,7 +66,7 @@ export class RegistryIndexes {
   /** Updates all indexes for a change to one workload. */
   change(id: string, before: StoredWorkload | undefined, after: StoredWorkload | undefined): void {
     if (before === undefined) this.ids.add(id);
-    if (after === undefined) this.ids.remove(id);
+    if (after === undefined) this.ids.delete(id);
     const [was, is] = [before?.record, after?.record];
     this.addresses.move(id, peerAddresses(was), peerAddresses(is));
     this.hosts.move(id, hostOf(was), hostOf(is));

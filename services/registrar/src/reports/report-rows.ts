@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { groupBy } from "@ringwall/basics";
 import {
   checkRow,
   EndpointError,
@@ -7,7 +8,6 @@ import {
   strictCheck,
   usableAddresses,
 } from "@ringwall/endpointmeta";
-import { groupBy } from "@ringwall/policy";
 import {
   type EndpointRow,
   EndpointRowSchema,

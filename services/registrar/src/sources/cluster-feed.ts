@@ -1,3 +1,4 @@
+import { messageOf } from "@ringwall/basics";
 import { isOlder } from "@ringwall/kubernetes";
 import { type Cluster, type ClusterEvent, KINDS, type Kind, statusOf } from "./cluster.ts";
 import { pause } from "./pause.ts";
@@ -41,7 +42,7 @@ export async function followCluster(
 }
 
 function detailOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return messageOf(error);
 }
 
 class KindFeed {

@@ -1,6 +1,6 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { KubeConfig, V1TokenReviewStatus } from "@kubernetes/client-node";
-import { deferred } from "@ringwall/actor";
+import { deferred, messageOf } from "@ringwall/basics";
 import { type Bus, respondToInbox } from "@ringwall/bus";
 import { nodeReport } from "@ringwall/kubernetes";
 import { ReviewPodRequestSchema, ReviewPodResponseSchema, readMessage } from "@ringwall/wire";
@@ -118,5 +118,5 @@ function reasonOf(error: unknown): string {
   const { code, cause } = Object(error) as { code?: unknown; cause?: unknown };
   if (typeof code === "number") return `it answered ${code}`;
   const { code: errno } = Object(cause) as { code?: unknown };
-  return typeof errno === "string" ? errno : error instanceof Error ? error.message : String(error);
+  return typeof errno === "string" ? errno : messageOf(error);
 }

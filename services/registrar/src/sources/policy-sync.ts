@@ -1,6 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import { create } from "@bufbuild/protobuf";
-import { deferred, EffectFailed } from "@ringwall/actor";
+import { EffectFailed } from "@ringwall/actor";
+import { deferred } from "@ringwall/basics";
 import type { RecordStore } from "@ringwall/bus";
 import type { Budgets, KubernetesModel } from "@ringwall/kubernetes";
 import { type PolicyEdit, type TranslatedEdit, translateEdit } from "@ringwall/kubernetes/edits";

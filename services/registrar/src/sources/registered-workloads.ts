@@ -1,4 +1,5 @@
 import { EffectFailed } from "@ringwall/actor";
+import { messageOf } from "@ringwall/basics";
 import type { Api, RecordStore } from "@ringwall/bus";
 import type { Names } from "@ringwall/streams";
 import { NodeRole, type ReportWorkloadRequest, type WorkloadRecord } from "@ringwall/wire";
@@ -67,7 +68,7 @@ export async function readRegistered(
       if (!page.more || last === undefined) break;
       after = last.id;
     } catch (error) {
-      const detail = error instanceof Error ? error.message : String(error);
+      const detail = messageOf(error);
       log("warn", "the registry can't be listed; trying again", { detail });
       limit = Math.max(MIN_PAGE, Math.floor(limit / 2));
       await pause(RETRY_MS, signal);

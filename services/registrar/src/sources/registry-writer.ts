@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { type Deferred, deferred } from "@ringwall/actor";
+import { type Deferred, deferred } from "@ringwall/basics";
 import { type Api, BusError } from "@ringwall/bus";
 import {
   type ApiError,

@@ -1,10 +1,6 @@
 import { hash } from "node:crypto";
-import {
-  type ClusterServiceSpec,
-  groupBy,
-  type StoredRuleset,
-  storedServices,
-} from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
+import { type ClusterServiceSpec, type StoredRuleset, storedServices } from "@ringwall/policy";
 import { memoize } from "@ringwall/wire";
 
 /** With 10,000 Services, the most that Kubernetes is tested with, a page has about 30 KB. */

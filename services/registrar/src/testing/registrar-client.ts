@@ -1,4 +1,4 @@
-import { deferred } from "@ringwall/actor";
+import { deferred } from "@ringwall/basics";
 import { api, BusError, type RunningService, serviceOptions, startService } from "@ringwall/bus";
 import { partitionOf } from "@ringwall/streams";
 import { eventually, type NatsServer } from "@ringwall/testkit";

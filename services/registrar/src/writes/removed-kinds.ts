@@ -1,4 +1,4 @@
-import { groupBy } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
 import type { WorkloadRecord } from "@ringwall/wire";
 import { isPod } from "../guests/guest-rules.ts";
 

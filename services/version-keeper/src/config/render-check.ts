@@ -1,4 +1,5 @@
 import { attempt, EffectFailed, type Task, yieldToMailbox } from "@ringwall/actor";
+import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
 import { Engine, type Refusal, refusalText } from "@ringwall/engine";
 import {
@@ -8,7 +9,6 @@ import {
   clusterHoldReason,
   type Finding,
   findQuarantines,
-  groupBy,
   hasErrors,
   LIMITS,
   locateFindings,

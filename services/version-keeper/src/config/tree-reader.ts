@@ -1,4 +1,5 @@
 import { type Task, yieldToMailbox } from "@ringwall/actor";
+import { firstIndex } from "@ringwall/basics";
 import { ApiFailure } from "@ringwall/bus";
 import { compareBytes } from "@ringwall/byte-order";
 import {
@@ -6,7 +7,6 @@ import {
   type ConfigLog,
   encodeFilePut,
   type FileEntry,
-  firstIndex,
   keyOf,
   LiveTree,
   PART_BYTES,

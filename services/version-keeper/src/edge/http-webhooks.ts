@@ -2,6 +2,7 @@ import { readFile } from "node:fs/promises";
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { join } from "node:path";
+import { systemCode } from "@ringwall/basics";
 import { alertSecretName } from "@ringwall/wire";
 import { isAllowedHost } from "../alerts/allowed-hosts.ts";
 import { type Destination, decodeDestination } from "../alerts/destination.ts";
@@ -134,5 +135,5 @@ function resultOfResponse({ statusCode: status = 0, headers }: IncomingMessage):
 }
 
 function codeOf(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : "unknown error";
+  return systemCode(error) ?? "unknown error";
 }

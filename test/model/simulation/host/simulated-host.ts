@@ -2,7 +2,7 @@ import { registerHooks } from "node:module";
 
 /** Modules of these packages get the simulated file system, processes and timers. */
 const ON_HOSTS =
-  /\/packages\/((agent|flow-recorder|nftables)\/src\/|files\/src\/(durable|journal)-file)/;
+  /\/packages\/((agent|flow-recorder|nftables)\/src\/|files\/src\/(durable|journal)-file|basics\/src\/run-program)/;
 
 const here = (file: string) => new URL(file, import.meta.url).href;
 

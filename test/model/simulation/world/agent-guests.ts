@@ -1,13 +1,13 @@
 import { create } from "@bufbuild/protobuf";
 import type { Clock } from "@ringwall/actor";
 import {
-  AgentError,
   GuestFileStore,
   type GuestState,
   type HostedGuests,
   type LocalGuest,
   TableEnforcer,
 } from "@ringwall/agent";
+import { AgentError } from "@ringwall/basics";
 import { type InventoryReport, InventoryReportSchema } from "@ringwall/wire";
 import type { GuestBackend } from "../../../../packages/agent/src/guests/guest-backend.ts";
 import { isEnforcing } from "../../../../packages/agent/src/guests/table/compile-table.ts";

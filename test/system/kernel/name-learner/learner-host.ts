@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Worker } from "node:worker_threads";
+import { runProgram } from "@ringwall/basics/run-program";
 import {
   createNameLearner,
   DNS_TABLE,
@@ -11,7 +12,7 @@ import {
   nameSetName,
   nameSets,
 } from "@ringwall/domain-names";
-import { elementCommands, fullScript, runProgram, TableDriver, toScript } from "@ringwall/nftables";
+import { elementCommands, fullScript, TableDriver, toScript } from "@ringwall/nftables";
 import { lookUp } from "../../../support/dns/client.ts";
 import { setNames } from "../../../support/dns/resolver.ts";
 

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { runProgram } from "@ringwall/nftables";
+import { runProgram } from "@ringwall/basics/run-program";
 import { expect, it } from "vitest";
 import { kernelSuite } from "../kernel-suite.ts";
 import { SCENARIOS } from "./scenarios.ts";

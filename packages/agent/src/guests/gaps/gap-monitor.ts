@@ -1,3 +1,4 @@
+import { messageOf } from "@ringwall/basics";
 import {
   createGuestGap,
   type GuestGap,
@@ -71,7 +72,7 @@ export class GapMonitor {
       if (backend.findGaps) this.#links = await backend.findGaps();
       this.#searchError = undefined;
     } catch (thrown) {
-      this.#searchError = thrown instanceof Error ? thrown.message : String(thrown);
+      this.#searchError = messageOf(thrown);
       throw thrown;
     }
   }

@@ -1,3 +1,4 @@
+import { messageOf } from "@ringwall/basics";
 import { type Family, listFlows } from "@ringwall/nftables";
 import { GuestGapKind } from "@ringwall/wire";
 import { familyOf } from "../table/bindings.ts";
@@ -66,7 +67,7 @@ export class MasqueradeFinder {
 
   #noteFailure(thrown: unknown): void {
     if (thrown instanceof ListingTimeout) this.#pausedUntilMs = performance.now() + PAUSE_MS;
-    const reason = thrown instanceof Error ? thrown.message : String(thrown);
+    const reason = messageOf(thrown);
     if (reason === this.#lastError) return;
     this.#lastError = reason;
     this.#options.warn?.(

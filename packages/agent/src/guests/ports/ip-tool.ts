@@ -1,5 +1,7 @@
 /** Lists bridge ports and asks for neighbours with the `ip` program. */
-import { isJsonObject, runProgram } from "@ringwall/nftables";
+
+import { runProgram } from "@ringwall/basics/run-program";
+import { isJsonObject } from "@ringwall/nftables";
 
 const TIMEOUT_MS = 10_000;
 

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { AgentError } from "@ringwall/basics";
 import {
-  AgentError,
   type DriftReport,
   NO_DRIFT,
   planReload,

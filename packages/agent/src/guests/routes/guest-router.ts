@@ -1,5 +1,6 @@
 import { packetCidr } from "@ringwall/addresses";
-import { AgentError, type LiveTable, type NftResponse } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
+import type { LiveTable, NftResponse } from "@ringwall/nftables";
 import { memoize, type OutboundRoute } from "@ringwall/wire";
 import { SocketMover } from "../../backend/socket-mover.ts";
 import type { GuestBody } from "../guest.ts";

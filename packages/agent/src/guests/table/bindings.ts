@@ -1,9 +1,9 @@
 /** The maps and sets that have one element for each bound address. */
 
 import { formatIp, isMappedIpv4, parseIp } from "@ringwall/addresses";
+import { AgentError } from "@ringwall/basics";
 import type { BindingSet } from "@ringwall/nftables";
 import {
-  AgentError,
   DIRECTIONS,
   type Direction,
   FAMILIES,

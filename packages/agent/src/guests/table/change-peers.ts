@@ -1,6 +1,6 @@
 /** Derives the next table from the previous one when only the members of peer sets differ. */
 
-import { AgentError } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
 import { quarantineRole } from "@ringwall/rendered";
 import type { BodyDigest } from "@ringwall/wire";
 import type { GuestBody } from "../guest.ts";

@@ -1,6 +1,7 @@
 import { formatIp, maskIp, parseIp, parseLength } from "@ringwall/addresses";
+import { AgentError } from "@ringwall/basics";
 import type { AddressSet, Chain, Table } from "@ringwall/nftables";
-import { AgentError, DIRECTIONS, type Direction, GUEST_TABLE } from "@ringwall/nftables";
+import { DIRECTIONS, type Direction, GUEST_TABLE } from "@ringwall/nftables";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import { LOAD_GUARD_SETS } from "../../host-table/load-guard.ts";
 import { nameParts, type PolicyTable } from "../../host-table/name-demand.ts";

@@ -1,4 +1,5 @@
-import { AgentError, forgetAddress } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
+import { forgetAddress } from "@ringwall/nftables";
 import { Semaphore } from "../../runtime/semaphore.ts";
 import type { Bindings } from "./bindings.ts";
 

@@ -1,4 +1,4 @@
-import { AgentError } from "@ringwall/nftables";
+import { AgentError } from "@ringwall/basics";
 import type { BodyDigest } from "@ringwall/wire";
 import type { GuestBackend, GuestTable } from "../guest-backend.ts";
 

@@ -1,12 +1,6 @@
 import { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS, type WouldDropReading } from "@ringwall/agent";
-import {
-  count,
-  enumName,
-  OperatorError,
-  readConfiguration,
-  ruleNames,
-  withRuleNames,
-} from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count, enumName, readConfiguration, ruleNames, withRuleNames } from "@ringwall/client";
 import {
   actionName,
   type BodyRule,

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { countConnections, readDrainAnswer, requestDrain } from "@ringwall/agent";
-import { count, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count } from "@ringwall/client";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { waitOption } from "../options.ts";

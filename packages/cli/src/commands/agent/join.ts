@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
+import { OperatorError } from "@ringwall/basics";
 import { BusError, joinHost } from "@ringwall/bus/client";
-import { OperatorError } from "@ringwall/client";
 import { KeysError, parseJoinToken, withPendingKey, writeLogin } from "@ringwall/keys";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command, Option } from "commander";

@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import {
-  AgentError,
   ANY_WORKLOAD,
   type EnforcementBackend,
   FileBackend,
@@ -11,10 +10,9 @@ import {
   SCRIPT_FILE,
   type StoredState,
 } from "@ringwall/agent";
-import { OperatorError } from "@ringwall/client";
+import { AgentError, messageOf, OperatorError, systemCode } from "@ringwall/basics";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { type Command, Option } from "commander";
-import { messageOf } from "../../errors.ts";
 
 /** Options shared by the `agent` subcommands that inspect this host. */
 export interface LocalOptions {
@@ -31,7 +29,7 @@ export function stateDirOption(): Option {
 
 /** Converts the failure of an operation on one of this host's files. */
 export function fileError(what: string, error: unknown): OperatorError {
-  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  const code = systemCode(error);
   const message = `${what}: ${messageOf(error)}`;
   return code === "EACCES" || code === "EPERM"
     ? new OperatorError("denied", message, { hint: "run this command as root" })

@@ -6,7 +6,7 @@ import {
   parseIp,
 } from "@ringwall/addresses";
 import type { NamesView } from "@ringwall/agent";
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { Command } from "commander";
 import { foldLine } from "../../output/fold-line.ts";
 import type { Out } from "../../output/out.ts";

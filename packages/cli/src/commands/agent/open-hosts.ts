@@ -1,9 +1,9 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   findWorkload,
   listStatus,
   mapParallel,
   type Operator,
-  OperatorError,
   readFleet,
   readPolicy,
   stateName,

@@ -1,4 +1,5 @@
-import { missingWorkload, OperatorError, unwrapResponse } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { missingWorkload, unwrapResponse } from "@ringwall/client";
 import { partitionOf } from "@ringwall/streams";
 import { Command } from "commander";
 import { readWorkloadName } from "../../input/workload-name.ts";

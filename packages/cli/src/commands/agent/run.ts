@@ -1,4 +1,4 @@
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 import { findProgram } from "@ringwall/installation";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";

@@ -4,8 +4,7 @@ import {
   networkDirectoryOf,
   requestNames,
 } from "@ringwall/agent";
-import { OperatorError } from "@ringwall/client";
-import { messageOf } from "../../errors.ts";
+import { messageOf, OperatorError, systemCode } from "@ringwall/basics";
 
 /** Asks this host's running agent about domain names. Returns the error if that fails. */
 export async function readNamesView(
@@ -15,7 +14,7 @@ export async function readNamesView(
   try {
     return await requestNames(await networkDirectoryOf(environment), detail);
   } catch (error) {
-    const code = error instanceof Error && "code" in error ? error.code : undefined;
+    const code = systemCode(error);
     if (code === "EACCES") {
       return new OperatorError("denied", "only root and the agent's user may read learned names", {
         hint: "run this command as root",

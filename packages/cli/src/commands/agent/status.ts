@@ -1,11 +1,6 @@
 import { ANY_WORKLOAD, FileStore, type PolicyRecord, readDrainState } from "@ringwall/agent";
-import {
-  count,
-  modeName,
-  NOT_ENFORCING_FIX,
-  NOT_ENFORCING_REASONS,
-  OperatorError,
-} from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count, modeName, NOT_ENFORCING_FIX, NOT_ENFORCING_REASONS } from "@ringwall/client";
 import { bodyRules, hasOrderedRules, rulesInOrder } from "@ringwall/rendered";
 import {
   type NotEnforcingCause,

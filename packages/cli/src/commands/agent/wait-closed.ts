@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { count, type Operator, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count, type Operator } from "@ringwall/client";
 import { type OpenHost, OpenHosts } from "./open-hosts.ts";
 
 const POLL_INTERVAL_MS = 300;

@@ -1,5 +1,6 @@
+import { groupBy } from "@ringwall/basics";
 import { type Cell, targetText } from "@ringwall/devenv";
-import { groupBy, type WorkloadSpec } from "@ringwall/policy";
+import type { WorkloadSpec } from "@ringwall/policy";
 import type { Out } from "../../output/out.ts";
 
 /** One round of connection probes: which connections the policy allows, and which succeeded. */

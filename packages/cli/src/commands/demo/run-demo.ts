@@ -3,7 +3,8 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { listServices, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { listServices } from "@ringwall/client";
 import {
   DemoLab,
   type EstateWorkload,

@@ -1,11 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import {
-  type FleetSnapshot,
-  listStatus,
-  OperatorError,
-  readFleet,
-  workloadViews,
-} from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { type FleetSnapshot, listStatus, readFleet, workloadViews } from "@ringwall/client";
 import {
   type Cell,
   cellsOf,

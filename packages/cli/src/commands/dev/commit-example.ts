@@ -1,4 +1,5 @@
-import { type Operator, OperatorError, readLiveTree, submit } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { type Operator, readLiveTree, submit } from "@ringwall/client";
 import { filesOfRepo } from "../../input/find-files.ts";
 import { readSources } from "../../input/read-sources.ts";
 import { requireAccepted } from "../commit-result.ts";

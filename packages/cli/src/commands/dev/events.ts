@@ -1,8 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { OperatorError } from "@ringwall/basics";
 import {
   type LiveConfiguration,
   type Operator,
-  OperatorError,
   readConfiguration,
   ruleNames,
 } from "@ringwall/client";

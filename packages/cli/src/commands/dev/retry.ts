@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
 
 const RETRY_TIMEOUT_MS = 20_000;
 const RETRY_MS = 100;

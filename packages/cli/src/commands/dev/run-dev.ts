@@ -1,11 +1,11 @@
 import { relative } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import {
   count,
   type FleetSnapshot,
   listServices,
   listStatus,
-  OperatorError,
   pendingCommitText,
   readFleet,
   readLiveTree,
@@ -23,7 +23,6 @@ import {
 } from "@ringwall/devenv";
 import { keysIn, SERVICE_NAMES } from "@ringwall/keys";
 import { type BusOperator, connectOperator } from "../../connection/bus-operator.ts";
-import { messageOf } from "../../errors.ts";
 import { localGlobals } from "../../globals.ts";
 import type { Session } from "../../session.ts";
 import { commitExample } from "./commit-example.ts";

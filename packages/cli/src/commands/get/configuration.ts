@@ -1,9 +1,9 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   authoredRuleName,
   count,
   effectiveFile,
   type LiveTree,
-  OperatorError,
   readConfiguration,
 } from "@ringwall/client";
 import { formatSelector } from "@ringwall/labels";

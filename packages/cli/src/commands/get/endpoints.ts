@@ -1,12 +1,12 @@
 import { namesFile } from "@ringwall/agent";
 import { RouteModel } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import {
   count,
   type EndpointView,
   endpointPortsText,
   endpointViews,
   type FleetSnapshot,
-  OperatorError,
   readFleet,
 } from "@ringwall/client";
 import { Command } from "commander";

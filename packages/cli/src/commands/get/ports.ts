@@ -1,4 +1,5 @@
-import { enumName, OperatorError, unwrapResponse } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { enumName, unwrapResponse } from "@ringwall/client";
 import { presenceName } from "@ringwall/policy";
 import { type ClassVotes, PortClass, type ServicePort, type ServiceView } from "@ringwall/wire";
 import { Command } from "commander";

@@ -1,3 +1,4 @@
+import { OperatorError } from "@ringwall/basics";
 import {
   count,
   keptEnforcedLines,
@@ -5,7 +6,6 @@ import {
   matchesFilter,
   NOT_ENFORCING_FIX,
   NOT_ENFORCING_REASONS,
-  OperatorError,
   readFleet,
   unregisteredAgentViews,
   type WorkloadView,

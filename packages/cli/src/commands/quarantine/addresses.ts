@@ -1,13 +1,8 @@
 /** Which addresses a quarantine records, who else holds them, and how one is freed. */
-import { type FleetSnapshot, formatIdList, OperatorError } from "@ringwall/client";
-import {
-  groupBy,
-  Isolation,
-  isAddress,
-  isCidr,
-  type Quarantine,
-  type WorkloadSpec,
-} from "@ringwall/policy";
+
+import { groupBy, OperatorError } from "@ringwall/basics";
+import { type FleetSnapshot, formatIdList } from "@ringwall/client";
+import { Isolation, isAddress, isCidr, type Quarantine, type WorkloadSpec } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 
 type Fleet = Pick<FleetSnapshot, "workloads">;

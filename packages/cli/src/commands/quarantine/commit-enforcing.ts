@@ -1,4 +1,5 @@
-import { type FleetSnapshot, type Operator, OperatorError, readFleet } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { type FleetSnapshot, type Operator, readFleet } from "@ringwall/client";
 import { effectiveWorkloads } from "@ringwall/policy";
 import type { Session } from "../../session.ts";
 import { commitEdit, type Edit, type EditOptions, type EditResult } from "../commit-edit.ts";

@@ -6,8 +6,9 @@ import {
   notEnforcedReason,
   sharedNodeOf,
 } from "@ringwall/analysis";
+import { groupBy } from "@ringwall/basics";
 import { count, type FleetSnapshot } from "@ringwall/client";
-import { containsCidr, groupBy, type Quarantine } from "@ringwall/policy";
+import { containsCidr, type Quarantine } from "@ringwall/policy";
 import {
   AgentState,
   decodeReason,

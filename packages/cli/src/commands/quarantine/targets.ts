@@ -1,10 +1,5 @@
-import {
-  count,
-  type FleetSnapshot,
-  findWorkload,
-  OperatorError,
-  unmatchedText,
-} from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count, type FleetSnapshot, findWorkload, unmatchedText } from "@ringwall/client";
 import { matches } from "@ringwall/labels";
 import {
   containsCidr,

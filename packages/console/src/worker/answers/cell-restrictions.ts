@@ -1,8 +1,8 @@
+import { groupBy } from "@ringwall/basics";
 import { authoredRuleName, type FleetSnapshot } from "@ringwall/client";
 import { matches } from "@ringwall/labels";
 import {
   containsCidr,
-  groupBy,
   type PeerSpec,
   type PolicyRule,
   peerPrefixes,

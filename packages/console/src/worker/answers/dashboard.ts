@@ -1,7 +1,7 @@
 import { cidrOf, destinationNames, isRevisionLabel, targetText } from "@ringwall/analysis";
+import { groupBy } from "@ringwall/basics";
 import { type Operator, readFlowSummary, ruleNames, unwrapResponse } from "@ringwall/client";
 import { compareBytes } from "@ringwall/labels";
-import { groupBy } from "@ringwall/policy";
 import { type BrokenFlow, FlowCheckVerdict, type GroupReadiness } from "@ringwall/wire";
 import {
   type ApplicationProgress,

@@ -1,10 +1,6 @@
 import { targetText } from "@ringwall/analysis";
-import {
-  type Operator,
-  OperatorError,
-  OutboundFlowsUnavailableError,
-  unwrapResponse,
-} from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { type Operator, OutboundFlowsUnavailableError, unwrapResponse } from "@ringwall/client";
 import type { FlowGroupsAnswer, FlowQueries } from "../../shared/flows.ts";
 import { readFlowFilter } from "./flow-list.ts";
 

@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { addressBytes } from "@ringwall/analysis";
-import { type Operator, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import type { Operator } from "@ringwall/client";
 import {
   AgentState,
   FlowVerdict,

@@ -1,10 +1,10 @@
 import type { ObservedFlow } from "@ringwall/analysis";
 import { hasNeverEnforced } from "@ringwall/analysis";
+import { messageOf } from "@ringwall/basics";
 import {
   type FlowMatcher,
   type FlowRow,
   flowRowKey,
-  messageOf,
   parseDuration,
   peerMatcher,
   portMatcher,

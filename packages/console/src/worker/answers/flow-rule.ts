@@ -1,5 +1,6 @@
 import { type FlowRule, type ObservedFlow, ruleForFlow } from "@ringwall/analysis";
-import { count, flowRowKey, formatIdList, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { count, flowRowKey, formatIdList } from "@ringwall/client";
 import { rulesetText } from "@ringwall/policy";
 import type { FlowQueries, FlowRuleAnswer } from "../../shared/flows.ts";
 import { type FlowSources, readFlowFilter, tableRows } from "./flow-list.ts";

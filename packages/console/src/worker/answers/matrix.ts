@@ -7,6 +7,7 @@ import {
   unknownPortsText,
   workloadPairs,
 } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import {
   alwaysAcceptPorts,
   BY_ID,
@@ -16,7 +17,6 @@ import {
   type MatrixSide,
   type MatrixView,
   matrixView,
-  OperatorError,
   OWN_HOST_TEXT,
 } from "@ringwall/client";
 import { formatTargets } from "@ringwall/policy";

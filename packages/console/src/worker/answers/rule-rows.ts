@@ -1,6 +1,7 @@
 import { throughText } from "@ringwall/analysis";
+import { groupBy } from "@ringwall/basics";
 import { isClosingRule } from "@ringwall/client";
-import { ALL_PORTS, formatTargets, groupBy } from "@ringwall/policy";
+import { ALL_PORTS, formatTargets } from "@ringwall/policy";
 import { actionName, provenance, rulesInOrder, tierName } from "@ringwall/rendered/decide";
 import {
   Protocol,

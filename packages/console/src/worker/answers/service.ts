@@ -1,5 +1,6 @@
 import { observedShares } from "@ringwall/analysis";
-import { endpointPortsText, OperatorError } from "@ringwall/client";
+import { OperatorError } from "@ringwall/basics";
+import { endpointPortsText } from "@ringwall/client";
 import { inboundTags, SERVICE_TAG } from "@ringwall/routes";
 import type { EndpointRow, ServiceAnswer } from "../../shared/services.ts";
 import { problemOf } from "../cached-value.ts";

@@ -1,7 +1,8 @@
 import { type ResolvedRoute, RouteModel } from "@ringwall/analysis";
+import { groupBy } from "@ringwall/basics";
 import { type EndpointView, endpointViews, type FleetSnapshot } from "@ringwall/client";
 import { compareBytes } from "@ringwall/labels";
-import { append, groupBy } from "@ringwall/policy";
+import { append } from "@ringwall/policy";
 import { routeName } from "@ringwall/routes";
 import type { ServiceRow, ServicesAnswer } from "../../shared/services.ts";
 import type { FleetView } from "../fleet-view.ts";

@@ -6,11 +6,11 @@ import {
   notEnforcedReason,
   sharedNodeOf,
 } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
 import {
   alwaysAcceptPorts,
   NOT_ENFORCING_REASONS,
   type Operator,
-  OperatorError,
   readPolicy,
   ruleNames,
   unregisteredAgentViews,

@@ -2,7 +2,7 @@
  * The renderer lists every prefix of every policy, even of one that selects no pod and so counts on
  * no node. A namespace therefore has a limit on its prefixes in the whole cluster.
  */
-import { groupBy } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
 import type { TranslatedPolicy } from "../policy-translator.ts";
 import type { PolicyProblem } from "../read-cluster.ts";
 import { sum } from "../sum.ts";

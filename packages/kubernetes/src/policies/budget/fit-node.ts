@@ -3,7 +3,7 @@
  * budget. The node's budget then goes to the namespaces in order of what they have used so far
  * (max-min fairness), so a shortage hits the namespace that needs the most.
  */
-import { groupBy } from "@ringwall/policy";
+import { groupBy } from "@ringwall/basics";
 import type { TranslatedPolicy } from "../policy-translator.ts";
 import { sum } from "../sum.ts";
 import type { Budgets } from "./budgets.ts";

@@ -1,3 +1,5 @@
+import { RingwallError, type RingwallErrorOptions } from "./ringwall-error.ts";
+
 /** Error categories. The CLI maps each to an exit code. */
 export type OperatorErrorCode =
   | "usage"
@@ -32,20 +34,17 @@ export interface OperatorErrorDetails {
   readonly lines?: readonly string[];
 }
 
-/** The error type of this package and of the CLI. */
-export class OperatorError extends Error {
+/** The failure of something that an operator asked for, in the CLI or the console. */
+export class OperatorError extends RingwallError<OperatorErrorCode> {
   override readonly name = "OperatorError";
-  readonly code: OperatorErrorCode;
   readonly details: OperatorErrorDetails;
 
-  constructor(code: OperatorErrorCode, message: string, details: OperatorErrorDetails = {}) {
-    super(message);
-    this.code = code;
+  constructor(
+    code: OperatorErrorCode,
+    message: string,
+    { cause, ...details }: OperatorErrorDetails & RingwallErrorOptions = {},
+  ) {
+    super(code, message, { hint: details.hint, cause });
     this.details = details;
   }
-}
-
-/** Returns the message of any thrown value. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

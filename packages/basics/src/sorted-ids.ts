@@ -1,4 +1,4 @@
-import { firstIndex } from "@ringwall/streams";
+import { firstIndex } from "./first-index.ts";
 
 /** A chunk is split above this length, which bounds the cost of an insertion. */
 const MAX_CHUNK_LENGTH = 1024;
@@ -7,10 +7,12 @@ const MAX_CHUNK_LENGTH = 1024;
 export class SortedIds {
   /** Sorted and never empty. */
   readonly #chunks: string[][] = [];
+  #all: readonly string[] | undefined;
 
   add(id: string): void {
     const { chunk, index, at } = this.#locate(id);
     if (chunk[at - 1] === id) return;
+    this.#all = undefined;
     chunk.splice(at, 0, id);
     this.#chunks[index] = chunk;
     if (chunk.length > MAX_CHUNK_LENGTH)
@@ -20,8 +22,21 @@ export class SortedIds {
   delete(id: string): void {
     const { chunk, index, at } = this.#locate(id);
     if (chunk[at - 1] !== id) return;
+    this.#all = undefined;
     chunk.splice(at - 1, 1);
     if (chunk.length === 0) this.#chunks.splice(index, 1);
+  }
+
+  clear(): void {
+    this.#all = undefined;
+    this.#chunks.length = 0;
+  }
+
+  /** Returns all ids in order. The array is built once for each state of the set. */
+  all(): readonly string[] {
+    // `concat` copies whole chunks, and is many times faster than `flat`.
+    this.#all ??= ([] as string[]).concat(...this.#chunks);
+    return this.#all;
   }
 
   /** Returns the number of ids that sort after `id`. */
@@ -45,6 +60,11 @@ export class SortedIds {
   #locate(id: string): { chunk: string[]; index: number; at: number } {
     const index = Math.max(0, firstIndex(this.#chunks, (chunk) => (chunk[0] ?? "") > id) - 1);
     const chunk = this.#chunks[index] ?? [];
-    return { chunk, index, at: firstIndex(chunk, (each) => each > id) };
+    return { chunk, index, at: firstAfter(chunk, id) };
   }
+}
+
+/** Returns the index of the first of some sorted ids that is greater than `id`. */
+export function firstAfter(ids: readonly string[], id: string): number {
+  return firstIndex(ids, (each) => each > id);
 }

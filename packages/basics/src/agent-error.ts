@@ -1,3 +1,6 @@
+import { RingwallError, type RingwallErrorOptions } from "./ringwall-error.ts";
+import { messageOf } from "./thrown.ts";
+
 /** The agent's error codes. */
 export type AgentErrorCode =
   /** The state directory can't be written. */
@@ -16,26 +19,23 @@ export type AgentErrorCode =
   | "option-invalid";
 
 /** An agent error. `code` is stable, and the message says what to do. */
-export class AgentError extends Error {
+export class AgentError extends RingwallError<AgentErrorCode> {
   override readonly name = "AgentError";
-  readonly code: AgentErrorCode;
   /** True if the process lacks the privileges for the operation. */
   readonly isPermissionDenied: boolean;
 
   constructor(
     code: AgentErrorCode,
     message: string,
-    options?: ErrorOptions & { readonly isPermissionDenied?: boolean },
+    options?: RingwallErrorOptions & { readonly isPermissionDenied?: boolean },
   ) {
-    super(message, options);
-    this.code = code;
+    super(code, message, options);
     this.isPermissionDenied = options?.isPermissionDenied ?? false;
   }
 
   /** Wraps any thrown value in an AgentError. An AgentError is returned unchanged. */
   static from(thrown: unknown, code: AgentErrorCode): AgentError {
     if (thrown instanceof AgentError) return thrown;
-    const text = thrown instanceof Error ? thrown.message : String(thrown);
-    return new AgentError(code, text, { cause: thrown });
+    return new AgentError(code, messageOf(thrown), { cause: thrown });
   }
 }

@@ -1,0 +1,15 @@
+export { AgentError, type AgentErrorCode } from "./agent-error.ts";
+export { Backoff, backoffMs } from "./backoff.ts";
+export { type Deferred, deferred } from "./deferred.ts";
+export { firstIndex } from "./first-index.ts";
+export { groupBy } from "./group-by.ts";
+export {
+  type FindingLine,
+  OperatorError,
+  type OperatorErrorCode,
+  type OperatorErrorDetails,
+} from "./operator-error.ts";
+export { DONE, type Failure, failure, type Result, type Success, success } from "./result.ts";
+export { RingwallError, type RingwallErrorOptions } from "./ringwall-error.ts";
+export { firstAfter, SortedIds } from "./sorted-ids.ts";
+export { messageOf, systemCode } from "./thrown.ts";

@@ -654,6 +654,9 @@ importers:
       '@ringwall/basics':
         specifier: workspace:*
         version: link:../basics
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
 
   packages/kubernetes:
     dependencies:

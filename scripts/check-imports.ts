@@ -43,7 +43,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   files: [],
   declared: ["byte-order", "files", "text-formats"],
   actor: [],
-  keys: [],
+  keys: ["wire"],
   streams: ["actor", "byte-order", "wire"],
   client: [
     "addresses",

@@ -1,3 +1,4 @@
+import { parseCredentialsFile } from "@ringwall/wire/node";
 import { KeysError } from "./errors.ts";
 import { KeyPair } from "./nkey.ts";
 
@@ -6,8 +7,6 @@ export interface Credentials {
   readonly token: string;
   readonly key: KeyPair;
 }
-
-const BLOCK = /-+BEGIN ([A-Z ]+)-+\s+([A-Za-z0-9_.=-]+)\s+-+END \1-+/g;
 
 /** Formats credentials as a standard NATS `.creds` file. */
 export function formatCredentials({ token, key }: Credentials): string {
@@ -25,13 +24,11 @@ export function formatCredentials({ token, key }: Credentials): string {
 
 /** Parses a `.creds` file. Throws KeysError `invalid-key`, which never quotes the secret input. */
 export function parseCredentials(text: string): Credentials {
-  const blocks = new Map([...text.matchAll(BLOCK)].map(([, name, value]) => [name, value]));
-  const token = blocks.get("NATS USER JWT");
-  const seed = blocks.get("USER NKEY SEED");
-  if (token === undefined || seed === undefined) {
+  const file = parseCredentialsFile(text);
+  if (file === undefined) {
     throw new KeysError("invalid-key", "the credentials lack a NATS user JWT or seed");
   }
-  return { token, key: KeyPair.fromSeed(seed) };
+  return { token: file.token, key: KeyPair.fromSeed(file.seed) };
 }
 
 /** Returns a client's response to the server's login challenge: its JWT and the signed nonce. */

@@ -1,3 +1,4 @@
+export { signRequest } from "@ringwall/wire/node";
 export {
   type Account,
   accountToken,
@@ -65,6 +66,5 @@ export { ACCOUNT_LOOKUP, type AccountName, type Role, type RoleName, roles } fro
 export { accountsOf, createRoot, type Plane, type Root, signerOf, withPlane } from "./root.ts";
 export { withRotatedKey } from "./rotate.ts";
 export { formatServerConfig, type ServerConfig } from "./server-config.ts";
-export { signRequest } from "./signed-request.ts";
 export { AgentSigners, readSigners, type SignedRole } from "./signers.ts";
 export { type Claims, readToken } from "./token.ts";

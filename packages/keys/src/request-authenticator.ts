@@ -1,7 +1,7 @@
+import { type Request, readAuth, signedBytes } from "@ringwall/wire/node";
 import { KeysError } from "./errors.ts";
 import { type SignatureCheck, signatureCheck } from "./nkey.ts";
 import { matches } from "./operations.ts";
-import { type Request, readAuth, signedBytes } from "./signed-request.ts";
 import { type Claims, readToken } from "./token.ts";
 
 /** Maximum age of a signed request, which is also the allowed clock skew. */

@@ -1,4 +1,5 @@
 import type { Headers } from "@ringwall/actor";
+import { AUTH_HEADER } from "@ringwall/wire";
 
 /** Names of the message headers that Ringwall and the NATS server use. */
 export const HEADER = {
@@ -26,7 +27,7 @@ export const HEADER = {
   statusFormat: "Rw-Status-Format",
   trace: "traceparent",
   /** The sender's identity and signature on a request. */
-  auth: "Rw-Auth",
+  auth: AUTH_HEADER,
   expectStream: "Nats-Expected-Stream",
   expectSequence: "Nats-Expected-Last-Subject-Sequence",
   expectFilter: "Nats-Expected-Last-Subject-Sequence-Subject",

@@ -1,3 +1,5 @@
+export { DEFAULT_PREFIX } from "@ringwall/wire";
+export { PARTITIONS, partitionOf } from "@ringwall/wire/node";
 export { append, type Write } from "./append.ts";
 export {
   commitId,
@@ -22,10 +24,10 @@ export { copyInputs, copyString } from "./detached-copy.ts";
 export { GenerationalCache } from "./generational-cache.ts";
 export { HEADER, purgeHeaders } from "./headers.ts";
 export { type CommitPosition, commitName, isBelow, isLaterCommit, sameInputs } from "./inputs.ts";
-export { ALL_PARTITIONS, DEFAULT_PREFIX, type Names, names, PARTITIONS } from "./names.ts";
+export { ALL_PARTITIONS, type Names, names } from "./names.ts";
 export { CONTENT_REUSE_MS, PART_BYTES, partCount, readObject, splitObject } from "./objects.ts";
 export { OwnersNotice } from "./owners-notice.ts";
-export { countPartitions, fromPartitionMask, partitionOf, toPartitionMask } from "./partition.ts";
+export { countPartitions, fromPartitionMask, toPartitionMask } from "./partition.ts";
 export * from "./records.ts";
 export { ClusterRecords } from "./registry/cluster-records.ts";
 export { RegistryFollower } from "./registry/registry-follower.ts";

@@ -1,13 +1,9 @@
-/** The default prefix of all stream names and subjects. */
-export const DEFAULT_PREFIX = "rw";
-
-/** Number of partitions. It is part of the storage format and cannot be configured. */
-export const PARTITIONS = 64;
+import { DEFAULT_PREFIX, subjects } from "@ringwall/wire";
+import { PARTITIONS } from "@ringwall/wire/node";
 
 /** The partition numbers, 0 to 63. */
 export const ALL_PARTITIONS: readonly number[] = [...new Array(PARTITIONS).keys()];
 
-const PREFIX = /^[a-z][a-z0-9-]{0,15}$/;
 const BUCKETS = new Set(["REGISTRY", "TOKENS", "OWNERS", "STATUS"]);
 
 /** The NATS stream names and subjects of one control plane. */
@@ -19,16 +15,9 @@ export type Names = ReturnType<typeof names>;
  * subjects start with `<prefix>.`. Throws RangeError if the prefix is invalid.
  */
 export function names(prefix: string = DEFAULT_PREFIX) {
-  if (!PREFIX.test(prefix)) {
-    throw new RangeError(
-      `prefix "${prefix}" is not allowed: 1 to 16 of [a-z0-9-], beginning with a letter`,
-    );
-  }
   const bucket = (logical: string) => `$KV.${prefix}-${logical}`;
-  const request = (kind: string) => (operation: string, partition?: number) =>
-    `${prefix}.${kind}.${operation}${partition === undefined ? "" : `.${partition}`}`;
   return {
-    prefix,
+    ...subjects(prefix),
     /** Maps a logical name (`CONFIG`, `REGISTRY`, …) to its stream name, `KV_…` for a bucket. */
     stream: (logical: string) => `${BUCKETS.has(logical) ? "KV_" : ""}${prefix}-${logical}`,
     configCommit: `${prefix}.config.commit`,
@@ -65,8 +54,7 @@ export function names(prefix: string = DEFAULT_PREFIX) {
     checkpoint: (kind: "config" | "version", partition: number, slot: "a" | "b", index: number) =>
       `${prefix}.checkpoint.${kind}.${partition}.${slot}.${index}`,
     audit: `${prefix}.audit`,
-    /** Subject of a workload's flows on one day. `day` counts from the Unix epoch. */
-    /** `runS` is the start of a guest's run. */
+    /** Subject of a workload's flows on one day since the Unix epoch. `runS` starts a guest's run. */
     flow: (partition: number, workload: string, day: number, runS = 0) =>
       `${prefix}.flow.${partition}.${workload}.${day}${runS === 0 ? "" : `-${runS}`}`,
     flows: `${prefix}.flow.*.*.*`,
@@ -83,27 +71,9 @@ export function names(prefix: string = DEFAULT_PREFIX) {
     guestStatus: (gateway: string, position: number) =>
       `${bucket("STATUS")}.${gateway}.g${position}`,
     statusAll: `${bucket("STATUS")}.>`,
-    /** `<prefix>.api.<noun>.<verb>[.<partition>]` */
-    api: request("api"),
-    internal: request("internal"),
+    internal: (operation: string, partition?: number) =>
+      `${prefix}.internal.${operation}${partition === undefined ? "" : `.${partition}`}`,
     lease: `${prefix}.lease`,
     gatewaySession: `${prefix}.gateway.session`,
-    /**
-     * Subjects of an agent's session. `key` is the public key of the agent's credentials; NATS
-     * permissions stop other clients from publishing under it.
-     */
-    agent: (key: string, workload: string) => {
-      const own = `${prefix}.agent.${key}.${workload}`;
-      return {
-        hello: `${own}.hello`,
-        down: `${own}.down`,
-        up: (gateway: string) => `${own}.up.${gateway}`,
-      };
-    },
-    /** Request and response subjects for the holders of a join token. */
-    enrol: (token: string) => ({
-      ask: `${prefix}.enrol.${token}.ask`,
-      answer: `${prefix}.enrol.${token}.answer`,
-    }),
   } as const;
 }

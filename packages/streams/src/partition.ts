@@ -1,11 +1,4 @@
-import { hash } from "node:crypto";
-import { ALL_PARTITIONS, PARTITIONS } from "./names.ts";
-
-/** The partition of a workload: first 4 bytes of SHA-256 of its id, big-endian, modulo 64. */
-export function partitionOf(workload: string): number {
-  // 64 divides 256, so only the fourth byte matters. The one-shot hash to a string is fastest.
-  return hash("sha256", workload, "binary").charCodeAt(3) % PARTITIONS;
-}
+import { ALL_PARTITIONS } from "./names.ts";
 
 /** Encodes partitions as the bit mask of a batch's `changed_partitions`. */
 export function toPartitionMask(partitions: Iterable<number>): bigint {

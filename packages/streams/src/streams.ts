@@ -1,4 +1,5 @@
-import { type Names, PARTITIONS } from "./names.ts";
+import { PARTITIONS } from "@ringwall/wire/node";
+import type { Names } from "./names.ts";
 
 /** Logical names of every stream and bucket, in the order in which they are created. */
 export const STREAMS = [

@@ -98,4 +98,11 @@ export {
   PROBLEM_REASONS,
   type ReasonFields,
 } from "./status-reason.ts";
+export {
+  type AgentSubjects,
+  AUTH_HEADER,
+  DEFAULT_PREFIX,
+  type Subjects,
+  subjects,
+} from "./subjects.ts";
 export { field, varint } from "./varint.ts";

@@ -7,7 +7,7 @@ import { MARKER_LIFE_MS } from "./schedule/markers.ts";
  */
 export function partitionsPatch(partitions: number): SourcePatch {
   return {
-    file: "packages/streams/src/names.ts",
+    file: "packages/wire/src/node/partition.ts",
     find: "export const PARTITIONS = 64;",
     replace: `export const PARTITIONS: number = ${partitions};`,
   };

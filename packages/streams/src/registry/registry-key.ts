@@ -1,6 +1,6 @@
 import { isWorkloadId } from "@ringwall/wire";
-import { type Names, PARTITIONS } from "../names.ts";
-import { partitionOf } from "../partition.ts";
+import { PARTITIONS, partitionOf } from "@ringwall/wire/node";
+import type { Names } from "../names.ts";
 
 /** Key of a partition's owner record. It cannot collide with workload ids, which are lower case. */
 export const OWNER_KEY = "OWNER";

@@ -1,5 +1,6 @@
 import type { StoredRecord } from "@ringwall/actor";
-import { ALL_PARTITIONS, type Names, PARTITIONS } from "../names.ts";
+import { PARTITIONS } from "@ringwall/wire/node";
+import { ALL_PARTITIONS, type Names } from "../names.ts";
 import { readVersionRecord } from "../records.ts";
 import type { PartitionLog, VersionChange } from "./partition-log.ts";
 

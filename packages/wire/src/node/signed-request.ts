@@ -1,8 +1,13 @@
 import { createHash } from "node:crypto";
-import type { Credentials } from "./credentials.ts";
 
 /** Maximum length of the `Rw-Auth` header. */
 const AUTH_BYTES = 2048;
+
+/** A user's JWT and the key that it was issued for. A key pair of the NATS client fits `key`. */
+export interface Signer {
+  readonly token: string;
+  readonly key: { sign(bytes: Uint8Array): Uint8Array };
+}
 
 /** The parts of a request that its signature covers. */
 export interface Request {
@@ -20,7 +25,7 @@ export interface Auth {
 }
 
 /** Signs a request and returns the value of its `Rw-Auth` header. */
-export function signRequest({ token, key }: Credentials, request: Request): string {
+export function signRequest({ token, key }: Signer, request: Request): string {
   const signature = Buffer.from(key.sign(signedBytes(request))).toString("base64url");
   return `${token} ${request.atMs} ${signature}`;
 }

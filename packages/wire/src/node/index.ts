@@ -1,0 +1,10 @@
+export { type CredentialsFile, parseCredentialsFile } from "./credentials-file.ts";
+export { PARTITIONS, partitionOf } from "./partition.ts";
+export {
+  type Auth,
+  type Request,
+  readAuth,
+  type Signer,
+  signedBytes,
+  signRequest,
+} from "./signed-request.ts";

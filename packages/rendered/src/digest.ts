@@ -2,6 +2,7 @@ import { hash } from "node:crypto";
 import {
   type BodyDigest,
   type BodyManifest,
+  fromHex,
   type OutboundRoute,
   type ResolvedRule,
   type RouteManifest,
@@ -50,7 +51,7 @@ const largeSet = new ChangingSet(SET.text);
 /**
  * Returns the digest of a policy's body (everything but its version): the hex SHA-256 of the type
  * byte and the encoded BodyManifest. Digests are cached on canonical policies and their sets, so
- * changing one peer rehashes only one set and the manifest.
+ * changing one peer rehashes only one set and the manifest. For a message, use `bodyDigestBytes`.
  */
 export function bodyDigest(policy: PolicyInput | undefined): BodyDigest {
   const body = canonical(policy);
@@ -61,6 +62,11 @@ export function bodyDigest(policy: PolicyInput | undefined): BodyDigest {
   rememberMessageDigest(body, digest);
   // The cast is safe: this is the hash of a body.
   return digest as BodyDigest;
+}
+
+/** Returns `bodyDigest` as the 32 bytes that the `digest` fields of messages take. */
+export function bodyDigestBytes(policy: PolicyInput | undefined): Uint8Array<ArrayBuffer> {
+  return fromHex(bodyDigest(policy));
 }
 
 /** Returns the digest of a decoded manifest. Unknown fields do not count. */

@@ -30,7 +30,7 @@ export {
 export * from "./decide/index.ts";
 export { describe, describeChanges } from "./describe.ts";
 export { delta, diff } from "./diff.ts";
-export { bodyDigest, digestOfManifest, encodeManifest } from "./digest.ts";
+export { bodyDigest, bodyDigestBytes, digestOfManifest, encodeManifest } from "./digest.ts";
 export { equal } from "./equal.ts";
 export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { guestBitmap, type SteppedHead, steppedGuests, stepsDigest } from "./guest-steps.ts";

@@ -6,7 +6,15 @@ import { promisify } from "node:util";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** The parts of the checkout that a library's `prepack` script reads. */
-const SOURCES = ["packages", "scripts", "LICENSE", "package.json", "tsconfig*.json", "*.d.ts"];
+const SOURCES = [
+  "packages",
+  "proto",
+  "scripts",
+  "LICENSE",
+  "package.json",
+  "tsconfig*.json",
+  "*.d.ts",
+];
 
 /** Returns the folders of the public libraries: the packages that have a `prepack` script. */
 export function libraryFolders(): string[] {

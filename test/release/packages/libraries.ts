@@ -30,6 +30,13 @@ export async function checkLibraries(folder: string): Promise<void> {
   const nodes = [oldestNode(), process.execPath];
   const names = libraryFolders().map((each) => basename(each));
   for (const name of names) await checkLibrary(name, join(folder, name), nodes);
+  await check("wire: has the .proto files, and they compile", () => {
+    const [packed, source] = [join(folder, "wire/node_modules/@ringwall/wire"), ROOT].map((root) =>
+      readdirSync(join(root, "proto/ringwall/v1")),
+    );
+    assert.deepEqual(packed, source);
+    run(join(BIN, "buf"), ["build", "wire/node_modules/@ringwall/wire/proto"], folder);
+  });
   await check("separately installed libraries accept each other's types", () => {
     const project = createProject(join(folder, "together"));
     install(project, names);

@@ -13,12 +13,14 @@ import { checkGitInstall } from "./git-install.ts";
 import { checkHostPackages } from "./host-packages.ts";
 import { checkLibraries } from "./libraries.ts";
 import { checkNpmPackage } from "./npm-package.ts";
+import { checkOwnPrograms } from "./own-programs.ts";
 import { provideRelease, RELEASE } from "./release.ts";
 import { checkTarballInstall } from "./tarball-install.ts";
 
 /** Each subject gets an empty folder, which is removed afterwards. */
 const SUBJECTS: Readonly<Record<string, (folder: string) => Promise<void>>> = {
   libraries: checkLibraries,
+  examples: checkOwnPrograms,
   npm: checkNpmPackage,
   tarball: checkTarballInstall,
   hosts: checkHostPackages,

@@ -13,6 +13,7 @@ const PACKAGES = "test/release/install runs these commands, as root";
 const CLUSTER = "test/release/kubernetes/cluster runs these commands on a cluster";
 const DOCKER = "test/system/kernel/guests-guide.test.ts runs it with a Docker engine";
 const ROUTES = "test/system/kernel/routing/guide.test.ts runs them on hosts with real agents";
+const OWN_PROGRAMS = "test/release/packages/own-programs.ts runs them with the packed libraries";
 const RESTORE = "test/release/install/backup.test.ts runs it under systemd";
 
 /**
@@ -89,6 +90,13 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "upgrade=routes": "needs a cluster; `.ci/run kubernetes` checks its files",
   "kubectl get ns,pods,svc,netpol -A -o json > cluster.json":
     "needs a cluster; test/system/e2e/kubernetes-policies.test.ts runs the ringwall commands",
+  "example=agent-install": OWN_PROGRAMS,
+  "example=agent-run": OWN_PROGRAMS,
+  "example=agent-status": OWN_PROGRAMS,
+  "example=agent-refuse": OWN_PROGRAMS,
+  "example=agent-recover": OWN_PROGRAMS,
+  "example=client-install": OWN_PROGRAMS,
+  "example=client-run": OWN_PROGRAMS,
   "files=init": "test/system/e2e/init.test.ts runs it on a control plane of its own",
   "kubernetes=prune":
     "needs a cluster; test/system/e2e/missing-pods.test.ts runs the ringwall command",

@@ -1,4 +1,4 @@
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build, type Metafile, type Plugin } from "esbuild";
 import { ENTRY_POINTS } from "../../packages/installation/src/programs.ts";
@@ -25,6 +25,17 @@ const COMMON_OPTIONS = {
   metafile: true,
   logLevel: "warning",
 } as const;
+
+/** Replaces `relay-source.ts` with the text of the `relay.pl` beside it. */
+export const EMBED_RELAY: Plugin = {
+  name: "embed-relay",
+  setup(bundler) {
+    bundler.onLoad({ filter: /relay-source\.ts$/ }, ({ path }) => {
+      const text = readFileSync(join(path, "../relay.pl"), "utf8");
+      return { contents: `export const RELAY_SOURCE = ${JSON.stringify(text)};` };
+    });
+  },
+};
 
 /**
  * Bundles programs into `directory`, and with `ringwall` the console into its `console/` folder.
@@ -57,7 +68,7 @@ async function bundle(
   const workerInputs: Metafile["inputs"] = {};
   const { metafile } = await build({
     ...COMMON_OPTIONS,
-    plugins: [embedWorkers(root, workerInputs)],
+    plugins: [embedWorkers(root, workerInputs), EMBED_RELAY],
     absWorkingDir: root,
     entryPoints: names.map((name) => ({ in: entryPoint(name), out: name })),
     splitting,
@@ -87,6 +98,7 @@ function embedWorkers(root: string, inputs: Metafile["inputs"]): Plugin {
       outer.onLoad({ filter: /worker-source\.ts$/ }, async ({ path }) => {
         const { outputFiles, metafile } = await build({
           ...COMMON_OPTIONS,
+          plugins: [EMBED_RELAY],
           absWorkingDir: root,
           entryPoints: [join(path, "../main.ts")],
           format: "cjs",

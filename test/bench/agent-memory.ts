@@ -14,8 +14,9 @@ import { renderPolicies } from "@ringwall/engine/testing";
 import { DEFAULT_BUDGETS, KubernetesModel } from "@ringwall/kubernetes";
 import { PolicyModel } from "@ringwall/kubernetes/policies";
 import { GuestPushSchema } from "@ringwall/wire";
-import { buildSync } from "esbuild";
+import { build } from "esbuild";
 import { wholePush } from "../../packages/agent/src/guests/testing/pushes.ts";
+import { EMBED_RELAY } from "../../scripts/release/bundles.ts";
 import { SHAPES, type Shape, tenantObjects } from "../support/kubernetes/heavy-tenants.ts";
 import { importedConfiguration, podWorkloads } from "../support/kubernetes/translated-cluster.ts";
 import { report, reportMachine } from "./harness.ts";
@@ -32,15 +33,16 @@ const CASES = process.env.MEMORY_CASES?.split(",") ?? [
 /** A node has no more pods than this. */
 const PODS_MAX = 250;
 
-export function bench(): void {
+export async function bench(): Promise<void> {
   reportMachine("agent-memory");
   const directory = mkdtempSync(join(tmpdir(), "ringwall-bench-"));
   try {
     // Type stripping would add its own memory to the result.
-    buildSync({
+    await build({
       entryPoints: [join(import.meta.dirname, "agent-memory/load.ts")],
       outfile: join(directory, "load.mjs"),
       bundle: true,
+      plugins: [EMBED_RELAY],
       platform: "node",
       format: "esm",
     });

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { build } from "esbuild";
+import { EMBED_RELAY } from "../../../../scripts/release/bundles.ts";
 
 /** Each kernel version, with the Debian release that has it. */
 export const DEBIAN_KERNELS = [
@@ -41,6 +42,7 @@ export async function bundleProgram(source: string, outfile: string): Promise<vo
     entryPoints: [source],
     outfile,
     bundle: true,
+    plugins: [EMBED_RELAY],
     platform: "node",
     format: "esm",
     banner: { js: "const require = process.getBuiltinModule;" },

@@ -37,6 +37,16 @@ export const EMBED_RELAY: Plugin = {
   },
 };
 
+/** Chooses jsonc-parser's ES module. Its main file is UMD, whose imports esbuild cannot follow. */
+const JSONC_AS_MODULE: Plugin = {
+  name: "jsonc-as-module",
+  setup(bundler) {
+    bundler.onResolve({ filter: /^jsonc-parser$/ }, ({ kind, resolveDir }) =>
+      bundler.resolve("jsonc-parser/lib/esm/main.js", { kind, resolveDir }),
+    );
+  },
+};
+
 /**
  * Bundles programs into `directory`, and with `ringwall` the console into its `console/` folder.
  * Returns esbuild's metafiles, which list the bundled sources.
@@ -68,7 +78,7 @@ async function bundle(
   const workerInputs: Metafile["inputs"] = {};
   const { metafile } = await build({
     ...COMMON_OPTIONS,
-    plugins: [embedWorkers(root, workerInputs), EMBED_RELAY],
+    plugins: [embedWorkers(root, workerInputs), EMBED_RELAY, JSONC_AS_MODULE],
     absWorkingDir: root,
     entryPoints: names.map((name) => ({ in: entryPoint(name), out: name })),
     splitting,

@@ -101,9 +101,38 @@ describe("readJson", () => {
     );
   });
 
+  it.each([
+    ["", "line 1, column 1: unexpected end of input"],
+    ["\ufeff{}", "line 1, column 1: unexpected byte order mark; remove it"],
+    ['{"a": 1,\n "\\u0061": 2}', "line 2, column 2: duplicate key"],
+    ['{"a": 1,}', "line 1, column 9: expected a key in double quotes"],
+    ['{"a" 1}', "line 1, column 6: expected a colon after the key"],
+    ['{"a": 1', "line 1, column 8: expected a comma or a closing brace"],
+    ["[1,]", "line 1, column 4: expected a value"],
+    ["[1 // one\n]", "line 1, column 4: expected a comma or a closing bracket"],
+    ["{} {}", "line 1, column 4: unexpected text after the value"],
+    ["[1.]", "line 1, column 2: incomplete number"],
+    ['["a\tb"]', "line 1, column 2: this string has an unescaped control character"],
+    ['["\\x41"]', "line 1, column 2: this string has an invalid escape sequence"],
+    ['["a\n"]', "line 1, column 2: this string does not end on its line"],
+  ])("refuses %j", (text, message) => {
+    expect(() => parseJson(text)).toThrow(message);
+  });
+
+  it("keeps the spelling of numbers and the order of numeric keys", () => {
+    expect(parseJson('{"2": 1.10, "1": 9007199254740993E+999}')).toEqual({
+      kind: "object",
+      members: [
+        { key: "2", value: { kind: "number", lexeme: "1.10" } },
+        { key: "1", value: { kind: "number", lexeme: "9007199254740993E+999" } },
+      ],
+    });
+  });
+
   it("allows a nesting of 128 and no more", () => {
     const nested = (depth: number) => "[".repeat(depth) + "]".repeat(depth);
     expect(formatOf(nested(128))).toBe("opaque");
     expect(formatOf(nested(129))).toBe("invalid");
+    expect(formatOf(nested(1_000_000))).toBe("invalid");
   });
 });

@@ -1,28 +1,31 @@
+import { printParseErrorCode, visit } from "jsonc-parser";
 import { DeclaredError } from "../errors.ts";
 import { LIMITS } from "../limits.ts";
 import type { JsonMember, JsonValue } from "./json-value.ts";
 
-const NUMBER = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y;
-// biome-ignore lint/suspicious/noControlCharactersInRegex: JSON allows none of them in a string
-const PLAIN = /[^"\\\u0000-\u001f]*/y;
-const SPACE = /[ \t\n\r]*/y;
-const HEX = /[0-9a-fA-F]{4}/y;
+/** An object or array whose end has not been read. `key` is that of the member being read. */
+type Container =
+  | { readonly members: JsonMember[]; readonly keys: Set<string>; key: string }
+  | { readonly elements: JsonValue[] };
 
-const ESCAPES: ReadonlyMap<string, string> = new Map([
-  ['"', '"'],
-  ["\\", "\\"],
-  ["/", "/"],
-  ["b", "\b"],
-  ["f", "\f"],
-  ["n", "\n"],
-  ["r", "\r"],
-  ["t", "\t"],
-]);
+/** The error for a token that does not belong, by what has to come next. None quotes the text. */
+const EXPECTED = {
+  value: "expected a value",
+  key: "expected a key in double quotes",
+  colon: "expected a colon after the key",
+  objectEnd: "expected a comma or a closing brace",
+  arrayEnd: "expected a comma or a closing bracket",
+  nothing: "unexpected text after the value",
+} as const;
 
-const LITERALS = ["true", "false", "null"] as const;
-
-/** Objects up to this size are checked for duplicate keys by linear search instead of a Set. */
-const FEW_MEMBERS = 12;
+/** The errors inside a token, by the library's name for them. */
+const MALFORMED: Readonly<Record<string, string>> = {
+  InvalidCharacter: "this string has an unescaped control character",
+  InvalidEscapeCharacter: "this string has an invalid escape sequence",
+  InvalidUnicode: "this string has an invalid escape sequence",
+  UnexpectedEndOfNumber: "incomplete number",
+  UnexpectedEndOfString: "this string does not end on its line",
+};
 
 /**
  * Parses JSON, preserving what `JSON.parse` loses: key order (including numeric keys) and the
@@ -30,138 +33,71 @@ const FEW_MEMBERS = 12;
  * byte order mark, a duplicate key, or nesting deeper than 128.
  */
 export function parseJson(text: string): JsonValue {
-  return new Parser(text).document();
+  if (text.startsWith("\ufeff")) throw errorAt(text, 0, "unexpected byte order mark; remove it");
+  const open: Container[] = [];
+  let root: JsonValue | undefined;
+  let expected: keyof typeof EXPECTED = "value";
+
+  const add = (value: JsonValue): void => {
+    const parent = open.at(-1);
+    if (parent === undefined) root = value;
+    else if ("members" in parent) parent.members.push({ key: parent.key, value });
+    else parent.elements.push(value);
+    expected = parent === undefined ? "nothing" : "members" in parent ? "objectEnd" : "arrayEnd";
+  };
+  const begin = (offset: number, container: Container): void => {
+    if (open.push(container) > LIMITS.jsonDepth)
+      throw errorAt(text, offset, `nested deeper than ${LIMITS.jsonDepth} levels`);
+    expected = "members" in container ? "key" : "value";
+  };
+  const end = (offset: number): void => {
+    // The library also ends a container at the end of the text, and reports the error next.
+    const done = offset < text.length ? open.pop() : undefined;
+    if (done === undefined) return;
+    if ("members" in done) add({ kind: "object", members: done.members });
+    else add({ kind: "array", elements: done.elements });
+  };
+
+  // The library recovers from errors, so only throwing stops it.
+  visit(
+    text,
+    {
+      onObjectBegin: (offset) => begin(offset, { members: [], keys: new Set(), key: "" }),
+      onArrayBegin: (offset) => begin(offset, { elements: [] }),
+      onObjectEnd: end,
+      onArrayEnd: end,
+      onObjectProperty(key, offset) {
+        const parent = open.at(-1);
+        if (parent === undefined || !("members" in parent)) return;
+        if (parent.keys.has(key)) throw errorAt(text, offset, "duplicate key");
+        parent.keys.add(key);
+        parent.key = key;
+        expected = "colon";
+      },
+      onSeparator() {
+        expected = expected === "objectEnd" ? "key" : "value";
+      },
+      onLiteralValue(value: unknown, offset, length) {
+        if (typeof value === "string") add({ kind: "string", value });
+        else if (typeof value === "number")
+          add({ kind: "number", lexeme: text.slice(offset, offset + length) });
+        else add({ kind: "literal", word: value === null ? "null" : value ? "true" : "false" });
+      },
+      onError(code, offset) {
+        const isCutOff = expected === "value" && offset === text.length;
+        const misplaced = isCutOff ? "unexpected end of input" : EXPECTED[expected];
+        throw errorAt(text, offset, MALFORMED[printParseErrorCode(code)] ?? misplaced);
+      },
+    },
+    { disallowComments: true },
+  );
+  if (root === undefined) throw errorAt(text, text.length, EXPECTED.value);
+  return root;
 }
 
-class Parser {
-  readonly #text: string;
-  #at = 0;
-
-  constructor(text: string) {
-    this.#text = text;
-  }
-
-  document(): JsonValue {
-    if (this.#text.startsWith("\ufeff"))
-      throw this.#problem("unexpected byte order mark; remove it");
-    const value = this.#value(0);
-    if (this.#at < this.#text.length) throw this.#problem("unexpected text after the value");
-    return value;
-  }
-
-  /** Reads a value with the white space around it. */
-  #value(depth: number): JsonValue {
-    this.#space();
-    const value = this.#bareValue(depth);
-    this.#space();
-    return value;
-  }
-
-  #bareValue(depth: number): JsonValue {
-    const first = this.#text[this.#at];
-    if (first === '"') return { kind: "string", value: this.#string() };
-    if (first === "{" || first === "[") {
-      if (depth >= LIMITS.jsonDepth) {
-        throw this.#problem(`nested deeper than ${LIMITS.jsonDepth} levels`);
-      }
-      this.#at += 1;
-      return first === "{" ? this.#object(depth + 1) : this.#array(depth + 1);
-    }
-    for (const word of LITERALS) {
-      if (this.#text.startsWith(word, this.#at)) {
-        this.#at += word.length;
-        return { kind: "literal", word };
-      }
-    }
-    const lexeme = this.#match(NUMBER);
-    if (lexeme === undefined) {
-      throw this.#problem(first === undefined ? "unexpected end of input" : "expected a value");
-    }
-    return { kind: "number", lexeme };
-  }
-
-  #object(depth: number): JsonValue {
-    const members: JsonMember[] = [];
-    let keys: Set<string> | undefined;
-    this.#space();
-    if (this.#take("}")) return { kind: "object", members };
-    do {
-      this.#space();
-      if (this.#text[this.#at] !== '"') throw this.#problem("expected a key in double quotes");
-      const start = this.#at;
-      const key = this.#string();
-      const twice = keys?.has(key) ?? members.some((each) => each.key === key);
-      if (twice) {
-        this.#at = start;
-        throw this.#problem("duplicate key");
-      }
-      this.#space();
-      if (!this.#take(":")) throw this.#problem("expected a colon after the key");
-      members.push({ key, value: this.#value(depth) });
-      if (members.length === FEW_MEMBERS) keys = new Set(members.map((each) => each.key));
-      else keys?.add(key);
-    } while (this.#take(","));
-    if (!this.#take("}")) throw this.#problem("expected a comma or a closing brace");
-    return { kind: "object", members };
-  }
-
-  #array(depth: number): JsonValue {
-    const elements: JsonValue[] = [];
-    this.#space();
-    if (this.#take("]")) return { kind: "array", elements };
-    do elements.push(this.#value(depth));
-    while (this.#take(","));
-    if (!this.#take("]")) throw this.#problem("expected a comma or a closing bracket");
-    return { kind: "array", elements };
-  }
-
-  #string(): string {
-    this.#at += 1;
-    let value = this.#match(PLAIN) ?? "";
-    while (!this.#take('"')) {
-      if (!this.#take("\\")) {
-        const end = this.#at >= this.#text.length;
-        throw this.#problem(
-          end ? "unterminated string" : "unescaped control character in a string",
-        );
-      }
-      value += this.#escape();
-      value += this.#match(PLAIN) ?? "";
-    }
-    return value;
-  }
-
-  #escape(): string {
-    const letter = this.#text[this.#at] ?? "";
-    this.#at += 1;
-    const short = ESCAPES.get(letter);
-    if (short !== undefined) return short;
-    const digits = letter === "u" ? this.#match(HEX) : undefined;
-    if (digits === undefined) throw this.#problem("invalid escape sequence");
-    return String.fromCharCode(Number.parseInt(digits, 16));
-  }
-
-  #space(): void {
-    this.#match(SPACE);
-  }
-
-  #take(character: string): boolean {
-    if (this.#text[this.#at] !== character) return false;
-    this.#at += 1;
-    return true;
-  }
-
-  #match(pattern: RegExp): string | undefined {
-    pattern.lastIndex = this.#at;
-    const found = pattern.exec(this.#text)?.[0];
-    if (found !== undefined) this.#at += found.length;
-    return found;
-  }
-
-  #problem(what: string): DeclaredError {
-    const before = this.#text.slice(0, this.#at);
-    const line = before.split("\n").length;
-    const column = before.length - before.lastIndexOf("\n");
-    return new DeclaredError("json", `line ${line}, column ${column}: ${what}`);
-  }
+function errorAt(text: string, offset: number, message: string): DeclaredError {
+  const before = text.slice(0, offset);
+  const line = before.split("\n").length;
+  const column = before.length - before.lastIndexOf("\n");
+  return new DeclaredError("json", `line ${line}, column ${column}: ${message}`);
 }

@@ -1,4 +1,6 @@
 import { X509Certificate } from "node:crypto";
+import { AsnConvert } from "@peculiar/asn1-schema";
+import { AttributeValue, Certificate } from "@peculiar/asn1-x509";
 import { describe, expect, it } from "vitest";
 import { createAuthority, createServerCertificate } from "./certificate.ts";
 
@@ -18,7 +20,15 @@ describe("a server's certificate", () => {
   });
 
   it("names every host and address, and is valid from a day before issue until it expires", () => {
-    const hosts = ["nats", "nats.example", "127.0.0.1", "::1", "fd00::1:2", "2001:db8::"];
+    const hosts = [
+      "nats",
+      "nats.example",
+      "127.0.0.1",
+      "::1",
+      "fd00::1:2",
+      "2001:db8::",
+      "::ffff:10.0.0.1",
+    ];
     const server = new X509Certificate(
       createServerCertificate(authority, hosts, validity).certificate,
     );
@@ -30,6 +40,19 @@ describe("a server's certificate", () => {
     expect(server.ca).toBe(false);
     expect(Date.parse(server.validFrom)).toBe(Date.UTC(2029, 11, 31));
     expect(Date.parse(server.validTo)).toBe(Date.UTC(2030, 3, 11));
+  });
+
+  it("cites its authority's name byte for byte, whatever the string type", () => {
+    const parsed = AsnConvert.parse(new X509Certificate(authority.certificate).raw, Certificate);
+    const { subject } = parsed.tbsCertificate;
+    for (const attribute of subject.flat())
+      attribute.value = new AttributeValue({ printableString: "Test authority" });
+    const certificate = new X509Certificate(Buffer.from(AsnConvert.serialize(parsed))).toString();
+    const issued = createServerCertificate({ ...authority, certificate }, ["nats"], validity);
+    const { raw } = new X509Certificate(issued.certificate);
+    expect(raw.toString("hex")).toContain(
+      Buffer.from(AsnConvert.serialize(subject)).toString("hex"),
+    );
   });
 
   it("may expire after 2050, which needs a different time encoding", () => {

@@ -1,3 +1,6 @@
+// Creates the two kinds of certificate that Ringwall needs (RFC 5280): a CA, and a server's. The
+// library encodes them, and node:crypto signs. Other files load this one with `import()`, because few
+// programs create a certificate and the library would slow down the start of all.
 import {
   createHash,
   createPrivateKey,
@@ -9,10 +12,8 @@ import {
   X509Certificate,
 } from "node:crypto";
 import { isIP } from "node:net";
-import { bits, DER_TRUE, der, integer, octets, oid, sequence, set, time, utf8 } from "./der.ts";
-
-// node:crypto parses certificates but cannot create them, and libraries that can add a dozen
-// packages. This file builds the only two kinds needed (RFC 5280): a CA, and a server certificate.
+import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
+import * as x509 from "@peculiar/asn1-x509";
 
 /** A certificate and its key, both PEM. */
 export interface CertificateWithKey {
@@ -29,29 +30,28 @@ export interface Validity {
 const DAY_MS = 24 * 3600 * 1000;
 /** Certificates are backdated by this much, for hosts whose clocks are behind. */
 const SKEW_MS = DAY_MS;
-const ECDSA_SHA256 = sequence(oid("1.2.840.10045.4.3.2"));
-const SERVER_AUTH = oid("1.3.6.1.5.5.7.3.1");
-const CLIENT_AUTH = oid("1.3.6.1.5.5.7.3.2");
+const COMMON_NAME = "2.5.4.3";
+const ECDSA_SHA256 = new x509.AlgorithmIdentifier({ algorithm: "1.2.840.10045.4.3.2" });
 /** Extended key usages. A server in a cluster both accepts and opens routes. */
-const USAGES = { server: [SERVER_AUTH], route: [SERVER_AUTH, CLIENT_AUTH] };
+const USAGES = {
+  server: [x509.id_kp_serverAuth],
+  route: [x509.id_kp_serverAuth, x509.id_kp_clientAuth],
+};
+
+/** The CA that signs a certificate. */
+interface Issuer {
+  readonly name: x509.Name;
+  readonly key: KeyObject;
+}
 
 /** Creates a self-signed CA for server certificates. */
 export function createAuthority(name: string, validity: Validity): CertificateWithKey {
-  const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  const certificate = signCertificate({
-    subject: name,
-    issuer: name,
-    publicKey,
-    signer: privateKey,
-    signerKey: publicKey,
-    validity,
-    // Basic constraints: a CA with path length 0. Key usage: sign certificates and CRLs.
-    extensions: [
-      extension("2.5.29.19", sequence(DER_TRUE, integer(Uint8Array.of(0))), true),
-      extension("2.5.29.15", bits(Uint8Array.of(0x06), 1), true),
-    ],
-  });
-  return { certificate, key: pem(privateKey) };
+  const { keyCertSign, cRLSign } = x509.KeyUsageFlags;
+  const constraints = new x509.BasicConstraints({ cA: true, pathLenConstraint: 0 });
+  return createCertificate(name, validity, [
+    extension(x509.id_ce_basicConstraints, constraints, true),
+    extension(x509.id_ce_keyUsage, new x509.KeyUsage(keyCertSign | cRLSign), true),
+  ]);
 }
 
 /** Issues a server certificate for these host names and IP addresses. The first is its subject. */
@@ -61,89 +61,87 @@ export function createServerCertificate(
   validity: Validity,
   usage: keyof typeof USAGES = "server",
 ): CertificateWithKey {
+  const extensions = [
+    extension(x509.id_ce_basicConstraints, new x509.BasicConstraints(), true),
+    extension(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags.digitalSignature), true),
+    extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage(USAGES[usage])),
+    extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(hosts.map(hostName))),
+  ];
+  // Go finds the CA by comparing the encoded names, so the name is copied with its string types.
+  const { raw } = new X509Certificate(authority.certificate);
+  const name = AsnConvert.parse(raw, x509.Certificate).tbsCertificate.subject;
+  const issuer = { name, key: createPrivateKey(authority.key) };
+  return createCertificate(hosts[0] ?? "", validity, extensions, issuer);
+}
+
+/** Creates a key and its certificate. Without an issuer, the certificate is self-signed. */
+function createCertificate(
+  commonName: string,
+  { nowMs, days }: Validity,
+  extensions: readonly x509.Extension[],
+  issuer?: Issuer,
+): CertificateWithKey {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  const signer = createPrivateKey(authority.key);
-  const certificate = signCertificate({
-    subject: hosts[0] ?? "",
-    issuer: commonName(authority.certificate),
-    publicKey,
-    signer,
-    signerKey: createPublicKey(signer),
-    validity,
-    extensions: [
-      extension("2.5.29.19", sequence(), true),
-      extension("2.5.29.15", bits(Uint8Array.of(0x80), 7), true),
-      extension("2.5.29.37", sequence(...USAGES[usage])),
-      extension("2.5.29.17", sequence(...hosts.map(hostName))),
-    ],
+  const subject = distinguishedName(commonName);
+  const signer = issuer ?? { name: subject, key: privateKey };
+  const signerId = new x509.AuthorityKeyIdentifier({
+    keyIdentifier: new x509.KeyIdentifier(keyId(createPublicKey(signer.key))),
   });
-  return { certificate, key: pem(privateKey) };
+  const tbsCertificate = new x509.TBSCertificate({
+    version: x509.Version.v3,
+    // The first byte keeps the number positive.
+    serialNumber: Uint8Array.of(1, ...randomBytes(15)).buffer,
+    signature: ECDSA_SHA256,
+    issuer: signer.name,
+    validity: new x509.Validity({
+      notBefore: new Date(nowMs - SKEW_MS),
+      notAfter: new Date(nowMs + days * DAY_MS),
+    }),
+    subject,
+    subjectPublicKeyInfo: AsnConvert.parse(encodeKey(publicKey), x509.SubjectPublicKeyInfo),
+    extensions: new x509.Extensions([
+      extension(x509.id_ce_subjectKeyIdentifier, new x509.SubjectKeyIdentifier(keyId(publicKey))),
+      extension(x509.id_ce_authorityKeyIdentifier, signerId),
+      ...extensions,
+    ]),
+  });
+  const signed = new x509.Certificate({
+    tbsCertificate,
+    signatureAlgorithm: ECDSA_SHA256,
+    signatureValue: Uint8Array.from(sign("sha256", encode(tbsCertificate), signer.key)).buffer,
+  });
+  return {
+    certificate: new X509Certificate(encode(signed)).toString(),
+    key: privateKey.export({ format: "pem", type: "pkcs8" }).toString(),
+  };
 }
 
-interface CertificateOptions {
-  readonly subject: string;
-  readonly issuer: string;
-  readonly publicKey: KeyObject;
-  readonly signer: KeyObject;
-  readonly signerKey: KeyObject;
-  readonly validity: Validity;
-  readonly extensions: readonly Buffer[];
+function encode(value: object): Uint8Array {
+  return new Uint8Array(AsnConvert.serialize(value));
 }
 
-function signCertificate(parts: CertificateOptions): string {
-  const { publicKey, signer, signerKey, validity } = parts;
-  const begins = validity.nowMs - SKEW_MS;
-  const ends = validity.nowMs + validity.days * DAY_MS;
-  const own = extension("2.5.29.14", octets(keyId(publicKey)));
-  const signers = extension("2.5.29.35", sequence(der(0x80, keyId(signerKey))));
-  const body = sequence(
-    der(0xa0, integer(Uint8Array.of(2))),
-    integer(Buffer.concat([Uint8Array.of(1), randomBytes(15)])),
-    ECDSA_SHA256,
-    distinguishedName(parts.issuer),
-    sequence(time(begins), time(ends)),
-    distinguishedName(parts.subject),
-    publicKey.export({ format: "der", type: "spki" }),
-    der(0xa3, sequence(own, signers, ...parts.extensions)),
-  );
-  const whole = sequence(body, ECDSA_SHA256, bits(sign("sha256", body, signer)));
-  return new X509Certificate(whole).toString();
+function extension(extnID: string, value: object, critical = false): x509.Extension {
+  return new x509.Extension({ extnID, critical, extnValue: new OctetString(encode(value)) });
 }
 
-function extension(id: string, value: Uint8Array, critical = false): Buffer {
-  return sequence(oid(id), ...(critical ? [DER_TRUE] : []), octets(value));
+function distinguishedName(commonName: string): x509.Name {
+  const value = new x509.AttributeValue({ utf8String: commonName });
+  const attribute = new x509.AttributeTypeAndValue({ type: COMMON_NAME, value });
+  return new x509.Name([new x509.RelativeDistinguishedName([attribute])]);
 }
 
-function distinguishedName(name: string): Buffer {
-  return sequence(set(sequence(oid("2.5.4.3"), utf8(name))));
+function hostName(host: string): x509.GeneralName {
+  if (isIP(host) === 0) return new x509.GeneralName({ dNSName: host });
+  // The library misreads `::ffff:10.0.0.1`. The URL parser rewrites such an address in hex.
+  const iPAddress = isIP(host) === 4 ? host : new URL(`http://[${host}]`).hostname.slice(1, -1);
+  return new x509.GeneralName({ iPAddress });
 }
 
-function commonName(certificate: string): string {
-  return new X509Certificate(certificate).subject.replace(/^CN=/, "");
-}
-
-function hostName(host: string): Buffer {
-  return isIP(host) === 0 ? der(0x82, Buffer.from(host)) : der(0x87, addressBytes(host));
-}
-
-function addressBytes(address: string): Uint8Array {
-  if (isIP(address) === 4) return Uint8Array.from(address.split(".").map(Number));
-  // The URL parser normalizes every IPv6 notation to groups of hex digits.
-  const [head = "", tail] = new URL(`http://[${address}]`).hostname.slice(1, -1).split("::");
-  const groups = (text: string) => (text === "" ? [] : text.split(":"));
-  const [first, last] = [groups(head), groups(tail ?? "")];
-  const zeros = Array.from({ length: 8 - first.length - last.length }, () => "0");
-  const all = [...first, ...zeros, ...last].map((group) => group.padStart(4, "0"));
-  return Buffer.from(all.join(""), "hex");
-}
-
+/** Stored CAs have ids made this way, and OpenSSL refuses a certificate that cites another. */
 function keyId(key: KeyObject): Uint8Array {
-  return createHash("sha256")
-    .update(key.export({ format: "der", type: "spki" }))
-    .digest()
-    .subarray(0, 20);
+  return createHash("sha256").update(encodeKey(key)).digest().subarray(0, 20);
 }
 
-function pem(key: KeyObject): string {
-  return key.export({ format: "pem", type: "pkcs8" }).toString();
+function encodeKey(key: KeyObject): Uint8Array {
+  return key.export({ format: "der", type: "spki" });
 }

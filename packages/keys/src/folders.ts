@@ -3,7 +3,6 @@ import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { systemCode } from "@ringwall/basics";
 import { createUser } from "./account.ts";
-import { createServerCertificate } from "./certificate.ts";
 import { writeLogin } from "./context.ts";
 import { parseCredentials } from "./credentials.ts";
 import { KeysError } from "./errors.ts";
@@ -79,7 +78,7 @@ export async function initKeys(directory: string, options: InitOptions): Promise
       `${directory} holds keys, but its root keys are offline; put the folder \`root\` back first`,
     );
   }
-  const root = withPlane(existing ?? createRoot(nowMs), prefix);
+  const root = withPlane(existing ?? (await createRoot(nowMs)), prefix);
   await writeKeys(directory, root, options);
   const plane = root.planes.get(prefix);
   if (plane !== undefined) {
@@ -108,6 +107,7 @@ export async function writeKeys(
   root: Root,
   { url, nowMs, routeHosts }: Omit<InitOptions, "prefix">,
 ): Promise<void> {
+  const { createServerCertificate } = await import("./certificate.ts");
   const folder = join(directory, SERVER_FOLDER);
   await mkdir(join(directory, ROOT_FOLDER), { recursive: true, mode: 0o700 });
   await mkdir(folder, { recursive: true, mode: 0o700 });

@@ -13,7 +13,7 @@ import {
 
 const NOW = Date.UTC(2030, 0, 1);
 const REQUEST = { subject: "rw.api.config.commit", payload: Buffer.from("x"), atMs: NOW };
-const root = withPlane(createRoot(NOW), "rw");
+const root = withPlane(await createRoot(NOW), "rw");
 const times = { nowMs: NOW, endsMs: NOW + 1000 };
 const ann = createPerson(root, "rw", { name: "ann", role: "author", ...times });
 

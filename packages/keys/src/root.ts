@@ -1,5 +1,5 @@
 import { type Account, accountToken, operatorToken, type RoleSigner } from "./account.ts";
-import { type CertificateWithKey, createAuthority } from "./certificate.ts";
+import type { CertificateWithKey } from "./certificate.ts";
 import { KeysError } from "./errors.ts";
 import { KeyPair } from "./nkey.ts";
 import { type AccountName, type Role, type RoleName, roles } from "./roles.ts";
@@ -26,7 +26,8 @@ export interface Root {
 const AUTHORITY_DAYS = 365 * 30;
 
 /** Creates root keys for a NATS deployment with no control planes yet. */
-export function createRoot(nowMs: number): Root {
+export async function createRoot(nowMs: number): Promise<Root> {
+  const { createAuthority } = await import("./certificate.ts");
   return {
     operator: KeyPair.create("operator"),
     system: createAccount("system", 0),

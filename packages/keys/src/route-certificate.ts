@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type CertificateWithKey, createServerCertificate, type Validity } from "./certificate.ts";
+import type { CertificateWithKey, Validity } from "./certificate.ts";
 import { AUTHORITY_FILE } from "./login.ts";
 import { writeSecret } from "./secret-file.ts";
 
@@ -21,6 +21,7 @@ export async function writeRouteCertificate(
   hosts: readonly string[],
   validity: Validity,
 ): Promise<void> {
+  const { createServerCertificate } = await import("./certificate.ts");
   const { certificate, key } = createServerCertificate(authority, hosts, validity, "route");
   await Promise.all([
     writeSecret(join(folder, AUTHORITY_FILE), authority.certificate),

@@ -49,7 +49,7 @@ test("ringwall status loads neither other commands nor their libraries", () => {
   const files = loadedFiles(SOURCES, ["status", "--help"]);
   expect(files).toContain(join(ROOT, "packages/cli/src/commands/status.ts"));
   const unused =
-    /commands\/apply|packages\/(agent|declared|devenv)\/|\/(@opentelemetry|openid-client|ws)\//;
+    /commands\/apply|packages\/(agent|declared|devenv)\/|\/(@opentelemetry|@peculiar|openid-client|ws)\//;
   expect(files.filter((file) => unused.test(file.slice(ROOT.length)))).toEqual([]);
 });
 

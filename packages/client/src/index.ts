@@ -97,6 +97,7 @@ export {
 } from "./frozen-agents.ts";
 export { shortHex } from "./hex.ts";
 export { formatIdList } from "./id-list.ts";
+export { type OwnUnit, ownUnit, unitPut } from "./inventory-unit.ts";
 export {
   isRevoked,
   keptEnforcedLines,
@@ -132,7 +133,22 @@ export {
 export { apiFailure, type CallOptions, type Operator, unwrapResponse } from "./operator.ts";
 export { isoTime, pendingCommitJson, pendingCommitText } from "./pending-commit.ts";
 export { type PolicyReading, readPolicy } from "./policy.ts";
+export {
+  findSharedAddresses,
+  readFreedAddress,
+  type SharedAddress,
+  withoutAddresses,
+} from "./quarantine/addresses.ts";
+export { closedAfterRelease } from "./quarantine/closed-after-release.ts";
+export { commitEnforcing } from "./quarantine/commit-enforcing.ts";
+export { quarantineFiles } from "./quarantine/documents.ts";
+export { type ExemptTraffic, findGaps, type QuarantineGaps } from "./quarantine/gaps.ts";
+export { findImpact, type QuarantineImpact, residentsOf } from "./quarantine/impact.ts";
+export { type RendererSupport, readRendererSupport } from "./quarantine/renderers.ts";
+export { planQuarantines, selectQuarantines, selectWorkloads } from "./quarantine/targets.ts";
+export { findUnenforced } from "./quarantine/unenforced.ts";
 export { READ_ONLY_STREAMS, READ_ONLY_VERBS } from "./read-only-verbs.ts";
+export { readSelector } from "./read-selector.ts";
 export { readVerdict } from "./read-verdict.ts";
 export { listWorkloads, type Registry } from "./registry.ts";
 export { alikePorts, type RouteView, rankText, routeView } from "./route-view.ts";

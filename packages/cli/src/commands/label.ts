@@ -3,13 +3,15 @@ import {
   confirmClosed,
   type FleetSnapshot,
   findWorkload,
+  type OwnUnit,
+  ownUnit,
   readFleet,
   readTexts,
+  unitPut,
 } from "@ringwall/client";
 import { isLabelKey, isLabelValue } from "@ringwall/labels";
 import { editUnit, newUnit } from "@ringwall/policy";
 import { Command } from "commander";
-import { type OwnUnit, ownUnit, unitPut } from "../input/inventory-unit.ts";
 import { readWorkloadName } from "../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { commitEdit, type EditOptions, reportEdit } from "./commit-edit.ts";

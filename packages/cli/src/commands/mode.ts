@@ -1,5 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
 import {
+  closedAfterRelease,
   confirmClosed,
   count,
   fileBackendText,
@@ -7,16 +8,18 @@ import {
   formatIdList,
   listNotEnforcing,
   NOT_ENFORCING_FIX,
+  ownUnit,
   readFleet,
+  readSelector,
   readTexts,
   tryListStatus,
+  unitPut,
   unmatchedText,
 } from "@ringwall/client";
-import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
-import { editUnit, type ModeName, modeEdit, newUnit, type SelectorSpec } from "@ringwall/policy";
+import { matches } from "@ringwall/labels";
+import { editUnit, type ModeName, modeEdit, newUnit } from "@ringwall/policy";
 import { isWorkloadId, NodeRole } from "@ringwall/wire";
 import { Argument, Command, Option } from "commander";
-import { ownUnit, unitPut } from "../input/inventory-unit.ts";
 import { readWorkloadName } from "../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { commitEdit, type EditOptions, reportEdit } from "./commit-edit.ts";
@@ -31,23 +34,10 @@ import {
   readCount,
   waitOption,
 } from "./options.ts";
-import { closedAfterRelease } from "./quarantine/closed-after-release.ts";
 
 interface ModeOptions extends EditOptions {
   readonly expect?: number;
   readonly expectClosed?: number;
-}
-
-/** Parses a label selector. Throws OperatorError `usage` if it is invalid. */
-export function readSelector(text: string): SelectorSpec {
-  try {
-    return parseBoundedSelector(text);
-  } catch (error) {
-    if (!(error instanceof LabelsError)) throw error;
-    throw new OperatorError("usage", error.message, {
-      hint: "write a selector such as 'app=web|api env=prod'; all keys must match",
-    });
-  }
 }
 
 /** `ringwall mode`: sets the enforcement mode of the workloads that currently match a selector. */

@@ -1,12 +1,23 @@
 import { OperatorError } from "@ringwall/basics";
 import {
+  commitEnforcing,
   count,
   type FleetSnapshot,
+  findGaps,
+  findImpact,
+  findSharedAddresses,
   formatIdList,
   type ModeEffect,
   modeLines,
+  planQuarantines,
+  quarantineFiles,
   readFleet,
+  readFreedAddress,
+  readRendererSupport,
+  selectQuarantines,
+  selectWorkloads,
   tryListStatus,
+  withoutAddresses,
 } from "@ringwall/client";
 import { findQuarantines, type Quarantine } from "@ringwall/policy";
 import { isWorkloadId } from "@ringwall/wire";
@@ -34,23 +45,12 @@ import {
 } from "./options.ts";
 import { previewConnectionChanges } from "./preview-connections.ts";
 import {
-  findSharedAddresses,
-  readFreedAddress,
-  sharedAddressLines,
-  withoutAddresses,
-} from "./quarantine/addresses.ts";
-import { commitEnforcing } from "./quarantine/commit-enforcing.ts";
-import { quarantineFiles } from "./quarantine/documents.ts";
-import { findGaps, gapLines } from "./quarantine/gaps.ts";
-import { findImpact, impactLines } from "./quarantine/impact.ts";
-import {
   findInfrastructure,
   infrastructureLines,
   lostTunnelLines,
 } from "./quarantine/infrastructure.ts";
 import { listQuarantines, quarantineJson, quarantineTable } from "./quarantine/list.ts";
-import { readRendererSupport } from "./quarantine/renderers.ts";
-import { planQuarantines, selectQuarantines, selectWorkloads } from "./quarantine/targets.ts";
+import { gapLines, impactLines, sharedAddressLines } from "./quarantine/report.ts";
 
 interface QuarantineOptions extends EditOptions {
   readonly allow?: readonly string[];
@@ -135,10 +135,9 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
     findInfrastructure(session.globals),
   ]);
   let isAnnounced = session.out.json;
-  const edited = await commitEnforcing(
-    session,
-    { ...options, message },
-    async (operator, fleet) => {
+  const edited = await commitEnforcing((readCurrentFleet) =>
+    commitEdit(session, { ...options, message }, async (operator) => {
+      const fleet = await readCurrentFleet(operator);
       const hosts = selectWorkloads(fleet, target);
       const quarantines = planQuarantines(fleet, hosts, options.allow ?? []);
       confirmCount(target, quarantines, options);
@@ -162,7 +161,7 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
         alsoCut,
         lost,
       };
-    },
+    }),
   );
   const { fleet, quarantines, alsoCut, lost } = edited.edit;
   for (const line of lost) session.out.warn(line);

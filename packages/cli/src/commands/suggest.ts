@@ -1,11 +1,10 @@
 import { FlowTable, suggestRules } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import { count, listFlows, readFleet } from "@ringwall/client";
+import { count, listFlows, readFleet, readSelector } from "@ringwall/client";
 import { isLabelKey } from "@ringwall/labels";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { nameHintLines, omittedJson, omittedLines, suggestionLines } from "../output/suggestion.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
-import { readSelector } from "./mode.ts";
 import { sinceOption } from "./options.ts";
 import { suggestPolicies } from "./suggest-policies.ts";
 

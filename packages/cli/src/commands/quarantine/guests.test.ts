@@ -1,5 +1,13 @@
 import { create } from "@bufbuild/protobuf";
-import { readFleet } from "@ringwall/client";
+import {
+  findGaps,
+  findImpact,
+  planQuarantines,
+  type RendererSupport,
+  readFleet,
+  readRendererSupport,
+  selectWorkloads,
+} from "@ringwall/client";
 import { NAMESPACE_LABEL, SERVICE_ACCOUNT_LABEL } from "@ringwall/kubernetes";
 import {
   AgentState,
@@ -15,11 +23,8 @@ import {
 } from "@ringwall/wire";
 import { expect, it } from "vitest";
 import { SnapshotOperator } from "../../connection/snapshot-file.ts";
-import { findGaps, gapLines } from "./gaps.ts";
-import { findImpact, impactLines } from "./impact.ts";
 import { infrastructureLines } from "./infrastructure.ts";
-import { type RendererSupport, readRendererSupport } from "./renderers.ts";
-import { planQuarantines, selectWorkloads } from "./targets.ts";
+import { gapLines, impactLines } from "./report.ts";
 
 const DOCKER = "172.17.0.1";
 

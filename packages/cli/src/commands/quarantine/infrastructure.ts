@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { tunnelsTo } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import type { FleetSnapshot } from "@ringwall/client";
+import { residentsOf } from "@ringwall/client";
 import { NAMESPACE_LABEL, NODE_LABEL, SERVICE_ACCOUNT_LABEL } from "@ringwall/kubernetes";
 import { matches } from "@ringwall/labels";
 import { containsCidr, type EffectiveWorkload, rulesetCompiler } from "@ringwall/policy";
@@ -13,7 +14,6 @@ import { carriesNatsInQuarantine, Protocol, RuleAction, RuleDirection } from "@r
 import { findContext } from "../../connection/context.ts";
 import { COMPONENT_LABEL } from "../../doctor/nats-access-check.ts";
 import type { Globals } from "../../globals.ts";
-import { residentsOf } from "./impact.ts";
 
 /** The pods through which a release must pass, by their names in the chart and the manifests. */
 const CONTROL_PLANE_PODS = [

@@ -1,11 +1,17 @@
-import { count, type FleetSnapshot, readFleet, tryListStatus } from "@ringwall/client";
+import {
+  count,
+  type FleetSnapshot,
+  findGaps,
+  findSharedAddresses,
+  findUnenforced,
+  readFleet,
+  readRendererSupport,
+  tryListStatus,
+} from "@ringwall/client";
 import { findQuarantines, type Quarantine } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import type { Session } from "../../session.ts";
-import { findSharedAddresses, sharedAddressLines } from "./addresses.ts";
-import { findGaps, gapLines } from "./gaps.ts";
-import { readRendererSupport } from "./renderers.ts";
-import { findUnenforced } from "./unenforced.ts";
+import { gapLines, sharedAddressLines } from "./report.ts";
 
 /** Converts a quarantine to its `--json` form. */
 export function quarantineJson(quarantine: Quarantine): Quarantine {

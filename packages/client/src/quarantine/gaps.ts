@@ -7,7 +7,6 @@ import {
   sharedNodeOf,
 } from "@ringwall/analysis";
 import { groupBy } from "@ringwall/basics";
-import { count, type FleetSnapshot } from "@ringwall/client";
 import { containsCidr, type Quarantine } from "@ringwall/policy";
 import {
   AgentState,
@@ -20,7 +19,7 @@ import {
   StatusReason,
   type WorkloadStatus,
 } from "@ringwall/wire";
-import { titledList } from "../../output/titled-list.ts";
+import type { FleetSnapshot } from "../fleet.ts";
 import type { RendererSupport } from "./renderers.ts";
 
 /** Traffic that some agents let through whatever the policy says. */
@@ -70,12 +69,6 @@ export interface QuarantineGaps {
   /** True if `keepConnections` is not empty. */
   readonly establishedConnections: boolean;
 }
-
-const RENDERER_LINES = {
-  current: [],
-  old: ["  open connections and forwarded traffic, until you upgrade every renderer"],
-  unknown: ["  possibly any traffic, because no renderer answers; see `ringwall status`"],
-} as const;
 
 /**
  * Finds what some quarantines leave open. `statuses` is empty if no gateway answers.
@@ -182,72 +175,6 @@ function allowsOwnGuests(
   return allowedPrefixes.some((prefix) =>
     own.some((each) => containsCidr(prefix, each) || containsCidr(each, prefix)),
   );
-}
-
-/** Formats the gaps as an indented list. */
-export function gapLines(gaps: QuarantineGaps): string[] {
-  const withoutAgent = gaps.withoutAgent.filter((id) => !gaps.unfilteredGuests.includes(id));
-  const ports = (title: string, entries: readonly ExemptTraffic[]) => {
-    const byHosts = groupBy(entries, ({ workloads }) =>
-      workloads.length <= 3 ? workloads.join(", ") : count(workloads.length, "host"),
-    );
-    return Array.from(
-      byHosts,
-      ([hosts, found]) =>
-        `  ${title} ${found.map(({ traffic }) => traffic).join(", ")} on ${hosts}`,
-    );
-  };
-  return [
-    "Not cut:",
-    ...RENDERER_LINES[gaps.renderers],
-    ...titledList(
-      "bridged traffic on these hosts; `ringwall get workloads` says why",
-      gaps.openBridges ?? [],
-    ),
-    ...titledList(
-      "quarantined workloads that may keep their open connections",
-      gaps.keepConnections,
-    ),
-    ...titledList("agents too old to cut open connections and forwarded traffic", gaps.oldAgents),
-    ...titledList(
-      "guests that their hosts may not filter; see `ringwall status`",
-      gaps.unfilteredGuests,
-    ),
-    ...titledList(
-      "containers with an address that --allow covers, on these hosts",
-      gaps.hostsWithAllowedGuests,
-    ),
-    ...titledList(
-      "peers that are not enforced, so only the quarantined end blocks",
-      gaps.notEnforced,
-    ),
-    ...titledList("hosts that cannot take a new policy now", gaps.notReachable),
-    ...titledList("hosts whose agent only writes its rules to a file", gaps.fileBackend),
-    ...titledList("quarantined without an agent, so only peers' rules apply", withoutAgent),
-    ...titledList("quarantined without a known address", gaps.withoutAddress),
-    ...titledList("quarantined guests, which their own hosts still reach", gaps.guests ?? []),
-    ...titledList(
-      "guests that a quarantined host can reach and impersonate",
-      gaps.guestsOfHosts ?? [],
-    ),
-    ...titledList(
-      "masqueraded guests, so only their hosts' rules stop their calls",
-      gaps.masqueradedGuests,
-    ),
-    ...(gaps.guests === undefined
-      ? []
-      : ["  a bridged guest's non-IP frames, and IPv4 that it forges or routes"]),
-    ...ports("always-accept", gaps.alwaysAccept),
-    ...ports("always-send", gaps.alwaysSend),
-    ...ports("the agent's user may send", gaps.alwaysSendAgent),
-    ...titledList("hosts whose always-accept and always-send ports are unknown", gaps.unknownPorts),
-    ...titledList(
-      "any macvlan, ipvlan, SR-IOV, Open vSwitch or eBPF guests of these hosts",
-      gaps.hosts,
-    ),
-    "  ARP, neighbour discovery and DHCP",
-    "  connections that a flowtable has offloaded, and open connections to NATS",
-  ];
 }
 
 function takesUpdates(status: WorkloadStatus | undefined): boolean {

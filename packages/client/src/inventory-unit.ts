@@ -1,6 +1,9 @@
-import type { LayerName, LiveFile, LiveTree, Put } from "@ringwall/client";
-import { effectiveFile, inventoryPath } from "@ringwall/client";
 import { type Configuration, type InventorySpec, ownUnitName } from "@ringwall/policy";
+import { bytesOf } from "./bytes.ts";
+import type { Put } from "./change.ts";
+import type { LayerName, LiveFile } from "./live-file.ts";
+import type { LiveTree } from "./tree.ts";
+import { effectiveFile, inventoryPath } from "./tree.ts";
 
 /** A workload's own inventory document: the effective copy, or the one to be created. */
 export interface OwnUnit {
@@ -26,5 +29,5 @@ export function ownUnit(tree: LiveTree, configuration: Configuration, workload: 
 
 /** Returns the Put that writes `text` to the document's file. */
 export function unitPut(unit: OwnUnit, text: string): Put {
-  return { layer: unit.layer, path: unit.path, bytes: Buffer.from(text) };
+  return { layer: unit.layer, path: unit.path, bytes: bytesOf(text) };
 }

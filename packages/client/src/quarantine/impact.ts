@@ -1,9 +1,8 @@
 import { hostOf, sharedNodeOf } from "@ringwall/analysis";
-import type { FleetSnapshot } from "@ringwall/client";
 import { Isolation, type Quarantine, servingTags, standardQuarantines } from "@ringwall/policy";
 import { serviceOf } from "@ringwall/routes";
 import { readBridgeAddresses } from "@ringwall/wire";
-import { titledList } from "../../output/titled-list.ts";
+import type { FleetSnapshot } from "../fleet.ts";
 
 /** What quarantines cut off besides their own workloads. */
 export interface QuarantineImpact {
@@ -50,17 +49,4 @@ export function residentsOf(
   return [...records.values()]
     .filter((record) => hosts.has(hostOf(record) || sharedNodeOf(record)) && !hosts.has(record.id))
     .map(({ id }) => id);
-}
-
-/** Formats the impact as an indented list, followed by an empty line. */
-export function impactLines(impact: QuarantineImpact, isCertain: boolean): string[] {
-  const lines = [
-    ...titledList("all containers, VMs and routed networks behind these hosts", impact.hosts),
-    ...titledList("their guests", impact.guests),
-    ...titledList("their container bridges", impact.bridges),
-    ...titledList("their guest networks", impact.networks),
-    ...titledList("services that have no other endpoint", impact.services),
-  ];
-  const title = isCertain ? "A quarantine also cuts off:" : "A quarantine may also cut off:";
-  return lines.length === 0 ? [] : [title, ...lines, ""];
 }

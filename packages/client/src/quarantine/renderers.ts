@@ -1,4 +1,5 @@
-import { listServices, type Operator } from "@ringwall/client";
+import type { Operator } from "../operator.ts";
+import { listServices } from "../services.ts";
 
 /** Agents cut open and forwarded connections only if the renderers are `current`. */
 export type RendererSupport = "current" | "old" | "unknown";

@@ -1,25 +1,21 @@
 import { OperatorError } from "@ringwall/basics";
-import { type FleetSnapshot, type Operator, readFleet } from "@ringwall/client";
 import { effectiveWorkloads } from "@ringwall/policy";
-import type { Session } from "../../session.ts";
-import { commitEdit, type Edit, type EditOptions, type EditResult } from "../commit-edit.ts";
+import { type FleetSnapshot, readFleet } from "../fleet.ts";
+import type { Operator } from "../operator.ts";
 
 /**
- * Commits an edit that must leave workloads enforced. A workload's `enforced` mark outlasts the commit
+ * Runs `commit`, which must leave workloads enforced, with a reader of the fleet for its edit.
+ * A workload's `enforced` mark outlasts the commit
  * that weakened it until a renderer clears it, and only the version-keeper can tell. If it names such
  * workloads, the edit runs again without their marks.
  */
-export async function commitEnforcing<Made extends Edit>(
-  session: Session,
-  options: EditOptions & { readonly message: string },
-  edit: (operator: Operator, fleet: FleetSnapshot) => Promise<Made>,
-): Promise<EditResult<Made>> {
+export async function commitEnforcing<Committed>(
+  commit: (readCurrentFleet: (operator: Operator) => Promise<FleetSnapshot>) => Promise<Committed>,
+): Promise<Committed> {
   const weakened = new Set<string>();
   for (;;) {
     try {
-      return await commitEdit(session, options, async (operator) =>
-        edit(operator, withoutMarks(await readFleet(operator), weakened)),
-      );
+      return await commit(async (operator) => withoutMarks(await readFleet(operator), weakened));
     } catch (error) {
       const added = unenforcedIn(error).filter((id) => !weakened.has(id));
       if (added.length === 0) throw error;

@@ -1,13 +1,4 @@
 import {
-  effectiveFile,
-  type FleetSnapshot,
-  type LiveFile,
-  type Operator,
-  type Put,
-  type Removal,
-  readTexts,
-} from "@ringwall/client";
-import {
   editUnit,
   hasQuarantineMarks,
   newUnit,
@@ -18,7 +9,13 @@ import {
   releaseEdit,
   type UnitEdit,
 } from "@ringwall/policy";
-import { ownUnit, unitPut } from "../../input/inventory-unit.ts";
+import { bytesOf } from "../bytes.ts";
+import type { Put, Removal } from "../change.ts";
+import type { FleetSnapshot } from "../fleet.ts";
+import { ownUnit, unitPut } from "../inventory-unit.ts";
+import type { LiveFile } from "../live-file.ts";
+import type { Operator } from "../operator.ts";
+import { effectiveFile, readTexts } from "../tree.ts";
 
 /** The files that a commit writes and removes to change quarantines. */
 export interface QuarantineFiles {
@@ -42,7 +39,7 @@ export async function quarantineFiles(
   const edits = quarantineEdits(configuration, { added, released, isUnenforced });
   const puts = edits.rulesets.map(({ path, text }): Put => {
     const layer = effectiveFile(tree, path)?.layer ?? "environment";
-    return { layer, path, bytes: Buffer.from(text) };
+    return { layer, path, bytes: bytesOf(text) };
   });
   const removals = tree.files.filter(({ path }) => edits.obsolete.has(path));
   const units = await editUnits(operator, fleet, edits.units);
@@ -88,6 +85,6 @@ async function releasedCopies(operator: Operator, files: readonly LiveFile[]): P
   return (await readTexts(operator, files)).flatMap(({ layer, path, text }) => {
     const { document } = readDocument(text, path);
     if (document?.kind !== "Inventory" || !hasQuarantineMarks(document.spec)) return [];
-    return [{ layer, path, bytes: Buffer.from(editUnit(text, releaseEdit(document.spec))) }];
+    return [{ layer, path, bytes: bytesOf(editUnit(text, releaseEdit(document.spec))) }];
   });
 }

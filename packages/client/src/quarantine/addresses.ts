@@ -1,9 +1,10 @@
 /** Which addresses a quarantine records, who else holds them, and how one is freed. */
 
 import { groupBy, OperatorError } from "@ringwall/basics";
-import { type FleetSnapshot, formatIdList } from "@ringwall/client";
 import { Isolation, isAddress, isCidr, type Quarantine, type WorkloadSpec } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
+import type { FleetSnapshot } from "../fleet.ts";
+import { formatIdList } from "../id-list.ts";
 
 type Fleet = Pick<FleetSnapshot, "workloads">;
 
@@ -66,16 +67,6 @@ export function findSharedAddresses(
         reported: reported.has(prefix),
       }));
   });
-}
-
-/** Formats each shared address with the next step. */
-export function sharedAddressLines(shared: readonly SharedAddress[]): string[] {
-  return shared.flatMap(({ address, workloads, quarantine, reported }) => [
-    `${address} is also denied for ${formatIdList(workloads)}`,
-    reported
-      ? `  it stays denied while ${quarantine} reports it`
-      : `  to free it: ringwall quarantine ${quarantine} --free ${address}`,
-  ]);
 }
 
 /** Parses a value of `--free` into a host prefix. Throws OperatorError `usage`. */

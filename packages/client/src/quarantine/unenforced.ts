@@ -1,4 +1,3 @@
-import type { FleetSnapshot } from "@ringwall/client";
 import {
   hasStandardRulesets,
   QUARANTINE_LABEL,
@@ -6,6 +5,7 @@ import {
   type StoredQuarantine,
 } from "@ringwall/policy";
 import { EnforcementMode, type WorkloadStatus } from "@ringwall/wire";
+import type { FleetSnapshot } from "../fleet.ts";
 
 /** A quarantined workload whose own policy does not isolate it. */
 export interface UnenforcedQuarantine {

@@ -1,7 +1,7 @@
-import { inventoryPath, type LiveTree } from "@ringwall/client";
 import type { Configuration } from "@ringwall/policy";
 import { describe, expect, it } from "vitest";
 import { ownUnit } from "./inventory-unit.ts";
+import { inventoryPath, type LiveTree } from "./tree.ts";
 
 const EMPTY: Configuration = {
   rulesets: [],

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
-import type { FleetSnapshot } from "@ringwall/client";
 import { AgentState, WorkloadStatusSchema } from "@ringwall/wire";
 import { expect, it } from "vitest";
+import type { FleetSnapshot } from "../fleet.ts";
 import { findGaps } from "./gaps.ts";
 
 it("reports a synced agent as not reachable if the quarantine freezes it", () => {

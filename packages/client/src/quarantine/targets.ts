@@ -1,5 +1,4 @@
 import { OperatorError } from "@ringwall/basics";
-import { count, type FleetSnapshot, findWorkload, unmatchedText } from "@ringwall/client";
 import { matches } from "@ringwall/labels";
 import {
   containsCidr,
@@ -13,7 +12,10 @@ import {
 } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { isWorkloadId } from "@ringwall/wire";
-import { readSelector } from "../mode.ts";
+import { count } from "../count.ts";
+import { type FleetSnapshot, findWorkload } from "../fleet.ts";
+import { readSelector } from "../read-selector.ts";
+import { unmatchedText } from "../unmatched.ts";
 import { addressRecorder } from "./addresses.ts";
 
 /** Each allowed workload gets a label. More than a few suggest a prefix that is too wide. */

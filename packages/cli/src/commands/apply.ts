@@ -40,14 +40,7 @@ import {
   toChangeOptions,
   waitIfRequested,
 } from "./commit-result.ts";
-import {
-  authorOption,
-  confirmWithinOption,
-  expectClosedOption,
-  expectFrozenOption,
-  overrideOption,
-  waitOption,
-} from "./options.ts";
+import { addCommitOptions } from "./options.ts";
 import {
   addClusterEditOptions,
   type ClusterEditOptions,
@@ -85,15 +78,8 @@ export function applyCommand(context: CommandContext): Command {
         .choices(["core", "environment"])
         .default("core"),
     )
-    .option("-m, --message <text>", "commit message")
-    .option("--dry-run", "validate and preview the changes, including connections")
-    .option("--all", "with --dry-run, list all connection changes, not only 20")
-    .addOption(expectClosedOption())
-    .addOption(expectFrozenOption())
-    .addOption(authorOption())
-    .addOption(overrideOption())
-    .addOption(confirmWithinOption())
-    .addOption(waitOption());
+    .option("--all", "with --dry-run, list all connection changes, not only 20");
+  addCommitOptions(command, { dryRun: "validate and preview the changes, including connections" });
   addClusterEditOptions(addApplyRepoOptions(command));
   return command.action((options: ApplyOptions, invoked: Command) =>
     withSession(context, invoked, (session) => {

@@ -12,7 +12,7 @@ import type { WaitingCommit } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { commitJson, commitText, requireAccepted } from "./commit-result.ts";
-import { authorOption } from "./options.ts";
+import { authorOption, messageOption } from "./options.ts";
 
 interface ConfirmOptions {
   readonly author?: string;
@@ -31,7 +31,7 @@ export function confirmCommand(context: CommandContext): Command {
     )
     .argument("[commit]", "commit number; fails if a different commit is pending")
     .option("--reject", "roll the commit back now")
-    .option("-m, --message <text>", "commit message")
+    .addOption(messageOption())
     .addOption(authorOption())
     .action((commit: string | undefined, options: ConfirmOptions, command: Command) =>
       withSession(context, command, (session) => confirm(session, commit, options)),

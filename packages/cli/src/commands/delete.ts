@@ -13,13 +13,7 @@ import {
   toChangeOptions,
   waitIfRequested,
 } from "./commit-result.ts";
-import {
-  authorOption,
-  expectClosedOption,
-  expectFrozenOption,
-  overrideOption,
-  waitOption,
-} from "./options.ts";
+import { addCommitOptions } from "./options.ts";
 import {
   addClusterEditOptions,
   type ClusterEditOptions,
@@ -70,14 +64,11 @@ export function deleteCommand(context: CommandContext): Command {
     .argument(
       "<names...>",
       "document names; <namespace>/<name> for a traffic route or NetworkPolicy",
-    )
-    .option("-m, --message <text>", "commit message")
-    .option("--dry-run", "validate and show what would be deleted")
-    .addOption(expectClosedOption())
-    .addOption(expectFrozenOption())
-    .addOption(authorOption())
-    .addOption(overrideOption())
-    .addOption(waitOption());
+    );
+  addCommitOptions(command, {
+    dryRun: "validate and show what would be deleted",
+    without: ["--confirm-within"],
+  });
   return addClusterEditOptions(command).action(
     (type: string, names: string[], options: DeleteOptions) =>
       withSession(context, command, (session) => {

@@ -15,14 +15,7 @@ import { Command } from "commander";
 import { readWorkloadName } from "../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { commitEdit, type EditOptions, reportEdit } from "./commit-edit.ts";
-import {
-  authorOption,
-  confirmWithinOption,
-  expectClosedOption,
-  expectFrozenOption,
-  overrideOption,
-  waitOption,
-} from "./options.ts";
+import { addCommitOptions } from "./options.ts";
 
 interface LabelOptions extends EditOptions {
   readonly expectClosed?: number;
@@ -72,24 +65,17 @@ export function readLabelChanges(texts: readonly string[]): LabelChanges {
 
 /** `ringwall label`: sets a workload's labels in its own inventory document. */
 export function labelCommand(context: CommandContext): Command {
-  return new Command()
+  const command = new Command()
     .description(
       "Sets labels of one workload by committing to its own inventory unit, which overrides " +
         "the workload's source and selector-based units.\nkey- removes a label from that unit.",
     )
     .argument("<id>", "workload id, or a pod's namespace/name", readWorkloadName)
-    .argument("<changes...>", "key=value to set, key- to remove")
-    .option("-m, --message <text>", "commit message")
-    .option("--dry-run", "validate and preview the connection changes")
-    .addOption(expectClosedOption())
-    .addOption(expectFrozenOption())
-    .addOption(authorOption())
-    .addOption(overrideOption())
-    .addOption(confirmWithinOption())
-    .addOption(waitOption())
-    .action((id: string, changes: string[], options: LabelOptions, command: Command) =>
-      withSession(context, command, (session) => label(session, id, changes, options)),
-    );
+    .argument("<changes...>", "key=value to set, key- to remove");
+  return addCommitOptions(command).action(
+    (id: string, changes: string[], options: LabelOptions, invoked: Command) =>
+      withSession(context, invoked, (session) => label(session, id, changes, options)),
+  );
 }
 
 async function label(

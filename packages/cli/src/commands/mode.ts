@@ -26,14 +26,7 @@ import { commitEdit, type EditOptions, reportEdit } from "./commit-edit.ts";
 import { checkExpected } from "./expected-count.ts";
 import { flowWindowOption } from "./flow-window.ts";
 import { natsPathWarning } from "./nats-path.ts";
-import {
-  authorOption,
-  confirmWithinOption,
-  expectClosedOption,
-  overrideOption,
-  readCount,
-  waitOption,
-} from "./options.ts";
+import { addCommitOptions, readCount } from "./options.ts";
 
 interface ModeOptions extends EditOptions {
   readonly expect?: number;
@@ -42,7 +35,7 @@ interface ModeOptions extends EditOptions {
 
 /** `ringwall mode`: sets the enforcement mode of the workloads that currently match a selector. */
 export function modeCommand(context: CommandContext): Command {
-  return new Command()
+  const command = new Command()
     .description(
       "Sets the mode of every workload that currently matches the selector, in one commit to " +
         "their own inventory units.\nWithout --expect, only reports the number of matches. You " +
@@ -62,17 +55,11 @@ export function modeCommand(context: CommandContext): Command {
         "expected number of matching workloads; fails on a mismatch",
       ).argParser(readCount),
     )
-    .addOption(expectClosedOption())
-    .option("-m, --message <text>", "commit message")
-    .option("--dry-run", "validate and preview the connection changes")
-    .addOption(flowWindowOption())
-    .addOption(authorOption())
-    .addOption(overrideOption())
-    .addOption(confirmWithinOption())
-    .addOption(waitOption())
-    .action((selector: string, mode: ModeName, options: ModeOptions, command: Command) =>
-      withSession(context, command, (session) => setMode(session, selector, mode, options)),
-    );
+    .addOption(flowWindowOption());
+  return addCommitOptions(command, { without: ["--expect-frozen"] }).action(
+    (selector: string, mode: ModeName, options: ModeOptions, invoked: Command) =>
+      withSession(context, invoked, (session) => setMode(session, selector, mode, options)),
+  );
 }
 
 async function setMode(

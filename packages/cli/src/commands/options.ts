@@ -1,5 +1,5 @@
 import { parseDuration } from "@ringwall/client";
-import { InvalidArgumentError, Option } from "commander";
+import { type Command, InvalidArgumentError, Option } from "commander";
 import { readCount } from "../read-number.ts";
 
 export { readCount, readPositive } from "../read-number.ts";
@@ -39,7 +39,7 @@ export function authorOption(): Option {
 }
 
 /** `--expect-closed`: confirms how many hosts become enforced with no inbound rule. */
-export function expectClosedOption(): Option {
+function expectClosedOption(): Option {
   return new Option(
     "--expect-closed <count>",
     "number of hosts that become enforced with no inbound rule; required if there are any",
@@ -47,7 +47,7 @@ export function expectClosedOption(): Option {
 }
 
 /** `--expect-frozen`: confirms how many agents are too old for a change. */
-export function expectFrozenOption(): Option {
+function expectFrozenOption(): Option {
   return new Option(
     "--expect-frozen <count>",
     "number of agents too old for this change, which then get no updates; required if there are any",
@@ -55,7 +55,7 @@ export function expectFrozenOption(): Option {
 }
 
 /** `--confirm-within`: rolls the commit back automatically unless it is confirmed in time. */
-export function confirmWithinOption(): Option {
+function confirmWithinOption(): Option {
   return new Option(
     "--confirm-within <time>",
     "roll back after this time, for example 10m, unless you run `ringwall confirm`",
@@ -78,7 +78,7 @@ export function estateOption(): Option {
 }
 
 /** `--override`: commits despite failed connection tests or denied observed flows. */
-export function overrideOption(): Option {
+function overrideOption(): Option {
   return new Option(
     "--override <why>",
     "commit even if connection tests fail or observed flows may be denied; the reason is recorded in the history",
@@ -92,4 +92,36 @@ export function waitOption(): Option {
     "wait until every affected workload has the change; on timeout, list the pending " +
       "workloads and exit with 7 (default: 30)",
   ).argParser(readSeconds);
+}
+
+/** `--message`: the message of a commit. */
+export function messageOption(): Option {
+  return new Option("-m, --message <text>", "commit message");
+}
+
+interface CommitOptionChoice {
+  /** What `--dry-run` does in this command. */
+  readonly dryRun?: string;
+  /** Options that would do nothing in this command. */
+  readonly without?: readonly ("--expect-closed" | "--expect-frozen" | "--confirm-within")[];
+}
+
+/** Adds the options that the commands which commit have in common. */
+export function addCommitOptions(
+  command: Command,
+  { dryRun = "validate and preview the connection changes", without = [] }: CommitOptionChoice = {},
+): Command {
+  const options = [
+    messageOption(),
+    new Option("--dry-run", dryRun),
+    expectClosedOption(),
+    expectFrozenOption(),
+    authorOption(),
+    overrideOption(),
+    confirmWithinOption(),
+    waitOption(),
+  ];
+  for (const option of options)
+    if (!without.some((flag) => flag === option.long)) command.addOption(option);
+  return command;
 }

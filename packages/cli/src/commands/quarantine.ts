@@ -35,14 +35,7 @@ import {
   waitIfRequested,
 } from "./commit-result.ts";
 import { checkExpected } from "./expected-count.ts";
-import {
-  authorOption,
-  confirmWithinOption,
-  expectFrozenOption,
-  overrideOption,
-  readCount,
-  waitOption,
-} from "./options.ts";
+import { addCommitOptions, readCount } from "./options.ts";
 import { previewConnectionChanges } from "./preview-connections.ts";
 import {
   findInfrastructure,
@@ -104,16 +97,13 @@ export function quarantineCommand(context: CommandContext): Command {
     .option(
       "--cut-infrastructure",
       "quarantine a host even if it or a guest runs the control plane, NATS or DNS",
-    )
-    .option("-m, --message <text>", "commit message")
-    .option("--dry-run", "validate and preview the connection changes")
-    .addOption(expectFrozenOption())
-    .addOption(overrideOption())
-    .addOption(confirmWithinOption())
-    .addOption(waitOption());
-  const committing = command.options.map((option) => option.attributeName());
+    );
+  addCommitOptions(command, { without: ["--expect-closed"] });
+  // --author may come from the environment, so it cannot be a conflict.
+  const committing = command.options
+    .map((option) => option.attributeName())
+    .filter((name) => name !== "author");
   return command
-    .addOption(authorOption())
     .addOption(new Option("--list", "list the quarantines").conflicts(committing))
     .action((target: string | undefined, options: QuarantineOptions, invoked: Command) =>
       withSession(context, invoked, (session) => {

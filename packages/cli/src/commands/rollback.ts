@@ -47,15 +47,7 @@ import {
   toChangeOptions,
   waitIfRequested,
 } from "./commit-result.ts";
-import {
-  authorOption,
-  confirmWithinOption,
-  expectClosedOption,
-  expectFrozenOption,
-  overrideOption,
-  readCount,
-  waitOption,
-} from "./options.ts";
+import { addCommitOptions, readCount } from "./options.ts";
 import { previewConnectionChanges } from "./preview-connections.ts";
 
 interface RollbackOptions extends CommitOptions {
@@ -72,7 +64,7 @@ interface RollbackOptions extends CommitOptions {
 
 /** `ringwall rollback`: a new commit that restores an earlier tree. */
 export function rollbackCommand(context: CommandContext): Command {
-  return new Command()
+  const command = new Command()
     .description(
       "Previews restoring the tree of an earlier commit. With --yes or the plan's digest, " +
         "restores it in a new commit.\nHistory is kept, so you can roll back a rollback.",
@@ -80,24 +72,17 @@ export function rollbackCommand(context: CommandContext): Command {
     .option("--to <commit>", "number or id of the commit to restore (default: the previous commit)")
     .option("--yes", "perform the rollback")
     .option("--plan-sha256 <digest>", "roll back only if the plan has this digest")
-    .option("--dry-run", "validate and preview the changes")
     .option("--diff", "also show the diff")
     .addOption(
       new Option(
         "--expect-unenforced <count>",
         "number of hosts enforced since that commit, which will leave enforced mode",
       ).argParser(readCount),
-    )
-    .addOption(expectClosedOption())
-    .addOption(expectFrozenOption())
-    .option("-m, --message <text>", "commit message")
-    .addOption(authorOption())
-    .addOption(overrideOption())
-    .addOption(confirmWithinOption())
-    .addOption(waitOption())
-    .action((options: RollbackOptions, command: Command) =>
-      withSession(context, command, (session) => rollback(session, options)),
     );
+  return addCommitOptions(command, { dryRun: "validate and preview the changes" }).action(
+    (options: RollbackOptions, invoked: Command) =>
+      withSession(context, invoked, (session) => rollback(session, options)),
+  );
 }
 
 async function rollback(session: Session, options: RollbackOptions): Promise<void> {

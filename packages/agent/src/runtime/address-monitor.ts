@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { Backoff } from "@ringwall/basics";
 
 export interface AddressMonitorOptions {
   /** Called when the host's addresses may have changed. */
@@ -28,7 +29,7 @@ export class AddressMonitor {
   /** Ends the start-up of a running monitor, or restarts one that has ended. */
   #timer: NodeJS.Timeout | undefined;
   #pending: NodeJS.Timeout | undefined;
-  #restartMs = RESTART_MIN_MS;
+  readonly #backoff = new Backoff(RESTART_MIN_MS, RESTART_MAX_MS);
 
   constructor(options: AddressMonitorOptions) {
     this.#options = options;
@@ -61,7 +62,7 @@ export class AddressMonitor {
       );
       child.stdout.on("data", () => {
         if (this.#child !== child) return;
-        this.#restartMs = RESTART_MIN_MS;
+        this.#backoff.reset();
         this.#notify();
       });
       this.#timer = setTimeout(() => this.#notify(), STARTUP_MS);
@@ -74,9 +75,9 @@ export class AddressMonitor {
   #restart(reason: string | undefined): void {
     this.#child = undefined;
     clearTimeout(this.#timer);
-    if (reason !== undefined && this.#restartMs === RESTART_MIN_MS) this.#options.failed(reason);
-    this.#timer = setTimeout(() => this.#start(), this.#restartMs);
-    this.#restartMs = Math.min(this.#restartMs * 2, RESTART_MAX_MS);
+    const delayMs = this.#backoff.nextMs();
+    if (reason !== undefined && delayMs === RESTART_MIN_MS) this.#options.failed(reason);
+    this.#timer = setTimeout(() => this.#start(), delayMs);
   }
 
   #notify(): void {

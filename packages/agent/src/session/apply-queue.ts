@@ -1,3 +1,4 @@
+import { backoffMs } from "@ringwall/basics";
 import { AckStatus, type Down } from "@ringwall/wire";
 import type { DriftReport } from "../backend/backend.ts";
 import type { HostFault } from "../host-fault.ts";
@@ -76,7 +77,7 @@ export class ApplyQueue {
 
   get nextCheckDelayMs(): number {
     if (this.#failures === 0) return DRIFT_MS;
-    return Math.min(DRIFT_MS, RETRY_MS * 2 ** (this.#failures - 1));
+    return backoffMs(this.#failures - 1, RETRY_MS, DRIFT_MS);
   }
 
   push(down: Down, trace: string | undefined): void {

@@ -1,3 +1,5 @@
+import { backoffMs } from "@ringwall/basics";
+
 const BASE_MS = 1000;
 const CAP_MS = 15_000;
 const FLOOR_MS = 250;
@@ -15,6 +17,6 @@ export function firstDelayMs(random: () => number): number {
  * full jitter, up to 1 s at first, capped at 15 s and never below 250 ms.
  */
 export function helloDelayMs(attempt: number, random: () => number): number {
-  const range = Math.min(CAP_MS, BASE_MS * 2 ** Math.min(attempt, 10));
+  const range = backoffMs(attempt, BASE_MS, CAP_MS);
   return Math.max(FLOOR_MS, Math.ceil(random() * range));
 }

@@ -1,7 +1,7 @@
 import { AckPolicy, type ConsumerConfig, DeliverPolicy } from "@nats-io/jetstream";
 import { createInbox, type Msg, nanos, type Subscription } from "@nats-io/nats-core";
 import type { FollowEffect, Inbox, StoredRecord, StreamState } from "@ringwall/actor";
-import { messageOf } from "@ringwall/basics";
+import { Backoff, messageOf } from "@ringwall/basics";
 import { HEADER } from "@ringwall/streams";
 import type { Bus } from "../connect.ts";
 import { isDenied, isStreamNotFound } from "../errors.ts";
@@ -12,7 +12,7 @@ import { RollbackDetector } from "./rollback-detector.ts";
 
 const HEARTBEAT_MS = 1000;
 const INACTIVE_MS = 30_000;
-const RETRY_MIN_MS = 50;
+const RETRY_MIN_MS = 100;
 const RETRY_MAX_MS = 2000;
 /** Delay before a denied request is retried. Permissions can be fixed without a restart. */
 const DENIED_RETRY_MS = 5000;
@@ -70,7 +70,7 @@ export class OrderedReader {
   #isReplicated = false;
   #isConfirming = false;
   #lastReceivedMs = 0;
-  #retryMs = RETRY_MIN_MS;
+  readonly #backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
   #timer: NodeJS.Timeout | undefined;
   /** Incremented on each start, so that a superseded start can detect it and stop. */
   #startCount = 0;
@@ -97,7 +97,7 @@ export class OrderedReader {
       this.#deleteConsumer();
       clearTimeout(this.#timer);
       this.#state = { kind: "starting" };
-      this.#retryMs = RETRY_MIN_MS;
+      this.#backoff.reset();
       void this.#start();
     }
   }
@@ -133,8 +133,7 @@ export class OrderedReader {
         this.#handleDenied(error);
         return;
       }
-      this.#retryMs = Math.min(RETRY_MAX_MS, this.#retryMs * 2);
-      this.#scheduleRestart(this.#retryMs * (0.5 + Math.random() / 2));
+      this.#scheduleRestart(this.#backoff.nextMs() * (0.5 + Math.random() / 2));
     }
   }
 
@@ -171,7 +170,7 @@ export class OrderedReader {
     this.#state = { kind: "following", consumer: name, subscription };
     const info = await this.#bus.jsm.consumers.add(this.#stream, this.#config(name, deliver));
     if (overtaken()) return undefined;
-    this.#retryMs = RETRY_MIN_MS;
+    this.#backoff.reset();
     if (info.num_pending === 0 && info.delivered.consumer_seq === 0) this.#handleDrained();
     if (!first) {
       // The stream may have been replaced between the check and the consumer's creation.

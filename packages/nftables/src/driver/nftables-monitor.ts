@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { constants } from "node:os";
 import { createInterface } from "node:readline";
+import { Backoff } from "@ringwall/basics";
 import { type EventRelay, followEvents, type Revision } from "../netlink/events.ts";
 import { ExternalChangeTracker } from "./external-change-tracker.ts";
 import { type NftResponse, setReferenced } from "./nftables-session.ts";
@@ -38,7 +39,7 @@ export class NftMonitor {
   #relay: EventRelay | undefined;
   #timer: NodeJS.Timeout | undefined;
   #notifyTimer: NodeJS.Timeout | undefined;
-  #delayMs = RESTART_MIN_MS;
+  readonly #backoff = new Backoff(RESTART_MIN_MS, RESTART_MAX_MS);
   readonly #signatures: Signatures;
   /** Matches a line about the table, but not about a table whose name merely starts the same. */
   readonly #ownTable: RegExp;
@@ -134,14 +135,13 @@ export class NftMonitor {
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
       this.#start();
-    }, this.#delayMs);
+    }, this.#backoff.nextMs());
     this.#timer.unref();
-    this.#delayMs = Math.min(this.#delayMs * 2, RESTART_MAX_MS);
   }
 
   #handleLine(line: string, transaction: TransactionState, isListening: boolean): TransactionState {
     if (line.startsWith("# new generation")) {
-      this.#delayMs = RESTART_MIN_MS;
+      this.#backoff.reset();
       if (transaction === "the table") {
         this.#notify();
       } else if (

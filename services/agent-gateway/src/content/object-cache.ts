@@ -1,4 +1,5 @@
 import { attempt, pause, type StoredRecord, type Task, TaskQueue } from "@ringwall/actor";
+import { backoffMs } from "@ringwall/basics";
 import { GenerationalCache, partCount, readObject, requestContent } from "@ringwall/streams";
 import type { GatewayContext } from "../context.ts";
 
@@ -130,7 +131,7 @@ export class ObjectCache {
    * After a backoff, asks any service that has the object to store it again, and retries the read.
    */
   *#retryRead(digest: string, read: Read): Task<void> {
-    yield* pause(Math.min(RETRY_CAP_MS, RETRY_MS * 2 ** Math.min(read.misses, 8)));
+    yield* pause(backoffMs(read.misses, RETRY_MS, RETRY_CAP_MS));
     if (this.#reads.get(digest) !== read) return;
     if (this.#wanted.push(digest) === 1) this.#context.tasks.start(this.#requestMissing());
     this.#queue.add(() => this.#read(digest, read));

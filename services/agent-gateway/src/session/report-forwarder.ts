@@ -1,5 +1,6 @@
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import { attempt, EffectFailed, pause, type Task, TaskQueue } from "@ringwall/actor";
+import { backoffMs } from "@ringwall/basics";
 import { callService } from "@ringwall/bus";
 import { type InventoryReport, InventoryReportSchema, WorkloadSource } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
@@ -179,7 +180,7 @@ export class ReportForwarder {
     const { workload } = report.member.agent;
     report.attempts += 1;
     const { attempts } = report;
-    yield* pause(Math.min(RETRY_CAP_MS, RETRY_MS * 2 ** Math.min(attempts - 1, 10)));
+    yield* pause(backoffMs(attempts - 1, RETRY_MS, RETRY_CAP_MS));
     if (this.#latest.get(workload) === report && report.attempts === attempts) this.#send(workload);
   }
 }

@@ -1,4 +1,5 @@
 import type { StepClock } from "@ringwall/actor";
+import { backoffMs } from "@ringwall/basics";
 import { type CommitPosition, isLaterCommit } from "@ringwall/streams";
 import { AckStatus, type Heartbeat, type Inputs, type PolicyAck, toHex } from "@ringwall/wire";
 import {
@@ -257,10 +258,7 @@ export class SyncState {
     this.misses += 1;
     this.needsSnapshot = true;
     if (this.misses > 1) {
-      const waitMs = Math.min(
-        MAX_RESYNC_BACKOFF_MS,
-        RESYNC_BACKOFF_MS * 2 ** Math.min(this.misses - 2, 10),
-      );
+      const waitMs = backoffMs(this.misses - 2, RESYNC_BACKOFF_MS, MAX_RESYNC_BACKOFF_MS);
       this.retryAtMs = monotonicMs + waitMs;
     }
     return { dropped: this.#fallBack(seq), counters: ["ringwall_out_of_step_total"] };

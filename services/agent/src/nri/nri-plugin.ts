@@ -1,5 +1,6 @@
 import { connect, type Socket } from "node:net";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { Backoff } from "@ringwall/basics";
 import { CallError, NriConnection, STATUS_CODES } from "./connection.ts";
 import {
   ConfigureRequestSchema,
@@ -54,7 +55,7 @@ export class NriPlugin {
   #endFirstAttempt: () => void = () => undefined;
   #socket: Socket | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #retryMs = RECONNECT_MS.first;
+  readonly #backoff = new Backoff(RECONNECT_MS.first, RECONNECT_MS.longest);
   #waitMs = DEFAULT_REQUEST_TIMEOUT_MS * WAIT_SHARE;
   #runtime = "";
   #parts: SynchronizeRequest[] = [];
@@ -106,8 +107,7 @@ export class NriPlugin {
     if (enforcer.source === "local" && performance.now() - this.#lostAtMs >= OUTAGE_MS) {
       enforcer.setSourceProblem(`cannot reach the container runtime at ${socket} (${reason})`);
     }
-    this.#timer = setTimeout(() => this.#connect(), this.#retryMs);
-    this.#retryMs = Math.min(this.#retryMs * 2, RECONNECT_MS.longest);
+    this.#timer = setTimeout(() => this.#connect(), this.#backoff.nextMs());
   }
 
   async #handle(method: string, payload: Uint8Array): Promise<Uint8Array> {
@@ -156,7 +156,7 @@ export class NriPlugin {
       );
       clearTimeout(this.#timer);
       this.#lostAtMs = undefined;
-      this.#retryMs = RECONNECT_MS.first;
+      this.#backoff.reset();
       const fields = { runtime: this.#runtime, sandboxes: pods.length };
       this.#options.log("info", "connected to the container runtime", fields);
       this.#endFirstAttempt();

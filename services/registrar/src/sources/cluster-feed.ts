@@ -1,4 +1,4 @@
-import { messageOf } from "@ringwall/basics";
+import { Backoff, messageOf } from "@ringwall/basics";
 import { isOlder } from "@ringwall/kubernetes";
 import { type Cluster, type ClusterEvent, KINDS, type Kind, statusOf } from "./cluster.ts";
 import { pause } from "./pause.ts";
@@ -49,7 +49,7 @@ class KindFeed {
   readonly #cluster: Cluster;
   readonly #events: FeedEvents;
   readonly #kind: Kind;
-  #backoffMs = BACKOFF_FIRST_MS;
+  readonly #backoff = new Backoff(BACKOFF_FIRST_MS, BACKOFF_MAX_MS);
   #isAbsent = false;
 
   constructor(cluster: Cluster, events: FeedEvents, kind: Kind) {
@@ -71,9 +71,7 @@ class KindFeed {
         if (signal.aborted) return;
         await this.#report(error, signal);
         if (this.#events.relistsAfterFailure === true) version = undefined;
-        if (statusOf(error) === NOT_FOUND)
-          this.#backoffMs = Math.min(this.#backoffMs, ABSENT_KIND_MS);
-        await this.#pause(signal);
+        await this.#pause(signal, statusOf(error) === NOT_FOUND ? ABSENT_KIND_MS : BACKOFF_MAX_MS);
         await this.#waitWhileAbsent(signal);
       }
     }
@@ -106,7 +104,7 @@ class KindFeed {
 
   async #list(signal: AbortSignal): Promise<string> {
     const { items, resourceVersion } = await this.#cluster.list(this.#kind, signal);
-    this.#backoffMs = BACKOFF_FIRST_MS;
+    this.#backoff.reset();
     await this.#events.listed(this.#kind, items);
     return resourceVersion;
   }
@@ -122,7 +120,7 @@ class KindFeed {
       this.#events.changed(event);
     });
     const wasHealthy = heard || performance.now() - startedMs >= HEALTHY_WATCH_MS;
-    if (wasHealthy) this.#backoffMs = BACKOFF_FIRST_MS;
+    if (wasHealthy) this.#backoff.reset();
     switch (end.kind) {
       case "expired":
         return undefined;
@@ -148,9 +146,7 @@ class KindFeed {
     return isOlder(await this.#cluster.version(this.#kind, signal), version);
   }
 
-  async #pause(signal: AbortSignal): Promise<void> {
-    const pauseMs = this.#backoffMs * (0.5 + Math.random() / 2);
-    this.#backoffMs = Math.min(this.#backoffMs * 2, BACKOFF_MAX_MS);
-    await pause(pauseMs, signal);
+  async #pause(signal: AbortSignal, maxMs = BACKOFF_MAX_MS): Promise<void> {
+    await pause(Math.min(this.#backoff.nextMs(), maxMs) * (0.5 + Math.random() / 2), signal);
   }
 }

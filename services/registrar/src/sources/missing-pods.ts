@@ -1,3 +1,4 @@
+import { Backoff } from "@ringwall/basics";
 import type { Api } from "@ringwall/bus";
 import { usableAddresses } from "@ringwall/endpointmeta";
 import { isLivePod } from "@ringwall/kubernetes";
@@ -104,7 +105,8 @@ export class MissingPods {
     onKept?.({ ids, reason: "the registrar is asking the API server about each" });
     let registered = first;
     let lastReason = "";
-    for (let waitMs = BACKOFF_FIRST_MS; ; waitMs = Math.min(waitMs * 2, BACKOFF_MAX_MS)) {
+    const backoff = new Backoff(BACKOFF_FIRST_MS, BACKOFF_MAX_MS);
+    for (;;) {
       const reason = await this.#confirm(registered, signal);
       if (ids.size === 0) return;
       if (reason !== lastReason) {
@@ -117,7 +119,7 @@ export class MissingPods {
         });
       }
       lastReason = reason;
-      await pause(waitMs, signal);
+      await pause(backoff.nextMs(), signal);
       // Meanwhile, a node may have joined, or an operator may have removed pods.
       registered = await readRegistered(this.#deps, signal);
       const remaining = new Set(registered.pods.map(({ id }) => id));

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import type { Context, Task } from "@ringwall/actor";
+import { backoffMs } from "@ringwall/basics";
 import {
   type AlertSinkStatus,
   AlertSinkStatusSchema,
@@ -139,7 +140,7 @@ export class SinkDispatcher {
   #backOff(sink: StoredAlertSink, retryAfterMs = 0): void {
     const attempts = this.#attemptsOf(sink);
     const delayMs = Math.max(
-      Math.min(FIRST_RETRY_MS * 2 ** attempts.failures, MAX_RETRY_MS),
+      backoffMs(attempts.failures, FIRST_RETRY_MS, MAX_RETRY_MS),
       Math.min(retryAfterMs, MAX_RETRY_AFTER_MS),
     );
     attempts.failures += 1;

@@ -1075,6 +1075,9 @@ importers:
       '@ringwall/actor':
         specifier: workspace:*
         version: link:../../packages/actor
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../packages/addresses
       '@ringwall/basics':
         specifier: workspace:*
         version: link:../../packages/basics

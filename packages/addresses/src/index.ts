@@ -8,6 +8,7 @@ export {
   normalizeDomain,
   patternsOfDomain,
 } from "./domain-names.ts";
+export { addressBits, isIpv6 } from "./family.ts";
 export { interfaceAddresses } from "./interface-addresses.ts";
 export { isInterfacePattern, matchesInterface } from "./interface-names.ts";
 export { bytesOfIp, ipOfBytes } from "./ip-bytes.ts";

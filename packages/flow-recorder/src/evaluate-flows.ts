@@ -1,4 +1,4 @@
-import { type AddressRange, rangeOf } from "@ringwall/addresses";
+import { type AddressRange, isIpv6, rangeOf } from "@ringwall/addresses";
 import type { SetElements } from "@ringwall/nftables";
 import { type AlwaysAccept, L4, peerCover, trafficOf } from "@ringwall/nftables";
 import {
@@ -213,7 +213,7 @@ function coverSources(
   for (const host of cover.hosts6) if (hosts.has(`${host}/128`)) whole.add(`${host}/128`);
   if (shortened.size > 0) {
     for (const host of [...cover.hosts4, ...cover.hosts6]) {
-      const isV6 = host.includes(":");
+      const isV6 = isIpv6(host);
       const prefix = rangeOf(
         addressToInteger(host),
         AGGREGATE_PREFIX_LENGTH[isV6 ? 6 : 4],
@@ -236,7 +236,7 @@ function coverSources(
 const aggregate = createSourceAggregator([]);
 
 function isFar(address: string): boolean {
-  return aggregate(address).length === AGGREGATE_PREFIX_LENGTH[address.includes(":") ? 6 : 4];
+  return aggregate(address).length === AGGREGATE_PREFIX_LENGTH[isIpv6(address) ? 6 : 4];
 }
 
 /** Returns the address ranges of a prefix list. Memoized, because covers are immutable. */
@@ -244,7 +244,7 @@ const netsOf = memoize((nets: SetElements): readonly AddressRange[] => [...nets]
 
 function sourcesOf(flows: readonly FlowKey[]): readonly Source[] {
   const texts = new Set(flows.map(sourceCidr));
-  return [...texts].map((text) => ({ text, isV6: text.includes(":"), ...parseRange(text) }));
+  return [...texts].map((text) => ({ text, isV6: isIpv6(text), ...parseRange(text) }));
 }
 
 function sourceCidr({ source, length }: FlowKey): string {

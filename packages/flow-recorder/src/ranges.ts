@@ -1,13 +1,20 @@
-import { type AddressRange, parseV4, parseV6, rangeOf } from "@ringwall/addresses";
+import {
+  type AddressRange,
+  addressBits,
+  isIpv6,
+  parseV4,
+  parseV6,
+  rangeOf,
+} from "@ringwall/addresses";
 
 /** Converts a canonical IP address to an integer. */
 export function addressToInteger(address: string): bigint {
-  return address.includes(":") ? (parseV6(address) ?? 0n) : BigInt(parseV4(address));
+  return isIpv6(address) ? (parseV6(address) ?? 0n) : BigInt(parseV4(address));
 }
 
 /** Returns the address range of a canonical prefix or a single address. */
 export function parseRange(text: string): AddressRange {
-  const bits = text.includes(":") ? 128 : 32;
+  const bits = addressBits(text);
   const [address = "", length = bits] = text.split("/");
   return rangeOf(addressToInteger(address), Number(length), bits);
 }

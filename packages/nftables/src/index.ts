@@ -80,6 +80,7 @@ export {
   dialledProtocolMatches,
   FAMILIES,
   type Family,
+  familyOf,
   joinRule,
   protocolMatch,
 } from "./rules/protocol-match.ts";

@@ -1,4 +1,4 @@
-import { packetCidr } from "@ringwall/addresses";
+import { addressBits, isIpv6, packetCidr } from "@ringwall/addresses";
 
 const PREFIX_LENGTH = /^(0|[1-9]\d{0,2})$/;
 
@@ -9,7 +9,7 @@ export function isCidr(text: string): boolean {
   const address = trimmed.slice(0, slash);
   const length = trimmed.slice(slash + 1);
   if (slash < 0 || !PREFIX_LENGTH.test(length) || /[\s%]/.test(address)) return false;
-  return isAddress(address) && Number(length) <= (address.includes(":") ? 128 : 32);
+  return isAddress(address) && Number(length) <= addressBits(address);
 }
 
 /** A parsed prefix: its network and, if any host bits are set, the corresponding host route. */
@@ -38,7 +38,7 @@ export function containsCidr(outer: string, inner: string): boolean {
   const [outerAddress = "", outerLength = ""] = outerText.split("/");
   const [innerAddress = "", innerLength = ""] = packetCidr(inner).split("/");
   if (
-    outerAddress.includes(":") !== innerAddress.includes(":") ||
+    isIpv6(outerAddress) !== isIpv6(innerAddress) ||
     outerLength === "" ||
     Number(innerLength) < Number(outerLength)
   ) {

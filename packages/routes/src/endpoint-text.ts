@@ -1,4 +1,4 @@
-import { parseV4, parseV6 } from "@ringwall/addresses";
+import { isIpv6, parseV4, parseV6 } from "@ringwall/addresses";
 
 /** An IP version. */
 export type Family = 4 | 6;
@@ -19,7 +19,7 @@ const MAX_PORT = 65_535;
 
 /** Formats an address and port, such as `10.0.0.1:80` or `[fd00::1]:80`. */
 export function socketText({ address, port }: Pick<Endpoint, "address" | "port">): string {
-  return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
+  return isIpv6(address) ? `[${address}]:${port}` : `${address}:${port}`;
 }
 
 /** Formats an endpoint as a rendered split lists it, such as `tcp/10.0.0.1:8080@80`. */

@@ -1,3 +1,4 @@
+import { isIpv6 } from "@ringwall/addresses";
 import { type Endpoint, type Family, parseEndpoint } from "./endpoint-text.ts";
 
 /** A route as a policy holds it. */
@@ -76,7 +77,7 @@ export function clusterPortShares<Port extends Omit<PortShares, "splits">>(
 ): Port[] {
   return (takeover?.addresses ?? []).flatMap((address) =>
     ports
-      .filter(({ family }) => (family === 6) === address.includes(":"))
+      .filter(({ family }) => (family === 6) === isIpv6(address))
       .filter(({ protocol, servicePort }) => takeover?.ports.includes(`${protocol}/${servicePort}`))
       .map((port) => ({ ...port, virtualAddress: address })),
   );

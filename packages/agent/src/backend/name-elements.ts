@@ -1,8 +1,7 @@
 /** Reads and writes the elements of name sets. */
 import { parseIp } from "@ringwall/addresses";
 import { formatElement, nameSetName, nameSets, readElement } from "@ringwall/domain-names";
-import { FAMILIES, type LiveTable, tableScript } from "@ringwall/nftables";
-import { familyOf } from "../guests/table/bindings.ts";
+import { FAMILIES, familyOf, type LiveTable, tableScript } from "@ringwall/nftables";
 
 export type ListedSets = Pick<LiveTable, "members"> | undefined;
 

@@ -1,3 +1,4 @@
+import { addressBits } from "@ringwall/addresses";
 import { type EvaluatedFlow, evaluateFlows } from "@ringwall/flow-recorder";
 import type { AlwaysAccept, Flow } from "@ringwall/nftables";
 import { PORT_L4, type PortlessFlow } from "@ringwall/nftables";
@@ -38,9 +39,7 @@ function denied<Item>(
   keyOf: (flow: Item) => Omit<EvaluatedFlow, "length">,
 ): readonly Item[] {
   if (policy.mode !== EnforcementMode.ENFORCED || flows.length === 0) return [];
-  const keys = flows
-    .map(keyOf)
-    .map((key) => ({ ...key, length: key.source.includes(":") ? 128 : 32 }));
+  const keys = flows.map(keyOf).map((key) => ({ ...key, length: addressBits(key.source) }));
   const evaluations = evaluateFlows(withAddressRulesOnly(policy), alwaysAccept, keys);
   return flows.filter((_, at) => evaluations[at]?.verdict === FlowVerdict.NOT_ALLOWED);
 }

@@ -1,5 +1,5 @@
 import { BlockList } from "node:net";
-import { normalizeCidr, parseIp } from "@ringwall/addresses";
+import { addressBits, isIpv6, normalizeCidr, parseIp } from "@ringwall/addresses";
 import type { BoundGuest, BoundGuests } from "@ringwall/flow-recorder";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import type { HostInventory } from "../inventory.ts";
@@ -246,11 +246,11 @@ function resolveConflict(first: GuestBinding, second: GuestBinding): GuestBindin
 function trustedNetworks({ networks }: GuestList, bound: Iterable<string>): readonly string[] {
   if (networks.length === 0) return networks;
   const addresses = [...bound];
-  const familyOf = (text: string) => (text.includes(":") ? "ipv6" : "ipv4");
+  const familyOf = (text: string) => (isIpv6(text) ? "ipv6" : "ipv4");
   const inside = new BlockList();
   for (const network of networks) {
     const [address = "", length] = normalizeCidr(network).split("/");
-    if (parseIp(address) !== undefined && Number(length) <= (address.includes(":") ? 128 : 32)) {
+    if (parseIp(address) !== undefined && Number(length) <= addressBits(address)) {
       inside.addSubnet(address, Number(length), familyOf(address));
     }
   }

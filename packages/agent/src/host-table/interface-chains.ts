@@ -8,6 +8,7 @@ import {
   ADDRESSED_HERE,
   AFTER_IPVS,
   BOUND_TO_INTERFACE as BOUND,
+  baseChain,
   type Chain,
   DHCP_REQUESTS,
   DHCPV6_REQUESTS,
@@ -158,41 +159,43 @@ function kindChains(
 function baseChains({ hasGuests = false }: CompileOptions): Chain[] {
   const [original, reply] = ["ct direction original", "ct direction reply"];
   const forGuests = (...rules: readonly string[]) => (hasGuests ? rules : []);
-  const input = baseChain("interfaces_input", "input priority filter + 5", [
+  const input = baseChain("interfaces_input", { hook: "input", priority: "filter + 5" }, [
     accept('iif "lo"'),
     ...forGuests(accept(TO_SERVICE.match)),
     ...FROM_SERVER_PORTS.map((ports) => goto(`${reply} ${ports}`, REVERSED.name)),
     goto(`${original} ct status dnat`, REDIRECTED.name),
     goto(original, DIALLED.name),
   ]);
-  const serviceCalls = baseChain("interfaces_after_ipvs", `input priority ${AFTER_IPVS + 5}`, [
-    goto(`${TO_SERVICE.match} iif != "lo" ${original}`, REDIRECTED.name),
-  ]);
-  const forward = baseChain("interfaces_forward", "forward priority filter + 5", [
+  const serviceCalls = baseChain(
+    "interfaces_after_ipvs",
+    { hook: "input", priority: AFTER_IPVS + 5 },
+    [goto(`${TO_SERVICE.match} iif != "lo" ${original}`, REDIRECTED.name)],
+  );
+  const forward = baseChain("interfaces_forward", { hook: "forward", priority: "filter + 5" }, [
     goto(`${original} ${ADDRESSED_HERE}`, DIALLED.name),
   ]);
   // A server can go on sending from an IPv6 address that has gone with its tunnel.
   const fromHost = [BOUND.match, "fib saddr type local"];
-  const postrouting = baseChain("interfaces_postrouting", "postrouting priority filter + 5", [
-    accept('oif "lo"'),
-    // Only the label shows that a Service's backend is this host.
-    ...forGuests(
-      goto(`${TO_SERVICE.match} ${BOUND.match} ${reply}`, REDIRECTED.name),
-      accept(TO_SERVICE.match),
-    ),
-    goto(`${reply} ct status dnat fib saddr type local`, REDIRECTED.name),
-    goto(`${reply} ${ADDRESSED_HERE}`, DIALLED.name),
-    accept(ADDRESSED_HERE),
-    ...fromHost.map((match) => goto(`${reply} ${match}`, DIALLED.name)),
-    ...FROM_SERVER_PORTS.flatMap((ports) =>
-      fromHost.map((match) => goto(`${original} ${ports} ${match}`, REVERSED.name)),
-    ),
-  ]);
+  const postrouting = baseChain(
+    "interfaces_postrouting",
+    { hook: "postrouting", priority: "filter + 5" },
+    [
+      accept('oif "lo"'),
+      // Only the label shows that a Service's backend is this host.
+      ...forGuests(
+        goto(`${TO_SERVICE.match} ${BOUND.match} ${reply}`, REDIRECTED.name),
+        accept(TO_SERVICE.match),
+      ),
+      goto(`${reply} ct status dnat fib saddr type local`, REDIRECTED.name),
+      goto(`${reply} ${ADDRESSED_HERE}`, DIALLED.name),
+      accept(ADDRESSED_HERE),
+      ...fromHost.map((match) => goto(`${reply} ${match}`, DIALLED.name)),
+      ...FROM_SERVER_PORTS.flatMap((ports) =>
+        fromHost.map((match) => goto(`${original} ${ports} ${match}`, REVERSED.name)),
+      ),
+    ],
+  );
   return [input, ...(hasGuests ? [serviceCalls] : []), forward, postrouting];
-}
-
-function baseChain(name: string, hook: string, rules: readonly string[]): Chain {
-  return { name, hook: `type filter hook ${hook}; policy accept;`, rules };
 }
 
 function accept(match: string): string {

@@ -1,3 +1,4 @@
+import { isIpv6 } from "@ringwall/addresses";
 import { type AddressSet, type Chain, SetElements, SOURCE_BY_ROUTE } from "@ringwall/nftables";
 import { VIRTUAL_V6_CIDR } from "@ringwall/routes";
 import type { OutboundRoute } from "@ringwall/wire";
@@ -77,7 +78,7 @@ const SOURCE_CHAIN: Chain = {
  * that the host reports stays too, because peers would deny any other.
  */
 function sourceLabelRule(family: string, set: string, { addresses = [] }: CompileOptions): string {
-  const reported = addresses.filter((address) => address.includes(":") === (family === "ip6"));
+  const reported = addresses.filter((address) => isIpv6(address) === (family === "ip6"));
   const exception = reported.length === 1 ? `${family} saddr != ${reported.join()} ` : "";
   return `${family} daddr @${set} ${exception}fib saddr . oif type local ${SOURCE_BY_ROUTE.set} comment "source by route"`;
 }

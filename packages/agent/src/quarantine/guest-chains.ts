@@ -1,10 +1,12 @@
 /** The sets and chains of the guests' table that stop open connections under a quarantine. */
 import {
   type AddressSet,
+  baseChain,
   type Chain,
   DIRECTIONS,
   FAMILIES,
   type Family,
+  familyOf,
   GUEST_ESSENTIAL,
   GUEST_HOOKS,
   regularChain,
@@ -13,7 +15,7 @@ import {
 } from "@ringwall/nftables";
 import { RuleAction } from "@ringwall/wire";
 import type { GuestTable } from "../guests/guest-backend.ts";
-import { checkAddress, familyOf, GUEST_SETS } from "../guests/table/bindings.ts";
+import { checkAddress, GUEST_SETS } from "../guests/table/bindings.ts";
 import {
   connectionEnd,
   DENIAL_KINDS,
@@ -57,8 +59,8 @@ export function guestQuarantine(
       ...spare("the host itself", fromHost),
       toCut,
     ]),
-    baseChain("quarantine", GUEST_HOOKS.inbound, groups),
-    baseChain(
+    chainAfter("quarantine", GUEST_HOOKS.inbound, groups),
+    chainAfter(
       "quarantine_to_host",
       GUEST_HOOKS.to_host,
       groups.filter(({ direction }) => direction === "outbound"),
@@ -99,13 +101,12 @@ function guestSetName({ name }: Group, family: Family): string {
 }
 
 /** Returns a base chain that runs right after the chain at `after`. */
-function baseChain(
+function chainAfter(
   name: string,
   after: { readonly hook: string; readonly priority: number },
   groups: readonly Group[],
 ): Chain {
-  const hook = `type filter hook ${after.hook} priority ${after.priority + 1}; policy accept;`;
-  return { name, hook, rules: groups.flatMap(groupRules) };
+  return baseChain(name, { ...after, priority: after.priority + 1 }, groups.flatMap(groupRules));
 }
 
 function groupRules(group: Group): string[] {

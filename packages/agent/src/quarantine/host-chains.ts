@@ -2,6 +2,7 @@
 import {
   ADDRESSED_HERE,
   AFTER_IPVS,
+  baseChain,
   type Chain,
   DIALLED_PORT,
   type Direction,
@@ -84,12 +85,18 @@ export function hostQuarantineChains(
       "quarantine_forwarded",
       isQuarantined ? closedForwardRules(callers, options) : PUBLISHED_RULES,
     ),
-    baseChain("input", byDirection("inbound", "outbound")),
-    baseChain("output", [
+    baseChain(
+      "quarantine_input",
+      { hook: "input", priority: PRIORITY },
+      byDirection("inbound", "outbound"),
+    ),
+    baseChain("quarantine_output", { hook: "output", priority: PRIORITY }, [
       ...(hasGuests ? [`${FORWARDED_BY_IPVS} goto quarantine_forwarded comment "IPVS"`] : []),
       ...byDirection("outbound", "inbound"),
     ]),
-    baseChain("forward", ['goto quarantine_forwarded comment "forwarded"']),
+    baseChain("quarantine_forward", { hook: "forward", priority: PRIORITY }, [
+      'goto quarantine_forwarded comment "forwarded"',
+    ]),
   ];
 }
 
@@ -142,12 +149,4 @@ function byDirection(original: Direction, reply: Direction): string[] {
     `ct direction original goto quarantine_${original} comment "${original}"`,
     `ct direction reply goto quarantine_${reply} comment "${reply}"`,
   ];
-}
-
-function baseChain(hook: string, rules: readonly string[]): Chain {
-  return {
-    name: `quarantine_${hook}`,
-    hook: `type filter hook ${hook} priority ${PRIORITY}; policy accept;`,
-    rules,
-  };
 }

@@ -2,9 +2,11 @@
  * A quarantined node needs NATS for its release, also after a restart of either. So a quarantine's rule for
  * its peers does not apply to that port of Ringwall's own NATS pods. All other rules still do.
  */
+
+import { familyOf } from "@ringwall/nftables";
 import type { GuestBody } from "../guests/guest.ts";
 import type { GuestTable } from "../guests/guest-backend.ts";
-import { checkAddress, familyOf } from "../guests/table/bindings.ts";
+import { checkAddress } from "../guests/table/bindings.ts";
 import { DEFAULT_NATS_PORT } from "./exemptions.ts";
 
 /** Returns the addresses of the chart's NATS pods that have this body. `namespace` is the chart's. */

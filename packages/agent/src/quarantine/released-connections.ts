@@ -3,6 +3,7 @@
  * that the next policy denies must lose that state first, or they would resume.
  */
 
+import { addressBits } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import { evaluateFlows } from "@ringwall/flow-recorder";
 import {
@@ -145,7 +146,7 @@ function findDenied(
   const flows = own.map(({ protocol, caller, dialled, dialledPort, callee, port }) => ({
     protocol,
     source: isInbound ? caller : callee,
-    length: caller.includes(":") ? 128 : 32,
+    length: addressBits(caller),
     // Rules match a published port as it was dialled, and a redirected one either way.
     port: isInbound && !addresses.has(callee) ? dialledPort : port,
     ...(isInbound && addresses.has(dialled) && { dialledPort }),

@@ -1,9 +1,8 @@
 /** Finds out how a Kubernetes node reaches the pods of other nodes. */
-import { packetCidr } from "@ringwall/addresses";
-import { FAMILIES } from "@ringwall/nftables";
+import { addressBits, packetCidr } from "@ringwall/addresses";
+import { FAMILIES, familyOf } from "@ringwall/nftables";
 import type { NodeNetwork, Tunnel } from "@ringwall/wire";
 import { listWithIp } from "../guests/ports/ip-tool.ts";
-import { familyOf } from "../guests/table/bindings.ts";
 import { contains, prefixOf } from "../guests/table/host-links.ts";
 
 const TUNNEL_KINDS = ["vxlan", "ipip", "geneve", "wireguard"];
@@ -71,7 +70,7 @@ async function readBridges(): Promise<string[]> {
 
 function coveringPrefix(source: string, targets: readonly string[]): string {
   const inner = targets.map(prefixOf);
-  for (let length = familyOf(source) === "ip" ? 32 : 128; ; length -= 1) {
+  for (let length: number = addressBits(source); ; length -= 1) {
     const prefix = packetCidr(`${source}/${length}`);
     const outer = prefixOf(prefix);
     if (length === 0 || inner.every((each) => contains(outer, each))) return prefix;

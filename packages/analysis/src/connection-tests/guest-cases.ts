@@ -1,5 +1,6 @@
 /** The connections of a test that guests make differently from what the rules say. */
 
+import { isIpv6 } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
 import {
   type Configuration,
@@ -8,7 +9,7 @@ import {
   type Quarantine,
   type WorkloadSpec,
 } from "@ringwall/policy";
-import { hostRoute, isV6, routesOf } from "../connections/address-classes.ts";
+import { hostRoute, routesOf } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY, membersOf, memberTest } from "../connections/bit-set.ts";
 import type { ComparedFleet } from "../connections/compared-fleet.ts";
 import type { FleetModel } from "../fleet/fleet-model.ts";
@@ -172,7 +173,7 @@ export class GuestCases {
       if (kind === "not-filtered") return this.#isOpenTo(id, peers);
       if (kind === "host-quarantined") return true;
       const hidden = hosts.get(id) === called?.id ? [] : masqueradedRoutes(guests.get(id), peers);
-      return hidden.some((route) => calling.some((outer) => isV6(outer) === isV6(route)));
+      return hidden.some((route) => calling.some((outer) => isIpv6(outer) === isIpv6(route)));
     };
   }
 
@@ -242,13 +243,13 @@ export class GuestCases {
     if (guests.length === 0) return [];
     const all = guests.flatMap(({ id }) => this.#model.guests.get(id)?.masquerades ?? []);
     const [v4, v6] = ["0.0.0.0/0", "::/0"].map((whole) => {
-      const some = all.filter(({ route }) => isV6(route) === isV6(whole));
+      const some = all.filter(({ route }) => isIpv6(route) === isIpv6(whole));
       return (some[0]?.exempt ?? [whole]).filter((prefix) =>
         some.every(({ exempt }) => exempt.includes(prefix)),
       );
     });
     const isExempt = (route: string) =>
-      (isV6(route) ? v6 : v4)?.some((prefix) => containsCidr(prefix, route));
+      (isIpv6(route) ? v6 : v4)?.some((prefix) => containsCidr(prefix, route));
     return destinations.flatMap((each) => {
       const workloads = each.workloads.filter((called) => !routesOf(called).every(isExempt));
       return workloads.length === 0

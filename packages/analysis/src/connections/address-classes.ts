@@ -1,4 +1,4 @@
-import { packetCidr } from "@ringwall/addresses";
+import { isIpv6, packetCidr } from "@ringwall/addresses";
 import type { WorkloadSpec } from "@ringwall/policy";
 import { append, isCidr } from "@ringwall/policy";
 import { type BitSet, bitSet, membersOf } from "./bit-set.ts";
@@ -274,16 +274,16 @@ export class AddressClasses {
       const parent = this.#longestMatch(text, length);
       this.#nodeOf.set(text, this.#nodes.length);
       this.#nodes.push({ text, length, parent });
-      const lengths = this.#lengths.get(isV6(text)) ?? [];
+      const lengths = this.#lengths.get(isIpv6(text)) ?? [];
       if (lengths[0] !== length) lengths.unshift(length);
-      this.#lengths.set(isV6(text), lengths);
+      this.#lengths.set(isIpv6(text), lengths);
     }
   }
 
   /** Longest-prefix match for `inner` among prefixes shorter than `below`. Returns -1 if none. */
   #longestMatch(inner: string, below: number): number {
     const address = bareAddress(inner);
-    for (const length of this.#lengths.get(isV6(inner)) ?? []) {
+    for (const length of this.#lengths.get(isIpv6(inner)) ?? []) {
       if (length >= below) continue;
       const node = this.#nodeOf.get(packetCidr(`${address}/${length}`));
       if (node !== undefined) return node;
@@ -297,13 +297,8 @@ export function bareAddress(cidr: string): string {
   return cidr.slice(0, cidr.indexOf("/"));
 }
 
-/** True for an IPv6 address or prefix. */
-export function isV6(cidr: string): boolean {
-  return cidr.includes(":");
-}
-
 function bitsOf(cidr: string): number {
-  return isV6(cidr) ? 128 : 32;
+  return isIpv6(cidr) ? 128 : 32;
 }
 
 /** Returns the length of a prefix. */

@@ -1,3 +1,4 @@
+import { isIpv6 } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
 import { LabelIndex } from "@ringwall/engine";
 import type {
@@ -10,7 +11,7 @@ import type {
 import { LIMITS, modeChange, withPeerAddresses, workloadRoles } from "@ringwall/policy";
 import { distinctProtocols } from "@ringwall/rendered/decide";
 import { Protocol, parseProtocol, type RuleDirection } from "@ringwall/wire";
-import { AddressClasses, isV6, lastRoutesOf, routesOf } from "./address-classes.ts";
+import { AddressClasses, lastRoutesOf, routesOf } from "./address-classes.ts";
 import type { BitSet } from "./bit-set.ts";
 import { hasInterfaceRules } from "./conditions.ts";
 import { type Grant, wholeProtocols } from "./grants.ts";
@@ -201,7 +202,7 @@ export class ComparedFleet {
     const workload = this.#workloads[at];
     const known = workload === undefined ? [] : lastRoutesOf(workload);
     const routes = known.length === 0 ? [UNKNOWN_ADDRESS] : known;
-    const isDualStack = routes.some(isV6) && !routes.every(isV6);
+    const isDualStack = routes.some(isIpv6) && !routes.every(isIpv6);
     const { classes } = this;
     const members = [...new Set(routes.flatMap((route) => classes.ofAddress(route)))];
     const key = members.sort((a, b) => a - b).join();

@@ -1,8 +1,8 @@
 /** The addresses that a domain name stands for. No analysis resolves a name. */
 
-import { PRIVATE_NETWORKS } from "@ringwall/addresses";
+import { isIpv6, PRIVATE_NETWORKS } from "@ringwall/addresses";
 import { containsCidr } from "@ringwall/policy";
-import { isV6, lengthOf } from "./address-classes.ts";
+import { lengthOf } from "./address-classes.ts";
 
 export const EVERY_PREFIX: readonly string[] = ["0.0.0.0/0", "::/0"];
 
@@ -36,7 +36,7 @@ export function typicalParts(parts: readonly string[]): string[] {
   return [false, true].flatMap((wantsV6) => {
     if (wantsV6 && parts.includes(GLOBAL_UNICAST)) return [GLOBAL_UNICAST];
     const family = parts
-      .filter((part) => isV6(part) === wantsV6)
+      .filter((part) => isIpv6(part) === wantsV6)
       .sort((a, b) => lengthOf(a) - lengthOf(b));
     const widest = family.find(isPublic);
     return family.filter((part) => widest && lengthOf(part) === lengthOf(widest) && isPublic(part));

@@ -1,3 +1,4 @@
+import { isIpv6 } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
 import {
   ALL_PORTS,
@@ -8,7 +9,6 @@ import {
 } from "@ringwall/policy";
 import { type Decision, decide, distinctPortRanges, hasDomain } from "@ringwall/rendered/decide";
 import { icmpPort, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
-import { isV6 } from "./address-classes.ts";
 import { type BitSet, bitSet, EMPTY, type MemberTest, memberTest } from "./bit-set.ts";
 import type { ComparedFleet, RuleGroup } from "./compared-fleet.ts";
 import { allowedPeers } from "./grants.ts";
@@ -61,7 +61,7 @@ export class RecordedConnections {
   readonly #verdicts = new Map<string, RecordedVerdict | undefined>();
   readonly #conditions = new Map<number, RecordedConditions>();
   readonly #names: readonly RecordedCaller["names"][];
-  readonly #isV6: readonly boolean[];
+  readonly #isIpv6: readonly boolean[];
   readonly #members: readonly (readonly number[])[];
 
   /** `weakened` lists the workloads that the author explicitly takes out of enforced mode. */
@@ -76,7 +76,7 @@ export class RecordedConnections {
     this.#fleet = placed.fleet;
     this.#members = placed.members;
     this.#names = callers.map(({ names }) => names);
-    this.#isV6 = callers.map(({ source }) => isV6(source));
+    this.#isIpv6 = callers.map(({ source }) => isIpv6(source));
     const groups = this.#fleet
       .ruleGroups(workloads.length)
       .map((group) => ({ ...group, closed: new Map() }));
@@ -203,7 +203,7 @@ export class RecordedConnections {
       ...known.omitted(this.#names[party]),
     ];
     const families = groupBy([...parties], (party) =>
-      this.#names[party] ? `${this.#isV6[party]} ${conditionsOf(party)}` : this.#isV6[party],
+      this.#names[party] ? `${this.#isIpv6[party]} ${conditionsOf(party)}` : this.#isIpv6[party],
     );
     return [...families.values()].flatMap((family) => {
       const traffic = this.#traffic(directionOf(way), family[0] ?? 0, protocol, port);
@@ -262,7 +262,7 @@ export class RecordedConnections {
   ): RecordedTraffic {
     const protocol = recorded ?? Protocol.ANY;
     if (protocol === Protocol.ICMP) {
-      const ipVersion = this.#isV6[party] === true ? 6 : 4;
+      const ipVersion = this.#isIpv6[party] === true ? 6 : 4;
       const span = { start: icmpPort(0, ipVersion), end: icmpPort(255, ipVersion) };
       return { direction, protocol, span };
     }

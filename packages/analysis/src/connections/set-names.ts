@@ -1,3 +1,4 @@
+import { isIpv6 } from "@ringwall/addresses";
 import { LabelIndex } from "@ringwall/engine";
 import type { Configuration, SelectorSpec, WorkloadSpec } from "@ringwall/policy";
 import { append, workloadRoles } from "@ringwall/policy";
@@ -126,5 +127,5 @@ function countIn(counts: Map<number, number>, key: number): void {
 }
 
 function familyOf(address: string): "IPv4" | "IPv6" {
-  return address.includes(":") ? "IPv6" : "IPv4";
+  return isIpv6(address) ? "IPv6" : "IPv4";
 }

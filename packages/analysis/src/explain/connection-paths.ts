@@ -1,8 +1,9 @@
 /** Combines the verdicts of both ends over every pair of addresses and every ICMP type. */
+
+import { isIpv6 } from "@ringwall/addresses";
 import type { PortSpan } from "@ringwall/policy";
 import { distinctPortRanges } from "@ringwall/rendered/decide";
 import { type IcmpTypes, icmpPort, icmpPorts, Protocol } from "@ringwall/wire";
-import { isV6 } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY } from "../connections/bit-set.ts";
 import type { ConnectionEnd } from "./connection-end.ts";
 
@@ -96,6 +97,6 @@ export function pathsOf(
 }
 
 function ofVersion(cidrs: readonly string[], ipVersion: 4 | 6): BitSet {
-  const members = [...cidrs.keys()].filter((at) => isV6(cidrs[at] ?? "") === (ipVersion === 6));
+  const members = [...cidrs.keys()].filter((at) => isIpv6(cidrs[at] ?? "") === (ipVersion === 6));
   return bitSet(members, cidrs.length);
 }

@@ -1,3 +1,4 @@
+import { isIpv6 } from "@ringwall/addresses";
 import type { Configuration, EffectiveWorkload, WorkloadSpec } from "@ringwall/policy";
 import { effectiveWorkloads, withPeerAddresses } from "@ringwall/policy";
 import {
@@ -7,7 +8,6 @@ import {
   Protocol,
   parseIcmpType,
 } from "@ringwall/wire";
-import { isV6 } from "../connections/address-classes.ts";
 import { hasOutboundRules, UNKNOWN_ADDRESS } from "../connections/compared-fleet.ts";
 import { ANY_PATTERN } from "../connections/conditions.ts";
 import { typicalParts } from "../connections/name-addresses.ts";
@@ -102,7 +102,7 @@ export function explainConnection(
 /** Keeps the source's addresses that can reach a destination that is given as an address. */
 function sourceFor(source: ResolvedEnd, destination: ResolvedEnd): ResolvedEnd {
   if (destination.kind === "workload" || destination.kind === "name") return source;
-  const addresses = source.addresses.filter((each) => isV6(each) === isV6(destination.name));
+  const addresses = source.addresses.filter((each) => isIpv6(each) === isIpv6(destination.name));
   // A workload may have addresses that it has not registered, and its outbound rules still apply.
   if (addresses.length > 0 || source.kind === "workload") return { ...source, addresses };
   const message = `${source.name} and ${destination.name} have different IP versions`;
@@ -130,7 +130,7 @@ function explainPair(
       : known;
   const sources = source.addresses;
   const versions = [
-    ...new Set((sources.length > 0 ? sources : known).map((each) => (isV6(each) ? 6 : 4))),
+    ...new Set((sources.length > 0 ? sources : known).map((each) => (isIpv6(each) ? 6 : 4))),
   ];
   const spans = versions.flatMap((ipVersion) => spansOf(traffic, ipVersion));
   const endOf = (

@@ -1,7 +1,9 @@
 /** Inside a cluster, a pod can see another source address than the caller's usual one. */
+
+import { isIpv6 } from "@ringwall/addresses";
 import { containsCidr, isCidr } from "@ringwall/policy";
 import { readNodeNetwork, type Tunnel, type WorkloadRecord } from "@ringwall/wire";
-import { hostRoute, isV6 } from "../connections/address-classes.ts";
+import { hostRoute } from "../connections/address-classes.ts";
 import { type Question, routesAt } from "./question.ts";
 import { type ConnectionVerdict, withGap, withNote } from "./verdict.ts";
 
@@ -40,7 +42,9 @@ export function withClusterSources(question: Question, decide: Decide): Connecti
   const { masqueradesServices } = readNodeNetwork(fleet.records.get(node)?.attributes);
   if (!question.isThroughKubeProxy || !masqueradesServices) return own;
   const outer = tunnelled.length > 0 ? tunnelled : fleet.outerRoutes(node, destinations);
-  const seen = asNode(outer.filter((each) => destinations.some((to) => isV6(to) === isV6(each))));
+  const seen = asNode(
+    outer.filter((each) => destinations.some((to) => isIpv6(to) === isIpv6(each))),
+  );
   const message = `kube-proxy on ${node} has --masquerade-all, so ${called.id} sees the address of ${node}`;
   if (seen.allowed === own.allowed) return withNote(own, message);
   const verdict = seen.allowed

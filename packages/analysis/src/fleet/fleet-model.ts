@@ -1,3 +1,4 @@
+import { isIpv6 } from "@ringwall/addresses";
 import {
   ALL_PORTS,
   append,
@@ -6,7 +7,7 @@ import {
   workloadSpec,
 } from "@ringwall/policy";
 import { parseProtocolPorts, type WorkloadRecord, type WorkloadStatus } from "@ringwall/wire";
-import { bareAddress, hostRoute, isV6, lastRoutesOf } from "../connections/address-classes.ts";
+import { bareAddress, hostRoute, lastRoutesOf } from "../connections/address-classes.ts";
 import { sharedNodeOf } from "./enforcement.ts";
 import { type GuestReport, guestReport } from "./guest-report.ts";
 
@@ -96,7 +97,7 @@ export class FleetModel {
     return this.find(host).flatMap((spec) =>
       lastRoutesOf(spec)
         .filter((outer) => !spec.bridgeAddresses?.includes(bareAddress(outer)))
-        .filter((outer) => routes.some((route) => isV6(route) === isV6(outer))),
+        .filter((outer) => routes.some((route) => isIpv6(route) === isIpv6(outer))),
     );
   }
 

@@ -1,4 +1,6 @@
 /** Which of a guest's connections depart from the rules, by the gaps in its status. */
+
+import { isIpv6 } from "@ringwall/addresses";
 import { containsCidr } from "@ringwall/policy";
 import {
   type GuestGap,
@@ -8,7 +10,7 @@ import {
   type WorkloadRecord,
   type WorkloadStatus,
 } from "@ringwall/wire";
-import { hostRoute, isV6 } from "../connections/address-classes.ts";
+import { hostRoute } from "../connections/address-classes.ts";
 import { notEnforcedReason } from "./enforcement.ts";
 import type { Gap } from "./verdict.ts";
 
@@ -100,7 +102,7 @@ export function isBypassed(
 ): boolean {
   if (report?.problem === undefined) return false;
   const reaches = ({ route, except }: Bypass, peer: string) =>
-    isV6(route) === isV6(peer) && !except?.includes(peer);
+    isIpv6(route) === isIpv6(peer) && !except?.includes(peer);
   return (
     report.bypasses
       ?.filter(({ route }) => own?.includes(route) ?? true)
@@ -114,7 +116,7 @@ export function masqueradedRoutes(
   destinations: readonly string[] = [],
 ): string[] {
   const rewrites = ({ route, exempt }: Masquerade, to: string) =>
-    isV6(route) === isV6(to) && !exempt.some((prefix) => containsCidr(prefix, to));
+    isIpv6(route) === isIpv6(to) && !exempt.some((prefix) => containsCidr(prefix, to));
   return (report?.masquerades ?? [])
     .filter((each) => destinations.length === 0 || destinations.some((to) => rewrites(each, to)))
     .map(({ route }) => route);

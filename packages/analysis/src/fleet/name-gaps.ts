@@ -1,7 +1,8 @@
 /** Gaps that arise because a verdict knows neither a name's addresses nor an address's names. */
+
+import { isIpv6 } from "@ringwall/addresses";
 import { effectiveWorkloads } from "@ringwall/policy";
 import { decodeReason, StatusReason } from "@ringwall/wire";
-import { isV6 } from "../connections/address-classes.ts";
 import { ANY_PATTERN, hasDomainRules } from "../connections/conditions.ts";
 import {
   EVERY_PREFIX,
@@ -54,9 +55,9 @@ function withOtherAddresses(
   const typical = [...EVERY_PREFIX, ...typicalParts(all)];
   const opposite: string[] = [];
   // One IP version at a time, because a source without a destination of its own tries the other.
-  for (const wantsV6 of new Set((sources.length > 0 ? sources : EVERY_PREFIX).map(isV6))) {
+  for (const wantsV6 of new Set((sources.length > 0 ? sources : EVERY_PREFIX).map(isIpv6))) {
     const parts = all.filter(
-      (part) => isV6(part) === wantsV6 && isLearnable(part) && !typical.includes(part),
+      (part) => isIpv6(part) === wantsV6 && isLearnable(part) && !typical.includes(part),
     );
     for (let at = 0; at < parts.length; at += PARTS_MAX) {
       const addresses = parts.slice(at, at + PARTS_MAX);

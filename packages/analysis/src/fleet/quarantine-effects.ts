@@ -1,4 +1,6 @@
 /** What a quarantine does to other workloads: the host's guests, and a new holder of its address. */
+
+import { isIpv6 } from "@ringwall/addresses";
 import {
   type Configuration,
   containsCidr,
@@ -8,7 +10,7 @@ import {
 } from "@ringwall/policy";
 import { quarantineRole } from "@ringwall/rendered/decide";
 import { enforcesLatestPolicy, memoize } from "@ringwall/wire";
-import { bareAddress, isV6 } from "../connections/address-classes.ts";
+import { bareAddress } from "../connections/address-classes.ts";
 import { canIsolate } from "./enforcement.ts";
 import type { FleetModel } from "./fleet-model.ts";
 import { bypassAt, type End, endsOf, ownRoutesAt, type Question } from "./question.ts";
@@ -95,7 +97,7 @@ function callersAt(end: End, question: Question, verdict: ConnectionVerdict): st
   if (end === "destination") return seen;
   const own = ownRoutesAt(question, end);
   return seen.flatMap((each) =>
-    own.includes(each) ? each : own.filter((route) => isV6(route) === isV6(each)),
+    own.includes(each) ? each : own.filter((route) => isIpv6(route) === isIpv6(each)),
   );
 }
 

@@ -1,5 +1,5 @@
 /** Source NAT gives a guest its host's address, which the far end's inbound rules then evaluate. */
-import { isV6 } from "../connections/address-classes.ts";
+import { isIpv6 } from "@ringwall/addresses";
 import { ruleLabel } from "../explain/explanation.ts";
 import { masqueradedRoutes } from "./guest-report.ts";
 import { endsOf, type Question, routesAt } from "./question.ts";
@@ -31,7 +31,7 @@ export function withSourceNat(
   const outer = fleet.outerRoutes(host, hidden);
   const from = (addresses: readonly string[]) =>
     decide({ ...question, source: { name: host, addresses } });
-  const unhidden = (route: string) => from(hidden.filter((each) => isV6(each) === isV6(route)));
+  const unhidden = (route: string) => from(hidden.filter((each) => isIpv6(each) === isIpv6(route)));
   const differing = outer.find((route) => canPass(from([route])) !== canPass(unhidden(route)));
   if (differing === undefined) return own;
   const effect = effectText(from([differing]), unhidden(differing));

@@ -1,10 +1,11 @@
 /** Resolves a ClusterIP or a route's virtual address to the endpoints that the rules see. */
 
+import { isIpv6 } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
 import { type Configuration, containsCidr, parseNamedDestination } from "@ringwall/policy";
 import { VIRTUAL_V4_CIDR, VIRTUAL_V6_CIDR } from "@ringwall/routes/virtual-addresses";
 import { protocolName } from "@ringwall/wire";
-import { hostRoute, isV6 } from "../connections/address-classes.ts";
+import { hostRoute } from "../connections/address-classes.ts";
 import type { ConnectionQuery } from "../explain/connection-paths.ts";
 import { ExplainError } from "../explain/resolve-ends.ts";
 import { RouteModel } from "../routes/route-model.ts";
@@ -41,7 +42,7 @@ export function translate(
     if (service === undefined) return undefined;
     throw refuse(service, "which has no selector; ask about an endpoint's address and port");
   }
-  const usable = found.endpoints.filter(({ address }) => isV6(address) === isV6(to));
+  const usable = found.endpoints.filter(({ address }) => isIpv6(address) === isIpv6(to));
   if (usable.length === 0) throw refuse(found.service, "which has no ready endpoint for this port");
   const distinct = groupBy(usable, (each) => JSON.stringify(each));
   return { ...found, endpoints: [...distinct.values()].flatMap((same) => same.slice(0, 1)) };
@@ -88,7 +89,7 @@ function throughRoute(
   { from, to, port, protocol }: ConnectionQuery,
 ): Translation | undefined {
   const id = fleet.networkOwnerOf(fleet.recordOf(from)?.id ?? "");
-  const isVirtual = containsCidr(isV6(to) ? VIRTUAL_V6_CIDR : VIRTUAL_V4_CIDR, to);
+  const isVirtual = containsCidr(isIpv6(to) ? VIRTUAL_V6_CIDR : VIRTUAL_V4_CIDR, to);
   const dialled = configuration.clusterServices?.find(({ addresses }) =>
     addresses.map(hostRoute).includes(to),
   );
@@ -98,13 +99,13 @@ function throughRoute(
   const service = caller?.outbounds.find(
     (name) =>
       name === dialled?.name ||
-      hostRoute(routes.addresses.get(name)?.[isV6(to) ? "v6" : "v4"] ?? "") === to,
+      hostRoute(routes.addresses.get(name)?.[isIpv6(to) ? "v6" : "v4"] ?? "") === to,
   );
   if (caller === undefined || service === undefined) return undefined;
   const route = routes.routeOf(caller, service);
   const endpoints = (isVirtual ? route.ports : (route.cluster?.ports ?? []))
     .filter((each) => each.servicePort === port && each.protocol === protocolName(protocol))
-    .filter(({ family }) => (family === 6) === isV6(to))
+    .filter(({ family }) => (family === 6) === isIpv6(to))
     .flatMap((each) => each.endpoints)
     .map(({ share: _, ...target }) => target);
   // What a route does not take over stays with kube-proxy.

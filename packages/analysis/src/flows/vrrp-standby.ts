@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { isIpv6 } from "@ringwall/addresses";
 import type { WorkloadSpec } from "@ringwall/policy";
 import { type FlowGap, FlowGapKind, FlowGapSchema, FlowPartySchema } from "@ringwall/wire";
 import { routesOf } from "../connections/address-classes.ts";
@@ -88,5 +89,5 @@ function vrrpFlows(
 }
 
 function familyOf(cidr: string): "v4" | "v6" {
-  return cidr.includes(":") ? "v6" : "v4";
+  return isIpv6(cidr) ? "v6" : "v4";
 }

@@ -1,7 +1,6 @@
-import { packetCidr } from "@ringwall/addresses";
+import { isIpv6, packetCidr } from "@ringwall/addresses";
 import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
-import { isV6 } from "../connections/address-classes.ts";
 import type { RecordedCaller } from "../connections/recorded-callers.ts";
 import { RecordedConnections } from "../connections/recorded-connections.ts";
 import { overlaps } from "../fleet/agent-report.ts";
@@ -76,7 +75,7 @@ export class RouteDenials {
     const rules = this.#rules;
     const { alwaysAccept, alwaysSend } = this.#model;
     const sources = addresses
-      .filter((each) => isV6(each) === (port.family === 6) && !bridgeAddresses?.includes(each))
+      .filter((each) => isIpv6(each) === (port.family === 6) && !bridgeAddresses?.includes(each))
       .flatMap((address) => this.#parties.get(`${id} ${address}`) ?? []);
     if (sources.length === 0) return [];
     const classes = sources.map((source) => rules.classesOf(source));

@@ -1,7 +1,8 @@
 /** Says what about a route may surprise its author. */
+
+import { isIpv6 } from "@ringwall/addresses";
 import { essentialServiceMessage, isHostedPod, type WorkloadSpec } from "@ringwall/policy";
 import { routeName, SERVICE_TAG, tagsText } from "@ringwall/routes";
-import { isV6 } from "../connections/address-classes.ts";
 import type { DeniedEndpoints } from "./route-denials.ts";
 import type { ResolvedRoute, RoutedPort, RoutedSplit } from "./route-model.ts";
 
@@ -104,7 +105,9 @@ function clusterWarnings({ service: name, cluster, families }: ResolvedRoute): R
     return left("the Service is headless, so pods dial its endpoints directly and miss the route");
   const taken = new Set(ports.map(portText));
   const missing = service.ports.filter((port) => !taken.has(port));
-  const withheld = service.addresses.filter((address) => !families.includes(isV6(address) ? 6 : 4));
+  const withheld = service.addresses.filter(
+    (address) => !families.includes(isIpv6(address) ? 6 : 4),
+  );
   const overridden = [
     ...(service.hasSessionAffinity ? ["sessionAffinity"] : []),
     ...(service.hasLocalTrafficPolicy ? ["internalTrafficPolicy: Local"] : []),

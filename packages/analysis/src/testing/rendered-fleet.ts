@@ -1,3 +1,4 @@
+import { isIpv6 } from "@ringwall/addresses";
 import { renderPolicies } from "@ringwall/engine/testing";
 import { type Configuration, containsCidr, type WorkloadSpec } from "@ringwall/policy";
 import { decideOne, rulesInOrder } from "@ringwall/rendered/decide";
@@ -53,7 +54,7 @@ export class RenderedFleet {
 
 /** Returns the addresses of `to` in the IP version of `from`, or else its others. */
 export function addressesFor(from: string, { addresses }: WorkloadSpec): readonly string[] {
-  const same = addresses.filter((each) => each.includes(":") === from.includes(":"));
+  const same = addresses.filter((each) => isIpv6(each) === isIpv6(from));
   if (same.length > 0) return same;
   return addresses.length > 0 ? addresses : ["0.0.0.0"];
 }

@@ -1,5 +1,6 @@
 /** Which addresses a quarantine records, who else holds them, and how one is freed. */
 
+import { addressBits } from "@ringwall/addresses";
 import { groupBy, OperatorError } from "@ringwall/basics";
 import { Isolation, isAddress, isCidr, type Quarantine, type WorkloadSpec } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
@@ -72,7 +73,7 @@ export function findSharedAddresses(
 /** Parses a value of `--free` into a host prefix. Throws OperatorError `usage`. */
 export function readFreedAddress(text: string): string {
   const prefix = normalizeCidr(text);
-  const isSingle = prefix.endsWith(prefix.includes(":") ? "/128" : "/32");
+  const isSingle = prefix.endsWith(`/${addressBits(prefix)}`);
   if ((isAddress(text) || isCidr(text)) && isSingle) return prefix;
   throw new OperatorError("usage", `--free ${text}: write one address, such as 10.0.0.100`);
 }

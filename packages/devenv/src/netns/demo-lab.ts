@@ -1,5 +1,6 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { isIpv6 } from "@ringwall/addresses";
 import type { OperatorError } from "@ringwall/basics";
 import { findProgram } from "@ringwall/installation";
 import type { EstateWorkload } from "../estate/read-estate.ts";
@@ -71,7 +72,7 @@ export class DemoLab implements AsyncDisposable {
       await mkdir(stateDir, { recursive: true });
       const estate = join(stateDir, "estate.json");
       await writeFile(estate, JSON.stringify([entryOf(workload, stateDir)]));
-      const onlyV6 = host.addresses.every((address) => address.includes(":"));
+      const onlyV6 = host.addresses.every(isIpv6);
       const bus = onlyV6 ? BUS_URLS.v6 : BUS_URLS.v4;
       const [command = "ip", ...args] = inNetns(host.netns, [
         process.execPath,

@@ -1,3 +1,4 @@
+import { isIpv6 } from "@ringwall/addresses";
 import { explainConnection } from "@ringwall/analysis";
 import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import type { SocketProtocolName } from "@ringwall/wire";
@@ -37,7 +38,7 @@ export function cellsOf(
       .filter((to) => to.id !== from.id)
       .flatMap((to) =>
         from.addresses.flatMap((source) => {
-          const address = to.addresses.find((each) => isV6(each) === isV6(source));
+          const address = to.addresses.find((each) => isIpv6(each) === isIpv6(source));
           if (address === undefined) return [];
           return targetsOf(to).map((target) => ({
             from: from.id,
@@ -96,7 +97,7 @@ export async function observe(
 export function matrixText(cells: readonly Cell[], passes: (cell: Cell) => boolean): string {
   const lines = new Map<string, { readonly open: string[]; count: number }>();
   for (const cell of cells) {
-    const pair = `${cell.from} → ${cell.to} ${isV6(cell.source) ? "IPv6" : "IPv4"}`;
+    const pair = `${cell.from} → ${cell.to} ${isIpv6(cell.source) ? "IPv6" : "IPv4"}`;
     const line = lines.get(pair) ?? { open: [], count: 0 };
     lines.set(pair, line);
     line.count += 1;
@@ -113,8 +114,4 @@ export function matrixText(cells: readonly Cell[], passes: (cell: Cell) => boole
 /** Formats a target, such as `tcp/22` or `icmp`. */
 export function targetText({ protocol, port }: Target): string {
   return protocol === "icmp" ? protocol : `${protocol}/${port}`;
-}
-
-function isV6(address: string): boolean {
-  return address.includes(":");
 }

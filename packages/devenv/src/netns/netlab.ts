@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { readdir } from "node:fs/promises";
+import { isIpv6 } from "@ringwall/addresses";
 import { OperatorError } from "@ringwall/basics";
 import { runTool } from "./tool.ts";
 
@@ -84,9 +85,11 @@ export class Netlab implements AsyncDisposable {
     ]);
     await this.#batch(netns, [
       "link set eth0 up",
-      ...addresses.map((address) => `addr add ${address} dev eth0 ${isV6(address) ? "nodad" : ""}`),
-      ...(addresses.some((address) => !isV6(address)) ? ["route add default dev eth0"] : []),
-      ...(addresses.some(isV6) ? ["-6 route add default dev eth0"] : []),
+      ...addresses.map(
+        (address) => `addr add ${address} dev eth0 ${isIpv6(address) ? "nodad" : ""}`,
+      ),
+      ...(addresses.some((address) => !isIpv6(address)) ? ["route add default dev eth0"] : []),
+      ...(addresses.some(isIpv6) ? ["-6 route add default dev eth0"] : []),
     ]);
     return host;
   }
@@ -94,8 +97,8 @@ export class Netlab implements AsyncDisposable {
   /** Assigns an address to the bridge, for servers that run in the switch namespace. */
   async addSwitchAddress(address: string): Promise<void> {
     await this.#batch(this.switchNetns, [
-      `addr add ${address} dev ${BRIDGE} ${isV6(address) ? "nodad" : ""}`,
-      `${isV6(address) ? "-6 " : ""}route add default dev ${BRIDGE}`,
+      `addr add ${address} dev ${BRIDGE} ${isIpv6(address) ? "nodad" : ""}`,
+      `${isIpv6(address) ? "-6 " : ""}route add default dev ${BRIDGE}`,
     ]);
   }
 
@@ -175,8 +178,4 @@ function isAlive(pid: number): boolean {
   } catch {
     return false;
   }
-}
-
-function isV6(address: string): boolean {
-  return address.includes(":");
 }

@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { createConnection, type Socket } from "node:net";
+import { isIpv6 } from "@ringwall/addresses";
 import type { Attempt, AttemptResult } from "./peer-messages.ts";
 
 /** Probes one connection. Never rejects. */
@@ -61,7 +62,7 @@ function tryTcp(what: Attempt, timeoutMs: number): Promise<AttemptResult> {
 
 function tryUdp(what: Attempt, timeoutMs: number): Promise<AttemptResult> {
   return new Promise((resolve) => {
-    const socket = createSocket(what.address.includes(":") ? "udp6" : "udp4");
+    const socket = createSocket(isIpv6(what.address) ? "udp6" : "udp4");
     const end = (outcome: AttemptResult["outcome"], name = "") => {
       stop();
       socket.removeAllListeners();
@@ -100,7 +101,7 @@ function afterTimeoutAndPoll(timeoutMs: number, then: () => void): () => void {
 
 function ping(what: Attempt, timeoutMs: number): Promise<AttemptResult> {
   const seconds = String(Math.max(1, Math.ceil(timeoutMs / 1000)));
-  const family = what.address.includes(":") ? "-6" : "-4";
+  const family = isIpv6(what.address) ? "-6" : "-4";
   const source = what.source === undefined ? [] : ["-I", what.source];
   return new Promise((resolve) => {
     const args = [family, "-n", "-c", "1", "-W", seconds, ...source, what.address];

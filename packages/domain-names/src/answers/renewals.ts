@@ -1,3 +1,4 @@
+import { isIpv6 } from "@ringwall/addresses";
 import type { UsedName } from "../contract.ts";
 import { MAX_WATCHED_ADDRESSES } from "../limits.ts";
 import { RecentMap } from "./recent-map.ts";
@@ -69,7 +70,7 @@ export class Renewals {
     const exact = this.#exact.get(lease.name);
     if (exact === undefined)
       this.#watch(timer, this.#watched.get(lease.address)?.wasEverCalled ?? false);
-    else exact.timers.set(lease.address.includes(":"), timer);
+    else exact.timers.set(isIpv6(lease.address), timer);
   }
 
   /** Takes over a name from an earlier process. The next call to its address renews it. */

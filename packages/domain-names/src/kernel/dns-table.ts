@@ -1,6 +1,7 @@
 /** The table that shows DNS traffic to the worker. It drops no DNS packet. */
 import { formatIp, isInterfacePattern, parseIp } from "@ringwall/addresses";
 import {
+  baseChain,
   type Chain,
   type DynamicSet,
   FAMILIES,
@@ -83,11 +84,13 @@ function commandChains(channel: Channel, uid: number): Chain[] {
       `${is("probe")} ${copy(channel, "refused")}`,
       "drop",
     ]),
-    baseChain("authenticate", "output", PRIORITIES.authenticate, [
+    baseChain("authenticate", { hook: "output", priority: PRIORITIES.authenticate }, [
       `oif "lo" meta l4proto 17 ${FIELDS.secret} 0x${channel.secret} meta skuid ${uid} goto command`,
       `meta mark ${COMMAND_MARK} drop`,
     ]),
-    baseChain("discard", "output", PRIORITIES.discard, [`meta mark ${COMMAND_MARK} drop`]),
+    baseChain("discard", { hook: "output", priority: PRIORITIES.discard }, [
+      `meta mark ${COMMAND_MARK} drop`,
+    ]),
   ];
 }
 
@@ -122,19 +125,20 @@ function trafficChains(channel: Channel, resolvers: readonly string[]): Chain[] 
       "ct direction reply goto solicited",
       "ct state untracked goto solicited",
     ]),
-    baseChain("host_queries", "output", PRIORITIES.queries, [
+    baseChain("host_queries", { hook: "output", priority: PRIORITIES.queries }, [
       ...calls(false),
       `${QUERY} goto query`,
     ]),
-    baseChain("host_answers", "input", PRIORITIES.answers, [`${ANSWER} goto answer`]),
-    baseChain("guest_queries", "prerouting", PRIORITIES.queries, [
+    baseChain("host_answers", { hook: "input", priority: PRIORITIES.answers }, [
+      `${ANSWER} goto answer`,
+    ]),
+    baseChain("guest_queries", { hook: "prerouting", priority: PRIORITIES.queries }, [
       ...calls(true),
       ...guests(`${QUERY} iif != "lo"`, "saddr", "guest_query"),
     ]),
     baseChain(
       "guest_answers",
-      "postrouting",
-      PRIORITIES.answers,
+      { hook: "postrouting", priority: PRIORITIES.answers },
       guests(`${ANSWER} oif != "lo"`, "daddr", "answer"),
     ),
   ];
@@ -156,8 +160,4 @@ function resolverMatches(resolver: string, field: "saddr" | "daddr"): string[] {
 
 function copy({ logGroup }: Channel, reason: keyof typeof LOG_PREFIXES): string {
   return `log prefix "${LOG_PREFIXES[reason]}" group ${logGroup} queue-threshold 1`;
-}
-
-function baseChain(name: string, hook: string, priority: number, rules: readonly string[]): Chain {
-  return { name, hook: `type filter hook ${hook} priority ${priority}; policy accept;`, rules };
 }

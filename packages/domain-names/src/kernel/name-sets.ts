@@ -1,5 +1,6 @@
 /** The parts of a policy table that hold learned addresses. */
 import {
+  baseChain,
   type Chain,
   type DynamicSet,
   FAMILIES,
@@ -35,7 +36,7 @@ export function nameSets(patterns: readonly string[]): DynamicSet[] {
 /** Returns the chains that execute the agent's commands on the sets, or none without patterns. */
 export function learningChains(patterns: readonly string[]): Chain[] {
   if (patterns.length === 0) return [];
-  if (patterns.length <= DIGITS.length) return [baseChain(patterns.flatMap(commandRules))];
+  if (patterns.length <= DIGITS.length) return [learningChain(patterns.flatMap(commandRules))];
   // Many patterns are divided by the first digit of their key, so that a command passes few rules.
   const firstDigits = patterns.map((pattern) => patternKey(pattern)[0]);
   const rulesOf = (digit: string) =>
@@ -44,16 +45,15 @@ export function learningChains(patterns: readonly string[]): Chain[] {
     `${FIELDS.patternStart} <= 0x${digit}f goto learn_names_${digit} comment "by key"`;
   return [
     ...DIGITS.map((digit) => regularChain(`learn_names_${digit}`, rulesOf(digit))),
-    baseChain(DIGITS.map(jumpTo)),
+    learningChain(DIGITS.map(jumpTo)),
   ];
 }
 
-function baseChain(rules: readonly string[]): Chain {
-  return {
-    name: "learn_names",
-    hook: "type filter hook output priority -355; policy accept;",
-    rules: [`meta mark != ${COMMAND_MARK} accept comment "not a command"`, ...rules],
-  };
+function learningChain(rules: readonly string[]): Chain {
+  return baseChain("learn_names", { hook: "output", priority: -355 }, [
+    `meta mark != ${COMMAND_MARK} accept comment "not a command"`,
+    ...rules,
+  ]);
 }
 
 function commandRules(pattern: string): string[] {

@@ -1,3 +1,4 @@
+import { isIpv6 } from "@ringwall/addresses";
 import type { Health } from "@ringwall/policy";
 import { type Family, formatEndpoint } from "@ringwall/routes";
 import { type ServedRow, servedPorts } from "./served.ts";
@@ -36,7 +37,7 @@ export class EndpointGroups<Workload> {
     const { weight, ambiguousPorts = [] } = row;
     return servedPorts(row).flatMap((served) =>
       addresses.map(({ address, health }) => {
-        const family = address.includes(":") ? 6 : 4;
+        const family = isIpv6(address) ? 6 : 4;
         const port = `${served.protocol}/${served.servicePort}`;
         const isAmbiguous =
           served.port === served.servicePort && ambiguousPorts.includes(served.port);

@@ -1,3 +1,4 @@
+import { addressBits } from "@ringwall/addresses";
 import type { Direction } from "@ringwall/nftables";
 import { L4 } from "@ringwall/nftables";
 import { CONNTRACK_LINE } from "../tables/outbound-connections.ts";
@@ -44,7 +45,7 @@ export class GuestFlowTable extends RecordingTable<GuestReading, OpenConnection>
       const end = (direction: Direction, address: string, source: string) => ({
         direction,
         address,
-        exact: { source, length: source.includes(":") ? 128 : 32, ...target },
+        exact: { source, length: addressBits(source), ...target },
         aggregated: { ...shorten(source), ...target },
       });
       found.push(end("outbound", client, server), end("inbound", server, client));

@@ -1,4 +1,5 @@
 import {
+  baseChain,
   type Chain,
   DHCP_RENEWALS,
   DIRECTIONS,
@@ -10,7 +11,6 @@ import {
   WITHOUT_SYN,
 } from "@ringwall/nftables";
 import {
-  baseChain,
   COUNT_LOST,
   dynamicSet,
   EXPIRING,
@@ -142,7 +142,7 @@ function hookChains(): Chain[] {
     target: string,
     ...more: string[]
   ) =>
-    baseChain(name, `${priority - 1}`, [
+    baseChain(name, { hook: name, priority: priority - 1 }, [
       `${WITHOUT_SYN} accept`,
       `ct state new,untracked jump ${target}`,
       `${LONG_LIVED} jump ${target}`,

@@ -1,4 +1,4 @@
-import { normalizeCidr } from "@ringwall/addresses";
+import { addressBits, isIpv6, normalizeCidr } from "@ringwall/addresses";
 import { findOverlap, parseRange } from "../ranges.ts";
 import { sinceOf } from "../tables/recording-layout.ts";
 import type { BoundGuest, BoundGuests } from "./bound-guests.ts";
@@ -108,10 +108,10 @@ function keyOf({ workload, instance, addresses }: BoundGuest): string {
 }
 
 function isSingleAddress(prefix: string): boolean {
-  return prefix.endsWith(prefix.includes(":") ? "/128" : "/32");
+  return prefix.endsWith(`/${addressBits(prefix)}`);
 }
 
 function contains(prefix: string, address: string): boolean {
-  if (prefix.includes(":") !== address.includes(":")) return false;
+  if (isIpv6(prefix) !== isIpv6(address)) return false;
   return findOverlap([parseRange(prefix)], parseRange(address)) !== undefined;
 }

@@ -1,4 +1,4 @@
-import { MAX_NAMES_PER_FLOW } from "@ringwall/addresses";
+import { addressBits, MAX_NAMES_PER_FLOW } from "@ringwall/addresses";
 import { FlowAnswer, type FlowGapKind } from "@ringwall/wire";
 import { type FlowKey, formatFlowKey } from "../tables/parse-flow-table.ts";
 
@@ -81,7 +81,7 @@ export class DayPage {
   /** Adds names to one of the page's flows. If there are too many, the earlier ones are dropped. */
   addNames(flow: ObservedFlow, names: readonly string[]): void {
     const { names: known = [], key } = flow;
-    const isExact = key.length === (key.source.includes(":") ? 128 : 32);
+    const isExact = key.length === addressBits(key.source);
     if (!isExact || names.every((name) => known.includes(name))) return;
     const joined = [...new Set([...names, ...known])].slice(0, MAX_NAMES_PER_FLOW).sort();
     const others = this.#nameBytes - nameBytes(known);

@@ -2,6 +2,7 @@ import {
   ADDRESSED_CHAIN,
   ADDRESSED_HERE,
   AFTER_IPVS,
+  baseChain,
   type Chain,
   DIALLED_PORT,
   deferServiceCalls,
@@ -11,7 +12,6 @@ import {
   regularChain,
 } from "@ringwall/nftables";
 import {
-  baseChain,
   COUNT_LOST,
   dynamicSet,
   EXPIRING,
@@ -150,13 +150,17 @@ function hookChains(): Chain[] {
       `meta l4proto ${L4.udp} jump ${SOCKET_CHAIN}`,
       ...byFamily("from"),
     ]),
-    baseChain("input", "filter - 1", [
+    baseChain("input", { hook: "input", priority: "filter - 1" }, [
       'ct state new,untracked iif != "lo" jump begun',
       `${LONG_LIVED} iif != "lo" jump begun`,
     ]),
-    baseChain("output", "filter + 1", byFamily("to", `${answer}oif != "lo" `)),
+    baseChain(
+      "output",
+      { hook: "output", priority: "filter + 1" },
+      byFamily("to", `${answer}oif != "lo" `),
+    ),
     ADDRESSED_CHAIN,
-    baseChain("forward", "filter - 1", [
+    baseChain("forward", { hook: "forward", priority: "filter - 1" }, [
       ...[L4.tcp, L4.udp].map(
         (protocol) =>
           `ct state new ${ADDRESSED_HERE} meta l4proto ${protocol} update @${PUBLISHED_SET} { meta l4proto . ${DIALLED_PORT} }`,

@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { addressBits } from "@ringwall/addresses";
 import {
   type AgentTraffic,
   type AlwaysAccept,
@@ -100,6 +101,6 @@ function coveredBy(
 }
 
 function keyOf({ destination, protocol, port }: OutboundConnection): FlowKey {
-  const length = destination.includes(":") ? 128 : 32;
+  const length = addressBits(destination);
   return { source: destination, length, protocol: L4[protocol], port };
 }

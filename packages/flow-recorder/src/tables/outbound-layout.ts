@@ -1,11 +1,11 @@
 import {
+  baseChain,
   type Chain,
   FORWARDED_BY_IPVS,
   regularChain,
   UNTRACKED_DNS_ANSWERS,
 } from "@ringwall/nftables";
 import {
-  baseChain,
   COUNT_LOST,
   dynamicSet,
   EXPIRING,
@@ -164,12 +164,12 @@ function hookChains(exempt: readonly string[]): Chain[] {
       ...byFamily("flows"),
     ]),
     // Runs after routes have translated or rejected the destination, and before the outbound rules.
-    baseChain("output", "filter + 5", [
+    baseChain("output", { hook: "output", priority: "filter + 5" }, [
       "ct state new,untracked jump begun",
       `${LONG_LIVED} jump begun`,
     ]),
     // Runs before NAT restores the address that the client dialled.
-    baseChain("input", "filter - 1", [
+    baseChain("input", { hook: "input", priority: "filter - 1" }, [
       ...byFamily("answers", 'tcp flags & (syn | ack) == (syn | ack) iif != "lo" '),
     ]),
   ];

@@ -173,11 +173,6 @@ export function prefixSet(holds: "near" | "guests", family: Family["id"], key: s
   return { ...set, prefixes: { holds, family } };
 }
 
-/** Returns a base chain that is named after its hook. */
-export function baseChain(name: string, priority: string, rules: readonly string[]): Chain {
-  return { name, hook: `type filter hook ${name} priority ${priority}; policy accept;`, rules };
-}
-
 /** Returns the name of the chain that marks a table as complete since `nowS` (Unix seconds). */
 export function sinceName(nowS: number, random: string, hash = "none"): string {
   return `${SINCE_CHAIN}${hash}_${nowS}_${random}`;

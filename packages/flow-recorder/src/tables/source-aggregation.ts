@@ -1,4 +1,11 @@
-import { formatIp, maskIp, PRIVATE_NETWORKS, packetCidr, parseIp } from "@ringwall/addresses";
+import {
+  formatIp,
+  isIpv6,
+  maskIp,
+  PRIVATE_NETWORKS,
+  packetCidr,
+  parseIp,
+} from "@ringwall/addresses";
 import { peerCover } from "@ringwall/nftables";
 import { findOverlap, parseRange } from "../ranges.ts";
 
@@ -29,7 +36,7 @@ export function createSourceAggregator(exact: readonly string[]) {
     texts.map(parseRange).sort((a, b) => (a.first < b.first ? -1 : 1));
   const ranges = { 4: sorted(nets[4]), 6: sorted(nets[6]) };
   return (source: string): { readonly source: string; readonly length: number } => {
-    const family = source.includes(":") ? 6 : 4;
+    const family = isIpv6(source) ? 6 : 4;
     if (findOverlap(ranges[family], parseRange(source)) !== undefined) {
       return { source, length: family === 6 ? 128 : 32 };
     }
@@ -39,6 +46,6 @@ export function createSourceAggregator(exact: readonly string[]) {
 
 /** Returns the first address of an address's /24 or /48. */
 export function maskAddress(address: string): string {
-  const length = AGGREGATE_PREFIX_LENGTH[address.includes(":") ? 6 : 4];
+  const length = AGGREGATE_PREFIX_LENGTH[isIpv6(address) ? 6 : 4];
   return formatIp(maskIp(parseIp(address) ?? [], length));
 }

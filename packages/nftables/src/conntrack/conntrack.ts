@@ -3,6 +3,7 @@
 import { AgentError } from "@ringwall/basics";
 import { runProgram } from "@ringwall/basics/run-program";
 import type { PortProtocolName, SocketProtocolName } from "@ringwall/wire";
+import { familyOf } from "../rules/protocol-match.ts";
 import { isClientPort } from "../rules/reversed.ts";
 import { deleteArguments, type PortlessFlow } from "./portless-flows.ts";
 
@@ -51,7 +52,7 @@ export function readPortFlows(
       /src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)/.exec(line) ?? [];
     const [, here = "", port] = /dport=\d+ .*?src=(\S+) dst=\S+ sport=(\d+)/.exec(line) ?? [];
     if (protocol === undefined) continue;
-    const family = source.includes(":") ? "ip6" : "ip";
+    const family = familyOf(source);
     const flow = (from: string, fromPort?: string, to?: string): Flow => {
       return { family, protocol, source: from, sourcePort: Number(fromPort), port: Number(to) };
     };
@@ -93,7 +94,7 @@ export async function forgetFlow(command: readonly string[], flow: PortlessFlow)
 
 /** Deletes the conntrack entries of all connections from and to an address, also through NAT. */
 export async function forgetAddress(command: readonly string[], address: string): Promise<void> {
-  const family = FAMILY_FLAGS[address.includes(":") ? "ip6" : "ip"];
+  const family = FAMILY_FLAGS[familyOf(address)];
   for (const end of ["--orig-src", "--reply-src"]) {
     await runConntrack(command, ["-D", "-f", family, end, address], "deleted");
   }

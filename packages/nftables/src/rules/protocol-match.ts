@@ -1,3 +1,4 @@
+import { isIpv6 } from "@ringwall/addresses";
 import {
   icmpTypesOfPorts,
   ipProtocolNumber,
@@ -52,4 +53,9 @@ export function dialledProtocolMatches(
 /** Joins the parts of an nft rule, skipping empty ones. */
 export function joinRule(...parts: readonly string[]): string {
   return parts.filter((part) => part !== "").join(" ");
+}
+
+/** Returns the family of an address or a prefix. */
+export function familyOf(address: string): Family {
+  return isIpv6(address) ? "ip6" : "ip";
 }

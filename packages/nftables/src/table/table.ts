@@ -92,6 +92,24 @@ export function isSameChain(before: Chain | undefined, after: Chain): boolean {
   );
 }
 
+/** Where the kernel runs a base chain. */
+export interface ChainHook {
+  readonly hook: string;
+  /** A number, or a name with an offset such as `filter + 5`. */
+  readonly priority: number | string;
+  /** Default: `filter`. */
+  readonly type?: "filter" | "nat";
+}
+
+/** Returns a chain that the kernel runs at a hook. It accepts what its rules do not decide. */
+export function baseChain(
+  name: string,
+  { hook, priority, type = "filter" }: ChainHook,
+  rules: readonly string[],
+): Chain {
+  return { name, hook: `type ${type} hook ${hook} priority ${priority}; policy accept;`, rules };
+}
+
 /** Returns a chain without a hook. */
 export function regularChain(name: string, rules: readonly string[]): Chain {
   return { name, hook: "", rules };

@@ -1,5 +1,7 @@
 // The kubelet publishes a pod's addresses only after its postStart hooks have run. Until then, the
 // registry has provisional addresses: those that the container runtime gave the node's agent.
+
+import { isIpv6 } from "@ringwall/addresses";
 import { containsCidr } from "@ringwall/policy";
 import type { ReportWorkloadRequest, WorkloadRecord } from "@ringwall/wire";
 import { type ReportContext, refused, sortedMap, type WriteDecision } from "../reports/report.ts";
@@ -21,7 +23,7 @@ export function evaluatePodAddresses(
     return refused("refused", `the addresses are those of another pod with the id ${pod.id}`);
   }
   const { values, problems } = readAddresses(request.addresses, pod.namespace, scopes, []);
-  if (new Set(values.map((address) => address.includes(":"))).size < values.length) {
+  if (new Set(values.map(isIpv6)).size < values.length) {
     return refused("refused", `pod ${pod.id} can have only one IPv4 and one IPv6 address`);
   }
   const foreign = values.find((address) => !mayAssign(node, address, hosts));

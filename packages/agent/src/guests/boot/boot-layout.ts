@@ -9,13 +9,14 @@ import {
   DIRECTIONS,
   type Direction,
   FAMILIES,
+  familyOf,
   regularChain,
   SetElements,
   type Table,
 } from "@ringwall/nftables";
 import type { GuestTable } from "../guest-backend.ts";
 import { boundRules, compilePortTable } from "../ports/port-table.ts";
-import { type Bindings, familyOf } from "../table/bindings.ts";
+import type { Bindings } from "../table/bindings.ts";
 import { compileTable, type TableOptions } from "../table/compile-table.ts";
 import { GUEST_FIELD } from "../table/fixed-chains.ts";
 import { MARKED_GROUP_FRAME } from "../table/marks.ts";

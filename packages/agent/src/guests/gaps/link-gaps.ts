@@ -1,8 +1,9 @@
 /** Decides for each address whether the packets of its link pass this host's nftables. */
 import type { Family } from "@ringwall/nftables";
+import { familyOf } from "@ringwall/nftables";
 import { GuestGapKind } from "@ringwall/wire";
 import type { Link } from "../ports/ip-tool.ts";
-import { type CompiledBinding, familyOf } from "../table/bindings.ts";
+import type { CompiledBinding } from "../table/bindings.ts";
 import { BRIDGE_SWITCH, type RouteTable } from "../table/host-links.ts";
 import type { AddressGap } from "./address-gap.ts";
 

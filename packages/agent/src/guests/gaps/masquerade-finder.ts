@@ -1,7 +1,6 @@
 import { messageOf } from "@ringwall/basics";
-import { type Family, listFlows } from "@ringwall/nftables";
+import { type Family, familyOf, listFlows } from "@ringwall/nftables";
 import { GuestGapKind } from "@ringwall/wire";
-import { familyOf } from "../table/bindings.ts";
 import { type ReadHostFile, readRouteTable } from "../table/host-links.ts";
 import type { AddressGap, AddressGaps } from "./address-gap.ts";
 import { parseLegacyHook } from "./legacy-nat.ts";

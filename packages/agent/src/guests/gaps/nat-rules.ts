@@ -1,6 +1,6 @@
 /** Follows a guest's new outbound connection through the host's source NAT rules. */
-import { parseIp } from "@ringwall/addresses";
-import { familyOf } from "../table/bindings.ts";
+import { addressBits, parseIp } from "@ringwall/addresses";
+import { familyOf } from "@ringwall/nftables";
 import { contains, prefixOf } from "../table/host-links.ts";
 
 /** A condition of a rule. Values are prefixes or ranges, or interface names that may end in `*`. */
@@ -113,7 +113,7 @@ function destinations(matches: readonly NatMatch[], isNegated: boolean): string[
 }
 
 function withLength(value: string): string {
-  return value.includes("/") ? value : `${value}/${familyOf(value) === "ip" ? 32 : 128}`;
+  return value.includes("/") ? value : `${value}/${addressBits(value)}`;
 }
 
 /** Returns undefined if the answer depends on the connection. */

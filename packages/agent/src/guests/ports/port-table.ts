@@ -5,15 +5,17 @@
 import {
   type AddressSet,
   BRIDGE_ESSENTIAL,
+  baseChain,
   type Chain,
   type Direction,
   type DynamicSet,
   FAMILIES,
+  familyOf,
   regularChain,
   SetElements,
   type Table,
 } from "@ringwall/nftables";
-import { type Bindings, familyOf } from "../table/bindings.ts";
+import type { Bindings } from "../table/bindings.ts";
 import { GROUP_FRAME, type ListedAddress, listedAddresses, TO_HOST_MARK } from "../table/marks.ts";
 
 export const PORT_TABLE = "bridge ringwall_ports";
@@ -131,7 +133,7 @@ function outboundChains(closed: readonly ListedAddress[]): Chain[] {
     // Before br_netfilter (0), which tracks and translates the packet.
     baseChain(
       "prerouting",
-      -200,
+      { hook: "prerouting", priority: -200 },
       PORT_KINDS.map((kind) => `meta iifkind "${kind}" goto from_port comment "guest port"`),
     ),
   ];
@@ -161,9 +163,11 @@ function inboundChains(closed: readonly ListedAddress[]): Chain[] {
       ...stationRules(RECEIVER, closed, "unlisted_destination"),
     ]),
     // After br_netfilter (-1), so that other programs' forward rules never see the mark.
-    baseChain("forward", 200, [`oif @${IDENTIFIED_PORTS} goto to_port comment "guest port"`]),
+    baseChain("forward", { hook: "forward", priority: 200 }, [
+      `oif @${IDENTIFIED_PORTS} goto to_port comment "guest port"`,
+    ]),
     // Routed packets pass this hook too, but none of them has a link-local source.
-    baseChain("output", 200, [
+    baseChain("output", { hook: "output", priority: 200 }, [
       'ip6 saddr fe80::/10 accept comment "the host itself"',
       `${RECEIVER} @stations goto to_port comment "guest"`,
     ]),
@@ -202,8 +206,4 @@ function essentialRules(direction: Direction): string[] {
 function learnedSet(name: string, key: string, size: number, timeout?: string): DynamicSet {
   const flags = timeout === undefined ? "dynamic" : `dynamic, timeout; timeout ${timeout}`;
   return { name, declaration: `set ${name} { typeof ${key}; size ${size}; flags ${flags}; }` };
-}
-
-function baseChain(name: string, priority: number, rules: readonly string[]): Chain {
-  return { name, hook: `type filter hook ${name} priority ${priority}; policy accept;`, rules };
 }

@@ -1,12 +1,19 @@
 /** The chains that send guests' calls to the endpoints of their routes. */
 import { hash } from "node:crypto";
-import { type Chain, FAMILIES, GUEST_HOOKS, regularChain } from "@ringwall/nftables";
+import {
+  baseChain,
+  type Chain,
+  FAMILIES,
+  familyOf,
+  GUEST_HOOKS,
+  regularChain,
+} from "@ringwall/nftables";
 import { VIRTUAL_V6_CIDR } from "@ringwall/routes";
 import { memoize, type OutboundRoute, toHex } from "@ringwall/wire";
 import { compileRoute, type RouteChains, rejections } from "../../host-table/route-chains.ts";
 import { clusterPortsOf } from "../../host-table/route-shares.ts";
 import type { GuestBody } from "../guest.ts";
-import { familyOf, GUEST_SETS, mapName } from "../table/bindings.ts";
+import { GUEST_SETS, mapName } from "../table/bindings.ts";
 import { UNLESS_LEASED } from "./cluster-lease.ts";
 
 const HASH_LENGTH = 16;
@@ -115,8 +122,7 @@ function callerRules(routes: readonly { route: OutboundRoute; compiled: RouteCha
 }
 
 function natChain(name: "routes" | "hairpin", rules: readonly string[]): Chain {
-  const { hook, priority } = GUEST_HOOKS[name];
-  return { name, hook: `type nat hook ${hook} priority ${priority}; policy accept;`, rules };
+  return baseChain(name, { ...GUEST_HOOKS[name], type: "nat" }, rules);
 }
 
 function digestOf(value: unknown): string {

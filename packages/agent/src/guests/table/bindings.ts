@@ -8,6 +8,7 @@ import {
   type Direction,
   FAMILIES,
   type Family,
+  familyOf,
   isJsonObject,
 } from "@ringwall/nftables";
 
@@ -89,11 +90,6 @@ export function checkAddress(text: string): string {
   const groups = parseIp(text);
   if (groups !== undefined && !isMappedIpv4(groups)) return formatIp(groups);
   throw new AgentError("option-invalid", `guest address "${text}" is not an IP address`);
-}
-
-/** Returns the family of an address or a prefix. */
-export function familyOf(address: string): Family {
-  return address.includes(":") ? "ip6" : "ip";
 }
 
 /** Parses a listed element of `GUEST_SETS` into its address and holder. Empty for a foreign one. */

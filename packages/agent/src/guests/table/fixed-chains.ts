@@ -1,11 +1,13 @@
 /** The chains around the guests' rules. */
 
 import {
+  baseChain,
   type Chain,
   connectionRules,
   DIRECTIONS,
   type Direction,
   FAMILIES,
+  familyOf,
   GUEST_ESSENTIAL,
   GUEST_HOOKS,
   GUEST_LABELS,
@@ -20,7 +22,7 @@ import {
 import { EnforcementMode } from "@ringwall/wire";
 import { logRules, modeRule } from "../../host-table/denial-rules.ts";
 import { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "../../host-table/ruleset.ts";
-import { boundMatch, familyOf, GUEST_SETS, mapName } from "./bindings.ts";
+import { boundMatch, GUEST_SETS, mapName } from "./bindings.ts";
 import { FROM_DHCP_CLIENT, RENEWAL_CHAIN } from "./dhcp.ts";
 import { MARK_MAP, MARKED_GROUP_FRAME, TO_HOST_MARK } from "./marks.ts";
 import {
@@ -101,11 +103,11 @@ export function fixedChains(perimeter: Perimeter, logPerSecond: number | undefin
       ...(direction === "outbound" ? [regularChain("dhcp_client", lookupRules(direction))] : []),
       checkReplyChain(direction, lookupRules(direction)),
       ...settleChains(direction, perimeter, guestMatches("daddr", perimeter)),
-      baseChain(direction, dispatchRules(direction, settleRule(direction))),
+      guestChain(direction, dispatchRules(direction, settleRule(direction))),
     ]),
-    ...(perimeter.ipvs ? [baseChain("services", serviceRules(perimeter.ipvs.ownAddresses))] : []),
-    baseChain("to_host", dispatchRules("outbound")),
-    baseChain("from_host", fromHostRules(perimeter)),
+    ...(perimeter.ipvs ? [guestChain("services", serviceRules(perimeter.ipvs.ownAddresses))] : []),
+    guestChain("to_host", dispatchRules("outbound")),
+    guestChain("from_host", fromHostRules(perimeter)),
     regularChain("link_local", [
       'ct state established,related ct direction reply accept comment "established"',
       ...essentialRules("outbound"),
@@ -118,7 +120,7 @@ export function fixedChains(perimeter: Perimeter, logPerSecond: number | undefin
       'ip saddr 0.0.0.0 goto link_local comment "no address yet"',
       'fib saddr . iif oif missing counter drop comment "forged source"',
     ]),
-    baseChain(SOURCES_CHAIN, perimeter.isEnforcing ? sourceRules(perimeter) : []),
+    guestChain(SOURCES_CHAIN, perimeter.isEnforcing ? sourceRules(perimeter) : []),
   ];
 }
 
@@ -249,7 +251,6 @@ function jumpToExempt(direction: Direction): string {
   return `jump exempt_${direction} comment "exempt"`;
 }
 
-function baseChain(name: keyof typeof GUEST_HOOKS, rules: readonly string[]): Chain {
-  const { hook, priority } = GUEST_HOOKS[name];
-  return { name, hook: `type filter hook ${hook} priority ${priority}; policy accept;`, rules };
+function guestChain(name: keyof typeof GUEST_HOOKS, rules: readonly string[]): Chain {
+  return baseChain(name, GUEST_HOOKS[name], rules);
 }

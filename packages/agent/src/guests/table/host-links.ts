@@ -9,7 +9,7 @@ import {
   rangeOf,
 } from "@ringwall/addresses";
 import type { Family } from "@ringwall/nftables";
-import { familyOf } from "./bindings.ts";
+import { familyOf } from "@ringwall/nftables";
 import type { Perimeter } from "./fixed-chains.ts";
 
 /** Returns a file of the host's network namespace, or undefined if it cannot be read. */

@@ -3,6 +3,8 @@
  * layout of the guests' table (packages/agent/src/guests/table): rules with equal peers share their
  * sets, and every distinct body has all of its rules.
  */
+
+import { addressBits, isIpv6 } from "@ringwall/addresses";
 import {
   authoredRules,
   type PeerSpec,
@@ -91,13 +93,13 @@ export const rulesetCost = memoize((spec: RulesetSpec): RulesetCost => {
 
 function peerCost(action: string, peers: readonly PeerSpec[]): PeerCost {
   const cidrs = peers.flatMap(({ cidr }) => cidr ?? []);
-  const isAddress = (cidr: string) => cidr.endsWith(cidr.includes(":") ? "/128" : "/32");
+  const isAddress = (cidr: string) => cidr.endsWith(`/${addressBits(cidr)}`);
   const addresses = cidrs.filter(isAddress).length;
   // Each family has one set, and a second one for prefixes unless they cover everything.
   const families = peers.flatMap(({ cidr, except }) =>
     cidr === undefined || isAddress(cidr) || (cidr.endsWith("/0") && except === undefined)
       ? []
-      : cidr.includes(":"),
+      : isIpv6(cidr),
   );
   const domains = peers.filter(({ domain }) => domain !== undefined).length;
   const sets = 2 + new Set(families).size + 2 * domains;

@@ -9,7 +9,15 @@ export {
   type OperatorErrorCode,
   type OperatorErrorDetails,
 } from "./operator-error.ts";
-export { DONE, type Failure, failure, type Result, type Success, success } from "./result.ts";
+export {
+  DONE,
+  type Failure,
+  failure,
+  type Result,
+  type Success,
+  success,
+  unwrap,
+} from "./result.ts";
 export { RingwallError, type RingwallErrorOptions } from "./ringwall-error.ts";
 export { firstAfter, SortedIds } from "./sorted-ids.ts";
 export { messageOf, systemCode } from "./thrown.ts";

@@ -22,3 +22,9 @@ export function success<T>(value: T): Success<T> {
 export function failure(reason: string): Failure {
   return { ok: false, reason };
 }
+
+/** Returns the value of a success. Throws the reason of a failure. */
+export function unwrap<T>(result: Result<T>): T {
+  if (result.ok) return result.value;
+  throw new Error(result.reason);
+}

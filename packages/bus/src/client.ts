@@ -4,7 +4,7 @@ export { type Api, api } from "./api.ts";
 export { applyTopology, diffTopology, type TopologyChange } from "./apply-topology.ts";
 export { type Bus, type BusLog, serverPorts } from "./connect.ts";
 export { connectBus } from "./connect-with-expiry.ts";
-export { CopyRefused, copyStreams } from "./copy-streams.ts";
+export { copyStreams } from "./copy-streams.ts";
 export { BusError, isDenied } from "./errors.ts";
 export { EXPIRY_KINDS, type Expiry, type ExpiryKind, isExpiring, readExpiries } from "./expiry.ts";
 export { joinHost } from "./join.ts";

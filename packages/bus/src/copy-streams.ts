@@ -24,15 +24,10 @@ export interface CopiedStreams {
   readonly present: readonly string[];
 }
 
-/** A copy was refused because it could lose or mix data. */
-export class CopyRefused extends Error {
-  override readonly name = "CopyRefused";
-}
-
 /**
  * Copies a control plane's file streams from another NATS with JetStream's snapshot and restore
  * API, which keeps sequences and timestamps. The source is only read. Streams that an earlier run
- * copied are skipped. Throws CopyRefused or BusError.
+ * copied are skipped. Throws BusError.
  */
 export async function copyStreams(target: Bus, options: CopyOptions): Promise<CopiedStreams> {
   const source = await connectSource(options.from);
@@ -44,7 +39,8 @@ export async function copyStreams(target: Bus, options: CopyOptions): Promise<Co
       .map(({ name }) => name)
       .reverse();
     if (streams.length === 0) {
-      throw new CopyRefused(
+      throw new BusError(
+        "copy-refused",
         `the source NATS server has no streams with the prefix "${target.names.prefix}"`,
       );
     }
@@ -52,7 +48,8 @@ export async function copyStreams(target: Bus, options: CopyOptions): Promise<Co
     const present = streams.filter((name) => to.has(name));
     const different = present.filter((name) => !isSameState(from.get(name), to.get(name)));
     if (different.length > 0) {
-      throw new CopyRefused(
+      throw new BusError(
+        "copy-refused",
         `the target NATS server already has different streams: ${different.join(", ")}`,
       );
     }
@@ -102,7 +99,8 @@ async function readStates(nc: NatsConnection): Promise<Map<string, StreamState>>
 /** A running service would write to streams that have already been copied. */
 async function checkIdle(nc: NatsConnection, side: string): Promise<void> {
   const answer = await nc.request("$SRV.PING", "", { timeout: PING_TIMEOUT_MS }).catch(() => null);
-  if (answer !== null) throw new CopyRefused(`services are still running on the ${side}`);
+  if (answer !== null)
+    throw new BusError("copy-refused", `services are still running on the ${side}`);
 }
 
 function isSameState(one: StreamState | undefined, other: StreamState | undefined): boolean {
@@ -141,6 +139,6 @@ async function copyStream(source: NatsConnection, target: NatsConnection, name: 
     chunks(),
   );
   if (!isSameState(state, copy)) {
-    throw new CopyRefused(`the copy of stream ${name} differs from the original`);
+    throw new BusError("copy-refused", `the copy of stream ${name} differs from the original`);
   }
 }

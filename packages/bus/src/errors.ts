@@ -10,6 +10,7 @@ export type BusErrorCode =
   | "partitions-mismatch"
   | "server-too-old"
   | "topology"
+  | "copy-refused"
   | "port-in-use"
   | "no-responders"
   | "timeout"

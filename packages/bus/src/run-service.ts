@@ -1,4 +1,4 @@
-import { KeysError } from "@ringwall/keys";
+import { RingwallError } from "@ringwall/basics";
 import { BusError } from "./errors.ts";
 import { limitHeapGrowth } from "./heap-growth.ts";
 import { optionsHelp, type ServiceOptions, serviceOptions } from "./options.ts";
@@ -87,6 +87,6 @@ export async function untilStopped(
 }
 
 function describe(error: unknown): string {
-  if (error instanceof BusError || error instanceof KeysError) return error.message;
+  if (error instanceof RingwallError) return error.message;
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

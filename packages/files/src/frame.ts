@@ -1,15 +1,11 @@
 import { hash } from "node:crypto";
+import { failure, type Result, success } from "@ringwall/basics";
 
 /** Bytes before the payload: magic (8), payload length (4, big-endian), SHA-256 of the payload. */
 const HEADER_BYTES = 44;
 
 /** Maximum payload size on read: a policy, its placeholder (see policy-file.ts) and metadata. */
 const PAYLOAD_LIMIT = 80 * 1024 * 1024;
-
-/** A frame's payload, or the reason why the frame is invalid. */
-export type Unframed =
-  | { readonly ok: true; readonly payload: Uint8Array }
-  | { readonly ok: false; readonly why: string };
 
 /** Wraps a payload with magic (8 ASCII characters), length and SHA-256. */
 export function frame(magic: string, payload: Uint8Array): Uint8Array {
@@ -22,24 +18,21 @@ export function frame(magic: string, payload: Uint8Array): Uint8Array {
 }
 
 /** Returns a frame's payload, or the reason why it is invalid: wrong magic, length or checksum. */
-export function unframe(magic: string, bytes: Uint8Array): Unframed {
+export function unframe(magic: string, bytes: Uint8Array): Result<Uint8Array> {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  if (view.length === 0) return { ok: false, why: "it is empty" };
+  if (view.length === 0) return failure("it is empty");
   if (view.length < HEADER_BYTES) {
-    return {
-      ok: false,
-      why: `it has ${view.length} bytes, but the header alone needs ${HEADER_BYTES}`,
-    };
+    return failure(`it has ${view.length} bytes, but the header alone needs ${HEADER_BYTES}`);
   }
   if (view.toString("latin1", 0, 8) !== magic) {
-    return { ok: false, why: `it does not begin with ${magic}` };
+    return failure(`it does not begin with ${magic}`);
   }
   const length = view.readUInt32BE(8);
   if (length > PAYLOAD_LIMIT || view.length !== HEADER_BYTES + length) {
-    return { ok: false, why: `it has ${view.length - HEADER_BYTES} payload bytes, not ${length}` };
+    return failure(`it has ${view.length - HEADER_BYTES} payload bytes, not ${length}`);
   }
-  if (!hasValidChecksum(view)) return { ok: false, why: "its SHA-256 does not match" };
-  return { ok: true, payload: view.subarray(HEADER_BYTES) };
+  if (!hasValidChecksum(view)) return failure("its SHA-256 does not match");
+  return success(view.subarray(HEADER_BYTES));
 }
 
 /** One of several frames in a file. `end` is the offset of the next one. */

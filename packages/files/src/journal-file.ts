@@ -1,4 +1,5 @@
 import { type FileHandle, open } from "node:fs/promises";
+import { failure, type Result, success } from "@ringwall/basics";
 import { release, replaceFile } from "./durable-file.ts";
 import { frame, readFrameAt } from "./frame.ts";
 
@@ -66,7 +67,7 @@ export class JournalFile {
 }
 
 /** Returns a journal's records without a torn end, or the reason why the file is damaged. */
-export function decodeJournal(bytes: Buffer): JournalContent | string {
+export function decodeJournal(bytes: Buffer): Result<JournalContent> {
   const records: Uint8Array[] = [];
   let offset = 0;
   let sealedBytes = 0;
@@ -78,7 +79,7 @@ export function decodeJournal(bytes: Buffer): JournalContent | string {
     offset = found.end;
   }
   if (sealedBytes === 0 || bytes.indexOf(SEAL, offset) >= 0) {
-    return `it has no valid record at byte ${offset}`;
+    return failure(`it has no valid record at byte ${offset}`);
   }
-  return { records, isSynced: sealedBytes === bytes.length };
+  return success({ records, isSynced: sealedBytes === bytes.length });
 }

@@ -1,6 +1,6 @@
 import { createHash, randomUUID } from "node:crypto";
 import { link, readFile, rename, rm, writeFile } from "node:fs/promises";
-import { systemCode } from "@ringwall/basics";
+import { RingwallError, systemCode } from "@ringwall/basics";
 import { isRunning, pidOf, processIdentity } from "./process-identity.ts";
 
 /** Attempts to acquire a lock whose holder keeps changing, before giving up. */
@@ -13,14 +13,14 @@ const DEPTH = 8;
 export type Unlock = () => Promise<void>;
 
 /** Thrown when the lock is already held, by another process or by this one. */
-export class LockHeldError extends Error {
+export class LockHeldError extends RingwallError<"lock-held"> {
   override readonly name = "LockHeldError";
   /** PID of the process that holds the lock or is taking it over. Undefined under contention. */
   readonly holder: number | undefined;
 
   constructor(path: string, holder: number | undefined) {
     const who = holder === undefined ? "another process that is acquiring it" : `process ${holder}`;
-    super(`${path} is held by ${who}`);
+    super("lock-held", `${path} is held by ${who}`);
     this.holder = holder;
   }
 }

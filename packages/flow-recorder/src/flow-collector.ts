@@ -1,4 +1,5 @@
 import type { Clock } from "@ringwall/actor";
+import type { Result } from "@ringwall/basics";
 import { attachNames, type FlowNames } from "./flow-names.ts";
 import { FlowJournal, type OpenFlow } from "./journal/flow-journal.ts";
 import type { JournalFile } from "./journal/journal-file.ts";
@@ -26,7 +27,7 @@ export interface DirectionSource {
 export class FlowCollector {
   readonly #source: DirectionSource;
   readonly #clock: Clock;
-  readonly #try: (step: RecordingStep, work: () => Promise<void>) => Promise<string>;
+  readonly #try: (step: RecordingStep, work: () => Promise<void>) => Promise<Result>;
   readonly #reader: TableReader<FlowTableReading>;
   #journal = new FlowJournal("");
   readonly #saves: SaveSchedule;
@@ -85,10 +86,10 @@ export class FlowCollector {
     if (today === undefined || !reader.isPollDue(nowMs, today.day)) return;
     reader.lastPoll = { atMs: nowMs, day: today.day };
     const pollS = reader.nowS();
-    const error = await this.#try("conntrack", async () => {
+    const polled = await this.#try("conntrack", async () => {
       this.#journal.recordOpenFlows(await kernel.listOpenFlows(), pollS);
     });
-    if (error !== "") this.#journal.recordPollFailure(error, pollS);
+    if (!polled.ok) this.#journal.recordPollFailure(polled.reason, pollS);
   }
 
   async saveIfDue(): Promise<void> {

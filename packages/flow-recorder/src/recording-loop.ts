@@ -1,5 +1,5 @@
 import type { Clock } from "@ringwall/actor";
-import { AgentError } from "@ringwall/basics";
+import { AgentError, DONE, failure, type Result } from "@ringwall/basics";
 import { DAY_S } from "./journal/day-page.ts";
 
 /** Normal interval between readings of the kernel's flow table. */
@@ -142,15 +142,15 @@ export class RecordingLoop {
     return new Promise((resolve) => this.#env.clock.after(delayMs, resolve));
   }
 
-  /** Runs `work` and logs a failure. Returns the error message, or an empty string on success. */
-  async try(part: RecordingStep, work: () => Promise<void>, direction?: string): Promise<string> {
+  /** Runs `work` and logs a failure. */
+  async try(part: RecordingStep, work: () => Promise<void>, direction?: string): Promise<Result> {
     const { count, log, workload } = this.#env;
     const key = `${part} ${direction}`;
     const fields = { workload, part, ...(direction !== undefined && { direction }) };
     try {
       await work();
       if (this.#failing.delete(key)) log("info", "flow recording recovered", fields);
-      return "";
+      return DONE;
     } catch (thrown) {
       const { message: fault } = AgentError.from(thrown, "backend-unavailable");
       count("agent_flow_faults_total", 1, { part });
@@ -159,7 +159,7 @@ export class RecordingLoop {
         log("warn", "flow recording failed; flow data may be incomplete", { ...fields, fault });
       }
       this.#failing.set(key, fault);
-      return fault;
+      return failure(fault);
     }
   }
 

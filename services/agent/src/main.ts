@@ -1,6 +1,5 @@
-import { AgentError } from "@ringwall/basics";
+import { RingwallError } from "@ringwall/basics";
 import { BusError, optionsHelp, serviceOptions } from "@ringwall/bus";
-import { KeysError } from "@ringwall/keys";
 import { AGENT_OPTIONS } from "./options.ts";
 import { AgentProcess } from "./run-agent.ts";
 
@@ -34,8 +33,7 @@ async function main(): Promise<void> {
     await agents.stop();
   } catch (error) {
     if (error instanceof BusError && error.code === "closed" && stop.signal.aborted) return;
-    const known =
-      error instanceof AgentError || error instanceof BusError || error instanceof KeysError;
+    const known = error instanceof RingwallError;
     const text = error instanceof Error ? (known ? error.message : error.stack) : String(error);
     process.stderr.write(`agent: ${text}\n`);
     process.exitCode = known && USAGE_CODES.has(error.code) ? EXIT_USAGE : EXIT_FAILED;

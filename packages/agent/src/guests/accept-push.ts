@@ -1,3 +1,4 @@
+import { failure, type Result, success } from "@ringwall/basics";
 import { copyInputs } from "@ringwall/streams";
 import type { GuestHead, GuestPush, Inputs } from "@ringwall/wire";
 import { digestToHex } from "../digest.ts";
@@ -34,8 +35,8 @@ export function acceptPush(
   const inputs = push.inputs.map(copyInputs);
   for (const head of push.heads) {
     const record = acceptHead(guests.get(head.workload), head, inputs[head.inputsIndex], assembler);
-    if (typeof record === "string") rejected.set(head.workload, record);
-    else guests.set(head.workload, record);
+    if (record.ok) guests.set(head.workload, record.value);
+    else rejected.set(head.workload, record.reason);
   }
   return { state: { guests, networks: push.networks?.cidrs ?? latest.networks }, rejected };
 }
@@ -45,14 +46,26 @@ function acceptHead(
   head: GuestHead,
   inputs: Inputs | undefined,
   assembler: BodyAssembler,
-): GuestRecord | string {
+): Result<GuestRecord> {
   const { workload, epoch, version, instance, addresses } = head;
-  if (workload === "") return "push names no guest";
+  if (workload === "") return failure("push names no guest");
   const digest = digestToHex(head.digest);
-  if (digest === undefined) return `push has a digest of ${head.digest.length} bytes, expected 32`;
+  if (digest === undefined)
+    return failure(`push has a digest of ${head.digest.length} bytes, expected 32`);
   const stale = have && staleReason(have, { epoch, version, digest, inputs });
-  if (stale !== undefined) return stale;
-  const body = assembler.body(digest);
-  if (typeof body === "string") return body;
-  return { workload, epoch, version, digest, inputs, body, instance, addresses, isDeparted: false };
+  if (stale !== undefined) return failure(stale);
+  const assembled = assembler.body(digest);
+  if (!assembled.ok) return assembled;
+  const body = assembled.value;
+  return success({
+    workload,
+    epoch,
+    version,
+    digest,
+    inputs,
+    body,
+    instance,
+    addresses,
+    isDeparted: false,
+  });
 }

@@ -237,7 +237,7 @@ describe("a stored policy with ordered rules", () => {
 
   it("is a valid policy that allows nothing for a reader of schema level 1", () => {
     const framed = unframe("RWPOLIC1", encodePolicyFile(record));
-    const { body, digest } = fromBinary(DownSchema, framed.ok ? framed.payload : new Uint8Array());
+    const { body, digest } = fromBinary(DownSchema, framed.ok ? framed.value : new Uint8Array());
     const closed = canonical(create(WorkloadPolicySchema, { mode: EnforcementMode.ENFORCED }));
     expect(body.value).toEqual(closed);
     expect(digestToHex(digest)).toBe(bodyDigest(closed));

@@ -1,9 +1,11 @@
-import { apply, bodyDigest, type Canonical, canonical, RenderedError } from "@ringwall/rendered";
+import { failure, type Result, success } from "@ringwall/basics";
+import { apply, bodyDigest, type Canonical, canonical } from "@ringwall/rendered";
 import { copyInputs } from "@ringwall/streams";
 import type { Down, PolicyDelta, WorkloadPolicy } from "@ringwall/wire";
 import { digestToHex } from "../digest.ts";
 import { type PolicyPosition, staleReason } from "../policy-position.ts";
 import type { PolicyRecord } from "../record.ts";
+import { catchRendered } from "../rendered-result.ts";
 
 /** The decision on a push: accept it, or report to the gateway that the agent is out of step. */
 export type PushVerdict =
@@ -38,8 +40,9 @@ export function validatePush(
   const pushed = { epoch: down.epoch, version: down.headVersion, digest, inputs: down.inputs };
   const old = latest && staleReason(positionOf(latest), pushed);
   if (old !== undefined) return outOfStep(old);
-  const result = computePolicy(have, body);
-  if (typeof result === "string") return outOfStep(result);
+  const computed = computePolicy(have, body);
+  if (!computed.ok) return outOfStep(computed.reason);
+  const result = computed.value;
   if (result.version !== down.headVersion) {
     return outOfStep(`push for version ${down.headVersion} contains version ${result.version}`);
   }
@@ -50,19 +53,16 @@ export function validatePush(
   return { kind: "take", record: { workload, epoch, digest: actual, inputs, policy: result } };
 }
 
-/** Returns the policy that a push produces, or an error message. */
+/** Returns the policy that a push produces. */
 function computePolicy(
   have: PolicyRecord | undefined,
   body: PushBody,
-): Canonical<WorkloadPolicy> | string {
-  try {
-    if (body.kind === "snapshot") return canonical(body.policy);
-    if (have !== undefined) return apply(have.policy, body.delta);
-    return `delta from version ${body.delta.fromVersion}, but the agent has no policy`;
-  } catch (thrown) {
-    if (thrown instanceof RenderedError) return thrown.message;
-    throw thrown;
-  }
+): Result<Canonical<WorkloadPolicy>> {
+  return catchRendered(() => {
+    if (body.kind === "snapshot") return success(canonical(body.policy));
+    if (have !== undefined) return success(apply(have.policy, body.delta));
+    return failure(`delta from version ${body.delta.fromVersion}, but the agent has no policy`);
+  });
 }
 
 function positionOf({ epoch, policy, digest, inputs }: PolicyRecord): PolicyPosition {

@@ -2,7 +2,7 @@ import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { uptime } from "node:os";
 import { join } from "node:path";
 import { toBinary } from "@bufbuild/protobuf";
-import { systemCode } from "@ringwall/basics";
+import { failure, systemCode } from "@ringwall/basics";
 import { commitFile, prepareFile, removeFile, replaceFile } from "@ringwall/files";
 import { type BodyDigest, type Inputs, InputsSchema, readMessage } from "@ringwall/wire";
 import type { PolicyRecord } from "../record.ts";
@@ -88,7 +88,7 @@ export class FileStore implements PolicyStore {
     if (bytes === undefined) return undefined;
     const read = decodeRollbackFile(bytes, uptime() * 1000);
     if (read.ok) return appliesTo(read.rollback, latest) ? read.rollback : undefined;
-    faults.push(`${this.#path(ROLLBACK)} is damaged and is ignored: ${read.why}`);
+    faults.push(`${this.#path(ROLLBACK)} is damaged and is ignored: ${read.reason}`);
     return undefined;
   }
 
@@ -212,7 +212,7 @@ export class FileStore implements PolicyStore {
     if (bytes === undefined) return undefined;
     const read = this.#decode(bytes);
     if (!read.ok) {
-      faults.push(`${this.#path(name)} is damaged: ${read.why}`);
+      faults.push(`${this.#path(name)} is damaged: ${read.reason}`);
       return undefined;
     }
     return read.record;
@@ -222,7 +222,7 @@ export class FileStore implements PolicyStore {
     const read = decodePolicyFile(bytes);
     const isOthers =
       read.ok && this.#workload !== ANY_WORKLOAD && read.record.workload !== this.#workload;
-    return isOthers ? { ok: false, why: `it belongs to workload "${read.record.workload}"` } : read;
+    return isOthers ? failure(`it belongs to workload "${read.record.workload}"`) : read;
   }
 
   async #read(name: string, faults: string[]): Promise<Uint8Array | undefined> {

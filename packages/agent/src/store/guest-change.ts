@@ -1,5 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { unwrap } from "@ringwall/basics";
 import { type ContentSet, contentSets, setDifference } from "@ringwall/rendered";
 import { sameInputs } from "@ringwall/streams";
 import {
@@ -75,8 +76,7 @@ export function encodeChange(host: string, before: GuestState, after: GuestState
 /** Returns the guests after an encoded change. Throws if it is malformed or another host's. */
 export function applyChange(host: string, before: GuestState, bytes: Uint8Array): GuestState {
   const reader = new BinaryReader(bytes);
-  const stored = decodeHeadsFile(reader.bytes());
-  if (typeof stored === "string") throw new Error(stored);
+  const stored = unwrap(decodeHeadsFile(reader.bytes()));
   if (stored.host !== host) throw new Error(`it belongs to workload "${stored.host}"`);
   const push = fromBinary(GuestPushSchema, reader.bytes());
   const held = bodiesByDigest(before);
@@ -88,7 +88,7 @@ export function applyChange(host: string, before: GuestState, bytes: Uint8Array)
   for (const workload of push.gone) guests.delete(workload);
   for (const head of stored.heads) {
     const body = assembler.body(head.digest);
-    guests.set(head.workload, restoreHead(head, typeof body === "string" ? undefined : body));
+    guests.set(head.workload, restoreHead(head, body.ok ? body.value : undefined));
   }
   return { guests, networks: stored.networks };
 }

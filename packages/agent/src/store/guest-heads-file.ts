@@ -1,5 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { failure, type Result, success } from "@ringwall/basics";
 import { frame, unframe } from "@ringwall/files";
 import { WireWriter } from "@ringwall/rendered";
 import { EnforcementMode, GuestPushSchema, type Inputs } from "@ringwall/wire";
@@ -81,12 +82,12 @@ export function encodeHeadsFile(host: string, { guests, networks }: GuestState):
   return frame(HEADS_MAGIC, payload.bytes(modes).finish());
 }
 
-/** Decodes a file of heads. Returns the reason if it is invalid. */
-export function decodeHeadsFile(bytes: Uint8Array): StoredHeads | string {
+/** Decodes a file of heads. */
+export function decodeHeadsFile(bytes: Uint8Array): Result<StoredHeads> {
   const framed = unframe(HEADS_MAGIC, bytes);
-  if (!framed.ok) return framed.why;
+  if (!framed.ok) return framed;
   try {
-    const reader = new BinaryReader(framed.payload);
+    const reader = new BinaryReader(framed.value);
     const host = reader.string();
     const push = fromBinary(GuestPushSchema, reader.bytes());
     const modes = reader.bytes();
@@ -95,12 +96,13 @@ export function decodeHeadsFile(bytes: Uint8Array): StoredHeads | string {
       const { workload, epoch, version, instance } = head;
       const digest = digestToHex(head.digest);
       const mode = Object.values(EnforcementMode).find((known) => known === modes[at]);
-      if (digest === undefined || mode === undefined) return `guest "${workload}" is incomplete`;
+      if (digest === undefined || mode === undefined)
+        return failure(`guest "${workload}" is incomplete`);
       const inputs = push.inputs[head.inputsIndex];
       heads.push({ workload, epoch, version, digest, inputs, instance, mode });
     }
-    return { host, heads, networks: push.networks?.cidrs ?? [] };
+    return success({ host, heads, networks: push.networks?.cidrs ?? [] });
   } catch (thrown) {
-    return `it can't be read: ${String(thrown)}`;
+    return failure(`it can't be read: ${String(thrown)}`);
   }
 }

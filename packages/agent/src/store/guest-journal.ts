@@ -1,4 +1,5 @@
 import { readFile } from "node:fs/promises";
+import { unwrap } from "@ringwall/basics";
 import { decodeJournal, JournalFile } from "@ringwall/files";
 import { type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { applyChange, encodeChange, isStoredAlike } from "./guest-change.ts";
@@ -80,8 +81,7 @@ export class GuestJournal {
  * has revoked.
  */
 export async function replayJournal(host: string, path: string): Promise<ReplayedGuests> {
-  const content = decodeJournal(await readFile(path));
-  if (typeof content === "string") throw new Error(content);
+  const content = unwrap(decodeJournal(await readFile(path)));
   let saved: GuestState | undefined;
   let prepared: GuestState | undefined;
   for (const record of content.records) {

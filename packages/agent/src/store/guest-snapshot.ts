@@ -1,8 +1,8 @@
 import { readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { systemCode } from "@ringwall/basics";
+import { failure, messageOf, type Result, success, systemCode, unwrap } from "@ringwall/basics";
 import { prepareFile, syncDirectory } from "@ringwall/files";
-import { assemble, RenderedError } from "@ringwall/rendered";
+import { assemble } from "@ringwall/rendered";
 import {
   createHeldBody,
   type GuestRecord,
@@ -10,6 +10,7 @@ import {
   type HeldBody,
   hasStandIn,
 } from "../guests/guest-record.ts";
+import { catchRendered } from "../rendered-result.ts";
 import {
   decodeHeadsFile,
   encodeHeadsFile,
@@ -185,14 +186,14 @@ export class GuestSnapshot {
 
   async #readHeads(file: HeadsFile, faults: string[]) {
     const path = join(this.#path, file);
-    const bytes = await readFile(path).catch(String);
-    const heads = typeof bytes === "string" ? bytes : decodeHeadsFile(bytes);
-    if (typeof bytes === "string" || typeof heads === "string") {
-      faults.push(`${path} is damaged: ${String(heads)}`);
-      return undefined;
+    try {
+      const bytes = await readFile(path);
+      const heads = unwrap(decodeHeadsFile(bytes));
+      if (heads.host === this.#host) return { bytes, heads };
+      faults.push(`${path} is ignored: it belongs to workload "${heads.host}"`);
+    } catch (thrown) {
+      faults.push(`${path} is damaged: ${messageOf(thrown)}`);
     }
-    if (heads.host === this.#host) return { bytes, heads };
-    faults.push(`${path} is ignored: it belongs to workload "${heads.host}"`);
     return undefined;
   }
 }
@@ -231,8 +232,8 @@ function assembleState(
   for (const head of heads) {
     if (!bodies.has(head.digest)) {
       const found = assembleBody(head.digest, objects);
-      bodies.set(head.digest, typeof found === "string" ? undefined : found);
-      if (typeof found === "string") faults.push(describeLostBody(head.workload, found));
+      bodies.set(head.digest, found.ok ? found.value : undefined);
+      if (!found.ok) faults.push(describeLostBody(head.workload, found.reason));
     }
     guests.set(head.workload, restoreHead(head, bodies.get(head.digest)));
   }
@@ -247,14 +248,13 @@ export function describeLostBody(workload: string, reason: string): string {
   );
 }
 
-function assembleBody(digest: string, objects: ReadonlyMap<string, Uint8Array>): HeldBody | string {
+function assembleBody(digest: string, objects: ReadonlyMap<string, Uint8Array>): Result<HeldBody> {
   const manifest = objects.get(digest);
-  if (manifest === undefined) return `body ${digest} is missing`;
-  try {
+  if (manifest === undefined) return failure(`body ${digest} is missing`);
+  return catchRendered(() => {
     const body = createHeldBody(assemble(manifest, (set) => objects.get(set), 0n));
-    return body.digest === digest ? body : `body ${digest} does not match its digest`;
-  } catch (thrown) {
-    if (thrown instanceof RenderedError) return thrown.message;
-    throw thrown;
-  }
+    return body.digest === digest
+      ? success(body)
+      : failure(`body ${digest} does not match its digest`);
+  });
 }

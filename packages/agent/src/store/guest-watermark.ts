@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
-import { messageOf, systemCode } from "@ringwall/basics";
+import { messageOf, systemCode, unwrap } from "@ringwall/basics";
 import { decodeJournal, JournalFile } from "@ringwall/files";
 import { EnforcementMode } from "@ringwall/wire";
 import {
@@ -133,14 +133,12 @@ function encode(host: string, guests: Guests, gone: readonly string[]): Uint8Arr
 }
 
 function replay(host: string, bytes: Buffer): Guests {
-  const content = decodeJournal(bytes);
-  if (typeof content === "string") throw new Error(content);
+  const content = unwrap(decodeJournal(bytes));
   const standIn = createStandIn(EnforcementMode.ENFORCED);
   const guests = new Map<string, GuestRecord>();
   for (const record of content.records) {
     const reader = new BinaryReader(record);
-    const stored = decodeHeadsFile(reader.bytes());
-    if (typeof stored === "string") throw new Error(stored);
+    const stored = unwrap(decodeHeadsFile(reader.bytes()));
     if (stored.host !== host) throw new Error(`it belongs to workload "${stored.host}"`);
     for (const head of stored.heads) guests.set(head.workload, restoreHead(head, standIn));
     while (reader.pos < reader.len) guests.delete(reader.string());

@@ -2,6 +2,7 @@ import { hash } from "node:crypto";
 import { readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { failure, messageOf, type Result, success } from "@ringwall/basics";
 import { frame, prepareFile, unframe } from "@ringwall/files";
 import { content } from "@ringwall/rendered";
 import { fromHex, toHex } from "@ringwall/wire";
@@ -40,13 +41,15 @@ export class ObjectPacks {
       this.#packs.set(name, 0);
       if (name.endsWith(".tmp")) continue;
       const path = join(this.#directory, name);
-      const pack = await readFile(path).then(decodePack).catch(String);
-      if (typeof pack === "string") {
-        faults.push(`${path} is damaged: ${pack}`);
+      const pack = await readFile(path)
+        .then(decodePack)
+        .catch((thrown: unknown) => failure(messageOf(thrown)));
+      if (!pack.ok) {
+        faults.push(`${path} is damaged: ${pack.reason}`);
         continue;
       }
-      this.#register(name, pack);
-      for (const [digest, bytes] of pack) objects.set(digest, bytes);
+      this.#register(name, pack.value);
+      for (const [digest, bytes] of pack.value) objects.set(digest, bytes);
     }
     return objects;
   }
@@ -130,13 +133,13 @@ function digestsOf(bodies: ReadonlySet<HeldBody>): Set<string> {
 }
 
 /** Returns a pack's objects, or the reason why it is invalid. Throws if its payload is malformed. */
-function decodePack(bytes: Uint8Array): Map<string, Uint8Array> | string {
+function decodePack(bytes: Uint8Array): Result<Map<string, Uint8Array>> {
   const framed = unframe(PACK_MAGIC, bytes);
-  if (!framed.ok) return framed.why;
+  if (!framed.ok) return framed;
   const objects = new Map<string, Uint8Array>();
-  const reader = new BinaryReader(framed.payload);
+  const reader = new BinaryReader(framed.value);
   // Copied, so that a body that is still in use does not keep the whole pack in memory.
   while (reader.pos < reader.len)
     objects.set(toHex(reader.bytes()), new Uint8Array(reader.bytes()));
-  return objects;
+  return success(objects);
 }

@@ -1,5 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+import { type Failure, failure } from "@ringwall/basics";
 import { frame, unframe } from "@ringwall/files";
 import { bodyDigest, canonical, schemaLevelOf } from "@ringwall/rendered";
 import { type Down, DownSchema, WorkloadPolicySchema } from "@ringwall/wire";
@@ -15,9 +16,7 @@ const POLICY_MAGIC = "RWPOLIC1";
 const LEVEL_FIELDS = { 2: 1000, 3: 1001 } as const;
 
 /** A policy read from a file, or the reason why the file is invalid. */
-export type ReadPolicy =
-  | { readonly ok: true; readonly record: PolicyRecord }
-  | { readonly ok: false; readonly why: string };
+export type ReadPolicy = { readonly ok: true; readonly record: PolicyRecord } | Failure;
 
 /** Encodes a policy file: the record as a Down message, in a checksummed frame. */
 export function encodePolicyFile(record: PolicyRecord): Uint8Array {
@@ -76,16 +75,16 @@ export function decodePolicyFile(bytes: Uint8Array): ReadPolicy {
   const framed = unframe(POLICY_MAGIC, bytes);
   if (!framed.ok) return framed;
   try {
-    const message = unwrap(fromBinary(DownSchema, framed.payload));
-    if (message.body.case !== "snapshot") return { ok: false, why: "the file contains no policy" };
+    const message = unwrap(fromBinary(DownSchema, framed.value));
+    if (message.body.case !== "snapshot") return failure("the file contains no policy");
     const policy = canonical(message.body.value);
     const digest = bodyDigest(policy);
     if (digest !== digestToHex(message.digest)) {
-      return { ok: false, why: "the policy in the file does not match its digest" };
+      return failure("the policy in the file does not match its digest");
     }
     const { workloadId, epoch, inputs } = message;
     return { ok: true, record: { workload: workloadId, epoch, digest, inputs, policy } };
   } catch (thrown) {
-    return { ok: false, why: `it can't be read: ${String(thrown)}` };
+    return failure(`it can't be read: ${String(thrown)}`);
   }
 }

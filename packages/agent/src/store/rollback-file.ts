@@ -1,3 +1,4 @@
+import type { Failure } from "@ringwall/basics";
 import { frame, unframe } from "@ringwall/files";
 import type { PolicyRecord } from "../record.ts";
 import { decodePolicyFile, encodePolicyFile } from "./policy-file.ts";
@@ -9,9 +10,7 @@ const ROLLBACK_MAGIC = "RWROLLB1";
 const HEADER_BYTES = 32;
 
 /** A pending rollback read from a file, or why the file holds none. */
-type ReadRollback =
-  | { readonly ok: true; readonly rollback: PendingRollback }
-  | { readonly ok: false; readonly why: string };
+type ReadRollback = { readonly ok: true; readonly rollback: PendingRollback } | Failure;
 
 /** Encodes a pending rollback: a header, then the policy file to return to. */
 export function encodeRollbackFile(rollback: PendingRollback, uptimeMs: number): Uint8Array {
@@ -31,9 +30,9 @@ export function encodeRollbackFile(rollback: PendingRollback, uptimeMs: number):
 export function decodeRollbackFile(bytes: Uint8Array, uptimeMs: number): ReadRollback {
   const framed = unframe(ROLLBACK_MAGIC, bytes);
   if (!framed.ok) return framed;
-  const policy = decodePolicyFile(framed.payload.subarray(HEADER_BYTES));
+  const policy = decodePolicyFile(framed.value.subarray(HEADER_BYTES));
   if (!policy.ok) return policy;
-  const header = Buffer.from(framed.payload.subarray(0, HEADER_BYTES));
+  const header = Buffer.from(framed.value.subarray(0, HEADER_BYTES));
   const from = { epoch: header.readBigUInt64BE(0), version: header.readBigUInt64BE(8) };
   const savedMs = Number(header.readBigUInt64BE(24));
   const elapsedMs = uptimeMs >= savedMs ? uptimeMs - savedMs : uptimeMs;

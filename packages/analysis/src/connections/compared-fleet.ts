@@ -1,5 +1,5 @@
 import { isIpv6 } from "@ringwall/addresses";
-import { groupBy } from "@ringwall/basics";
+import { groupBy, RingwallError } from "@ringwall/basics";
 import { LabelIndex } from "@ringwall/engine";
 import type {
   Configuration,
@@ -21,8 +21,12 @@ import { type Profile, profilesOf } from "./profiles.ts";
 import { RuleSide } from "./rule-side.ts";
 
 /** The fleet is too large to analyse exactly. There is no approximate fallback. */
-export class FleetTooLargeError extends Error {
+export class FleetTooLargeError extends RingwallError<"too-large"> {
   override readonly name = "FleetTooLargeError";
+
+  constructor(message: string) {
+    super("too-large", message);
+  }
 }
 
 /** Extra inputs to the analysis, in addition to those in the rules. */

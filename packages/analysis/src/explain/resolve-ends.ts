@@ -1,5 +1,6 @@
 /** Resolves the `from` and `to` of a question to workloads and addresses. */
 import { packetCidr } from "@ringwall/addresses";
+import { RingwallError } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import type { Configuration, EffectiveWorkload } from "@ringwall/policy";
 import { containsCidr, isCidr, parseNamedDestination, peerPrefixes } from "@ringwall/policy";
@@ -12,14 +13,8 @@ import {
 import { EVERY_PREFIX } from "../connections/name-addresses.ts";
 
 /** The source or destination of the connection to explain is invalid. */
-export class ExplainError extends Error {
+export class ExplainError extends RingwallError<"workload-unknown" | "address"> {
   override readonly name = "ExplainError";
-  readonly code: "workload-unknown" | "address";
-
-  constructor(code: "workload-unknown" | "address", message: string) {
-    super(message);
-    this.code = code;
-  }
 }
 
 /** One end of a connection. */

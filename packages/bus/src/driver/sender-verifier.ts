@@ -1,5 +1,5 @@
 import type { Sender } from "@ringwall/actor";
-import { messageOf } from "@ringwall/basics";
+import { DONE, failure, messageOf, type Result } from "@ringwall/basics";
 import {
   ACCOUNT_LOOKUP,
   isReadOnlyOperation,
@@ -37,7 +37,7 @@ export class SenderVerifier {
   #newest: { readonly senders: RequestAuthenticator; readonly issuedS: number } | undefined;
   #poller: NodeJS.Timeout | undefined;
   #fetchedMs = Number.NEGATIVE_INFINITY;
-  #fetching: Promise<string> | undefined;
+  #fetching: Promise<Result> | undefined;
 
   constructor(bus: Bus) {
     this.#bus = bus;
@@ -70,17 +70,17 @@ export class SenderVerifier {
    */
   check(request: SignedRequest, found: (sender: Sender) => void): void {
     if (this.#fetching === undefined && performance.now() - this.#fetchedMs <= CACHE_TTL_MS) {
-      found(this.#senderOf(request, ""));
+      found(this.#senderOf(request, DONE));
       return;
     }
     this.#fetching ??= this.#fetchAccount().finally(() => {
       this.#fetching = undefined;
     });
-    void this.#fetching.then((problem) => found(this.#senderOf(request, problem)));
+    void this.#fetching.then((fetched) => found(this.#senderOf(request, fetched)));
   }
 
-  #senderOf({ subject, payload, auth }: SignedRequest, problem: string): Sender {
-    if (this.#senders !== undefined && problem === "") {
+  #senderOf({ subject, payload, auth }: SignedRequest, fetched: Result): Sender {
+    if (this.#senders !== undefined && fetched.ok) {
       const request = { subject, payload, atMs: Date.now() };
       const sender = this.#senders.authenticate(auth, request);
       const newest = this.#newest?.senders ?? this.#senders;
@@ -88,12 +88,13 @@ export class SenderVerifier {
       const { refused } = newest.authenticate(auth, request);
       return refused === undefined ? sender : { ...sender, refused };
     }
-    const message = `cannot get the authorized signers from NATS: ${problem}; ask an admin to run ringwall keys apply`;
+    const reason = fetched.ok ? "no account is known" : fetched.reason;
+    const message = `cannot get the authorized signers from NATS: ${reason}; ask an admin to run ringwall keys apply`;
     return { name: "", role: "", key: "", publish: [], refused: { code: "unavailable", message } };
   }
 
-  /** Fetches the account JWT from the servers. Returns an error message, or "" on success. */
-  async #fetchAccount(): Promise<string> {
+  /** Fetches the account JWT from the servers. */
+  async #fetchAccount(): Promise<Result> {
     try {
       const { data } = await this.#bus.nc.request(ACCOUNT_LOOKUP, "", { timeout: LOOKUP_MS });
       const token = Buffer.from(data).toString();
@@ -104,9 +105,9 @@ export class SenderVerifier {
           this.#newest = { senders: this.#senders, issuedS };
       }
       this.#fetchedMs = performance.now();
-      return "";
+      return DONE;
     } catch (error) {
-      return messageOf(error);
+      return failure(messageOf(error));
     }
   }
 }

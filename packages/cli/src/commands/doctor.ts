@@ -1,4 +1,4 @@
-import { messageOf, OperatorError } from "@ringwall/basics";
+import { failure, messageOf, OperatorError, success } from "@ringwall/basics";
 import { readExpiries } from "@ringwall/bus/client";
 import { listServices } from "@ringwall/client";
 import { Command } from "commander";
@@ -85,15 +85,16 @@ async function remoteChecks({
   try {
     // Do not retry: an unreachable server is itself the diagnosis.
     await using operator = await connectOperator({ ...globals, retry: false }, out, interrupted);
-    const services = await listServices(operator).catch(messageOf);
-    const reports =
-      typeof services === "string" ? [] : services.flatMap(({ store }) => store ?? []);
+    const services = await listServices(operator).then(success, (error: unknown) =>
+      failure(messageOf(error)),
+    );
+    const reports = services.ok ? services.value.flatMap(({ store }) => store ?? []) : [];
     const url = context.environment.RINGWALL_NATS_MONITOR_URL;
     const checks = [
       ...(await busChecks(operator.bus, { url, reports }, address !== undefined)),
-      ...(typeof services === "string"
-        ? [fail("services", services, "run `ringwall status` for details")]
-        : await controlPlaneChecks(operator, services, cliVersion(), globals.environment)),
+      ...(services.ok
+        ? await controlPlaneChecks(operator, services.value, cliVersion(), globals.environment)
+        : [fail("services", services.reason, "run `ringwall status` for details")]),
     ];
     // The checks above report why the fleet cannot be read.
     return { checks, cluster: await findHostingCluster(operator, address).catch(() => address) };

@@ -1,6 +1,6 @@
 import { join, resolve } from "node:path";
 import { messageOf, OperatorError, systemCode } from "@ringwall/basics";
-import { BusError, CopyRefused, copyStreams } from "@ringwall/bus/client";
+import { BusError, copyStreams } from "@ringwall/bus/client";
 import { count } from "@ringwall/client";
 import {
   accountDirectory,
@@ -125,12 +125,12 @@ async function copy(session: Session, from: string, dryRun: boolean): Promise<vo
 }
 
 function copyFailure(error: unknown): OperatorError {
-  if (error instanceof CopyRefused) {
-    return new OperatorError("refused", error.message, {
+  const code = error instanceof BusError ? error.code : undefined;
+  if (code === "copy-refused") {
+    return new OperatorError("refused", messageOf(error), {
       hint: "stop all Ringwall services, and copy into a NATS with an empty store",
     });
   }
-  const code = error instanceof BusError ? error.code : undefined;
   if (code === "invalid-option") return new OperatorError("usage", messageOf(error));
   const denied = code === "denied" || /permissions violation/i.test(messageOf(error));
   return new OperatorError(denied ? "denied" : "transport", messageOf(error), {

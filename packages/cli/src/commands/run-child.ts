@@ -14,15 +14,21 @@ const STOP_WITH_PARENT = `
     process.channel?.unref();
   }`;
 
+/** A child ends with an exit code or is killed by a signal. The other field is null. */
+interface ChildEnd {
+  readonly code: number | null;
+  readonly signal: NodeJS.Signals | null;
+}
+
 /**
  * Runs Node with `args` as a child that never outlives this process, and sends it SIGTERM when
- * `interrupted` aborts. Returns the child's exit code, or the name of the signal that killed it.
+ * `interrupted` aborts. Returns how the child ended.
  */
 export async function runChild(
   args: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
   interrupted: AbortSignal,
-): Promise<number | string> {
+): Promise<ChildEnd> {
   const preload = `data:text/javascript,${encodeURIComponent(STOP_WITH_PARENT)}`;
   const child = spawn(process.execPath, ["--import", preload, ...args], {
     stdio: ["inherit", "inherit", "inherit", "ipc"],
@@ -36,7 +42,7 @@ export async function runChild(
   try {
     return await new Promise((resolve, reject) => {
       child.once("error", (error) => reject(new OperatorError("refused", messageOf(error))));
-      child.once("exit", (code, signal) => resolve(code ?? signal ?? "no code"));
+      child.once("exit", (code, signal) => resolve({ code, signal }));
     });
   } finally {
     interrupted.removeEventListener("abort", stop);

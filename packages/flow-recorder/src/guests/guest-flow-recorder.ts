@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import type { Result } from "@ringwall/basics";
 import { FlowGapKind, GuestFlowWatermarksSchema, type Up } from "@ringwall/wire";
 import { changeCountOf, SaveSchedule } from "../flow-collector.ts";
 import { attachNames } from "../flow-names.ts";
@@ -144,13 +145,14 @@ export class GuestFlowRecorder {
     if (this.#deps.enforcer.bound() === undefined) return;
     this.#updateRuns();
     const poll = await this.#pollIfDue();
-    if ((await this.#try("kernel", () => this.#readKernel())) !== "") return;
+    if (!(await this.#try("kernel", () => this.#readKernel())).ok) return;
     const running = poll?.runs.filter(({ endS }) => endS === undefined) ?? [];
-    if (poll?.error === "") recordOpenConnections(running, poll.connections, poll.atS);
+    if (poll?.result.ok) recordOpenConnections(running, poll.connections, poll.atS);
     for (const run of running) {
       this.#polled.add(run);
-      if (poll === undefined || poll.error === "") continue;
-      for (const each of Object.values(run.journals)) each.recordPollFailure(poll.error, poll.atS);
+      if (poll === undefined || poll.result.ok) continue;
+      for (const each of Object.values(run.journals))
+        each.recordPollFailure(poll.result.reason, poll.atS);
     }
     if (poll !== undefined) this.#reader.lastPoll = { atMs: poll.atMs, day: dayOf(poll.atS) };
     const outbound = this.#ledger.runs.map(({ journals }) => journals.outbound);
@@ -214,10 +216,10 @@ export class GuestFlowRecorder {
       runs.some((run) => !run.identity.isFromStart && !this.#polled.has(run));
     if (!isDue || runs.length === 0) return undefined;
     let connections: readonly OpenConnection[] = [];
-    const error = await this.#try("conntrack", async () => {
+    const result = await this.#try("conntrack", async () => {
       connections = await this.#source.kernel.listOpenFlows();
     });
-    return { runs, connections, error, atMs, atS };
+    return { runs, connections, result, atMs, atS };
   }
 
   async #sendDue(): Promise<void> {
@@ -276,7 +278,7 @@ export class GuestFlowRecorder {
     );
   }
 
-  #try(step: "kernel" | "conntrack" | "disk", work: () => Promise<void>): Promise<string> {
+  #try(step: "kernel" | "conntrack" | "disk", work: () => Promise<void>): Promise<Result> {
     return this.loop.try(step, work, LOG_LABEL);
   }
 }

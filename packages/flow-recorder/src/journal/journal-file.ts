@@ -64,8 +64,8 @@ export async function readJournalFile<Value>(
 ): Promise<{ readonly value: Value | undefined; readonly fault: string }> {
   try {
     const framed = unframe(magic, await readFile(path));
-    if (!framed.ok) throw new Error(framed.why);
-    return { value: decode(framed.payload), fault: "" };
+    if (!framed.ok) throw new Error(framed.reason);
+    return { value: decode(framed.value), fault: "" };
   } catch (thrown) {
     const isNew = systemCode(thrown) === "ENOENT";
     return { value: undefined, fault: isNew ? "" : `${path} can't be used: ${String(thrown)}` };

@@ -6,7 +6,7 @@ import {
   type Task,
   waitForSignal,
 } from "@ringwall/actor";
-import { messageOf } from "@ringwall/basics";
+import { failure, messageOf, type Result, success } from "@ringwall/basics";
 import { type Inputs, toHex } from "@ringwall/wire";
 import type { LogContext } from "../context.ts";
 import { readChange, readChangeList } from "./commit-codec.ts";
@@ -159,14 +159,14 @@ export class ConfigReader {
   *#load(changesBlob: string, sequence: number): Task<void> {
     for (;;) {
       const change = yield* this.#tryLoad(changesBlob);
-      if (typeof change !== "string") {
+      if (change.ok) {
         this.#setLoadProblem(undefined);
         this.#loading = undefined;
-        this.#log.supply(change);
+        this.#log.supply(change.value);
         this.#handleProgress();
         return;
       }
-      this.#setLoadProblem(`the change list of CONFIG record ${sequence} ${change}`);
+      this.#setLoadProblem(`the change list of CONFIG record ${sequence} ${change.reason}`);
       yield* pause(RETRY_MS);
     }
   }
@@ -183,12 +183,14 @@ export class ConfigReader {
     tasks.signal(CONFIG_SIGNAL);
   }
 
-  *#tryLoad(changesBlob: string): Task<TreeChange | string> {
+  *#tryLoad(changesBlob: string): Task<Result<TreeChange>> {
     try {
       const reading = yield* readBlob(this.#deps.context.names, changesBlob);
-      return reading.ok ? readChange(readChangeList(reading.bytes)) : reading.problem;
+      return reading.ok
+        ? success(readChange(readChangeList(reading.bytes)))
+        : failure(reading.problem);
     } catch (error) {
-      return `can't be read: ${messageOf(error)}`;
+      return failure(`can't be read: ${messageOf(error)}`);
     }
   }
 }

@@ -151,12 +151,12 @@ export class Reconciler {
         // Keep the body cached: it is the base of the next delta, and STATUS shows its mode.
         if (bodies.get(sync.sent.digest) === undefined) this.#await(member, sync.sent.digest);
         return undefined;
-      case "contradiction":
-        this.#block(
-          member,
-          `the agent's version conflicts with VERSIONS ${conflicts.resolve(member)}`,
-        );
+      case "contradiction": {
+        const earlier = conflicts.resolve(member);
+        const reason = earlier?.ok === false ? earlier.reason : "";
+        this.#block(member, `the agent's version conflicts with VERSIONS ${reason}`);
         return undefined;
+      }
       case "push":
         return this.#isStopped ? undefined : this.#checkPush(member, decision);
       default:

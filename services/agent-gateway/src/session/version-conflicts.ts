@@ -1,4 +1,5 @@
 import { attempt, EffectFailed, readLast, type Task } from "@ringwall/actor";
+import { DONE, failure, type Result } from "@ringwall/basics";
 import { callService } from "@ringwall/bus";
 import { fromHex } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
@@ -8,8 +9,7 @@ import type { Member } from "./session.ts";
 const RETRY_MS = 5000;
 
 interface Answer {
-  /** Why the conflict could not be resolved; empty on success. */
-  readonly problem: string;
+  readonly result: Result;
   /** Monotonic time before which the request is not repeated. */
   readonly untilMs: number;
 }
@@ -36,9 +36,9 @@ export class VersionConflicts {
 
   /**
    * Starts resolving a member's conflict, unless that was tried within `RETRY_MS`. Returns the
-   * previous attempt's error, or an empty string.
+   * previous attempt's result, if there was one.
    */
-  resolve(member: Member): string {
+  resolve(member: Member): Result | undefined {
     const answer = this.#answers.get(member);
     if (answer === undefined || this.#context.moment().monotonicMs >= answer.untilMs) {
       const { partition } = member.agent;
@@ -47,7 +47,7 @@ export class VersionConflicts {
       this.#open.set(partition, conflicts.add(member));
       if (!isOpen) this.#context.tasks.start(this.#resolveAll(partition, conflicts));
     }
-    return answer?.problem ?? "";
+    return answer?.result;
   }
 
   *#resolveAll(partition: number, conflicts: ReadonlySet<Member>): Task<void> {
@@ -57,17 +57,17 @@ export class VersionConflicts {
     if (!(last instanceof EffectFailed) && !isBehind(last?.sequence ?? 0)) {
       for (const member of conflicts) {
         if (!member.presence.isOpen) continue;
-        const problem = yield* this.#sendClaim(member);
+        const result = yield* this.#sendClaim(member);
         const untilMs = this.#context.moment().monotonicMs + RETRY_MS;
-        this.#answers.set(member, { problem, untilMs });
+        this.#answers.set(member, { result, untilMs });
         this.#reconcile(member);
       }
     }
     this.#open.delete(partition);
   }
 
-  /** Sends the agent's version to the partition's version-keeper. Returns the error, or "". */
-  *#sendClaim({ agent, sync }: Member): Task<string> {
+  /** Sends the agent's version to the partition's version-keeper. */
+  *#sendClaim({ agent, sync }: Member): Task<Result> {
     const { names, outbox } = this.#context;
     const { epoch, version, digest } = sync.has;
     const claim = {
@@ -79,10 +79,10 @@ export class VersionConflicts {
     };
     const { partition } = agent;
     const answer = yield* attempt(callService(names, "version.claim", claim, { partition }));
-    if (answer instanceof EffectFailed) return "no version-keeper responded";
+    if (answer instanceof EffectFailed) return failure("no version-keeper responded");
     const { error, moved } = answer;
     const result = error === undefined ? (moved ? "moved" : "fits") : "refused";
     outbox.count("ringwall_claims_total", { result });
-    return error?.message ?? "";
+    return error === undefined ? DONE : failure(error.message);
   }
 }

@@ -41,10 +41,6 @@ export async function followCluster(
   await Promise.all(kinds.map((kind) => new KindFeed(cluster, events, kind).run(signal)));
 }
 
-function detailOf(error: unknown): string {
-  return messageOf(error);
-}
-
 class KindFeed {
   readonly #cluster: Cluster;
   readonly #events: FeedEvents;
@@ -89,7 +85,7 @@ class KindFeed {
   async #report(error: unknown, signal: AbortSignal): Promise<void> {
     const status = statusOf(error);
     if (status !== NOT_FOUND || this.#events.missing === undefined) {
-      return this.#events.failed(this.#kind, detailOf(error), status);
+      return this.#events.failed(this.#kind, messageOf(error), status);
     }
     try {
       const served = await this.#cluster.servedVersions(this.#kind, signal);
@@ -98,7 +94,7 @@ class KindFeed {
         served.length === 0 && this.#events.optionalKinds?.includes(this.#kind) === true;
     } catch (cause) {
       if (signal.aborted) return;
-      this.#events.failed(this.#kind, `API discovery failed: ${detailOf(cause)}`, undefined);
+      this.#events.failed(this.#kind, `API discovery failed: ${messageOf(cause)}`, undefined);
     }
   }
 

@@ -1,4 +1,5 @@
 import type { CoreV1Event, KubeConfig, ObservableMiddleware } from "@kubernetes/client-node";
+import { messageOf, systemCode } from "@ringwall/basics";
 import type { PolicyReference } from "@ringwall/kubernetes/policies";
 
 /** The API path of each kind that is read from a cluster. */
@@ -320,4 +321,12 @@ function versionOf(value: unknown): string | undefined {
 
 function isTimeout(error: unknown): boolean {
   return error instanceof Error && error.name === "TimeoutError";
+}
+
+/** Describes a failed request to the API server without its headers or bodies, which may contain the token. */
+export function describeFailure(error: unknown): string {
+  const status = statusOf(error);
+  if (status !== undefined) return `it answered ${status}`;
+  const { cause } = Object(error) as { cause?: unknown };
+  return systemCode(cause) ?? messageOf(error);
 }

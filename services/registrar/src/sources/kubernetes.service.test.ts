@@ -541,6 +541,18 @@ describe("nodes", () => {
     expectTaints("gpu");
   });
 
+  it("names the cause when the patch does not reach the API server", async () => {
+    await register(1, { protected_boot: "boot-first" });
+    cluster.put(node(1, { taints: ["starting"] }));
+    const cause = Object.assign(new Error("expired"), { code: "CERT_HAS_EXPIRED" });
+    await startAdapter(undefined, (client) => ({
+      ...client,
+      patchNode: () => Promise.reject(new TypeError("fetch failed", { cause })),
+    }));
+    await logged("the patch failed (CERT_HAS_EXPIRED)");
+    expectTaints("starting");
+  });
+
   it.each([
     ["gets another taint", { taints: ["gpu", "starting"] }, "taint was removed", ["gpu"]],
     ["is replaced", { taints: ["starting"], uid: "second" }, "keeps its start-up", ["starting"]],

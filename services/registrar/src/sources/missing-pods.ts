@@ -3,7 +3,7 @@ import type { Api } from "@ringwall/bus";
 import { usableAddresses } from "@ringwall/endpointmeta";
 import { isLivePod } from "@ringwall/kubernetes";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
-import { type Cluster, statusOf } from "./cluster.ts";
+import { type Cluster, describeFailure, statusOf } from "./cluster.ts";
 import type { ClusterIdentity } from "./cluster-identity.ts";
 import { pause } from "./pause.ts";
 import type { Log } from "./policy-feed.ts";
@@ -140,7 +140,7 @@ export class MissingPods {
           else reason = "the API server has them, but left them out of its list";
         }
       } catch (error) {
-        reason = `a request to get a pod failed (${statusOf(error) ?? "no answer"})`;
+        reason = `a request to get a pod failed (${statusOf(error) ?? describeFailure(error)})`;
       }
     };
     await Promise.all(Array.from({ length: CONCURRENCY }, work));

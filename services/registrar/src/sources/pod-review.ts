@@ -1,9 +1,10 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { KubeConfig, V1TokenReviewStatus } from "@kubernetes/client-node";
-import { deferred, messageOf } from "@ringwall/basics";
+import { deferred } from "@ringwall/basics";
 import { type Bus, respondToInbox } from "@ringwall/bus";
 import { nodeReport } from "@ringwall/kubernetes";
 import { ReviewPodRequestSchema, ReviewPodResponseSchema, readMessage } from "@ringwall/wire";
+import { describeFailure } from "./cluster.ts";
 import { AUDIENCE, podTokenFault } from "./pod-token.ts";
 
 /** Timeout for each of the three API server requests. */
@@ -65,7 +66,9 @@ export async function podReviewer(config: KubeConfig): Promise<PodReviewer> {
         ...(report && { nodeReport: report }),
       };
     } catch (error) {
-      return { error: { code: "unavailable", message: `${REVIEW_FAILED}: ${reasonOf(error)}` } };
+      return {
+        error: { code: "unavailable", message: `${REVIEW_FAILED}: ${describeFailure(error)}` },
+      };
     }
   };
 }
@@ -111,12 +114,4 @@ async function withTimeout<Value>(asked: Promise<Value>): Promise<Value> {
     TIMEOUT_MS,
   );
   return Promise.race([asked, late.promise]).finally(() => clearTimeout(timer));
-}
-
-/** Describes an error without its headers or bodies, which may contain the token. */
-function reasonOf(error: unknown): string {
-  const { code, cause } = Object(error) as { code?: unknown; cause?: unknown };
-  if (typeof code === "number") return `it answered ${code}`;
-  const { code: errno } = Object(cause) as { code?: unknown };
-  return typeof errno === "string" ? errno : messageOf(error);
 }

@@ -1,7 +1,8 @@
+import { DONE, failure, type Result } from "@ringwall/basics";
 import type { Api } from "@ringwall/bus";
 import type { ClusterNode } from "@ringwall/kubernetes";
 import { NODE_ATTRIBUTE, Presence } from "@ringwall/wire";
-import { type Cluster, statusOf } from "./cluster.ts";
+import { type Cluster, describeFailure, statusOf } from "./cluster.ts";
 import type { Log } from "./policy-feed.ts";
 import { type Registered, readRegistered } from "./registered-workloads.ts";
 
@@ -49,9 +50,11 @@ export class StartupTaint {
     const queue = [...this.#tainted].values();
     const work = async (): Promise<void> => {
       for (const [id, node] of queue) {
-        const reason =
-          whyUnprotected(node, registered.get(id)) ?? (await this.#patch(node, signal));
-        if (reason === undefined || reason === this.#reasons.get(id) || signal.aborted) continue;
+        const unprotected = whyUnprotected(node, registered.get(id));
+        const result =
+          unprotected === undefined ? await this.#patch(node, signal) : failure(unprotected);
+        if (result.ok || result.reason === this.#reasons.get(id) || signal.aborted) continue;
+        const { reason } = result;
         if (this.#tainted.has(id)) this.#reasons.set(id, reason);
         this.#deps.log("info", "a node keeps its start-up taint", { node: node.name, reason });
       }
@@ -60,10 +63,10 @@ export class StartupTaint {
   }
 
   /**
-   * Returns why the patch failed, if it did. Its tests reject it if the Node has been replaced or its
+   * Removes the taint. The patch's tests reject it if the Node has been replaced or its
    * taints have moved, so it never removes another taint.
    */
-  async #patch(node: ClusterNode, signal: AbortSignal): Promise<string | undefined> {
+  async #patch(node: ClusterNode, signal: AbortSignal): Promise<Result> {
     const { cluster, log, startupTaint } = this.#deps;
     const patch: object[] = [{ op: "test", path: "/metadata/uid", value: node.uid }];
     for (const [index, key] of [...node.taints.entries()].reverse()) {
@@ -74,11 +77,13 @@ export class StartupTaint {
     try {
       await cluster.patchNode(node.name, patch, signal);
       log("info", "a node's start-up taint was removed", { node: node.name });
-      return undefined;
+      return DONE;
     } catch (error) {
-      return statusOf(error) === FORBIDDEN
-        ? "the registrar's ClusterRole lacks patch on nodes"
-        : `the patch failed (${statusOf(error) ?? "no answer"}); trying again`;
+      return failure(
+        statusOf(error) === FORBIDDEN
+          ? "the registrar's ClusterRole lacks patch on nodes"
+          : `the patch failed (${statusOf(error) ?? describeFailure(error)}); trying again`,
+      );
     }
   }
 }

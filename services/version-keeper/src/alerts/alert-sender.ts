@@ -220,8 +220,8 @@ export class AlertSender {
       nowMs,
       subjects: new Map([[name, `alerts reach the sink ${name}`]]),
     });
-    const { problem } = yield* active.dispatcher.post(sink, body);
+    const result = yield* active.dispatcher.post(sink, body);
     this.#tasks.signal(ALERTS_SIGNAL);
-    return { id, problem };
+    return { id, problem: result.ok ? "" : result.reason };
   }
 }

@@ -76,17 +76,16 @@ export class SinkDispatcher {
   /** Posts one body and records the outcome. A success also ends the sink's back-off. */
   *post(sink: StoredAlertSink, body: string): Task<WebhookResult> {
     const result = yield* resultOf(this.#webhooks.post(sink.url, body));
-    const { problem } = result;
     const { out, moment } = this.#tasks;
-    out.count("ringwall_alert_deliveries_total", { result: problem ? "failed" : "delivered" });
-    if (problem === "") {
+    out.count("ringwall_alert_deliveries_total", { result: result.ok ? "delivered" : "failed" });
+    if (result.ok) {
       if (sink.problem !== "") out.log("info", "alert sink recovered", { sink: sink.name });
       sink.deliveredUnixMs = BigInt(Math.trunc(moment().wallMs));
       Object.assign(this.#attemptsOf(sink), { failures: 0, retryMs: 0, settingsProblem: "" });
-    } else if (problem !== sink.problem) {
-      out.log("warn", `alert delivery failed: ${problem}`, { sink: sink.name });
+    } else if (result.reason !== sink.problem) {
+      out.log("warn", `alert delivery failed: ${result.reason}`, { sink: sink.name });
     }
-    sink.problem = problem;
+    sink.problem = result.ok ? "" : result.reason;
     return result;
   }
 
@@ -113,17 +112,17 @@ export class SinkDispatcher {
   }
 
   *#check(sink: StoredAlertSink): Task<void> {
-    const { problem } = yield* resultOf(this.#webhooks.check(sink.url));
-    this.#attemptsOf(sink).settingsProblem = problem;
+    const result = yield* resultOf(this.#webhooks.check(sink.url));
+    this.#attemptsOf(sink).settingsProblem = result.ok ? "" : result.reason;
   }
 
   *#deliver(sink: StoredAlertSink, queued: QueuedAlert): Task<void> {
-    const { problem, isFinal, retryAfterMs } = yield* this.post(sink, queued.body);
-    if (problem === "" || isFinal) {
-      if (isFinal) sink.dropped += 1;
+    const result = yield* this.post(sink, queued.body);
+    if (result.ok || result.isFinal) {
+      if (!result.ok) sink.dropped += 1;
       dequeue(this.#store.state, queued, sink.name);
     } else {
-      this.#backOff(sink, retryAfterMs);
+      this.#backOff(sink, result.retryAfterMs);
     }
     this.#tasks.signal(ALERTS_SIGNAL);
   }
@@ -132,8 +131,8 @@ export class SinkDispatcher {
   *#refresh(sink: StoredAlertSink): Task<void> {
     const firing = this.#store.state.firing.filter(({ sinks }) => sinks.includes(sink.name));
     for (const body of firing.map((alert) => alert.body)) {
-      const { problem, isFinal, retryAfterMs } = yield* this.post(sink, body);
-      if (problem !== "" && !isFinal) return this.#backOff(sink, retryAfterMs);
+      const result = yield* this.post(sink, body);
+      if (!result.ok && !result.isFinal) return this.#backOff(sink, result.retryAfterMs);
     }
   }
 

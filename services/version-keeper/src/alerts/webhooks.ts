@@ -1,11 +1,12 @@
 import { pause, type Task } from "@ringwall/actor";
+import type { Failure, Success } from "@ringwall/basics";
 
 const POLL_INTERVAL_MS = 25;
 
-/** The outcome of a request to a sink. */
-export interface WebhookResult {
-  /** Empty on success. Never contains a URL, or any part of a secret or of the response. */
-  readonly problem: string;
+export type WebhookResult = Success<void> | WebhookFailure;
+
+/** A failed request to a sink. Its reason never contains a URL, or any part of a secret or of the response. */
+export interface WebhookFailure extends Failure {
   /** True if the sink refused this particular body, so that a retry is pointless. */
   readonly isFinal?: boolean;
   /** How long the sink asked the sender to wait before the next request. */

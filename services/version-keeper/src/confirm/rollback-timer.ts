@@ -1,4 +1,5 @@
 import { EffectFailed, pause, type Task, waitForSignal } from "@ringwall/actor";
+import { DONE, failure, type Result } from "@ringwall/basics";
 import { ApiFailure } from "@ringwall/bus";
 import { CONFIG_SIGNAL, type UnconfirmedCommit } from "@ringwall/streams";
 import type { CommitResponse } from "@ringwall/wire";
@@ -56,13 +57,13 @@ export class RollbackTimer {
         if (waiting !== undefined && this.#remainingMs(waiting) < -LATE_MS) yield* pause(LATE_MS);
         continue;
       }
-      const problem = yield* this.#tryRollback(waiting);
-      if (problem !== "" && problem !== this.#problem) {
+      const result = yield* this.#tryRollback(waiting);
+      if (!result.ok && result.reason !== this.#problem) {
         const { sequence } = waiting.commit;
-        outbox.log("error", `a commit could not be rolled back: ${problem}`, { sequence });
+        outbox.log("error", `a commit could not be rolled back: ${result.reason}`, { sequence });
       }
-      this.#problem = problem;
-      if (problem !== "") yield* pause(RETRY_MS);
+      this.#problem = result.ok ? "" : result.reason;
+      if (!result.ok) yield* pause(RETRY_MS);
     }
   }
 
@@ -79,14 +80,17 @@ export class RollbackTimer {
     return this.#due.monotonicMs - monotonicMs;
   }
 
-  *#tryRollback(waiting: UnconfirmedCommit): Task<string> {
+  *#tryRollback(waiting: UnconfirmedCommit): Task<Result> {
     try {
       const { result } = yield* this.#rollBack(waiting);
-      if (result.case !== "rejected") return "";
+      if (result.case !== "rejected") return DONE;
       const [first] = result.value.findings;
-      return `the previous tree no longer passes validation: ${first?.file ?? ""} ${first?.message ?? ""}`;
+      return failure(
+        `the previous tree no longer passes validation: ${first?.file ?? ""} ${first?.message ?? ""}`,
+      );
     } catch (error) {
-      if (error instanceof ApiFailure || error instanceof EffectFailed) return error.message;
+      if (error instanceof ApiFailure || error instanceof EffectFailed)
+        return failure(error.message);
       throw error;
     }
   }

@@ -4,6 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DONE, failure } from "@ringwall/basics";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { isAllowedHost, parseAllowedHosts } from "../alerts/allowed-hosts.ts";
 import { HttpWebhooks } from "./http-webhooks.ts";
@@ -48,13 +49,16 @@ function webhooks(alertHosts = [host], timeoutMs = 60_000): HttpWebhooks {
 
 describe("the webhook client", () => {
   it.each([
-    ["/ok", { problem: "" }],
-    ["/endless", { problem: "" }],
-    ["/redirect", { problem: "HTTP status 307; redirects are not followed", isFinal: false }],
-    ["/invalid", { problem: "HTTP status 400", isFinal: true }],
-    ["/busy/7", { problem: "HTTP status 429", isFinal: false, retryAfterMs: 7000 }],
-    ["/busy/soon", { problem: "HTTP status 429", isFinal: false }],
-    ["/headers", { problem: "the request failed (HPE_HEADER_OVERFLOW)" }],
+    ["/ok", DONE],
+    ["/endless", DONE],
+    [
+      "/redirect",
+      { ok: false, reason: "HTTP status 307; redirects are not followed", isFinal: false },
+    ],
+    ["/invalid", { ok: false, reason: "HTTP status 400", isFinal: true }],
+    ["/busy/7", { ok: false, reason: "HTTP status 429", isFinal: false, retryAfterMs: 7000 }],
+    ["/busy/soon", { ok: false, reason: "HTTP status 429", isFinal: false }],
+    ["/headers", { ok: false, reason: "the request failed (HPE_HEADER_OVERFLOW)" }],
   ])("makes one request to %s", async (path, result) => {
     expect(await webhooks().post(`http://${host}${path}`, "{}")).toEqual(result);
     expect(paths).toEqual([path]);
@@ -62,18 +66,23 @@ describe("the webhook client", () => {
 
   it.each([[[]], [["127.0.0.1"]]])("sends nothing if the allowed hosts are %j", async (hosts) => {
     expect(await webhooks(hosts).post(`http://${host}/ok`, "{}")).toEqual({
-      problem: `${host} is not in the server's --alert-hosts`,
+      ok: false,
+      reason: `${host} is not in the server's --alert-hosts`,
     });
     expect(await webhooks(hosts).post("secret:chat", "{}")).toEqual({
-      problem: "the host of secret chat is not in the server's --alert-hosts",
+      ok: false,
+      reason: "the host of secret chat is not in the server's --alert-hosts",
     });
     expect(paths).toEqual([]);
   });
 
   it("posts to a secret URL, and names only the secret in errors", async () => {
-    expect(await webhooks().post("secret:chat", "{}")).toEqual({ problem: "" });
+    expect(await webhooks().post("secret:chat", "{}")).toEqual(DONE);
     expect(paths).toEqual(["/token-123"]);
-    const problemOf = async (url: string) => (await webhooks().check(url)).problem;
+    const problemOf = async (url: string) => {
+      const result = await webhooks().check(url);
+      return result.ok ? undefined : result.reason;
+    };
     expect(await problemOf("secret:broken")).toBe("secret broken is not an https or http URL");
     expect(await problemOf("secret:absent")).toBe("secret absent can't be read (ENOENT)");
     expect(await problemOf("secret:../chat")).toBe("its url is not an https or http URL");
@@ -95,12 +104,13 @@ describe("the webhook client", () => {
     ["slack+secret:pager", "secret pager is not an https or http URL"],
     ["secret:key", "secret key is not an https or http URL"],
   ])("uses an integration key only with its own URL and format: %s", async (url, problem) => {
-    expect(await webhooks().check(url)).toEqual({ problem });
+    expect(await webhooks().check(url)).toEqual(problem === "" ? DONE : failure(problem));
   });
 
   it("gives up on a sink that does not respond", async () => {
     expect(await webhooks([host], 100).post(`http://${host}/silent`, "{}")).toEqual({
-      problem: "no response within 0.1 s",
+      ok: false,
+      reason: "no response within 0.1 s",
     });
   });
 });

@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { join } from "node:path";
-import { systemCode } from "@ringwall/basics";
+import { DONE, failure, type Result, success, systemCode } from "@ringwall/basics";
 import { alertSecretName } from "@ringwall/wire";
 import { isAllowedHost } from "../alerts/allowed-hosts.ts";
 import { type Destination, decodeDestination } from "../alerts/destination.ts";
@@ -46,13 +46,14 @@ export class HttpWebhooks implements Webhooks {
 
   async check(url: string): Promise<WebhookResult> {
     const target = await this.#resolve(decodeDestination(url));
-    return { problem: typeof target === "string" ? target : "" };
+    return target.ok ? DONE : target;
   }
 
   async post(url: string, body: string): Promise<WebhookResult> {
     const destination = decodeDestination(url);
-    const target = await this.#resolve(destination);
-    if (typeof target === "string") return { problem: target };
+    const resolved = await this.#resolve(destination);
+    if (!resolved.ok) return resolved;
+    const target = resolved.value;
     try {
       const context = { nowMs: Date.now(), routingKey: target.routingKey };
       const formatted = formatBody(destination.format, body, context);
@@ -61,22 +62,23 @@ export class HttpWebhooks implements Webhooks {
       // Report only the code: a message may contain the host of a secret URL.
       const code = codeOf(error);
       return code === "ABORT_ERR"
-        ? { problem: `no response within ${this.#timeoutMs / 1000} s` }
-        : { problem: `the request failed (${code})` };
+        ? failure(`no response within ${this.#timeoutMs / 1000} s`)
+        : failure(`the request failed (${code})`);
     }
   }
 
   /** Returns the URL to post to, or why there is none. Reads a secret each time, so it can rotate. */
-  async #resolve({ url, format }: Destination): Promise<Target | string> {
+  async #resolve({ url, format }: Destination): Promise<Result<Target>> {
     const { alertHosts, alertSecretsDir } = this.#settings;
     const secret = alertSecretName(url);
     let text = url;
     if (secret !== undefined) {
-      if (alertSecretsDir === "") return `secret ${secret} needs the server's --alert-secrets-dir`;
+      if (alertSecretsDir === "")
+        return failure(`secret ${secret} needs the server's --alert-secrets-dir`);
       try {
         text = (await readFile(join(alertSecretsDir, secret), "utf8")).trim();
       } catch (error) {
-        return `secret ${secret} can't be read (${codeOf(error)})`;
+        return failure(`secret ${secret} can't be read (${codeOf(error)})`);
       }
     }
     const source = secret === undefined ? "its url" : `secret ${secret}`;
@@ -84,18 +86,18 @@ export class HttpWebhooks implements Webhooks {
     if (format === "pagerduty") {
       const match = PAGERDUTY_SECRET.exec(text);
       if (match === null)
-        return `${source} must hold a 32-character integration key, then optionally a URL`;
+        return failure(`${source} must hold a 32-character integration key, then optionally a URL`);
       [, routingKey = "", text = PAGERDUTY_URL] = match;
     }
     const target = URL.canParse(text) ? new URL(text) : undefined;
     if (target?.protocol !== "https:" && target?.protocol !== "http:") {
-      return `${source} is not an https or http URL`;
+      return failure(`${source} is not an https or http URL`);
     }
     if (format === "alertmanager" && target.pathname === "/") target.pathname = ALERTMANAGER_PATH;
-    if (isAllowedHost(alertHosts, target)) return { url: target, routingKey };
+    if (isAllowedHost(alertHosts, target)) return success({ url: target, routingKey });
     const isPublic = secret === undefined || text === PAGERDUTY_URL;
     const host = isPublic ? target.host : `the host of ${source}`;
-    return `${host} is not in the server's --alert-hosts`;
+    return failure(`${host} is not in the server's --alert-hosts`);
   }
 
   /** Returns the response without its body. */
@@ -125,9 +127,12 @@ export class HttpWebhooks implements Webhooks {
 }
 
 function resultOfResponse({ statusCode: status = 0, headers }: IncomingMessage): WebhookResult {
-  if (status >= 200 && status < 300) return { problem: "" };
+  if (status >= 200 && status < 300) return DONE;
   const note = status >= 300 && status < 400 ? "; redirects are not followed" : "";
-  const result = { problem: `HTTP status ${status}${note}`, isFinal: FINAL_STATUSES.has(status) };
+  const result = {
+    ...failure(`HTTP status ${status}${note}`),
+    isFinal: FINAL_STATUSES.has(status),
+  };
   // The header holds a number of seconds or a date.
   const after = headers["retry-after"] ?? "";
   const retryAfterMs = /^\d+$/.test(after) ? Number(after) * 1000 : Date.parse(after) - Date.now();

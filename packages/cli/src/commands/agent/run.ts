@@ -30,7 +30,10 @@ async function run(session: Session, options: readonly string[]): Promise<void> 
   }
   // A child, not execProgram(): a failed agent must give the exit codes of the CLI.
   const args = [program, ...forwardedArguments(globals), ...options];
-  const code = await runChild(args, context.environment, session.interrupted);
+  const { code, signal } = await runChild(args, context.environment, session.interrupted);
   if (code === 0) return;
-  throw new OperatorError(code === 2 ? "usage" : "refused", `the agent exited with code ${code}`);
+  throw new OperatorError(
+    code === 2 ? "usage" : "refused",
+    `the agent exited with code ${code ?? signal}`,
+  );
 }

@@ -193,22 +193,32 @@ export const MUTATIONS: readonly RuleMutation[] = [
     "fleet-target-port",
     "a Service's port is judged instead of its target port",
     `${FLEET}connection-verdict.ts`,
-    ", port: target.port }",
-    " }",
+    "      port: target.port,\n",
+    "",
   ),
-  mutation(
-    "fleet-zero-weight",
-    "a split without weight counts as a destination",
-    `${FLEET}translation.ts`,
-    "weight > 0",
-    "true",
-  ),
+  {
+    name: "fleet-zero-weight",
+    description: "a split without weight counts as a destination",
+    patches: [
+      {
+        file: "packages/routes/src/splits.ts",
+        find: "weight === 0 || serviceOf(tags)",
+        replace: "serviceOf(tags)",
+      },
+      {
+        file: "packages/routes/src/port-shares.ts",
+        find: "route.splits.filter(({ weight }) => weight > 0)",
+        replace: "route.splits",
+      },
+    ],
+    flags: ["--cluster"],
+  },
   mutation(
     "guest-to-host",
     "a guest's outbound rules skip traffic to its host",
     "packages/agent/src/guests/table/fixed-chains.ts",
-    'baseChain("to_host", dispatchRules("outbound"))',
-    'baseChain("to_host", [])',
+    'guestChain("to_host", dispatchRules("outbound"))',
+    'guestChain("to_host", [])',
   ),
   mutation(
     "decide-interface",

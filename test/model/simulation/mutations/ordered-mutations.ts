@@ -10,9 +10,9 @@ export const ORDERED: readonly Mutation[] = [
     patches: [
       {
         file: "registrar/src/writes/operation.ts",
-        find: "presence: presenceOf(lease, record.draining), leased: true };",
+        find: "presence: presenceOf(presence, record.draining), leased: true, silence };",
         replace:
-          "presence: presenceOf(lease, record.draining), leased: true, addresses: lease === Presence.EXPIRED ? [] : record.addresses };",
+          "presence: presenceOf(presence, record.draining), leased: true, silence, addresses: presence === Presence.EXPIRED ? [] : record.addresses };",
       },
     ],
   },

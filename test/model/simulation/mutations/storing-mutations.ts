@@ -66,9 +66,9 @@ export const STORING: readonly Mutation[] = [
     patches: [
       {
         file: `${REGISTRAR}/writes/partition-writer.ts`,
-        find: "      const sequence = yield* this.#append({ ...last, ...before }, fence);\n",
+        find: "      const sequence = yield* this.#append({ ...last, ...before, isUrgent: urgent }, fence);\n",
         replace:
-          "      for (const { jobs, results } of written) completeJobs(jobs, results, fence + 1);\n      const sequence = yield* this.#append({ ...last, ...before }, fence);\n",
+          "      for (const { jobs, results } of written) completeJobs(jobs, results, fence + 1);\n      const sequence = yield* this.#append({ ...last, ...before, isUrgent: urgent }, fence);\n",
       },
     ],
   },

@@ -897,6 +897,9 @@ importers:
 
   packages/text-formats:
     dependencies:
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
       yaml:
         specifier: 2.9.1
         version: 2.9.1

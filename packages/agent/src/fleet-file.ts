@@ -1,5 +1,6 @@
 import { AgentError } from "@ringwall/basics";
 import { parseSampleFlows, type SampleFlow } from "@ringwall/flow-recorder";
+import { type FieldProblem, type FieldType, StrictFields } from "@ringwall/text-formats";
 import { isWorkloadId } from "@ringwall/wire";
 import type { HostInventory } from "./inventory.ts";
 
@@ -21,6 +22,14 @@ export interface FleetWorkload extends HostInventory {
 const LISTS = ["addresses", "services", "outbounds"] as const;
 const FLAGS = ["draining", "guests", "example"] as const;
 const MAPS = ["annotations", "attributes"] as const;
+const KEYS = ["workload", "stateDir", ...FLAGS, ...LISTS, ...MAPS, "sampleFlows"] as const;
+
+const WRONG_TYPE: Readonly<Record<FieldType, string>> = {
+  string: "is not a path",
+  boolean: "is not true or false",
+  "string-list": "is not a list of strings",
+  "string-map": "is not a map of strings; write numbers in quotes",
+};
 
 /**
  * Parses a fleet file: a list of `{workload, stateDir?, addresses?, services?, annotations?,
@@ -50,70 +59,31 @@ function parseEntry(entry: unknown, at: string, faults: string[]): FleetWorkload
     faults.push(`${at}: is not an object`);
     return { workload: at };
   }
-  const known = new Set<string>([
-    "workload",
-    "stateDir",
-    ...FLAGS,
-    ...LISTS,
-    ...MAPS,
-    "sampleFlows",
-  ]);
-  const fields = new Map<string, unknown>(Object.entries(entry));
-  for (const key of fields.keys()) {
-    if (!known.has(key)) {
-      faults.push(`${at}.${key}: unknown key; allowed keys are ${[...known].join(", ")}`);
-    }
-  }
-  const id = fields.get("workload");
+  const given: Record<string, unknown> = { ...entry };
+  // Some JSON encoders write an empty map as [].
+  for (const key of MAPS) if (Array.isArray(given[key])) given[key] = { ...given[key] };
+  const fields = new StrictFields(given, KEYS, (problem) =>
+    faults.push(`${at}.${problem.key}: ${describeProblem(problem)}`),
+  );
+  const { workload: id, sampleFlows } = given;
   if (typeof id !== "string" || !isWorkloadId(id)) {
     faults.push(`${at}.workload: ${JSON.stringify(id)} must be 1 to 64 characters from [a-z0-9_-]`);
   }
-  const stateDir = fields.get("stateDir");
-  if (stateDir !== undefined && (typeof stateDir !== "string" || stateDir === "")) {
-    faults.push(`${at}.stateDir: is not a path`);
-  }
-  for (const key of FLAGS) {
-    if (fields.has(key) && typeof fields.get(key) !== "boolean") {
-      faults.push(`${at}.${key}: is not true or false`);
-    }
-  }
+  const stateDir = fields.string("stateDir");
+  if (stateDir === "") faults.push(`${at}.stateDir: ${WRONG_TYPE.string}`);
   return {
     workload: typeof id === "string" ? id : at,
-    ...(typeof stateDir === "string" ? { stateDir } : {}),
-    ...(fields.get("draining") === true ? { draining: true } : {}),
-    ...(fields.get("guests") === true ? { guests: true } : {}),
-    ...(fields.get("example") === true ? { example: true } : {}),
-    ...(fields.has("sampleFlows") && {
-      sampleFlows: parseSampleFlows(fields.get("sampleFlows"), `${at}.sampleFlows`, faults),
+    ...(stateDir !== undefined && { stateDir }),
+    ...Object.fromEntries(FLAGS.filter((key) => fields.boolean(key)).map((key) => [key, true])),
+    ...(sampleFlows !== undefined && {
+      sampleFlows: parseSampleFlows(sampleFlows, `${at}.sampleFlows`, faults),
     }),
-    ...Object.fromEntries(
-      LISTS.map((key) => [key, parseStringList(fields.get(key), `${at}.${key}`, faults)]),
-    ),
-    ...Object.fromEntries(
-      MAPS.map((key) => [key, parseStringMap(fields.get(key), `${at}.${key}`, faults)]),
-    ),
+    ...Object.fromEntries(LISTS.map((key) => [key, fields.stringList(key)])),
+    ...Object.fromEntries(MAPS.map((key) => [key, fields.stringMap(key)])),
   };
 }
 
-function parseStringList(value: unknown, at: string, faults: string[]): readonly string[] {
-  if (value === undefined) return [];
-  if (!Array.isArray(value) || !value.every((item) => typeof item === "string")) {
-    faults.push(`${at}: is not a list of strings`);
-    return [];
-  }
-  return value;
-}
-
-function parseStringMap(
-  value: unknown,
-  at: string,
-  faults: string[],
-): Readonly<Record<string, string>> {
-  if (value === undefined) return {};
-  const entries = typeof value === "object" && value !== null ? Object.entries(value) : [];
-  const valid = entries.filter((entry): entry is [string, string] => typeof entry[1] === "string");
-  if (typeof value !== "object" || value === null || valid.length !== entries.length) {
-    faults.push(`${at}: is not a map of strings; write numbers in quotes`);
-  }
-  return Object.fromEntries(valid);
+function describeProblem(problem: FieldProblem): string {
+  if (problem.kind === "unknown-key") return `unknown key; allowed keys are ${KEYS.join(", ")}`;
+  return WRONG_TYPE[problem.kind === "wrong-type" ? problem.expected : "string-map"];
 }

@@ -1,9 +1,7 @@
-/** Why a file cannot be read, and where. */
-export interface TextProblem {
-  /** Line number, from 1. */
-  readonly line: number;
-  readonly message: string;
-}
+import { type Failure, failure, type Success, success } from "@ringwall/basics";
+
+/** The result of decoding a file. A failure names the line, from 1. */
+export type Decoded<Value> = Success<Value> | (Failure & { readonly line: number });
 
 type Encoding = "utf-8" | "utf-16le" | "utf-16be" | "utf-32le" | "utf-32be";
 
@@ -12,22 +10,22 @@ const BOM = /^\ufeff/;
 
 /**
  * Decodes UTF-8, UTF-16 or UTF-32 and removes a byte order mark. Single-byte encodings cannot be
- * told apart, so they yield a problem that names the first invalid byte and its line.
+ * told apart, so they fail with the first invalid byte and its line.
  */
-export function decodeText(bytes: Uint8Array): string | TextProblem {
+export function decodeText(bytes: Uint8Array): Decoded<string> {
   const encoding = detectEncoding(bytes);
   const text = decode(bytes, encoding);
-  if (text !== undefined) return text.replace(BOM, "");
+  if (text !== undefined) return success(text.replace(BOM, ""));
   if (encoding === "utf-8") return findInvalidByte(bytes);
   const name = encoding.slice(0, 6).toUpperCase();
-  return { line: 1, message: `the file starts as ${name}, but is damaged; save it as UTF-8` };
+  return { ...failure(`the file starts as ${name}, but is damaged; save it as UTF-8`), line: 1 };
 }
 
 /** Converts a text file to UTF-8. Returns `bytes` itself if it is UTF-8 already. */
-export function toUtf8(bytes: Uint8Array): Uint8Array | TextProblem {
+export function toUtf8(bytes: Uint8Array): Decoded<Uint8Array> {
   const text = decodeText(bytes);
-  if (typeof text !== "string") return text;
-  return detectEncoding(bytes) === "utf-8" ? bytes : new TextEncoder().encode(text);
+  if (!text.ok) return text;
+  return success(detectEncoding(bytes) === "utf-8" ? bytes : new TextEncoder().encode(text.value));
 }
 
 /** Uses the byte order mark, or else the zero bytes of an ASCII character (YAML 1.2.2, 5.2). */
@@ -58,18 +56,18 @@ function decodeUtf32(bytes: Uint8Array, isLittleEndian: boolean): string {
   return text;
 }
 
-function findInvalidByte(bytes: Uint8Array): TextProblem {
+function findInvalidByte(bytes: Uint8Array): Decoded<never> {
   // Valid text survives a round trip, so the first difference is in the first invalid sequence.
   const replaced = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
-  const again = new TextEncoder().encode(replaced);
+  const encoded = new TextEncoder().encode(replaced);
   let at = 0;
-  while (at < bytes.length && bytes[at] === again[at]) at += 1;
-  while (((again[at] ?? 0) & 0xc0) === 0x80) at -= 1;
+  while (at < bytes.length && bytes[at] === encoded[at]) at += 1;
+  while (((encoded[at] ?? 0) & 0xc0) === 0x80) at -= 1;
   let line = 1;
   for (const byte of bytes.subarray(0, at)) if (byte === LINE_FEED) line += 1;
   const byte = bytes[at] ?? 0;
   const character = byte === 0xa0 ? "a no-break space" : `"${String.fromCharCode(byte)}"`;
   const guess = byte >= 0xa0 ? ` (${character} in Latin-1)` : "";
   const hex = byte.toString(16).toUpperCase();
-  return { line, message: `byte 0x${hex}${guess} is not UTF-8; save the file as UTF-8` };
+  return { ...failure(`byte 0x${hex}${guess} is not UTF-8; save the file as UTF-8`), line };
 }

@@ -1,5 +1,5 @@
 export { describeOddCharacter } from "./characters.ts";
-export { decodeText, type TextProblem, toUtf8 } from "./decode-text.ts";
+export { type Decoded, decodeText, toUtf8 } from "./decode-text.ts";
 export { type Address, hostPort } from "./host-port.ts";
 export { DEPTH_MESSAGE, YAML_LIMITS } from "./limits.ts";
 export {
@@ -10,4 +10,13 @@ export {
 } from "./parse-yaml.ts";
 export { readWithRepair, repairWhitespace } from "./repair-whitespace.ts";
 export { scalarText } from "./scalar-text.ts";
+export {
+  type FieldProblem,
+  type FieldType,
+  isMapping,
+  type Mapping,
+  StrictFields,
+  unknownKeyMessage,
+  unknownKeys,
+} from "./strict-fields.ts";
 export { readYamlValues, type TextKeys, toValue, type YamlValues } from "./yaml-values.ts";

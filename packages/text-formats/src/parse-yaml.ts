@@ -7,7 +7,6 @@ import {
   Parser,
   type YAMLError,
 } from "yaml";
-import type { TextProblem } from "./decode-text.ts";
 import { AliasExpander, ExpansionError } from "./expand-aliases.ts";
 import { DEPTH_MESSAGE, YAML_LIMITS } from "./limits.ts";
 import { scalarText } from "./scalar-text.ts";
@@ -25,9 +24,11 @@ const STRAY_LINES = [
 ] as const;
 
 /** An error in a YAML text. */
-export interface YamlProblem extends TextProblem {
-  /** Column number, from 1. */
+export interface YamlProblem {
+  /** Line and column number, from 1. */
+  readonly line: number;
   readonly column: number;
+  readonly message: string;
   readonly code: "syntax" | "depth" | "size";
 }
 

@@ -1,3 +1,4 @@
+import { success } from "@ringwall/basics";
 import { describe, expect, it } from "vitest";
 import { decodeText, toUtf8 } from "./decode-text.ts";
 import { parseShallow } from "./parse-yaml.ts";
@@ -14,13 +15,16 @@ describe("decodeText", () => {
     const text = mark + TEXT;
     const utf16 = () => Buffer.from(text, "utf16le");
     const files = [utf16(), utf16().swap16(), utf32le(text), utf32le(text).swap32()];
-    for (const bytes of [Buffer.from(text), ...files]) expect(decodeText(bytes)).toBe(TEXT);
-    for (const bytes of files) expect(toUtf8(bytes)).toEqual(new TextEncoder().encode(TEXT));
+    for (const bytes of [Buffer.from(text), ...files])
+      expect(decodeText(bytes)).toEqual(success(TEXT));
+    for (const bytes of files)
+      expect(toUtf8(bytes)).toEqual(success(new TextEncoder().encode(TEXT)));
   });
 
   it("keeps the bytes of UTF-8, including a byte order mark", () => {
     const bytes = Buffer.from(`\ufeff${TEXT}`);
-    expect(toUtf8(bytes)).toBe(bytes);
+    const converted = toUtf8(bytes);
+    expect(converted.ok && converted.value).toBe(bytes);
   });
 
   it.each([
@@ -29,8 +33,8 @@ describe("decodeText", () => {
     ["\n\na:\u00a01", 3, "a no-break space"],
     ["\xff\xfea\0b", 1, "starts as UTF-16"],
   ])("names the line and the byte of %j", (text, line, part) => {
-    const message = expect.stringContaining(part);
-    expect(decodeText(Buffer.from(text, "latin1"))).toEqual({ line, message });
+    const reason = expect.stringContaining(part);
+    expect(decodeText(Buffer.from(text, "latin1"))).toEqual({ ok: false, line, reason });
   });
 });
 

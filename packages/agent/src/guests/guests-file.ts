@@ -1,8 +1,7 @@
 import { normalizeCidr, parseIp, parseLength } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import { isServiceKey } from "@ringwall/endpointmeta";
-import { isJsonObject } from "@ringwall/nftables";
-import { decodeText, readYamlValues } from "@ringwall/text-formats";
+import { decodeText, isMapping, readYamlValues } from "@ringwall/text-formats";
 import { isWorkloadId } from "@ringwall/wire";
 import { canonicalAddress, type LocalGuest } from "./bindings.ts";
 
@@ -30,8 +29,8 @@ export function parseGuestsFile(name: string, bytes: Uint8Array): readonly Local
     throw invalid([`has ${bytes.length} bytes; the limit is ${GUESTS_FILE_LIMIT_BYTES}`]);
   }
   const text = decodeText(bytes);
-  if (typeof text !== "string") throw invalid([`line ${text.line}: ${text.message}`]);
-  const { values, problems } = readYamlValues(text);
+  if (!text.ok) throw invalid([`line ${text.line}: ${text.reason}`]);
+  const { values, problems } = readYamlValues(text.value);
   if (problems.length > 0) {
     throw invalid(problems.map(({ line, message }) => `line ${line}: ${message}`));
   }
@@ -39,7 +38,7 @@ export function parseGuestsFile(name: string, bytes: Uint8Array): readonly Local
   // A file is also empty while a program rewrites it, which must not unbind every guest.
   if (document === undefined) throw invalid(["is empty; write {} if there are no guests"]);
   if (others.length > 0) throw invalid(["has several YAML documents; remove the --- between them"]);
-  if (typeof document !== "object" || document === null || Array.isArray(document)) {
+  if (!isMapping(document)) {
     throw invalid([`must map workload ids to addresses, such as ${EXAMPLE}`]);
   }
   const errors: string[] = [];
@@ -73,7 +72,7 @@ function parseEntry(
   value: unknown,
   report: (error: string) => void,
 ): { addresses: readonly string[]; serving?: LocalGuest["serving"] } {
-  if (!isJsonObject(value)) return { addresses: parseAddresses(value, report) };
+  if (!isMapping(value)) return { addresses: parseAddresses(value, report) };
   const { addresses, services: listed = [], annotations: given = {}, ...others } = value;
   for (const key of Object.keys(others)) {
     report(`unknown key "${key}"; the keys are addresses, services and annotations`);
@@ -82,8 +81,8 @@ function parseEntry(
   for (const service of services.filter((each) => !isServiceKey(each))) {
     report(`the service "${service}" must be written as namespace/service`);
   }
-  if (!isJsonObject(given)) report("annotations must be a map");
-  const entries = Object.entries(isJsonObject(given) ? given : {});
+  if (!isMapping(given)) report("annotations must be a map");
+  const entries = Object.entries(isMapping(given) ? given : {});
   for (const [key, text] of entries) {
     // YAML reads 1.10 as the number 1.1.
     if (typeof text !== "string") report(`put the value of the annotation ${key} in quotes`);

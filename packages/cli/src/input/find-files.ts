@@ -171,5 +171,5 @@ export async function filesOf(
 function isOtherJson(file: string, bytes: Uint8Array): boolean {
   if (!/\.json$/i.test(file)) return false;
   const text = decodeText(bytes);
-  return typeof text === "string" && !/\bkind["']?\s*:\s*["']?[a-z]/i.test(text);
+  return text.ok && !/\bkind["']?\s*:\s*["']?[a-z]/i.test(text.value);
 }

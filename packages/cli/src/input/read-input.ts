@@ -49,8 +49,8 @@ export async function readInput(
 /** Decodes an input file. Throws OperatorError `invalid`, which names the invalid byte's line. */
 export function decodeInput(file: string, bytes: Uint8Array): string {
   const text = decodeText(bytes);
-  if (typeof text === "string") return text;
-  throw new OperatorError("invalid", `${file}:${text.line}: ${text.message}`);
+  if (text.ok) return text.value;
+  throw new OperatorError("invalid", `${file}:${text.line}: ${text.reason}`);
 }
 
 /** Builds the error for oversized input. `size` is in bytes, and omitted if unknown. */

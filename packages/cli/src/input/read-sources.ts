@@ -64,7 +64,7 @@ function checkDocumentCount(files: readonly InputFile[]): void {
   let count = 0;
   for (const { bytes } of files) {
     const text = decodeText(bytes);
-    for (const _document of eachDocument(typeof text === "string" ? text : "")) {
+    for (const _document of eachDocument(text.ok ? text.value : "")) {
       count += 1;
       if (count > LIMITS.treeFiles) {
         const message = `the input has more than the ${LIMITS.treeFiles} documents that a tree can hold`;
@@ -78,11 +78,12 @@ function readFileInto(input: InputFile, options: SourceOptions, collected: Colle
   const { file } = input;
   const refuse = (rule: string, message: string, line = 0) =>
     collected.findings.push({ file, line, path: "", rule, message, warning: false });
-  const bytes = toUtf8(input.bytes);
-  if ("line" in bytes) {
-    refuse("encoding", bytes.message, bytes.line);
+  const converted = toUtf8(input.bytes);
+  if (!converted.ok) {
+    refuse("encoding", converted.reason, converted.line);
     return;
   }
+  const bytes = converted.value;
   const text = UTF8.decode(bytes);
   const place =
     input.layer === undefined ? locateInRepo(file) : { layer: input.layer, path: input.path };

@@ -34,10 +34,11 @@ export class MaskedText {
     const text = content.text() ?? "";
     if (!path.endsWith(".json")) return new MaskedText(text.split("\n").map(maskedLine).join("\n"));
     const read = readJsonFile(content);
-    if (typeof read === "string") return undefined;
+    if (!read.ok) return undefined;
+    const { value } = read.value;
     const rule = profile.types.get(typeOf(path) ?? "");
-    const redacted = redactSecrets(read.value, lastOf(path), rule);
-    return new MaskedText(redacted === read.value ? text : writeJson(redacted));
+    const redacted = redactSecrets(value, lastOf(path), rule);
+    return new MaskedText(redacted === value ? text : writeJson(redacted));
   }
 }
 

@@ -62,9 +62,9 @@ function readOneOf(
   const { path, content } = file;
   if (other) throw new DeclaredError(code, `both ${path} and ${other.path} exist; keep one`);
   const text = decodeText(content.bytes);
-  if (typeof text === "string") return { path, text };
-  throw new DeclaredError(code, `${path}:${text.line}: ${text.message}`, [
-    { path, code: "encoding", ...text },
+  if (text.ok) return { path, text: text.value };
+  throw new DeclaredError(code, `${path}:${text.line}: ${text.reason}`, [
+    { path, code: "encoding", line: text.line, message: text.reason },
   ]);
 }
 

@@ -1,3 +1,4 @@
+import { failure, type Result, success } from "@ringwall/basics";
 import { DeclaredError } from "../errors.ts";
 import type { Content } from "../tree/content.ts";
 import type { JsonValue } from "./json-value.ts";
@@ -35,14 +36,14 @@ export function jsonFormat(text: string): JsonFormat {
   return readJson(text).format;
 }
 
-/** Parses a JSON file. Returns an error message if it is invalid. */
-export function readJsonFile(content: Content): JsonFile | string {
+/** Parses a JSON file. Fails if it is not UTF-8 or not valid. */
+export function readJsonFile(content: Content): Result<JsonFile> {
   const text = content.text();
-  if (text === undefined) return "not UTF-8; save it as UTF-8";
+  if (text === undefined) return failure("not UTF-8; save it as UTF-8");
   try {
-    return readJson(text);
+    return success(readJson(text));
   } catch (error) {
-    if (error instanceof DeclaredError) return error.message;
+    if (error instanceof DeclaredError) return failure(error.message);
     throw error;
   }
 }

@@ -1,3 +1,4 @@
+import type { Result } from "@ringwall/basics";
 import { parseYaml, readWithRepair, scalarText, toValue } from "@ringwall/text-formats";
 import { isMap, isScalar, type Pair, type ParsedNode } from "yaml";
 import { DeclaredError, type DeclaredErrorCode } from "../errors.ts";
@@ -5,13 +6,10 @@ import type { Finding, FindingCode } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
 
 /**
- * Validates the value of one key. Returns the parsed value, or an error message. The scalars in
- * `value` are strings as typed; `resolved` is what YAML makes of a single scalar.
+ * Validates and parses the value of one key. The scalars in `value` are strings as typed;
+ * `resolved` is what YAML makes of a single scalar.
  */
-export type FieldReader<Value> = (
-  value: unknown,
-  resolved?: unknown,
-) => { readonly value: Value } | string;
+export type FieldReader<Value> = (value: unknown, resolved?: unknown) => Result<Value>;
 
 /** Readers by key; a key without a reader is refused. */
 export type Fields<Shape> = { readonly [Key in keyof Shape]: FieldReader<Shape[Key]> };
@@ -85,11 +83,8 @@ function readPair<Shape>(
     note(offset, "key-duplicate", `duplicate key ${name}`);
   } else {
     const outcome = fields[name](toValue(value), isScalar(value) ? value.value : undefined);
-    if (typeof outcome === "string") {
-      note(value?.range[0] ?? offset, "value-invalid", `${name}: ${outcome}`);
-    } else {
-      read[name] = outcome.value;
-    }
+    if (outcome.ok) read[name] = outcome.value;
+    else note(value?.range[0] ?? offset, "value-invalid", `${name}: ${outcome.reason}`);
   }
 }
 

@@ -54,7 +54,7 @@ const RESERVED: ReadonlySet<string> = new Set(["system", "external", "core", "lo
 /** Returns why an environment name is invalid, or undefined if it is valid. */
 export function environmentProblem(name: string): string | undefined {
   const read = folderName(name);
-  if (typeof read === "string") return `the environment "${name}" ${read}`;
+  if (!read.ok) return `the environment "${name}" ${read.reason}`;
   return RESERVED.has(name.toLowerCase())
     ? `the environment can't be "${name}": the name is reserved`
     : undefined;

@@ -1,43 +1,44 @@
+import { failure, type Result, success } from "@ringwall/basics";
+import { isMapping, unknownKeyMessage, unknownKeys } from "@ringwall/text-formats";
 import type { Profile, SecretPath, TypeRule } from "../profile/profile.ts";
 import { TYPE_CLASSES } from "../profile/profile.ts";
 import type { FieldReader } from "./strict-yaml.ts";
 
 const CLASSES = TYPE_CLASSES.join(", ");
+const RULE_KEYS = ["class", "secret_places"];
 
 /** Validates `type_rules`: rules for types that the profile does not know, by `module/type`. */
 export function typeRules(
   problem: (type: string) => string | undefined,
 ): FieldReader<ReadonlyMap<string, TypeRule>> {
   return (value) => {
-    if (!isMapping(value)) return "must be a mapping of module/type to its rule";
+    if (!isMapping(value)) return failure("must be a mapping of module/type to its rule");
     const rules = new Map<string, TypeRule>();
     for (const [type, rule] of Object.entries(value)) {
       const wrong = problem(type);
-      if (wrong !== undefined) return wrong;
+      if (wrong !== undefined) return failure(wrong);
       const read = readRule(rule);
-      if (typeof read === "string") return `${type}: ${read}`;
-      rules.set(type, read);
+      if (!read.ok) return failure(`${type}: ${read.reason}`);
+      rules.set(type, read.value);
     }
-    return { value: rules };
+    return success(rules);
   };
 }
 
-function readRule(value: unknown): TypeRule | string {
-  if (!isMapping(value)) return `must have a class: ${CLASSES}`;
-  const unknown = Object.keys(value).find((key) => key !== "class" && key !== "secret_places");
-  if (unknown !== undefined) return `unknown key "${unknown}"; valid keys are class, secret_places`;
+function readRule(value: unknown): Result<TypeRule> {
+  if (!isMapping(value)) return failure(`must have a class: ${CLASSES}`);
+  const [unknown] = unknownKeys(value, RULE_KEYS);
+  if (unknown !== undefined) return failure(unknownKeyMessage(unknown, RULE_KEYS));
   const found = TYPE_CLASSES.find((each) => each === value.class);
-  if (found === undefined) return `class must be one of ${CLASSES}`;
+  if (found === undefined) return failure(`class must be one of ${CLASSES}`);
   const places = value.secret_places ?? [];
   if (!Array.isArray(places) || !places.every(isSecretPath)) {
-    return "secret_places must be a list of { file: config.json, keys: [settings, token] }";
+    return failure(
+      "secret_places must be a list of { file: config.json, keys: [settings, token] }",
+    );
   }
   const secretPaths = places.map(({ file, keys }) => ({ file, keys }));
-  return { class: found, secretPaths, secretPathsAreAll: false };
-}
-
-function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
+  return success({ class: found, secretPaths, secretPathsAreAll: false });
 }
 
 function isSecretPath(value: unknown): value is SecretPath {

@@ -18,10 +18,9 @@ export function firstDifference(
   if (path.endsWith(".json")) {
     const left = readJsonFile(live);
     const right = readJsonFile(desired);
-    if (typeof left !== "string" && typeof right !== "string") {
-      return (
-        jsonDifference(left.value, right.value, "$") ?? `layout only, ${byteText(live, desired)}`
-      );
+    if (left.ok && right.ok) {
+      const difference = jsonDifference(left.value.value, right.value.value, "$");
+      return difference ?? `layout only, ${byteText(live, desired)}`;
     }
   }
   if (isText(live) && isText(desired)) return lineText(live, desired);

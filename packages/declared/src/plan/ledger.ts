@@ -1,3 +1,4 @@
+import { isMapping, unknownKeys } from "@ringwall/text-formats";
 import { DeclaredError } from "../errors.ts";
 import { LIMITS } from "../limits.ts";
 import { foldCase } from "../lints/names.ts";
@@ -50,19 +51,16 @@ export function readLedger(content: Content): Ledger {
   } catch {
     throw new DeclaredError("ledger", "the ledger of applied files is not valid JSON");
   }
-  if (typeof read !== "object" || read === null || Array.isArray(read)) {
+  if (!isMapping(read)) {
     throw new DeclaredError("ledger", "the ledger of applied files is not a JSON object");
   }
-  const unknown = Object.keys(read).find((key) => !KEYS.some((known) => known === key));
+  const [unknown] = unknownKeys(read, KEYS);
   if (unknown !== undefined)
     throw new DeclaredError(
       "ledger",
       `the ledger of applied files has an unknown key "${unknown}"`,
     );
-  // Every member is checked below; a missing one is undefined.
-  const { schema_version, gateway, mode, render_sha256, run_id, files } = read as Partial<
-    Record<(typeof KEYS)[number], unknown>
-  >;
+  const { schema_version, gateway, mode, render_sha256, run_id, files } = read;
   if (schema_version !== 1) throw new DeclaredError("ledger", "schema_version must be 1");
   const ledger = {
     gateway: matching("gateway", gateway, /^.{1,255}$/),

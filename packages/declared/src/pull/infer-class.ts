@@ -16,6 +16,6 @@ export function inferTypeClass(type: string, { core, environment }: LiveTrees): 
 
 function hasUuid(content: Content): boolean {
   const read = readJsonFile(content);
-  if (typeof read === "string") return false;
-  return stringOf(member(member(read.value, "attributes"), "uuid")) !== undefined;
+  if (!read.ok) return false;
+  return stringOf(member(member(read.value.value, "attributes"), "uuid")) !== undefined;
 }

@@ -1,5 +1,4 @@
 import type { Profile } from "../profile/profile.ts";
-import { Content } from "../tree/content.ts";
 import { isDocumentType, storedContent, storedPath } from "../tree/document-file.ts";
 import { collectionPath } from "../tree/mapping.ts";
 import { lastOf, parentOf } from "../tree/path.ts";
@@ -18,7 +17,7 @@ export function keepLocalForms(profile: Profile, pulled: Tree, local: Tree): Tre
     const live = files.get(standard);
     if (live === undefined) continue;
     const stored = storedContent(content);
-    const isSame = stored instanceof Content && stored.equals(live);
+    const isSame = stored.ok && stored.value.equals(live);
     // The new content may be YAML, which does not belong in a JSON file.
     if (!isSame && /\.json$/i.test(source)) continue;
     files.delete(standard);

@@ -1,5 +1,4 @@
 import { MANIFEST_FILES } from "../manifest/manifest.ts";
-import { Content } from "../tree/content.ts";
 import { isDocumentType, storedContent, storedPath } from "../tree/document-file.ts";
 import { parseRepoPath } from "../tree/mapping.ts";
 import { lastOf, relPathProblem, sortPaths } from "../tree/path.ts";
@@ -69,8 +68,8 @@ function asStored(file: Source, { profile, findings }: RenderContext): Source {
   if (!isDocumentType(profile, file.path)) return file;
   const path = storedPath(profile, file.path);
   const content = storedContent(file.content);
-  if (content instanceof Content) return { ...file, path, content };
-  findings.add(file.source, "encoding", content.message, content.line);
+  if (content.ok) return { ...file, path, content: content.value };
+  findings.add(file.source, "encoding", content.reason, content.line);
   return { ...file, path };
 }
 

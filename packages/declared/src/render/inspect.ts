@@ -36,18 +36,19 @@ export function inspect(sources: Sources, context: RenderContext): Inspection {
   for (const source of sources.values()) {
     if (!source.path.endsWith(".json")) continue;
     const read = readJsonFile(source.content);
-    if (typeof read === "string") {
-      context.findings.add(source.source, "json-invalid", `invalid JSON: ${read}`);
+    if (!read.ok) {
+      context.findings.add(source.source, "json-invalid", `invalid JSON: ${read.reason}`);
       continue;
     }
-    if (read.format === "opaque") opaque.push(source.path);
-    reportSecrets(source, read.value, context);
+    const { value, format } = read.value;
+    if (format === "opaque") opaque.push(source.path);
+    reportSecrets(source, value, context);
     const name = lastOf(source.path);
     if (name === RESOURCE_FILE) {
-      resources.set(source.path, resourceFile(source, read.value, read.format, context));
+      resources.set(source.path, resourceFile(source, value, format, context));
     } else if (name === MARKER_FILE && isTagPath(source.path, context)) {
       members ??= membersByFolder(sources);
-      checkMarker(source, read.value, members.get(parentOf(source.path)) ?? [], context);
+      checkMarker(source, value, members.get(parentOf(source.path)) ?? [], context);
     }
   }
   return { opaque, resources };
@@ -58,7 +59,7 @@ export function inspectReplaced(base: Sources, merged: Sources, context: RenderC
   for (const [path, source] of base) {
     if (merged.get(path) === source || !path.endsWith(".json")) continue;
     const read = readJsonFile(source.content);
-    if (typeof read !== "string") reportSecrets(source, read.value, context);
+    if (read.ok) reportSecrets(source, read.value.value, context);
   }
 }
 

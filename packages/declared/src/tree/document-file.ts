@@ -1,4 +1,5 @@
-import { type TextProblem, toUtf8 } from "@ringwall/text-formats";
+import { success } from "@ringwall/basics";
+import { type Decoded, toUtf8 } from "@ringwall/text-formats";
 import type { Profile } from "../profile/profile.ts";
 import { Content } from "./content.ts";
 import { typeOf } from "./mapping.ts";
@@ -23,8 +24,8 @@ export function storedPath(profile: Profile, path: string): string {
 }
 
 /** Returns the content that is stored for a document: its own bytes, or else its text in UTF-8. */
-export function storedContent(content: Content): Content | TextProblem {
+export function storedContent(content: Content): Decoded<Content> {
   const bytes = toUtf8(content.bytes);
-  if (bytes === content.bytes) return content;
-  return "line" in bytes ? bytes : new Content(bytes);
+  if (!bytes.ok) return bytes;
+  return success(bytes.value === content.bytes ? content : new Content(bytes.value));
 }

@@ -1,6 +1,15 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { isLabelKey, isLabelValue } from "@ringwall/labels";
-import { parseYaml, readWithRepair, toValue } from "@ringwall/text-formats";
+import {
+  type FieldProblem,
+  type FieldType,
+  isMapping,
+  parseYaml,
+  readWithRepair,
+  StrictFields,
+  toValue,
+  unknownKeyMessage,
+} from "@ringwall/text-formats";
 import { isWorkloadId } from "@ringwall/wire";
 import { isMap, isScalar } from "yaml";
 
@@ -31,9 +40,17 @@ export interface EstateWorkload {
 
 const MAPS = ["labels", "annotations", "attributes"] as const;
 const LISTS = ["addresses", "services", "outbounds"] as const;
-const KEYS: ReadonlySet<string> = new Set(["id", "namespace", "host", ...MAPS, ...LISTS]);
+const KEYS = ["id", "namespace", "host", ...MAPS, ...LISTS] as const;
 
-type ReportFinding = (path: string, rule: string, message: string) => void;
+const WRONG_TYPE: Readonly<Record<FieldType, string>> = {
+  string: "must be a string",
+  boolean: "must be true or false",
+  "string-list": "must be a list of strings",
+  "string-map": "must be a map of strings",
+};
+
+/** `path` holds the keys that lead from a workload to the value. */
+type ReportFinding = (path: readonly string[], rule: string, message: string) => void;
 
 /**
  * Reads an estate file: `workloads`, a list of `{id, namespace?, host?, labels?, addresses?,
@@ -69,7 +86,7 @@ function readWorkloads(
     return 0;
   };
   const root = toValue(document?.contents);
-  const list = isRecord(root) ? root.workloads : undefined;
+  const list = isMapping(root) ? root.workloads : undefined;
   if (!Array.isArray(list)) {
     const message = 'the file must be one document with a list "workloads"';
     const problem = { file, line: 1, path: "", rule: "type", message, warning: false };
@@ -78,21 +95,21 @@ function readWorkloads(
   const seen = new Set<string>();
   const hosts = new Set(
     list.flatMap((entry: unknown) =>
-      isRecord(entry) && entry.host === undefined ? [entry.id] : [],
+      isMapping(entry) && entry.host === undefined ? [entry.id] : [],
     ),
   );
   const workloads = list.map((entry: unknown, index) => {
     const fault: ReportFinding = (path, rule, message) => {
-      const at = ["workloads", index, ...(path === "" ? [] : path.split("\0"))];
-      const fieldPath = `workloads[${index}]${path === "" ? "" : `.${path.replaceAll("\0", ".")}`}`;
+      const at = ["workloads", index, ...path];
+      const fieldPath = [`workloads[${index}]`, ...path].join(".");
       findings.push({ file, line: lineOf(at), path: fieldPath, rule, message, warning: false });
     };
     const workload = readWorkload(entry, fault);
-    if (seen.has(workload.id)) fault("id", "duplicate-name", `${workload.id} is listed twice`);
+    if (seen.has(workload.id)) fault(["id"], "duplicate-name", `${workload.id} is listed twice`);
     seen.add(workload.id);
     if (workload.host !== undefined && !hosts.has(workload.host)) {
       fault(
-        "host",
+        ["host"],
         "workload-id",
         `"${workload.host}" must be a workload in this file that is not a guest`,
       );
@@ -103,75 +120,43 @@ function readWorkloads(
 }
 
 function readWorkload(entry: unknown, fault: ReportFinding): EstateWorkload {
-  const fields = isRecord(entry) ? entry : {};
-  if (!isRecord(entry)) fault("", "type", "must be a map");
-  for (const key of Object.keys(fields)) {
-    if (!KEYS.has(key)) {
-      fault(key, "key-unknown", `unknown key "${key}"; valid keys are ${[...KEYS].join(", ")}`);
-    }
-  }
-  const { id, namespace, host } = fields;
+  if (!isMapping(entry)) fault([], "type", "must be a map");
+  const given: Record<string, unknown> = isMapping(entry) ? { ...entry } : {};
+  // A list or map without a value is empty.
+  for (const key of [...MAPS, ...LISTS]) given[key] ??= undefined;
+  const fields = new StrictFields(given, KEYS, (problem) => reportProblem(problem, fault));
+  const { id } = given;
   if (typeof id !== "string" || !isWorkloadId(id)) {
     fault(
-      "id",
+      ["id"],
       "workload-id",
       `${JSON.stringify(id)} is not a valid workload id: use 1 to 64 characters from [a-z0-9_-]`,
     );
   }
-  if (namespace !== undefined && typeof namespace !== "string") {
-    fault("namespace", "type", "must be a string");
-  }
-  if (host !== undefined && typeof host !== "string") fault("host", "type", "must be a string");
-  const labels = readStringMap(fields, "labels", fault);
+  const namespace = fields.string("namespace") ?? "";
+  const host = fields.string("host");
+  const labels = fields.stringMap("labels");
   for (const [key, value] of Object.entries(labels)) {
-    if (!isLabelKey(key)) fault(`labels\0${key}`, "label-key", `"${key}" is not a valid label key`);
+    if (!isLabelKey(key)) fault(["labels", key], "label-key", `"${key}" is not a valid label key`);
     if (!isLabelValue(value))
-      fault(`labels\0${key}`, "label-value", `"${value}" is not a valid label value`);
+      fault(["labels", key], "label-value", `"${value}" is not a valid label value`);
   }
   return {
     id: typeof id === "string" ? id : "",
-    namespace: typeof namespace === "string" ? namespace : "",
-    ...(typeof host === "string" ? { host } : {}),
+    namespace,
+    ...(host !== undefined && { host }),
     labels,
-    addresses: list(fields, "addresses", fault),
-    services: list(fields, "services", fault),
-    annotations: readStringMap(fields, "annotations", fault),
-    outbounds: list(fields, "outbounds", fault),
-    attributes: readStringMap(fields, "attributes", fault),
+    addresses: fields.stringList("addresses"),
+    services: fields.stringList("services"),
+    annotations: fields.stringMap("annotations"),
+    outbounds: fields.stringList("outbounds"),
+    attributes: fields.stringMap("attributes"),
   };
 }
 
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
-function list(
-  fields: Readonly<Record<string, unknown>>,
-  key: (typeof LISTS)[number],
-  fault: ReportFinding,
-): readonly string[] {
-  const value = fields[key] ?? [];
-  if (Array.isArray(value) && value.every((item): item is string => typeof item === "string")) {
-    return value;
-  }
-  fault(key, "type", "must be a list of strings");
-  return [];
-}
-
-function readStringMap(
-  fields: Readonly<Record<string, unknown>>,
-  key: (typeof MAPS)[number],
-  fault: ReportFinding,
-): Readonly<Record<string, string>> {
-  const value = fields[key] ?? {};
-  if (!isRecord(value)) {
-    fault(key, "type", "must be a map of strings");
-    return {};
-  }
-  const kept: [string, string][] = [];
-  for (const [name, item] of Object.entries(value)) {
-    if (typeof item === "string") kept.push([name, item]);
-    else fault(`${key}\0${name}`, "type", "must be a string");
-  }
-  return Object.fromEntries(kept);
+function reportProblem(problem: FieldProblem, fault: ReportFinding): void {
+  const { key } = problem;
+  if (problem.kind === "unknown-key") fault([key], "key-unknown", unknownKeyMessage(key, KEYS));
+  else if (problem.kind === "wrong-type") fault([key], "type", WRONG_TYPE[problem.expected]);
+  else for (const name of problem.entries) fault([key, name], "type", WRONG_TYPE.string);
 }

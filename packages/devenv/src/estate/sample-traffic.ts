@@ -2,7 +2,12 @@ import { isIP } from "node:net";
 import { isDomainName } from "@ringwall/addresses";
 import { OperatorError } from "@ringwall/basics";
 import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
-import { readYamlValues } from "@ringwall/text-formats";
+import {
+  type Mapping,
+  readYamlValues,
+  unknownKeyMessage,
+  unknownKeys,
+} from "@ringwall/text-formats";
 import type { EstateWorkload } from "./read-estate.ts";
 
 /** One end's view of sample traffic, as the agent reads it from `sampleFlows` in its fleet file. */
@@ -45,12 +50,12 @@ export function readSampleTraffic(
     const fail: Fail = (message) => {
       throw new OperatorError("invalid", `${file}: flows[${index}]: ${message}`);
     };
-    const fields = new Map<string, unknown>(Object.entries(entry ?? {}));
+    const fields: Mapping = Object.fromEntries(Object.entries(entry ?? {}));
     const { protocol, ...flow } = readFlow(fields, fail);
-    const named = readName(fields.get("name"), fail);
+    const named = readName(fields.name, fail);
     const [sources, destinations] = [
-      readEnds(fields.get("from"), workloads, fail),
-      readEnds(fields.get("to"), workloads, fail),
+      readEnds(fields.from, workloads, fail),
+      readEnds(fields.to, workloads, fail),
     ];
     for (const from of sources) {
       for (const to of destinations) {
@@ -75,17 +80,17 @@ function readEntries(text: string, file: string): readonly unknown[] {
   throw new OperatorError("invalid", `${file} must be one document with a list "flows"`);
 }
 
-function readFlow(fields: ReadonlyMap<string, unknown>, fail: Fail) {
-  const unknown = [...fields.keys()].find((key) => !KEYS.includes(key));
-  if (unknown !== undefined) fail(`unknown key "${unknown}"; valid keys are ${KEYS.join(", ")}`);
-  const target = /^(?:(\d+)\/(tcp|udp)|icmp)$/.exec(String(fields.get("port")));
+function readFlow(fields: Mapping, fail: Fail) {
+  const [unknown] = unknownKeys(fields, KEYS);
+  if (unknown !== undefined) fail(unknownKeyMessage(unknown, KEYS));
+  const target = /^(?:(\d+)\/(tcp|udp)|icmp)$/.exec(String(fields.port));
   const port = Number(target?.[1] ?? 0);
   if (target === null || port > 65_535) fail("port must be like 443/tcp, 53/udp or icmp");
-  const perDay = fields.get("perDay");
+  const perDay = fields.perDay;
   if (!isCount(perDay)) fail("perDay must be a whole number");
-  const daysAgo = fields.get("daysAgo") ?? [];
+  const daysAgo = fields.daysAgo ?? [];
   if (!Array.isArray(daysAgo) || !daysAgo.every(isCount)) fail("daysAgo must list whole numbers");
-  const unanswered = fields.get("unanswered") ?? false;
+  const unanswered = fields.unanswered ?? false;
   if (typeof unanswered !== "boolean") fail("unanswered must be true or false");
   const name = target[2] === "tcp" || target[2] === "udp" ? target[2] : "icmp";
   return { protocol: PROTOCOLS[name], port, perDay, daysAgo, unanswered };

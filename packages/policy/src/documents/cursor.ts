@@ -1,4 +1,4 @@
-import { describeOddCharacter, scalarText } from "@ringwall/text-formats";
+import { describeOddCharacter, scalarText, unknownKeyMessage } from "@ringwall/text-formats";
 import { isMap, isScalar, isSeq, type LineCounter, type ParsedNode } from "yaml";
 import type { Finding, FindingRule } from "../finding.ts";
 
@@ -67,10 +67,9 @@ export class Cursor {
         found.set(key, cursor);
       } else {
         // In `{ports: 80,443}`, the comma ends the value and 443 becomes a key.
-        const hint = /^\d/.test(key)
-          ? "write lists in brackets, such as [80, 443]"
-          : `valid keys are ${known.join(", ")}`;
-        const message = `unknown key "${key}"; ${hint}`;
+        const message = /^\d/.test(key)
+          ? `unknown key "${key}"; write lists in brackets, such as [80, 443]`
+          : unknownKeyMessage(key, known);
         cursor.report("key-unknown", message);
       }
     }

@@ -12,6 +12,7 @@ import {
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { failedTests } from "./connection-tests/failed-tests.ts";
+import { partPath } from "./connection-tests/test-part.ts";
 import { closingWorkloads, connectionChanges } from "./connections/connection-changes.ts";
 import { connectionMatrix } from "./connections/connection-matrix.ts";
 import type { OutboundChange } from "./connections/outbound-changes.ts";
@@ -236,7 +237,7 @@ describe("analyses agree with rendered policies", { timeout: TIMEOUT_MS }, () =>
       const parties = ADDRESSES.map((address) => {
         const holders = then.holdersOf(address);
         const source = `${address}/${isV6(address) ? 128 : 32}`;
-        return { source, holders, isMaybeNobody: holders.length === 0 };
+        return { source, holders, mayBeNonWorkload: holders.length === 0 };
       });
       const recorded = new RecordedConnections(before, after, list, parties);
       const closing = closingWorkloads(before, after, list);
@@ -327,12 +328,12 @@ describe("analyses agree with rendered policies", { timeout: TIMEOUT_MS }, () =>
         ];
         const failed = failedTests({ ...c, connectionTests: [{ name: "t", tests }] }, list);
         const all = TARGETS.map(({ packet }) => verdicts(packet(source)));
-        expect(failed.filter(({ test }) => test === 0).map(({ path }) => path)).toEqual([
+        expect(failed.filter(({ test }) => test === 0).map(({ part }) => partPath(part))).toEqual([
           ...all.flatMap((each, at) => (each.includes(false) ? [`allowed[${at}]`] : [])),
           ...all.flatMap((each, at) => (each.includes(true) ? [`denied[${at}]`] : [])),
         ]);
         if (all.flat().includes(true))
-          expect(failed.at(-1)).toMatchObject({ test: 1, path: "allowed" });
+          expect(failed.at(-1)).toMatchObject({ test: 1, part: { kind: "nothing-allowed" } });
       },
     );
     fc.assert(property, RUNS);

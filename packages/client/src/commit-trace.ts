@@ -14,7 +14,7 @@ export interface TracedWorkload {
   /** The policy version that the commit produced; 0 if the policy could not be rendered. */
   readonly version: bigint;
   /** True if the agent has acknowledged that version or a later one, as `--wait` requires. */
-  readonly hasIt: boolean;
+  readonly hasAcked: boolean;
   /** Time of each rollout stage in Unix milliseconds; 0 if not reached yet or unknown. */
   readonly renderedUnixMs: number;
   readonly versionedUnixMs: number;
@@ -97,7 +97,7 @@ export async function traceCommit(operator: Operator, sequence: bigint): Promise
           status,
           renderedUnixMs: rendered.get(partition) ?? 0,
           versionedUnixMs: versioned.get(partition) ?? 0,
-          hasIt: version > 0n && (status?.ackedVersion ?? 0n) >= version,
+          hasAcked: version > 0n && (status?.ackedVersion ?? 0n) >= version,
           ackedUnixMs: ackedAt(step, status),
         };
       }),

@@ -3,8 +3,8 @@ import { GenerationalCache } from "./generational-cache.ts";
 
 const LIMIT = 100;
 
-function recent(again?: (name: string) => void) {
-  return new GenerationalCache<number>(LIMIT, (value) => value, again);
+function recent(onPromote?: (name: string) => void) {
+  return new GenerationalCache<number>(LIMIT, (value) => value, onPromote);
 }
 
 describe("GenerationalCache", () => {

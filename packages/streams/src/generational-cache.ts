@@ -20,17 +20,17 @@ export class GenerationalCache<T> {
 
   /**
    * `limit` bounds the sum of `weigh` over all values. A value heavier than half of the limit is
-   * kept with at most one other. `again` is called when an entry is promoted from the previous
+   * kept with at most one other. `onPromote` is called when an entry is promoted from the previous
    * generation.
    */
   constructor(
     limit: number,
     weigh: (value: T) => number,
-    again: (name: string) => void = () => undefined,
+    onPromote: (name: string) => void = () => undefined,
   ) {
     this.#limit = limit;
     this.#weigh = weigh;
-    this.#onPromote = again;
+    this.#onPromote = onPromote;
   }
 
   /** Total weight of the cached values. */

@@ -8,6 +8,7 @@ import { describe, expect, it } from "vitest";
 import { explainConnection } from "../explain/explain-connection.ts";
 import { FleetModel } from "../fleet/fleet-model.ts";
 import { failedTests } from "./failed-tests.ts";
+import { partPath } from "./test-part.ts";
 
 const host = (id: string, role: string, address: string): WorkloadSpec => ({
   id,
@@ -44,7 +45,7 @@ const tree = (peers: readonly PeerSpec[], ...tests: ConnectionTestSpec[]): Confi
 const WEB = { workloads: { role: ["web"] } };
 const PAYMENTS = { workloads: { role: ["payments"] } };
 const paths = (...given: Parameters<typeof failedTests>) =>
-  failedTests(...given).map(({ path, isNew }) => `${path}${isNew ? "" : " (known)"}`);
+  failedTests(...given).map(({ part, isNew }) => `${partPath(part)}${isNew ? "" : " (known)"}`);
 
 describe("failedTests", () => {
   it("lets only a guest's own host through, whatever the rules of either end say", () => {
@@ -69,7 +70,7 @@ describe("failedTests", () => {
     const test = { from: WEB, to: PAYMENTS, denied: ["8000-9000/tcp"] };
     const [failed] = failedTests(tree([{ cidr: "10.0.0.2/32" }], test), ESTATE);
     expect(failed).toMatchObject({
-      path: "denied[0]",
+      part: { kind: "denied", index: 0 },
       connection: { callers: { addresses: ["10.0.0.2"] }, called: ["pay-1"], port: 8444 },
     });
   });

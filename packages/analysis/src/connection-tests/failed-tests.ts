@@ -11,6 +11,7 @@ import type { RuleSide } from "../connections/rule-side.ts";
 import { Senders } from "../connections/senders.ts";
 import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
 import { type GuestCase, GuestCases, type GuestCause } from "./guest-cases.ts";
+import type { TestPart } from "./test-part.ts";
 import { type Destination, isAddressParty, type SourceGroup, TestParties } from "./test-parties.ts";
 import { type Check, type Violation, violations } from "./violations.ts";
 
@@ -19,11 +20,7 @@ export interface FailedTest {
   /** Index of the document in the configuration. `test` is the index within that document. */
   readonly document: number;
   readonly test: number;
-  /**
-   * Path within the test: `from` or `to` if that side matches nothing, otherwise the assertion,
-   * such as `denied[1]` or `allowed`.
-   */
-  readonly path: string;
+  readonly part: TestPart;
   /** A counterexample to the assertion. Absent if `from` or `to` matches nothing. */
   readonly connection?: {
     readonly callers: Callers;
@@ -138,7 +135,7 @@ class TestEvaluator {
     const then = isKnown ? sideOf(this.#fleet.before) : undefined;
     const isAlone = this.#before === undefined;
     if (now.callers === EMPTY) {
-      return [{ path: "from", isNew: isAlone || (then?.callers ?? EMPTY) !== EMPTY }];
+      return [{ part: { kind: "from" }, isNew: isAlone || (then?.callers ?? EMPTY) !== EMPTY }];
     }
     // Outbound rules apply only to workloads, so they cannot affect a source outside the fleet.
     const byAddress = hasOutbound && test.from.outside !== true;
@@ -149,7 +146,7 @@ class TestEvaluator {
     const destinations = destinationsOf(now);
     if (destinations.length === 0) {
       const hadAny = then !== undefined && destinationsOf(then).length > 0;
-      return [{ path: "to", isNew: isAlone || hadAny }];
+      return [{ part: { kind: "to" }, isNew: isAlone || hadAny }];
     }
     const named = (some: readonly Destination[], { mustPass }: Check) =>
       parties.named(test.to, some, mustPass);
@@ -232,7 +229,7 @@ class TestEvaluator {
       port,
     };
     const cause = now.causeOf?.(worst.callers, sample);
-    const failure = { path: check.path, connection, ...(cause && { cause }), isNew };
+    const failure = { part: check.part, connection, ...(cause && { cause }), isNew };
     const members = outside.get(name);
     if (members === undefined) return [failure];
     const { prefixes } = classes.callers(bitSet(members, classes.size));
@@ -298,9 +295,13 @@ class TestEvaluator {
     const each = (list: "allowed" | "denied", texts: readonly string[]) =>
       texts.map((text, at): Check => {
         const ranges = this.#parties.expand(targetRanges(text));
-        return { path: `${list}[${at}]`, ranges, mustPass: list === "allowed" };
+        return { part: { kind: list, index: at }, ranges, mustPass: list === "allowed" };
       });
-    const nothing = { path: "allowed", ranges: this.#fleet.after.traffic, mustPass: false };
+    const nothing: Check = {
+      part: { kind: "nothing-allowed" },
+      ranges: this.#fleet.after.traffic,
+      mustPass: false,
+    };
     return [
       ...(allowed?.length === 0 ? [nothing] : each("allowed", allowed ?? [])),
       ...each("denied", denied),

@@ -24,6 +24,7 @@ import { cutOffText } from "../fleet/quarantine-effects.ts";
 import { askRules } from "../fleet/question.ts";
 import { masqueradeText } from "../fleet/source-nat.ts";
 import { type FailedTest, failedTests } from "./failed-tests.ts";
+import { partPath, type TestPart } from "./test-part.ts";
 import { isAddressParty } from "./test-parties.ts";
 
 /** Maximum number of findings that name the responsible rule, which is slow on a large fleet. */
@@ -43,7 +44,7 @@ export function testFindings(
   const enforced = workloads.map((each) => ({ ...each, enforced: true }));
   const failures = failedTests(configuration, workloads, before, model);
   const findings = failures.map((failed, at): Finding => {
-    const path = `connectionTests[${failed.document}].tests[${failed.test}].${failed.path}`;
+    const path = `connectionTests[${failed.document}].tests[${failed.test}].${partPath(failed.part)}`;
     const why =
       guestReason(configuration, model, failed) ??
       exemptionReason(model, failed) ??
@@ -57,14 +58,14 @@ export function testFindings(
 function describeFailure(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
-  { document, test, path, connection, cause }: FailedTest,
+  { document, test, part, connection, cause }: FailedTest,
 ): string {
   const spec = configuration.connectionTests?.[document]?.tests[test];
   if (connection === undefined) {
-    const party = (path === "from" ? spec?.from : spec?.to) ?? {};
-    return path === "to" && isAddressParty(party)
+    const party = (part.kind === "from" ? spec?.from : spec?.to) ?? {};
+    return part.kind === "to" && isAddressParty(party)
       ? `no source has the IP version of ${partyText(party)}, so nothing is tested`
-      : `no workload matches ${partyText(party)}, so nothing is tested${path === "to" ? domainHint(party) : ""}`;
+      : `no workload matches ${partyText(party)}, so nothing is tested${part.kind === "to" ? domainHint(party) : ""}`;
   }
   const { callers, called, destinations = [], name, protocol, port } = connection;
   const names = new Map(
@@ -78,18 +79,17 @@ function describeFailure(
   const isAnywhere = prefixes.some((prefix) => EVERY_PREFIX.includes(prefix));
   const where = isAnywhere ? "" : ` if its address is in ${summarizeNames(prefixes)}`;
   const to = spec?.to.domain === undefined ? [...prefixes, ...called] : [`${name}${where}`];
-  const target = targetText(protocol, port, assertionOf(spec, path));
+  const target = targetText(protocol, port, assertionOf(spec, part));
   if (name === ANY_PATTERN)
     return `${target} may pass from ${summarizeNames(from)} to ${partyText(spec?.to ?? {})} by a domain name`;
   const passes = cause?.kind === "not-filtered" ? "may pass" : "passes";
-  const verb = path.startsWith("allowed[") ? "does not pass" : passes;
+  const verb = part.kind === "allowed" ? "does not pass" : passes;
   return `${target} ${verb} from ${summarizeNames(from)} to ${summarizeNames(to)}`;
 }
 
 /** Returns the target that an assertion such as `denied[1]` names. */
-function assertionOf(spec: ConnectionTestSpec | undefined, path: string): string {
-  const [, list, index] = /^(allowed|denied)\[(\d+)\]$/.exec(path) ?? [];
-  return (list === "allowed" ? spec?.allowed : spec?.denied)?.[Number(index)] ?? "";
+function assertionOf(spec: ConnectionTestSpec | undefined, part: TestPart): string {
+  return "index" in part ? (spec?.[part.kind]?.[part.index] ?? "") : "";
 }
 
 function targetText(protocol: Protocol, port: number, assertion: string): string {
@@ -102,7 +102,7 @@ function targetText(protocol: Protocol, port: number, assertion: string): string
 function guestReason(
   configuration: Configuration,
   fleet: FleetModel,
-  { connection, cause, path }: FailedTest,
+  { connection, cause, part }: FailedTest,
 ): string | undefined {
   if (connection === undefined || cause === undefined) return undefined;
   const { callers, called, protocol, port } = connection;
@@ -112,7 +112,7 @@ function guestReason(
   if (cause.kind === "not-filtered") return `: ${fleet.guests.get(guest)?.problem?.message}`;
   if (cause.kind === "host-quarantined") return `: ${cutOffText(host, guest)}`;
   const why = `: ${masqueradeText(host, guest, to)}`;
-  if (path.startsWith("allowed[")) return why;
+  if (part.kind === "allowed") return why;
   const addresses = callers.addresses
     .filter((each) => fleet.find(each).some(({ id }) => id === host))
     .flatMap((each) => hostRoute(each) ?? []);
@@ -122,8 +122,8 @@ function guestReason(
 }
 
 /** Names the cause if the first destination accepts the connection whatever its rules say. */
-function exemptionReason(model: FleetModel, { connection, path }: FailedTest): string | undefined {
-  if (connection === undefined || path.startsWith("allowed[")) return undefined;
+function exemptionReason(model: FleetModel, { connection, part }: FailedTest): string | undefined {
+  if (connection === undefined || part.kind === "allowed") return undefined;
   const { callers, called, protocol, port } = connection;
   const [to = ""] = called;
   if (containsTraffic(model.alwaysAccept.get(to) ?? [], protocol, port))
@@ -136,7 +136,7 @@ function exemptionReason(model: FleetModel, { connection, path }: FailedTest): s
 function reasonOf(
   configuration: Configuration,
   workloads: readonly WorkloadSpec[],
-  { path, connection }: FailedTest,
+  { part, connection }: FailedTest,
   alwaysSend: ExemptPorts,
 ): string {
   if (connection === undefined) return "";
@@ -162,7 +162,7 @@ function reasonOf(
       protocol,
       options,
     );
-    const mustPass = path.startsWith("allowed[");
+    const mustPass = part.kind === "allowed";
     if (explained.allowed !== mustPass) return `: ${explained.reason.replace(/^denied: /, "")}`;
     const sender = explained.outbound?.allowed === false ? explained.outbound.workload : "";
     const isExempt = !mustPass && containsTraffic(alwaysSend.get(sender) ?? [], protocol, port);

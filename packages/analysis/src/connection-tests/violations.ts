@@ -4,10 +4,11 @@ import { icmpPort, Protocol } from "@ringwall/wire";
 import type { AddressClasses } from "../connections/address-classes.ts";
 import { type BitSet, EMPTY } from "../connections/bit-set.ts";
 import type { Grant } from "../connections/grants.ts";
+import type { TestPart } from "./test-part.ts";
 
 /** One assertion: all of the ranges must pass, or none of them may. */
 export interface Check {
-  readonly path: string;
+  readonly part: TestPart;
   readonly ranges: readonly PortRange[];
   readonly mustPass: boolean;
 }

@@ -10,7 +10,7 @@ export interface RecordedCaller {
   /** The workloads that had the address at the time, with the labels they had then. */
   readonly holders: readonly Pick<WorkloadSpec, "id" | "labels">[];
   /** True if the source may have been something other than a workload. */
-  readonly isMaybeNobody: boolean;
+  readonly mayBeNonWorkload: boolean;
   /** The recorded names of a destination. Never empty. */
   readonly names?: readonly string[] | undefined;
 }
@@ -25,25 +25,27 @@ export function placeCallers(
 ): { readonly fleet: ComparedFleet; readonly members: readonly (readonly number[])[] } {
   const present = new Map(workloads.map((each, at) => [each.id, at]));
   const removed = new PlaceholderWorkloads(workloads.length);
-  const behind = callers.map(({ holders }) =>
+  const holderIndexes = callers.map(({ holders }) =>
     holders.map((each) => present.get(each.id) ?? removed.indexOf(each)),
   );
   const routes = workloads.map(routesOf);
   const former = callers.flatMap(({ source }, at) =>
-    (isHostRoute(source) ? (behind[at] ?? []) : [])
+    (isHostRoute(source) ? (holderIndexes[at] ?? []) : [])
       .filter((holder) => routesFor(source, routes[holder]).length === 0)
       .map((holder) => ({ route: source, holder })),
   );
-  const everybody = [...workloads, ...removed.list];
-  const fleet = new ComparedFleet(before, after, everybody, { weakened, former });
-  const members = callers.map((caller, at) => membersOf(fleet, caller, behind[at] ?? [], routes));
+  const withPlaceholders = [...workloads, ...removed.list];
+  const fleet = new ComparedFleet(before, after, withPlaceholders, { weakened, former });
+  const members = callers.map((caller, at) =>
+    membersOf(fleet, caller, holderIndexes[at] ?? [], routes),
+  );
   return { fleet, members };
 }
 
 /** Returns every address class that a recorded source may belong to today. */
 function membersOf(
   { classes, profileOf }: ComparedFleet,
-  { source, isMaybeNobody }: RecordedCaller,
+  { source, mayBeNonWorkload }: RecordedCaller,
   places: readonly number[],
   routesAt: readonly (readonly string[])[],
 ): readonly number[] {
@@ -54,10 +56,10 @@ function membersOf(
       ? classes.ofFormer(source, profileOf[place] ?? 0)
       : routes.flatMap((route) => classes.ofAddress(route));
   });
-  const nobody = isMaybeNobody
+  const unregistered = mayBeNonWorkload
     ? [...classes.ofUnassigned(source), ...classes.ofAddress(source)]
     : [];
-  return [...new Set([...members, ...nobody])];
+  return [...new Set([...members, ...unregistered])];
 }
 
 /**

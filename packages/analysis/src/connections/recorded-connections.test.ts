@@ -70,7 +70,7 @@ describe("recorded connections", () => {
         const callers = holders.map(({ each, address }) => ({
           source: packetCidr(address),
           holders: [each],
-          isMaybeNobody: false,
+          mayBeNonWorkload: false,
         }));
         const recorded = new RecordedConnections(before, after, workloads, callers);
         for (const [at, { address }] of holders.entries()) {
@@ -91,7 +91,7 @@ describe("recorded connections", () => {
         const [gone, ...rest] = workloads;
         if (gone === undefined) return;
         const [address, source] = ["10.0.0.9", "10.0.0.9/32"];
-        const caller = { source, holders: [gone], isMaybeNobody: false };
+        const caller = { source, holders: [gone], mayBeNonWorkload: false };
         const recorded = new RecordedConnections(before, after, rest, [caller]);
         const there = [...rest, { ...gone, addresses: [address], presence: "live" as const }];
         for (const { to, port, protocol } of everyCall(rest)) {
@@ -107,7 +107,7 @@ describe("recorded connections", () => {
   it("are attributed to the address's holder at the time, not its current holder", () => {
     const workloads = [workload("db", "db", "10.0.0.1"), workload("batch", "batch", "10.0.0.2")];
     const web = { id: "web", labels: { app: "web" } };
-    const callers = [{ source: "10.0.0.2/32", holders: [web], isMaybeNobody: false }];
+    const callers = [{ source: "10.0.0.2/32", holders: [web], mayBeNonWorkload: false }];
     const [forWeb, forBatch] = ["web", "batch"].map((app) => letIn({ workloads: { app: [app] } }));
     if (forWeb === undefined || forBatch === undefined) throw new Error("two configurations");
     const outcome = (before: Configuration, after: Configuration) =>
@@ -128,14 +128,14 @@ describe("recorded connections", () => {
       letIn({ cidr: "10.0.0.0/8" }),
       letIn({ cidr: "10.0.0.0/24" }),
       workloads,
-      callers.map((each) => ({ ...each, isMaybeNobody: false })),
+      callers.map((each) => ({ ...each, mayBeNonWorkload: false })),
     );
     expect(recorded.outcome("db", 0, Protocol.TCP, 5432)).toBe("closed");
   });
 
   it("from an aggregated source prefix are unclear if only part of it stays allowed", () => {
     const workloads = [workload("db", "db", "10.0.0.1")];
-    const caller = { source: "192.0.2.0/24", holders: [], isMaybeNobody: true };
+    const caller = { source: "192.0.2.0/24", holders: [], mayBeNonWorkload: true };
     const outcome = (cidr: string) =>
       new RecordedConnections(letIn({ cidr: "0.0.0.0/0" }), letIn({ cidr }), workloads, [
         caller,
@@ -147,7 +147,7 @@ describe("recorded connections", () => {
 
   it("with a protocol that no rule can allow are closed when enforcement begins", () => {
     const db = { ...workload("db", "db", "10.0.0.1"), enforced: false };
-    const caller = { source: "192.0.2.1/32", holders: [], isMaybeNobody: true };
+    const caller = { source: "192.0.2.1/32", holders: [], mayBeNonWorkload: true };
     const enforced = { ...NOTHING, inventory: [{ name: "db", workload: "db", mode: "enforced" }] };
     const recorded = new RecordedConnections(NOTHING, enforced as Configuration, [db], [caller]);
     expect(recorded.outcome("db", 0, undefined, 0)).toBe("closed");

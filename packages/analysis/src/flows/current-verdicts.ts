@@ -85,7 +85,7 @@ function batchEvaluator(
     if (allowed) return { ...flow, verdict: FlowVerdict.ALLOWED, rule, deniedBy: "" };
     // If a selector allowed an unattributed address, it was a workload whose labels are unknown.
     const wasSelected =
-      parties[party]?.isMaybeNobody === true &&
+      parties[party]?.mayBeNonWorkload === true &&
       recorded
         .rulesOf(direction, workload)
         .some(({ id, peers }) => id === flow.rule && peers.some((peer) => peer.workloads));

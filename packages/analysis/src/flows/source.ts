@@ -61,6 +61,6 @@ export function recordedCaller({ cidr, party, names }: Source): RecordedCaller {
     holders: candidates.flatMap(({ workload, labels }) =>
       workload === "" ? [] : [{ id: workload, labels }],
     ),
-    isMaybeNobody: candidates.some(({ workload }) => workload === ""),
+    mayBeNonWorkload: candidates.some(({ workload }) => workload === ""),
   };
 }

@@ -48,7 +48,7 @@ export class RouteDenials {
       const holder = specs.get(model.networkOwnerOf(id));
       if (holder === undefined || this.#parties.has(key)) return;
       this.#parties.set(key, parties.length);
-      parties.push({ source: packetCidr(address), holders: [holder], isMaybeNobody: false });
+      parties.push({ source: packetCidr(address), holders: [holder], mayBeNonWorkload: false });
     };
     for (const { id, addresses } of callers) for (const address of addresses) add(id, address);
     for (const { endpoints } of [...routes].flatMap(({ ports }) => ports)) {

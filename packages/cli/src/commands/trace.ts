@@ -95,8 +95,8 @@ function computeHops(found: CommitTrace): readonly Hop[] {
   };
   add("rendered", [...found.rendered.values()], PARTITIONS);
   add("versioned", [...found.versioned.values()], PARTITIONS);
-  const having = found.workloads.filter(({ hasIt }) => hasIt).length;
-  add("acked", acked, found.workloads.length, having);
+  const ackedCount = found.workloads.filter(({ hasAcked }) => hasAcked).length;
+  add("acked", acked, found.workloads.length, ackedCount);
   return hops;
 }
 
@@ -169,11 +169,11 @@ function versionText({ fromVersion, version }: TracedWorkload): string {
 }
 
 /** Explains why a workload has no acknowledgement time. Empty if it has one. */
-function formatAckNote({ status, version, hasIt, ackedUnixMs }: TracedWorkload): string {
+function formatAckNote({ status, version, hasAcked, ackedUnixMs }: TracedWorkload): string {
   if (ackedUnixMs > 0) return "";
   const acked = status?.ackedVersion ?? 0n;
-  if (hasIt && acked > version) return `now at version ${acked}`;
-  if (hasIt) return "acknowledged on connecting";
+  if (hasAcked && acked > version) return `now at version ${acked}`;
+  if (hasAcked) return "acknowledged on connecting";
   return status?.detail || "not acknowledged yet";
 }
 

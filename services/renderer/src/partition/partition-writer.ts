@@ -59,6 +59,14 @@ interface DraftBatch extends BatchContent {
   readonly refused: Map<string, string>;
 }
 
+/** What the log says about one workload. */
+interface Emitted {
+  /** The digest of its body. A refused workload may have none. */
+  readonly digest: string | undefined;
+  /** Why it is refused, if it is. */
+  readonly refusal?: string;
+}
+
 /** A writer's position in its partition's log. */
 interface Position {
   /** Sequence of the subject's last message, or 0 if there is none. Fences the next append. */
@@ -67,11 +75,8 @@ interface Position {
   inputs: Inputs | undefined;
   /** Inputs of the last message that the writer found, before its own. */
   readonly inherited: Inputs | undefined;
-  /**
-   * Each workload's state in the log: its body digest, followed by a space and the reason if it
-   * is refused. Undefined until this writer has emitted a full batch.
-   */
-  emitted: Map<string, string> | undefined;
+  /** Each workload's state in the log. Undefined until this writer has emitted a full batch. */
+  emitted: Map<string, Emitted> | undefined;
   /** Monotonic time at which that message was last checked to be the end of the log. */
   seenMs: number;
 }
@@ -95,8 +100,8 @@ export class PartitionWriter {
   #idlePosition: Readonly<Position> | undefined;
   #task: number | undefined;
 
-  constructor(host: PartitionWriterDeps, partition: number) {
-    this.#deps = host;
+  constructor(deps: PartitionWriterDeps, partition: number) {
+    this.#deps = deps;
     this.#partition = partition;
     this.#signal = `partition.${partition}`;
   }
@@ -293,7 +298,7 @@ export class PartitionWriter {
     const { context, content } = this.#deps;
     const full = position.emitted === undefined || this.#requestFullBatch;
     // Mutating `emitted` early is safe: if the batch fails, the whole position is discarded.
-    const emitted = full ? new Map<string, string>() : (position.emitted ?? new Map());
+    const emitted = (full ? undefined : position.emitted) ?? new Map<string, Emitted>();
     const { batch, refused } = this.#assemble(inputs, full, emitted, position);
     const objects = this.#objectsOf(batch);
     const beganMs = context.moment().monotonicMs;
@@ -336,7 +341,7 @@ export class PartitionWriter {
   #assemble(
     inputs: Inputs,
     full: boolean,
-    emitted: Map<string, string>,
+    emitted: Map<string, Emitted>,
     { emitted: before, inherited }: Position,
   ): { batch: DraftBatch; refused: readonly Refused[] } {
     const heads = this.#deps.heads.of(this.#partition);
@@ -350,10 +355,9 @@ export class PartitionWriter {
         continue;
       }
       if (head.kind === "refused") {
-        const last = { emitted: before?.get(id)?.split(" ", 1)[0] || undefined, inherited };
+        const last = { emitted: before?.get(id)?.digest, inherited };
         refused.push({ id, reason: head.reason, wanted: this.#deps.refused.wantedOf(id), last });
-      } else if (emitted.get(id) !== head.digest) {
-        emitted.set(id, head.digest);
+      } else if (recordChange(emitted, id, { digest: head.digest })) {
         assign(set, head.digest, id);
       }
     }
@@ -367,12 +371,10 @@ export class PartitionWriter {
     { id, reason, wanted, last }: Refused,
     batch: DraftBatch,
     objects: Map<string, Uint8Array>,
-    emitted: Map<string, string>,
+    emitted: Map<string, Emitted>,
   ): Task<void> {
     const amended = wanted && (yield* this.#deps.refused.amend(id, wanted, last));
-    const said = `${amended?.digest ?? ""} ${reason}`;
-    if (emitted.get(id) === said) return;
-    emitted.set(id, said);
+    if (!recordChange(emitted, id, { digest: amended?.digest, refusal: reason })) return;
     batch.refused.set(id, reason);
     if (amended === undefined) return;
     if (!batch.set.has(amended.digest)) {
@@ -410,6 +412,15 @@ export class PartitionWriter {
       ...(trace === undefined ? {} : { trace }),
     });
   }
+}
+
+/** Records a workload's state. Returns false if the log already has that state. */
+function recordChange(emitted: Map<string, Emitted>, id: string, next: Emitted): boolean {
+  const last = emitted.get(id);
+  if (last !== undefined && last.digest === next.digest && last.refusal === next.refusal)
+    return false;
+  emitted.set(id, next);
+  return true;
 }
 
 function isEmpty({ set, removed, refused }: BatchContent): boolean {

@@ -27,7 +27,7 @@ const HAVING: TracedWorkload = {
   partition: 0,
   fromVersion: 0n,
   version: 1n,
-  hasIt: true,
+  hasAcked: true,
   status: undefined,
   renderedUnixMs: STORED + 5,
   versionedUnixMs: STORED + 5,
@@ -45,7 +45,7 @@ describe("the rollout state of a commit", () => {
   });
 
   it("is online when only offline hosts lack the commit", () => {
-    const late = { ...HAVING, id: "web-2", hasIt: false };
+    const late = { ...HAVING, id: "web-2", hasAcked: false };
     const at = (state: AgentState) =>
       rolloutProgress(
         trace(64, [HAVING, { ...late, status: create(WorkloadStatusSchema, { state }) }]),

@@ -57,11 +57,11 @@ export function rolloutProgress({
   workloads,
   storedUnixMs,
 }: CommitTrace): RolloutProgress {
-  const having = workloads.filter(({ hasIt }) => hasIt);
+  const having = workloads.filter(({ hasAcked }) => hasAcked);
   const hosts = workloads.length;
   // The set of affected hosts is complete only once every partition has been versioned.
   if (versioned.size < PARTITIONS || having.length < hosts) {
-    const isAwaited = workloads.some(({ hasIt, status }) => !hasIt && !isOffline(status));
+    const isAwaited = workloads.some(({ hasAcked, status }) => !hasAcked && !isOffline(status));
     const isOnline = versioned.size === PARTITIONS && !isAwaited;
     return { state: isOnline ? "online" : "under-way", hosts, acked: having.length };
   }
@@ -139,7 +139,7 @@ export async function readCommitRollout(
   sequence: number,
 ): Promise<Pick<CommitAnswer, "hops" | "hosts" | "missing" | "moreMissing" | "reached">> {
   const trace = await traceCommit(operator, BigInt(sequence));
-  const missing = trace.workloads.filter(({ hasIt }) => !hasIt);
+  const missing = trace.workloads.filter(({ hasAcked }) => !hasAcked);
   return {
     hops: rolloutStages(trace),
     hosts: trace.workloads.length,
@@ -180,7 +180,12 @@ function rolloutStages({
     { name: "stored", done: 1, of: 1, lastMs: 0 },
     hop("rendered", [...rendered.values()], PARTITIONS),
     hop("versioned", [...versioned.values()], PARTITIONS),
-    hop("acknowledged", acked, workloads.length, workloads.filter(({ hasIt }) => hasIt).length),
+    hop(
+      "acknowledged",
+      acked,
+      workloads.length,
+      workloads.filter(({ hasAcked }) => hasAcked).length,
+    ),
   ];
 }
 

@@ -54,9 +54,22 @@ interface Slot {
  * OWNERS. It is a nested reducer: pass every message to `step` first, and put its effects before
  * your own. It ignores messages that are not its own.
  *
- * Each instance renews one lease key. A slot's key names its owner and is changed by
- * compare-and-set. Each live instance claims free slots up to ceil(slots / live instances). An
- * instance that stops or dies frees all its slots at once.
+ * Each instance renews one lease key (`#lease`) and follows those of the others (`#peers`). A
+ * slot's key names its owner and is changed by compare-and-set. Each live instance claims free
+ * slots up to ceil(slots / live instances). An instance that stops or dies frees all its slots at
+ * once.
+ *
+ * `#phase` has three values:
+ * - It is `waiting` until a renewal is stored and OWNERS has been read. Nothing is claimed.
+ * - It is `sharing` from then on, and the instance rebalances after every record, renewal and poll.
+ *   If OWNERS is lost or rolled back, it gives up all slots and returns to `waiting`.
+ * - It is `stopped` after `stop`, which releases the slots and deletes the lease.
+ *
+ * `#slots` is what OWNERS says, and `#owned` is what this instance works on. A slot joins `#owned`
+ * only after its claim is stored. It leaves before its release is written, when OWNERS names
+ * another owner, or when the lease lapses. `#pending` has the writes in flight, and `#gained` and
+ * `#lost` have the changes that the service has not taken yet. No slot is claimed without a fresh
+ * lease.
  *
  * Ownership only avoids duplicate work. Two instances may briefly both believe that they own a
  * slot, so correctness depends on the fences of their writes.

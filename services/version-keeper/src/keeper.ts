@@ -70,9 +70,23 @@ export function createKeeper(env: KeeperEnv): ServiceReducer {
 }
 
 /**
- * The version-keeper. Any instance handles configuration commits, while policy versions are written
- * only for the partitions whose slots it owns. This class only wires the components together and
- * dispatches messages to them.
+ * The version-keeper. This class wires the components together and dispatches messages to them.
+ *
+ * After every step, `#afterUpdate` works out which of these states the instance is in:
+ * - It is reading until it has caught up with CONFIG and VERSIONS, and `#held` has a first verdict.
+ *   It answers no operation and is not ready.
+ * - It is held while state that the logs refer to is missing, or the latest commit cannot be used.
+ *   It answers operations but is not ready, and it writes no versions or checkpoints and collects
+ *   no content. A commit goes ahead only if the hold is of a kind that a commit can end.
+ * - It is empty on a new installation, where it waits for the first commit and writes no versions.
+ * - It serves (`#serves`) once the verdict is clear. A later verdict can hold it again.
+ * - It is stopped (`#stopped`) after the `stop` message, and never serves again.
+ *
+ * Any instance handles commits. The other work is divided by `#slots`: there is one slot for the
+ * versions of each partition, one for the checkpoints of CONFIG, and one for collecting content and
+ * sending alerts. A partition's owner runs only while the instance serves and has the slot. An
+ * owner whose slot was lost is stopped even if the slot has come back, so that it opens its log
+ * again.
  */
 class Keeper implements ServiceReducer {
   readonly #context: KeeperLogs;

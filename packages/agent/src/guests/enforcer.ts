@@ -20,8 +20,25 @@ const NONE: readonly string[] = [];
 const NO_REFUSALS: ReadonlyMap<BodyDigest, string> = new Map();
 
 /**
- * Keeps a host's guest table current. One install runs at a time, and the next one takes all changes
- * that arrived meanwhile. The session's `ApplyQueue` decides when to check and retry.
+ * Keeps a host's guest table current. The session's `ApplyQueue` decides when to check and retry.
+ *
+ * The table is built from two inputs, which change independently. `#list` has the guests' policies,
+ * and comes from the session through `apply`. `#source` says where the guests' addresses come from:
+ * the registry, or a local list of running guests. `#binder` joins the two, and remembers the table
+ * that is installed.
+ *
+ * The enforcer is in one of three states:
+ * - It is waiting while a table that an earlier process left knows more about the running guests
+ *   than this process does. That table stays, and `#wait` says what is missing.
+ * - It is current if the installed table was built from the present list and source.
+ * - It is stale (`#isStale`) after the source has changed or an install has failed. A change of the
+ *   source queues one flush (`#isFlushQueued`), and every check flushes too.
+ *
+ * `#mutex` lets one install or check run at a time, and the next install takes all changes that
+ * arrived meanwhile. A list that the host refuses, or that fails to install, does not replace the
+ * current one. The exception is the first list from the store, because there is none to return to.
+ * An installed table is repaired even while it is stale, because guests without a table are open.
+ * `#problems` and `#bootError` hold the failures that the status reports.
  */
 export class TableEnforcer implements GuestEnforcer {
   readonly #options: TableEnforcerOptions;

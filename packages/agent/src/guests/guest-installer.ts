@@ -56,8 +56,31 @@ interface Update {
 }
 
 /**
- * Takes a host's guests through one update at a time: validate, install, store. A refused body is
- * replaced by its guest's previous one, and the others go ahead. It outlives sessions.
+ * Takes a host's guests through one update at a time. It outlives sessions.
+ *
+ * `begin` validates the push and asks for an install. If the enforcer accepts the guests,
+ * `onInstalled` asks for a save, and `onSaved` ends the update. If the host refuses some bodies,
+ * their guests fall back and the install starts again. If the install or the save fails, the update
+ * ends with a fault, and `isBehind` stays true until a later update succeeds.
+ *
+ * Three snapshots of the guests follow each other:
+ * - `#latest` has the guests that passed validation. A refusal takes a body out of it again.
+ * - `#installed` has the guests that the enforcer accepted last. Until `#hasInstalled` is true, it
+ *   has what the previous process saved.
+ * - `#settled` has the guests that this process has both installed and saved without a fault.
+ *
+ * Three more fields are passed to the enforcer with every install:
+ * - `#isRestored` is true while all guests come from the store, which keeps no addresses. It ends
+ *   when a gateway sends a valid head or withdraws a guest.
+ * - `#isLost` is true if the store has lost its list of guests. It ends when a gateway sends a
+ *   guest, and nothing is saved before that.
+ * - `#closedForeign` lists the enforced guests of other hosts that must be closed here.
+ *
+ * A head is acknowledged as applied only once it is installed and saved. One refused body does not
+ * hold up the other guests. Its guest keeps its previous body, or is left out if it had none. If
+ * the host refuses a stored body after a restart, the guest gets a stand-in that denies everything
+ * in the same mode. A host that refuses only stand-ins, or bodies that are already in force, has a
+ * fault of its own.
  */
 export class GuestInstaller implements HeldGuests {
   readonly refusals = new Map<string, GuestRefusal>();

@@ -42,9 +42,25 @@ export interface Rejection {
 }
 
 /**
- * Decides when a table is updated, checked and retried, with or without a session. Pushes run one
- * at a time, in order. One timer drives the rest: it checks for drift, and then retries the latest
- * policy if the table is behind. After a failure the timer fires early, with exponential backoff.
+ * Decides when a table is updated, checked and retried, with or without a session.
+ *
+ * The target's installer is in one of three states:
+ * - It is busy from `begin` until `finish`. New pushes wait in `#pushes`, and run in order.
+ * - It is current if the latest policy is installed and stored. The timer then only checks for
+ *   drift.
+ * - It is behind after a failure. A new push still starts at once. Otherwise the timer checks for
+ *   drift and then retries the latest policy, with `#isRetrying` set.
+ *
+ * `#isUpdateDue` asks for an update without a push. Any update that starts fulfils it, and it is
+ * dropped if the installer is behind, because the retry does the same work.
+ *
+ * After a failure the timer fires early, with a backoff that doubles with `#failures`. Only the
+ * queue's own checks and retries lengthen it, and no failure postpones a check that is already
+ * scheduled. A series of failing pushes therefore cannot keep the retry from running.
+ *
+ * The timer does not retry pushed bodies that the host has refused. `#refused` notes since when
+ * there are any, and the queue asks the gateway for them again after a day, or once nft or the
+ * kernel has another version.
  */
 export class ApplyQueue {
   /** Number of differences repaired in the live rules since start. */

@@ -14,8 +14,24 @@ import { type PushBody, validatePush } from "./validate-push.ts";
 type PushAction = ApplyEffect | { readonly kind: "out-of-step" } | undefined;
 
 /**
- * Takes the host's own policy through one update at a time, and tracks which policy is accepted,
- * installed and stored. It outlives sessions.
+ * Takes the host's own policy through one update at a time. It outlives sessions.
+ *
+ * It tracks three policies, which are the same on a healthy host: `#desired` should be installed,
+ * `#inForce` is installed, and `#stored` is on disk. A push, a retry or a rollback puts a policy in
+ * `#applying`, and the outcome of the apply moves it on:
+ * - After `applied`, all three are that policy. Only this outcome ends `isBehind`.
+ * - After `unstored`, the policy is desired and in force, but it is not on disk.
+ * - After `failed`, the policy is desired. It is either known to be missing (`#isLatestMissing`),
+ *   or it may be in force (`#isInstalledUnknown`).
+ * - After `refused`, its digest joins `#refused`. If it was the desired policy, the one in force or
+ *   on disk takes its place.
+ * - After `overtaken`, the host keeps rules that a previous process installed but did not store.
+ *   Only their mode is known (`#foundMode`).
+ *
+ * A delta applies to the stored policy, and no push may be older than the desired one. Rules that a
+ * previous process left may be newer than anything on disk. An apply therefore asks to keep an
+ * enforced table if it only restores the policy from before the restart, or if it would weaken a
+ * host whose rules are not known yet (`#knowsHost`).
  */
 export class HostInstaller {
   readonly #chunks = new ChunkAssembler(unmarshal);

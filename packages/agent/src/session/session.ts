@@ -24,8 +24,25 @@ import { ProblemReport } from "./problem-report.ts";
 
 /**
  * One agent's session with the gateways, as a state machine without I/O: `step` takes a message and
- * returns effects. One link carries the host's own policy and those of its guests, which never wait
- * for each other. Installed policies stay installed when the session is lost.
+ * returns effects.
+ *
+ * `#link` is in one of three phases:
+ * - It is `closed` before `start` and after `stop`.
+ * - It is `dialling` while it repeats a Hello, which tells a gateway what the host has installed.
+ * - It is `open` once a HelloAck has that Hello's nonce and a higher session number than the last.
+ *
+ * The link dials again if the gateway falls silent or asks for it, if a push is missing from the
+ * sequence or finds its queue full, and if NATS reconnects. The agent also dials to report what no
+ * acknowledgement can, such as a retry that has succeeded.
+ *
+ * The link passes each push to `#host` or to `#guests`. Each of the two has an `ApplyQueue`, which
+ * decides when to work, and an installer, which knows what is installed and stored. They never wait
+ * for each other. `#problems`, `#inventory` and `#flows` hold the latest reports about the host, so
+ * that a new session gets them too.
+ *
+ * Leaving a session discards its queued pushes, but not the update in progress or any installed
+ * policy. Drift checks and retries go on without a session. An acknowledgement is sent only in the
+ * session that its push came from.
  */
 export class AgentSession {
   readonly #workload: string;

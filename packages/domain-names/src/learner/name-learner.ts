@@ -25,7 +25,25 @@ export function createNameLearner(options: NameLearnerOptions): NameLearner {
   return new SupervisedLearner(options);
 }
 
-/** Every event records what it changes, and then `#reconcile` runs, one pass at a time. */
+/**
+ * Runs the worker thread that learns addresses from DNS answers, and the table that sends it those
+ * answers, for as long as they are needed.
+ *
+ * Every event only records what it changes, such as `#demands` or `#resolvers`, and requests a
+ * pass. `#reconcile` runs the passes one at a time, and requests share a pass that is still waiting
+ * (`#isPassWaiting`). A pass leaves the learner in one of three states:
+ * - It is idle if no table has a name and nothing is observed, or after `close`. There is no `#run`
+ *   and no DNS table. The first idle pass removes a table that an earlier process may have left
+ *   (`#mayHaveTable`).
+ * - It is learning if `#run` has the demands and its path is open. A timer, or trouble that the run
+ *   reports, makes the next pass check the path and repair it (`#isCheckDue`).
+ * - It has a `problem` after a pass has failed. The path is closed, so that no answer waits for a
+ *   broken worker. Only a check tries again, and the timer's checks back off exponentially.
+ *
+ * A worker that still runs is kept through a problem, because it remembers the addresses. A new
+ * worker starts from the kernel's sets and from `#usedNames`. A caller waits for its pass for at
+ * most `MAX_WAIT_MS`, so a stuck pass does not keep a policy from loading.
+ */
 class SupervisedLearner implements NameLearner {
   problem: string | undefined;
   omitted: readonly string[] = [];

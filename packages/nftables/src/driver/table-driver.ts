@@ -55,8 +55,26 @@ const ADDRESSES_CHANGED = "the host's addresses have changed";
 const ADDRESS_POLL_MS = 500;
 
 /**
- * Loads, monitors, compares and repairs one table, and touches no other. Calls must not overlap.
- * A host failure rejects with `backend-unavailable`.
+ * Loads, monitors, compares and repairs one table, and touches no other. Calls must not overlap. A
+ * host failure rejects with `backend-unavailable`.
+ *
+ * The driver either knows which table it has put in the kernel, or it does not:
+ * - `#loaded` is set after a successful load or `adopt`. It has the table's model, and a reference
+ *   listing of how the kernel prints its rules. Only then can an update be incremental.
+ * - `#loaded` is undefined at the start, during a load and after `remove`. It stays undefined if
+ *   nft does not answer, or refuses a later transaction of an update. The next load must then be a
+ *   full one, and a drift check reports that the policy is not in force.
+ *
+ * If nft refuses the first transaction of an update, the kernel is unchanged and `#loaded` returns
+ * to what it was.
+ *
+ * `watch` starts `#monitor`, which reports the changes of other processes. The driver signs its own
+ * transactions, so that the monitor can tell them apart. The monitor is paused during a large load.
+ *
+ * `repair` compares a listing with the model and the reference, and answers any difference with a
+ * full load. `#schedule` lets it skip the listing for a limited number of checks, but only while
+ * the monitor has counted exactly the driver's own transactions since the last listing that
+ * matched. Without a monitor, every check lists the table.
  */
 export class TableDriver<Model extends Table = Table> {
   readonly lister: NftLister;

@@ -4,7 +4,7 @@ import { MAX_PARKED_DIGESTS } from "../limits.ts";
 /**
  * The retry state of a body that the host has refused, or may have refused.
  * - `once`: refused as a delta. It may be sent once more, as a snapshot.
- * - `markParked`: not sent again.
+ * - `parked`: not sent again.
  * - `unknown`: the push's outcome was lost. It may have been refused, so only a snapshot is sent.
  * - `tried`: that snapshot was sent. The agent's next report decides.
  */

@@ -30,7 +30,35 @@ const HOSTS_PER_STEP = 8;
 /** The components that store and serve sessions. */
 export type Sessions = ReturnType<typeof createSessions>;
 
-/** Creates and wires up the components that store and serve sessions. */
+/**
+ * Creates and wires up the components that store and serve sessions.
+ *
+ * A session is in one of three states, which `table` keeps:
+ * - It is open once `AgentInbox` has accepted a Hello. A workload has at most one open session
+ *   here.
+ * - It is offline after its agent has stopped or fallen silent, if the workload has a policy. It
+ *   then gets no pushes, but stays in STATUS so that operators see the agent is missing.
+ * - It is forgotten, for example, when a newer session replaces it here or on another gateway, when
+ *   its key is revoked, or when it has been offline for too long. A silent session without a policy
+ *   is forgotten at once.
+ *
+ * A member is a workload that a session serves: the agent's own, or a guest from `guests`. Each
+ * member has a `SyncState` with the version that the agent has and the pushes in flight.
+ *
+ * Only `reconciler` decides on a push. A Hello, an acknowledgement or a heartbeat calls it for the
+ * agent's own workload, and other changes put members in `queue`, which the gateway works on after
+ * every step. The reconciler compares a member with the logs, and finds one of these cases:
+ * - The agent has the head, which is the workload's newest version.
+ * - The push has to wait for a body to load, or for an acknowledgement. That event brings the
+ *   member back.
+ * - The push is withheld, and STATUS says why. `LivenessMonitor` queues the members that the
+ *   reconciler lists as blocked every second.
+ * - The push is due. The reconciler sends a host's own policy, and `pusher` sends those of its
+ *   guests together.
+ *
+ * Two rules hold for every member. Missing or old state in the logs never causes a push. A workload
+ * that is enforced gets a weaker mode only if a later commit asks for that.
+ */
 export function createSessions(
   context: GatewayContext,
   logs: Logs,

@@ -72,9 +72,29 @@ interface WriterHost {
 class Contradiction extends Error {}
 
 /**
- * The single writer of one REGISTRY partition. Requests are queued, and one append is in flight at
- * a time, fenced on the partition's last sequence. Requests for the same workload share one record
- * unless they conflict. When many workloads are queued, they are appended as one batch.
+ * The single writer of one REGISTRY partition.
+ *
+ * Between `acquire` and `release` (`#isOwned`), one task moves through these states:
+ * - It takes over by writing the partition's OWNER key. It evaluates no request before that.
+ * - It serves: it evaluates the requests in `#queue` against `#latest`, and appends the records
+ *   that change. `#writing` has the requests whose append is in flight.
+ * - It backs off after a storage failure (`#failure`), and refuses all requests meanwhile. A lost
+ *   fence skips this state, and its requests return to the queue.
+ * - It reloads the partition from the stream after either failure, and then takes over again.
+ *
+ * A full store or a record that is too large only refuses the requests concerned. If the stream
+ * turns out to be another one than the registry in memory was read from, the task ends and calls
+ * `contradicted`.
+ *
+ * One append is in flight at a time, fenced on the partition's last sequence (`#fence`). The fence
+ * is taken before the requests are evaluated, so any write by another instance fails the append. A
+ * request that changes a record is acknowledged only after the record is stored. After a reconnect,
+ * `#needsVerification` makes the writer read the OWNER key and write it again before it evaluates
+ * more requests.
+ *
+ * Requests for the same workload share one record unless they conflict. When many workloads are
+ * queued, they are appended as one batch. If a batch does not fit, `#alone` counts the workloads
+ * that are written one by one instead.
  */
 export class PartitionWriter {
   readonly #host: WriterHost;

@@ -82,10 +82,28 @@ interface Position {
 }
 
 /**
- * Appends render batches for one partition while this instance owns it. The writer reads the end of
- * the log, and emits a full batch once neither its CONFIG nor its REGISTRY position is behind the
- * log's. It then emits one delta per window. Only one append is in flight, and changes that arrive
- * meanwhile go into the next batch. After any failure it discards its position and starts over.
+ * Appends render batches for one partition while this instance owns it.
+ *
+ * Between `open` and `close`, one task moves through these states:
+ * - It is loading while it reads the end of the log, and has the keepers confirm the inputs there.
+ *   That yields its `Position`.
+ * - It is waiting while nothing is rendered yet, the control plane is held, or its CONFIG or
+ *   REGISTRY position is behind the log's.
+ * - It is marking while it asks the registry to record which workloads are enforced.
+ * - It is emitting while it stores the content of a batch and then appends the batch. The first
+ *   batch after loading is a full one, and later ones are deltas unless a full one is requested.
+ * - It is idle (`#idlePosition`) when the log is up to date. It then checks now and again that no
+ *   other instance has appended.
+ *
+ * After a failed read or append, the task discards its position and loads again.
+ *
+ * Three fields make a batch due. `#dirty` has the workloads that have changed, `#moveInputs` asks
+ * for a batch that records new inputs even if no workload has changed, and `#requestFullBatch` asks
+ * for all workloads. Changes that arrive during an append go into the next batch.
+ *
+ * One append is in flight at a time, fenced on the log's last sequence, and its inputs are never
+ * below those of the batch before. A workload is marked as enforced before its enforced body is
+ * emitted, and a mark is cleared only when no batch is due.
  */
 export class PartitionWriter {
   readonly #deps: PartitionWriterDeps;

@@ -50,9 +50,24 @@ interface RollbackCause extends Pick<Proposal, "claimedAuthor" | "ignoresHold"> 
 }
 
 /**
- * Creates commits, one at a time per instance. Between instances, the fence on the CONFIG subject
- * picks the winner. The loser reads the new head and responds with a conflict that gives its
- * author, time and message.
+ * Creates commits, one at a time per instance. Requests, rollbacks and the keeper's own commits all
+ * queue for `#mutex`.
+ *
+ * An attempt goes through these steps:
+ * - It catches up with CONFIG, and notes the head and the last sequence as its base.
+ * - It checks the environment, the expected parent and the hold. A parent that is not the head ends
+ *   it with a conflict, which gives the head's author, time and message.
+ * - It checks the sender's permissions, the resulting tree and the guards. A dry run, or a request
+ *   that changes nothing, ends here.
+ * - It builds the commit and appends it, fenced on the sequence of its base.
+ *
+ * The mutex orders only this instance's commits. Between instances, the fence picks the winner, so
+ * a commit is stored only on the base that it was checked against. The loser starts another
+ * attempt, up to `ATTEMPTS` in all. If the winner was a commit, a request for the former head then
+ * ends in a conflict.
+ *
+ * A commit without a sender is the keeper's own. It skips the permissions, the quarantine guard and
+ * the flow guard. A rollback checks in each attempt that its commit is still unconfirmed.
  */
 export class Committer {
   readonly #deps: CommitterDeps;

@@ -137,7 +137,7 @@ export class HoldMonitor {
 
   /**
    * Queries the stream leaders again, then checks the states that the logs reference plus the
-   * caller's `referencedStates` states. Returns a description of what is lost, or undefined if nothing is.
+   * caller's `named` states. Returns a description of what is lost, or undefined if nothing is.
    * Throws EffectFailed on timeout.
    */
   *answer(named: readonly StateReference[]): Task<string | undefined> {

@@ -67,10 +67,26 @@ interface OwnerHost {
 }
 
 /**
- * The single writer of a partition's log while this instance owns it. It first opens the partition:
- * catches up, begins an epoch if needed, and finds its position in RENDERED. It then turns each
- * accepted RenderBatch into one VersionBatch, one append at a time, until it loses the fence or the
- * slot. Correctness depends only on the fence.
+ * The single writer of a partition's log in VERSIONS while this instance owns it.
+ *
+ * Between `start` and `stop`, one task alternates between two states:
+ * - It opens the partition: it catches up with the log, checks it against the newest checkpoint,
+ *   begins an epoch if the log needs one, and finds its position in RENDERED.
+ * - It serves: it assembles the records of `#queue` into render batches (`#parts`), and turns each
+ *   accepted batch into new versions. Between records it settles `#conflicts`, the claims for
+ *   agents whose versions contradict the log.
+ *
+ * The task opens the partition again if it loses the fence or its place in RENDERED, if a read or
+ * append fails, or if the log becomes suspect.
+ *
+ * A batch is ignored if it is unreadable, has older inputs than the log, or cites a commit that
+ * CONFIG lacks. A delta means nothing without the batches before it, so the owner then sets
+ * `#needsFull`. It ignores all deltas, and asks the renderers for a full batch with a backoff,
+ * until it accepts one. A new epoch starts with a full batch too.
+ *
+ * One append is in flight at a time, through `#end`. Two instances may both believe that they own
+ * the partition, so correctness depends only on the fence. A new epoch is higher than the log's and
+ * the checkpoint's, and claims can cause at most one in `CONFLICT_EPOCH_MS`.
  */
 export class PartitionOwner {
   readonly #context: KeeperLogs;

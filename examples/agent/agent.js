@@ -42,6 +42,7 @@ function repeat(work, intervalMs) {
 
 /** Leaves the session, and sends Hello until a gateway answers. */
 function sayHello() {
+  console.log("waiting for a gateway");
   session = undefined;
   nonce = randomBytes(8).readBigUInt64LE();
   const { epoch, headVersion: appliedVersion, digest, inputs } = applied ?? {};

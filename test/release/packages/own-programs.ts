@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { commandBlocks } from "../../support/docs/commands.ts";
@@ -12,6 +12,8 @@ import { User } from "./user.ts";
 
 const DEADLINE_MS = 120_000;
 const CLIENT = "node ../my-client/client.js ../my-client/keys";
+/** The real npx would leave an entry for each scratch checkout in the developer's npm cache. */
+const NPX = '#!/bin/sh\nprogram=$1\nshift\nexec "node_modules/.bin/$program" "$@"\n';
 
 /** The example agent's process. */
 interface RunningAgent extends AsyncDisposable {
@@ -23,11 +25,13 @@ interface RunningAgent extends AsyncDisposable {
  * Follows the READMEs of examples/agent and examples/client against `npm start`. Both programs run
  * outside the checkout, with the packed libraries, on the oldest supported Node.
  */
-export async function checkOwnPrograms(cache: string): Promise<void> {
+export async function checkOwnPrograms(folder: string): Promise<void> {
   await using checkout = await ScratchCheckout.start();
   mkdirSync(join(checkout.root, "dist"));
   symlinkSync(RELEASE, join(checkout.root, "dist", "release"));
-  const user = new User(checkout.root, oldestNode(), cache);
+  writeFileSync(join(folder, "npx"), NPX, { mode: 0o755 });
+  const user = new User(checkout.root, oldestNode(), folder, [folder]);
+  Object.assign(user.environment, { npm_config_prefer_offline: "true", npm_config_audit: "false" });
   const policyFile = join(checkout.root, "../my-agent/policy.json");
   const peers = (): string[] =>
     JSON.parse(readFileSync(policyFile, "utf8")).inboundRules[0].peerCidrs;

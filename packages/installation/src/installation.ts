@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { OperatorError } from "@ringwall/basics";
+import { OperatorError } from "@ringwall/basics/operator-error";
 import { ENTRY_POINTS, type ProgramName } from "./programs.ts";
 
 /** Environment variables. */

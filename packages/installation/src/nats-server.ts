@@ -1,4 +1,4 @@
-import { OperatorError } from "@ringwall/basics";
+import { OperatorError } from "@ringwall/basics/operator-error";
 import { toolsDirectory } from "./installation.ts";
 import { type NatsBinary, provideNatsServerIn } from "./tools/nats-server.mjs";
 

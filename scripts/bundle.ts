@@ -1,4 +1,4 @@
-// `pnpm bundle` bundles every program into dist/, for the container image. With a name, it bundles that
+// `npm run bundle` bundles every program into dist/, for the container image. With a name, it bundles that
 // program into dist/ of the current folder, which is the `build` script of the program's package.
 import { rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -9,7 +9,7 @@ check() {
   sed "s#$2#$fresh/gen#" "$1" > "$fresh/buf.gen.yaml"
   buf generate --template "$fresh/buf.gen.yaml"
   diff -r "$fresh/gen" "$2" || {
-    echo "The code in $2 does not match its .proto files: run 'pnpm generate' and commit it."
+    echo "The code in $2 does not match its .proto files: run 'npm run generate' and commit it."
     exit 1
   }
 }

@@ -1,4 +1,4 @@
-// `pnpm generate [NAME…]` rewrites the generated files that are kept in Git.
+// `npm run generate [NAME…]` rewrites the generated files that are kept in Git.
 import { spawnSync } from "node:child_process";
 import { dirname } from "node:path";
 
@@ -18,7 +18,7 @@ const DEFAULTS: readonly string[] = ["proto", "reference"];
 const names = process.argv.length > 2 ? process.argv.slice(2) : DEFAULTS;
 if (names.some((name) => !GENERATORS.has(name))) {
   const all = [...GENERATORS.keys()].join("|");
-  process.stderr.write(`Usage: pnpm generate [${all}]...\nDefault: ${DEFAULTS.join(" ")}\n`);
+  process.stderr.write(`Usage: npm run generate [${all}]...\nDefault: ${DEFAULTS.join(" ")}\n`);
   process.exit(2);
 }
 for (const [name, command] of GENERATORS) {

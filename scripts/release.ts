@@ -1,5 +1,5 @@
 /**
- * `pnpm release` builds all release artifacts into dist/release: the npm package, the host packages
+ * `npm run release` builds all release artifacts into dist/release: the npm package, the host packages
  * (.deb, .rpm, tarball), the libraries, the Helm chart, a bill of materials and their SHA-256 sums.
  */
 import { execFileSync } from "node:child_process";

@@ -1,4 +1,4 @@
-// `pnpm generate versions` copies Ringwall's version and the pinned nats-server version into the files
+// `npm run generate versions` copies Ringwall's version and the pinned nats-server version into the files
 // that cannot import them.
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -1,4 +1,4 @@
-# Generated from deploy/helm/ringwall by `pnpm generate manifests`. Do not edit.
+# Generated from deploy/helm/ringwall by `npm run generate manifests`. Do not edit.
 ---
 # GKE admits this priority class only in a namespace that has a quota for it.
 apiVersion: v1

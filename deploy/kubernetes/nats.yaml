@@ -1,4 +1,4 @@
-# Generated from deploy/helm/ringwall by `pnpm generate manifests`. Do not edit.
+# Generated from deploy/helm/ringwall by `npm run generate manifests`. Do not edit.
 ---
 apiVersion: v1
 kind: ConfigMap

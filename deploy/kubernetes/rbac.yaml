@@ -1,4 +1,4 @@
-# Generated from deploy/helm/ringwall by `pnpm generate manifests`. Do not edit.
+# Generated from deploy/helm/ringwall by `npm run generate manifests`. Do not edit.
 ---
 # The registrar is the only service that uses the Kubernetes API. It reads pods, nodes and network
 # policies, has the agents' tokens reviewed, reports Events and removes the start-up taint.

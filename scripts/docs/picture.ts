@@ -1,5 +1,5 @@
 /**
- * `pnpm generate pictures` runs `npm start` in a pseudo-terminal (`script` from util-linux)
+ * `npm run generate pictures` runs `npm start` in a pseudo-terminal (`script` from util-linux)
  * and renders its final screen to docs/images/npm-start.svg.
  */
 import { execFile } from "node:child_process";

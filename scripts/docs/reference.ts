@@ -1,5 +1,5 @@
 /**
- * `pnpm generate` generates the pages of docs/reference from the code. With `--check` it only
+ * `npm run generate` generates the pages of docs/reference from the code. With `--check` it only
  * reports whether they are up to date, and prints `N passed, M failed` last.
  */
 import { execFileSync } from "node:child_process";
@@ -48,7 +48,7 @@ for (const [name, make] of Object.entries(PAGES)) {
     await writeFile(path, text);
   } else if (before !== text) {
     failed += 1;
-    process.stdout.write(`${join("docs/reference", name)} is out of date: run pnpm generate\n`);
+    process.stdout.write(`${join("docs/reference", name)} is out of date: run npm run generate\n`);
   }
 }
 if (check) {

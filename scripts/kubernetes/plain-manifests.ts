@@ -9,7 +9,8 @@ export const PLAIN_FOLDER: string = fileURLToPath(
 // A claim would turn a service's Deployment into a StatefulSet. `kubectl apply` deletes nothing, so
 // an upgraded installation would keep running its old pods.
 const VALUES = "profile=ha,revocations.persistent=false";
-const HEADER = "# Generated from deploy/helm/ringwall by `pnpm generate manifests`. Do not edit.";
+const HEADER =
+  "# Generated from deploy/helm/ringwall by `npm run generate manifests`. Do not edit.";
 
 /** Renders the generated files of deploy/kubernetes, by file name. */
 export function plainManifests(): Map<string, string> {

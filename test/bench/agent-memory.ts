@@ -3,7 +3,7 @@
  * for its Node and its nft. MEMORY_CASES chooses the cases, such as `prefixes4=20000,rules`. A case
  * without a count fills the node's budget. In `rules+ports`, the second shape replaces the first.
  *
- *     RINGWALL_TEST_IMAGE=ringwall:local pnpm bench agent-memory
+ *     RINGWALL_TEST_IMAGE=ringwall:local npm run bench agent-memory
  */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

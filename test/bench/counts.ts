@@ -4,7 +4,7 @@
  * test/model/simulation/change-counts.test.ts holds the limits.
  *
  * COUNTS_PODS sets the size of the fleet with wide rules, a multiple of 400 (default 2000).
- * With COUNTS_NATS=1, the changes of `pnpm bench peer` run on a real nats-server. Only then do
+ * With COUNTS_NATS=1, the changes of `npm run bench peer` run on a real nats-server. Only then do
  * several records share one synced write.
  */
 import { countChanges } from "./counts/count-changes.ts";

@@ -1,7 +1,7 @@
 /**
  * Measures pods on the project's own Kubernetes cluster, with Ringwall installed by the chart:
  *
- *     bash scripts/ci/with-docker.sh bash scripts/kubernetes/with-cluster.sh npx pnpm bench pods
+ *     bash scripts/ci/with-docker.sh bash scripts/kubernetes/with-cluster.sh npm run bench pods
  */
 import { install } from "../release/kubernetes/cluster/harness/installation.ts";
 import { twoNodes } from "../release/kubernetes/cluster/harness/kubectl.ts";

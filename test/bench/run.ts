@@ -1,5 +1,5 @@
 /**
- * `pnpm bench NAME…` runs test/bench/NAME.ts, each in turn. A benchmark is a file that exports
+ * `npm run bench NAME…` runs test/bench/NAME.ts, each in turn. A benchmark is a file that exports
  * `bench`, a function without arguments.
  */
 import { readdirSync } from "node:fs";

@@ -9,7 +9,7 @@ import { readPage } from "../support/docs/pages.ts";
 import { ROOT } from "../support/plane/paths.ts";
 
 describe("versions", () => {
-  it("every copy is current (run `pnpm generate versions`)", () => {
+  it("every copy is current (run `npm run generate versions`)", () => {
     expect([...outdatedFiles().keys()]).toEqual([]);
   });
 

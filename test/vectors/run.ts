@@ -1,4 +1,4 @@
-// Runs vector files against the packages: `pnpm vectors FILE.jsonl…`.
+// Runs vector files against the packages: `npm run vectors FILE.jsonl…`.
 import { readFile } from "node:fs/promises";
 import { type Outcome, runVectors } from "./runner.ts";
 
@@ -8,7 +8,7 @@ const EXIT_USAGE = 2;
 /** Runs the files, prints failures and totals, and returns the exit code. */
 async function main(files: readonly string[]): Promise<number> {
   if (files.length === 0) {
-    process.stderr.write("usage: pnpm vectors FILE.jsonl…\n");
+    process.stderr.write("usage: npm run vectors FILE.jsonl…\n");
     return EXIT_USAGE;
   }
   const outcomes: Outcome[] = [];

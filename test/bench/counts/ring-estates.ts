@@ -4,7 +4,7 @@ import type { CountedChange, CountedEstate } from "./counted-estate.ts";
 
 const GUESTS_PER_HOST = 100;
 
-/** The changes of `pnpm bench peer`, and one more: `all` only changes a rule, and `added` adds one. */
+/** The changes of `npm run bench peer`, and one more: `all` only changes a rule, and `added` adds one. */
 export function peerEstate(size: number): CountedEstate {
   const ring = new Ring(size, size / GUESTS_PER_HOST);
   const changes = new Map<string, CountedChange>();

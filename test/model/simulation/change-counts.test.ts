@@ -1,5 +1,5 @@
 // Holds the cost of changes, from the operator's request to the hosts' disks. Everything runs in
-// virtual time, so the counts do not depend on the machine. `pnpm bench counts` prints them.
+// virtual time, so the counts do not depend on the machine. `npm run bench counts` prints them.
 import { beforeAll, describe, expect, it, vi } from "vitest";
 import { FencedAppender } from "../../../services/version-keeper/src/versions/fenced-appender.ts";
 import { countChanges } from "../../bench/counts/count-changes.ts";

@@ -127,7 +127,7 @@ const plain = readKustomization(PLAIN_FOLDER);
 await checkInstallation("deploy/kubernetes", plain);
 for (const [file, text] of plainManifests()) {
   const isCurrent = readFileSync(join(PLAIN_FOLDER, file), "utf8") === text;
-  check(file, isCurrent ? [] : ["differs from the chart; run `pnpm generate manifests`"]);
+  check(file, isCurrent ? [] : ["differs from the chart; run `npm run generate manifests`"]);
 }
 for (const title of RELEASED) {
   const selector = JSON.stringify(at(find(plain, title), "spec", "selector", "matchLabels"));

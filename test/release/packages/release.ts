@@ -6,10 +6,10 @@ import { ROOT, run } from "./checks.ts";
 const PACKING_TOOLS = ["dpkg-deb", "rpmbuild", "tar", "npm"];
 const PREBUILT = process.env.RINGWALL_TEST_RELEASE;
 
-/** Folder of the release under test: RINGWALL_TEST_RELEASE, or the one that `pnpm release` writes. */
+/** Folder of the release under test: RINGWALL_TEST_RELEASE, or the one that `npm run release` writes. */
 export const RELEASE: string = PREBUILT ? resolve(PREBUILT) : join(ROOT, "dist", "release");
 
-/** Runs `pnpm release`, unless its last result is current or RINGWALL_TEST_RELEASE is set. */
+/** Runs `npm run release`, unless its last result is current or RINGWALL_TEST_RELEASE is set. */
 export async function provideRelease(): Promise<void> {
   if (PREBUILT) return;
   const started = performance.now();

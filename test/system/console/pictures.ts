@@ -1,5 +1,5 @@
 /**
- * The last step of `pnpm generate pictures`: takes the screenshots for docs/operations/console.md from a development
+ * The last step of `npm run generate pictures`: takes the screenshots for docs/operations/console.md from a development
  * control plane that runs the shop example.
  */
 import { mkdtemp, rm } from "node:fs/promises";

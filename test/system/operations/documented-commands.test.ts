@@ -39,7 +39,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
     "test/release/compatibility migrates a stored release",
   "ringwall token create --id db-1 > db-1.token":
     "test/release/compatibility joins a migrated host",
-  "npx pnpm release": "test/release/packages/run.ts makes a release, too, and installs it",
+  "npm run release": "test/release/packages/run.ts makes a release, too, and installs it",
   "apt install ./ringwall-agent_*.deb": PACKAGES,
   "ringwall mode host-1 simulation --wait": PACKAGES,
   "ringwall console": "runs until Ctrl-C; test/system/console starts it, and looks at every page",

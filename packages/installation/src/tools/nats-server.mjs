@@ -11,7 +11,7 @@ const WANTED = `nats-server ${OLDEST.join(".")} or newer`;
 
 /**
  * The pinned release. To change it, replace the checksums below with those in the release's
- * SHA256SUMS, and run `pnpm generate versions`.
+ * SHA256SUMS, and run `npm run generate versions`.
  */
 export const NATS_SERVER_VERSION = "2.15.1";
 const ARCHIVE = `nats-server-v${NATS_SERVER_VERSION}-linux-${process.arch === "x64" ? "amd64" : process.arch}.tar.gz`;

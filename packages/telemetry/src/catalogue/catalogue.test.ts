@@ -37,7 +37,7 @@ describe("the catalogue of metrics", () => {
   it("lists exactly the metrics that the code uses", () => {
     const documented = new Set(allMetrics().map(({ name }) => name));
     const counted = namesInSources();
-    // If this fails, add the metric to a file in this folder and run `pnpm generate`.
+    // If this fails, add the metric to a file in this folder and run `npm run generate`.
     expect([...counted].filter((name) => !documented.has(name))).toEqual([]);
     expect([...documented].filter((name) => !counted.has(name))).toEqual([]);
   });

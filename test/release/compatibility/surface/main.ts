@@ -1,5 +1,5 @@
 /**
- * `pnpm generate surface` adds the public surface of this checkout to snapshot.txt. It never drops an entry.
+ * `npm run generate surface` adds the public surface of this checkout to snapshot.txt. It never drops an entry.
  * `--print` prints the surface instead. `--root DIR` reads another checkout, such as a release.
  */
 import { realpathSync } from "node:fs";

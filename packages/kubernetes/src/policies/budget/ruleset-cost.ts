@@ -17,7 +17,7 @@ import { digestOf } from "../../workloads/pod-labels.ts";
 import { countPrefixes } from "../count-prefixes.ts";
 import { sum } from "../sum.ts";
 
-/** The cost of each part in KiB, rounded up from `pnpm bench agent-memory`. */
+/** The cost of each part in KiB, rounded up from `npm run bench agent-memory`. */
 export const KIB = {
   address: 1.5,
   prefix: 4,

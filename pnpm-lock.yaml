@@ -837,6 +837,9 @@ importers:
       '@opentelemetry/exporter-trace-otlp-proto':
         specifier: 0.301.0
         version: 0.301.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/otlp-exporter-base':
+        specifier: 0.301.0
+        version: 0.301.0(@opentelemetry/api@1.10.0)
       '@opentelemetry/resources':
         specifier: 3.1.0
         version: 3.1.0(@opentelemetry/api@1.10.0)

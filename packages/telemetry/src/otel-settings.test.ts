@@ -42,6 +42,18 @@ describe("OpenTelemetry variables", () => {
       { OTEL_TRACES_SAMPLER: "traceidratio", OTEL_TRACES_SAMPLER_ARG: "0.01" },
       { traceRatio: 0.01 },
     ],
+    [{ OTEL_EXPORTER_OTLP_PROTOCOL: "http/protobuf" }, { exportsTraces: true }],
+    [{ OTEL_EXPORTER_OTLP_PROTOCOL: "grpc", OTEL_SDK_DISABLED: "true" }, { exportsTraces: false }],
+    [
+      {
+        OTEL_EXPORTER_OTLP_PROTOCOL: "grpc",
+        OTEL_EXPORTER_OTLP_TRACES_PROTOCOL: "http/protobuf",
+        OTEL_METRICS_EXPORTER: "none",
+      },
+      { exportsTraces: true },
+    ],
+    [{ RINGWALL_OTLP_SWITCH_FILE: "/on", OTEL_SDK_DISABLED: "true" }, { switchFile: "/on" }],
+    [{ RINGWALL_OTLP_SWITCH_FILE: "/on", OTEL_SDK_DISABLED: "false" }, { switchFile: undefined }],
     [{ OTEL_BSP_SCHEDULE_DELAY: "100" }, { batch: { scheduledDelayMillis: 100 } }],
     [{ OTEL_RESOURCE_ATTRIBUTES: "a=1%25, b=2" }, { attributes: { a: "1%", b: "2" } }],
   ])("%o sets %o", (environment, settings) => {
@@ -51,6 +63,9 @@ describe("OpenTelemetry variables", () => {
   it.each([
     ["OTEL_SDK_DISABLED", "yes"],
     ["OTEL_TRACES_EXPORTER", "otpl"],
+    ["OTEL_EXPORTER_OTLP_PROTOCOL", "grpc"],
+    ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "grpc"],
+    ["OTEL_EXPORTER_OTLP_METRICS_PROTOCOL", "http/json"],
     ["OTEL_TRACES_SAMPLER", "jaeger_remote"],
     ["OTEL_TRACES_SAMPLER_ARG", "2"],
     ["OTEL_METRIC_EXPORT_INTERVAL", "0"],

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { DiagLogLevel, diag } from "@opentelemetry/api";
 import { getBooleanFromEnv, getNumberFromEnv, getStringFromEnv } from "@opentelemetry/core";
 import {
@@ -12,12 +13,17 @@ import {
 /** Environment variables by name. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
+/** A kind of telemetry, as the names of variables spell it. */
+export type Signal = "METRICS" | "TRACES";
+
 /** The values of the `OTEL_*` variables. */
 export interface OtelSettings {
   readonly serviceName: string | undefined;
   readonly resource: Resource;
   readonly exportsMetrics: boolean;
   readonly exportsTraces: boolean;
+  /** If set, exports are sent only while this file exists. */
+  readonly switchFile: string | undefined;
   readonly metricIntervalMs: number;
   /** Sampling ratio, from 0 to 1, for traces that start in this process. */
   readonly traceRatio: number;
@@ -35,6 +41,7 @@ const SAMPLERS = ["always_on", "always_off", "traceidratio"].flatMap((name) => [
   `parentbased_${name}`,
   name,
 ]);
+const PROTOCOL = "http/protobuf";
 /** The longest delay that a timer takes. */
 const MAX_INTEGER = 2 ** 31 - 1;
 
@@ -62,15 +69,20 @@ export function withEnvironment<Result>(
 
 /** Reads the variables. Call it inside `withEnvironment`. Never throws. */
 export function readOtelSettings(): OtelSettings {
-  const isEnabled = !getBooleanFromEnv("OTEL_SDK_DISABLED");
+  const isDisabled = getBooleanFromEnv("OTEL_SDK_DISABLED");
+  const switchFile = isDisabled ? getStringFromEnv("RINGWALL_OTLP_SWITCH_FILE") : undefined;
+  const mayExport = !isDisabled || switchFile !== undefined;
   // Above the specification's default of 2048, because a commit creates a span per affected agent.
   const maxQueueSize = readPositive("OTEL_BSP_MAX_QUEUE_SIZE", 32_768);
   const batchSize = readPositive("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", 512);
+  const signals = mayExport ? (["METRICS", "TRACES"] as const).filter(isExported) : [];
+  checkProtocol(signals);
   return {
     serviceName: getStringFromEnv("OTEL_SERVICE_NAME"),
     resource: readResource(),
-    exportsMetrics: isEnabled && isExported("METRICS"),
-    exportsTraces: isEnabled && isExported("TRACES"),
+    exportsMetrics: signals.includes("METRICS"),
+    exportsTraces: signals.includes("TRACES"),
+    switchFile,
     metricIntervalMs: readPositive("OTEL_METRIC_EXPORT_INTERVAL", 10_000),
     traceRatio: readTraceRatio(),
     batch: {
@@ -80,6 +92,11 @@ export function readOtelSettings(): OtelSettings {
       exportTimeoutMillis: readPositive("OTEL_BSP_EXPORT_TIMEOUT", 30_000),
     },
   };
+}
+
+/** True unless there is a switch file that does not exist at this moment. */
+export function isSwitchedOn({ switchFile }: OtelSettings): boolean {
+  return switchFile === undefined || existsSync(switchFile);
 }
 
 function readResource(): Resource {
@@ -94,9 +111,14 @@ function readResource(): Resource {
   return resource;
 }
 
-function isExported(signal: "METRICS" | "TRACES"): boolean {
-  const names = [`OTEL_EXPORTER_OTLP_${signal}_ENDPOINT`, "OTEL_EXPORTER_OTLP_ENDPOINT"];
-  const name = names.find((each) => getStringFromEnv(each) !== undefined);
+/** Returns the name of the exporter's variable that applies: the signal's own, or else the general one. */
+function findVariable(signal: Signal, option: string): string | undefined {
+  const names = [`OTEL_EXPORTER_OTLP_${signal}_${option}`, `OTEL_EXPORTER_OTLP_${option}`];
+  return names.find((name) => getStringFromEnv(name) !== undefined);
+}
+
+function isExported(signal: Signal): boolean {
+  const name = findVariable(signal, "ENDPOINT");
   if (name === undefined) return false;
   // The SDK would export to localhost instead. Our default is no export.
   if (!/^https?:$/.test(URL.parse(getStringFromEnv(name) ?? "")?.protocol ?? "")) {
@@ -104,8 +126,27 @@ function isExported(signal: "METRICS" | "TRACES"): boolean {
     return false;
   }
   // The specification's other exporters disable OTLP export. /metrics is always served.
-  const known = ["otlp", "none", "prometheus", "console", "logging", "zipkin"];
-  return readChoice(`OTEL_${signal}_EXPORTER`, known) === "otlp";
+  const unsupported = ["console", "logging", "zipkin"];
+  const variable = `OTEL_${signal}_EXPORTER`;
+  const exporter = getStringFromEnv(variable)?.trim().toLowerCase() ?? "";
+  if (unsupported.includes(exporter)) {
+    diag.warn(
+      `${variable} is "${exporter}", which is not supported; ${signal.toLowerCase()} are not exported`,
+    );
+    return false;
+  }
+  return readChoice(variable, ["otlp", "none", "prometheus"]) === "otlp";
+}
+
+/** Each of the SDK's exporters speaks one protocol, and ignores the variables that ask for another. */
+function checkProtocol(signals: readonly Signal[]): void {
+  for (const name of new Set(signals.flatMap((signal) => findVariable(signal, "PROTOCOL") ?? []))) {
+    const value = getStringFromEnv(name)?.trim().toLowerCase();
+    if (value === PROTOCOL) continue;
+    diag.warn(
+      `${name} is "${value}", which is not supported; using ${PROTOCOL}, which collectors usually serve on port 4318`,
+    );
+  }
 }
 
 function readTraceRatio(): number {

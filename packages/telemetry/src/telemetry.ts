@@ -1,5 +1,4 @@
 import { resourceFromAttributes } from "@opentelemetry/resources";
-import { type IMetricReader, PeriodicExportingMetricReader } from "@opentelemetry/sdk-metrics";
 import {
   type CountEffect,
   type GaugeEffect,
@@ -12,7 +11,8 @@ import {
 import type { DestinationStream, Logger } from "pino";
 import { createLogger, LOG_LEVELS, type LogLevel, traceFields } from "./log.ts";
 import { Metrics } from "./metrics.ts";
-import { readOtelSettings, withEnvironment } from "./otel-settings.ts";
+import { isSwitchedOn, readOtelSettings, withEnvironment } from "./otel-settings.ts";
+import { OtlpExport } from "./otlp-export.ts";
 import { Spans } from "./spans.ts";
 
 /** The reducer effects that telemetry performs. */
@@ -28,8 +28,11 @@ export interface TelemetryOptions {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Where log lines go; default standard output. */
   readonly logDestination?: DestinationStream;
-  /** Receives a warning for each invalid `OTEL_*` variable; default the log. */
-  readonly warn?: (message: string) => void;
+  /**
+   * Set by the CLI, whose standard output is its result. Nothing is logged, warnings go to `warn`,
+   * and `shutdown` takes less than a second.
+   */
+  readonly command?: { readonly warn: (message: string) => void };
 }
 
 /** Logs, metrics and traces of one service. */
@@ -47,7 +50,7 @@ export interface Telemetry {
   startTrace(parent?: string): string | undefined;
   /** Performs a telemetry effect; never throws for what a reducer put into it. */
   perform(effect: TelemetryEffect): void;
-  /** Flushes pending exports and shuts down. */
+  /** Sends pending exports, until a deadline, and shuts down. Never rejects. */
   shutdown(): Promise<void>;
 }
 
@@ -56,16 +59,16 @@ export interface Telemetry {
  * HTTP is enabled, and its exporters are loaded, only if `OTEL_EXPORTER_OTLP_ENDPOINT` or the
  * signal's own endpoint is set. `OTEL_SDK_DISABLED=true` or `OTEL_{TRACES,METRICS}_EXPORTER=none`
  * disables it. `OTEL_TRACES_SAMPLER` controls sampling. An invalid `OTEL_*` variable causes a
- * warning and falls back to its default.
+ * warning and falls back to its default. A failed export causes a warning too.
  */
 export async function startTelemetry(options: TelemetryOptions): Promise<Telemetry> {
-  const { service, instance, environment } = options;
+  const { service, instance, environment, command } = options;
   const log = createLogger(
     { service, instance },
-    logLevel(environment.RINGWALL_LOG_LEVEL),
+    command === undefined ? logLevel(environment.RINGWALL_LOG_LEVEL) : "silent",
     options.logDestination,
   );
-  const { warn = (message: string) => log.warn({}, message) } = options;
+  const warn = command?.warn ?? ((message: string) => log.warn({}, message));
   const settings = withEnvironment(environment, warn, readOtelSettings);
   const resource = resourceFromAttributes({
     "service.namespace": "ringwall",
@@ -74,30 +77,18 @@ export async function startTelemetry(options: TelemetryOptions): Promise<Telemet
     ...settings.resource.attributes,
     ...(settings.serviceName === undefined ? {} : { "service.name": settings.serviceName }),
   });
-  const readers: IMetricReader[] = [];
-  if (settings.exportsMetrics) {
-    const { OTLPMetricExporter } = await import("@opentelemetry/exporter-metrics-otlp-proto");
-    readers.push(
-      new PeriodicExportingMetricReader({
-        exporter: withEnvironment(environment, warn, () => new OTLPMetricExporter()),
-        exportIntervalMillis: settings.metricIntervalMs,
-        exportTimeoutMillis: Math.min(settings.metricIntervalMs, 5000),
-      }),
-    );
-  }
-  let spans: Spans | undefined;
-  if (settings.exportsTraces) {
-    const [{ OTLPTraceExporter }, { BatchSpanProcessor }] = await Promise.all([
-      import("@opentelemetry/exporter-trace-otlp-proto"),
-      import("@opentelemetry/sdk-trace"),
-    ]);
-    const exporter = withEnvironment(environment, warn, () => new OTLPTraceExporter());
-    spans = new Spans(resource, new BatchSpanProcessor({ exporter, ...settings.batch }));
-  }
+  const isCommand = command !== undefined;
+  const reporter = { warn, info: (message: string) => log.info({}, message) };
+  const otlp = new OtlpExport({ environment, settings, reporter, isCommand });
+  // A service loads its exporters in any case, because the switch file may appear while it runs.
+  const isNeeded = !isCommand || isSwitchedOn(settings);
+  const reader = await otlp.createMetricReader();
+  const processor = isNeeded ? await otlp.createSpanProcessor() : undefined;
+  const spans = processor && new Spans(resource, processor);
   const ratio = spans === undefined ? 0 : settings.traceRatio;
-  const metrics = new Metrics(resource, readers);
+  const metrics = new Metrics(resource, reader === undefined ? [] : [reader]);
   metrics.initCounters(service);
-  return new RunningTelemetry(log, metrics, spans, ratio);
+  return new RunningTelemetry(log, metrics, spans, ratio, otlp);
 }
 
 class RunningTelemetry implements Telemetry {
@@ -105,8 +96,16 @@ class RunningTelemetry implements Telemetry {
   readonly metrics: Metrics;
   readonly traceRatio: number;
   readonly #spans: Spans | undefined;
+  readonly #otlp: OtlpExport;
 
-  constructor(log: Logger, metrics: Metrics, spans: Spans | undefined, ratio: number) {
+  constructor(
+    log: Logger,
+    metrics: Metrics,
+    spans: Spans | undefined,
+    ratio: number,
+    otlp: OtlpExport,
+  ) {
+    this.#otlp = otlp;
     this.traceRatio = ratio;
     this.log = log;
     this.metrics = metrics;
@@ -144,13 +143,8 @@ class RunningTelemetry implements Telemetry {
     }
   }
 
-  async shutdown(): Promise<void> {
-    const ends = await Promise.allSettled([this.metrics.shutdown(), this.#spans?.shutdown()]);
-    for (const end of ends) {
-      if (end.status === "rejected") {
-        this.log.warn({ reason: String(end.reason) }, "telemetry was not exported completely");
-      }
-    }
+  shutdown(): Promise<void> {
+    return this.#otlp.finish([this.metrics.shutdown(), this.#spans?.shutdown()]);
   }
 }
 

@@ -17,8 +17,18 @@ export const TELEMETRY_VARIABLES: readonly TelemetryVariable[] = [
   ),
   variable("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "", "OTLP endpoint for traces only"),
   variable("OTEL_EXPORTER_OTLP_METRICS_ENDPOINT", "", "OTLP endpoint for metrics only"),
+  variable(
+    "OTEL_EXPORTER_OTLP_PROTOCOL",
+    "http/protobuf",
+    "the only protocol; another causes a warning",
+  ),
   variable("OTEL_EXPORTER_OTLP_HEADERS", "", "HTTP headers of OTLP exports, such as a token"),
   variable("OTEL_SDK_DISABLED", "false", "true disables OTLP export; /metrics is still served"),
+  variable(
+    "RINGWALL_OTLP_SWITCH_FILE",
+    "",
+    "while this file exists, export despite OTEL_SDK_DISABLED=true",
+  ),
   variable("OTEL_TRACES_EXPORTER", "otlp", "none disables trace export"),
   variable("OTEL_METRICS_EXPORTER", "otlp", "none disables OTLP metric export"),
   variable(

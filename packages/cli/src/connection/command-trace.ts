@@ -15,7 +15,7 @@ export interface CommandTrace {
   readonly traceparent: string;
   /** Marks the span as failed with this error. */
   failed(error: unknown): void;
-  /** Ends and exports the span. */
+  /** Ends and exports the span. Takes less than a second, and warns if the export fails. */
   end(): Promise<void>;
 }
 
@@ -37,7 +37,7 @@ export async function startTrace(
     service: "cli",
     instance: randomBytes(4).toString("hex"),
     environment: { ...environment, OTEL_METRICS_EXPORTER: "none" },
-    warn,
+    command: { warn },
   });
   const parent = environment.TRACEPARENT || undefined;
   const trace = telemetry.startTrace(parent);

@@ -82,6 +82,12 @@ describe.skipIf(!HAS_PROMETHEUS)("Prometheus with two gateways", { timeout: 360_
     await expect.poll(readDashboard, WAIT).toEqual(HEALTHY);
   });
 
+  it("does not report a lost store in a new installation", async () => {
+    const [epochs] = await prometheus.query("sum(ringwall_epochs_begun_total)");
+    expect(epochs?.value[1]).toBe("0");
+    expect(await prometheus.query('ALERTS{alertname="RingwallEpochBegun"}')).toEqual([]);
+  });
+
   it("alerts on an unfiltered guest, a host that is not enforcing, and a dead agent", async () => {
     // The host no longer lists the guest, and does not report it as stopped either.
     host.guests.enforcer.replace([]);

@@ -1,4 +1,4 @@
-import type { StoredRecord } from "@ringwall/actor";
+import type { StoredRecord, StreamState } from "@ringwall/actor";
 import { PARTITIONS } from "@ringwall/wire/node";
 import { ALL_PARTITIONS, type Names } from "../names.ts";
 import { readVersionRecord } from "../records.ts";
@@ -15,6 +15,8 @@ export interface AppliedVersionRecord<Log> {
 /** The replayed state of all of VERSIONS. Every service instance tracks every partition. */
 export class VersionLog<Log extends PartitionLog> {
   readonly partitions: readonly Log[];
+  /** The state of the stream when its reader last began to read it. */
+  streamAtStart: StreamState | undefined;
   readonly #prefix: string;
 
   /** `create` returns the empty state of one partition. */

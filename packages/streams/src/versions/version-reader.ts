@@ -100,6 +100,7 @@ export class VersionReader<Log extends PartitionLog> {
     yield* this.#until(() => this.#checkpoints === "read");
     const before = yield* this.#state();
     if (this.#lost !== undefined) return;
+    versions.streamAtStart = before;
     yield* this.#restore(before);
     const from = isWhole ? "all" : firstUncovered(versions.partitions, before);
     let { lastSequence } = before;

@@ -15,7 +15,7 @@ import {
   sameInputs,
 } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
-import type { KeeperContext } from "../context.ts";
+import type { KeeperContext, KeeperLogs } from "../context.ts";
 import type { KeeperPartition } from "./keeper-partition.ts";
 
 /** Returns the name of the signal raised when a record of the partition has been read. */
@@ -119,6 +119,19 @@ export function epochReason(log: KeeperPartition, end: LogEnd): string | undefin
   return end.epoch !== log.epoch || sameInputs(end.inputs, log.inputs)
     ? undefined
     : `VERSIONS record ${end.sequence} has changed since it was read`;
+}
+
+/**
+ * True if nothing shows that policy versions existed before. An empty partition is then new, not lost.
+ * VERSIONS is created before the first commit, and only a loss makes an operator accept a state.
+ */
+export function isNewInstallation({ config, versions }: KeeperLogs): boolean {
+  const { commits, generation, firstCommitUnixMs = 0 } = config.log;
+  const { createdUnixNs = 0n, firstSequence = 0 } = versions.streamAtStart ?? {};
+  const wasAccepted = commits[0]?.sequence !== 1 || commits[0].generation !== generation;
+  const wasRecreated = Number(createdUnixNs / 1_000_000n) > firstCommitUnixMs;
+  const wasPurged = firstSequence > 1;
+  return !wasAccepted && !wasRecreated && !wasPurged;
 }
 
 /** Where to read RENDERED from. */

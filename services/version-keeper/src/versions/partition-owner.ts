@@ -38,6 +38,7 @@ import {
   catchUpVersions,
   epochReason,
   findCheckpointMismatch,
+  isNewInstallation,
   renderedStart,
   versionSignal,
 } from "./open-partition.ts";
@@ -340,15 +341,16 @@ export class PartitionOwner {
     const { wallMs } = this.#context.moment();
     const now = BigInt(Math.trunc(wallMs));
     const epoch = highestOf([now, this.#log.epoch + 1n, above + 1n]);
-    const first = this.#log.epoch === 0n;
+    const isSetup = this.#log.epoch === 0n && above === 0n && isNewInstallation(this.#context);
     const heads = this.#log.headsToStore();
     for (const record of buildEpochRecords(epoch, reason, heads, this.#log.inputs)) {
       yield* this.#store(record);
     }
-    this.#context.outbox.count("ringwall_epochs_begun_total");
+    // The alert RingwallEpochBegun reads this counter as a sign of lost data.
+    if (!isSetup) this.#context.outbox.count("ringwall_epochs_begun_total");
     const fields = { partition: this.#partition, epoch: String(epoch), reason };
     this.#context.outbox.log(
-      first ? "debug" : "warn",
+      isSetup ? "debug" : "warn",
       "starting a new epoch of the policy version log",
       fields,
     );

@@ -18,6 +18,8 @@ x-service: &service
     RINGWALL_ENVIRONMENT: prod
     <<: &telemetry
       OTEL_SDK_DISABLED: ${OTEL_SDK_DISABLED:-true}
+      # The service `tracing` creates the file `on`. If you set OTEL_SDK_DISABLED, that alone decides.
+      RINGWALL_OTLP_SWITCH_FILE: /run/ringwall-tracing/on${OTEL_SDK_DISABLED:+-ignored}
       OTEL_EXPORTER_OTLP_ENDPOINT: ${OTEL_EXPORTER_OTLP_ENDPOINT:-http://collector:4318}
       OTEL_TRACES_SAMPLER: ${OTEL_TRACES_SAMPLER:-parentbased_always_on}
       OTEL_TRACES_SAMPLER_ARG: ${OTEL_TRACES_SAMPLER_ARG:-1}
@@ -48,6 +50,7 @@ x-script: &script
 x-example: &example ./example:/etc/ringwall/example:ro
 x-probe: &probe ./example/probe.sh:/usr/local/bin/probe:ro
 x-call: &call ./example/call.sh:/usr/local/bin/call:ro
+x-tracing: &tracing tracing:/run/ringwall-tracing:ro
 
 x-agent: &agent
   <<: *image
@@ -111,7 +114,7 @@ services:
       # Outside the store, so that a restore does not undo revocations: docs/operations/backup.md
       RINGWALL_REVOCATIONS_DIR: /var/lib/ringwall
     command: [registrar]
-    volumes: ["registrar-keys:/run/ringwall/keys:ro", "revocations:/var/lib/ringwall"]
+    volumes: ["registrar-keys:/run/ringwall/keys:ro", "revocations:/var/lib/ringwall", *tracing]
     deploy: { replicas: 1 }
   renderer:
     <<: *service
@@ -122,7 +125,7 @@ services:
       # V8's default young generation is 16 times larger, and no faster: docs/setup/sizing.md
       NODE_OPTIONS: --max-semi-space-size=4
     command: [renderer]
-    volumes: ["renderer-keys:/run/ringwall/keys:ro"]
+    volumes: ["renderer-keys:/run/ringwall/keys:ro", *tracing]
     deploy: { replicas: 2 }
   version-keeper:
     <<: *service
@@ -138,11 +141,12 @@ services:
       - version-keeper-keys:/run/ringwall/keys:ro
       - quarantines:/var/lib/ringwall
       - ${RINGWALL_ALERT_SECRETS:-alert-secrets}:/run/ringwall/alert-secrets:ro
+      - *tracing
     deploy: { replicas: 2 }
   agent-gateway:
     <<: *service
     command: [agent-gateway]
-    volumes: ["agent-gateway-keys:/run/ringwall/keys:ro"]
+    volumes: ["agent-gateway-keys:/run/ringwall/keys:ro", *tracing]
     deploy: { replicas: 2 }
   # Records who talks to whom. Optional: policies are delivered without it.
   flow-keeper:
@@ -152,7 +156,7 @@ services:
       # V8's default young generation is 4 times larger, and no faster: docs/setup/sizing.md
       NODE_OPTIONS: --max-semi-space-size=16
     command: [flow-keeper]
-    volumes: ["flow-keeper-keys:/run/ringwall/keys:ro"]
+    volumes: ["flow-keeper-keys:/run/ringwall/keys:ro", *tracing]
     deploy: { replicas: 2 }
 
   # Creates a join token for each example host that has not joined, and exits.
@@ -196,6 +200,7 @@ services:
       - *probe
       - *call
       - *example
+      - *tracing
     networks: { fleet: { ipv4_address: "${RINGWALL_FLEET:-172.30.77}.11" } }
   api-1:
     <<: *agent
@@ -210,6 +215,7 @@ services:
       - *probe
       - *call
       - *example
+      - *tracing
     networks: { fleet: { ipv4_address: "${RINGWALL_FLEET:-172.30.77}.12" } }
   api-2:
     <<: *agent
@@ -224,6 +230,7 @@ services:
       - *probe
       - *call
       - *example
+      - *tracing
     networks: { fleet: { ipv4_address: "${RINGWALL_FLEET:-172.30.77}.15" } }
   db-1:
     <<: *agent
@@ -235,6 +242,7 @@ services:
       - *probe
       - *call
       - *example
+      - *tracing
     networks: { fleet: { ipv4_address: "${RINGWALL_FLEET:-172.30.77}.13" } }
   bastion-1:
     <<: *agent
@@ -246,6 +254,7 @@ services:
       - *probe
       - *call
       - *example
+      - *tracing
     networks: { fleet: { ipv4_address: "${RINGWALL_FLEET:-172.30.77}.14" } }
 
   # Commits the example's rules and routes if nothing has been committed yet, and exits.
@@ -281,9 +290,28 @@ services:
     cap_add: [CHOWN, DAC_OVERRIDE, SETGID, SETUID, KILL]
     working_dir: /work
     tmpfs: [/tmp]
-    volumes: [*example, "admin-keys:/run/ringwall/keys:ro", "${RINGWALL_WORK_DIR:-..}:/work"]
+    volumes:
+      - *example
+      - *tracing
+      - admin-keys:/run/ringwall/keys:ro
+      - ${RINGWALL_WORK_DIR:-..}:/work
 
-  # OTEL_SDK_DISABLED=false docker compose --profile observe up: docs/operations/tracing.md
+  # docker compose --profile observe up: docs/operations/tracing.md
+  # A profile cannot set the variables of other services, so they export while this one keeps a file in place.
+  tracing:
+    <<: *image
+    profiles: [observe]
+    entrypoint:
+      - sh
+      - -c
+      - cd /run/ringwall-tracing && trap 'rm on; exit 0' TERM INT && touch on && { sleep infinity & wait; }
+    healthcheck: { disable: true }
+    network_mode: none
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    volumes: ["tracing:/run/ringwall-tracing"]
+    depends_on: [collector]
   collector:
     image: otel/opentelemetry-collector-contrib:0.140.0
     profiles: [observe]
@@ -321,6 +349,9 @@ volumes:
   revocations: {}
   quarantines: {}
   alert-secrets: {}
+  # In memory, so that the file does not outlast the containers if they are killed.
+  tracing:
+    driver_opts: { type: tmpfs, device: tmpfs, o: "size=4k,uid=10001,mode=0755" }
   web-1: {}
   api-1: {}
   api-2: {}

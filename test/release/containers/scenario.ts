@@ -10,7 +10,7 @@ import { readBlocks, readExamples } from "./documented.ts";
 import { FAILURES, tryFailure } from "./failures.ts";
 import { Operator } from "./operator.ts";
 import type { ContainerPlane } from "./plane.ts";
-import { expectDocumentedTrace, FILES_WITH_RECEIVER } from "./tracing.ts";
+import { commitWithTrace, expectDocumentedTrace, FILES_WITH_RECEIVER } from "./tracing.ts";
 import type { Workstation } from "./workstation.ts";
 
 /** Dependencies of the checks. */
@@ -202,23 +202,56 @@ async function checkFailures({ plane, workstation, check }: ScenarioDeps): Promi
 }
 
 async function checkTracing({ plane, workstation, check }: ScenarioDeps): Promise<void> {
-  const up = await workstation.start(readBlocks("observe"), { COMPOSE_FILE: FILES_WITH_RECEIVER });
-  const isUp = await check("a restart with tracing keeps the change", async () => {
+  const files = `export COMPOSE_FILE=${FILES_WITH_RECEIVER}`;
+  const readExports = () => workstation.run("docker compose --profile observe logs collector");
+  await check(
+    "the profile observe alone traces a commit in containers that already run",
+    async () => {
+      const before = await plane.states();
+      await workstation.run(`${files}; ${readBlocks("observe")} --detach`);
+      const after = (await plane.states()).map(({ id }) => id);
+      assert.deepEqual(
+        before.filter(({ id }) => !after.includes(id)),
+        [],
+      );
+      await commitWithTrace(workstation, readExports);
+      await expectConnection(plane, ["bastion-1", "db-1", 6432, "open"]);
+      await expectDocumentedTrace(readExports);
+    },
+  );
+  await check(
+    "the tracing guide turns it off, and OTEL_SDK_DISABLED overrules the profile",
+    async () => {
+      const isTraced = async (variables: string) => {
+        // A traced command warns, because nothing listens on this port of its container.
+        const command = `OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:1 ${variables} ${CLI} history 2>&1`;
+        return (await workstation.run(command)).includes("cannot export traces");
+      };
+      assert.equal(await isTraced(""), true);
+      assert.equal(await isTraced("OTEL_SDK_DISABLED=true"), false);
+      await workstation.run(`${files}; ${readBlocks("unobserve")}`);
+      assert.equal(await isTraced(""), false);
+      assert.equal(await isTraced("OTEL_SDK_DISABLED=false"), true);
+    },
+  );
+  await workstation.stop();
+  // A killed switch cannot remove its file.
+  await workstation.run(`${files}; docker compose up --detach tracing
+    until docker compose exec tracing ls /run/ringwall-tracing/on; do sleep 0.2; done
+    docker compose --profile observe kill tracing; docker compose --profile observe rm --stop --force tracing collector`);
+  const up = await workstation.start("docker compose up");
+  const isUp = await check("a restart keeps the change", async () => {
     await up.waitFor(CONSOLE_URL);
     await plane.healthy();
     await listenInDatabase(plane);
     await Promise.all(CHANGED_CONNECTIONS.map((each) => expectConnection(plane, each)));
   });
   if (!isUp) return;
-  await check("the restart logs no warning and no line per partition", async () =>
-    assertQuiet(up.output),
-  );
   await check(
-    "the tracing guide's commit has the documented spans, and reaches the kernel",
+    "the restart has tracing off, and logs no warning and no line per partition",
     async () => {
-      await workstation.run(readBlocks("traced-commit"));
-      await expectConnection(plane, ["bastion-1", "db-1", 6432, "open"]);
-      await expectDocumentedTrace(up);
+      assert.doesNotMatch(await workstation.run(`${CLI} history 2>&1`), /cannot export/);
+      assertQuiet(up.output);
     },
   );
 }

@@ -1,4 +1,5 @@
 # Downloads packages from the machine's Debian mirror. Installs nothing on the machine.
+# On Ubuntu, install debian-archive-keyring, and set DEBIAN_MIRROR to the URL of a mirror.
 
 # open_debian_suite FOLDER [SUITE]: fetches the suite's index into FOLDER, for the functions below.
 # Without SUITE, uses the machine's own sources.
@@ -10,8 +11,15 @@ open_debian_suite() {
     -o Dir::Cache="$1/cache" -o Acquire::Languages=none -o APT::Sandbox::User=root)
   mkdir -p "$1"/{lists/partial,cache/archives/partial}
   if [ $# -gt 1 ]; then
-    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep '/debian/$' | sed -n 1p)
-    echo "deb $mirror $2 main" >"$1/list"
+    mirror=${DEBIAN_MIRROR:-$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Component: main' |
+      awk '/\/debian\/$/ && !found++')}
+    if [ -z "$mirror" ]; then
+      echo "This machine's apt sources have no Debian mirror to fetch $2 from: set DEBIAN_MIRROR to the URL of one." >&2
+      return 1
+    fi
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $2 main" >"$1/list"
+    # By default, a mirror that does not answer causes only a warning.
+    apt_options+=(-o APT::Update::Error-Mode=any)
     apt_options+=(-o Dir::Etc::sourcelist="$1/list" -o Dir::Etc::sourceparts=-)
   fi
   apt-get "${apt_options[@]}" update

@@ -129,7 +129,8 @@ export const SUITES = [
     name: "console",
     description: "the console in Chromium",
     command: "vitest run --config test/system/console/vitest.config.ts",
-    packages: ["chromium"],
+    // Ubuntu's package installs a snap. GitHub's runners have a Chromium that is not from a package.
+    packages: existsSync("/usr/bin/chromium") ? [] : ["chromium"],
     timeoutMinutes: 15,
   },
   {

@@ -1,29 +1,16 @@
 import { execFileSync } from "node:child_process";
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { provideCondaProgram } from "../conda-program.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-const PREFIX = join(ROOT, ".tools", "helm");
 
 /** The folder of Ringwall's chart. */
 export const CHART: string = join(ROOT, "deploy", "helm", "ringwall");
 
-/**
- * Returns the path of helm. If it is not on PATH, installs it from conda-forge into `.tools`.
- * Throws if that fails.
- */
+/** Returns the path of helm, and installs it if necessary. Throws if that fails. */
 export function provideHelm(): string {
-  const folders = [...(process.env.PATH ?? "").split(":"), join(PREFIX, "bin")];
-  const found = folders.map((folder) => join(folder, "helm")).find(existsSync);
-  if (found !== undefined) return found;
-  const args = ["create", "-qy", "-p", PREFIX, "-c", "conda-forge", "kubernetes-helm"];
-  try {
-    execFileSync("micromamba", args, { stdio: ["ignore", "ignore", "inherit"] });
-  } catch (cause) {
-    throw new Error("helm is not on PATH, and micromamba could not install it", { cause });
-  }
-  return join(PREFIX, "bin", "helm");
+  return provideCondaProgram("helm", "kubernetes-helm");
 }
 
 /** Renders the chart for the namespace `ringwall`. Throws with helm's message if it refuses. */

@@ -73,6 +73,8 @@ kernelSuite("rules by domain name with real programs in a guest", () => {
 
   beforeAll(async () => {
     programs = await fetchPrograms(
+      // The names of these libraries differ in other releases.
+      "bookworm",
       ...["nginx", "haproxy", "liblua5.3-0", "libopentracing-c-wrapper0", "libopentracing1"],
       ...["unbound", "libevent-2.1-7", "libprotobuf-c1", "libpython3.11", "libnghttp2-14"],
     );

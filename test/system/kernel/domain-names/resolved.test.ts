@@ -51,6 +51,7 @@ kernelSuite("rules by domain name behind systemd-resolved, without --dns-resolve
 
   beforeAll(async () => {
     programs = await fetchPrograms(
+      "own",
       "systemd-resolved",
       "libnss-resolve",
       "libsystemd-shared",

@@ -51,7 +51,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
-          image: "ringwall:0.5.0"
+          image: "ringwall:0.6.0"
           imagePullPolicy: IfNotPresent
           args: ["agent"]
           env:

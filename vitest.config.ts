@@ -34,7 +34,7 @@ const SLOW = [
 const LONG = omitFromCore([
   "test/system/e2e/{declared,file-forms,two-planes}.test.ts",
   "test/resilience/store/full-store.test.ts",
-  "test/release/compatibility/released-agent/{aged-store,forgotten-ids,rolling-upgrade}.test.ts",
+  "test/release/compatibility/released-agent/{aged-store,alert-format,forgotten-ids,rolling-upgrade}.test.ts",
   "test/model/differential/{differential,rebuild}.test.ts",
   "services/flow-keeper/src/flow-keeper.simulation.test.ts",
   "packages/declared/src/fs/folder-swap.test.ts",

@@ -11,6 +11,7 @@ import { GuardedHost } from "../../resilience/faults/guarded-host.ts";
 import { MAIN } from "../../support/cli/command.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced } from "../../support/kernel/policies.ts";
+import { firstInCore } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const FAULT_MS = 3000;
@@ -60,12 +61,17 @@ kernelSuite("a host that restarts without its control plane", () => {
   const closed = () =>
     eventually("the host lets its friend in and nobody else", reach, isClosed, STATUS_MS);
 
-  it.each([
-    ["has no memory for it", "netlink: Error: Could not process rule: Cannot allocate memory"],
-    ["is busy", "Error: Could not process rule: Device or resource busy"],
-    ["refuses everything for a reason that nobody knows", "Error: Could not process rule: Strange"],
-    ["is not there", undefined],
-  ])("enforces its stored policy once nft works, if nft at first %s", async (_what, words) => {
+  it.each(
+    firstInCore([
+      ["has no memory for it", "netlink: Error: Could not process rule: Cannot allocate memory"],
+      ["is busy", "Error: Could not process rule: Device or resource busy"],
+      [
+        "refuses everything for a reason that nobody knows",
+        "Error: Could not process rule: Strange",
+      ],
+      ["is not there", undefined],
+    ]),
+  )("enforces its stored policy once nft works, if nft at first %s", async (_what, words) => {
     await (words === undefined ? server.nft.vanish() : server.nft.fail(words));
     const agent = server.start();
     const failed = await eventually(

@@ -12,6 +12,7 @@ import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { firstInCore } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -168,11 +169,13 @@ kernelSuite("an agent with --guests", () => {
   const shortenJournal = async (size: number) => truncate(state("guests/journal"), size + 60);
   const removeFolder = () => rm(state("guests"), { recursive: true });
 
-  it.each([
-    ["a shortened journal", "a restart", shortenJournal],
-    ["a shortened journal", "a reboot", shortenJournal],
-    ["a missing folder", "a reboot without the boot unit", removeFolder],
-  ])("keeps a quarantine despite %s after %s, and says why", async (_, event, damage) => {
+  it.each(
+    firstInCore([
+      ["a shortened journal", "a reboot", shortenJournal],
+      ["a shortened journal", "a restart", shortenJournal],
+      ["a missing folder", "a reboot without the boot unit", removeFolder],
+    ]),
+  )("keeps a quarantine despite %s after %s, and says why", async (_, event, damage) => {
     // The first change after a start rewrites the journal, so the quarantine must be the second.
     await ringwall("mode", "web", "simulation", "--wait");
     await ringwall("mode", "web", "visibility", "--wait");

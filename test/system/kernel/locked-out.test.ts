@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -117,24 +118,26 @@ kernelSuite("an operator who is locked out by their own change", () => {
     DEADLINE_MS,
   );
 
-  it(
-    "stays locked out by a change that was confirmed",
-    async () => {
-      await plane.must(["mode", "db-1", "enforced", "--confirm-within", "8s"]);
-      const until = Date.now() + 10_000;
-      expect(await plane.must(["confirm"])).toMatch(/commit \d+ confirmed in commit/);
-      await becomes("silent");
-      await eventually(
-        "its time is over",
-        () => Date.now(),
-        (now) => now > until,
-        DEADLINE_MS,
-      );
-      expect(await reach()).toBe("silent");
-      expect((await plane.ringwall(["confirm"])).stderr).toContain(
-        "no commit is awaiting confirmation",
-      );
-    },
-    DEADLINE_MS,
-  );
+  if (IS_FULL_TIER) {
+    it(
+      "stays locked out by a change that was confirmed",
+      async () => {
+        await plane.must(["mode", "db-1", "enforced", "--confirm-within", "8s"]);
+        const until = Date.now() + 10_000;
+        expect(await plane.must(["confirm"])).toMatch(/commit \d+ confirmed in commit/);
+        await becomes("silent");
+        await eventually(
+          "its time is over",
+          () => Date.now(),
+          (now) => now > until,
+          DEADLINE_MS,
+        );
+        expect(await reach()).toBe("silent");
+        expect((await plane.ringwall(["confirm"])).stderr).toContain(
+          "no commit is awaiting confirmation",
+        );
+      },
+      DEADLINE_MS,
+    );
+  }
 });

@@ -6,6 +6,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from "vite
 import { NftLister } from "../../../packages/nftables/src/driver/nftables-lister.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced } from "../../support/kernel/policies.ts";
+import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const NO_DRIFT = { repaired: 0, detail: "" };
@@ -19,7 +20,9 @@ const MOST = CROWD.slice(0, 2500);
 const APART = ["unshare", "--pid", "--fork", "--kill-child"];
 
 kernelSuite("drift detection with the nftables monitor", () => monitored([]));
-kernelSuite("drift detection with the nftables monitor in a container", () => monitored(APART));
+if (IS_FULL_TIER) {
+  kernelSuite("drift detection with the nftables monitor in a container", () => monitored(APART));
+}
 
 function monitored(launcher: readonly string[]): void {
   let lab: Netlab;

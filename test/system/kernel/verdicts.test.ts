@@ -27,7 +27,7 @@ import {
 
 /** Set RINGWALL_SEED to repeat a run. */
 const SEED = Number(process.env.RINGWALL_SEED ?? Math.floor(Math.random() * 1e9));
-const ROUNDS = 3;
+const ROUNDS = IS_FULL_TIER ? 3 : 1;
 /** Number of ordered policies. Each has its own seed, counting up from `SEED`. */
 const ORDERED_SEEDS = Number(process.env.RINGWALL_ORDERED_SEEDS ?? (IS_FULL_TIER ? 3 : 1));
 /** Successive probe timeouts: the first for all probes, the others for allowed ones that timed out. */

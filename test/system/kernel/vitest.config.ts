@@ -1,4 +1,5 @@
 import { defineConfig } from "vitest/config";
+import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { omitFromCore } from "../../support/tier.ts";
 
 /** Tests that spend most of their time waiting for an agent's timers. Three of them run at once. */
@@ -14,7 +15,19 @@ const WAITING = [
 const LONG = omitFromCore([
   "test/system/kernel/domain-names/{docker,lifetimes,real-clients,resolved}.test.ts",
   "test/system/kernel/{admitted,announced,demo,limited-restart}.test.ts",
+  "test/system/kernel/{guests-guide,name-sequences,released-quarantine,shop-matrix}.test.ts",
+  "test/system/kernel/routing/{guide,released-agent}.test.ts",
 ]);
+
+/** Vitest starts the largest files first. This one is small, but so slow that it would end alone. */
+const LONGEST = "/kernel/sequences.test.ts";
+
+class Sequencer extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification) => (moduleId.endsWith(LONGEST) ? 0 : 1);
+    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b));
+  }
+}
 
 const COMMON = {
   root: new URL("../../..", import.meta.url).pathname,
@@ -27,6 +40,7 @@ export default defineConfig({
   test: {
     root: COMMON.root,
     globalSetup: "test/support/temporary-folder.ts",
+    sequence: { sequencer: Sequencer },
     projects: [
       // These send many packets with short timeouts, so each gets a core of its own.
       {

@@ -8,6 +8,7 @@ export default defineConfig({
     include: ["test/system/operations/**/*.test.ts", "test/system/telemetry/**/*.test.ts"],
     exclude: omitFromCore([
       "**/{ansible-inventory,completion,interruption,mistakes,rotations,taken-back}.test.ts",
+      "test/system/operations/{always-accept,guides,plan-flows,status-cost,tour}.test.ts",
     ]),
     environment: "node",
     globalSetup: "test/support/temporary-folder.ts",

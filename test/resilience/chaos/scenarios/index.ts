@@ -42,5 +42,4 @@ export const CORE_SCENARIOS: readonly Scenario[] = [
   killAgents,
   killServer,
   olderStore,
-  cluster,
 ];

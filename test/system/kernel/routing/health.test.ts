@@ -14,6 +14,7 @@ import {
   RouteFleet,
 } from "../../../support/kernel/route-fleet.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
+import { IS_FULL_TIER } from "../../../support/tier.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const CALL = apiCall(8080);
@@ -121,45 +122,47 @@ kernelSuite("calls avoid what is dead", () => {
     expect(Object.keys(counts).sort(), JSON.stringify(counts)).toEqual(["api-1", "api-2"]);
   });
 
-  it("fails no call while agents and the control plane restart", async () => {
-    await route({ v1: 1 });
-    const counts = await callsDuring(web, CALL, async () => {
-      for (const [hosts, how] of [
-        [[one], "stop"],
-        [[one, two], "stop"],
-        [[web], "stop"],
-        [[web, two], "crash"],
-      ] as const) {
-        await Promise.all(hosts.map((host) => host.stopAgent(how)));
-        for (const host of hosts) {
-          // A new edition tells the restarted agent's report from the former one's.
-          await host.annotate(host.annotations);
-          host.startAgent();
+  if (IS_FULL_TIER) {
+    it("fails no call while agents and the control plane restart", async () => {
+      await route({ v1: 1 });
+      const counts = await callsDuring(web, CALL, async () => {
+        for (const [hosts, how] of [
+          [[one], "stop"],
+          [[one, two], "stop"],
+          [[web], "stop"],
+          [[web, two], "crash"],
+        ] as const) {
+          await Promise.all(hosts.map((host) => host.stopAgent(how)));
+          for (const host of hosts) {
+            // A new edition tells the restarted agent's report from the former one's.
+            await host.annotate(host.annotations);
+            host.startAgent();
+          }
+          await fleet.settle();
         }
-        await fleet.settle();
-      }
-      await fleet.plane.stop();
-      await fleet.plane.startAll();
-      await route({ v1: 2 });
+        await fleet.plane.stop();
+        await fleet.plane.startAll();
+        await route({ v1: 2 });
+      });
+      expect(Object.keys(counts).sort(), JSON.stringify(counts)).toEqual(["api-1", "api-2"]);
     });
-    expect(Object.keys(counts).sort(), JSON.stringify(counts)).toEqual(["api-1", "api-2"]);
-  });
 
-  it("keeps a service whose agents have all stopped, and raises an alert", async () => {
-    await route({ v1: 1 });
-    const fired = nextAlert("route-panicking firing shop/api");
-    const counts = await callsDuring(web, CALL, async () => {
-      await Promise.all([one, two].map((host) => host.stopAgent("crash")));
-      await fleet.shows("get endpoints shop/api --json", /("stale".*){2}/s);
-      await fleet.settle();
+    it("keeps a service whose agents have all stopped, and raises an alert", async () => {
+      await route({ v1: 1 });
+      const fired = nextAlert("route-panicking firing shop/api");
+      const counts = await callsDuring(web, CALL, async () => {
+        await Promise.all([one, two].map((host) => host.stopAgent("crash")));
+        await fleet.shows("get endpoints shop/api --json", /("stale".*){2}/s);
+        await fleet.settle();
+      });
+      expect(Object.keys(counts).sort(), JSON.stringify(counts)).toEqual(["api-1", "api-2"]);
+      expect(await answers()).toEqual(["api-1", "api-2"]);
+      await fleet.shows("status", /routes +too few healthy endpoints: shop\/api/);
+      await fired();
+      for (const host of [one, two]) host.startAgent();
+      await fleet.untilHealth({ "api-1": "healthy", "api-2": "healthy" });
     });
-    expect(Object.keys(counts).sort(), JSON.stringify(counts)).toEqual(["api-1", "api-2"]);
-    expect(await answers()).toEqual(["api-1", "api-2"]);
-    await fleet.shows("status", /routes +too few healthy endpoints: shop\/api/);
-    await fired();
-    for (const host of [one, two]) host.startAgent();
-    await fleet.untilHealth({ "api-1": "healthy", "api-2": "healthy" });
-  });
+  }
 
   it("raises an alert for a route without endpoints, and resolves it", async () => {
     const fired = nextAlert("route-empty firing shop/api");
@@ -175,21 +178,23 @@ kernelSuite("calls avoid what is dead", () => {
     await eventually("the resolution", () => alerts.slice(from), isResolved, DEADLINE_MS);
   });
 
-  it("avoids a dead rack, although its leases are frozen", async () => {
-    await route({ v1: 2, v2: 5 });
-    const rack = others.slice(2);
-    for (const host of rack) await host.setCut(true);
-    await Promise.all(rack.map((host) => host.stopAgent("crash")));
-    await fleet.untilHealth({ "api-5": "silent", "api-6": "silent", "api-7": "silent" });
-    const alive = ["api-1", "api-2", "api-3", "api-4"];
-    expect(await answers()).toEqual(alive);
-    await fleet.shows("leases show --json", /"stage": ?"stale"/);
-    expect(await answers()).toEqual(alive);
-    for (const host of rack) {
-      await host.setCut(false);
-      host.startAgent();
-    }
-    await fleet.untilHealth({ "api-5": "healthy", "api-6": "healthy", "api-7": "healthy" });
-    expect(await answers()).toEqual([...alive, "api-5", "api-6", "api-7"]);
-  });
+  if (IS_FULL_TIER) {
+    it("avoids a dead rack, although its leases are frozen", async () => {
+      await route({ v1: 2, v2: 5 });
+      const rack = others.slice(2);
+      for (const host of rack) await host.setCut(true);
+      await Promise.all(rack.map((host) => host.stopAgent("crash")));
+      await fleet.untilHealth({ "api-5": "silent", "api-6": "silent", "api-7": "silent" });
+      const alive = ["api-1", "api-2", "api-3", "api-4"];
+      expect(await answers()).toEqual(alive);
+      await fleet.shows("leases show --json", /"stage": ?"stale"/);
+      expect(await answers()).toEqual(alive);
+      for (const host of rack) {
+        await host.setCut(false);
+        host.startAgent();
+      }
+      await fleet.untilHealth({ "api-5": "healthy", "api-6": "healthy", "api-7": "healthy" });
+      expect(await answers()).toEqual([...alive, "api-5", "api-6", "api-7"]);
+    });
+  }
 });

@@ -18,7 +18,7 @@ import { kernelSuite } from "../kernel-suite.ts";
 import { CLOSED_PORT, drawScene, expectedShares, type Server, UDP_PORT } from "./scenes.ts";
 
 const FIRST_SEED = Number(process.env.RINGWALL_SEED ?? "1");
-const SEEDS = Array.from({ length: IS_FULL_TIER ? 30 : 6 }, (_, at) => FIRST_SEED + at);
+const SEEDS = Array.from({ length: IS_FULL_TIER ? 30 : 1 }, (_, at) => FIRST_SEED + at);
 const HOSTS = ["api-1", "api-2", "api-3"];
 /** Each has a host of its own, so that it can be silent alone. */
 const GUESTS = ["api-4", "api-5"];

@@ -3,8 +3,8 @@ import { derivedSeed, SeededRandom } from "@ringwall/testkit";
 import { GUESTS, HOSTS } from "./network.ts";
 import type { Document, Step } from "./step.ts";
 
-/** The core tier runs the seeds from 1 to this one. */
-export const CORE_SEEDS = 3;
+/** The seeds from 1 to this one are short: they share the reboot and the two kinds of backup. */
+export const SHORT_SEEDS = 3;
 
 /** The steps between a backup and its restore, and those before the backup. */
 interface Span {
@@ -15,7 +15,7 @@ interface Span {
 const RESTORE: Step = { kind: "restore" };
 const ACCEPT: Step = { kind: "accept" };
 
-/** To stay short, each of the core's seeds trades some steps for one of these. Other seeds have them all. */
+/** Each of the short seeds trades some steps for one of these. Other seeds have them all. */
 export function addRecoveries(
   steps: readonly Step[],
   seed: number,
@@ -27,7 +27,7 @@ export function addRecoveries(
   const without = (...kinds: Step["kind"][]) => steps.filter(({ kind }) => !kinds.includes(kind));
   if (seed === 1) return without("restart").flatMap(rebootUnderQuarantine);
   if (seed === 2) return addRestore(without("drift", "tunnel"), chance, backup, losesQuarantine);
-  if (seed === CORE_SEEDS) return addRestore(without("readdress"), chance, pending, losesRelease);
+  if (seed === SHORT_SEEDS) return addRestore(without("readdress"), chance, pending, losesRelease);
   const isWanted = chance.pick([losesQuarantine, losesRelease, () => true]);
   const drawn = addRestore(steps, chance, chance.pick<Step>([backup, pending]), isWanted);
   const reboot = (at: number) => drawn.splice(at, 0, { kind: "reboot", name: chance.pick(HOSTS) });

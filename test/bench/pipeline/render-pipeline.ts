@@ -49,6 +49,14 @@ export class RenderPipeline {
       (names) => SERVICES.every((service) => names.has(service)),
       READY_DEADLINE_MS,
     );
+    // A keeper reports its status before it takes commits.
+    const commits = () => api(this.#bus).call("config.commits", { limit: 1 });
+    const isServing = () =>
+      commits().then(
+        ({ error }) => error === undefined,
+        () => false,
+      );
+    await eventually("the keeper's API", isServing, Boolean, READY_DEADLINE_MS);
   }
 
   /** Ends the services. */
@@ -62,9 +70,9 @@ export class RenderPipeline {
     if (renderer !== undefined) await end(renderer, "SIGKILL");
   }
 
-  /** Starts another renderer. */
-  startRenderer(): void {
-    this.#services.set("renderer", this.#spawn("renderer"));
+  /** Starts another renderer. `url` can name a proxy. */
+  startRenderer(url?: string): void {
+    this.#services.set("renderer", this.#spawn("renderer", url));
   }
 
   /** Commits every class's ruleset with a new port. Returns the commit's CONFIG sequence. */
@@ -139,7 +147,7 @@ export class RenderPipeline {
     });
   }
 
-  #spawn(service: string): ChildProcess {
+  #spawn(service: string, url = this.#nats.url): ChildProcess {
     const main = fileURLToPath(
       new URL(`../../../services/${service}/src/main.ts`, import.meta.url),
     );
@@ -147,7 +155,7 @@ export class RenderPipeline {
       stdio: ["ignore", "ignore", "inherit"],
       env: {
         ...process.env,
-        RINGWALL_NATS_URL: this.#nats.url,
+        RINGWALL_NATS_URL: url,
         RINGWALL_KEYS: this.#nats.keysOf(service),
         RINGWALL_ENVIRONMENT: "bench",
         RINGWALL_LOG_LEVEL: "error",

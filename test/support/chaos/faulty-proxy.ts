@@ -19,9 +19,9 @@ interface Certificate {
 }
 
 /**
- * A fault-injecting proxy in front of a NATS server on 127.0.0.1. It can drop single replies, stall
- * all traffic, or cut and refuse connections. It terminates TLS with the test server's certificate
- * so that it can read the protocol.
+ * A fault-injecting proxy in front of a NATS server on 127.0.0.1. It can drop replies or writes,
+ * stall all traffic, or cut and refuse connections. It terminates TLS with the test server's
+ * certificate so that it can read the protocol.
  */
 export class FaultyProxy {
   readonly #server: Server;
@@ -29,6 +29,7 @@ export class FaultyProxy {
   readonly #certificate: Certificate;
   readonly #links = new Set<Link>();
   readonly #drops = new Map<string, number>();
+  #writeLimit: { prefix: string; count: number; subjects: Set<string> } | undefined;
   #refusing = false;
   #paused = false;
   #dropped = 0;
@@ -57,7 +58,7 @@ export class FaultyProxy {
     return `nats://127.0.0.1:${address.port}`;
   }
 
-  /** Number of replies dropped so far. */
+  /** Number of replies and writes dropped so far. */
   get dropped(): number {
     return this.#dropped;
   }
@@ -65,6 +66,11 @@ export class FaultyProxy {
   /** Drops a stream's next `count` publish acknowledgements. The records are still stored. */
   loseAcks(stream: string, count: number): void {
     this.#drops.set(stream, count);
+  }
+
+  /** Drops the writes to subjects that begin with `prefix`, except to the first `count` of them. */
+  limitSubjects(prefix: string, count: number): void {
+    this.#writeLimit = { prefix, count, subjects: new Set() };
   }
 
   /** Stops forwarding in both directions and keeps connections open. */
@@ -142,12 +148,24 @@ export class FaultyProxy {
       });
     }
     const frames = new Frames((frame) => !this.#loses(frame));
-    carry(client, upstream, (bytes) => bytes);
+    const writes = new Frames((frame) => !this.#losesWrite(frame));
+    carry(client, upstream, (bytes) => writes.pass(bytes));
     carry(upstream, client, (bytes) => frames.pass(bytes));
     if (this.#paused) {
       client.pause();
       upstream.pause();
     }
+  }
+
+  #losesWrite(frame: Buffer): boolean {
+    const limit = this.#writeLimit;
+    if (limit === undefined) return false;
+    const subject = /^H?PUB (\S+)/.exec(frame.toString("latin1", 0, 512))?.[1];
+    if (!subject?.startsWith(limit.prefix)) return false;
+    if (limit.subjects.size < limit.count) limit.subjects.add(subject);
+    if (limit.subjects.has(subject)) return false;
+    this.#dropped += 1;
+    return true;
   }
 
   #loses(frame: Buffer): boolean {

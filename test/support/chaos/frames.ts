@@ -1,7 +1,7 @@
 const LINE_END = Buffer.from("\r\n");
 
 /**
- * Splits a NATS server's byte stream into protocol messages, so that single ones can be dropped.
+ * Splits one direction of a NATS connection into protocol messages, so that single ones can be dropped.
  */
 export class Frames {
   readonly #keeps: (frame: Buffer) => boolean;
@@ -31,7 +31,9 @@ function frameLength(bytes: Buffer): number | undefined {
   const end = bytes.indexOf(LINE_END);
   if (end < 0) return undefined;
   const line = bytes.toString("latin1", 0, end);
-  const payload = /^H?MSG /.test(line) ? Number(line.slice(line.lastIndexOf(" ") + 1)) + 2 : 0;
+  const payload = /^H?(MSG|PUB) /.test(line)
+    ? Number(line.slice(line.lastIndexOf(" ") + 1)) + 2
+    : 0;
   const length = end + 2 + payload;
   return bytes.length < length ? undefined : length;
 }

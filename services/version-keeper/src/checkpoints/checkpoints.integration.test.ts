@@ -1,8 +1,9 @@
+import { fromBinary } from "@bufbuild/protobuf";
 import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { VersionRecordSchema } from "@ringwall/wire";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Rig } from "../testing/rig.ts";
 import { body, inputsAt, StubRenderer, workloadsOf } from "../testing/stub-renderer.ts";
-import { HistoryIndex } from "../versions/history-index.ts";
 
 const PARTITION = 11;
 const [A = "", B = ""] = workloadsOf(PARTITION, 2);
@@ -13,6 +14,11 @@ const FAST = {
   "want-full-ms": "50",
   "trim-after-ms": "1",
 };
+
+function isRemoval(data: Uint8Array): boolean {
+  const { record } = fromBinary(VersionRecordSchema, data);
+  return record.case === "batch" && record.value.tombstones.length > 0;
+}
 
 describe("checkpoints, trimming and epochs", () => {
   let nats: NatsServer;
@@ -122,20 +128,42 @@ describe("checkpoints, trimming and epochs", () => {
   });
 
   it("drops a removed workload's history from memory once it is trimmed, but keeps its version", async () => {
-    const lookUp = vi.spyOn(HistoryIndex.prototype, "newestFirst");
-    onTestFinished(() => lookUp.mockRestore());
     await running();
     await change(1, true);
     const inputs = await rig.headInputs();
     await renderer.emit(PARTITION, { inputs: inputsAt(inputs, ++revision), removed: [B] });
-    await eventually("an empty index", async () => {
+    const removal = await eventually(
+      "the removal",
+      () =>
+        rig.bus.jsm.streams.getMessage("rw-VERSIONS", {
+          last_by_subj: rig.bus.names.version(PARTITION),
+        }),
+      (message) => message !== null && isRemoval(message.data),
+    );
+    // The keeper remembers only sequences, and asks NATS for each record that it lists.
+    const looksUpRemoval = async () => (await readsFor(B)).includes(removal?.seq ?? 0);
+    await eventually("a history with the removal", looksUpRemoval);
+    await eventually("a history without that look-up", async () => {
       await change(8);
-      await rig.history(B);
-      return lookUp.mock.results.at(-1)?.value.length === 0;
+      return !(await looksUpRemoval());
     });
+    expect((await rig.history(B)).entries).toEqual([]);
     await change(1, true);
     expect((await head(B)).version).toBe(2);
   });
+
+  /** Returns the sequences that are read from VERSIONS while a workload's history is listed. */
+  async function readsFor(workload: string): Promise<number[]> {
+    const { nc } = rig.bus;
+    const sequences: number[] = [];
+    const reads = nc.subscribe("$JS.API.STREAM.MSG.GET.rw-VERSIONS", {
+      callback: (_, request) => void sequences.push(request.json<{ seq?: number }>().seq ?? 0),
+    });
+    await nc.flush();
+    await rig.history(workload);
+    await reads.drain();
+    return sequences;
+  }
 
   /** Waits until the log's last step reaches `version`, then returns the steps still in the log. */
   async function stepsTo(version: number): Promise<string[]> {

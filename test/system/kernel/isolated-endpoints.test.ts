@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { assignVirtualAddresses } from "@ringwall/routes/virtual-addresses";
 import { eventually } from "@ringwall/testkit";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { awaitConvergence } from "../../support/kernel/convergence.ts";
 import { Machine } from "../../support/kernel/machine.ts";
@@ -48,6 +48,7 @@ kernelSuite("routes and floating addresses during a quarantine, with real packet
   let db1: Machine;
   let db2: Machine;
   let web: Machine;
+  const quarantined = new Set<string>();
 
   const ringwall = (line: string) => plane.must(line.split(" "));
 
@@ -71,6 +72,33 @@ kernelSuite("routes and floating addresses during a quarantine, with real packet
   }
 
   const listing = () => expect.poll(() => ringwall("quarantine --list"), POLL);
+
+  async function quarantine(name: string): Promise<string> {
+    quarantined.add(name);
+    return await ringwall(`quarantine ${name} --wait=60`);
+  }
+
+  async function release(name: string): Promise<void> {
+    await ringwall(`quarantine ${name} --release --wait=60`);
+    quarantined.delete(name);
+  }
+
+  /** Quarantines db1, and moves its floating address to db2. */
+  async function failOver(): Promise<void> {
+    await quarantine("db1");
+    await db1.sh(`ip address del ${FLOATING}/32 dev eth0`);
+    await db2.sh(`ip address add ${FLOATING}/32 dev br0`);
+    await web.sh("ip neighbour flush all");
+    await listing().toContain(`for db2\n  to free it: ringwall quarantine db1 --free ${FLOATING}`);
+    await awaitConvergence(plane, HOSTS);
+  }
+
+  async function floatingHolders(): Promise<string[]> {
+    const { workloads } = JSON.parse(await ringwall("get workloads --json"));
+    return workloads.flatMap(({ id, addresses }: { id: string; addresses: string[] }) =>
+      addresses.includes(FLOATING) ? [id] : [],
+    );
+  }
 
   beforeAll(async () => {
     plane = resources.use(await ControlPlane.start());
@@ -96,6 +124,15 @@ kernelSuite("routes and floating addresses during a quarantine, with real packet
     await plane.synced(3);
   }, 240_000);
 
+  // Each case starts without a quarantine, and with the floating address on db1.
+  afterEach(async () => {
+    for (const machine of [db1, db2]) await machine.sh(`ip address flush to ${FLOATING}/32`);
+    await db1.sh(`ip address add ${FLOATING}/32 dev eth0`);
+    await web.sh("ip neighbour flush all");
+    for (const name of quarantined) await release(name);
+    await expect.poll(floatingHolders, POLL).toEqual(["db1"]);
+  });
+
   afterAll(() => resources.disposeAsync());
 
   it("uses an uplink bridge's address as an endpoint, but no container bridge's", async () => {
@@ -105,7 +142,7 @@ kernelSuite("routes and floating addresses during a quarantine, with real packet
   });
 
   it("sends every call to the other endpoint, and spares the address of docker0", async () => {
-    const output = await ringwall("quarantine db1 --wait=60");
+    const output = await quarantine("db1");
     expect(output).toMatch(
       /container bridges \(1\):\n +172\.17\.0\.1\n[\s\S]*quarantined 1 workload/,
     );
@@ -119,11 +156,7 @@ kernelSuite("routes and floating addresses during a quarantine, with real packet
   });
 
   it("keeps a floating address denied on the standby, and out of routes", async () => {
-    await db1.sh(`ip address del ${FLOATING}/32 dev eth0`);
-    await db2.sh(`ip address add ${FLOATING}/32 dev br0`);
-    await web.sh("ip neighbour flush all");
-    await listing().toContain(`for db2\n  to free it: ringwall quarantine db1 --free ${FLOATING}`);
-    await awaitConvergence(plane, HOSTS);
+    await failOver();
     expect(await call(FLOATING)).not.toContain("db2");
     await expectAnswers([VIRTUAL.v4], ["db2"]);
     const { excluded } = JSON.parse(await ringwall(`explain route web ${SERVICE} --json`));
@@ -135,6 +168,7 @@ kernelSuite("routes and floating addresses during a quarantine, with real packet
   });
 
   it("frees that address alone, also through a repeated quarantine", async () => {
+    await failOver();
     await ringwall(`quarantine db1 --free ${FLOATING} --wait=60`);
     expect(await ringwall("quarantine db1")).toContain("nothing changed");
     await expectAnswers([FLOATING], ["db2"]);
@@ -142,6 +176,8 @@ kernelSuite("routes and floating addresses during a quarantine, with real packet
   });
 
   it("denies a freed address for as long as the quarantined host reports it again", async () => {
+    await failOver();
+    await ringwall(`quarantine db1 --free ${FLOATING} --wait=60`);
     await db1.sh(`ip address add ${FLOATING}/32 dev lo`);
     await listing().toContain("it stays denied while db1 reports it");
     await awaitConvergence(plane, HOSTS);
@@ -153,12 +189,11 @@ kernelSuite("routes and floating addresses during a quarantine, with real packet
   });
 
   it("refuses calls once every endpoint is quarantined, until one is released", async () => {
-    expect(await ringwall("quarantine db2 --wait=60")).toContain(
-      `no other endpoint (1):\n    ${SERVICE}`,
-    );
+    await quarantine("db1");
+    expect(await quarantine("db2")).toContain(`no other endpoint (1):\n    ${SERVICE}`);
     expect(await ringwall(`explain route web ${SERVICE}`)).toContain("has no endpoint");
     await expectAnswers([VIRTUAL.v4, VIRTUAL.v6], ["refused"]);
-    await ringwall("quarantine db1 --release --wait=60");
+    await release("db1");
     await expectAnswers([VIRTUAL.v4, VIRTUAL.v6], ["db1"]);
   });
 });

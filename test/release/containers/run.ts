@@ -91,7 +91,7 @@ async function main(): Promise<void> {
   try {
     const deps = { plane, workstation, check: checkAndReport };
     await runScenario(deps);
-    if (passed > 0) await runUpgrade(deps);
+    if (IS_FULL_TIER && passed > 0) await runUpgrade(deps);
     if (IS_FULL_TIER) await runOnLaptop(deps);
     if (failed === 0) await reportImage(client);
   } finally {

@@ -50,7 +50,7 @@ function readScopes(file: string): Record<string, Scope> {
   try {
     new Scopes(scopes);
   } catch (error) {
-    throw invalid(`${file}: ${describe(error)}`);
+    throw invalid(`${file}: ${messageOf(error)}`);
   }
   return scopes;
 }
@@ -59,12 +59,8 @@ function parseFile(file: string): unknown {
   try {
     return JSON.parse(readFileSync(file, "utf8"));
   } catch (error) {
-    throw invalid(`--scopes ${file} can't be read: ${describe(error)}`);
+    throw invalid(`--scopes ${file} can't be read: ${messageOf(error)}`);
   }
-}
-
-function describe(error: unknown): string {
-  return messageOf(error);
 }
 
 function readScope(place: string, value: unknown): Scope {

@@ -25,12 +25,14 @@ let kubeconfig: string;
 let service: RunningRegistrar;
 let adapters: { stop: AbortController; running: Promise<void> }[];
 let lines: string[];
+let reasons: unknown[];
 beforeEach(async () => {
   cluster = new ClusterServer();
   kubeconfig = JSON.stringify(await cluster.start());
   service = await startRegistrar(nats, freshPrefix());
   adapters = [];
   lines = [];
+  reasons = [];
 });
 afterEach(async () => {
   await stopAdapters();
@@ -53,7 +55,10 @@ async function startAdapter(
     registry: service.registry,
     isActive,
     startupTaint: "starting",
-    log: (level: string, message: string) => lines.push(`${level}: ${message}`),
+    log: (level: string, message: string, fields?: { reason?: unknown }) => {
+      lines.push(`${level}: ${message}`);
+      reasons.push(fields?.reason);
+    },
   };
   adapters.push({ stop, running: runKubernetes(parts, stop.signal) });
   return parts.api;
@@ -549,7 +554,8 @@ describe("nodes", () => {
       ...client,
       patchNode: () => Promise.reject(new TypeError("fetch failed", { cause })),
     }));
-    await logged("the patch failed (CERT_HAS_EXPIRED)");
+    await logged("keeps its start-up taint");
+    expect(reasons).toContain("the patch failed (CERT_HAS_EXPIRED); trying again");
     expectTaints("starting");
   });
 

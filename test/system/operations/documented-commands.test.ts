@@ -32,6 +32,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "compose=remove": COMPOSE,
   "compose=observe": COMPOSE,
   "compose=traced-commit": COMPOSE,
+  "compose=undo-traced-commit": COMPOSE,
+  "compose=unobserve": COMPOSE,
   "npx ringwall dev": "test/release/packages runs it from the installed package",
   "npm install --global git+file:///path/to/ringwall":
     "test/release/packages installs from a git URL",

@@ -22,7 +22,7 @@ const SLOW = [
   "services/*/src/main.test.ts",
   "services/registrar/src/sources/{kubernetes-estate,kubernetes.service}.test.ts",
   "services/version-keeper/src/{checkpoints,content,held,versions}/*.integration.test.ts",
-  "packages/bus/src/{slots,run-together}.test.ts",
+  "packages/bus/src/{overloaded-server,slots}.test.ts",
   "packages/declared/src/fs/folder-swap.test.ts",
   "packages/analysis/src/flows/evidence.test.ts",
   "packages/files/src/lock-file.test.ts",

@@ -6,7 +6,7 @@ import { EXPIRY_KINDS, type Expiry, localExpiries, readExpiries } from "./expiry
 const POLL_INTERVAL_MS = 5000;
 
 /** The options of a connection, and a listener for expiry. */
-export interface ExpiryOptions extends BusOptions {
+export interface ExpiryOptions extends Omit<BusOptions, "onFailedAttempt"> {
   /**
    * Called with a description of the expired item while disconnected, and with undefined
    * afterwards.
@@ -16,8 +16,10 @@ export interface ExpiryOptions extends BusOptions {
 
 /**
  * Connects as `connect.ts` does, and names an expired certificate or expired credentials in the
- * error and in the log. The NATS client hides why a reconnect fails, and the server does not say
- * why it refuses credentials, so the dates are checked whenever there is no connection.
+ * error and in the log. The server does not say why it refuses credentials, so the dates of the
+ * client's own files are checked whenever there is no connection. The server's certificate is read
+ * only after TLS has reported an expiry, because that takes a handshake from a server that may be
+ * overloaded.
  */
 export async function connectBus(options: ExpiryOptions): Promise<Bus> {
   const ended = new AbortController();
@@ -34,9 +36,18 @@ export async function connectBus(options: ExpiryOptions): Promise<Bus> {
       `cannot connect to NATS: ${cause}; ${EXPIRY_KINDS[expired.kind].renewal}`,
     );
   };
+  let hasTlsExpiry = false;
+  const onFailedAttempt = (error: unknown) => {
+    hasTlsExpiry ||= isTlsExpiry(error);
+  };
+  const onConnected = () => {
+    hasTlsExpiry = false;
+    report(undefined);
+  };
   const poll = async () => {
-    const expiries = bus?.connected ? [] : await readExpiries(options, ended.signal);
-    report(bus?.connected ? undefined : expiries.find(isExpired));
+    if (bus?.connected) return;
+    const expired = await findExpired(options, hasTlsExpiry, ended.signal);
+    if (!bus?.connected) report(expired);
   };
   const timer = setInterval(() => void poll(), POLL_INTERVAL_MS).unref();
   const end = () => {
@@ -44,12 +55,12 @@ export async function connectBus(options: ExpiryOptions): Promise<Bus> {
     ended.abort();
   };
   try {
-    bus = await connect(options);
+    bus = await connect({ ...options, onFailedAttempt });
   } catch (error) {
     throw await explain(error, options, ended.signal).finally(end);
   }
-  report(undefined);
-  bus.onReconnect(() => report(undefined));
+  onConnected();
+  bus.onReconnect(onConnected);
   void bus.nc.closed().then(end);
   return bus;
 }
@@ -58,10 +69,7 @@ export async function connectBus(options: ExpiryOptions): Promise<Bus> {
 async function explain(error: unknown, options: BusOptions, signal: AbortSignal): Promise<unknown> {
   if (!(error instanceof BusError) || !["denied", "unreachable"].includes(error.code)) return error;
   const { cause } = error;
-  const isTls = systemCode(cause) === "CERT_HAS_EXPIRED";
-  const expired = (isTls ? await readExpiries(options, signal) : localExpiries(options)).find(
-    isExpired,
-  );
+  const expired = await findExpired(options, isTlsExpiry(cause), signal);
   if (expired === undefined) return error;
   const { renewal } = EXPIRY_KINDS[expired.kind];
   return new BusError(error.code, `${error.message}; ${describe(expired)}`, {
@@ -70,8 +78,17 @@ async function explain(error: unknown, options: BusOptions, signal: AbortSignal)
   });
 }
 
-function isExpired({ atMs }: Expiry): boolean {
-  return atMs <= Date.now();
+function isTlsExpiry(error: unknown): boolean {
+  return systemCode(error) === "CERT_HAS_EXPIRED";
+}
+
+async function findExpired(
+  options: BusOptions,
+  asksServers: boolean,
+  signal: AbortSignal,
+): Promise<Expiry | undefined> {
+  const expiries = asksServers ? await readExpiries(options, signal) : localExpiries(options);
+  return expiries.find(({ atMs }) => atMs <= Date.now());
 }
 
 function describe({ kind, atMs, server }: Expiry): string {

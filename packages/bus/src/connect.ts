@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { type JetStreamManager, jetstreamManager, type StreamInfo } from "@nats-io/jetstream";
 import {
   AuthorizationError,
@@ -10,14 +11,14 @@ import { type Keys, type Login, logIn, signRequest, type TransportSettings } fro
 import { type Names, names } from "@ringwall/streams";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { connectToCluster } from "./announced-servers.ts";
+import { ConnectRetry } from "./connect-retry.ts";
 import { BusError } from "./errors.ts";
 import { inboxPrefixOf } from "./inbox.ts";
 import { tlsSettings } from "./tls.ts";
-import { socketOf } from "./transport.ts";
+import { isLoginTimeout, paceReconnects, socketOf } from "./transport.ts";
 
 /** The oldest nats-server release that has all the stream features that Ringwall needs. */
 const MIN_SERVER_VERSION = "2.12";
-const RETRY_MS = 500;
 const CONNECT_TIMEOUT_MS = 5000;
 const API_TIMEOUT_MS = 5000;
 
@@ -51,6 +52,8 @@ export interface BusOptions extends TransportSettings {
   /** Reconnect only to `url`, not to the addresses that the servers announce; default false. */
   readonly ignoreClusterUpdates?: boolean;
   readonly log?: BusLog;
+  /** Called with the error of each failed attempt to connect or reconnect. */
+  readonly onFailedAttempt?: (error: unknown) => void;
   /** Aborts the connection attempts. */
   readonly signal?: AbortSignal;
 }
@@ -86,33 +89,40 @@ export async function connectBus(options: BusOptions): Promise<Bus> {
   const redactedUrl = redactUrl(options.url);
   const { patienceMs = Number.POSITIVE_INFINITY } = options;
   const started = performance.now();
+  const retry = new ConnectRetry(CONNECT_TIMEOUT_MS);
+  let timeout = CONNECT_TIMEOUT_MS;
   let told = false;
   for (;;) {
     try {
-      const nc = await connectToCluster(settings, options);
+      const nc = await connectToCluster({ ...settings, timeout }, options);
       checkServer(nc);
+      paceReconnects(nc, retry, options.onFailedAttempt);
       if (told) log.info({ url: redactedUrl }, "NATS is reachable");
       const jsm = await jetstreamManager(nc, { checkAPI: false, timeout: API_TIMEOUT_MS });
       return new Bus({ nc, jsm, names: busNames, inboxPrefix }, user, log);
     } catch (error) {
       if (error instanceof BusError) throw error;
+      options.onFailedAttempt?.(error);
       const reason = messageOf(error);
       const refusal = describeAuthError(error);
       const denied = refusal !== undefined;
       const message = `NATS at ${redactedUrl} ${refusal ?? "is not reachable"}: ${reason}`;
-      const isOver = options.failFast === true || performance.now() - started >= patienceMs;
+      const leftMs = patienceMs - (performance.now() - started);
+      const isOver = options.failFast === true || leftMs <= 0;
       if (isOver || (denied && options.endIfDenied === true)) {
         throw new BusError(denied ? "denied" : "unreachable", message, { cause: error });
       }
-      if (options.signal?.aborted === true) {
-        throw new BusError("closed", "stopped before NATS was reachable", { cause: error });
-      }
-      if (!told) {
+      if (!told && options.signal?.aborted !== true) {
         told = true;
         const long = Number.isFinite(patienceMs) ? `for ${patienceMs / 1000} s` : "indefinitely";
         log.warn({ url: redactedUrl }, `${message}; retrying ${long}`);
       }
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS * (0.5 + Math.random())));
+      const next = retry.next(isLoginTimeout(error));
+      const pauseMs = Math.min(next.pauseMs, leftMs);
+      timeout = Math.min(next.timeoutMs, Math.max(CONNECT_TIMEOUT_MS, leftMs - pauseMs));
+      await sleep(pauseMs, undefined, { signal: options.signal }).catch(() => {
+        throw new BusError("closed", "stopped before NATS was reachable", { cause: error });
+      });
     }
   }
 }
@@ -291,13 +301,9 @@ function connectionOptions(
     inboxPrefix,
     ignoreClusterUpdates: options.ignoreClusterUpdates === true,
     maxReconnectAttempts: -1,
-    reconnectTimeWait: 100,
-    reconnectJitter: 400,
-    reconnectJitterTLS: 400,
     // A frozen server is noticed after two unanswered pings.
     pingInterval: 5000,
     maxPingOut: 2,
-    timeout: CONNECT_TIMEOUT_MS,
     ignoreAuthErrorAbort: true,
     noAsyncTraces: true,
   };

@@ -6,10 +6,20 @@ import {
   type NatsConnection,
   NatsConnectionImpl,
   setTransportFactory,
+  TimeoutError,
 } from "@nats-io/nats-core/internal";
 import { NodeTransport, nodeResolveHost } from "@nats-io/transport-node/lib/node_transport.js";
+import type { ConnectRetry } from "./connect-retry.ts";
 import { dial } from "./dial.ts";
 import { decodeHeaders } from "./driver/headers.ts";
+
+/** The library has one timeout error, whether or not the server accepted the TCP connection. */
+const loginTimeouts = new WeakSet<Error>();
+
+/** True if an attempt failed because the server accepted the connection but was too slow to log in. */
+export function isLoginTimeout(error: unknown): boolean {
+  return error instanceof Error && loginTimeouts.has(error);
+}
 
 /**
  * Connects like the NATS client's own `connect`, but with its header decoder and its transport
@@ -29,6 +39,43 @@ export async function connect(options: ConnectionOptions): Promise<NatsConnectio
   return connection;
 }
 
+/**
+ * Paces the reconnects of an established connection. The library asks for the delay several times
+ * between two attempts, and counts it from the start of each server's own last attempt. A server that
+ * has not been tried lately is therefore tried at once.
+ */
+export function paceReconnects(
+  connection: NatsConnection,
+  retry: ConnectRetry,
+  onFailedAttempt?: (error: unknown) => void,
+): void {
+  if (!(connection instanceof NatsConnectionImpl)) return;
+  const { protocol } = connection;
+  let last: CoalescingTransport | undefined;
+  let delayMs = 0;
+  let pauseEndsMs = 0;
+  protocol.options.reconnectDelayHandler = () => {
+    // Each attempt has a transport of its own.
+    const { transport, server } = protocol;
+    if (transport === last || !(transport instanceof CoalescingTransport)) return delayMs;
+    last = transport;
+    const wasLoggedIn = server.reconnects === 0;
+    const hasTimedOut = isLoginTimeout(transport.failure);
+    if (wasLoggedIn) {
+      retry.reset();
+    } else {
+      onFailedAttempt?.(transport.failure);
+      // Another server's refusal must not end the pause for an overloaded one.
+      if (!hasTimedOut && Date.now() < pauseEndsMs) return delayMs;
+    }
+    const { pauseMs, timeoutMs } = retry.next(hasTimedOut);
+    protocol.options.timeout = timeoutMs;
+    pauseEndsMs = hasTimedOut ? Date.now() + pauseMs : 0;
+    delayMs = hasTimedOut ? pauseEndsMs - server.lastConnect : pauseMs;
+    return delayMs;
+  };
+}
+
 /** Returns the socket of a connection that `connect` made, or undefined while it has none. */
 export function socketOf(connection: NatsConnection): Socket | undefined {
   const transport =
@@ -44,9 +91,13 @@ export function socketOf(connection: NatsConnection): Socket | undefined {
 class CoalescingTransport extends NodeTransport {
   #records: Uint8Array[] = [];
   #dialling: Socket | undefined;
+  /** The first error with which the library closed this transport. */
+  failure: Error | undefined;
 
   /** Also ends an unfinished handshake, whose socket the library would leave open. */
   override close(error?: Error): Promise<void> {
+    this.failure ??= error;
+    if (error instanceof TimeoutError && this.socket !== undefined) loginTimeouts.add(error);
     if (!this.connected) {
       this.#dialling?.destroy(new Error("the connection attempt was abandoned"));
       this.socket?.destroy();

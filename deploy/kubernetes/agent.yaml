@@ -51,7 +51,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
-          image: "ringwall:0.6.0"
+          image: "ringwall:0.6.1"
           imagePullPolicy: IfNotPresent
           args: ["agent"]
           env:

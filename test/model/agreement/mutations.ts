@@ -202,13 +202,8 @@ export const MUTATIONS: readonly RuleMutation[] = [
     patches: [
       {
         file: "packages/routes/src/splits.ts",
-        find: "weight === 0 || serviceOf(tags)",
-        replace: "serviceOf(tags)",
-      },
-      {
-        file: "packages/routes/src/port-shares.ts",
-        find: "route.splits.filter(({ weight }) => weight > 0)",
-        replace: "route.splits",
+        find: "of split) {",
+        replace: "of split.map((each) => ({ ...each, weight: each.weight || 1 }))) {",
       },
     ],
     flags: ["--cluster"],
@@ -262,13 +257,24 @@ export const MUTATIONS: readonly RuleMutation[] = [
     "({ domain }) => domain === undefined",
     "() => false",
   ),
-  mutation(
-    "nft-interface",
-    "IPv6 rules match on every interface",
-    `${NFTABLES}policy-rules.ts`,
-    'through("iifname", of("ip6"))',
-    'of("ip6")',
-  ),
+  {
+    name: "nft-interface",
+    description: "IPv6 rules match on every interface",
+    // The rule checks the interface of a connection's first packet, and other chains check each packet.
+    patches: [
+      {
+        file: `${NFTABLES}policy-rules.ts`,
+        find: 'through("iifname", of("ip6"))',
+        replace: 'of("ip6")',
+      },
+      {
+        file: `${NFTABLES}compile.ts`,
+        find: "bindsConnections = layout.hasInterfaces",
+        replace: "bindsConnections = false",
+      },
+    ],
+    flags: ["--kernel"],
+  },
   mutation(
     "nft-domains",
     "only a rule's first domain is matched",

@@ -16,7 +16,7 @@ export interface NextAttempt {
 /**
  * Paces the attempts of one connection. A server that accepts connections but does not complete their
  * logins in time is overloaded, usually by a whole fleet that connects at once. If all clients retried
- * as before, it would only work on handshakes that are abandoned again. So they spread out, and wait
+ * immediately, it would only work on handshakes that are abandoned again. So they spread out, and wait
  * longer for its answer.
  */
 export class ConnectRetry {

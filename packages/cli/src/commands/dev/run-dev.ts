@@ -1,4 +1,3 @@
-import { relative } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { messageOf, OperatorError } from "@ringwall/basics";
 import {
@@ -33,7 +32,7 @@ import { migrateState } from "./migrate-state.ts";
 import { createPresenter, type Presenter } from "./presenter.ts";
 import { registerFleet } from "./register-workloads.ts";
 import { withRetry } from "./retry.ts";
-import { cliInvocation, type DevAccess } from "./try-commands.ts";
+import { cliInvocation, type DevAccess, pathArgument } from "./try-commands.ts";
 
 /** Options of `ringwall dev`. */
 export interface DevOptions {
@@ -148,11 +147,11 @@ async function prepare(
     );
     presenter.step(`restore ${options.stateDirectory}/nats, or accept the data loss:`);
     presenter.step(`  ${ringwall} accept-state --expect-commits 0`);
-    presenter.step(`  ${ringwall} apply -f ${relative("", options.example)}`);
+    presenter.step(`  ${ringwall} apply -f ${pathArgument(options.example)}`);
   } else {
     const files = await commitExample(operator, options.example, options.environment);
     presenter.step(
-      `committed ${relative("", options.example) || "."}: ${count(files, "document")} for ${options.environment}`,
+      `committed ${pathArgument(options.example)}: ${count(files, "document")} for ${options.environment}`,
     );
   }
 }

@@ -1,5 +1,6 @@
-import { relative, resolve } from "node:path";
+import { relative, resolve, sep } from "node:path";
 import type { WorkloadView } from "@ringwall/client";
+import { quoteShellWord } from "@ringwall/text-formats/shell-words";
 import { DEV_KEYS } from "../../connection/context.ts";
 import { commandName } from "./command-name.ts";
 
@@ -18,9 +19,15 @@ export interface DevAccess {
   readonly page?: string;
 }
 
+/** Returns a path as one shell word: relative inside the working directory, absolute outside it. */
+export function pathArgument(path: string): string {
+  const fromHere = relative("", path) || ".";
+  return quoteShellWord(fromHere.split(sep)[0] === ".." ? resolve(path) : fromHere);
+}
+
 /** Returns the CLI invocation, with options, that reaches this control plane. */
 export function cliInvocation({ keys, prefix }: DevAccess): string {
-  const context = keys === resolve(DEV_KEYS) ? "" : ` --context ${relative("", keys)}`;
+  const context = keys === resolve(DEV_KEYS) ? "" : ` --context ${pathArgument(keys)}`;
   return `${commandName()}${context}${prefix === "rw" ? "" : ` --prefix ${prefix}`}`;
 }
 

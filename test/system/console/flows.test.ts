@@ -54,13 +54,14 @@ type Seen = readonly [
   more?: { rule?: number; deniedBy?: number; names?: string[] },
 ];
 
-/** Builds today's record of a workload. Earlier days have none, which is a gap. */
+/** Builds a workload's record of one minute. */
 function recordOf(
   workload: string,
   inbound: readonly Seen[],
   outbound: readonly Seen[],
+  daysAgo = 0,
 ): FlowRecord {
-  const nowS = Math.floor(Date.now() / 1_000);
+  const nowS = Math.floor(Date.now() / 1_000) - daysAgo * DAY_S;
   const day = Math.floor(nowS / DAY_S);
   const all = [...inbound, ...outbound];
   const peers = all.map(([peer]) => WORKLOADS.find(({ id }) => id === peer));
@@ -123,6 +124,8 @@ describe.skipIf(NO_BROWSER !== "")("the Flows screen", () => {
       ["api-1", 443, { names: ["api.shop.example.com"] }],
     ];
     const records = [
+      // The console shows no gaps before the installation. This makes the time since then a gap.
+      recordOf("db-1", [], [], 2),
       recordOf("db-1", toDb, fromDb),
       recordOf("web-1", scan, [["api-1", 443, { rule: 0 }]]),
     ];

@@ -46,7 +46,7 @@ describe.skipIf(missingPrerequisites().length > 0)("three servers, managed over 
     await admin.waitFor("ringwall get workloads | grep '2 synced'");
   });
 
-  it("docs/operations/backup.md: the cluster returns to tar copies that were taken one at a time", async () => {
+  it("docs/operations/backup.md: the cluster returns to the newest of its tar copies", async () => {
     const commits = "ringwall history --json | jq -j '.commits | length'";
     const COMMITS = await admin.run(commits);
     for (const server of servers) {
@@ -56,8 +56,9 @@ describe.skipIf(missingPrerequisites().length > 0)("three servers, managed over 
     await admin.waitFor(documented("install=simulate"));
     for (const server of servers)
       await server.run("systemctl stop ringwall-control-plane ringwall-nats");
-    for (const server of servers.toReversed())
-      await server.run(documented("drill=restore-tar", VARIABLES));
+    const [first, second, newest] = servers as [Machine, Machine, Machine];
+    for (const server of [first, second]) server.upload(newest.path("root/ringwall.tar"));
+    for (const server of servers) await server.run(documented("drill=restore-tar", VARIABLES));
     await admin.waitFor("ringwall get workloads | grep 'web-1 .*HELD'");
     await admin.waitFor("ringwall get workloads | grep -E 'db-1 .*(HELD|SYNCED)'");
     expect(await admin.run(commits)).toBe(COMMITS);

@@ -39,6 +39,11 @@ export interface Rejection {
   readonly head: { readonly version: bigint; readonly workload?: string };
   /** True if the host failed, so that neither the push nor the policy is at fault. */
   readonly isFault?: boolean;
+  /**
+   * True for a delta from another version. That is no sign of trouble: a Hello is out of date once
+   * an update of the previous session ends, and the gateway sends a snapshot next.
+   */
+  readonly hasWrongBase?: boolean;
 }
 
 /**
@@ -227,12 +232,12 @@ export class ApplyQueue {
     link.setTimer(timer, this.nextCheckDelayMs);
   }
 
-  #logRejection({ status, detail, head: { workload, version } }: Rejection): void {
+  #logRejection({ status, detail, hasWrongBase, head: { workload, version } }: Rejection): void {
     const what =
       status === AckStatus.REFUSED
         ? "refused"
         : "update does not fit the agent's current state; not applied";
     const fields = { ...(workload && { guest: workload }), version: String(version), detail };
-    this.#link.log("warn", `${this.#target.names.policy} ${what}`, fields);
+    this.#link.log(hasWrongBase ? "info" : "warn", `${this.#target.names.policy} ${what}`, fields);
   }
 }

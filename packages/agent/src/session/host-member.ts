@@ -143,9 +143,11 @@ export class HostMember implements ApplyTarget {
     const push = this.#push;
     if (push === undefined) return;
     this.#push = undefined;
-    const { detail } = this.installer;
-    const head = { version: push.headVersion };
-    const rejections = status === AckStatus.APPLIED ? [] : [{ head, status, detail, isFault }];
+    const { detail, record } = this.installer;
+    const { body, headVersion: version } = push;
+    const hasWrongBase = body.case === "delta" && body.value.fromVersion !== record?.policy.version;
+    const rejection = { head: { version }, status, detail, isFault, hasWrongBase };
+    const rejections = status === AckStatus.APPLIED ? [] : [rejection];
     this.queue.acknowledge(push, rejections, (session) =>
       encodeAck(session, push, status, detail, this.#problems.ofHost),
     );

@@ -189,6 +189,24 @@ describe("AgentSession while open", () => {
     expect(bench.ack().status).toBe(AckStatus.OUT_OF_STEP);
   });
 
+  it("does not warn of the wrong base that a second answer to its Hello leads to", () => {
+    const [old, head] = [policy(4n, "10.0.0.1/32"), policy(6n, "10.0.0.2/32")];
+    const bench = holding(4n, "10.0.0.1/32");
+    bench.delta(old, head);
+    bench.open(200n);
+    bench.delta(old, head);
+    const effects = bench.applied();
+    expect(bench.ack()).toMatchObject({ status: AckStatus.OUT_OF_STEP, version: 6n });
+    expect(effects.filter(({ kind }) => kind === "log")).toMatchObject([{ level: "info" }]);
+  });
+
+  it("warns of a delta that has the right base and leads to another body", () => {
+    const bench = holding(4n, "10.0.0.1/32");
+    const effects = bench.delta(policy(4n, "10.0.0.3/32"), policy(6n, "10.0.0.2/32"));
+    expect(bench.ack().status).toBe(AckStatus.OUT_OF_STEP);
+    expect(effects.filter(({ kind }) => kind === "log")).toMatchObject([{ level: "warn" }]);
+  });
+
   it("never applies another workload's policy", () => {
     const bench = opened();
     const pushed = policy(1n, "10.0.0.1/32");

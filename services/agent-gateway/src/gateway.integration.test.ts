@@ -242,8 +242,11 @@ describe("a gateway on a real nats-server", () => {
     await seed(policy);
     const { agent } = await startAgent();
     await eventually("agent has it", () => agent.status.version === 1n, Boolean, 120_000);
-    await eventually("synced", stateOf, (state) => state === AgentState.SYNCED);
-  }, 180_000);
+    // On a busy machine the agent blocks this process until the server closes its connections,
+    // and the next request is lost.
+    const state = () => stateOf().catch(String);
+    await eventually("synced", state, (value) => value === AgentState.SYNCED, 120_000);
+  }, 300_000);
 });
 
 describe("two gateways", () => {

@@ -51,7 +51,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
-          image: "ringwall:0.6.2"
+          image: "ringwall:0.7.0"
           imagePullPolicy: IfNotPresent
           args: ["agent"]
           env:

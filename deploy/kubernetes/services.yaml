@@ -37,7 +37,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: registrar }
       containers:
         - name: registrar
-          image: "ringwall:0.6.2"
+          image: "ringwall:0.7.0"
           imagePullPolicy: IfNotPresent
           args: ["registrar"]
           env:
@@ -121,7 +121,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: renderer }
       containers:
         - name: renderer
-          image: "ringwall:0.6.2"
+          image: "ringwall:0.7.0"
           imagePullPolicy: IfNotPresent
           args: ["renderer"]
           env:
@@ -202,7 +202,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: version-keeper }
       containers:
         - name: version-keeper
-          image: "ringwall:0.6.2"
+          image: "ringwall:0.7.0"
           imagePullPolicy: IfNotPresent
           args: ["version-keeper"]
           env:
@@ -285,7 +285,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: agent-gateway }
       containers:
         - name: agent-gateway
-          image: "ringwall:0.6.2"
+          image: "ringwall:0.7.0"
           imagePullPolicy: IfNotPresent
           args: ["agent-gateway"]
           env:
@@ -364,7 +364,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: flow-keeper }
       containers:
         - name: flow-keeper
-          image: "ringwall:0.6.2"
+          image: "ringwall:0.7.0"
           imagePullPolicy: IfNotPresent
           args: ["flow-keeper"]
           env:

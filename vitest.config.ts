@@ -2,22 +2,19 @@ import { globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig, type TestProjectConfiguration } from "vitest/config";
-import { omitFromCore } from "./test/support/tier.ts";
+import { projectOptions, runOptions } from "./test/support/suite-config.ts";
 
-const ALL = [
+const QUICK = [
   "{packages,services}/*/src/**/*.test.ts",
-  "test/{model,project,resilience,vectors}/**/*.test.ts",
-  "test/release/{compatibility,packages}/**/*.test.ts",
-  "test/release/kubernetes/*.test.ts",
-  "test/system/e2e/**/*.test.ts",
+  "test/{project,vectors}/**/*.test.ts",
+  "test/system/e2e/shop.test.ts",
 ];
 
-/** Tests that `npm test` leaves to `.ci/run slow`. It keeps one end-to-end run: shop.test.ts. */
+/** Tests that `npm test` leaves to the suite `slow`. The core runs those that test/core.txt names. */
 const SLOW = [
-  "test/{resilience,model/simulation,release/compatibility}/**/*.test.ts",
+  "test/{model,resilience,release/compatibility}/**/*.test.ts",
+  "test/release/{kubernetes,packages}/*.test.ts",
   "test/system/e2e/!(shop).test.ts",
-  "test/model/differential/{differential,rebuild,refusals}.test.ts",
-  "test/release/packages/oldest-node.test.ts",
   "services/*/src/**/*.{sim,simulation,process}.test.ts",
   "services/*/src/main.test.ts",
   "services/registrar/src/sources/{kubernetes-estate,kubernetes.service}.test.ts",
@@ -29,17 +26,6 @@ const SLOW = [
   "packages/analysis/src/connections/connection-{changes,matrix}.test.ts",
   "packages/analysis/src/agreement.test.ts",
 ];
-
-/** The slow tests that only `.ci/run --full` runs. */
-const LONG = omitFromCore([
-  "test/system/e2e/{declared,file-forms,two-planes}.test.ts",
-  "test/resilience/store/full-store.test.ts",
-  "test/release/compatibility/released-agent/{aged-store,alert-format,forgotten-ids,rolling-upgrade}.test.ts",
-  "test/model/differential/{differential,rebuild}.test.ts",
-  "services/flow-keeper/src/flow-keeper.simulation.test.ts",
-  "packages/declared/src/fs/folder-swap.test.ts",
-  "packages/analysis/src/connections/connection-matrix.test.ts",
-]);
 
 const CHANGES_GLOBALS = /\bvi\.(mock|doMock|stub|spyOn|useFake|setSystem)|process\.env\.\w+ = /;
 
@@ -57,22 +43,21 @@ function needsIsolation(file: string): boolean {
 function projects(name: string, patterns: string[], exclude: string[]): TestProjectConfiguration[] {
   const files = globSync(patterns, { cwd: root, exclude });
   return [false, true].map((isolate) => ({
-    test: {
+    test: projectOptions({
       name: isolate ? `${name}-isolated` : name,
       include: files.filter((file) => needsIsolation(file) === isolate),
       isolate,
-      environment: "node",
       testTimeout: 150_000,
       hookTimeout: 150_000,
-    },
+    }),
   }));
 }
 
 export default defineConfig({
   test: {
-    globalSetup: "test/support/temporary-folder.ts",
+    ...runOptions(),
     // One more than the cores, because integration tests often wait.
     maxWorkers: Math.min(availableParallelism() + 1, 8),
-    projects: [...projects("quick", ALL, SLOW), ...projects("slow", SLOW, LONG)],
+    projects: [...projects("quick", QUICK, SLOW), ...projects("slow", SLOW, [])],
   },
 });

@@ -1,0 +1,50 @@
+import { appendFileSync } from "node:fs";
+import { relative } from "node:path";
+import type { Reporter, TestModule, TestSpecification, Vitest } from "vitest/node";
+
+/**
+ * Appends a line of JSON for each test file as it is planned and as it ends, so that `.ci/run` knows
+ * the slowest files, and what an interrupted suite has left. `scripts/ci/file-results.mjs` reads them.
+ */
+export class FileReporter implements Reporter {
+  readonly #path: string;
+  #vitest: Vitest | undefined;
+  readonly #queuedAtMs = new Map<string, number>();
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  onInit(vitest: Vitest): void {
+    this.#vitest = vitest;
+  }
+
+  onTestRunStart(specifications: readonly TestSpecification[]): void {
+    for (const { moduleId, project } of specifications)
+      this.#append({ file: relative(project.config.root, moduleId), passed: false });
+  }
+
+  onTestModuleQueued({ moduleId }: TestModule): void {
+    this.#queuedAtMs.set(moduleId, performance.now());
+  }
+
+  onTestModuleEnd(module: TestModule): void {
+    const tests = [...module.children.allTests()];
+    // An unhandled error belongs to no file, so it counts against every file that ends after it.
+    const passed =
+      module.state() === "passed" &&
+      tests.every((test) => test.result().state === "passed") &&
+      this.#vitest?.state.getUnhandledErrors().length === 0;
+    const now = performance.now();
+    this.#append({
+      file: module.relativeModuleId,
+      passed,
+      tookMs: Math.round(now - (this.#queuedAtMs.get(module.moduleId) ?? now)),
+      tests: tests.map((test) => [test.fullName, Math.round(test.diagnostic()?.duration ?? 0)]),
+    });
+  }
+
+  #append(record: object): void {
+    appendFileSync(this.#path, `${JSON.stringify(record)}\n`);
+  }
+}

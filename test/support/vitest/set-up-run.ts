@@ -1,0 +1,20 @@
+import { chmodSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+/**
+ * Vitest global setup: gives each run its own TMPDIR, which also holds test keys, and removes it
+ * afterwards. Workers are killed from outside, so they cannot clean up themselves.
+ */
+export default function setUp(): () => void {
+  const folder = mkdtempSync(join(tmpdir(), "ringwall-tests-"));
+  // Some tests run programs as another user.
+  chmodSync(folder, 0o755);
+  process.env.TMPDIR = folder;
+  // For the tests that start a package's sources as a process.
+  process.env.NODE_COMPILE_CACHE = join(folder, "compiled");
+  // These apply to this run, and not to a Vitest that a test starts.
+  delete process.env.RINGWALL_TEST_LIST;
+  delete process.env.RINGWALL_TEST_REPORT;
+  return () => rmSync(folder, { recursive: true, force: true });
+}

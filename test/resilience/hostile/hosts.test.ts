@@ -13,6 +13,8 @@ let looker: Bus;
 let victim: Bus;
 let host: Bus;
 let before: Awaited<ReturnType<typeof recordOf>>;
+/** The nonce of the last Hello. Each one starts a new session. */
+let nonce = 0n;
 beforeAll(async () => {
   plane = await ControlPlane.start({ separate: true });
   looker = await connectBus({ ...plane.nats.access, name: "looker" });
@@ -49,7 +51,7 @@ function isThere(found: Awaited<ReturnType<typeof recordOf>>): boolean {
 }
 
 function hello(bus: Bus, id: string, inventory: { addresses: string[]; services: string[] }): void {
-  const nonce = BigInt(Math.floor(Math.random() * 2 ** 40));
+  nonce += 1n;
   const body = { case: "hello", value: { nonce, schemaLevel: 1, inventory } } as const;
   const payload = toBinary(UpSchema, create(UpSchema, { body }));
   bus.nc.publish(bus.names.agent(ownKey(bus), id).hello, payload);

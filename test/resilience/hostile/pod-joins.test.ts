@@ -37,7 +37,7 @@ afterAll(async () => {
 });
 
 function pod(namespace: string, name: string, node: string): object {
-  const metadata = { namespace, name, uid: `${name}-${Math.random()}` };
+  const metadata = { namespace, name, uid: `uid-${name}` };
   return { apiVersion: "v1", kind: "Pod", metadata, spec: { nodeName: node, containers: [] } };
 }
 

@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { type Bus, connectBus } from "@ringwall/bus";
 import { createUser, type RoleName, readRoot, roles, signerOf } from "@ringwall/keys";
 import { accessTo, type NatsServer, startNats, testKeys } from "@ringwall/testkit";
@@ -96,7 +97,7 @@ async function holderOf(role: RoleName): Promise<Bus> {
 
 /** Returns the subjects on which a message published by `from` reaches `to`. */
 async function arrivals(from: Bus, to: Bus, subjects: readonly string[]): Promise<string[]> {
-  const marker = `${Math.random()}`;
+  const marker = randomUUID();
   const arrived = new Set<string>();
   for (const subject of subjects) {
     // A refused subscription ends with an error and no message.

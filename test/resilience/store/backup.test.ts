@@ -17,7 +17,6 @@ import { cleanEnvironment, MAIN, NODE, runCommand } from "../../support/cli/comm
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
 import { holdsSecret } from "../../support/plane/leaked-secrets.ts";
-import { firstInCore } from "../../support/tier.ts";
 
 const POLL = { timeout: 120_000, interval: 250 };
 const CALL = { timeoutMs: 30_000 };
@@ -184,78 +183,74 @@ beforeAll(async () => {
 
 afterAll(() => source?.close());
 
-describe.each(firstInCore([1, 3]))(
-  "a restore into %i NATS server(s)",
-  { timeout: 480_000 },
-  (servers) => {
-    it("has the history, labels and policies of a backup under load, and keeps later revocations", async () => {
-      await using target = await startTarget(servers);
-      const { stdout } = await ringwall(target.nats, "restore", archives.loaded, "--json");
-      expect(JSON.parse(stdout), stdout).toMatchObject({
-        restored: true,
-        replicas: servers,
-        environment: "prod",
-      });
-      expect(await diffTopology(target.bus, { replicas: servers })).toEqual([]);
-      const journal = await mkdtemp(join(directory, "journal-"));
-      await using plane = await ControlPlane.start({
-        ...target,
-        environment: { RINGWALL_REVOCATIONS_DIR: journal },
-      });
-      await plane.ready();
-
-      const { commits, labels, policies } = await readState(plane);
-      const step = Number(commits.at(-1)?.message);
-      expect(step).toBeGreaterThanOrEqual(stepAtStart);
-      expect(commits).toEqual(finalState.commits.slice(0, commits.length));
-      expect(labels["db-1"]).toEqual({ app: "shop", role: "db" });
-      expect(policies.slice(0, WORKLOADS.length)).toEqual(loadedPolicies);
-      await awaitPolicies(plane, step);
-      let compared = 0;
-      for (const workload of BUSY) {
-        expect(Number(labels[workload]?.step)).toBeGreaterThanOrEqual(stepAtStart);
-        const { entries } = await api(plane.bus).call("policy.history", { workload }, CALL);
-        const restored = entries.filter(
-          ({ timeUnixMs }) => timeUnixMs <= Date.parse(JSON.parse(stdout).time),
-        );
-        expect(restored.map(({ digest }) => toHex(digest))).toEqual(
-          restored.map(({ version }) => digests.get(`${workload} ${version}`)),
-        );
-        compared += restored.length;
-      }
-      expect(compared).toBeGreaterThan(0);
-
-      await plane.stop();
-      await cp(join(directory, "journal"), journal, { recursive: true });
-      await plane.startAll();
-      await moveHosts(plane);
-      await expect.poll(() => plane.operator.state("db-1"), POLL).toBe(AgentState.HELD);
-      expect(await hostRules(plane)).toContain("5433");
-      await plane.operator.accept(commits.length);
-      await expect.poll(() => hostRules(plane), POLL).toContain("5432");
-      expect(await hostRules(plane)).not.toContain("10.30.0.2");
-      const text = { ...parseJoinToken(joinLine), url: target.url };
-      await expect(joinHost({ text, workloads: ["new-1"] })).rejects.toThrow("token-revoked");
+describe.each([1, 3])("a restore into %i NATS server(s)", { timeout: 480_000 }, (servers) => {
+  it("has the history, labels and policies of a backup under load, and keeps later revocations", async () => {
+    await using target = await startTarget(servers);
+    const { stdout } = await ringwall(target.nats, "restore", archives.loaded, "--json");
+    expect(JSON.parse(stdout), stdout).toMatchObject({
+      restored: true,
+      replicas: servers,
+      environment: "prod",
     });
-
-    it("resumes after an interruption and a restart of NATS, and holds no host if nothing was lost", async () => {
-      await using target = await startTarget(servers);
-      await interruptRestore(target.bus);
-      await Promise.all(target.nodes.map((node) => node.restart()));
-      const outcome = await ringwall(target.nats, "restore", archives.final);
-      expect(outcome.code, outcome.stderr).toBe(0);
-      expect(outcome.stderr).toMatch(/^(restoring|waiting) /m);
-      await using plane = await ControlPlane.start({ ...target, environment: await copyJournal() });
-      await plane.ready();
-      await moveHosts(plane);
-      await expect.poll(() => plane.operator.state("db-1"), POLL).toBe(AgentState.SYNCED);
-      expect(await readState(plane)).toEqual(finalState);
-      await plane.must(["backup", join(plane.directory, "again")]);
-      await plane.must(["apply", "-f", "-"], rules(5434));
-      await expect.poll(() => hostRules(plane), POLL).toContain("5434");
+    expect(await diffTopology(target.bus, { replicas: servers })).toEqual([]);
+    const journal = await mkdtemp(join(directory, "journal-"));
+    await using plane = await ControlPlane.start({
+      ...target,
+      environment: { RINGWALL_REVOCATIONS_DIR: journal },
     });
-  },
-);
+    await plane.ready();
+
+    const { commits, labels, policies } = await readState(plane);
+    const step = Number(commits.at(-1)?.message);
+    expect(step).toBeGreaterThanOrEqual(stepAtStart);
+    expect(commits).toEqual(finalState.commits.slice(0, commits.length));
+    expect(labels["db-1"]).toEqual({ app: "shop", role: "db" });
+    expect(policies.slice(0, WORKLOADS.length)).toEqual(loadedPolicies);
+    await awaitPolicies(plane, step);
+    let compared = 0;
+    for (const workload of BUSY) {
+      expect(Number(labels[workload]?.step)).toBeGreaterThanOrEqual(stepAtStart);
+      const { entries } = await api(plane.bus).call("policy.history", { workload }, CALL);
+      const restored = entries.filter(
+        ({ timeUnixMs }) => timeUnixMs <= Date.parse(JSON.parse(stdout).time),
+      );
+      expect(restored.map(({ digest }) => toHex(digest))).toEqual(
+        restored.map(({ version }) => digests.get(`${workload} ${version}`)),
+      );
+      compared += restored.length;
+    }
+    expect(compared).toBeGreaterThan(0);
+
+    await plane.stop();
+    await cp(join(directory, "journal"), journal, { recursive: true });
+    await plane.startAll();
+    await moveHosts(plane);
+    await expect.poll(() => plane.operator.state("db-1"), POLL).toBe(AgentState.HELD);
+    expect(await hostRules(plane)).toContain("5433");
+    await plane.operator.accept(commits.length);
+    await expect.poll(() => hostRules(plane), POLL).toContain("5432");
+    expect(await hostRules(plane)).not.toContain("10.30.0.2");
+    const text = { ...parseJoinToken(joinLine), url: target.url };
+    await expect(joinHost({ text, workloads: ["new-1"] })).rejects.toThrow("token-revoked");
+  });
+
+  it("resumes after an interruption and a restart of NATS, and holds no host if nothing was lost", async () => {
+    await using target = await startTarget(servers);
+    await interruptRestore(target.bus);
+    await Promise.all(target.nodes.map((node) => node.restart()));
+    const outcome = await ringwall(target.nats, "restore", archives.final);
+    expect(outcome.code, outcome.stderr).toBe(0);
+    expect(outcome.stderr).toMatch(/^(restoring|waiting) /m);
+    await using plane = await ControlPlane.start({ ...target, environment: await copyJournal() });
+    await plane.ready();
+    await moveHosts(plane);
+    await expect.poll(() => plane.operator.state("db-1"), POLL).toBe(AgentState.SYNCED);
+    expect(await readState(plane)).toEqual(finalState);
+    await plane.must(["backup", join(plane.directory, "again")]);
+    await plane.must(["apply", "-f", "-"], rules(5434));
+    await expect.poll(() => hostRules(plane), POLL).toContain("5434");
+  });
+});
 
 async function interruptRestore(bus: Bus): Promise<void> {
   await using archive = await Archive.open(archives.final, JOB);

@@ -3,7 +3,6 @@ import { partitionOf, type StreamName } from "@ringwall/streams";
 import { WorkloadSource } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { document } from "../../support/chaos/estate.ts";
-import { firstInCore } from "../../support/tier.ts";
 import { SimulatedPlane } from "./simulated-plane.ts";
 import { admits, crowd, newAddress, workload } from "./wide-rules.ts";
 
@@ -64,145 +63,138 @@ describe.each([
   });
 });
 
-describe.each(firstInCore([2_000, 8_000]))(
-  "while the renderer rests from a set of %i peers",
-  (peers) => {
-    function resting(): SimulatedPlane {
-      const plane = start(peers, 2);
-      churn(plane, 3);
-      expect(plane.renders).toHaveLength(2);
-      return plane;
+describe.each([2_000, 8_000])("while the renderer rests from a set of %i peers", (peers) => {
+  function resting(): SimulatedPlane {
+    const plane = start(peers, 2);
+    churn(plane, 3);
+    expect(plane.renders).toHaveLength(2);
+    return plane;
+  }
+
+  it("a commit does not wait, even for the mark of a workload that it enforces", () => {
+    const plane = resting();
+    plane.commit([admits("db", "pod"), enforce("db")]);
+    plane.bus.run(PROMPT_MS);
+    expect(plane.peersOf("db")).toHaveLength(peers + 1);
+  });
+
+  it("a revocation does not wait", () => {
+    const plane = resting();
+    expect(
+      plane.call("agent.revoke", { id: "crowd-0" }, partitionOf("crowd-0")).error,
+    ).toBeUndefined();
+    plane.bus.run(PROMPT_MS);
+    expect(plane.peersOf("dns-0")).toHaveLength(peers + 1 - 250);
+  });
+
+  it("a change of the cluster's policies does not wait", () => {
+    const { bus, renders } = resting();
+    const record = {
+      stream: "REGISTRY",
+      subject: bus.names.clusterIndex,
+      payload: new Uint8Array(),
+    };
+    bus.spawn("cluster", {
+      create: (): Reducer => ({
+        step: ({ kind }) => (kind === "start" ? [{ kind: "append", tag: "index", ...record }] : []),
+      }),
+    });
+    bus.run(PROMPT_MS);
+    expect(renders).toHaveLength(3);
+  });
+
+  it("a pod that is registered after a commit ends enforcement is not marked as enforced", () => {
+    const plane = start(peers, 2);
+    plane.commit([enforce("job")]);
+    churn(plane, 3);
+    plane.report(workload("early", "other"));
+    plane.commit([
+      document("inventory", "job", {
+        kind: "Inventory",
+        selector: { app: ["none"] },
+        mode: "enforced",
+      }),
+    ]);
+    plane.report(workload("late", "job"));
+    plane.bus.run(2_000);
+    const { workloads } = plane.call("workload.list", { filter: { ids: ["early", "late"] } });
+    expect(workloads.map(({ enforced }) => enforced)).toEqual([false, false]);
+  });
+
+  // At the highest rate, some pod's mark is always on its way, and takes a further render.
+  it.each([
+    [100, 12],
+    [73, 12],
+    [10, 12],
+    [2, 40],
+  ])("a new enforced pod every %i ms causes at most %i renders in 10 s", (everyMs, renders) => {
+    const plane = start(peers, 2);
+    plane.commit([enforce("pod")]);
+    plane.bus.run(2_000);
+    plane.renders.length = 0;
+    const count = Math.floor(10_000 / everyMs);
+    for (let n = 0; n < count; n++) {
+      plane.report(workload(`new-${n}`, "pod", newAddress(n)));
+      plane.bus.run(everyMs);
     }
+    plane.bus.run(1_000 + PROMPT_MS);
+    expect(plane.renders.length).toBeLessThanOrEqual(renders);
+    expect(plane.peersOf("dns-0")).toHaveLength(peers + count);
+    expect(plane.peersOf(`new-${count - 1}`)).toEqual([]);
+  });
+});
 
-    it("a commit does not wait, even for the mark of a workload that it enforces", () => {
-      const plane = resting();
-      plane.commit([admits("db", "pod"), enforce("db")]);
-      plane.bus.run(PROMPT_MS);
-      expect(plane.peersOf("db")).toHaveLength(peers + 1);
-    });
+describe.each([2_000, 8_000])("CONTENT under the churn of a set of %i peers", (peers) => {
+  /** Room for about 30 copies of the set. */
+  const contentBytes = 450 * peers;
+  const keeper = { contentBytes };
 
-    it("a revocation does not wait", () => {
-      const plane = resting();
-      expect(
-        plane.call("agent.revoke", { id: "crowd-0" }, partitionOf("crowd-0")).error,
-      ).toBeUndefined();
-      plane.bus.run(PROMPT_MS);
-      expect(plane.peersOf("dns-0")).toHaveLength(peers + 1 - 250);
-    });
+  it("stays below twice its size, and keeps the history of other workloads", () => {
+    const plane = start(peers, 2, { keeper });
+    const content = watch(plane, "CONTENT");
+    churn(plane, 3, 100, "web");
+    // Each pod uses the set until it is removed, so every copy is among some pod's last versions.
+    for (let n = 0; n < 200; n++) {
+      plane.report(workload(`job-${n}`, "dns"));
+      plane.report(workload("moving", "pod", newAddress(n)));
+      plane.bus.run(1_000);
+      const id = `job-${n}`;
+      const removal = { id, source: WorkloadSource.INVENTORY };
+      expect(plane.call("workload.deregister", removal, partitionOf(id)).error).toBeUndefined();
+    }
+    expect(content.written).toBeGreaterThan(5 * contentBytes);
+    expect(content.peak).toBeLessThan(2 * contentBytes);
+    expect(plane.peersOf("dns-0")).toContain(`${newAddress(199)}/32`);
+    expect(plane.peersOf("db", 2n)).toEqual([`${newAddress(0)}/32`]);
+  });
 
-    it("a change of the cluster's policies does not wait", () => {
-      const { bus, renders } = resting();
-      const record = {
-        stream: "REGISTRY",
-        subject: bus.names.clusterIndex,
-        payload: new Uint8Array(),
-      };
-      bus.spawn("cluster", {
-        create: (): Reducer => ({
-          step: ({ kind }) =>
-            kind === "start" ? [{ kind: "append", tag: "index", ...record }] : [],
-        }),
-      });
-      bus.run(PROMPT_MS);
-      expect(renders).toHaveLength(3);
-    });
+  it.each([
+    ["stores it again", {}, true],
+    ["of an older release stores it on request", { contentAgeMs: 3_600_000 }, false],
+  ])("when a deleted set returns, a renderer %s", (_what, renderer, isUnasked) => {
+    const plane = start(peers, 2, { keeper, renderer });
+    churn(plane, 70, 1_000);
+    let requests = 0;
+    plane.bus.subscribe(plane.bus.names.internal("content.want"), () => requests++);
+    churn(plane, 1, 1_000);
+    expect(plane.peersOf("dns-0")).toContain(`${newAddress(0)}/32`);
+    expect(requests === 0).toBe(isUnasked);
+  });
 
-    it("a pod that is registered after a commit ends enforcement is not marked as enforced", () => {
-      const plane = start(peers, 2);
-      plane.commit([enforce("job")]);
-      churn(plane, 3);
-      plane.report(workload("early", "other"));
-      plane.commit([
-        document("inventory", "job", {
-          kind: "Inventory",
-          selector: { app: ["none"] },
-          mode: "enforced",
-        }),
-      ]);
-      plane.report(workload("late", "job"));
-      plane.bus.run(2_000);
-      const { workloads } = plane.call("workload.list", { filter: { ids: ["early", "late"] } });
-      expect(workloads.map(({ enforced }) => enforced)).toEqual([false, false]);
-    });
-
-    // At the highest rate, some pod's mark is always on its way, and takes a further render.
-    it.each([
-      [100, 12],
-      [73, 12],
-      [10, 12],
-      [2, 40],
-    ])("a new enforced pod every %i ms causes at most %i renders in 10 s", (everyMs, renders) => {
-      const plane = start(peers, 2);
-      plane.commit([enforce("pod")]);
-      plane.bus.run(2_000);
-      plane.renders.length = 0;
-      const count = Math.floor(10_000 / everyMs);
-      for (let n = 0; n < count; n++) {
-        plane.report(workload(`new-${n}`, "pod", newAddress(n)));
-        plane.bus.run(everyMs);
-      }
-      plane.bus.run(1_000 + PROMPT_MS);
-      expect(plane.renders.length).toBeLessThanOrEqual(renders);
-      expect(plane.peersOf("dns-0")).toHaveLength(peers + count);
-      expect(plane.peersOf(`new-${count - 1}`)).toEqual([]);
-    });
-  },
-);
-
-describe.each(firstInCore([2_000, 8_000]))(
-  "CONTENT under the churn of a set of %i peers",
-  (peers) => {
-    /** Room for about 30 copies of the set. */
-    const contentBytes = 450 * peers;
-    const keeper = { contentBytes };
-
-    it("stays below twice its size, and keeps the history of other workloads", () => {
-      const plane = start(peers, 2, { keeper });
-      const content = watch(plane, "CONTENT");
-      churn(plane, 3, 100, "web");
-      // Each pod uses the set until it is removed, so every copy is among some pod's last versions.
-      for (let n = 0; n < 200; n++) {
-        plane.report(workload(`job-${n}`, "dns"));
-        plane.report(workload("moving", "pod", newAddress(n)));
-        plane.bus.run(1_000);
-        const id = `job-${n}`;
-        const removal = { id, source: WorkloadSource.INVENTORY };
-        expect(plane.call("workload.deregister", removal, partitionOf(id)).error).toBeUndefined();
-      }
-      expect(content.written).toBeGreaterThan(5 * contentBytes);
-      expect(content.peak).toBeLessThan(2 * contentBytes);
-      expect(plane.peersOf("dns-0")).toContain(`${newAddress(199)}/32`);
-      expect(plane.peersOf("db", 2n)).toEqual([`${newAddress(0)}/32`]);
-    });
-
-    it.each([
-      ["stores it again", {}, true],
-      ["of an older release stores it on request", { contentAgeMs: 3_600_000 }, false],
-    ])("when a deleted set returns, a renderer %s", (_what, renderer, isUnasked) => {
-      const plane = start(peers, 2, { keeper, renderer });
-      churn(plane, 70, 1_000);
-      let requests = 0;
-      plane.bus.subscribe(plane.bus.names.internal("content.want"), () => requests++);
-      churn(plane, 1, 1_000);
-      expect(plane.peersOf("dns-0")).toContain(`${newAddress(0)}/32`);
-      expect(requests === 0).toBe(isUnasked);
-    });
-
-    it("shrinks when the store is nearly full, even if a current body is missing", () => {
-      const plane = start(peers, 2, { keeper });
-      const content = plane.bus.stream("CONTENT");
-      churn(plane, 20, 1_000);
-      expect(content.size.bytes).toBeGreaterThan(contentBytes / 2);
-      const manifest = [...content.records].findLast(({ payload }) => payload.length < 1_000);
-      content.purge(manifest?.subject ?? "");
-      plane.bus.run(10_000);
-      plane.storeProblems.push("the store is 90 % full");
-      plane.bus.run(11_000);
-      expect(content.size.bytes).toBeLessThan(contentBytes / 8);
-      expect(content.last(manifest?.subject ?? "")).toBeDefined();
-    });
-  },
-);
+  it("shrinks when the store is nearly full, even if a current body is missing", () => {
+    const plane = start(peers, 2, { keeper });
+    const content = plane.bus.stream("CONTENT");
+    churn(plane, 20, 1_000);
+    expect(content.size.bytes).toBeGreaterThan(contentBytes / 2);
+    const manifest = [...content.records].findLast(({ payload }) => payload.length < 1_000);
+    content.purge(manifest?.subject ?? "");
+    plane.bus.run(10_000);
+    plane.storeProblems.push("the store is 90 % full");
+    plane.bus.run(11_000);
+    expect(content.size.bytes).toBeLessThan(contentBytes / 8);
+    expect(content.last(manifest?.subject ?? "")).toBeDefined();
+  });
+});
 
 it("CONTENT keeps one replaced object for each 4 KiB of its limit, and deletes the oldest", () => {
   const limit = 5_000;
@@ -221,22 +213,19 @@ it("CONTENT keeps one replaced object for each 4 KiB of its limit, and deletes t
   expect(plane.peersOf("app-0")).toEqual([`${newAddress(79)}/32`]);
 });
 
-it.each(firstInCore([30, 120]))(
-  "every stream stays bounded while %i bodies share a changing set",
-  (bodies) => {
-    const limit = 2_500 * bodies;
-    const keeper = { contentBytes: limit, versionsBytes: limit, checkpointLookMs: 2_000 };
-    const plane = start(0, 0, { keeper });
-    const apps = Array.from({ length: bodies }, (_, n) => `app-${n}`);
-    for (const app of apps) plane.report(workload(app, app));
-    plane.commit(apps.map((app) => admits(app, "pod")));
-    const streams = ["CONTENT", "VERSIONS", "RENDERED", "CHECKPOINTS"] as const;
-    const sizes = streams.map((name) => watch(plane, name));
-    churn(plane, 80, 1_000);
-    for (const { written } of sizes.slice(0, 3)) expect(written).toBeGreaterThan(2 * limit);
-    for (const { peak } of sizes) expect(peak).toBeLessThan(2 * limit);
-  },
-);
+it.each([30, 120])("every stream stays bounded while %i bodies share a changing set", (bodies) => {
+  const limit = 2_500 * bodies;
+  const keeper = { contentBytes: limit, versionsBytes: limit, checkpointLookMs: 2_000 };
+  const plane = start(0, 0, { keeper });
+  const apps = Array.from({ length: bodies }, (_, n) => `app-${n}`);
+  for (const app of apps) plane.report(workload(app, app));
+  plane.commit(apps.map((app) => admits(app, "pod")));
+  const streams = ["CONTENT", "VERSIONS", "RENDERED", "CHECKPOINTS"] as const;
+  const sizes = streams.map((name) => watch(plane, name));
+  churn(plane, 80, 1_000);
+  for (const { written } of sizes.slice(0, 3)) expect(written).toBeGreaterThan(2 * limit);
+  for (const { peak } of sizes) expect(peak).toBeLessThan(2 * limit);
+});
 
 it("a revocation reaches a policy that exceeds a limit after its content was deleted", () => {
   const plane = start(0, 0);

@@ -18,7 +18,6 @@ import {
   type PlaneOptions,
 } from "../../support/plane/control-plane.ts";
 import type { Document } from "../../support/plane/operator.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 
 const HOST = "db-1";
 const CLIENTS = ["10.0.0.1/32", "10.0.0.2/32"];
@@ -258,22 +257,20 @@ describe("quarantines and revocations while the store is full", () => {
     );
   }, 300_000);
 
-  if (IS_FULL_TIER) {
-    it("do so on a cluster, which has no ballast", async () => {
-      const { config, environment } = await monitoring();
-      const folder = await mkdtemp(join(tmpdir(), "ringwall-full-"));
-      cleanUps.push(() => rm(folder, { recursive: true }));
-      const cluster = await NatsCluster.start(
-        (node) =>
-          `jetstream { store_dir: "${folder}/${node}", max_file_store: 32MB }\n${node === 0 ? config : ""}`,
-      );
-      cleanUps.push(() => cluster.stop());
-      const options = { url: cluster.url, environment: { ...environment, RINGWALL_REPLICAS: "3" } };
-      await respondAfterUploads(
-        await buildOn(cluster.named(`test-${cluster.nodes[0]?.port}`), options),
-      );
-    }, 300_000);
-  }
+  it("do so on a cluster, which has no ballast", async () => {
+    const { config, environment } = await monitoring();
+    const folder = await mkdtemp(join(tmpdir(), "ringwall-full-"));
+    cleanUps.push(() => rm(folder, { recursive: true }));
+    const cluster = await NatsCluster.start(
+      (node) =>
+        `jetstream { store_dir: "${folder}/${node}", max_file_store: 32MB }\n${node === 0 ? config : ""}`,
+    );
+    cleanUps.push(() => cluster.stop());
+    const options = { url: cluster.url, environment: { ...environment, RINGWALL_REPLICAS: "3" } };
+    await respondAfterUploads(
+      await buildOn(cluster.named(`test-${cluster.nodes[0]?.port}`), options),
+    );
+  }, 300_000);
 });
 
 /** Returns the server's configuration for a monitoring endpoint, and the variable that names it. */

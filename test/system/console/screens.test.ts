@@ -3,7 +3,6 @@ import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NO_BROWSER } from "../../support/browser/browser.ts";
 import type { DevProcess } from "../../support/cli/dev-process.ts";
-import { firstInCore } from "../../support/tier.ts";
 import { readExample } from "../kernel/example.ts";
 import { explainedCells } from "./explained-cells.ts";
 import { type OpenShop, openShop } from "./open-shop.ts";
@@ -209,17 +208,12 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
     });
   });
 
-  it.each(
-    firstInCore(
-      [
-        ["light", 1440],
-        ["dark", 390],
-        ["light", 390],
-        ["dark", 1440],
-      ],
-      2,
-    ),
-  )(
+  it.each([
+    ["light", 1440],
+    ["dark", 390],
+    ["light", 390],
+    ["dark", 1440],
+  ])(
     "fits the window and passes axe-core on every screen in %s mode at %i px",
     async (colorScheme, width) => {
       await page.emulateMedia({ colorScheme });

@@ -1,18 +1,11 @@
-import { defineConfig } from "vitest/config";
-import { omitFromCore } from "../../support/tier.ts";
+import { defineSuite } from "../../support/suite-config.ts";
 
 // Tests the console in a real browser against a whole control plane.
-export default defineConfig({
-  test: {
-    root: new URL("../../..", import.meta.url).pathname,
-    include: ["test/system/console/**/*.test.ts"],
-    exclude: omitFromCore(["**/{flows,keyboard,map,outages}.test.ts"]),
-    environment: "node",
-    globalSetup: "test/support/temporary-folder.ts",
-    testTimeout: 150_000,
-    hookTimeout: 240_000,
-    // Allow for slow responses on a busy machine.
-    expect: { poll: { timeout: 30_000 } },
-    maxWorkers: 2,
-  },
+export default defineSuite({
+  include: ["test/system/console/**/*.test.ts"],
+  testTimeout: 150_000,
+  hookTimeout: 240_000,
+  // Allow for slow responses on a busy machine.
+  expect: { poll: { timeout: 30_000 } },
+  maxWorkers: 2,
 });

@@ -4,7 +4,6 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 
 const WEB_UNIT = "kind: Inventory\nname: web-1\nworkload: web-1\nmode: simulation\n";
 const DOCUMENTS = `kind: Ruleset
@@ -252,27 +251,24 @@ describe("ringwall quarantine", () => {
   });
 });
 
-if (IS_FULL_TIER) {
-  it("quarantines a host that has left enforced mode but still has its mark", async () => {
-    await using own = await ControlPlane.start({ separate: true });
-    const must = (line: string) => own.must(line.split(" "));
-    const web = async () => JSON.parse(await must("get workloads --json")).workloads[0];
-    await must(`workload admit web-1 ${ADMITTED.join(" ")}`);
-    await own.must(["apply", "-f", "-"], WEB_UNIT);
-    await must("mode web-1 enforced --expect-closed 1");
-    const isMarked = async () =>
-      (await api(own.bus).call("workload.list", {})).workloads[0].enforced;
-    await expect.poll(isMarked, { timeout: 60_000 }).toBe(true);
-    // The renderer clears the mark, a moment after the commit.
-    await own.stop(["renderer"]);
-    await must("mode web-1 simulation");
+it("quarantines a host that has left enforced mode but still has its mark", async () => {
+  await using own = await ControlPlane.start({ separate: true });
+  const must = (line: string) => own.must(line.split(" "));
+  const web = async () => JSON.parse(await must("get workloads --json")).workloads[0];
+  await must(`workload admit web-1 ${ADMITTED.join(" ")}`);
+  await own.must(["apply", "-f", "-"], WEB_UNIT);
+  await must("mode web-1 enforced --expect-closed 1");
+  const isMarked = async () => (await api(own.bus).call("workload.list", {})).workloads[0].enforced;
+  await expect.poll(isMarked, { timeout: 60_000 }).toBe(true);
+  // The renderer clears the mark, a moment after the commit.
+  await own.stop(["renderer"]);
+  await must("mode web-1 simulation");
 
-    expect(JSON.parse(await must("quarantine web-1 --json")).enforced).toEqual(["web-1"]);
-    expect(await own.process("version-keeper").page("/metrics")).toMatch(
-      /^ringwall_api_failures_total\{.*code="refused".* 1$/m,
-    );
-    await own.startAll();
-    await must("quarantine web-1 --release");
-    await expect.poll(web, { timeout: 60_000 }).toMatchObject({ mode: "simulation" });
-  });
-}
+  expect(JSON.parse(await must("quarantine web-1 --json")).enforced).toEqual(["web-1"]);
+  expect(await own.process("version-keeper").page("/metrics")).toMatch(
+    /^ringwall_api_failures_total\{.*code="refused".* 1$/m,
+  );
+  await own.startAll();
+  await must("quarantine web-1 --release");
+  await expect.poll(web, { timeout: 60_000 }).toMatchObject({ mode: "simulation" });
+});

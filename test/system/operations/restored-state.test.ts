@@ -7,7 +7,6 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED, ROLES, rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
 import { restoreStore } from "../../support/plane/restore.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 
 const POLL = { timeout: 90_000, interval: 250 };
 
@@ -94,17 +93,15 @@ describe("a restore does not bring back", { timeout: 480_000 }, () => {
   });
 });
 
-if (IS_FULL_TIER) {
-  it("keeps the deadline of a commit that is known to be unconfirmed, as when growing", async () => {
-    await plane.must(["apply", "-f", "-", "--confirm-within=20s"], rules(5434));
-    await plane.stop(["control-plane"]);
-    await plane.must(["backup", archive]);
-    await restoreStore(plane, archive);
-    await expect.poll(async () => (await messages())[0], POLL).toMatch(/^take back/);
-    expect((await messages()).join()).not.toContain("suspend");
-    await expect.poll(script, POLL).toContain("5432");
-  }, 240_000);
-}
+it("keeps the deadline of a commit that is known to be unconfirmed, as when growing", async () => {
+  await plane.must(["apply", "-f", "-", "--confirm-within=20s"], rules(5434));
+  await plane.stop(["control-plane"]);
+  await plane.must(["backup", archive]);
+  await restoreStore(plane, archive);
+  await expect.poll(async () => (await messages())[0], POLL).toMatch(/^take back/);
+  expect((await messages()).join()).not.toContain("suspend");
+  await expect.poll(script, POLL).toContain("5432");
+}, 240_000);
 
 it("repeats a quarantine in the first commit after the store is lost", async () => {
   await plane.must(["quarantine", "web-2", "--allow", "web-1", "--wait=60"]);

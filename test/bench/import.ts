@@ -56,7 +56,7 @@ export async function bench(): Promise<void> {
       SERVICE_NAMES.reduce((sum, name) => sum + cpuMs(plane.process(name).pid ?? 0), 0);
     const measure = async (title: string, ...args: string[]) => {
       const [started, before] = [performance.now(), servicesMs()];
-      const { code, stdout, stderr } = await plane.ringwall(args);
+      const { code, stdout, stderr } = await plane.spawn(args);
       if (code !== 0) throw new Error(`${title} exited with ${code}: ${stderr}`);
       const [, microseconds, kibibytes] = /^usage (\d+) (\d+)$/m.exec(stderr) ?? [];
       printRow([

@@ -1,3 +1,4 @@
+import type { Readable } from "node:stream";
 import { type Operator, timeText } from "@ringwall/client";
 import type { Command } from "commander";
 import { connectOperator } from "./connection/bus-operator.ts";
@@ -13,6 +14,8 @@ import { Out, type TextSink } from "./output/out.ts";
 
 /** Process-level dependencies that are injected into every command. */
 export interface CommandContext {
+  /** Replaces the process's stdin for documents and other text. */
+  readonly stdin?: Readable;
   readonly stdout: TextSink;
   readonly stderr: TextSink;
   readonly environment: Readonly<Record<string, string | undefined>>;

@@ -1,6 +1,11 @@
+import { inspect } from "node:util";
+
+const FIRST_PAUSE_MS = 10;
+const MAX_PAUSE_MS = 250;
+
 /**
- * Polls until a condition holds. On timeout, throws with `what` and the last value. The deadline
- * only stops a hanging test: assert timing in virtual time, where machine load has no effect.
+ * Polls with backoff until a condition holds. On timeout, throws with `what` and the last value. The
+ * deadline only stops a hanging test: assert timing in virtual time, where machine load has no effect.
  */
 export async function eventually<T>(
   what: string,
@@ -9,12 +14,13 @@ export async function eventually<T>(
   deadlineMs = 60_000,
 ): Promise<T> {
   const until = Date.now() + deadlineMs;
-  for (;;) {
+  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 1.3, MAX_PAUSE_MS)) {
     const value = await look();
     if (holds(value)) return value;
     if (Date.now() > until) {
-      throw new Error(`${what} did not happen within ${deadlineMs} ms; last: ${String(value)}`);
+      const last = typeof value === "string" ? value : inspect(value, { depth: 4 });
+      throw new Error(`${what} did not happen within ${deadlineMs} ms; last: ${last}`);
     }
-    await new Promise((resolve) => setTimeout(resolve, 10));
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
 }

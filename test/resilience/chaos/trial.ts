@@ -10,6 +10,7 @@ import type { VersionLog } from "../../support/chaos/version-log.ts";
 import type { Witness } from "../../support/chaos/witness.ts";
 import type { Writer } from "../../support/chaos/writer.ts";
 import type { ControlPlane } from "../../support/plane/control-plane.ts";
+import { ATTEMPT_MS } from "../../support/plane/operator.ts";
 
 const HEAD_DEADLINE_MS = 120_000;
 
@@ -109,7 +110,7 @@ export class Trial {
     await eventually(
       `every agent is ${wanted.map(stateName).join(" or ")}`,
       async () => {
-        const statuses = await plane.operator.statuses().catch(() => []);
+        const statuses = await plane.operator.statuses(ATTEMPT_MS).catch(() => []);
         const mine = statuses.filter(({ workload }) => agents.has(workload));
         const other = mine.filter(({ state }) => !wanted.includes(state));
         return [

@@ -6,6 +6,9 @@ import { program } from "../programs.ts";
 /** The CLI's main file. `RINGWALL_E2E_COMMAND` names an installed command to test instead. */
 export const MAIN: string = process.env.RINGWALL_E2E_COMMAND ?? program("ringwall");
 
+/** True if the tests run an installed command. */
+export const IS_INSTALLED: boolean = process.env.RINGWALL_E2E_COMMAND !== undefined;
+
 /** The Node that runs `MAIN`: `RINGWALL_E2E_NODE`, or else the one that runs the tests. */
 export const NODE: string = process.env.RINGWALL_E2E_NODE ?? process.execPath;
 

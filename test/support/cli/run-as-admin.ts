@@ -3,9 +3,9 @@ import type { NatsServer } from "@ringwall/testkit";
 
 /** Runs the CLI in this process, as the admin of a test's control plane. */
 export function runAsAdmin(
-  { nats }: { readonly nats: NatsServer },
+  { nats, url = nats.url }: { readonly nats: NatsServer; readonly url?: string },
   args: readonly string[],
   options?: CliOptions,
 ): Promise<CliResult> {
-  return runCli(["--nats-url", nats.url, "--context", nats.keysOf("admin"), ...args], options);
+  return runCli(["--nats-url", url, "--context", nats.keysOf("admin"), ...args], options);
 }

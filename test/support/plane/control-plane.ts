@@ -2,11 +2,14 @@ import type { ChildProcess } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { type Bus, connectBus } from "@ringwall/bus";
+import { EXIT_CODES } from "@ringwall/cli";
 import { SERVICE_NAMES, type ServiceName } from "@ringwall/keys";
 import { eventually, freePort, type NatsServer, startNats } from "@ringwall/testkit";
 import { AgentStateSchema } from "@ringwall/wire";
-import { type CommandOutcome, runCommand } from "../cli/command.ts";
+import { type CommandOutcome, cleanEnvironment, IS_INSTALLED, runCommand } from "../cli/command.ts";
+import { runAsAdmin } from "../cli/run-as-admin.ts";
 import { holdsSecret, leakedSecrets } from "./leaked-secrets.ts";
 import { Operator } from "./operator.ts";
 import { refusedServices } from "./refused-services.ts";
@@ -46,7 +49,9 @@ export interface PlaneOptions {
   readonly servicesUrl?: string;
 }
 
-const READY_MS = 90_000;
+const READY_MS = 180_000;
+/** The commands that tests use for their setup, and that do no harm if they run twice. */
+const IDEMPOTENT = /^(apply|get|mode|status|token create|workload admit) /;
 
 /** A real nats-server, the bundled services and optional agents, with the CLI and an API client. */
 export class ControlPlane implements AsyncDisposable {
@@ -200,8 +205,21 @@ export class ControlPlane implements AsyncDisposable {
     );
   }
 
-  /** Runs `ringwall` against this control plane. See `runCommand` for the arguments. */
-  async ringwall(
+  /**
+   * Runs `ringwall` against this control plane, in this process, which takes a thirtieth of the CPU
+   * time. Only an installed command, or one that needs the option `environment`, gets a process.
+   */
+  async ringwall(args: readonly string[], stdin = ""): Promise<CommandOutcome> {
+    if (IS_INSTALLED || this.#options.environment !== undefined) return this.spawn(args, stdin);
+    const { code, stdout, stderr } = await runAsAdmin({ nats: this.nats, url: this.#url }, args, {
+      stdin: Readable.from([stdin]),
+      environment: cleanEnvironment(),
+    });
+    return this.#checked(args, { code, stdout, stderr });
+  }
+
+  /** Runs the bundled `ringwall` as a process. See `runCommand` for the arguments. */
+  async spawn(
     args: readonly string[],
     stdin: string | null = "",
     started?: (child: ChildProcess) => void,
@@ -211,16 +229,27 @@ export class ControlPlane implements AsyncDisposable {
       RINGWALL_CONTEXT: this.nats.keysOf("admin"),
       ...this.#options.environment,
     };
-    const outcome = await runCommand(args, stdin, environment, started);
-    if (holdsSecret(outcome.stderr)) this.#faults.push(`ringwall ${args[0]} printed a secret`);
-    return outcome;
+    return this.#checked(args, await runCommand(args, stdin, environment, started));
   }
 
-  /** Runs `ringwall` and returns its stdout. Throws unless it exits with 0. */
+  /**
+   * Runs `ringwall` and returns its stdout. Throws unless it exits with 0. A busy machine can miss the
+   * CLI's timeout, so it repeats an idempotent command that got no answer.
+   */
   async must(args: readonly string[], stdin = ""): Promise<string> {
-    const { code, stdout, stderr } = await this.ringwall(args, stdin);
+    const { code, stdout, stderr } = await eventually(
+      `an answer to ringwall ${args.join(" ")}`,
+      () => this.ringwall(args, stdin),
+      ({ code }) => code !== EXIT_CODES.transport || !IDEMPOTENT.test(`${args.join(" ")} `),
+      READY_MS,
+    );
     if (code === 0) return stdout;
     throw new Error(`ringwall ${args.join(" ")} ended with ${code}:\n${stdout}${stderr}`);
+  }
+
+  #checked([command]: readonly string[], outcome: CommandOutcome): CommandOutcome {
+    if (holdsSecret(outcome.stderr)) this.#faults.push(`ringwall ${command} printed a secret`);
+    return outcome;
   }
 
   /**

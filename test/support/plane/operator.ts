@@ -10,7 +10,10 @@ import {
   type WorkloadStatus,
 } from "@ringwall/wire";
 
-const CALL_MS = 1500;
+/** Long enough for a busy machine. A service that is down fails a request at once. */
+const CALL_MS = 15_000;
+/** For a request that is repeated while services freeze or die, and would delay their successors. */
+export const ATTEMPT_MS = 1500;
 const COMMIT_MS = 6000;
 const PAUSE_MS = 100;
 const BLOB_PART_BYTES = 512 * 1024;
@@ -55,7 +58,7 @@ export class Operator {
    */
   async commit(documents: readonly Document[], message: string): Promise<void> {
     await this.#until(`commit "${message}"`, async () => {
-      const head = await this.head();
+      const head = await this.head(ATTEMPT_MS);
       if (head?.message === message) return;
       const puts = await Promise.all(documents.map((document) => this.#put(document)));
       const { result } = await api(this.#bus).call(
@@ -82,12 +85,8 @@ export class Operator {
   }
 
   /** Returns the latest commit, or undefined if there is none. Rejects if the request fails. */
-  async head(): Promise<CommitSummary | undefined> {
-    const answer = await api(this.#bus).call(
-      "config.commits",
-      { limit: 1 },
-      { timeoutMs: CALL_MS },
-    );
+  async head(timeoutMs = CALL_MS): Promise<CommitSummary | undefined> {
+    const answer = await api(this.#bus).call("config.commits", { limit: 1 }, { timeoutMs });
     if (answer.error !== undefined) throw new Error(answer.error.message);
     return answer.commits[0];
   }
@@ -133,7 +132,7 @@ export class Operator {
       const { error } = await api(this.#bus).call(
         "config.accept",
         { expect: BigInt(expect) },
-        { timeoutMs: CALL_MS },
+        { timeoutMs: ATTEMPT_MS },
       );
       if (error !== undefined) throw new Error(error.message);
     });
@@ -153,7 +152,7 @@ export class Operator {
     await this.#until(`report ${id}`, async () => {
       const answer = await api(this.#bus).call("workload.report", request, {
         partition: partitionOf(id),
-        timeoutMs: CALL_MS,
+        timeoutMs: ATTEMPT_MS,
       });
       if (answer.error !== undefined) throw new Error(answer.error.message);
     });
@@ -175,7 +174,7 @@ export class Operator {
     if (error !== undefined) throw new Error(error.message);
   }
 
-  /** Delivery states of every workload. Callers that retry keep the short timeout. */
+  /** Delivery states of every workload. */
   async statuses(timeoutMs = CALL_MS): Promise<readonly WorkloadStatus[]> {
     const all: WorkloadStatus[] = [];
     for (let more = true; more; ) {
@@ -206,7 +205,7 @@ export class Operator {
       const { error } = await api(this.#bus).call(
         "config.blob",
         { sha256, index, count, data },
-        { timeoutMs: CALL_MS },
+        { timeoutMs: ATTEMPT_MS },
       );
       if (error !== undefined) throw new Error(error.message);
     }

@@ -40,7 +40,7 @@ async function interruptedDuring(stream: string, args: readonly string[], stdin 
   const records = async () => (await bus.jsm.streams.info(stream)).state.last_seq;
   const before = await records();
   let child: ChildProcess | undefined;
-  const outcome = plane.ringwall(args, stdin, (started) => {
+  const outcome = plane.spawn(args, stdin, (started) => {
     child = started;
   });
   await eventually(`a record in ${stream}`, records, (last) => last > before + 5);
@@ -52,7 +52,7 @@ async function interruptedDuring(stream: string, args: readonly string[], stdin 
 async function interruptedAsking(subject: string, args: readonly string[]) {
   let child: ChildProcess | undefined;
   bus.nc.subscribe(subject, { max: 1, callback: () => void child?.kill("SIGINT") });
-  return plane.ringwall(args, "", (started) => {
+  return plane.spawn(args, "", (started) => {
     child = started;
   });
 }
@@ -72,7 +72,7 @@ async function admitInterrupted(noticed: () => void) {
       child?.kill("SIGINT");
     },
   });
-  const outcome = await plane.ringwall(
+  const outcome = await plane.spawn(
     ["--env", "prod", "workload", "admit", "late-1", "role=late"],
     "",
     (started) => {
@@ -122,7 +122,7 @@ describe("Ctrl-C", () => {
   });
 
   it("stops an apply that waits for the rest of its standard input", async () => {
-    const { code } = await plane.ringwall(["apply", "-f", "-"], null, (child) => {
+    const { code } = await plane.spawn(["apply", "-f", "-"], null, (child) => {
       // This exceeds the pipe buffer, so the write completes only once the CLI is reading.
       child.stdin?.write(`#${" ".repeat(1024 * 1024)}`, () => child.kill("SIGINT"));
     });

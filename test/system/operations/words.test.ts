@@ -59,7 +59,7 @@ describe("CLI output", () => {
   });
 
   it("watch warns about an unknown workload", async () => {
-    const { stderr } = await plane.ringwall(["watch", "wbe-1"], "", (child) => {
+    const { stderr } = await plane.spawn(["watch", "wbe-1"], "", (child) => {
       child.stderr?.on("data", (text) => {
         if (String(text).includes("Ctrl-C")) child.kill("SIGINT");
       });

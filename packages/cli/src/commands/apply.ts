@@ -108,7 +108,7 @@ async function apply(
   const warn = (warning: FindingLine) => unread.push(warning);
   for (const path of options.file) {
     if (path === "-")
-      files.push({ file: "stdin", bytes: await readStandardInput(session.interrupted) });
+      files.push({ file: "stdin", bytes: await readStandardInput(session.context) });
     else if (await isDeclaredRepo(path)) repos.push(path);
     else for (const file of await filesOf(path, warn, { needsKind: true })) files.push(file);
   }

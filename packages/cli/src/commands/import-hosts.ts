@@ -138,9 +138,7 @@ async function importHosts(
     throw new OperatorError("usage", "--replace requires --apply");
   }
   const file = path === "-" ? "stdin" : path;
-  const text = await (path === "-"
-    ? readInventoryInput(session.interrupted)
-    : readInventoryText(path));
+  const text = await (path === "-" ? readInventoryInput(session.context) : readInventoryText(path));
   const input = convertLabels(await importer.read(file, text));
   const entries = input.entries.map((entry) =>
     options.addresses ? entry : { ...entry, addresses: [] },

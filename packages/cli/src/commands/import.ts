@@ -67,7 +67,7 @@ export function importCommand(context: CommandContext): Command {
 
 async function importKubernetes(session: Session, options: ImportOptions): Promise<void> {
   const documents = await Promise.all(
-    options.file.map((file) => readDocument(file, session.interrupted)),
+    options.file.map((file) => readDocument(file, session.context)),
   );
   const list = { kind: "List", items: documents };
   const strict = options.strict ?? false;
@@ -129,10 +129,10 @@ function reportImport({ out }: Session, imported: ImportResult): void {
   out.result(imported, () => [summary]);
 }
 
-async function readDocument(file: string, interrupted: AbortSignal): Promise<unknown> {
+async function readDocument(file: string, context: CommandContext): Promise<unknown> {
   const bytes =
     file === "-"
-      ? await readStandardInput(interrupted, CLUSTER_LIMIT_BYTES)
+      ? await readStandardInput(context, CLUSTER_LIMIT_BYTES)
       : await readInput(file, CLUSTER_LIMIT_BYTES);
   return readKubernetesFile(file === "-" ? "stdin" : file, bytes);
 }

@@ -18,7 +18,7 @@ export async function lintFiles(session: Session, paths: readonly string[]): Pro
   const unread: FindingLine[] = [];
   for (const path of paths) {
     if (path === "-")
-      files.push({ file: "stdin", bytes: await readStandardInput(session.interrupted) });
+      files.push({ file: "stdin", bytes: await readStandardInput(session.context) });
     else
       files.push(...(await filesOf(path, (warning) => unread.push(warning), { needsKind: true })));
   }

@@ -71,7 +71,7 @@ async function lintAnnotations(session: Session, paths: readonly string[]): Prom
   const warn = (warning: FindingLine) => showWarnings(session, [warning]);
   for (const path of paths) {
     if (path === "-")
-      files.push({ file: "stdin", bytes: await readStandardInput(session.interrupted) });
+      files.push({ file: "stdin", bytes: await readStandardInput(session.context) });
     else for (const file of await filesOf(path, warn)) files.push(file);
   }
   const sets = files.flatMap(readAnnotationSets);

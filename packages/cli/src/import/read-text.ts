@@ -3,6 +3,7 @@ import { systemCode } from "@ringwall/basics";
 import type { InventoryFiles } from "@ringwall/host-import";
 import { decodeInput, readInput, toReadError } from "../input/read-input.ts";
 import { readStandardInput } from "../input/standard-input.ts";
+import type { CommandContext } from "../session.ts";
 
 /** Maximum size in bytes. `ansible-inventory --list` repeats every variable for every host. */
 const INVENTORY_LIMIT_BYTES = 256 * 1024 * 1024;
@@ -13,8 +14,8 @@ export async function readInventoryText(file: string): Promise<string> {
 }
 
 /** Reads and decodes an inventory from stdin. */
-export async function readInventoryInput(interrupted: AbortSignal): Promise<string> {
-  return decodeInput("stdin", await readStandardInput(interrupted, INVENTORY_LIMIT_BYTES));
+export async function readInventoryInput(context: CommandContext): Promise<string> {
+  return decodeInput("stdin", await readStandardInput(context, INVENTORY_LIMIT_BYTES));
 }
 
 async function listFolder(folder: string): Promise<string[]> {

@@ -1,5 +1,6 @@
 import { addAbortSignal } from "node:stream";
 import { interruptedError } from "../connection/interruption.ts";
+import type { CommandContext } from "../session.ts";
 import { INPUT_FILE_LIMIT_BYTES, tooLargeError } from "./read-input.ts";
 
 /**
@@ -7,13 +8,13 @@ import { INPUT_FILE_LIMIT_BYTES, tooLargeError } from "./read-input.ts";
  * `interrupted` on Ctrl-C.
  */
 export async function readStandardInput(
-  interrupted: AbortSignal,
+  { interrupted, stdin = process.stdin }: CommandContext,
   limitBytes = INPUT_FILE_LIMIT_BYTES,
 ): Promise<Uint8Array> {
   const parts: Buffer[] = [];
   let size = 0;
   try {
-    for await (const part of addAbortSignal(interrupted, process.stdin)) {
+    for await (const part of addAbortSignal(interrupted, stdin)) {
       const bytes = Buffer.from(part);
       size += bytes.length;
       if (size > limitBytes) throw tooLargeError("stdin", limitBytes);

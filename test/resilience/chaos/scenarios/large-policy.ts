@@ -4,6 +4,7 @@ import { eventually } from "@ringwall/testkit";
 import { document } from "../../../support/chaos/estate.ts";
 import { Fleet } from "../../../support/chaos/fleet.ts";
 import type { Document } from "../../../support/plane/operator.ts";
+import { ATTEMPT_MS } from "../../../support/plane/operator.ts";
 import type { Scenario } from "../scenario.ts";
 import type { Trial } from "../trial.ts";
 
@@ -82,7 +83,7 @@ async function refusal(trial: Trial): Promise<string> {
   const words = await eventually(
     "the refusal is shown",
     async () => {
-      const statuses = await operator.statuses().catch(() => []);
+      const statuses = await operator.statuses(ATTEMPT_MS).catch(() => []);
       return statuses.find(({ workload }) => workload === ID)?.detail ?? "";
     },
     (detail) => /\d{8}/.test(detail.replaceAll(/[ ,_]/g, "")),

@@ -86,7 +86,7 @@ async function readJoinLine(session: Session, file: string | undefined): Promise
   }
   return (
     session.context.environment.RINGWALL_JOIN ||
-    String(await readStandardInput(session.interrupted, JOIN_LINE_LIMIT_BYTES))
+    String(await readStandardInput(session.context, JOIN_LINE_LIMIT_BYTES))
   );
 }
 

@@ -8,6 +8,17 @@ const MAIN = program("agent");
 const HTTP_PORT = 9464;
 const KEYS = join(await testKeys(), "everything");
 
+/** Tests poll the status, and Perl starts much faster than Node. HTTP/1.0 gets a body without chunks. */
+const PRINT_STATUS = `
+  use Socket;
+  socket(my $agent, AF_INET, SOCK_STREAM, 0) or die $!;
+  connect($agent, pack_sockaddr_in(${HTTP_PORT}, INADDR_LOOPBACK)) or die $!;
+  syswrite($agent, "GET /status HTTP/1.0\\r\\nHost: 127.0.0.1:${HTTP_PORT}\\r\\n\\r\\n") or die $!;
+  undef $/;
+  <$agent> =~ /\\r\\n\\r\\n(.+)/s or die "no response";
+  print $1;
+`;
+
 /** Options of an agent's process. */
 export interface AgentOptions {
   readonly stateDir: string;
@@ -95,8 +106,7 @@ export class AgentProcess {
 
   /** Returns the workload's entry from `/status`, or undefined if the agent does not respond. */
   async status(): Promise<Readonly<Record<string, unknown>> | undefined> {
-    const ask = `fetch("http://127.0.0.1:${HTTP_PORT}/status").then((r) => r.text()).then((t) => process.stdout.write(t))`;
-    const [binary = "ip", ...rest] = inNetns(this.#host.netns, [process.execPath, "-e", ask]);
+    const [binary = "ip", ...rest] = inNetns(this.#host.netns, ["perl", "-e", PRINT_STATUS]);
     const text = await runTool(binary, rest).catch(() => "[]");
     const [status]: readonly unknown[] = JSON.parse(text);
     return typeof status === "object" && status !== null ? { ...status } : undefined;

@@ -1,4 +1,4 @@
-import { writeFile } from "node:fs/promises";
+import { rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
@@ -50,9 +50,13 @@ kernelSuite("the guests guide", () => {
   const agents = new Map<Machine, AgentProcess>();
 
   const fileOf = (host: Machine) => join(host.directory, "guests.json");
-  const list = (host: Machine, guests: object) => writeFile(fileOf(host), JSON.stringify(guests));
   const block = (name: string) =>
     commandBlocks().find((each) => each.name === name)?.text ?? "false";
+
+  async function list(host: Machine, guests: object): Promise<void> {
+    await writeFile(`${fileOf(host)}.new`, JSON.stringify(guests));
+    await rename(`${fileOf(host)}.new`, fileOf(host));
+  }
 
   function startAgent(host: Machine): void {
     const args = [
@@ -73,7 +77,7 @@ kernelSuite("the guests guide", () => {
     return `${output}exit ${code}`;
   }
 
-  const succeed = async (line: string) => expect(await ringwall(line)).toMatch(/exit 0$/);
+  const succeed = (line: string) => plane.must(line.split(" "));
   const until = (read: () => Promise<string>, pattern: RegExp) =>
     eventually(String(pattern), read, (text) => pattern.test(text), DEADLINE_MS);
   const shows = (id: string, pattern: RegExp) =>
@@ -99,6 +103,7 @@ kernelSuite("the guests guide", () => {
     docker = await DockerEngine.start(one);
     await writeFile(join(plane.directory, "rules.yaml"), RULES);
     await succeed(`apply -f ${join(plane.directory, "rules.yaml")}`);
+    for (const { host } of [one, two]) await shows(host.name, /SYNCED/);
     await succeed("mode hv-2 enforced --wait=60");
   });
 
@@ -128,13 +133,17 @@ kernelSuite("the guests guide", () => {
     await two.sh(block("docker=route"));
     await docker.sh(`docker network disconnect bridge plain
       docker network connect --ip 10.88.1.11 guests plain`);
+    // Both guests were listed before their network existed, so they are DEGRADED until the next check.
+    await shows("plain", /^(?!.*masqueraded)(?=.*10\.88\.1\.11).*SYNCED/s);
+    await shows("web-1", /^(?!.*masqueraded)(?=.*10\.88\.1\.10).*SYNCED/s);
     await succeed("mode web-1 enforced --wait=60");
     await until(() => dial("web-1", two.address(), SQL.port), /open/);
     await until(() => dial(two, WEB, 8080), /open/);
     expect(await dial("plain", two.address(), SQL.port)).toMatch(/timed out/);
     expect(await dial("plain", WEB, 8080)).toMatch(/timed out/);
     await until(() => ringwall("explain plain hv-2 5432/tcp --expect-verdict denied"), /exit 0$/);
-    expect(await ringwall("doctor")).not.toMatch(/masqueraded|degraded/);
+    // The agent reports gaps in its own time, and an enforced guest has one until its bridge port is found.
+    await until(() => ringwall("doctor"), /^(?!.*(masqueraded|degraded)).*SYNCED/s);
   });
 
   it("follows a bridge that stops passing packets to nftables", async () => {

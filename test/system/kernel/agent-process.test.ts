@@ -8,6 +8,7 @@ import { eventually, testKeys } from "@ringwall/testkit";
 import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { type Call, expectOpen, expectSilent } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced, policyOf } from "../../support/kernel/policies.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -68,10 +69,14 @@ kernelSuite("the agent process", () => {
     }
   };
   const inForce = async () => (await server.backend.current())?.digest ?? "nothing";
-  const reach = (from: Machine) =>
-    from.peer.try({ protocol: "tcp", address: server.address(), port: 80 }, 700);
+  const call = (from: Machine): Call => ({
+    from,
+    protocol: "tcp",
+    address: server.address(),
+    port: 80,
+  });
   const isEnforced = async () => {
-    expect([await reach(friend), await reach(stranger)]).toEqual(["open", "silent"]);
+    await Promise.all([expectOpen(call(friend)), expectSilent(call(stranger))]);
   };
   const booted = (wanted = policy()) =>
     eventually(
@@ -130,7 +135,7 @@ kernelSuite("the agent process", () => {
     await booted();
     await agents[0]?.crash();
     await server.nft("flush", "ruleset");
-    expect(await reach(stranger)).toBe("open");
+    await expectOpen(call(stranger));
     start();
     await booted();
     await isEnforced();
@@ -142,7 +147,7 @@ kernelSuite("the agent process", () => {
   ])("enforces its policy at startup even if someone had %s", async (_what, change) => {
     await store(policy());
     await change();
-    expect(await reach(stranger)).toBe("open");
+    await expectOpen(call(stranger));
     start();
     await booted();
     await isEnforced();

@@ -2,6 +2,7 @@ import { inNetns, Netlab, runTool } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { EnforcementMode, Protocol } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { type Call, expectOpen, expectSilent } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced, policyOf } from "../../support/kernel/policies.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -36,20 +37,22 @@ kernelSuite("enforcement", () => {
     await lab?.[Symbol.asyncDispose]();
   });
 
-  const reach = (
+  const call = (
     from: Machine,
     protocol: "tcp" | "udp" | "icmp",
     port: number,
     family: 4 | 6 = 4,
-  ) => from.peer.try({ protocol, address: server.address(family), port });
+  ): Call => ({ from, protocol, address: server.address(family), port });
 
   describe.each([4, 6] as const)("on IPv%i", (family) => {
     it("admits only what a rule allows, and counts allowed and denied packets", async () => {
       await server.enforce(enforced([{ to: "tcp 80", from: [friend.cidr(family)] }]));
-      expect(await reach(friend, "tcp", 80, family)).toBe("open");
-      expect(await reach(friend, "tcp", 443, family)).toBe("silent");
-      expect(await reach(friend, "udp", 80, family)).toBe("silent");
-      expect(await reach(stranger, "tcp", 80, family)).toBe("silent");
+      await expectOpen(call(friend, "tcp", 80, family));
+      await expectSilent(
+        call(friend, "tcp", 443, family),
+        call(friend, "udp", 80, family),
+        call(stranger, "tcp", 80, family),
+      );
       const { rulePackets, wouldDrops } = await server.counters();
       expect(rulePackets.get("rule-0/tcp")).toBe(1n);
       expect(wouldDrops).toContainEqual({
@@ -63,16 +66,14 @@ kernelSuite("enforcement", () => {
 
     it("admits UDP by rule and lets the replies out", async () => {
       await server.enforce(enforced([{ to: "udp 53", from: [friend.cidr(family)] }]));
-      expect(await reach(friend, "udp", 53, family)).toBe("open");
-      expect(await reach(stranger, "udp", 53, family)).toBe("silent");
-      expect(await reach(friend, "tcp", 80, family)).toBe("silent");
+      await expectOpen(call(friend, "udp", 53, family));
+      await expectSilent(call(stranger, "udp", 53, family), call(friend, "tcp", 80, family));
     });
 
     it("admits ICMP only by rule", async () => {
       await server.enforce(enforced([{ to: "icmp", from: [friend.cidr(family)] }]));
-      expect(await reach(friend, "icmp", 0, family)).toBe("open");
-      expect(await reach(stranger, "icmp", 0, family)).toBe("silent");
-      expect(await reach(friend, "tcp", 80, family)).toBe("silent");
+      await expectOpen(call(friend, "icmp", 0, family));
+      await expectSilent(call(stranger, "icmp", 0, family), call(friend, "tcp", 80, family));
     });
 
     it("includes both ends of a port range", async () => {
@@ -80,20 +81,20 @@ kernelSuite("enforcement", () => {
         enforced([{ to: "tcp 8000-8005,8003-8010", from: [friend.cidr(family)] }]),
       );
       for (const port of [8000, 8005, 8010]) {
-        expect(await reach(friend, "tcp", port, family)).toBe("open");
+        await expectOpen(call(friend, "tcp", port, family));
       }
-      expect(await reach(friend, "tcp", 8011, family)).toBe("silent");
+      await expectSilent(call(friend, "tcp", 8011, family));
     });
 
     it("keeps an always-accept port open", async () => {
       await server.enforce(enforced([]));
-      expect(await reach(stranger, "tcp", 22, family)).toBe("open");
+      await expectOpen(call(stranger, "tcp", 22, family));
     });
 
     it("works from an empty neighbour cache while everything else is denied", async () => {
       await server.enforce(enforced([{ to: "tcp 80", from: [friend.cidr(family)] }]));
       for (const machine of [server, friend]) await lab.flushNeighbours(machine.host);
-      expect(await reach(friend, "tcp", 80, family)).toBe("open");
+      await expectOpen(call(friend, "tcp", 80, family));
       for (const machine of [server, friend]) await lab.flushNeighbours(machine.host);
       const outward = await server.peer.try({
         protocol: "icmp",
@@ -106,16 +107,16 @@ kernelSuite("enforcement", () => {
 
   it("never opens the other family with 0.0.0.0/0 or ::/0", async () => {
     await server.enforce(enforced([{ to: "tcp 80", from: ["0.0.0.0/0"] }]));
-    expect(await reach(friend, "tcp", 80, 4)).toBe("open");
-    expect(await reach(friend, "tcp", 80, 6)).toBe("silent");
+    await expectOpen(call(friend, "tcp", 80, 4));
+    await expectSilent(call(friend, "tcp", 80, 6));
     await server.enforce(enforced([{ to: "tcp 80", from: ["::/0"] }]));
-    expect(await reach(friend, "tcp", 80, 4)).toBe("silent");
-    expect(await reach(friend, "tcp", 80, 6)).toBe("open");
+    await expectSilent(call(friend, "tcp", 80, 4));
+    await expectOpen(call(friend, "tcp", 80, 6));
   });
 
   it("leaves no pending SYN behind after a probe times out", async () => {
     await server.enforce(enforced([]));
-    expect(await reach(stranger, "tcp", 80)).toBe("silent");
+    await expectSilent(call(stranger, "tcp", 80));
     const [ip = "ip", ...args] = inNetns(stranger.host.netns, ["ss", "-Htan", "state", "syn-sent"]);
     expect(await runTool(ip, args)).toBe("");
   });
@@ -124,8 +125,8 @@ kernelSuite("enforcement", () => {
     await server.enforce(
       policyOf(EnforcementMode.SIMULATION, [{ to: "tcp 443", from: [friend.cidr()] }]),
     );
-    expect(await reach(stranger, "tcp", 80)).toBe("open");
-    expect(await reach(stranger, "udp", 53, 6)).toBe("open");
+    await expectOpen(call(stranger, "tcp", 80));
+    await expectOpen(call(stranger, "udp", 53, 6));
     const { wouldDrops } = await server.counters();
     expect(wouldDrops).toEqual([
       { source: "10.1.0.3", protocol: Protocol.TCP, port: 80, packets: 1n },
@@ -137,8 +138,8 @@ kernelSuite("enforcement", () => {
   it("counts packets and denies nothing in visibility mode", async () => {
     const rules = [{ to: "tcp 80", from: [friend.cidr()] }];
     await server.enforce(policyOf(EnforcementMode.VISIBILITY, rules));
-    expect(await reach(friend, "tcp", 80)).toBe("open");
-    expect(await reach(stranger, "tcp", 80)).toBe("open");
+    await expectOpen(call(friend, "tcp", 80));
+    await expectOpen(call(stranger, "tcp", 80));
     expect((await server.counters()).rulePackets.get("rule-0/tcp")).toBe(1n);
     expect(await server.packets("not allowed by a rule")).toBeGreaterThan(0);
   });
@@ -185,9 +186,9 @@ kernelSuite("enforcement", () => {
   it("deletes only Ringwall's tables on remove", async () => {
     await server.nft("add", "table", "inet", "foreign");
     await server.enforce(enforced([]));
-    expect(await reach(stranger, "tcp", 80)).toBe("silent");
+    await expectSilent(call(stranger, "tcp", 80));
     await server.backend.remove();
-    expect(await reach(stranger, "tcp", 80)).toBe("open");
+    await expectOpen(call(stranger, "tcp", 80));
     expect(await server.nft("list", "tables")).toBe("table inet foreign\n");
     await server.nft("delete", "table", "inet", "foreign");
   });

@@ -1,6 +1,7 @@
 import { Netlab } from "@ringwall/devenv";
 import { EnforcementMode } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { ANSWER_MS } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { policyOf } from "../../support/kernel/policies.ts";
 import { Witness } from "../../support/kernel/witness.ts";
@@ -49,13 +50,16 @@ kernelSuite("flows that were recorded in simulation", () => {
     const cells = callers.flatMap((caller) =>
       ([4, 6] as const).flatMap((family) => TARGETS.map((target) => ({ caller, family, target }))),
     );
+    const predicted: string[] = [];
     const outcomes = () =>
       Promise.all(
-        cells.map(({ caller, family, target }) =>
-          caller.peer.try({ ...target, address: server.address(family) }),
+        cells.map(({ caller, family, target }, at) =>
+          caller.peer.try(
+            { ...target, address: server.address(family) },
+            predicted[at] === "silent" ? 1000 : ANSWER_MS,
+          ),
         ),
       );
-    const predicted: string[] = [];
     {
       const { SIMULATION } = EnforcementMode;
       await using witness = await Witness.start(server, policyOf(SIMULATION, rules), RESCUE);

@@ -2,6 +2,7 @@ import { NftablesBackend } from "@ringwall/agent";
 import { inNetns, Netlab, runTool } from "@ringwall/devenv";
 import { EnforcementMode } from "@ringwall/wire";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
+import { ANSWER_MS } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced, policyOf } from "../../support/kernel/policies.ts";
 import { type SeenText, Witness } from "../../support/kernel/witness.ts";
@@ -85,10 +86,10 @@ kernelSuite("ports that a host publishes for a container", () => {
         [8080, "tcp"],
         [5353, "udp"],
       ] as const) {
-        expect(await friend.peer.try(to(port, family, protocol))).toBe("open");
+        expect(await friend.peer.try(to(port, family, protocol), ANSWER_MS)).toBe("open");
         expect(await stranger.peer.try(to(port, family, protocol))).toBe("silent");
       }
-      expect(await stranger.peer.try(to(2222, family))).toBe("open");
+      expect(await stranger.peer.try(to(2222, family), ANSWER_MS)).toBe("open");
     },
   );
 
@@ -116,12 +117,12 @@ kernelSuite("ports that a host publishes for a container", () => {
     await server.enforce(enforced([{ to: "tcp 443,8080", from: [friend.cidr()] }]));
     const saved = await server.nft("list", "table", "inet", "ringwall");
     await server.nft(`delete table inet ringwall\n${saved}`);
-    expect(await friend.peer.try(to(8080, 4))).toBe("open");
+    expect(await friend.peer.try(to(8080, 4), ANSWER_MS)).toBe("open");
   });
 
   it("admit all callers in simulation mode, and count those that would be denied", async () => {
     await server.enforce(policyOf(EnforcementMode.SIMULATION, []));
-    expect(await stranger.peer.try(to(8080, 4))).toBe("open");
+    expect(await stranger.peer.try(to(8080, 4), ANSWER_MS)).toBe("open");
     const { wouldDrops } = await server.counters();
     expect(wouldDrops).toContainEqual(
       expect.objectContaining({ source: stranger.address(), port: 8080 }),
@@ -136,7 +137,7 @@ kernelSuite("ports that a host publishes for a container", () => {
       await friend.peer.hold(`kept${family}`, to(8080, family));
       await stranger.peer.hold(`cut${family}`, to(8080, family));
       await server.enforce(enforced([{ to: "tcp 8080", from: [friend.cidr(family)] }]));
-      expect(await friend.peer.echo(`kept${family}`)).toBe("open");
+      expect(await friend.peer.echo(`kept${family}`, ANSWER_MS)).toBe("open");
       expect(await stranger.peer.echo(`cut${family}`)).toBe("silent");
     },
   );
@@ -155,8 +156,8 @@ kernelSuite("ports that a host publishes for a container", () => {
     await backend.repairDrift(policy);
     backend.close();
     expect(await stranger.peer.echo("meanwhile")).toBe("silent");
-    expect(await friend.peer.echo("before")).toBe("open");
-    expect(await friend.peer.echo("friend")).toBe("open");
+    expect(await friend.peer.echo("before", ANSWER_MS)).toBe("open");
+    expect(await friend.peer.echo("friend", ANSWER_MS)).toBe("open");
   });
 
   it("are recorded under the dialled port", async () => {

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { NAMES_FILE } from "@ringwall/agent";
 import { Netlab } from "@ringwall/devenv";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { ANSWER_MS } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced, type RouteText } from "../../support/kernel/policies.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -90,7 +91,7 @@ kernelSuite("outbound routing", () => {
     const counts = await caller.peer.spread(tcp, 500);
     expect(counts.s1).toBeUndefined();
     expect(counts.silent).toBeUndefined();
-    for (const key of keys) expect(await caller.peer.echo(key)).toBe("open");
+    for (const key of keys) expect(await caller.peer.echo(key, ANSWER_MS)).toBe("open");
   });
 
   it("moves the unanswered connections of a removed endpoint, so that their ports are not caught", async () => {

@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { inNetns, Netlab } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { type Call, expectOpen, expectSilent } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced } from "../../support/kernel/policies.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -37,8 +38,12 @@ kernelSuite("updating peer sets", () => {
     await lab?.[Symbol.asyncDispose]();
   });
 
-  const reach = (family: 4 | 6 = 4, port = 80) =>
-    caller.peer.try({ protocol: "tcp", address: server.address(family), port }, 700);
+  const call = (family: 4 | 6 = 4, port = 80): Call => ({
+    from: caller,
+    protocol: "tcp",
+    address: server.address(family),
+    port,
+  });
   const peers = (...from: string[]) => server.enforce(enforced([{ to: "tcp 80", from }]));
   const startFlood = () => {
     const [ip = "ip", ...args] = inNetns(caller.host.netns, [process.execPath, "-e", FLOOD]);
@@ -59,7 +64,7 @@ kernelSuite("updating peer sets", () => {
     const families = [4, 6] as const;
     for (const family of families) {
       const wanted = from.some((each) => each.includes(":") === (family === 6));
-      expect(await reach(family)).toBe(wanted ? "open" : "silent");
+      await (wanted ? expectOpen : expectSilent)(call(family));
     }
     await noDrift(...from);
   });
@@ -67,14 +72,14 @@ kernelSuite("updating peer sets", () => {
   it("widens and narrows a prefix in place, back and forth", async () => {
     const rest = ["172.16.0.0/12", "192.168.0.0/24"];
     await peers("10.9.9.0/24", ...rest);
-    expect(await reach()).toBe("silent");
+    await expectSilent(call());
     for (let round = 0; round < 3; round += 1) {
       expect(await peers("10.2.0.0/16", ...rest)).toBe(STEP);
-      expect(await reach()).toBe("open");
+      await expectOpen(call());
       expect(await peers("10.2.3.0/24", ...rest)).toBe(STEP);
-      expect(await reach()).toBe("open");
+      await expectOpen(call());
       expect(await peers("10.2.4.0/24", ...rest)).toBe(STEP);
-      expect(await reach()).toBe("silent");
+      await expectSilent(call());
       await noDrift("10.2.4.0/24", ...rest);
     }
   });
@@ -82,13 +87,13 @@ kernelSuite("updating peer sets", () => {
   it("moves a host between its plain set and a prefix that covers it", async () => {
     const rest = ["10.99.0.0/16", "10.98.0.1/32"];
     await peers("10.2.3.4/32", ...rest);
-    expect(await reach()).toBe("open");
+    await expectOpen(call());
     expect(await peers("10.2.3.4/32", "10.2.0.0/16", ...rest)).toBe(STEP);
-    expect(await reach()).toBe("open");
+    await expectOpen(call());
     expect(await peers("10.2.3.4/32", ...rest)).toBe(STEP);
-    expect(await reach()).toBe("open");
+    await expectOpen(call());
     expect(await peers(...rest)).toBe(STEP);
-    expect(await reach()).toBe("silent");
+    await expectSilent(call());
     await noDrift(...rest);
   });
 
@@ -156,12 +161,12 @@ kernelSuite("updating peer sets", () => {
     const many = Array.from({ length: 65_536 }, (_, i) => `11.0.${(i >> 8) & 255}.${i & 255}/32`);
     const load = await peers(...many);
     expect(load).toBe(WHOLE);
-    expect(await reach()).toBe("silent");
+    await expectSilent(call());
     expect(await peers(...many.slice(1), "10.2.3.4/32")).toBe(STEP);
-    expect(await reach()).toBe("open");
+    await expectOpen(call());
     await noDrift(...many.slice(1), "10.2.3.4/32");
     expect(await peers(...many)).toBe(STEP);
-    expect(await reach()).toBe("silent");
+    await expectSilent(call());
     expect(await peers()).toBe(WHOLE);
     expect(await server.nft("list", "table", "inet", "ringwall")).not.toContain("r0_hosts4");
   });
@@ -173,12 +178,13 @@ kernelSuite("updating peer sets", () => {
       from: ["10.2.3.4/32"],
     });
     await server.enforce(enforced([rule(80), rule(81)]));
-    expect([await reach(4, 80), await reach(4, 81)]).toEqual(["open", "open"]);
+    await expectOpen(call(4, 80), call(4, 81));
     expect(await server.enforce(enforced([rule(81)]))).toBe(RULES);
-    expect([await reach(4, 80), await reach(4, 81)]).toEqual(["silent", "open"]);
+    await expectSilent(call(4, 80));
+    await expectOpen(call(4, 81));
     const both = enforced([rule(80), rule(81)]);
     expect(await server.enforce(both)).toBe(RULES);
-    expect([await reach(4, 80), await reach(4, 81)]).toEqual(["open", "open"]);
+    await expectOpen(call(4, 80), call(4, 81));
     expect(await server.backend.repairDrift(both)).toEqual({ repaired: 0, detail: "" });
   });
 
@@ -198,7 +204,7 @@ kernelSuite("updating peer sets", () => {
     const [set = ""] = /r\d+_hosts4/.exec(await server.nft("list", "sets")) ?? [];
     await server.nft("delete", "element", "inet", "ringwall", set, "{ 10.2.3.5 }");
     expect(await peers("10.2.3.4/32", "10.2.3.6/32")).toBe(WHOLE);
-    expect(await reach()).toBe("open");
+    await expectOpen(call());
     await server.nft("delete", "table", "inet", "ringwall");
     expect(await peers("10.2.3.4/32", "10.2.3.7/32")).toBe(WHOLE);
     await noDrift("10.2.3.4/32", "10.2.3.7/32");

@@ -5,6 +5,7 @@ import { type Attempt, BUS_URLS, BusRelay, inNetns, Netlab, Peer, runTool } from
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { ANSWER_MS } from "../../support/kernel/calls.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -121,9 +122,11 @@ kernelSuite("the rules that `ringwall suggest` writes", () => {
       ...(source === undefined ? {} : { source }),
     };
   };
-  const outcomes = (calls: readonly Call[]) =>
+  const outcomes = (calls: readonly Call[], waitMs?: number) =>
     Promise.all(
-      calls.map(([from, to, target, family]) => peers.get(from)?.try(attempt(to, target, family))),
+      calls.map(([from, to, target, family]) =>
+        peers.get(from)?.try(attempt(to, target, family), waitMs),
+      ),
     );
   const recorded = async () => {
     const { flows } = JSON.parse(await plane.must(["flows", "--json"])) as { flows: Row[] };
@@ -140,7 +143,7 @@ kernelSuite("the rules that `ringwall suggest` writes", () => {
       const isCounting = () => inHost(id, ...table).then(Boolean, () => false);
       await eventually(`the kernel of ${id} counts`, isCounting);
     }
-    expect(new Set(await outcomes(CALLS))).toEqual(new Set(["open"]));
+    expect(new Set(await outcomes(CALLS, ANSWER_MS))).toEqual(new Set(["open"]));
     expect(await outcomes([[OFFICE, "db-1", `${CLOSED_PORT}/udp`, 4]])).not.toContain("open");
     const isListed = (rows: readonly Row[], [from, to, target]: Call) =>
       rows.some((row) => row.to === to && row.target === target && isFrom(lab, row, from));
@@ -169,7 +172,9 @@ kernelSuite("the rules that `ringwall suggest` writes", () => {
       for (const cidr of addresses) {
         const [source = ""] = cidr.split("/");
         const again = attempt(to, target, source.includes(":") ? 6 : 4, source);
-        expect(await peers.get(caller)?.try(again), `${from} → ${to} ${target}`).toBe("open");
+        expect(await peers.get(caller)?.try(again, ANSWER_MS), `${from} → ${to} ${target}`).toBe(
+          "open",
+        );
       }
     }
     expect(new Set(await outcomes(UNHEARD))).toEqual(new Set(["silent"]));

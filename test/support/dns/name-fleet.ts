@@ -198,9 +198,10 @@ export class NameFleet implements AgentOnNode, AsyncDisposable {
   }
 
   async #enrol(args: readonly string[]): Promise<void> {
-    await this.ringwall(`workload admit node --key ${AGENT_KEY} lab=yes names=yes dns=server`);
+    const admit = (line: string) => this.plane.must(["workload", "admit", ...line.split(" ")]);
+    await admit(`node --key ${AGENT_KEY} lab=yes names=yes dns=server`);
     for (const name of GUESTS)
-      await this.ringwall(`workload admit ${name} --host node lab=yes ${LABELS[name]}`);
+      await admit(`${name} --host node lab=yes ${LABELS[name]}`);
     await this.apply(DNS_RULES, "");
     await this.listGuests();
     await this.launch(args);

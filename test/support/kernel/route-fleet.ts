@@ -94,7 +94,7 @@ export class RouteFleet implements AsyncDisposable {
     const number = this.hosts.length + 1;
     const addresses = [`10.1.0.${number}/16`, ...(options.hasV6 ? [`fd00:1::${number}/64`] : [])];
     const role = options.service?.split("/")[1] ?? "hv";
-    await this.ringwall(["workload", "admit", name, ...ADMITTED, `role=${role}`].join(" "));
+    await this.plane.must(["workload", "admit", name, ...ADMITTED, `role=${role}`]);
     const host = await this.lab.addHost(name, addresses);
     const started = await RouteHost.start(host, join(this.plane.directory, name), options);
     this.hosts.push(started);
@@ -104,9 +104,8 @@ export class RouteFleet implements AsyncDisposable {
   /** Admits and starts a guest. Its host needs `hasGuests` and `hasV6`. Add all hosts first. */
   async addGuest(host: RouteHost, name: string, options: RouteGuestOptions): Promise<RouteGuest> {
     const number = this.hosts.indexOf(host) + 1;
-    await this.ringwall(
-      `workload admit ${name} --host ${host.name} --namespace shop role=${options.role}`,
-    );
+    const placement = ["--host", host.name, "--namespace", "shop"];
+    await this.plane.must(["workload", "admit", name, ...placement, `role=${options.role}`]);
     const subnet = 30 + number;
     for (const other of this.hosts.filter((each) => each !== host)) {
       await other.sh(`ip route replace 10.${subnet}.0.0/16 via 10.1.0.${number}

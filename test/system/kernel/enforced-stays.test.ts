@@ -5,6 +5,7 @@ import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { awaitConvergence } from "../../support/kernel/convergence.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
@@ -61,7 +62,7 @@ kernelSuite("an enforced host", () => {
     await applyExample();
     const stateDir = join(directory, "db-1");
     agent = new AgentProcess(database.host, { stateDir, natsUrl: BUS_URLS.v4 });
-    await eventually("the host is closed", reach, (result) => result === "silent", DEADLINE_MS);
+    await untilClosed();
   }, DEADLINE_MS);
 
   afterAll(async () => {
@@ -89,6 +90,12 @@ kernelSuite("an enforced host", () => {
     // The CLI's documented JSON output.
     (JSON.parse(await plane.must(["history", "--json"])) as { commits: { sequence: number }[] })
       .commits;
+
+  /** A late answer looks like a drop, so a probe alone does not show that the host has its policy. */
+  const untilClosed = async () => {
+    await awaitConvergence(plane, ["db-1"]);
+    expect(await reach()).toBe("silent");
+  };
 
   /**
    * Makes a change, waits for the host to apply a newer policy, and checks that the port is still
@@ -162,7 +169,7 @@ kernelSuite("an enforced host", () => {
       ]);
       await eventually("the port is open", reach, (result) => result === "open", DEADLINE_MS);
       await applyExample();
-      await eventually("the host is closed", reach, (result) => result === "silent", DEADLINE_MS);
+      await untilClosed();
     },
     DEADLINE_MS,
   );
@@ -196,7 +203,7 @@ kernelSuite("an enforced host", () => {
       await plane.nats.restart();
       await plane.answering();
       await plane.must(["mode", "db-1", "enforced"]);
-      await eventually("the host is closed", reach, (result) => result === "silent", DEADLINE_MS);
+      await untilClosed();
       await plane.nats.kill();
       await rm(plane.nats.storeDir, { recursive: true });
       await cp(backup, plane.nats.storeDir, { recursive: true });

@@ -12,7 +12,6 @@ import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
-import { firstInCore } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -105,12 +104,11 @@ kernelSuite("an agent with --guests", () => {
     for (const [name, address] of Object.entries(ADDRESSES)) {
       guests.push(await host.addGuest(lab, name, address, [SQL]));
     }
-    await ringwall("workload", "admit", "hv", "--key", AGENT_KEY, "role=hv");
+    await plane.must(["workload", "admit", "hv", "--key", AGENT_KEY, "role=hv"]);
     for (const name of ["db", "web"]) {
-      await ringwall("workload", "admit", name, "--host", "hv", `role=${name}`);
+      await plane.must(["workload", "admit", name, "--host", "hv", `role=${name}`]);
     }
-    await writeFile(join(directory, "rules.yaml"), RULESET);
-    await ringwall("apply", "-f", join(directory, "rules.yaml"));
+    await plane.must(["apply", "-f", "-"], RULESET);
     await listWeb(ADDRESSES.first);
     startAgent();
     await allSynced();
@@ -169,13 +167,11 @@ kernelSuite("an agent with --guests", () => {
   const shortenJournal = async (size: number) => truncate(state("guests/journal"), size + 60);
   const removeFolder = () => rm(state("guests"), { recursive: true });
 
-  it.each(
-    firstInCore([
-      ["a shortened journal", "a reboot", shortenJournal],
-      ["a shortened journal", "a restart", shortenJournal],
-      ["a missing folder", "a reboot without the boot unit", removeFolder],
-    ]),
-  )("keeps a quarantine despite %s after %s, and says why", async (_, event, damage) => {
+  it.each([
+    ["a shortened journal", "a reboot", shortenJournal],
+    ["a shortened journal", "a restart", shortenJournal],
+    ["a missing folder", "a reboot without the boot unit", removeFolder],
+  ])("keeps a quarantine despite %s after %s, and says why", async (_, event, damage) => {
     // The first change after a start rewrites the journal, so the quarantine must be the second.
     await ringwall("mode", "web", "simulation", "--wait");
     await ringwall("mode", "web", "visibility", "--wait");

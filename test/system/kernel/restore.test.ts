@@ -4,11 +4,11 @@ import { createTestPerson, eventually } from "@ringwall/testkit";
 import { AgentState } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { awaitConvergence } from "../../support/kernel/convergence.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { restoreStore } from "../../support/plane/restore.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const POLL = { timeout: 90_000, interval: 250 };
@@ -56,7 +56,8 @@ kernelSuite("restores and rollbacks, with real packets", () => {
 
   async function enforce(): Promise<void> {
     await plane.must(["mode", "db", "enforced"]);
-    await expect.poll(() => reach(DENIED), POLL).toBe("silent");
+    await awaitConvergence(plane, ["db"]);
+    expect(await reach(DENIED)).toBe("silent");
     await untilState(AgentState.SYNCED);
   }
 
@@ -83,43 +84,43 @@ kernelSuite("restores and rollbacks, with real packets", () => {
     await plane?.[Symbol.asyncDispose]();
   });
 
-  if (IS_FULL_TIER) {
-    it("does not roll back a commit that was confirmed after the backup", async () => {
-      // On a slow machine the rollback can come before the confirmation. Then allow more time.
-      for (let seconds = 10; ; seconds *= 2) {
-        await plane.must(["mode", "db", "enforced", `--confirm-within=${seconds}s`]);
-        const { stderr } = await plane.ringwall(["backup", archive]);
-        const deadline = (await json("status")).waiting?.confirmBy;
-        if ((await plane.ringwall(["confirm"])).code !== 0) continue;
-        expect(stderr).toMatch(/commit \d+ awaits confirmation/);
-        await expect.poll(() => Date.now(), POLL).toBeGreaterThan(Date.parse(deadline));
-        break;
-      }
+  it("does not roll back a commit that was confirmed after the backup", async () => {
+    // On a slow machine the rollback can come before the confirmation. Then allow more time.
+    for (let seconds = 10; ; seconds *= 2) {
+      await plane.must(["mode", "db", "enforced", `--confirm-within=${seconds}s`]);
+      const { stderr } = await plane.ringwall(["backup", archive]);
+      const deadline = (await json("status")).waiting?.confirmBy;
+      if ((await plane.ringwall(["confirm"])).code !== 0) continue;
+      expect(stderr).toMatch(/commit \d+ awaits confirmation/);
+      await expect.poll(() => Date.now(), POLL).toBeGreaterThan(Date.parse(deadline));
+      break;
+    }
+    await converge();
+    expect(await reach(DENIED)).toBe("silent");
+
+    for (const newMachine of [false, true]) {
+      const printed = await restoreStore(plane, archive, { newMachine });
+      await expect.poll(async () => (await messages())[0], POLL).toMatch(/^(suspend|take back)/);
+      await untilState(AgentState.SYNCED);
       await converge();
       expect(await reach(DENIED)).toBe("silent");
-
-      for (const newMachine of [false, true]) {
-        const printed = await restoreStore(plane, archive, { newMachine });
-        await expect.poll(async () => (await messages())[0], POLL).toMatch(/^(suspend|take back)/);
-        await untilState(AgentState.SYNCED);
-        await converge();
-        expect(await reach(DENIED)).toBe("silent");
-        expect((await messages())[0]).toContain(newMachine ? "may have been" : "was confirmed");
-        expect(printed).toMatch(/awaits confirmation.*waits for `ringwall confirm`/);
-        expect(await plane.must(["status"])).toContain("restored from a backup");
-        expect((await json("status")).waiting).toMatchObject({ suspended: true });
-      }
-      await plane.must(["confirm"]);
-      expect((await json("status")).waiting).toBeNull();
-    }, 480_000);
-  }
+      expect((await messages())[0]).toContain(newMachine ? "may have been" : "was confirmed");
+      expect(printed).toMatch(/awaits confirmation.*waits for `ringwall confirm`/);
+      expect(await plane.must(["status"])).toContain("restored from a backup");
+      expect((await json("status")).waiting).toMatchObject({ suspended: true });
+    }
+    await plane.must(["confirm"]);
+    expect((await json("status")).waiting).toBeNull();
+  }, 480_000);
 
   it("keeps a quarantine that was made after the backup, or names it", async () => {
     await enforce();
     await plane.must(["backup", archive]);
     const accept = ["accept-state", "--expect-commits", `${(await messages()).length}`];
     await plane.must(["quarantine", "web"]);
-    await expect.poll(() => reach(ALLOWED), POLL).toBe("silent");
+    // A late answer looks like a drop, and a host that still lacks the quarantine would not be HELD.
+    await awaitConvergence(plane, ["db"]);
+    expect(await reach(ALLOWED)).toBe("silent");
 
     await restoreStore(plane, archive);
     await untilState(AgentState.HELD);

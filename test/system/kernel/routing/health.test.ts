@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { eventually, freePort } from "@ringwall/testkit";
-import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import {
   API,
   apiCall,
@@ -14,7 +14,6 @@ import {
   RouteFleet,
 } from "../../../support/kernel/route-fleet.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const CALL = apiCall(8080);
@@ -22,19 +21,27 @@ const ports = [{ protocol: "tcp", port: 8080 }] as const;
 
 vi.setConfig({ testTimeout: 240_000 });
 
-// `api-1` and `api-2` run v1 with a health check. Five more hosts run v2 without one.
+// `api-1` and `api-2` run v1 with a health check. The other hosts run v2 without one.
 kernelSuite("calls avoid what is dead", () => {
   let fleet: RouteFleet;
   let web: RouteHost;
   let one: RouteHost;
   let two: RouteHost;
-  const others: RouteHost[] = [];
   const alerts: string[] = [];
   const receiver = createServer(async (request, response) => {
     const { event, status, subjects } = Object(await json(request));
     alerts.push(`${event} ${status} ${subjects.map(({ id }: { id: string }) => id)}`);
     response.end();
   });
+
+  const add = (name: string, version: string, more = {}) => {
+    const annotations = {
+      "endpoint.aether.io/port": "8080",
+      "metadata.endpoint.aether.io/version": version,
+      ...more,
+    };
+    return fleet.add(name, { service: API, ports, annotations });
+  };
 
   beforeAll(async () => {
     const sink = `127.0.0.1:${await freePort()}`;
@@ -45,18 +52,10 @@ kernelSuite("calls avoid what is dead", () => {
       RINGWALL_ALERT_DELAY_MS: "500",
     };
     fleet = await RouteFleet.start({ settings: { "control-plane": { environment } } });
-    const add = (name: string, version: string, more = {}) => {
-      const annotations = {
-        "endpoint.aether.io/port": "8080",
-        "metadata.endpoint.aether.io/version": version,
-        ...more,
-      };
-      return fleet.add(name, { service: API, ports, annotations });
-    };
     web = await fleet.add("web", { service: "shop/web", ports });
     one = await add("api-1", "v1", { "endpoint.ringwall.io/check": "tcp" });
     two = await add("api-2", "v1", { "endpoint.ringwall.io/check": "tcp" });
-    for (const number of [3, 4, 5, 6, 7]) others.push(await add(`api-${number}`, "v2"));
+    await add("api-3", "v2");
     const declared = `{ kind: AlertSink, name: ops, url: "http://${sink}/" }`;
     await fleet.ringwall("apply -f -", [BASE_DOCUMENTS, declared].join("---\n"));
     await fleet.untilHealth({ "api-1": "healthy", "api-2": "healthy" });
@@ -122,7 +121,15 @@ kernelSuite("calls avoid what is dead", () => {
     expect(Object.keys(counts).sort(), JSON.stringify(counts)).toEqual(["api-1", "api-2"]);
   });
 
-  if (IS_FULL_TIER) {
+  describe("among seven endpoints", () => {
+    const rack: RouteHost[] = [];
+
+    beforeAll(async () => {
+      await add("api-4", "v2");
+      for (const number of [5, 6, 7]) rack.push(await add(`api-${number}`, "v2"));
+      await fleet.settle();
+    });
+
     it("fails no call while agents and the control plane restart", async () => {
       await route({ v1: 1 });
       const counts = await callsDuring(web, CALL, async () => {
@@ -162,26 +169,23 @@ kernelSuite("calls avoid what is dead", () => {
       for (const host of [one, two]) host.startAgent();
       await fleet.untilHealth({ "api-1": "healthy", "api-2": "healthy" });
     });
-  }
 
-  it("raises an alert for a route without endpoints, and resolves it", async () => {
-    const fired = nextAlert("route-empty firing shop/api");
-    await route({ v9: 1 });
-    await fired();
-    const metrics = await fleet.plane.process("control-plane").page("/metrics");
-    expect(metrics).toMatch(/^ringwall_routes_unhealthy\{.*state="empty".*\} 1$/m);
-    expect(metrics).toMatch(/^ringwall_endpoints\{.*health="healthy".*\} 8$/m);
-    const from = alerts.length;
-    await route({ v1: 1 });
-    const isResolved = (all: string[]) =>
-      all.some((line) => line.startsWith("route-empty resolved"));
-    await eventually("the resolution", () => alerts.slice(from), isResolved, DEADLINE_MS);
-  });
+    it("raises an alert for a route without endpoints, and resolves it", async () => {
+      const fired = nextAlert("route-empty firing shop/api");
+      await route({ v9: 1 });
+      await fired();
+      const metrics = await fleet.plane.process("control-plane").page("/metrics");
+      expect(metrics).toMatch(/^ringwall_routes_unhealthy\{.*state="empty".*\} 1$/m);
+      expect(metrics).toMatch(/^ringwall_endpoints\{.*health="healthy".*\} 8$/m);
+      const from = alerts.length;
+      await route({ v1: 1 });
+      const isResolved = (all: string[]) =>
+        all.some((line) => line.startsWith("route-empty resolved"));
+      await eventually("the resolution", () => alerts.slice(from), isResolved, DEADLINE_MS);
+    });
 
-  if (IS_FULL_TIER) {
     it("avoids a dead rack, although its leases are frozen", async () => {
       await route({ v1: 2, v2: 5 });
-      const rack = others.slice(2);
       for (const host of rack) await host.setCut(true);
       await Promise.all(rack.map((host) => host.stopAgent("crash")));
       await fleet.untilHealth({ "api-5": "silent", "api-6": "silent", "api-7": "silent" });
@@ -196,5 +200,5 @@ kernelSuite("calls avoid what is dead", () => {
       await fleet.untilHealth({ "api-5": "healthy", "api-6": "healthy", "api-7": "healthy" });
       expect(await answers()).toEqual([...alive, "api-5", "api-6", "api-7"]);
     });
-  }
+  });
 });

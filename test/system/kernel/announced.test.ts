@@ -8,12 +8,13 @@ import { SeededRandom } from "@ringwall/testkit";
 import { Protocol } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Machine } from "../../support/kernel/machine.ts";
+import { SEED } from "../../support/seed.ts";
 import { type Example, enforceAll, readExample } from "./example.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 import { randomChange } from "./shop-changes.ts";
 
 const SHOP = fileURLToPath(new URL("../../../examples/shop", import.meta.url));
-const SEED = Number(process.env.RINGWALL_SEED ?? Math.floor(Math.random() * 1e9));
+const seed = Number(process.env.RINGWALL_SEED ?? SEED);
 const CHANGES = Number(process.env.RINGWALL_CHANGES ?? "20");
 
 /**
@@ -61,10 +62,10 @@ kernelSuite("random changes to the shop example", () => {
     return new Set(cells.filter((cell) => outcomes.get(cell) === "open"));
   };
 
-  it(`open and close exactly the predicted connections, seed ${SEED}`, {
+  it("open and close exactly the predicted connections", {
     timeout: 1_200_000,
   }, async () => {
-    const chance = new SeededRandom(SEED);
+    const chance = new SeededRandom(seed);
     const cells = cellsOf(example.workloads, () => TARGETS);
     let configuration = enforceAll(example.configuration);
     let workloads = marked(configuration, configuration, example.workloads);
@@ -85,7 +86,11 @@ kernelSuite("random changes to the shop example", () => {
         const wanted = open.has(cell) ? !announced(closes, cell) : announced(opens, cell);
         return now.has(cell) !== wanted;
       });
-      expect({ turn, what: change.what, wrong }).toEqual({ turn, what: change.what, wrong: [] });
+      expect({ turn, what: change.what, wrong }, `seed ${seed}`).toEqual({
+        turn,
+        what: change.what,
+        wrong: [],
+      });
       changed += cells.filter((cell) => open.has(cell) !== now.has(cell)).length;
       configuration = change.configuration;
       open = now;
@@ -93,7 +98,7 @@ kernelSuite("random changes to the shop example", () => {
     process.stdout.write(
       `${CHANGES} changes, ${cells.length} connections tried after each, ${changed} changed\n`,
     );
-    expect(changed).toBeGreaterThan(0);
+    expect(changed, `seed ${seed}`).toBeGreaterThan(0);
   });
 });
 

@@ -13,7 +13,6 @@ import { addressTable, BATCH_CASES } from "../../support/kernel/batch-cases.ts";
 import { manyAddresses } from "../../support/kernel/busy-tables.ts";
 import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
 import { LAYOUTS } from "../../support/kernel/table-layouts.ts";
-import { firstInCore } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const RUNS = 15;
@@ -109,12 +108,10 @@ kernelSuite("netlink batches", () => {
     expect(await driver.lister.listElements("hosts6")).toEqual(["::1"]);
   });
 
-  it.each(
-    firstInCore([
-      ["SIGKILL", "netlink"],
-      ["SIGSTOP", "nft"],
-    ]),
-  )("after %s to the relay, %s makes the change", async (signal, writer) => {
+  it.each([
+    ["SIGKILL", "netlink"],
+    ["SIGSTOP", "nft"],
+  ])("after %s to the relay, %s makes the change", async (signal, writer) => {
     const driver = await start();
     for (const relay of children.relays("requests")) relay.kill(signal);
     const next = addressTable(TABLE, ["::1"]);

@@ -9,13 +9,14 @@ import { eventually } from "@ringwall/testkit";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
 import { GuardedHost } from "../../resilience/faults/guarded-host.ts";
 import { MAIN } from "../../support/cli/command.ts";
+import { ANSWER_MS } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced } from "../../support/kernel/policies.ts";
-import { firstInCore } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const FAULT_MS = 3000;
 const STATUS_MS = 60_000;
+const SILENCE_MS = 700;
 
 kernelSuite("a host that restarts without its control plane", () => {
   let directory: string;
@@ -54,24 +55,23 @@ kernelSuite("a host that restarts without its control plane", () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  const reach = async () => {
+  /** Calls as the friend and as the stranger. Pass `ANSWER_MS` if the stranger must get through. */
+  const reach = (strangerWaitMs = SILENCE_MS) => {
     const target = { protocol: "tcp", address: server.address, port: 80 } as const;
-    return [await friend.peer.try(target, 700), await stranger.peer.try(target, 700)];
+    return Promise.all([
+      friend.peer.try(target, ANSWER_MS),
+      stranger.peer.try(target, strangerWaitMs),
+    ]);
   };
   const closed = () =>
     eventually("the host lets its friend in and nobody else", reach, isClosed, STATUS_MS);
 
-  it.each(
-    firstInCore([
-      ["has no memory for it", "netlink: Error: Could not process rule: Cannot allocate memory"],
-      ["is busy", "Error: Could not process rule: Device or resource busy"],
-      [
-        "refuses everything for a reason that nobody knows",
-        "Error: Could not process rule: Strange",
-      ],
-      ["is not there", undefined],
-    ]),
-  )("enforces its stored policy once nft works, if nft at first %s", async (_what, words) => {
+  it.each([
+    ["has no memory for it", "netlink: Error: Could not process rule: Cannot allocate memory"],
+    ["is busy", "Error: Could not process rule: Device or resource busy"],
+    ["refuses everything for a reason that nobody knows", "Error: Could not process rule: Strange"],
+    ["is not there", undefined],
+  ])("enforces its stored policy once nft works, if nft at first %s", async (_what, words) => {
     await (words === undefined ? server.nft.vanish() : server.nft.fail(words));
     const agent = server.start();
     const failed = await eventually(
@@ -82,7 +82,7 @@ kernelSuite("a host that restarts without its control plane", () => {
     );
     expect(failed).toMatchObject({ version: "1", detail: expect.stringContaining("FAILED: ") });
     await new Promise((resolve) => setTimeout(resolve, FAULT_MS));
-    expect(await reach()).toEqual(["open", "open"]);
+    expect(await reach(ANSWER_MS)).toEqual(["open", "open"]);
     await server.nft.mend();
     await closed();
     expect((await agent.status())?.refused).toEqual([]);
@@ -94,9 +94,9 @@ kernelSuite("a host that restarts without its control plane", () => {
     expect(await server.reboot()).toBe(true);
     expect(await reach()).toEqual(["open", "silent"]);
     await server.run(process.execPath, MAIN, "agent", "down", "--state-dir", server.stateDir);
-    expect(await reach()).toEqual(["open", "open"]);
+    expect(await reach(ANSWER_MS)).toEqual(["open", "open"]);
     expect(await server.reboot()).toBe(false);
-    expect(await reach()).toEqual(["open", "open"]);
+    expect(await reach(ANSWER_MS)).toEqual(["open", "open"]);
   });
 
   it.each(["older", "missing"])(

@@ -9,9 +9,9 @@ import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
 import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { ANSWER_MS } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced, policyOf } from "../../support/kernel/policies.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 /** A server that sends data continuously, unprompted. */
@@ -21,7 +21,7 @@ const TALKER = `
     setInterval(() => socket.write("old "), 20);
   }).listen(7000, "0.0.0.0", () => console.log("ready"));
 `;
-const FLIP_SECONDS = Number(process.env.RINGWALL_FLIP_SECONDS ?? (IS_FULL_TIER ? 60 : 8));
+const FLIP_SECONDS = process.env.RINGWALL_FLIP_SECONDS?.split(",").map(Number) ?? [8, 60];
 
 /**
  * Lists a host's table without counters and denied sets, which packets of cut flows keep changing.
@@ -74,7 +74,7 @@ kernelSuite("a policy change", () => {
     await server.enforce(enforced([{ to: "tcp 80", from: [friend.cidr()] }]));
     await friend.peer.hold("old", to(server, 80));
     await server.enforce(enforced([]));
-    expect(await friend.peer.echo("old")).toBe("open");
+    expect(await friend.peer.echo("old", ANSWER_MS)).toBe("open");
     expect(await friend.peer.try(to(server, 80))).toBe("silent");
   });
 
@@ -87,12 +87,12 @@ kernelSuite("a policy change", () => {
       await other.peer.hold(`cut${family}`, to(cutter, 80, family));
       await other.peer.hold(`rescue${family}`, to(cutter, 22, family));
       await cutter.enforce(enforced([{ to: "tcp 80", from: [friend.cidr(family)] }]));
-      expect(await friend.peer.echo(`kept${family}`)).toBe("open");
-      expect(await other.peer.echo(`rescue${family}`)).toBe("open");
+      expect(await friend.peer.echo(`kept${family}`, ANSWER_MS)).toBe("open");
+      expect(await other.peer.echo(`rescue${family}`, ANSWER_MS)).toBe("open");
       expect(await other.peer.echo(`cut${family}`)).toBe("silent");
       expect(await cutter.packets("cut off")).toBeGreaterThan(0);
       await cutter.enforce(enforced([{ to: "tcp 80", from }]));
-      expect(await other.peer.try(to(cutter, 80, family))).toBe("open");
+      expect(await other.peer.try(to(cutter, 80, family), ANSWER_MS)).toBe("open");
     },
   );
 
@@ -106,8 +106,8 @@ kernelSuite("a policy change", () => {
     await friend.peer.hold("friend", to(server, 80));
     await server.backend.repairDrift(closed);
     expect(await other.peer.echo("meanwhile")).toBe("silent");
-    expect(await other.peer.echo("before")).toBe("open");
-    expect(await friend.peer.echo("friend")).toBe("open");
+    expect(await other.peer.echo("before", ANSWER_MS)).toBe("open");
+    expect(await friend.peer.echo("friend", ANSWER_MS)).toBe("open");
   });
 
   it("is not bypassed by an ICMP error on a connection made while the table was missing", async () => {
@@ -188,7 +188,7 @@ kernelSuite("a policy change", () => {
     expect(await rulesOf(server)).toBe(before);
     expect(await readFile(join(directory, "policy"))).toEqual(file);
     expect((await store.load()).record?.digest).toBe(good.digest);
-    expect(await friend.peer.try(to(server, 80))).toBe("open");
+    expect(await friend.peer.try(to(server, 80), ANSWER_MS)).toBe("open");
     await rm(directory, { recursive: true });
   });
 
@@ -205,48 +205,52 @@ kernelSuite("a policy change", () => {
     expect(await server.backend.repairDrift(policy)).toEqual({ repaired: 0, detail: "" });
   });
 
-  it(`drops no allowed flow and passes no denied one while policies flip for ${FLIP_SECONDS} s`, {
-    timeout: (FLIP_SECONDS + 60) * 1000,
-  }, async () => {
-    // Every policy allows port 80 from `friend` and none allows port 82. Everything else changes.
-    const stay = { id: "stay/tcp", to: "tcp 80", from: [friend.cidr(), friend.cidr(6)] };
-    const crowd = Array.from({ length: 500 }, (_, i) => `10.7.${i >> 8}.${i & 255}/32`);
-    const first = enforced([stay, { id: "a/tcp", to: "tcp 81", from: crowd }]);
-    const widened = { ...stay, from: ["10.1.0.0/24", friend.cidr(), friend.cidr(6)] };
-    const flips = [
-      first,
-      enforced([stay, { id: "a/tcp", to: "tcp 81", from: [...crowd, other.cidr()] }]),
-      enforced([stay]),
-      enforced([widened, { id: "b/udp", to: "udp 80-90", from: ["0.0.0.0/0", "::/0"] }]),
-      first,
-    ];
-    await server.enforce(first);
-    const options = { durationMs: FLIP_SECONDS * 1000, timeoutMs: 5000, width: 8 };
-    const quick = { durationMs: FLIP_SECONDS * 1000, timeoutMs: 250, width: 8 };
-    let running = true;
-    let flipped = 0;
-    const kinds: Record<string, number> = {};
-    const flipping = (async () => {
-      while (running) {
-        const how = await server.enforce(flips[flipped++ % flips.length] ?? first);
-        kinds[how] = (kinds[how] ?? 0) + 1;
-      }
-    })();
-    const [allowed4, allowed6, denied4, denied6] = await Promise.all([
-      friend.peer.hammer(to(server, 80), options),
-      friend.peer.hammer(to(server, 80, 6), options),
-      other.peer.hammer(to(server, 82), quick),
-      other.peer.hammer(to(server, 82, 6), quick),
-    ]);
-    running = false;
-    await flipping;
-    process.stdout.write(
-      `I5: ${flipped} flips ${JSON.stringify(kinds)}, allowed ${JSON.stringify([allowed4, allowed6])}, denied ${JSON.stringify([denied4, denied6])}\n`,
-    );
-    for (const allowed of [allowed4, allowed6]) expect(Object.keys(allowed)).toEqual(["open"]);
-    for (const denied of [denied4, denied6]) expect(Object.keys(denied)).toEqual(["silent"]);
-    expect(flipped).toBeGreaterThan(FLIP_SECONDS);
-  });
+  it.each(FLIP_SECONDS)(
+    "drops no allowed flow and passes no denied one while policies flip for %i s",
+    {
+      timeout: (Math.max(...FLIP_SECONDS) + 60) * 1000,
+    },
+    async (seconds) => {
+      // Every policy allows port 80 from `friend` and none allows port 82. Everything else changes.
+      const stay = { id: "stay/tcp", to: "tcp 80", from: [friend.cidr(), friend.cidr(6)] };
+      const crowd = Array.from({ length: 500 }, (_, i) => `10.7.${i >> 8}.${i & 255}/32`);
+      const first = enforced([stay, { id: "a/tcp", to: "tcp 81", from: crowd }]);
+      const widened = { ...stay, from: ["10.1.0.0/24", friend.cidr(), friend.cidr(6)] };
+      const flips = [
+        first,
+        enforced([stay, { id: "a/tcp", to: "tcp 81", from: [...crowd, other.cidr()] }]),
+        enforced([stay]),
+        enforced([widened, { id: "b/udp", to: "udp 80-90", from: ["0.0.0.0/0", "::/0"] }]),
+        first,
+      ];
+      await server.enforce(first);
+      const options = { durationMs: seconds * 1000, timeoutMs: 5000, width: 8 };
+      const quick = { durationMs: seconds * 1000, timeoutMs: 250, width: 8 };
+      let running = true;
+      let flipped = 0;
+      const kinds: Record<string, number> = {};
+      const flipping = (async () => {
+        while (running) {
+          const how = await server.enforce(flips[flipped++ % flips.length] ?? first);
+          kinds[how] = (kinds[how] ?? 0) + 1;
+        }
+      })();
+      const [allowed4, allowed6, denied4, denied6] = await Promise.all([
+        friend.peer.hammer(to(server, 80), options),
+        friend.peer.hammer(to(server, 80, 6), options),
+        other.peer.hammer(to(server, 82), quick),
+        other.peer.hammer(to(server, 82, 6), quick),
+      ]);
+      running = false;
+      await flipping;
+      process.stdout.write(
+        `I5: ${flipped} flips ${JSON.stringify(kinds)}, allowed ${JSON.stringify([allowed4, allowed6])}, denied ${JSON.stringify([denied4, denied6])}\n`,
+      );
+      for (const allowed of [allowed4, allowed6]) expect(Object.keys(allowed)).toEqual(["open"]);
+      for (const denied of [denied4, denied6]) expect(Object.keys(denied)).toEqual(["silent"]);
+      expect(flipped).toBeGreaterThan(seconds);
+    },
+  );
 
   it("switches modes without interrupting an allowed flow", async () => {
     const rules = [{ to: "tcp 80", from: [friend.cidr()] }];

@@ -13,7 +13,6 @@ import { Machine } from "../../support/kernel/machine.ts";
 import { runIn } from "../../support/kernel/packet-probes.ts";
 import { enforced } from "../../support/kernel/policies.ts";
 import { guestTable } from "../../support/kernel/table-layouts.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const NO_DRIFT = { repaired: 0, detail: "" };
@@ -122,38 +121,36 @@ kernelSuite("while another program keeps changing nftables", () => {
     await driver.remove();
   });
 
-  if (IS_FULL_TIER) {
-    it("updates stall at most once next to a large blocklist", async () => {
-      const blocked = manyAddresses(50_000).join();
-      await load(
-        `add set inet other blocked { type ipv4_addr; flags interval; elements = { ${blocked} }; }`,
+  it("updates stall at most once next to a large blocklist", async () => {
+    const blocked = manyAddresses(50_000).join();
+    await load(
+      `add set inet other blocked { type ipv4_addr; flags interval; elements = { ${blocked} }; }`,
+    );
+    using _churn = await startChurn(netns, PER_SECOND);
+    const allowing = (...from: string[]) =>
+      guestTable(
+        { routed1: enforced([{ to: "tcp 80", from }]) },
+        { uplinks: [], guestBridges: [] },
       );
-      using _churn = await startChurn(netns, PER_SECOND);
-      const allowing = (...from: string[]) =>
-        guestTable(
-          { routed1: enforced([{ to: "tcp 80", from }]) },
-          { uplinks: [], guestBridges: [] },
-        );
-      let table = allowing("10.1.0.1/32", "10.2.0.0/16");
-      const driver = new TableDriver({ table: table.name, nft, directory: host.directory });
-      // Any load can be the first to stall, because nft finishes if the other program pauses.
-      let stalls = 0;
-      const install: typeof driver.install = (...load) =>
-        driver.install(...load).catch(() => {
-          stalls += 1;
-          return driver.install(load[0]);
-        });
-      await install(table);
-      for (const next of [
-        allowing("10.1.0.3/32", "10.2.0.0/16"),
-        allowing("10.1.0.3/32", "10.4.0.0/16"),
-      ]) {
-        expect(await install(next, planUpdate(table, next))).toMatchObject({ ok: true });
-        expect(await driver.repair(next)).toEqual(NO_DRIFT);
-        table = next;
-      }
-      expect(stalls).toBeLessThanOrEqual(1);
-      await driver.remove();
-    });
-  }
+    let table = allowing("10.1.0.1/32", "10.2.0.0/16");
+    const driver = new TableDriver({ table: table.name, nft, directory: host.directory });
+    // Any load can be the first to stall, because nft finishes if the other program pauses.
+    let stalls = 0;
+    const install: typeof driver.install = (...load) =>
+      driver.install(...load).catch(() => {
+        stalls += 1;
+        return driver.install(load[0]);
+      });
+    await install(table);
+    for (const next of [
+      allowing("10.1.0.3/32", "10.2.0.0/16"),
+      allowing("10.1.0.3/32", "10.4.0.0/16"),
+    ]) {
+      expect(await install(next, planUpdate(table, next))).toMatchObject({ ok: true });
+      expect(await driver.repair(next)).toEqual(NO_DRIFT);
+      table = next;
+    }
+    expect(stalls).toBeLessThanOrEqual(1);
+    await driver.remove();
+  });
 });

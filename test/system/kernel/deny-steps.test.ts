@@ -3,15 +3,15 @@ import { once } from "node:events";
 import { inNetns, Netlab } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import fc from "fast-check";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it } from "vitest";
 import { Machine } from "../../support/kernel/machine.ts";
 import { type OrderedText, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { enforced } from "../../support/kernel/policies.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
+import { SEED } from "../../support/seed.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
-const STEPS = Number(process.env.RINGWALL_DENY_STEPS ?? (IS_FULL_TIER ? 200 : 60));
-const DEADLINE_MS = 120_000 + STEPS * 100;
+const STEPS = process.env.RINGWALL_DENY_STEPS?.split(",").map(Number) ?? [60, 200];
+const DEADLINE_MS = 120_000 + Math.max(...STEPS) * 100;
 /** Every so many steps, the table is replaced whole, as after an agent restart. */
 const FULL_LOAD_EVERY = 50;
 
@@ -64,7 +64,7 @@ kernelSuite("a change between policies that deny a sender", () => {
   let lab: Netlab;
   let server: Machine;
 
-  beforeAll(async () => {
+  beforeEach(async () => {
     lab = await Netlab.open("s");
     server = await Machine.add(lab, "server", {
       addresses: ["10.1.0.1/16"],
@@ -73,7 +73,7 @@ kernelSuite("a change between policies that deny a sender", () => {
     await server.nft(WITNESS);
   });
 
-  afterAll(async () => {
+  afterEach(async () => {
     await server?.[Symbol.asyncDispose]();
     await lab?.[Symbol.asyncDispose]();
   });
@@ -81,12 +81,11 @@ kernelSuite("a change between policies that deny a sender", () => {
   const counted = async (chain: string) =>
     Number(/packets (\d+)/.exec(await server.nft("list", "chain", "ip", "witness", chain))?.[1]);
 
-  it(
-    `lets none of its packets through in ${STEPS} steps`,
-    async () => {
-      const seed = Date.now() | 0;
+  it.each(STEPS)(
+    "lets none of its packets through in %i steps",
+    async (steps) => {
       const policies = fc
-        .sample(denyingPeers, { seed, numRuns: STEPS })
+        .sample(denyingPeers, { seed: SEED, numRuns: steps })
         .map(({ pass, deny, allow }) =>
           withOrdered(enforced([{ to: "udp 9", from: [...BYSTANDERS, ...allow] }]), [
             ["in", "admin", "pass", "udp", [...BYSTANDERS, ...pass]],
@@ -109,12 +108,12 @@ kernelSuite("a change between policies that deny a sender", () => {
           kinds.add((await server.backend.install(policy, base)).detail);
           previous = policy;
         }
-        expect(await counted("arrived")).toBeGreaterThan(before + STEPS);
+        expect(await counted("arrived")).toBeGreaterThan(before + steps);
       } finally {
         flood.kill();
         await ended;
       }
-      expect(await counted("passed"), `seed ${seed}`).toBe(0);
+      expect(await counted("passed"), `seed ${SEED}`).toBe(0);
       expect([...kinds].sort()).toEqual(["changed peers", "changed rules", "loaded whole"]);
     },
     DEADLINE_MS,

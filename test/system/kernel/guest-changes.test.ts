@@ -25,13 +25,13 @@ import {
 } from "../../support/kernel/guest-lab.ts";
 import { EVERYBODY, type OrderedText, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { enforced } from "../../support/kernel/policies.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
+import { SEED } from "../../support/seed.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
-/** Number of updates under a flood. A tenth as many random policies are probed. */
-const STEPS = Number(process.env.RINGWALL_GUEST_STEPS ?? (IS_FULL_TIER ? 60 : 25));
-const DEADLINE_MS = 120_000 + STEPS * 300;
-const SEED = Number(process.env.RINGWALL_GUEST_SEED ?? Date.now() | 0);
+/** Numbers of updates under a flood. A tenth as many random policies are probed. */
+const STEPS = process.env.RINGWALL_GUEST_STEPS?.split(",").map(Number) ?? [25, 60];
+const DEADLINE_MS = 120_000 + Math.max(...STEPS) * 300;
+const seed = Number(process.env.RINGWALL_GUEST_SEED ?? SEED);
 const TABLE = "inet ringwall_guests";
 
 const MACHINES = [...GUESTS, "far" as const];
@@ -127,14 +127,13 @@ kernelSuite("changes to the table of guests", () => {
   const handle = async () =>
     /handle (\d+)/.exec(await lab.sh("node", `nft -a list table ${TABLE}`))?.[1];
 
-  it(
-    "gives the verdicts of decide for random policies, without a reload",
-    async () => {
+  it.each(STEPS.map((steps) => Math.ceil(steps / 10)))(
+    "gives the verdicts of decide for random policies in %i rounds, without a reload",
+    async (rounds) => {
       restart();
       await backend.install(tableOf({}));
       const loaded = await handle();
-      const rounds = Math.ceil(STEPS / 10);
-      const [some, others] = [drawPolicies(rounds, SEED), drawPolicies(2 * rounds, SEED + 1)];
+      const [some, others] = [drawPolicies(rounds, seed), drawPolicies(2 * rounds, seed + 1)];
       for (const [round, shared] of some.entries()) {
         const [routed2 = shared, bridged2 = shared] = others.slice(2 * round);
         const policies = { routed1: shared, bridged1: shared, routed2, bridged2 };
@@ -148,7 +147,7 @@ kernelSuite("changes to the table of guests", () => {
             allows(policies[to], RuleDirection.INBOUND, from, { from, to, ...rest }));
         const dropped = PROBES.filter((probe) => !passes(probe));
         const found = await lab.unexpected(PROBES.filter(passes), dropped);
-        expect(found, `seed ${SEED}, round ${round}`).toEqual([]);
+        expect(found, `seed ${seed}, round ${round}`).toEqual([]);
       }
       expect(await backend.repairDrift()).toEqual({ repaired: 0, detail: "" });
       expect(await handle()).toBe(loaded);
@@ -156,15 +155,15 @@ kernelSuite("changes to the table of guests", () => {
     DEADLINE_MS,
   );
 
-  it(
-    `lets no packet of a denied sender through in ${STEPS} updates`,
-    async () => {
+  it.each(STEPS)(
+    "lets no packet of a denied sender through in %i updates",
+    async (steps) => {
       const probe = { from: "far", to: "routed1", port: 9 } as const;
-      const drawn = drawPolicies(STEPS * 6, SEED);
+      const drawn = drawPolicies(steps * 6, seed);
       const denying = drawn.filter(
         (policy) => !allows(policy, RuleDirection.INBOUND, "far", probe),
       );
-      await lab.nft("node", WITNESS);
+      await lab.nft("node", `add table ip witness\ndelete table ip witness\n${WITNESS}`);
       const counted = async (chain: string) =>
         Number(/packets (\d+)/.exec(await lab.nft("node", `list chain ip witness ${chain}`))?.[1]);
       await backend.install(tableOf({ routed1: "closed" }));
@@ -174,7 +173,7 @@ kernelSuite("changes to the table of guests", () => {
       const ended = once(flood, "close");
       try {
         const before = await eventually("packets arrive", () => counted("arrived"), Boolean);
-        for (const [step, policy] of denying.slice(0, STEPS).entries()) {
+        for (const [step, policy] of denying.slice(0, steps).entries()) {
           if (step % 20 === 19) restart();
           // The other guest shares sets, and its policy may allow the sender.
           const guests = { routed1: policy, routed2: drawn[step] ?? policy };
@@ -185,7 +184,7 @@ kernelSuite("changes to the table of guests", () => {
           await backend.install({ ...table, bodies });
         }
         // Only sets change here, and any other order of their changes would admit the sender.
-        for (let step = 0; step < STEPS; step++) {
+        for (let step = 0; step < steps; step++) {
           const [passed, others] = step % 2 ? [peersOf("far"), []] : [[], peersOf("far")];
           const routed1 = withOrdered(enforced([]), [
             ["in", "admin", "pass", "udp", passed],
@@ -200,7 +199,7 @@ kernelSuite("changes to the table of guests", () => {
         flood.kill();
         await ended;
       }
-      expect(await counted("passed"), `seed ${SEED}`).toBe(0);
+      expect(await counted("passed"), `seed ${seed}`).toBe(0);
     },
     DEADLINE_MS,
   );

@@ -4,7 +4,6 @@ import { AgentState, StatusReason, type WorkloadStatus } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
 import { GuardedEstate, type Probe } from "../../resilience/faults/guarded-estate.ts";
 import type { GuardedHost } from "../../resilience/faults/guarded-host.ts";
-import { firstInCore } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 90_000;
@@ -55,14 +54,12 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
     );
   const synced = () => status("it is SYNCED", ({ state }) => state === AgentState.SYNCED);
 
-  it.each(
-    firstInCore([
-      ["has no memory", "netlink: Error: Could not process rule: Cannot allocate memory"],
-      ["has no buffers", "Error: Could not process rule: No buffer space available"],
-      ["refuses everything", "Error: Could not process rule: Invalid argument"],
-      ["is not there", undefined],
-    ]),
-  )("applies it once nft recovers, if nft %s for a while", async (_what, words) => {
+  it.each([
+    ["has no memory", "netlink: Error: Could not process rule: Cannot allocate memory"],
+    ["has no buffers", "Error: Could not process rule: No buffer space available"],
+    ["refuses everything", "Error: Could not process rule: Invalid argument"],
+    ["is not there", undefined],
+  ])("applies it once nft recovers, if nft %s for a while", async (_what, words) => {
     await (words === undefined ? host.nft.vanish() : host.nft.fail(words));
     await estate.declare("after");
     const failing = await degraded(words ?? "was not found on this host");
@@ -73,12 +70,10 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
     expect((await synced())?.parkedDigests).toEqual([]);
   });
 
-  it.each(
-    firstInCore([
-      ["is full", (disk: GuardedHost["disk"]) => disk.fill()],
-      ["is read-only", async (disk: GuardedHost["disk"]) => disk.protect(true)],
-    ]),
-  )("applies it although its disk %s, reports that, and stores it later", async (_what, fail) => {
+  it.each([
+    ["is full", (disk: GuardedHost["disk"]) => disk.fill()],
+    ["is read-only", async (disk: GuardedHost["disk"]) => disk.protect(true)],
+  ])("applies it although its disk %s, reports that, and stores it later", async (_what, fail) => {
     await fail(host.disk);
     await estate.declare("after");
     await estate.settled("after");

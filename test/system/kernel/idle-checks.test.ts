@@ -11,6 +11,7 @@ import { NftLister } from "../../../packages/nftables/src/driver/nftables-lister
 import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
 import { GuestLab, guestBody } from "../../support/kernel/guest-lab.ts";
 import { enforced } from "../../support/kernel/policies.ts";
+import { SEED } from "../../support/seed.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const HARMLESS = [
@@ -91,13 +92,12 @@ kernelSuite("drift checks on an idle host", () => {
 
   it("repairs each harmful edit at the very next check, in any order", async () => {
     const backend = await start(2);
-    const seed = Date.now() | 0;
     const edits = [...HARMLESS, ...HARMFUL];
     const orders = fc.shuffledSubarray(edits, { minLength: edits.length });
-    for (const edit of fc.sample(orders, { seed, numRuns: 1 }).flat()) {
+    for (const edit of fc.sample(orders, { seed: SEED, numRuns: 1 }).flat()) {
       await lab.nft("node", edit);
       const { repaired } = await backend.repairDrift();
-      expect(repaired > 0, `seed ${seed}: ${edit}`).toBe(HARMFUL.includes(edit));
+      expect(repaired > 0, `seed ${SEED}: ${edit}`).toBe(HARMFUL.includes(edit));
       await becomeIdle(() => backend.repairDrift());
     }
   });

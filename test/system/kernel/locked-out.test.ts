@@ -6,9 +6,9 @@ import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
+import { ANSWER_MS } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -57,14 +57,14 @@ kernelSuite("an operator who is locked out by their own change", () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  const reach = () => operator.peer.try({ ...SSH, address: host.address() }, 500);
+  const reach = (waitMs = 500) => operator.peer.try({ ...SSH, address: host.address() }, waitMs);
   const becomes = (wanted: string) =>
     eventually(`the host is ${wanted}`, reach, (result) => result === wanted, DEADLINE_MS);
 
   it(
     "regains access automatically, even if the version keeper was down at the deadline",
     async () => {
-      expect(await reach()).toBe("open");
+      expect(await reach(ANSWER_MS)).toBe("open");
       const said = await plane.must(["mode", "db-1", "enforced", "--confirm-within", "12s"]);
       expect(said).toContain("unless you run: ringwall confirm");
       const until = Date.now() + 12_000;
@@ -112,32 +112,30 @@ kernelSuite("an operator who is locked out by their own change", () => {
       );
       await plane.synced(1);
       expect(await plane.must(["status"])).not.toContain("confirmation");
-      expect(await reach()).toBe("open");
+      expect(await reach(ANSWER_MS)).toBe("open");
       await host.nft("delete table ip overlay");
     },
     DEADLINE_MS,
   );
 
-  if (IS_FULL_TIER) {
-    it(
-      "stays locked out by a change that was confirmed",
-      async () => {
-        await plane.must(["mode", "db-1", "enforced", "--confirm-within", "8s"]);
-        const until = Date.now() + 10_000;
-        expect(await plane.must(["confirm"])).toMatch(/commit \d+ confirmed in commit/);
-        await becomes("silent");
-        await eventually(
-          "its time is over",
-          () => Date.now(),
-          (now) => now > until,
-          DEADLINE_MS,
-        );
-        expect(await reach()).toBe("silent");
-        expect((await plane.ringwall(["confirm"])).stderr).toContain(
-          "no commit is awaiting confirmation",
-        );
-      },
-      DEADLINE_MS,
-    );
-  }
+  it(
+    "stays locked out by a change that was confirmed",
+    async () => {
+      await plane.must(["mode", "db-1", "enforced", "--confirm-within", "8s"]);
+      const until = Date.now() + 10_000;
+      expect(await plane.must(["confirm"])).toMatch(/commit \d+ confirmed in commit/);
+      await becomes("silent");
+      await eventually(
+        "its time is over",
+        () => Date.now(),
+        (now) => now > until,
+        DEADLINE_MS,
+      );
+      expect(await reach()).toBe("silent");
+      expect((await plane.ringwall(["confirm"])).stderr).toContain(
+        "no commit is awaiting confirmation",
+      );
+    },
+    DEADLINE_MS,
+  );
 });

@@ -4,9 +4,9 @@ import { Netlab, runTool } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { NftLister } from "../../../packages/nftables/src/driver/nftables-lister.ts";
+import { type Call, expectOpen, expectSilent } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced } from "../../support/kernel/policies.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const NO_DRIFT = { repaired: 0, detail: "" };
@@ -20,9 +20,7 @@ const MOST = CROWD.slice(0, 2500);
 const APART = ["unshare", "--pid", "--fork", "--kill-child"];
 
 kernelSuite("drift detection with the nftables monitor", () => monitored([]));
-if (IS_FULL_TIER) {
-  kernelSuite("drift detection with the nftables monitor in a container", () => monitored(APART));
-}
+kernelSuite("drift detection with the nftables monitor in a container", () => monitored(APART));
 
 function monitored(launcher: readonly string[]): void {
   let lab: Netlab;
@@ -88,16 +86,20 @@ function monitored(launcher: readonly string[]): void {
     await server.nft(
       `replace rule inet ringwall input handle ${handle} counter accept comment "denied"`,
     );
-    expect(await reach()).toBe("open");
+    await expectOpen(call());
   }
 
-  const reach = () =>
-    stranger.peer.try({ protocol: "tcp", address: server.address(), port: 80 }, 700);
+  const call = (): Call => ({
+    from: stranger,
+    protocol: "tcp",
+    address: server.address(),
+    port: 80,
+  });
 
   async function expectRepair(): Promise<void> {
     expect((await server.backend.repairDrift(policy)).repaired).toBe(1);
     await server.forgetFlows();
-    expect(await reach()).toBe("silent");
+    await expectSilent(call());
     expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
   }
 

@@ -10,7 +10,6 @@ import { ADDRESSES, GuestLab, peersOf } from "../../support/kernel/guest-lab.ts"
 import { EVERYBODY, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { enforced } from "../../support/kernel/policies.ts";
 import { quarantined } from "../../support/kernel/quarantine-policies.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 import type { Step, StepResult } from "./name-loads/backends-main.ts";
 
@@ -215,8 +214,6 @@ kernelSuite("name sets in loads", () => {
     expect(await perform("update")).toBe("changed rules");
     expect(await talk()).toBe(true);
   });
-
-  if (!IS_FULL_TIER) return;
 
   it("loads and reloads 1,024 patterns", async () => {
     const most = allowing(PATTERN, ...Array.from({ length: 1023 }, (_, at) => `*.a${at}.test`));

@@ -10,11 +10,10 @@ import { DnsPeer } from "../../support/dns/dns-peer.ts";
 import { ADDRESSES, GuestLab, peersOf } from "../../support/kernel/guest-lab.ts";
 import { EVERYBODY, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { enforced } from "../../support/kernel/policies.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
+import { SEED } from "../../support/seed.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
-const SEED = Number(process.env.RINGWALL_TEST_SEED ?? 1);
-const ROUNDS = IS_FULL_TIER ? 10 : 2;
+const ROUNDS = 10;
 const PORT = 443;
 const [RESOLVER] = ADDRESSES.far;
 const TABLES = ["inet ringwall", "inet ringwall_guests"];
@@ -22,7 +21,7 @@ const TABLES = ["inet ringwall", "inet ringwall_guests"];
 const FIXED = "*.fixed.test";
 const OPTIONAL = ["*.a.test", "*.b.test"];
 
-kernelSuite(`name sets in any order of events, seed ${SEED}`, () => {
+kernelSuite("name sets in any order of events", () => {
   const random = new SeededRandom(SEED);
   let lab: GuestLab;
   let backends: ChildProcess;
@@ -152,7 +151,7 @@ kernelSuite(`name sets in any order of events, seed ${SEED}`, () => {
   });
 
   it("keeps open what is still allowed, and nothing else", { timeout: 600_000 }, async () => {
-    const history = [];
+    const history = [`seed ${SEED}`];
     for (let round = 0; round < ROUNDS; round += 1) {
       const steps = [...Object.keys(STEPS), "a lasting answer"];
       while (steps.length > 0) {

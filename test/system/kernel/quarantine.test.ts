@@ -6,7 +6,6 @@ import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { awaitConvergence } from "../../support/kernel/convergence.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 /** `office` has no agent. `web` starts in visibility mode, and the others are enforced. */
@@ -170,32 +169,30 @@ kernelSuite("a quarantine, with real packets", () => {
     await plane.must(["delete", "ruleset", "trap"]);
   });
 
-  if (IS_FULL_TIER) {
-    it("outlasts the automatic rollback of the commit that enforced the host", async () => {
-      const setMode = (mode: string, ...flags: readonly string[]) =>
-        plane.must(
-          ["apply", "-f", "-", ...flags],
-          `kind: Inventory\nname: trial\nselector: role=other\nmode: ${mode}\n`,
-        );
-      const release = () => plane.must(["quarantine", "web", "--release", "--wait=60"]);
-      await setMode("simulation");
-      // On a slow machine the rollback can come before the quarantine. Then allow more time.
-      for (let seconds = 10; ; seconds *= 2) {
-        await setMode("enforced", `--confirm-within=${seconds}s`);
-        const quarantined = await plane.must(["quarantine", "web", "--json", "--wait=60"]);
-        if (JSON.parse(quarantined).enforced.length === 0) break;
-        await release();
-      }
-      const lastAuthor = async () =>
-        JSON.parse(await plane.must(["history", "--json"])).commits[0].author;
-      await expect.poll(lastAuthor, { timeout: 2 * DEADLINE_MS, interval: 1_000 }).toBe("ringwall");
-      // This changes nothing, and returns once every host has the rollback.
-      await setMode("simulation", "--wait=60");
-      await expectBlocked(["web>db", "web>lab", "web>office", "db>web", "lab>web", "office>web"]);
-
+  it("outlasts the automatic rollback of the commit that enforced the host", async () => {
+    const setMode = (mode: string, ...flags: readonly string[]) =>
+      plane.must(
+        ["apply", "-f", "-", ...flags],
+        `kind: Inventory\nname: trial\nselector: role=other\nmode: ${mode}\n`,
+      );
+    const release = () => plane.must(["quarantine", "web", "--release", "--wait=60"]);
+    await setMode("simulation");
+    // On a slow machine the rollback can come before the quarantine. Then allow more time.
+    for (let seconds = 10; ; seconds *= 2) {
+      await setMode("enforced", `--confirm-within=${seconds}s`);
+      const quarantined = await plane.must(["quarantine", "web", "--json", "--wait=60"]);
+      if (JSON.parse(quarantined).enforced.length === 0) break;
       await release();
-      await expectBlocked([]);
-      expect(await plane.must(["get", "policy", "web"])).toMatch(/^web version \d+, simulation/);
-    }, 480_000);
-  }
+    }
+    const lastAuthor = async () =>
+      JSON.parse(await plane.must(["history", "--json"])).commits[0].author;
+    await expect.poll(lastAuthor, { timeout: 2 * DEADLINE_MS, interval: 1_000 }).toBe("ringwall");
+    // This changes nothing, and returns once every host has the rollback.
+    await setMode("simulation", "--wait=60");
+    await expectBlocked(["web>db", "web>lab", "web>office", "db>web", "lab>web", "office>web"]);
+
+    await release();
+    await expectBlocked([]);
+    expect(await plane.must(["get", "policy", "web"])).toMatch(/^web version \d+, simulation/);
+  }, 480_000);
 });

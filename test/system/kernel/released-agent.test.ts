@@ -9,7 +9,6 @@ import { Machine } from "../../support/kernel/machine.ts";
 import { awaitRecording, expectFlows, flowTables } from "../../support/kernel/recorded-flows.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
-import { firstInCore } from "../../support/tier.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -95,7 +94,7 @@ const LEAKS = `table inet leaks {
 }`;
 
 kernelSuite("an agent of release 0ebe184 with guests", () => {
-  it.each(firstInCore(Object.entries(LAYOUTS)))(
+  it.each(Object.entries(LAYOUTS))(
     "works with these services, and upgrades under traffic with %s rules",
     { timeout: 400_000 },
     async (layout, rulesets) => {

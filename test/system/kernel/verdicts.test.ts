@@ -1,6 +1,6 @@
 import { SeededRandom } from "@ringwall/testkit";
-import { afterAll, beforeAll, expect, it } from "vitest";
-import { IS_FULL_TIER } from "../../support/tier.ts";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { SEED } from "../../support/seed.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 import {
   type Document,
@@ -25,11 +25,12 @@ import {
   testsOf,
 } from "./verdicts/predictions.ts";
 
-/** Set RINGWALL_SEED to repeat a run. */
-const SEED = Number(process.env.RINGWALL_SEED ?? Math.floor(Math.random() * 1e9));
-const ROUNDS = IS_FULL_TIER ? 3 : 1;
-/** Number of ordered policies. Each has its own seed, counting up from `SEED`. */
-const ORDERED_SEEDS = Number(process.env.RINGWALL_ORDERED_SEEDS ?? (IS_FULL_TIER ? 3 : 1));
+/** Each round and each ordered policy has its own seed, counting up from this one. */
+const FIRST_SEED = Number(process.env.RINGWALL_SEED ?? SEED);
+const ORDERED_POLICIES = Array.from(
+  { length: Number(process.env.RINGWALL_ORDERED_SEEDS ?? 3) },
+  (_, at) => at + 1,
+);
 /** Successive probe timeouts: the first for all probes, the others for allowed ones that timed out. */
 const TIMEOUTS_MS = [1_000, 2_000, 5_000, 15_000];
 
@@ -47,7 +48,7 @@ kernelSuite("verdicts on random fleets, policies and host settings", () => {
   beforeAll(async () => {
     fleet = await Fleet.start();
     // Agents get no policy before the first commit.
-    const first = drawPolicy(new SeededRandom(SEED));
+    const first = drawPolicy(new SeededRandom(FIRST_SEED));
     await fleet.read("apply", ...(await fleet.writeRepo("policy", first)));
   }, 300_000);
 
@@ -94,12 +95,13 @@ kernelSuite("verdicts on random fleets, policies and host settings", () => {
     return { outcomes, explain };
   }
 
-  it(`explain, test, matrix and plan --flows agree with real packets, seed ${SEED}`, {
-    timeout: 1_200_000,
-  }, async () => {
-    process.stdout.write(`verdicts: RINGWALL_SEED=${SEED}\n`);
-    const chance = new SeededRandom(SEED);
-    for (let round = 1; round <= ROUNDS; round += 1) {
+  it.each([1, 2, 3])(
+    "explain, test, matrix and plan --flows agree with real packets in round %i",
+    {
+      timeout: 1_200_000,
+    },
+    async (round) => {
+      const chance = new SeededRandom(FIRST_SEED + round - 1);
       const settings = new Map(HOSTS.map((host) => [host, drawSettings(chance, host)]));
       await fleet.configure(settings);
       const paths = [...HOSTS, OUTSIDER].flatMap((from) =>
@@ -138,24 +140,30 @@ kernelSuite("verdicts on random fleets, policies and host settings", () => {
       const outcomes = [...before.outcomes.values(), ...after.outcomes.values()];
       const open = outcomes.filter((outcome) => outcome === "open").length;
       process.stdout.write(`round ${round}: ${open} of ${outcomes.length} connections passed\n`);
-    }
-  });
+    },
+  );
 
-  // This runs last, because the rulesets that it adds stay in the repo.
-  it(`the oracle and explain agree with real packets on ordered rules, seed ${SEED}`, {
-    timeout: 1_200_000,
-  }, async () => {
-    const chance = new SeededRandom(SEED);
+  // These run last, because the rulesets that they add stay in the repo.
+  describe("with ordered rules", () => {
+    const chance = new SeededRandom(FIRST_SEED);
     const settings = new Map(
       HOSTS.map((host) => [host, { ...drawSettings(chance, host), translations: [] }]),
     );
-    await fleet.configure(settings);
-    for (let seed = SEED; seed < SEED + ORDERED_SEEDS; seed++) {
-      const wrong = await checkOrderedPolicy(fleet, settings, new SeededRandom(seed));
-      expect(wrong.slice(0, 10), `seed ${seed}, settings ${JSON.stringify([...settings])}`).toEqual(
-        [],
-      );
-    }
+
+    beforeAll(() => fleet.configure(settings));
+
+    it.each(ORDERED_POLICIES)(
+      "the oracle and explain agree with real packets on policy %i",
+      { timeout: 1_200_000 },
+      async (number) => {
+        const seed = FIRST_SEED + number - 1;
+        const wrong = await checkOrderedPolicy(fleet, settings, new SeededRandom(seed));
+        expect(
+          wrong.slice(0, 10),
+          `seed ${seed}, settings ${JSON.stringify([...settings])}`,
+        ).toEqual([]);
+      },
+    );
   });
 });
 
@@ -187,6 +195,6 @@ function compare(
     const connection = `${path.from} (${path.source}) → ${path.to} ${targetText(target)}`;
     return [`${connection}: predicted ${predicted}, was ${outcome}`];
   });
-  const context = `${command}, seed ${SEED}, settings ${JSON.stringify([...settings])}`;
+  const context = `${command}, first seed ${FIRST_SEED}, settings ${JSON.stringify([...settings])}`;
   expect(wrong, context).toEqual([]);
 }

@@ -1,10 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import {
-  ALL_ANSWERS,
-  expectCase,
-  LARGE_ANSWERS,
-  newAddressCase,
-} from "../../../support/dns/answer-cases.ts";
+import { ALL_ANSWERS, expectCase, newAddressCase } from "../../../support/dns/answer-cases.ts";
 import { NameFleet } from "../../../support/dns/name-fleet.ts";
 import {
   CLIENTS,
@@ -17,10 +12,7 @@ import {
   UNTRUSTED,
 } from "../../../support/dns/name-network.ts";
 import { ADDRESSES, GUESTS } from "../../../support/kernel/guest-lab.ts";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
 import { kernelSuite } from "../kernel-suite.ts";
-
-const ROUNDS = IS_FULL_TIER ? 150 : 10;
 
 kernelSuite("rules by domain name on every path to a resolver", () => {
   let fleet: NameFleet;
@@ -33,10 +25,7 @@ kernelSuite("rules by domain name on every path to a resolver", () => {
 
   afterAll(() => fleet?.[Symbol.asyncDispose]());
 
-  describe.each([
-    ["off", IS_FULL_TIER ? ALL_ANSWERS : LARGE_ANSWERS],
-    ["on", ALL_ANSWERS],
-  ])("with offload %s", (state, cases) => {
+  describe.each(["off", "on"])("with offload %s", (state) => {
     beforeAll(async () => {
       const set = (link: string) =>
         `ethtool -K ${link} rx ${state} tx ${state} tso ${state} gso ${state}`;
@@ -44,12 +33,12 @@ kernelSuite("rules by domain name on every path to a resolver", () => {
       await network.lab.sh("node", ...["eth0", ...GUESTS].map(set), `ethtool -K cni0 tx ${state}`);
     });
 
-    it.each(Object.entries(cases))("%s", (_, write) =>
+    it.each(Object.entries(ALL_ANSWERS))("%s", (_, write) =>
       expectCase(network, network.paths(RESOLVERS), write),
     );
 
-    it(`passes ${ROUNDS} first packets in a row`, async () => {
-      const paths = Array.from({ length: ROUNDS }, () => network.paths(RESOLVERS)).flat();
+    it.each([10, 150])("passes %i first packets in a row", async (rounds) => {
+      const paths = Array.from({ length: rounds }, () => network.paths(RESOLVERS)).flat();
       await expectCase(network, paths, newAddressCase);
     });
   });

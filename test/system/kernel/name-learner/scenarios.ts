@@ -7,7 +7,6 @@ import { TableDriver } from "@ringwall/nftables";
 import { CommandSender } from "../../../../packages/domain-names/src/worker/command-sender.ts";
 import { PacketQueue } from "../../../../packages/domain-names/src/worker/packet-queue.ts";
 import { serveDns, takeClients } from "../../../support/dns/resolver.ts";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
 import { type LearnerHost, PATTERN, RESOLVER, sh, TABLE, until } from "./learner-host.ts";
 
 type Scenarios = Readonly<Record<string, (host: LearnerHost) => Promise<void>>>;
@@ -22,7 +21,7 @@ async function expectRecovery(host: LearnerHost, fault: () => Promise<void>): Pr
   assert((await host.listed()).has(known));
 }
 
-const CORE: Scenarios = {
+export const SCENARIOS: Scenarios = {
   "starts no thread without patterns, and removes a stale table": async (host) => {
     await sh(`nft add table ${DNS_TABLE}`);
     await host.load([]);
@@ -211,9 +210,7 @@ const CORE: Scenarios = {
       await until(() => host.problems.length > 1 && host.learner.problem === undefined);
       assert.match(host.problems[0] ?? "", /^the DNS worker /);
     }),
-};
 
-const LONG: Scenarios = {
   "replaces a worker that hangs": (host) =>
     expectRecovery(host, async () => {
       await hangWorker();
@@ -224,8 +221,6 @@ const LONG: Scenarios = {
   "replaces a relay that hangs": (host) =>
     expectRecovery(host, () => untilRebuilt(() => process.kill(host.relayPid, "SIGSTOP"))),
 };
-
-export const SCENARIOS: Scenarios = IS_FULL_TIER ? { ...CORE, ...LONG } : CORE;
 
 /** Runs `fault`, and waits for a DNS table with another handle. */
 async function untilRebuilt(fault: () => void): Promise<void> {

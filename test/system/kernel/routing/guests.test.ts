@@ -12,7 +12,6 @@ import {
 } from "../../../support/kernel/route-fleet.ts";
 import type { RouteGuest } from "../../../support/kernel/route-guest.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const PORTS = [
@@ -108,17 +107,15 @@ kernelSuite("guests as callers and endpoints", () => {
     expect(await fleet.explained(batch, HTTP)).toEqual({ v2: 1 });
   });
 
-  if (IS_FULL_TIER) {
-    it("a guest can pick itself, and status names a bridge port that prevents that", async () => {
-      for (const call of [HTTP, apiCall(80, "tcp", 6), apiCall(53, "udp")])
-        expect(await calls(near, call)).toEqual({ near: 100 });
-      await hv.sh("bridge link set dev v-near hairpin off");
-      await fleet.shows("get workloads hv --json", /guests not routed: .*dev v-near hairpin on/);
-      expect(await near.peer.try(HTTP, 500)).toBe("silent");
-      await hv.sh("bridge link set dev v-near hairpin on");
-      await fleet.shows("get workloads hv --json", /"state": "SYNCED"/);
-    }, 240_000);
-  }
+  it("a guest can pick itself, and status names a bridge port that prevents that", async () => {
+    for (const call of [HTTP, apiCall(80, "tcp", 6), apiCall(53, "udp")])
+      expect(await calls(near, call)).toEqual({ near: 100 });
+    await hv.sh("bridge link set dev v-near hairpin off");
+    await fleet.shows("get workloads hv --json", /guests not routed: .*dev v-near hairpin on/);
+    expect(await near.peer.try(HTTP, 500)).toBe("silent");
+    await hv.sh("bridge link set dev v-near hairpin on");
+    await fleet.shows("get workloads hv --json", /"state": "SYNCED"/);
+  }, 240_000);
 
   it("UDP sockets follow their own caller's route, although the host dials the same address", async () => {
     const call = apiCall(53, "udp");
@@ -147,28 +144,26 @@ ${list}: [{ action: deny, peers: [{ workloads: ${peer} }], entries: [tcp/8080] }
     }
   });
 
-  if (IS_FULL_TIER) {
-    it("a guest whose server crashes gives up its share, and an agent's restart fails no call", async () => {
-      await apply(canaryRoute({ v1: 1, v2: 1 }));
-      await v2.killServer();
-      await fleet.untilHealth({ v2: "failing" });
-      expect(await calls(web)).toEqual({ near: 100 });
-      await v2.startServer();
-      await fleet.untilHealth({ v2: "healthy" });
-      const counts = await callsDuring(web, HTTP, async () => {
-        await hv.stopAgent();
-        hv.startAgent();
-        await eventually(
-          "the session",
-          () => hv.agent?.status(),
-          (status) => status?.phase === "open",
-          DEADLINE_MS,
-        );
-        await fleet.untilHealth({ near: "healthy" });
-      });
-      expect(Object.keys(counts).sort()).toEqual(["near", "v2"]);
+  it("a guest whose server crashes gives up its share, and an agent's restart fails no call", async () => {
+    await apply(canaryRoute({ v1: 1, v2: 1 }));
+    await v2.killServer();
+    await fleet.untilHealth({ v2: "failing" });
+    expect(await calls(web)).toEqual({ near: 100 });
+    await v2.startServer();
+    await fleet.untilHealth({ v2: "healthy" });
+    const counts = await callsDuring(web, HTTP, async () => {
+      await hv.stopAgent();
+      hv.startAgent();
+      await eventually(
+        "the session",
+        () => hv.agent?.status(),
+        (status) => status?.phase === "open",
+        DEADLINE_MS,
+      );
+      await fleet.untilHealth({ near: "healthy" });
     });
-  }
+    expect(Object.keys(counts).sort()).toEqual(["near", "v2"]);
+  });
 
   it("the guests of a dead host are silent before its lease is stale", async () => {
     await far.stopAgent("crash");

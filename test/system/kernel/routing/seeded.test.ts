@@ -1,6 +1,6 @@
 import { eventually, SeededRandom } from "@ringwall/testkit";
 import { Silence } from "@ringwall/wire";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFailed } from "vitest";
 import {
   API,
   apiCall,
@@ -13,12 +13,15 @@ import {
 } from "../../../support/kernel/route-fleet.ts";
 import type { RouteGuest } from "../../../support/kernel/route-guest.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
+import { SEED } from "../../../support/seed.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 import { CLOSED_PORT, drawScene, expectedShares, type Server, UDP_PORT } from "./scenes.ts";
 
 const FIRST_SEED = Number(process.env.RINGWALL_SEED ?? "1");
-const SEEDS = Array.from({ length: IS_FULL_TIER ? 30 : 1 }, (_, at) => FIRST_SEED + at);
+const FURTHER_SEEDS = Array.from(
+  { length: 29 },
+  (_, at) => Number(process.env.RINGWALL_SEED ?? SEED) + at + 1,
+);
 const HOSTS = ["api-1", "api-2", "api-3"];
 /** Each has a host of its own, so that it can be silent alone. */
 const GUESTS = ["api-4", "api-5"];
@@ -106,46 +109,53 @@ kernelSuite("random routes, weights, ports, families and failures", () => {
     return eventually("the servers' states", unknown, ({ length }) => length === 0, DEADLINE_MS);
   }
 
-  it.each(SEEDS)(
-    "seed %i: real calls, explain route and the oracle agree",
-    async (seed) => {
-      const scene = drawScene(new SeededRandom(seed), HOSTS, GUESTS);
-      const { servers, weights } = scene;
-      await Promise.all(servers.map(arrange));
-      await fleet.ringwall("apply -f -", canaryRoute(weights));
-      await fleet.settle();
-      await untilKnown(servers, false);
-      for (const { name, fault } of servers)
-        if (fault === "silent") await hosts.get(name)?.stopAgent("crash");
-      await untilKnown(servers, true);
-      await fleet.settle();
-      // A reused source port would otherwise keep the endpoint of an earlier scene.
-      await web.sh("conntrack -D -p udp 2>&1 || :");
+  async function checkScene(seed: number): Promise<void> {
+    onTestFailed(() => void process.stdout.write(`routes: RINGWALL_SEED=${seed}\n`));
+    const scene = drawScene(new SeededRandom(seed), HOSTS, GUESTS);
+    const { servers, weights } = scene;
+    await Promise.all(servers.map(arrange));
+    await fleet.ringwall("apply -f -", canaryRoute(weights));
+    await fleet.settle();
+    await untilKnown(servers, false);
+    for (const { name, fault } of servers)
+      if (fault === "silent") await hosts.get(name)?.stopAgent("crash");
+    await untilKnown(servers, true);
+    await fleet.settle();
+    // A reused source port would otherwise keep the endpoint of an earlier scene.
+    await web.sh("conntrack -D -p udp 2>&1 || :");
 
-      const ways = [web, webGuest].flatMap((caller) =>
-        ([4, 6] as const).map((family) => ({ caller, family })),
-      );
-      for (const [port, protocol] of CALLS) {
-        for (const { caller, family } of ways) {
-          const what = `${caller.name}: ${protocol}/${port} over IPv${family} in ${JSON.stringify(scene)}`;
-          const call = apiCall(port, protocol, family);
-          const expected = expectedShares(scene, `${protocol}/${port}`, family);
-          const explained = await fleet.explained(caller, call);
-          expect(Object.keys(explained).sort(), what).toEqual([...expected.keys()].sort());
-          const answers: Record<string, number> = expected.size === 0 ? { refused: 1 } : {};
-          for (const [name, share] of expected) {
-            expect(explained[name], what).toBeCloseTo(share, 6);
-            const isClosed = servers.some(
-              (each) => each.name === name && each.port === CLOSED_PORT,
-            );
-            const answer = isClosed && protocol === "tcp" ? "refused" : name;
-            answers[answer] = (answers[answer] ?? 0) + share;
-          }
-          const counts = await caller.peer.spread(call, expected.size > 1 ? 1000 : 20, 32, 20_000);
-          expect(deviations(counts, answers), what).toEqual([]);
+    const ways = [web, webGuest].flatMap((caller) =>
+      ([4, 6] as const).map((family) => ({ caller, family })),
+    );
+    for (const [port, protocol] of CALLS) {
+      for (const { caller, family } of ways) {
+        const what = `${caller.name}: ${protocol}/${port} over IPv${family} in ${JSON.stringify(scene)}`;
+        const call = apiCall(port, protocol, family);
+        const expected = expectedShares(scene, `${protocol}/${port}`, family);
+        const explained = await fleet.explained(caller, call);
+        expect(Object.keys(explained).sort(), what).toEqual([...expected.keys()].sort());
+        const answers: Record<string, number> = expected.size === 0 ? { refused: 1 } : {};
+        for (const [name, share] of expected) {
+          expect(explained[name], what).toBeCloseTo(share, 6);
+          const isClosed = servers.some((each) => each.name === name && each.port === CLOSED_PORT);
+          const answer = isClosed && protocol === "tcp" ? "refused" : name;
+          answers[answer] = (answers[answer] ?? 0) + share;
         }
+        const counts = await caller.peer.spread(call, expected.size > 1 ? 1000 : 20, 32, 20_000);
+        expect(deviations(counts, answers), what).toEqual([]);
       }
-    },
+    }
+  }
+
+  it(
+    "real calls, explain route and the oracle agree on the first seed",
+    () => checkScene(FIRST_SEED),
+    240_000,
+  );
+
+  it.each(FURTHER_SEEDS)(
+    "real calls, explain route and the oracle agree on further seed %$",
+    checkScene,
     240_000,
   );
 });

@@ -1,5 +1,4 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 import type { Machine } from "./machine.ts";
 import { missingPrerequisites } from "./prerequisites.ts";
 import { DENIED_PORT, documented, HOST, Site, TAR_COPY } from "./site.ts";
@@ -123,17 +122,13 @@ describe.skipIf(missingPrerequisites().length > 0)(
       await server.run(`test -d ${STORE}/jetstream.~1~/*/streams/rw-CONFIG`);
     });
 
-    if (IS_FULL_TIER) {
-      it("restores onto a server that has only the package and /etc/ringwall-server", () =>
-        expectRestore(async () => {
-          await server.run(
-            `systemctl disable --now ${UNITS}; rm -r /var/lib/{,private/}ringwall-*`,
-          );
-          await server.run(documented("install=start"));
-          await untilListed("web-1 .*HELD");
-          await paste("restore");
-        }));
-    }
+    it("restores onto a server that has only the package and /etc/ringwall-server", () =>
+      expectRestore(async () => {
+        await server.run(`systemctl disable --now ${UNITS}; rm -r /var/lib/{,private/}ringwall-*`);
+        await server.run(documented("install=start"));
+        await untilListed("web-1 .*HELD");
+        await paste("restore");
+      }));
 
     it("rebuilds an emptied store from the tree while the host keeps enforcing", async () => {
       await paste("empty");

@@ -1,7 +1,6 @@
 import { type LabHost, Netlab, Peer, runTool } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 import type { Machine } from "./machine.ts";
 import type { Site } from "./site.ts";
 
@@ -139,22 +138,20 @@ export function testGuests(site: () => Site): void {
     await host.run(`echo '${LIST}' >${FILE}`);
   });
 
-  if (IS_FULL_TIER) {
-    it("a damaged boot file holds back no other, and the unit loads each only once", async () => {
-      const handle = "nft -a list table inet ringwall | grep '^table'";
-      await host.run(`systemctl disable --now ringwall-agent
+  it("a damaged boot file holds back no other, and the unit loads each only once", async () => {
+    const handle = "nft -a list table inet ringwall | grep '^table'";
+    await host.run(`systemctl disable --now ringwall-agent
         echo damaged >/var/lib/ringwall/boot-guest-ports.nft`);
-      await host.reboot();
-      await site().expectEnforced();
-      await expectCalls([], [...ALLOWED, ...DENIED]);
-      const before = await host.run(handle);
-      await host.waitFor("systemctl show --value -p NRestarts ringwall-rules | grep -vx '[01]'");
-      expect(await host.run(handle)).toBe(before);
-      await host.run("systemctl enable --now ringwall-agent");
-      await host.waitFor("systemctl is-active ringwall-rules");
-      await expectCalls(ALLOWED, DENIED);
-    });
-  }
+    await host.reboot();
+    await site().expectEnforced();
+    await expectCalls([], [...ALLOWED, ...DENIED]);
+    const before = await host.run(handle);
+    await host.waitFor("systemctl show --value -p NRestarts ringwall-rules | grep -vx '[01]'");
+    expect(await host.run(handle)).toBe(before);
+    await host.run("systemctl enable --now ringwall-agent");
+    await host.waitFor("systemctl is-active ringwall-rules");
+    await expectCalls(ALLOWED, DENIED);
+  });
 
   it("a host that stops using guests opens them when its agent starts", async () => {
     await server.run("systemctl start ringwall-nats ringwall-control-plane");

@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { OLDEST_SUPPORTED } from "../../../packages/cli/src/doctor/host-versions.ts";
 import { readPage } from "../../support/docs/pages.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 import { testDomainNames } from "./domain-names.ts";
 import { testGuests } from "./guests.ts";
 import type { Machine } from "./machine.ts";
@@ -177,8 +176,6 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     await host.reboot();
     await site.expectOpen(DENIED_PORT);
   });
-
-  if (!IS_FULL_TIER) return;
 
   it("docs/quickstart.md: a host joins from agent.env and enforces", async () => {
     const token = (

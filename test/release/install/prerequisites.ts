@@ -1,6 +1,5 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 import { ownCgroup } from "./machine.ts";
 
 /** Debian packages that the suite needs, each with one of its programs. */
@@ -11,7 +10,9 @@ const PROGRAMS = {
   nftables: "nft",
   iproute2: "ip",
   conntrack: "conntrack",
-  ...(IS_FULL_TIER && { "dropbear-bin": "dropbear", "openssh-client": "ssh", jq: "jq" }),
+  "dropbear-bin": "dropbear",
+  "openssh-client": "ssh",
+  jq: "jq",
 };
 
 /** Returns what this machine lacks to run the suite. The tests are skipped unless the list is empty. */

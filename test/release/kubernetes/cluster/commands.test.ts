@@ -2,7 +2,6 @@ import { mkdir, mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
 import { parse, stringify } from "yaml";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
 import { kubectl, twoNodes } from "./harness/kubectl.ts";
 import { startPods } from "./harness/pods.ts";
 import { assertProbes, tcp } from "./harness/prober.ts";
@@ -61,53 +60,49 @@ it("get workloads fits 80 columns", async () => {
   expect(lines.filter((line) => line.length > 80)).toEqual([]);
 });
 
-// These wait until the agents have reported their flows.
-if (IS_FULL_TIER) {
-  it("flows lists the allowed and the denied traffic of a pod", async () => {
-    const selector = "kubernetes.io/namespace=shop app=db";
-    // The shop's first traffic can precede the start of recording on a new node.
-    await assertShopTraffic(shop);
-    const denied = () => ringwall("flows", selector, "--not-allowed");
-    await retry(async () => {
-      expect(await ringwall("flows", selector)).toMatch(/shop_api .*shop_db .*5432/);
-      expect(await denied()).toMatch(/shop_web .*shop_db .*5432/);
-    }, 3000);
-    expect(await denied()).not.toMatch(/shop_api .*5432/);
-  });
+// This test and the next two wait until the agents have reported their flows.
+it("flows lists the allowed and the denied traffic of a pod", async () => {
+  const selector = "kubernetes.io/namespace=shop app=db";
+  // The shop's first traffic can precede the start of recording on a new node.
+  await assertShopTraffic(shop);
+  const denied = () => ringwall("flows", selector, "--not-allowed");
+  await retry(async () => {
+    expect(await ringwall("flows", selector)).toMatch(/shop_api .*shop_db .*5432/);
+    expect(await denied()).toMatch(/shop_web .*shop_db .*5432/);
+  }, 3000);
+  expect(await denied()).not.toMatch(/shop_api .*5432/);
+});
 
-  it("flows --not-allowed leaves out the allowed traffic of a deleted caller", async () => {
-    const [node] = await twoNodes();
-    const [job] = await startPods([
-      { namespace: "shop", name: "job", node, labels: { app: "api" } },
-    ]);
-    await converge({ pods: [job] });
-    await assertProbes(job, tcp(shop.db.addresses, 5432, true));
-    await kubectl("delete", "pod", "-n", "shop", "job");
-    const flows = (...flags: string[]) =>
-      ringwall("flows", "kubernetes.io/namespace=shop app=db", ...flags);
-    await retry(async () => {
-      expect(await ringwall("get", "workloads")).not.toContain(job.id);
-      expect(await flows()).toMatch(/shop_job .*5432/);
-    }, 3000);
-    expect(await flows("--not-allowed")).not.toMatch(/shop_job .*5432/);
-  });
+it("flows --not-allowed leaves out the allowed traffic of a deleted caller", async () => {
+  const [node] = await twoNodes();
+  const [job] = await startPods([{ namespace: "shop", name: "job", node, labels: { app: "api" } }]);
+  await converge({ pods: [job] });
+  await assertProbes(job, tcp(shop.db.addresses, 5432, true));
+  await kubectl("delete", "pod", "-n", "shop", "job");
+  const flows = (...flags: string[]) =>
+    ringwall("flows", "kubernetes.io/namespace=shop app=db", ...flags);
+  await retry(async () => {
+    expect(await ringwall("get", "workloads")).not.toContain(job.id);
+    expect(await flows()).toMatch(/shop_job .*5432/);
+  }, 3000);
+  expect(await flows("--not-allowed")).not.toMatch(/shop_job .*5432/);
+});
 
-  it("plan --flows shows that a change would close a connection that pods use", async () => {
-    const repo = await mkdtemp(join(workDirectory(), "repo-"));
-    await ringwall("pull", "--repo", repo, "--gateway", "cluster", "--env", "prod");
-    // The manifest lists only the live types, which depend on the earlier tests.
-    const path = join(repo, "gateways/cluster/manifest.yaml");
-    const manifest = parse(await readFile(path, "utf8"));
-    const types = [...new Set([...manifest.types, "policy/ruleset"])];
-    await writeFile(path, stringify({ ...manifest, types }));
-    const folder = join(repo, "gateways/cluster/resources/policy/ruleset/keep-api-out");
-    await mkdir(folder, { recursive: true });
-    await writeFile(join(folder, "ruleset.yaml"), KEEP_API_OUT);
-    const plan = await ringwall("plan", "--repo", repo, "--env", "prod", "--flows");
-    expect(plan).toMatch(/^closes 1/m);
-    expect(plan).toMatch(/shop_api .*shop_db .*5432/);
-  });
-}
+it("plan --flows shows that a change would close a connection that pods use", async () => {
+  const repo = await mkdtemp(join(workDirectory(), "repo-"));
+  await ringwall("pull", "--repo", repo, "--gateway", "cluster", "--env", "prod");
+  // The manifest lists only the live types, which depend on the earlier tests.
+  const path = join(repo, "gateways/cluster/manifest.yaml");
+  const manifest = parse(await readFile(path, "utf8"));
+  const types = [...new Set([...manifest.types, "policy/ruleset"])];
+  await writeFile(path, stringify({ ...manifest, types }));
+  const folder = join(repo, "gateways/cluster/resources/policy/ruleset/keep-api-out");
+  await mkdir(folder, { recursive: true });
+  await writeFile(join(folder, "ruleset.yaml"), KEEP_API_OUT);
+  const plan = await ringwall("plan", "--repo", repo, "--env", "prod", "--flows");
+  expect(plan).toMatch(/^closes 1/m);
+  expect(plan).toMatch(/shop_api .*shop_db .*5432/);
+});
 
 it("apply --wait returns once a ruleset is in force on pods", async () => {
   const output = await applyDocuments(`kind: Service

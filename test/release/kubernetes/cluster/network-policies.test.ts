@@ -1,6 +1,5 @@
 import { listStatus } from "@ringwall/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
 import { apply, remove, removeNamespaces, twoNodes } from "./harness/kubectl.ts";
 import { Admin } from "./harness/ringwall.ts";
 import { retry } from "./harness/shell.ts";
@@ -9,10 +8,8 @@ import { INGRESS } from "./scenarios/ingress.ts";
 import { Lane, type NamedPolicy } from "./scenarios/lane.ts";
 import type { Scenario } from "./scenarios/scenario.ts";
 
-/** The core tier runs a sample: one scenario in this many. */
-const STRIDE = IS_FULL_TIER ? 1 : 6;
-const SCENARIOS = [...INGRESS, ...EGRESS].filter((_, index) => index % STRIDE === 0);
-const lanes = (IS_FULL_TIER ? [1, 2, 3] : [1]).map((number) => new Lane(number));
+const SCENARIOS = [...INGRESS, ...EGRESS];
+const lanes = [1, 2, 3].map((number) => new Lane(number));
 const namespaces = lanes.flatMap((lane) => Object.values(lane.namespaces));
 /** A round gives each lane one scenario. */
 const rounds = Array.from({ length: Math.ceil(SCENARIOS.length / lanes.length) }, (_, round) => ({

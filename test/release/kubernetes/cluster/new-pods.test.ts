@@ -1,5 +1,4 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
 import {
   agentOf,
   apply,
@@ -124,51 +123,37 @@ it.each(BATCHES)("new pods get nothing through that is denied (batch %i)", async
   await expectOnlyAllowedTraffic(await startSenders(`fresh-${batch}`));
 });
 
-if (IS_FULL_TIER) {
-  it.runIf(CONTROLS_MACHINES).each(BATCHES)(
-    "a reused address does not keep its former holder's rules (batch %i, own cluster only)",
-    async (batch) => {
-      const reuseAddresses = await saveAddressPosition(node);
-      const former = await startBatch(`former-${batch}`, "unrestricted", IDLE_COMMAND);
-      await converge({ pods: former });
-      await deleteBatch("unrestricted");
-      await reuseAddresses();
-      const senders = await startSenders(`reused-${batch}`);
-      const addressesOf = (pods: readonly Pod[]) =>
-        pods.flatMap(({ addresses }) => addresses).sort();
-      expect(addressesOf(senders)).toEqual(addressesOf(former));
-      await expectOnlyAllowedTraffic(senders);
-    },
-  );
+it.runIf(CONTROLS_MACHINES).each(BATCHES)(
+  "a reused address does not keep its former holder's rules (batch %i, own cluster only)",
+  async (batch) => {
+    const reuseAddresses = await saveAddressPosition(node);
+    const former = await startBatch(`former-${batch}`, "unrestricted", IDLE_COMMAND);
+    await converge({ pods: former });
+    await deleteBatch("unrestricted");
+    await reuseAddresses();
+    const senders = await startSenders(`reused-${batch}`);
+    const addressesOf = (pods: readonly Pod[]) => pods.flatMap(({ addresses }) => addresses).sort();
+    expect(addressesOf(senders)).toEqual(addressesOf(former));
+    await expectOnlyAllowedTraffic(senders);
+  },
+);
 
-  it.runIf(CONTROLS_MACHINES).each(BATCHES)(
-    "pods that start while the agent is down stay closed until it is back (batch %i, own cluster only)",
-    async (batch) => {
-      const agent = await agentOf(node);
-      const id =
-        agent.status?.containerStatuses?.[0]?.containerID?.replace("containerd://", "") ?? "";
-      // A killed agent would be back before the pods have started, so freeze it first.
-      await cluster("on", node, "ctr", "-n", "k8s.io", "tasks", "kill", "--signal", "SIGSTOP", id);
-      let senders: Pod[];
-      try {
-        senders = await startSenders(`unbound-${batch}`);
-      } finally {
-        // Deleting the pod avoids the kubelet's growing delay between restarts.
-        await cluster(
-          "on",
-          node,
-          "ctr",
-          "-n",
-          "k8s.io",
-          "tasks",
-          "kill",
-          "--signal",
-          "SIGKILL",
-          id,
-        );
-        await kubectl("delete", "pod", "-n", "ringwall", agent.metadata?.name ?? "");
-      }
-      await expectOnlyAllowedTraffic(senders);
-    },
-  );
-}
+it.runIf(CONTROLS_MACHINES).each(BATCHES)(
+  "pods that start while the agent is down stay closed until it is back (batch %i, own cluster only)",
+  async (batch) => {
+    const agent = await agentOf(node);
+    const id =
+      agent.status?.containerStatuses?.[0]?.containerID?.replace("containerd://", "") ?? "";
+    // A killed agent would be back before the pods have started, so freeze it first.
+    await cluster("on", node, "ctr", "-n", "k8s.io", "tasks", "kill", "--signal", "SIGSTOP", id);
+    let senders: Pod[];
+    try {
+      senders = await startSenders(`unbound-${batch}`);
+    } finally {
+      // Deleting the pod avoids the kubelet's growing delay between restarts.
+      await cluster("on", node, "ctr", "-n", "k8s.io", "tasks", "kill", "--signal", "SIGKILL", id);
+      await kubectl("delete", "pod", "-n", "ringwall", agent.metadata?.name ?? "");
+    }
+    await expectOnlyAllowedTraffic(senders);
+  },
+);

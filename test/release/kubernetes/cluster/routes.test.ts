@@ -2,7 +2,6 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { askedFiles } from "../../../support/docs/commands.ts";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
 import { Caller } from "./harness/caller.ts";
 import { apply, networkPolicy, remove } from "./harness/kubectl.ts";
 import { CONTROLS_MACHINES, setProxyMode } from "./harness/machines.ts";
@@ -17,8 +16,6 @@ import {
 } from "./harness/payments.ts";
 import { applyDocuments, converge, ringwall } from "./harness/ringwall.ts";
 import { retry, workDirectory } from "./harness/shell.ts";
-
-const IS_WHOLE = IS_FULL_TIER && CONTROLS_MACHINES;
 
 async function preview(text: string): Promise<string> {
   const file = join(workDirectory(), "route.yaml");
@@ -42,11 +39,11 @@ describe("routes with clusterIP", () => {
     await removePayments();
   });
 
-  describe.each(IS_WHOLE ? ["iptables", "nftables"] : ["nftables"])(
+  describe.each(CONTROLS_MACHINES ? ["iptables", "nftables"] : ["nftables"])(
     "beside kube-proxy in %s mode",
     (mode) => {
       beforeAll(async () => {
-        if (IS_WHOLE)
+        if (CONTROLS_MACHINES)
           await setProxyMode(payments.callers[0].node, mode, payments.targets[0].address);
       });
 

@@ -2,7 +2,6 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { V1Pod } from "@kubernetes/client-node";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
 import {
   apply,
   kubectl,
@@ -114,64 +113,62 @@ it("previews an edit that cuts off the shop's database, and the policy's deletio
   );
 });
 
-if (IS_FULL_TIER) {
-  describe("the guide's way from observed traffic to enforced policies", () => {
-    beforeAll(async () => {
-      await applyDocuments(SIMULATE_BLOG);
-      await apply(namespace("blog"));
-    });
-
-    afterAll(async () => {
-      await removeNamespaces("blog");
-      await runDocumented("enforce");
-      await ringwall("delete", "inventory", "blog");
-    });
-
-    it("keeps the observed calls through a rollout, and closes all others", {
-      timeout: 600_000,
-    }, async () => {
-      const observed = await deploy("1");
-      const idOf = (app: string) => observed.find(({ name }) => name.startsWith(app))?.id;
-      await converge({ pods: observed });
-      // Nodes report once a minute, and the first traffic can precede the start of recording.
-      await retry(async () => {
-        await probe(observed, "own");
-        const flows = await runDocumented("observe");
-        for (const [from = "", to = "", port] of CALLS.map((call) => call.split(" "))) {
-          // Both ends record a call.
-          expect(
-            flows.match(new RegExp(`${idOf(from)} +${idOf(to)} +${port}`, "g")),
-            flows,
-          ).toHaveLength(2);
-        }
-        for (const { id } of observed) expect(flows).toMatch(new RegExp(`${id} .* 53/udp`));
-      }, 5000);
-      await runDocumented("suggest");
-      const previewed = await runDocumented("preview");
-      expect(previewed).toMatch(/as if enforced: 3 pods\nopens 0\ncloses [1-9]/);
-      expect(previewed).not.toMatch(/not safe|always-accept|pod-template-hash/);
-      await runDocumented("preview", 1);
-      await converge({ policies: POLICIES, namespaces: ["blog"] });
-      await runDocumented("enforce");
-      const replaced = await deploy("2");
-      await converge({ pods: replaced });
-
-      // The flows of the replaced pods still count, for a suggestion and for a preview.
-      const file = join(workDirectory(), "policies.yaml");
-      const policies = await readFile(file, "utf8");
-      await runDocumented("suggest");
-      expect(await readFile(file, "utf8")).toBe(policies);
-      // Only now, because a denied attempt counts as traffic while it may still be answered.
-      await probe(replaced, "all");
-      // A pod inherits the flows of its replicas with its own first report, which takes a minute.
-      await retry(async () => {
-        const broken = await preview(policies.replace("port: 5432", "port: 5433"));
-        expect(broken).toContain("not safe");
-        expect(
-          broken.match(new RegExp(`${idOf("web")} → blog_db.*5432/tcp`, "g")),
-          broken,
-        ).toHaveLength(1);
-      }, 3000);
-    });
+describe("the guide's way from observed traffic to enforced policies", () => {
+  beforeAll(async () => {
+    await applyDocuments(SIMULATE_BLOG);
+    await apply(namespace("blog"));
   });
-}
+
+  afterAll(async () => {
+    await removeNamespaces("blog");
+    await runDocumented("enforce");
+    await ringwall("delete", "inventory", "blog");
+  });
+
+  it("keeps the observed calls through a rollout, and closes all others", {
+    timeout: 600_000,
+  }, async () => {
+    const observed = await deploy("1");
+    const idOf = (app: string) => observed.find(({ name }) => name.startsWith(app))?.id;
+    await converge({ pods: observed });
+    // Nodes report once a minute, and the first traffic can precede the start of recording.
+    await retry(async () => {
+      await probe(observed, "own");
+      const flows = await runDocumented("observe");
+      for (const [from = "", to = "", port] of CALLS.map((call) => call.split(" "))) {
+        // Both ends record a call.
+        expect(
+          flows.match(new RegExp(`${idOf(from)} +${idOf(to)} +${port}`, "g")),
+          flows,
+        ).toHaveLength(2);
+      }
+      for (const { id } of observed) expect(flows).toMatch(new RegExp(`${id} .* 53/udp`));
+    }, 5000);
+    await runDocumented("suggest");
+    const previewed = await runDocumented("preview");
+    expect(previewed).toMatch(/as if enforced: 3 pods\nopens 0\ncloses [1-9]/);
+    expect(previewed).not.toMatch(/not safe|always-accept|pod-template-hash/);
+    await runDocumented("preview", 1);
+    await converge({ policies: POLICIES, namespaces: ["blog"] });
+    await runDocumented("enforce");
+    const replaced = await deploy("2");
+    await converge({ pods: replaced });
+
+    // The flows of the replaced pods still count, for a suggestion and for a preview.
+    const file = join(workDirectory(), "policies.yaml");
+    const policies = await readFile(file, "utf8");
+    await runDocumented("suggest");
+    expect(await readFile(file, "utf8")).toBe(policies);
+    // Only now, because a denied attempt counts as traffic while it may still be answered.
+    await probe(replaced, "all");
+    // A pod inherits the flows of its replicas with its own first report, which takes a minute.
+    await retry(async () => {
+      const broken = await preview(policies.replace("port: 5432", "port: 5433"));
+      expect(broken).toContain("not safe");
+      expect(
+        broken.match(new RegExp(`${idOf("web")} → blog_db.*5432/tcp`, "g")),
+        broken,
+      ).toHaveLength(1);
+    }, 3000);
+  });
+});

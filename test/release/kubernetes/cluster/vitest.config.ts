@@ -1,18 +1,18 @@
 import { basename } from "node:path";
-import { defineConfig } from "vitest/config";
+import type { ViteUserConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
+import { defineSuite } from "../../../support/suite-config.ts";
 
 /** Agents report flows once a minute, so that test runs late. The others disturb all that follow. */
 const LAST = [
-  "outside-host.full.test.ts",
+  "outside-host.test.ts",
   "commands.test.ts",
-  "nodes.full.test.ts",
+  "nodes.test.ts",
   "overlay.test.ts",
-  "churn.full.test.ts",
+  "churn.test.ts",
   "recovery.test.ts",
   "uninstall.test.ts",
-  "reinstall.full.test.ts",
+  "reinstall.test.ts",
 ];
 
 class Sequencer extends BaseSequencer {
@@ -22,21 +22,18 @@ class Sequencer extends BaseSequencer {
   }
 }
 
-// Installs Ringwall on the cluster that KUBECONFIG names, and tests it with real packets.
-export default defineConfig({
-  test: {
-    root: new URL("../../../..", import.meta.url).pathname,
-    include: ["test/release/kubernetes/cluster/*.test.ts"],
-    exclude: IS_FULL_TIER ? [] : ["**/*.full.test.ts"],
-    environment: "node",
-    globalSetup: [
-      "test/support/temporary-folder.ts",
-      "test/release/kubernetes/cluster/global-setup.ts",
-    ],
+/** Returns a suite that installs Ringwall on the cluster that KUBECONFIG names, and runs these files. */
+export function defineClusterSuite(files: string, options: { bail?: number } = {}): ViteUserConfig {
+  return defineSuite({
+    include: [`test/release/kubernetes/cluster/${files}.test.ts`],
+    globalSetup: ["test/release/kubernetes/cluster/global-setup.ts"],
     fileParallelism: false,
     isolate: false,
     sequence: { sequencer: Sequencer },
     testTimeout: 300_000,
     hookTimeout: 300_000,
-  },
-});
+    ...options,
+  });
+}
+
+export default defineClusterSuite("*");

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { SeededRandom } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { ROOT } from "../../../support/plane/paths.ts";
+import { SEED } from "../../../support/seed.ts";
 import { Applications, NAMESPACES } from "./churn/applications.ts";
 import { awaitRecovery, comparePackets } from "./churn/checks.ts";
 import { drawRound } from "./churn/steps.ts";
@@ -11,16 +12,16 @@ import { CONTROLS_MACHINES } from "./harness/machines.ts";
 import { applyDocuments, ringwall } from "./harness/ringwall.ts";
 import { createShop } from "./harness/shop.ts";
 
-const SEED = Number(process.env.RINGWALL_TEST_SEED ?? 1);
 const STEP_MS = 900_000;
 
 const applications = new Applications();
 const steps = drawRound(new SeededRandom(SEED), (await list("nodes")).length, applications);
 
-describe.runIf(CONTROLS_MACHINES)(`a changing cluster, seed ${SEED} (own cluster only)`, () => {
+describe.runIf(CONTROLS_MACHINES)("a changing cluster (own cluster only)", () => {
   let hasFailed = false;
 
   beforeAll(async () => {
+    process.stdout.write(`the steps follow RINGWALL_TEST_SEED=${SEED}\n`);
     await ringwall("apply", "-f", join(ROOT, "deploy/kubernetes/node-baseline.yaml"));
     await applyDocuments(`kind: Inventory
 name: nodes

@@ -1,0 +1,6 @@
+import { it } from "vitest";
+import { assertShopTraffic, readShop } from "./harness/shop.ts";
+
+it("a NetworkPolicy lets one pod call the database, and drops the call of another", async () => {
+  await assertShopTraffic(await readShop());
+});

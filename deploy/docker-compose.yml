@@ -171,11 +171,8 @@ services:
       - api-2:/hosts/api-2
       - db-1:/hosts/db-1
       - bastion-1:/hosts/bastion-1
-    depends_on:
-      registrar: { condition: service_healthy }
-      renderer: { condition: service_started }
-      version-keeper: { condition: service_started }
-      agent-gateway: { condition: service_started }
+    # The script waits for the registrar. With `service_healthy`, Compose would give up on a slow start.
+    depends_on: [registrar, renderer, version-keeper, agent-gateway]
 
   web-1:
     <<: *agent

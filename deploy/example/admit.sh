@@ -1,10 +1,12 @@
 #!/bin/sh
-# Creates a join token for each example host that has not joined yet.
+# admit.sh [FOLDER]: creates a join token for each example host in FOLDER that has not joined yet.
 set -eu
-for folder in /hosts/*; do
+. "$(dirname "$0")/retry.sh"
+for folder in "${1:-/hosts}"/*; do
   host=${folder##*/}
   # An interrupted join also leaves a key folder, but no policy.
   if [ -d "$folder/keys" ] && [ -f "$folder/policy" ]; then continue; fi
-  node /opt/ringwall/entrypoint.mjs ringwall token create \
+  # A token whose answer was lost is harmless: nobody has its private key.
+  retry "create a join token for $host" ringwall token create \
     --id "$host" --namespace shop --labels app=shop "role=${host%-*}" > "$folder/join"
 done

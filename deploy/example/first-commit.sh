@@ -1,26 +1,40 @@
 #!/bin/sh
 # Commits the example's rules and routes. An existing configuration is left as it is.
 set -eu
-ringwall() { node /opt/ringwall/entrypoint.mjs ringwall "$@"; }
+cd "$(dirname "$0")"
+. ./retry.sh
 
-# The version-keepers may still be starting. Only the last attempt shows its error.
-read_history() { ringwall history --limit 1 --json; }
-history=$(read_history 2>/dev/null) || history=$(read_history 2>/dev/null) || history=$(read_history) ||
-  { echo "$history" >&2; exit 1; }
-case $history in
-  *'"commits": []'*) ;;
-  *) echo "keeping the existing configuration"; exit 0 ;;
-esac
+exit_if_committed() {
+  history=$(retry "list the commits" ringwall history --limit 1) || exit
+  case $history in
+    "no commit yet"*) ;;
+    *) echo "keeping the existing configuration"; exit 0 ;;
+  esac
+}
 
-# Wait until the five hosts have reported their addresses. If one never does, `apply` warns of the
-# rules that match no workload.
+# Each attempt checks first, because an attempt that timed out, or a user, may have committed.
+commit() {
+  exit_if_committed
+  ringwall apply -f rules.yaml routes.yaml --message "Example of docker compose" --wait=60
+}
+
+exit_if_committed
+
+# If a host never reports its addresses, `apply` warns of the rules that match no workload.
+echo "waiting for the five hosts to report their addresses"
 deadline=$(($(date +%s) + 60))
 while [ "$(date +%s)" -lt "$deadline" ]; do
-  [ "$(ringwall get workloads | grep -cE ' ([0-9]+\.){3}[0-9]+')" -lt 5 ] || break
+  workloads=$(retry "list the hosts" ringwall get workloads)
+  [ "$(echo "$workloads" | grep -cE ' ([0-9]+\.){3}[0-9]+')" -lt 5 ] || break
   sleep 1
 done
-cd /etc/ringwall/example
-ringwall apply -f rules.yaml routes.yaml --message "Example of docker compose" --wait=60 || {
-  # 7: the rules are committed, but a host does not enforce them. The console starts, and shows why.
-  [ $? = 7 ] && echo "Some hosts enforce nothing. See the console, or: docker compose logs web-1"
-}
+
+status=0
+retry "commit the example" commit || status=$?
+case $status in
+  # Refused, perhaps only because another commit came first.
+  6) exit_if_committed ;;
+  # The rules are committed, but a host does not enforce them. The console starts, and shows why.
+  7) echo "Some hosts enforce nothing. See the console, or: docker compose logs web-1"; exit 0 ;;
+esac
+exit "$status"

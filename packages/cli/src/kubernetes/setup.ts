@@ -1,9 +1,8 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { PatchStrategy, setHeaderOptions, type V1Secret } from "@kubernetes/client-node";
-import { messageOf, OperatorError } from "@ringwall/basics";
+import { messageOf } from "@ringwall/basics";
 import { type Operator, readLiveTree, submit } from "@ringwall/client";
 import {
   folderSecret,
@@ -19,6 +18,7 @@ import { createToken } from "../commands/create-token.ts";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { formatClusterUrl } from "../connection/cluster-url.ts";
 import { stopIfInterrupted } from "../connection/interruption.ts";
+import { createStartUpRetry } from "../connection/start-up-retry.ts";
 import { readSources } from "../input/read-sources.ts";
 import type { Session } from "../session.ts";
 import { throwApiError } from "./api-errors.ts";
@@ -34,7 +34,6 @@ import {
 
 const POD_SECURITY = "pod-security.kubernetes.io/enforce";
 const TOKEN_LIFETIME_MS = 3650 * 86_400_000;
-const RETRY_MS = 1000;
 
 /**
  * Creates the keys, the first commit and the join token. Each step only adds what is missing, so a
@@ -54,7 +53,13 @@ export async function setUp(session: Session, release: Release, mode: ModeName):
   try {
     await provideKeys(release, directory, globals.prefix);
     const context = join(directory, "admin");
-    const line = await retryWhileStarting(session, async () => {
+    const retry = createStartUpRetry({
+      signal: interrupted,
+      report: (text) => out.note(text),
+      timeoutMs: globals.retry ? undefined : 0,
+    });
+    const line = await retry("the control plane", async () => {
+      await stopIfInterrupted(interrupted);
       await using operator = await connectOperator({ ...globals, context }, out, interrupted);
       const isNew = await commitFirst(operator, mode);
       out.note(isNew ? `all pods are in ${mode} mode` : "kept the existing configuration");
@@ -136,19 +141,4 @@ mode: ${mode}
   const change = { base, puts, removals: [], message, environment, dryRun: false };
   requireAccepted(await submit(operator, change), (file) => origins.get(file));
   return true;
-}
-
-/** Has no deadline, because the control plane may wait for its volumes and images for any time. */
-async function retryWhileStarting<T>(session: Session, work: () => Promise<T>): Promise<T> {
-  for (;;) {
-    await stopIfInterrupted(session.interrupted);
-    try {
-      return await work();
-    } catch (error) {
-      const isStarting = error instanceof OperatorError && error.code === "transport";
-      if (!isStarting || !session.globals.retry) throw error;
-      session.out.note(`waiting for the control plane: ${error.message}`);
-    }
-    await delay(RETRY_MS);
-  }
 }

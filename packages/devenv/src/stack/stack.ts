@@ -1,7 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { createConnection } from "node:net";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { OperatorError } from "@ringwall/basics";
 import type { ProgramName } from "@ringwall/installation";
 import {
@@ -37,8 +36,6 @@ export interface StackOptions {
 }
 
 const HOST = "127.0.0.1";
-const NATS_DEADLINE_MS = 15_000;
-const NATS_POLL_MS = 25;
 /** The program that runs all services in one process. */
 const ALL_IN_ONE = "control-plane";
 
@@ -58,7 +55,7 @@ export class Stack implements AsyncDisposable {
     this.adminKeys = join(options.state.keys, "admin");
   }
 
-  /** Creates the keys, starts nats-server and waits for its INFO line. Returns its version. */
+  /** Creates the keys and starts nats-server, without waiting for it. Returns its version. */
   async startNats(): Promise<string> {
     const { state, port, prefix, processEnvironment, say } = this.#options;
     const binary = await provideNatsServer(processEnvironment, say);
@@ -71,16 +68,15 @@ export class Stack implements AsyncDisposable {
       keys: join(state.keys, "nats"),
     });
     this.#nats = this.#child("nats-server", binary.path, ["-c", configuration]);
-    const until = performance.now() + NATS_DEADLINE_MS;
-    while (!(await sendsInfoLine(port))) {
-      if (performance.now() > until) {
-        throw new OperatorError("transport", `nats-server does not answer on port ${port}`, {
-          hint: `its log is ${this.#logOf("nats-server")}`,
-        });
-      }
-      await delay(NATS_POLL_MS);
-    }
     return binary.version;
+  }
+
+  /** Throws OperatorError `transport` unless nats-server sends its INFO line. */
+  async requireNats(): Promise<void> {
+    const { port } = this.#options;
+    if (await sendsInfoLine(port)) return;
+    const log = this.#logOf("nats-server");
+    throw new OperatorError("transport", `nats-server does not answer on port ${port}; see ${log}`);
   }
 
   /** Starts the services. They need no particular start order. */

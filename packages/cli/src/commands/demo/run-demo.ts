@@ -2,9 +2,6 @@ import { rmSync } from "node:fs";
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
-import { OperatorError } from "@ringwall/basics";
-import { listServices } from "@ringwall/client";
 import {
   DemoLab,
   type EstateWorkload,
@@ -12,13 +9,15 @@ import {
   Stack,
   servedPorts,
 } from "@ringwall/devenv";
-import { keysIn, SERVICE_NAMES } from "@ringwall/keys";
-import { type BusOperator, connectOperator } from "../../connection/bus-operator.ts";
+import { keysIn } from "@ringwall/keys";
+import { connectOperator } from "../../connection/bus-operator.ts";
+import { createStartUpRetry } from "../../connection/start-up-retry.ts";
 import { localGlobals } from "../../globals.ts";
 import type { Session } from "../../session.ts";
 import { commitExample } from "../dev/commit-example.ts";
 import { joinFleet } from "../dev/join-fleet.ts";
 import { registerFleet } from "../dev/register-workloads.ts";
+import { requireServices, stepTimeoutMs } from "../dev/start-up.ts";
 import { watchMatrix } from "./watch-matrix.ts";
 
 /** Options of `ringwall demo`. */
@@ -52,6 +51,8 @@ export async function runDemo(session: Session, options: DemoOptions): Promise<v
   const failure = new AbortController();
   const signal = AbortSignal.any([session.interrupted, failure.signal]);
   const say = (text: string) => out.note(text);
+  const timeoutMs = options.once ? stepTimeoutMs(options.timeoutSeconds) : undefined;
+  const retry = createStartUpRetry({ signal, report: say, timeoutMs });
   const giveUp = (error: Error) => failure.abort(error);
   const { prefix } = session.globals;
   const { environment } = session.context;
@@ -69,6 +70,7 @@ export async function runDemo(session: Session, options: DemoOptions): Promise<v
   });
   try {
     await stack.startNats();
+    await retry("nats-server", () => stack.requireNats());
     stack.startServices();
     const { natsUrl, adminKeys } = stack;
     const started = { event: "started", natsUrl, context: adminKeys };
@@ -87,13 +89,15 @@ export async function runDemo(session: Session, options: DemoOptions): Promise<v
     await using lab = await DemoLab.build(parts, options.workloads, servedPorts);
     say(`${options.workloads.length} network namespaces, each with a server`);
     const globals = localGlobals(session.globals, adminKeys);
-    await using operator = await connectOperator(globals, out, signal);
-    await waitForServices(operator, signal);
-    await commitExample(operator, options.example, options.environment);
+    await using operator = await retry("a connection to NATS", () =>
+      connectOperator(globals, out, signal),
+    );
+    await retry("the services", () => requireServices(operator));
+    await commitExample(operator, options.example, options.environment, retry);
     const place = { url: natsUrl, prefix, authority: keysIn(adminKeys)().authority };
     const ids = options.workloads.map(({ id }) => id);
-    const key = await joinFleet(operator, place, state.agentKeys, ids);
-    await registerFleet(operator, options.workloads, key);
+    const key = await joinFleet(operator, place, state.agentKeys, ids, retry, signal);
+    await registerFleet(operator, options.workloads, key, retry);
     await lab.startAgents(options.workloads);
     say("an agent installs the rules in each namespace; probing every connection");
     await watchMatrix(operator, session, lab.peers, {
@@ -101,6 +105,7 @@ export async function runDemo(session: Session, options: DemoOptions): Promise<v
       timeoutMs: options.timeoutSeconds * 1000,
       reach: { keys: adminKeys, prefix },
       signal,
+      retry,
     });
   } catch (error) {
     if (failure.signal.aborted) throw failure.signal.reason;
@@ -108,13 +113,4 @@ export async function runDemo(session: Session, options: DemoOptions): Promise<v
   } finally {
     say("removing everything");
   }
-}
-
-async function waitForServices(operator: BusOperator, signal: AbortSignal): Promise<void> {
-  while (!signal.aborted) {
-    const services = await listServices(operator);
-    if (new Set(services.map(({ service }) => service)).size >= SERVICE_NAMES.length) return;
-    await delay(100);
-  }
-  throw new OperatorError("transport", "the demo was stopped before the control plane had started");
 }

@@ -12,6 +12,7 @@ import {
 } from "@ringwall/devenv";
 import { enforcesLatestPolicy } from "@ringwall/wire";
 import type { BusOperator } from "../../connection/bus-operator.ts";
+import type { StartUpRetry } from "../../connection/start-up-retry.ts";
 import type { Session } from "../../session.ts";
 import { cliInvocation, type DevAccess } from "../dev/try-commands.ts";
 import { mismatches, type ProbeMatrix, probeMatrixLines } from "./probe-matrix.ts";
@@ -23,6 +24,7 @@ export interface WatchOptions {
   readonly timeoutMs: number;
   readonly reach: DevAccess;
   readonly signal: AbortSignal;
+  readonly retry: StartUpRetry;
 }
 
 const PROBE_INTERVAL_MS = 3_000;
@@ -41,9 +43,9 @@ export async function watchMatrix(
   const until = performance.now() + options.timeoutMs;
   let lastFrame = "";
   while (!options.signal.aborted) {
-    const synced = await isSynced(operator);
+    const synced = await options.retry("the agents' states", () => isSynced(operator));
     if (synced) {
-      const matrix = await probeConnections(operator, peers);
+      const matrix = await options.retry("the policies", () => probeConnections(operator, peers));
       const lines = probeMatrixLines(out, matrix);
       const text = lines.join("\n");
       if (text !== lastFrame) {

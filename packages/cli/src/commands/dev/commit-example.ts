@@ -1,16 +1,17 @@
 import { OperatorError } from "@ringwall/basics";
 import { type Operator, readLiveTree, submit } from "@ringwall/client";
+import type { StartUpRetry } from "../../connection/start-up-retry.ts";
 import { filesOfRepo } from "../../input/find-files.ts";
 import { readSources } from "../../input/read-sources.ts";
 import { requireAccepted } from "../commit-result.ts";
 
-/** Commits the example to an empty configuration and returns the number of documents. */
+/** Commits the example unless there is a commit already. Returns the number of its documents. */
 export async function commitExample(
   operator: Operator,
   directory: string,
   environment: string,
+  retry: StartUpRetry,
 ): Promise<number> {
-  const base = await readLiveTree(operator);
   const files = await filesOfRepo(directory, environment);
   const sources = readSources(files, { layer: "core", environment });
   if (sources.findings.some((finding) => !finding.warning)) {
@@ -18,14 +19,19 @@ export async function commitExample(
       findings: sources.findings,
     });
   }
-  const outcome = await submit(operator, {
-    base,
-    puts: sources.puts,
-    removals: [],
-    message: "the example estate",
-    environment,
-    dryRun: false,
+  await retry("the first commit", async () => {
+    // An attempt that timed out may have been stored, either by now or just before this one.
+    const base = await readLiveTree(operator);
+    if (base.head !== undefined) return;
+    const outcome = await submit(operator, {
+      base,
+      puts: sources.puts,
+      removals: [],
+      message: "the example estate",
+      environment,
+      dryRun: false,
+    });
+    if (outcome.kind !== "conflict") requireAccepted(outcome, (file) => sources.origins.get(file));
   });
-  requireAccepted(outcome, (file) => sources.origins.get(file));
   return sources.puts.length;
 }

@@ -1,9 +1,10 @@
 import { existsSync } from "node:fs";
-import { joinHost } from "@ringwall/bus/client";
+import { OperatorError } from "@ringwall/basics";
+import { BusError, joinHost } from "@ringwall/bus/client";
 import type { Operator } from "@ringwall/client";
 import { credentialsFile, keysIn, type Login, parseJoinToken, writeLogin } from "@ringwall/keys";
+import type { StartUpRetry } from "../../connection/start-up-retry.ts";
 import { createToken, type JoinEndpoint } from "../create-token.ts";
-import { withRetry } from "./retry.ts";
 
 const TOKEN_LIFETIME_MS = 600_000;
 
@@ -16,21 +17,30 @@ export async function joinFleet(
   place: JoinEndpoint,
   folder: string,
   ids: readonly string[],
+  retry: StartUpRetry,
+  signal: AbortSignal,
 ): Promise<string> {
   const login = existsSync(credentialsFile(folder, "agents"))
     ? keysIn(folder, "agents")()
-    : await join(operator, place, ids);
+    : await retry("the agents to join", () => join(operator, place, ids, signal));
   await writeLogin(folder, "agents", login, place.url);
   return login.key.publicKey;
 }
 
+/** Idempotent, because a token that names the workloads can take them over from an earlier key. */
 async function join(
   operator: Operator,
   place: JoinEndpoint,
   ids: readonly string[],
+  signal: AbortSignal,
 ): Promise<Login> {
   const expiresUnixMs = BigInt(Date.now() + TOKEN_LIFETIME_MS);
   const spec = { ids: [...ids], uses: 1, expiresUnixMs };
-  const text = parseJoinToken(await withRetry(() => createToken(operator, spec, place)));
-  return joinHost({ text, workloads: ids });
+  const text = parseJoinToken(await createToken(operator, spec, place));
+  try {
+    return await joinHost({ text, workloads: ids, signal });
+  } catch (error) {
+    const isTimeout = error instanceof BusError && error.code === "timeout";
+    throw isTimeout ? new OperatorError("transport", error.message) : error;
+  }
 }

@@ -1,5 +1,6 @@
 import type { Operator } from "@ringwall/client";
 import { expect, it } from "vitest";
+import { createStartUpRetry } from "../../connection/start-up-retry.ts";
 import { registerFleet } from "./register-workloads.ts";
 
 it("registerEstate retries a workload whose partition is moving", async () => {
@@ -16,6 +17,8 @@ it("registerEstate retries a workload whose partition is moving", async () => {
     services: [],
     outbounds: [],
   };
-  const { changed } = await registerFleet(operator, [workload], "");
+  const { signal } = new AbortController();
+  const retry = createStartUpRetry({ signal, report: () => undefined });
+  const { changed } = await registerFleet(operator, [workload], "", retry);
   expect(changed).toBe(1);
 });

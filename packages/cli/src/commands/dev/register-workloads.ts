@@ -2,7 +2,7 @@ import { apiFailure, mapParallel, type Operator } from "@ringwall/client";
 import type { EstateWorkload } from "@ringwall/devenv";
 import { partitionOf } from "@ringwall/streams";
 import { type RowProblem, WorkloadSource } from "@ringwall/wire";
-import { withRetry } from "./retry.ts";
+import type { StartUpRetry } from "../../connection/start-up-retry.ts";
 
 /** Result of registering workloads: how many changed, and any problems reported. */
 export interface RegistrationResult {
@@ -20,10 +20,13 @@ export async function registerFleet(
   operator: Operator,
   workloads: readonly EstateWorkload[],
   key: string,
+  retry: StartUpRetry,
 ): Promise<RegistrationResult> {
   const reportAll = (list: readonly EstateWorkload[]) =>
     mapParallel(list, async (workload) => {
-      const { changed, problems } = await report(operator, workload, key);
+      const { changed, problems } = await retry(`the registration of ${workload.id}`, () =>
+        report(operator, workload, key),
+      );
       return { id: workload.id, changed, problems };
     });
   // A guest's host must be registered first.
@@ -39,7 +42,7 @@ export async function registerFleet(
   };
 }
 
-function report(operator: Operator, workload: EstateWorkload, key: string) {
+async function report(operator: Operator, workload: EstateWorkload, key: string) {
   const request = {
     id: workload.id,
     source: WorkloadSource.INVENTORY,
@@ -53,9 +56,7 @@ function report(operator: Operator, workload: EstateWorkload, key: string) {
     ...(workload.host === undefined ? { keys: [key] } : { host: workload.host }),
   };
   const options = { partition: partitionOf(workload.id), timeoutMs: REPORT_TIMEOUT_MS };
-  return withRetry(async () => {
-    const answer = await operator.call("workload.report", request, options);
-    if (answer.error !== undefined) throw apiFailure(`registering ${workload.id}`, answer.error);
-    return answer;
-  });
+  const answer = await operator.call("workload.report", request, options);
+  if (answer.error !== undefined) throw apiFailure(`registering ${workload.id}`, answer.error);
+  return answer;
 }

@@ -3,7 +3,6 @@ import { messageOf, OperatorError } from "@ringwall/basics";
 import {
   count,
   type FleetSnapshot,
-  listServices,
   listStatus,
   pendingCommitText,
   readFleet,
@@ -22,6 +21,7 @@ import {
 } from "@ringwall/devenv";
 import { keysIn, SERVICE_NAMES } from "@ringwall/keys";
 import { type BusOperator, connectOperator } from "../../connection/bus-operator.ts";
+import { createStartUpRetry, type StartUpRetry } from "../../connection/start-up-retry.ts";
 import { localGlobals } from "../../globals.ts";
 import type { Session } from "../../session.ts";
 import { commitExample } from "./commit-example.ts";
@@ -31,7 +31,7 @@ import { joinFleet } from "./join-fleet.ts";
 import { migrateState } from "./migrate-state.ts";
 import { createPresenter, type Presenter } from "./presenter.ts";
 import { registerFleet } from "./register-workloads.ts";
-import { withRetry } from "./retry.ts";
+import { requireServices, stepTimeoutMs } from "./start-up.ts";
 import { cliInvocation, type DevAccess, pathArgument } from "./try-commands.ts";
 
 /** Options of `ringwall dev`. */
@@ -51,7 +51,6 @@ export interface DevOptions {
   readonly timeoutSeconds: number;
 }
 
-const SERVICES_DEADLINE_MS = 30_000;
 const REFRESH_MS = 500;
 
 /** Runs the local stack until Ctrl-C or, with `exitWhenSynced`, until every workload is SYNCED. */
@@ -64,6 +63,11 @@ export async function runDev(session: Session, options: DevOptions): Promise<voi
   await using _cleared = { [Symbol.asyncDispose]: () => notes.clear() };
   const failure = new AbortController();
   const signal = AbortSignal.any([session.interrupted, failure.signal]);
+  const retry = createStartUpRetry({
+    signal,
+    report: (text) => presenter.report(text),
+    timeoutMs: options.exitWhenSynced ? stepTimeoutMs(options.timeoutSeconds) : undefined,
+  });
   await using stack = new Stack({
     root: options.root,
     state,
@@ -83,19 +87,22 @@ export async function runDev(session: Session, options: DevOptions): Promise<voi
     const migrated = await migrateState(state, session.globals.prefix, stack.natsUrl);
     for (const line of migrated) presenter.step(line);
     const version = await stack.startNats();
+    await retry("nats-server", () => stack.requireNats());
     presenter.step(`nats-server ${version} at ${stack.natsUrl}, state in ${state.root}`);
     stack.startServices();
     const { prefix } = session.globals;
     const reach = { keys: stack.adminKeys, prefix };
     const globals = localGlobals(session.globals, reach.keys);
-    await using operator = await connectOperator(globals, session.out, signal);
+    await using operator = await retry("a connection to NATS", () =>
+      connectOperator(globals, session.out, signal),
+    );
     const known = await holdsPolicies(state.agents);
-    await prepare(operator, presenter, options, signal, known, reach);
+    await prepare(operator, presenter, options, retry, known, reach);
     const { authority } = keysIn(reach.keys)();
     const place = { url: stack.natsUrl, prefix, authority };
     const ids = options.workloads.flatMap(({ id, host }) => (host === undefined ? [id] : []));
-    const key = await joinFleet(operator, place, state.agentKeys, ids);
-    await register(operator, presenter, options.workloads, key);
+    const key = await joinFleet(operator, place, state.agentKeys, ids, retry, signal);
+    await register(operator, presenter, options.workloads, key, retry);
     await stack.startAgents(options.workloads, options.traffic);
     presenter.step(
       ids.length === 1 ? "1 agent is connecting" : `${ids.length} agents are connecting`,
@@ -129,13 +136,13 @@ async function prepare(
   operator: BusOperator,
   presenter: Presenter,
   options: DevOptions,
-  signal: AbortSignal,
+  retry: StartUpRetry,
   agentsHavePolicies: boolean,
   reach: DevAccess,
 ): Promise<void> {
-  await waitForServices(operator, signal);
+  await retry("the services", () => requireServices(operator));
   presenter.step(`${new Intl.ListFormat("en-GB").format(SERVICE_NAMES)} are up`);
-  const { head } = await withRetry(() => readLiveTree(operator));
+  const { head } = await retry("the configuration", () => readLiveTree(operator));
   if (head !== undefined) {
     presenter.step("keeping the configuration of the previous run (--fresh resets it)");
   } else if (agentsHavePolicies) {
@@ -149,7 +156,7 @@ async function prepare(
     presenter.step(`  ${ringwall} accept-state --expect-commits 0`);
     presenter.step(`  ${ringwall} apply -f ${pathArgument(options.example)}`);
   } else {
-    const files = await commitExample(operator, options.example, options.environment);
+    const files = await commitExample(operator, options.example, options.environment, retry);
     presenter.step(
       `committed ${pathArgument(options.example)}: ${count(files, "document")} for ${options.environment}`,
     );
@@ -161,8 +168,9 @@ async function register(
   presenter: Presenter,
   workloads: readonly EstateWorkload[],
   key: string,
+  retry: StartUpRetry,
 ): Promise<void> {
-  const { changed, problems } = await registerFleet(operator, workloads, key);
+  const { changed, problems } = await registerFleet(operator, workloads, key, retry);
   presenter.step(
     changed === 0
       ? `${count(workloads.length, "workload")} ${workloads.length === 1 ? "is" : "are"} registered`
@@ -171,23 +179,6 @@ async function register(
   for (const { workload, problem } of problems) {
     presenter.report(`${workload}: ${problem.code} ${problem.annotation}: ${problem.message}`);
   }
-}
-
-async function waitForServices(operator: BusOperator, signal: AbortSignal): Promise<void> {
-  const until = performance.now() + SERVICES_DEADLINE_MS;
-  let names: ReadonlySet<string> = new Set();
-  while (!signal.aborted) {
-    names = new Set((await listServices(operator)).map(({ service }) => service));
-    if (names.size >= SERVICE_NAMES.length) return;
-    if (performance.now() > until) {
-      throw new OperatorError("transport", "the control plane services did not come up", {
-        lines: [`up: ${[...names].join(", ") || "none"}`],
-        hint: "see the service logs in log/ under the state directory",
-      });
-    }
-    await delay(100);
-  }
-  throw new OperatorError("transport", "interrupted before the control plane had started");
 }
 
 async function present(

@@ -54,6 +54,7 @@ spec:
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 60
           # A held control plane is not ready on purpose, and must not be restarted for that.
           livenessProbe:
@@ -138,6 +139,7 @@ spec:
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 60
           # A held control plane is not ready on purpose, and must not be restarted for that.
           livenessProbe:
@@ -218,6 +220,7 @@ spec:
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 60
           # A held control plane is not ready on purpose, and must not be restarted for that.
           livenessProbe:
@@ -300,6 +303,7 @@ spec:
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 60
           # A held control plane is not ready on purpose, and must not be restarted for that.
           livenessProbe:
@@ -380,6 +384,7 @@ spec:
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 60
           # A held control plane is not ready on purpose, and must not be restarted for that.
           livenessProbe:

@@ -56,6 +56,7 @@ spec:
           startupProbe:
             httpGet: { path: /livez, port: web, scheme: {{ $scheme }} }
             periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 60
           livenessProbe:
             httpGet: { path: /livez, port: web, scheme: {{ $scheme }} }

@@ -107,18 +107,20 @@ spec:
             # Passes once every stream has caught up, so a rolling update keeps a quorum. A cold start
             # needs `podManagementPolicy: Parallel` and `publishNotReadyAddresses` to pass it.
             httpGet: { path: /healthz, port: monitor }
-            timeoutSeconds: 5
             {{- else }}
             httpGet: { path: "/healthz?js-server-only=true", port: monitor }
             {{- end }}
             periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: {{ ternary 900 150 $isHa }}
           readinessProbe:
             httpGet: { path: "/healthz?js-server-only=true", port: monitor }
             periodSeconds: 5
+            timeoutSeconds: 5
           livenessProbe:
             httpGet: { path: "/healthz?js-enabled-only=true", port: monitor }
             periodSeconds: 20
+            timeoutSeconds: 5
             failureThreshold: 3
           {{- if $isHa }}
           lifecycle:

@@ -77,6 +77,7 @@ spec:
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 60
           # A held control plane is not ready on purpose, and must not be restarted for that.
           livenessProbe:

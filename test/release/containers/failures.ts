@@ -70,7 +70,7 @@ export async function tryFailure(
   } finally {
     await restore(scene, killed);
   }
-  return `: ${[...times, `all back ${seconds()}`].join(", ")}`;
+  return [...times, `all back ${seconds()}`].join(", ");
 }
 
 /** Restarts the killed containers and empties `killed`, so a second call does nothing. */

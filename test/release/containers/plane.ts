@@ -1,10 +1,9 @@
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import { eventually } from "@ringwall/testkit";
 import {
-  type ContainerRuntimeClient,
   DockerComposeEnvironment,
   type ExecResult,
+  getContainerRuntimeClient,
   type StartedDockerComposeEnvironment,
   type StartedTestContainer,
   Wait,
@@ -30,17 +29,14 @@ export interface ContainerState {
 
 const FILE = "docker-compose.yml";
 const UP_MS = 240_000;
-const POLL_INTERVAL_MS = 250;
 const STOP_MS = 3_000;
 
 /** The control plane and its example hosts in containers. */
 export class ContainerPlane {
-  readonly #client: ContainerRuntimeClient;
   readonly #options: PlaneOptions;
   #started: StartedDockerComposeEnvironment | undefined;
 
-  constructor(client: ContainerRuntimeClient, options: PlaneOptions) {
-    this.#client = client;
+  constructor(options: PlaneOptions) {
     this.#options = options;
   }
 
@@ -65,14 +61,15 @@ export class ContainerPlane {
   }
 
   /** Runs a command in a service's container and waits for it to finish. */
-  exec(service: string, command: readonly string[]): Promise<ExecResult> {
-    const { container } = this.#client;
+  async exec(service: string, command: readonly string[]): Promise<ExecResult> {
+    const { container } = await getContainerRuntimeClient();
     return container.exec(container.getById(`${this.#options.project}-${service}-1`), [...command]);
   }
 
   /** Kills a container with SIGKILL. */
   async kill({ service, instance }: Instance): Promise<void> {
-    await this.#client.container.getById(this.container(service, instance).getId()).kill();
+    const { container } = await getContainerRuntimeClient();
+    await container.getById(this.container(service, instance).getId()).kill();
   }
 
   /** Starts a container again and waits until it is healthy. */
@@ -86,7 +83,7 @@ export class ContainerPlane {
 
   /** Returns the state of every container, sorted by name. */
   async states(): Promise<ContainerState[]> {
-    const { dockerode } = this.#client.container;
+    const { dockerode } = (await getContainerRuntimeClient()).container;
     const listed = await dockerode.listContainers({ all: true, filters: this.#filters });
     const states = listed.map(async ({ Id: id, Status: status, Ports: ports }) => {
       const { Name, State, RestartCount } = await dockerode.getContainer(id).inspect();
@@ -109,12 +106,10 @@ export class ContainerPlane {
 
   /** Waits until every container is healthy or has finished. */
   async healthy(): Promise<void> {
-    const { dockerode } = this.#client.container;
+    const { dockerode } = (await getContainerRuntimeClient()).container;
     const filters = { ...this.#filters, health: ["starting"] };
-    const starting = async () => {
-      await setTimeout(POLL_INTERVAL_MS);
-      return (await dockerode.listContainers({ filters })).flatMap(({ Names }) => Names);
-    };
+    const starting = async () =>
+      (await dockerode.listContainers({ filters })).flatMap(({ Names }) => Names);
     await eventually("the first health checks", starting, (names) => names.length === 0, UP_MS);
     const failing = (await this.states()).filter(({ problem }) => problem !== "");
     if (failing.length > 0)
@@ -124,7 +119,14 @@ export class ContainerPlane {
   /** Removes containers, networks and volumes, including those of an interrupted run. */
   async down(): Promise<void> {
     const { root, project } = this.#options;
-    await this.#client.compose.down(
+    const { compose, container } = await getContainerRuntimeClient();
+    // Compose would stop the services gracefully, one level of dependencies after the other.
+    const listed = await container.dockerode.listContainers({ all: true, filters: this.#filters });
+    // Compose removes any container that this misses, and reports the error if it cannot.
+    await Promise.allSettled(
+      listed.map(({ Id: id }) => container.getById(id).remove({ force: true, v: true })),
+    );
+    await compose.down(
       {
         filePath: join(root, "deploy"),
         files: FILE,
@@ -137,7 +139,7 @@ export class ContainerPlane {
 
   /** Lists the project's remaining containers, networks and volumes. */
   async leftovers(): Promise<readonly string[]> {
-    const { dockerode } = this.#client.container;
+    const { dockerode } = (await getContainerRuntimeClient()).container;
     const filters = this.#filters;
     const containers = await dockerode.listContainers({ all: true, filters });
     const networks = await dockerode.listNetworks({ filters });

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { eventually } from "@ringwall/testkit";
 import { ROOT } from "../../support/plane/paths.ts";
 
@@ -58,14 +59,18 @@ export class Terminal {
     await this.#exit();
   }
 
+  /** Kills the command. The containers that it has started keep running. */
+  async kill(): Promise<void> {
+    this.#signal("SIGKILL");
+    await this.#exit();
+  }
+
   async #exit(): Promise<void> {
     try {
-      await eventually(
-        `the end of ${this.#command}`,
-        () => this.#hasExited,
-        Boolean,
-        EXIT_TIMEOUT_MS,
-      );
+      const signal = AbortSignal.timeout(EXIT_TIMEOUT_MS);
+      if (!this.#hasExited) await once(this.#child, "close", { signal });
+    } catch (cause) {
+      throw new Error(`${this.#command} did not exit:\n${this.output.slice(-3000)}`, { cause });
     } finally {
       this.#signal("SIGKILL");
     }

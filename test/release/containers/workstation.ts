@@ -8,6 +8,8 @@ import { Terminal } from "./terminal.ts";
 
 export const PROJECT = "ringwall-containers";
 export const IMAGE = "ringwall:local";
+export const CLI = "docker compose run --rm ringwall";
+export const CONSOLE_URL = /http:\/\/127\.0\.0\.1:\d+\/\?token=\S+(?=\n)/;
 
 /** Neither root nor the image's user. */
 const ORDINARY_USER = 1234;
@@ -74,7 +76,7 @@ export class Workstation implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.stop();
+    await this.#foreground?.kill();
     await rm(this.home, { recursive: true, force: true });
   }
 }

@@ -1,7 +1,9 @@
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+// Checks the effect of values, in a new installation and over the first release's values.
+import { cpSync, mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CHART, renderChart, renderChartIn } from "../../../scripts/kubernetes/helm.ts";
+import { beforeAll, describe, expect, it } from "vitest";
+import { CHART, renderChartIn } from "../../../../scripts/kubernetes/helm.ts";
 
 /** Values, the texts that the rendered chart must have, and those that it must not. */
 type Case = readonly [values: string, present: readonly string[], absent?: readonly string[]];
@@ -58,21 +60,30 @@ const CASES: readonly Case[] = [
   ["agent.priorityClassName=", [], ["priorityClassName", "ResourceQuota"]],
 ];
 
-/** Checks the effect of values, in a new installation and over the first release's values. */
-export function checkValues(check: (name: string, problems: readonly string[]) => void): void {
+describe("a new installation", () => defineValueTests(CHART));
+
+describe("an upgrade with --reuse-values", () => {
   const upgraded = mkdtempSync(join(tmpdir(), "ringwall-chart-"));
-  try {
+  beforeAll(() => {
     cpSync(CHART, upgraded, { recursive: true });
-    cpSync(new URL("released-values.yaml", import.meta.url), join(upgraded, "values.yaml"));
-    for (const [values, present, absent = []] of CASES) {
-      const problemsOf = (chart: string): string[] => [
-        ...present.filter((text) => !chart.includes(text)).map((text) => `lacks ${text}`),
-        ...absent.filter((text) => chart.includes(text)).map((text) => `has ${text}`),
-      ];
-      check(values, problemsOf(renderChart("--set", values)));
-      check(`--reuse-values, ${values}`, problemsOf(renderChartIn(upgraded, ["--set", values])));
-    }
-  } finally {
-    rmSync(upgraded, { recursive: true, force: true });
+    cpSync(new URL("../released-values.yaml", import.meta.url), join(upgraded, "values.yaml"));
+  });
+
+  defineValueTests(upgraded);
+});
+
+function defineValueTests(folder: string): void {
+  for (const [values, present, absent = []] of CASES) {
+    it(`${values} renders ${present[0] ?? `no ${absent[0]}`}`, () => {
+      const chart = renderChartIn(folder, ["--set", values]);
+      expect(
+        present.filter((text) => !chart.includes(text)),
+        "missing",
+      ).toEqual([]);
+      expect(
+        absent.filter((text) => chart.includes(text)),
+        "unwanted",
+      ).toEqual([]);
+    });
   }
 }

@@ -1,7 +1,8 @@
 import { delimiter, join, resolve } from "node:path";
 import { provideNatsServer } from "@ringwall/installation";
+import { ROOT } from "../../support/plane/paths.ts";
 import { buildIfChanged } from "./cached-build.ts";
-import { ROOT, run } from "./checks.ts";
+import { run } from "./run-program.ts";
 
 const PACKING_TOOLS = ["dpkg-deb", "rpmbuild", "tar", "npm"];
 const PREBUILT = process.env.RINGWALL_TEST_RELEASE;

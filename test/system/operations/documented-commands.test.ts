@@ -13,7 +13,8 @@ const PACKAGES = "test/release/install runs these commands, as root";
 const CLUSTER = "test/release/kubernetes/cluster runs these commands on a cluster";
 const DOCKER = "test/system/kernel/guests-guide.test.ts runs it with a Docker engine";
 const ROUTES = "test/system/kernel/routing/guide.test.ts runs them on hosts with real agents";
-const OWN_PROGRAMS = "test/release/packages/own-programs.ts runs them with the packed libraries";
+const OWN_PROGRAMS =
+  "test/release/packages/installed/own-programs.test.ts runs them with the packed libraries";
 const RESTORE = "test/release/install/backup.test.ts runs it under systemd";
 
 /**
@@ -41,7 +42,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
     "test/release/compatibility migrates a stored release",
   "ringwall token create --id db-1 > db-1.token":
     "test/release/compatibility joins a migrated host",
-  "npm run release": "test/release/packages/run.ts makes a release, too, and installs it",
+  "npm run release": "test/release/packages makes a release, too, and installs it",
   "apt install ./ringwall-agent_*.deb": PACKAGES,
   "ringwall mode host-1 simulation --wait": PACKAGES,
   "ringwall console": "runs until Ctrl-C; test/system/console starts it, and looks at every page",

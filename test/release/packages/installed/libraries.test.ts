@@ -1,13 +1,17 @@
+// Installs each library on its own into an empty project, and uses it there.
 import assert from "node:assert/strict";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { createContext, runInContext } from "node:vm";
 import { build } from "esbuild";
-import { libraryFolders } from "../../../scripts/release/libraries.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
-import { check, oldestNode, ROOT, run, VERSION } from "./checks.ts";
-import { type Example, readExamples, runExample } from "./examples.ts";
-import { RELEASE } from "./release.ts";
+import { beforeAll, describe, inject, it } from "vitest";
+import { libraryFolders } from "../../../../scripts/release/libraries.ts";
+import { VERSION } from "../../../../scripts/versions.ts";
+import { ROOT } from "../../../support/plane/paths.ts";
+import { type Example, readExamples, runExample } from "../examples.ts";
+import { RELEASE } from "../release.ts";
+import { run } from "../run-program.ts";
 
 const BIN = join(ROOT, "node_modules", ".bin");
 /** Libraries that do not run in a browser, because they use Node for SHA-256 and hex encoding. */
@@ -25,80 +29,74 @@ export const id: wire.WorkloadId = bodyDigest(canonical(policy));
 export const service: wire.ServiceKeyText | undefined = readRow("shop/web", {})?.service;
 `;
 
-/** Installs each library on its own into an empty project under `folder`, and uses it there. */
-export async function checkLibraries(folder: string): Promise<void> {
-  const nodes = [oldestNode(), process.execPath];
-  const names = libraryFolders().map((each) => basename(each));
-  for (const name of names) await checkLibrary(name, join(folder, name), nodes);
-  await check("wire: has the .proto files, and they compile", () => {
-    const [packed, source] = [join(folder, "wire/node_modules/@ringwall/wire"), ROOT].map((root) =>
-      readdirSync(join(root, "proto/ringwall/v1")),
-    );
-    assert.deepEqual(packed, source);
-    run(join(BIN, "buf"), ["build", "wire/node_modules/@ringwall/wire/proto"], folder);
-  });
-  await check("separately installed libraries accept each other's types", () => {
-    const project = createProject(join(folder, "together"));
-    install(project, names);
-    writeFileSync(join(project, "mixed.ts"), MIXED_TYPES);
-    checkTypes(project, ["mixed.ts"]);
-  });
-}
+const folder = mkdtempSync(join(tmpdir(), "ringwall-libraries-"));
+const nodes = Object.values(inject("nodes"));
+const names = libraryFolders().map((each) => basename(each));
 
-async function checkLibrary(
-  name: string,
-  project: string,
-  nodes: readonly string[],
-): Promise<void> {
-  createProject(project);
-  if (IS_FULL_TIER) {
-    await check(`${name}: publint and attw accept the tarball`, () => {
+for (const name of names) {
+  describe(name, () => {
+    const project = join(folder, name);
+    beforeAll(() => {
+      createProject(project);
+    });
+
+    it("publint and attw accept the tarball", () => {
       run(join(BIN, "publint"), ["run", tarball(name), "--strict"], project);
       run(join(BIN, "attw"), [tarball(name), "--profile", "esm-only"], project);
     });
-  }
-  const installed = await check(`${name}: installs on its own`, () => {
-    install(project, [name]);
-    assert.deepEqual(readdirSync(join(project, "node_modules/@ringwall")), [name]);
-    const lockfile = readFileSync(join(project, "package-lock.json"), "utf8");
-    assert.doesNotMatch(lockfile, /workspace:|"link": true/);
-  });
-  if (!installed) return;
-  if (IS_FULL_TIER) {
-    await check(`${name}: every entry point has its exports and types`, () =>
-      checkEntryPoints(name, project, nodes),
-    );
-  }
-  const examples = readExamples().filter((example) => example.name === name);
-  await check(`${name}: the README's examples run and type-check`, async () => {
-    assert.notEqual(examples.length, 0);
-    for (const example of examples) {
-      const imported = [...example.code.matchAll(/from "@ringwall\/([\w-]+)/g)];
-      const others = imported.map(([, other = ""]) => other).filter((other) => other !== name);
-      if (others.length > 0) install(project, others);
-      for (const node of nodes)
-        assert.deepEqual(runExample(example, project, node), example.prints);
-      writeFileSync(join(project, "example.js"), example.code);
-      checkTypes(project, ["example.js"]);
-      if (NODE_ONLY.has(name)) continue;
-      assert.notEqual((await runInBrowser(example, project)).length, 0);
-    }
+
+    it("installs on its own", () => {
+      install(project, [name]);
+      assert.deepEqual(readdirSync(join(project, "node_modules/@ringwall")), [name]);
+      const lockfile = readFileSync(join(project, "package-lock.json"), "utf8");
+      assert.doesNotMatch(lockfile, /workspace:|"link": true/);
+    });
+
+    it("every entry point has its exports and types", () => checkEntryPoints(name, project));
+
+    it("the README's examples run and type-check", async () => {
+      const examples = readExamples().filter((example) => example.name === name);
+      assert.notEqual(examples.length, 0);
+      for (const example of examples) {
+        const imported = [...example.code.matchAll(/from "@ringwall\/([\w-]+)/g)];
+        const others = imported.map(([, other = ""]) => other).filter((other) => other !== name);
+        if (others.length > 0) install(project, others);
+        for (const node of nodes)
+          assert.deepEqual(runExample(example, project, node), example.prints);
+        writeFileSync(join(project, "example.js"), example.code);
+        checkTypes(project, ["example.js"]);
+        if (NODE_ONLY.has(name)) continue;
+        assert.notEqual((await runInBrowser(example, project)).length, 0);
+      }
+    });
   });
 }
 
+it("wire has the .proto files, and they compile", () => {
+  const [packed, source] = [join(folder, "wire/node_modules/@ringwall/wire"), ROOT].map((root) =>
+    readdirSync(join(root, "proto/ringwall/v1")),
+  );
+  assert.deepEqual(packed, source);
+  run(join(BIN, "buf"), ["build", "wire/node_modules/@ringwall/wire/proto"], folder);
+});
+
+it("separately installed libraries accept each other's types", () => {
+  const project = createProject(join(folder, "together"));
+  install(project, names);
+  writeFileSync(join(project, "mixed.ts"), MIXED_TYPES);
+  checkTypes(project, ["mixed.ts"]);
+});
+
 /** Compares the installed exports with those of the sources, at run time and in the declarations. */
-async function checkEntryPoints(
-  name: string,
-  project: string,
-  nodes: readonly string[],
-): Promise<void> {
+async function checkEntryPoints(name: string, project: string): Promise<void> {
   const source = join(ROOT, "packages", name);
   const { exports }: { exports: Record<string, string> } = JSON.parse(
     readFileSync(join(source, "package.json"), "utf8"),
   );
   for (const [subpath, file] of Object.entries(exports)) {
     const specifier = `@ringwall/${name}${subpath.slice(1)}`;
-    const expected = Object.keys(await import(join(source, file)));
+    // Node sorts the keys of a module, but Vitest does not.
+    const expected = Object.keys(await import(join(source, file))).sort();
     const code = `console.log(Object.keys(await import("${specifier}")).join("\\n"))`;
     for (const node of nodes) {
       assert.deepEqual(runExample({ name, code, prints: [] }, project, node), expected);

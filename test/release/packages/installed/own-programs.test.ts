@@ -1,13 +1,16 @@
+// Follows the READMEs of examples/agent and examples/client against `npm start`. Both programs run
+// outside the checkout, with the packed libraries, on the oldest supported Node.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
-import { commandBlocks } from "../../support/docs/commands.ts";
-import { ScratchCheckout } from "../../system/operations/scratch-checkout.ts";
-import { check, oldestNode } from "./checks.ts";
-import { RELEASE } from "./release.ts";
+import { afterAll, beforeAll, describe, inject, it } from "vitest";
+import { commandBlocks } from "../../../support/docs/commands.ts";
+import { ScratchCheckout } from "../../../system/operations/scratch-checkout.ts";
+import { RELEASE } from "../release.ts";
 import { User } from "./user.ts";
 
 const DEADLINE_MS = 120_000;
@@ -21,42 +24,53 @@ interface RunningAgent extends AsyncDisposable {
   prints(pattern: RegExp): Promise<void>;
 }
 
-/**
- * Follows the READMEs of examples/agent and examples/client against `npm start`. Both programs run
- * outside the checkout, with the packed libraries, on the oldest supported Node.
- */
-export async function checkOwnPrograms(folder: string): Promise<void> {
-  await using checkout = await ScratchCheckout.start();
+const folder = mkdtempSync(join(tmpdir(), "ringwall-examples-"));
+let checkout: ScratchCheckout;
+let user: User;
+let policyFile: string;
+
+beforeAll(async () => {
+  checkout = await ScratchCheckout.start();
   mkdirSync(join(checkout.root, "dist"));
   symlinkSync(RELEASE, join(checkout.root, "dist", "release"));
   writeFileSync(join(folder, "npx"), NPX, { mode: 0o755 });
-  const user = new User(checkout.root, oldestNode(), folder, [folder]);
+  user = new User(checkout.root, inject("nodes").oldest, folder, [folder]);
   Object.assign(user.environment, { npm_config_prefer_offline: "true", npm_config_audit: "false" });
-  const policyFile = join(checkout.root, "../my-agent/policy.json");
-  const peers = (): string[] =>
-    JSON.parse(readFileSync(policyFile, "utf8")).inboundRules[0].peerCidrs;
-  const shows = async (row: RegExp): Promise<void> => {
-    const read = () => user.run(commands("agent-status"));
-    await eventually(`the workload shows ${row}`, read, (text) => row.test(text), DEADLINE_MS);
-  };
+  policyFile = join(checkout.root, "../my-agent/policy.json");
+});
+afterAll(() => checkout?.[Symbol.asyncDispose]());
 
-  const isInstalled = await check("examples: install and get their credentials", () => {
-    user.run(commands("agent-install"));
-    user.run(commands("client-install"));
+const peers = (): string[] =>
+  JSON.parse(readFileSync(policyFile, "utf8")).inboundRules[0].peerCidrs;
+const shows = async (row: RegExp): Promise<void> => {
+  const read = () => user.run(commands("agent-status"));
+  await eventually(`the workload shows ${row}`, read, (text) => row.test(text), DEADLINE_MS);
+};
+
+it("both examples install and get their credentials", () => {
+  user.run(commands("agent-install"));
+  user.run(commands("client-install"));
+});
+
+describe("while the example agent runs", () => {
+  let agent: RunningAgent;
+  beforeAll(() => {
+    agent = startAgent(user);
   });
-  if (!isInstalled) return;
-  await using agent = startAgent(user);
+  afterAll(() => agent?.[Symbol.asyncDispose]());
 
-  await check("examples: the agent acknowledges a snapshot, and is not enforcing", async () => {
+  it("the agent acknowledges a snapshot, and is not enforcing", async () => {
     await agent.prints(/^snapshot for version \d+ APPLIED$/m);
     await shows(/^example-1 .* 192\.0\.2\.10 .* SYNCED +not enforcing/m);
   });
-  await check("examples: the client lists workloads, commits and lists commits", () => {
+
+  it("the client lists workloads, commits and lists commits", () => {
     const printed = user.run(commands("client-run"));
     assert.match(printed, /^db-1 .*^example-1 192\.0\.2\.10$.*^web-2 /ms);
     assert.match(printed, /^stored commit 2\n2 my-client: Allow SSH from 198\.51\.100\.0\/24\n1 /m);
   });
-  await check("examples: the agent applies deltas, and the status shows it", async () => {
+
+  it("the agent applies deltas, and the status shows it", async () => {
     await agent.prints(/^delta for version \d+ APPLIED: upsert rule /m);
     user.run(`${CLIENT} allow 198.51.100.0/24 203.0.113.0/24`);
     await agent.prints(/^delta for version \d+ APPLIED: add peers \S+ \+203\.0\.113\.0\/24$/m);
@@ -65,7 +79,8 @@ export async function checkOwnPrograms(folder: string): Promise<void> {
     const status = () => user.run("npx ringwall status");
     await eventually("every agent has commit 3", status, isConverged, DEADLINE_MS);
   });
-  await check("examples: the agent recovers from a wrong base", async () => {
+
+  it("the agent recovers from a wrong base", async () => {
     rmSync(policyFile);
     user.run(`${CLIENT} allow 203.0.113.0/24`);
     await agent.prints(
@@ -74,7 +89,8 @@ export async function checkOwnPrograms(folder: string): Promise<void> {
     assert.deepEqual(peers(), ["203.0.113.0/24"]);
     await shows(/^example-1 .* SYNCED/m);
   });
-  await check("examples: the agent refuses to enforce, and recovers", async () => {
+
+  it("the agent refuses to enforce, and recovers", async () => {
     const before = readFileSync(policyFile, "utf8");
     user.run(commands("agent-refuse"));
     await agent.prints(/^delta for version (\d+) REFUSED.*^snapshot for version \1 REFUSED/ms);
@@ -83,13 +99,14 @@ export async function checkOwnPrograms(folder: string): Promise<void> {
     user.run(commands("agent-recover"));
     await shows(/^example-1 .* visibility .* SYNCED/m);
   });
-  await check("examples: the client reports a rejected commit", () => {
+
+  it("the client reports a rejected commit", () => {
     assert.throws(() => user.run(`${CLIENT} allow nonsense`), {
       status: 1,
       stderr: /"nonsense" is not a CIDR prefix/,
     });
   });
-}
+});
 
 /** Returns the block that a README marks with `example=NAME`, as a script that stops at an error. */
 function commands(name: string): string {

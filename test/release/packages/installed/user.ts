@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { eventually, freePort } from "@ringwall/testkit";
-import { run } from "./checks.ts";
+import { run } from "../run-program.ts";
 
 const START_DEADLINE_MS = 180_000;
 
@@ -26,7 +26,7 @@ export class User {
     mkdirSync(join(folder, "node_modules"), { recursive: true });
     this.folder = folder;
     const inherited = Object.entries(process.env).filter(
-      ([name]) => !/^(RINGWALL_|npm_|NODE_PATH$|NODE_OPTIONS$)/.test(name),
+      ([name]) => !/^(RINGWALL_|npm_|VITEST|NODE_(PATH|OPTIONS|ENV|COMPILE_CACHE)$)/.test(name),
     );
     const system = (process.env.PATH ?? "")
       .split(delimiter)

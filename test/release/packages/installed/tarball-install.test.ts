@@ -1,0 +1,50 @@
+// Installs the npm package's tarball on the oldest Node, and runs the main job from it.
+import assert from "node:assert/strict";
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { beforeAll, inject, it } from "vitest";
+import { VERSION } from "../../../../scripts/versions.ts";
+import { kernelObstacle } from "../../../support/kernel/obstacle.ts";
+import { ROOT } from "../../../support/plane/paths.ts";
+import { RELEASE } from "../release.ts";
+import { run } from "../run-program.ts";
+import { defineFirstRunTests } from "./first-run.ts";
+import { User } from "./user.ts";
+
+/** The end-to-end tests that use nothing but the `ringwall` command. */
+const END_TO_END = ["test/system/e2e/shop.test.ts", "test/system/e2e/serve.test.ts"];
+
+const folder = mkdtempSync(join(tmpdir(), "ringwall-tarball-"));
+const nodes = inject("nodes");
+// The cache starts empty, so `dev` provides nats-server itself unless one is on PATH.
+const user = new User(join(folder, "project"), nodes.oldest, join(folder, "cache"));
+
+beforeAll(() => {
+  user.run(`npm install --no-audit --no-fund '${join(RELEASE, `ringwall-${VERSION}.tgz`)}'`);
+});
+
+defineFirstRunTests({ user, typed: "npx ringwall", file: user.localCommand });
+
+for (const [age, node] of Object.entries(nodes))
+  it(`the end-to-end tests pass on the ${age} Node`, () => runEndToEnd(node));
+
+it("demo --kernel filters real packets as declared", ({ skip }) => {
+  const obstacle = kernelObstacle();
+  skip(obstacle !== undefined, obstacle);
+  const lines = user.run("npx ringwall --json demo --kernel --once").trim().split("\n");
+  const matrix = lines.map((line) => JSON.parse(line)).findLast(({ event }) => event === "matrix");
+  assert.deepEqual(matrix.mismatches, []);
+  assert.ok(matrix.passed > 0 && matrix.passed < matrix.tried, "some pass and some are dropped");
+});
+
+function runEndToEnd(node: string): void {
+  const vitest = join(ROOT, "node_modules/vitest/vitest.mjs");
+  const printed = run(process.execPath, [vitest, "run", "--no-color", ...END_TO_END], ROOT, {
+    ...user.environment,
+    RINGWALL_E2E_COMMAND: user.localCommand,
+    RINGWALL_E2E_NODE: node,
+  });
+  // Vitest also exits with 0 when one of the names matches no file.
+  assert.match(printed, new RegExp(`Test Files +${END_TO_END.length} passed`));
+}

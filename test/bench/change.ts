@@ -13,9 +13,10 @@ import { document } from "../support/chaos/estate.ts";
 import { ControlPlane, DELIVERY_SERVICES } from "../support/plane/control-plane.ts";
 import type { Document, Reported } from "../support/plane/operator.ts";
 import type { ServiceProcess } from "../support/plane/service-process.ts";
+import { percentiles } from "../support/timing.ts";
 import { Fleet } from "./fanout/fleet.ts";
 import { agentId } from "./fanout/protocol.ts";
-import { percentiles, report, reportMachine } from "./harness.ts";
+import { report, reportMachine } from "./harness.ts";
 
 const ROUNDS = Number(process.env.RINGWALL_BENCH_ROUNDS ?? 60);
 const AGENTS = 18;

@@ -7,13 +7,13 @@
  * With COUNTS_NATS=1, the changes of `npm run bench peer` run on a real nats-server. Only then do
  * several records share one synced write.
  */
-import { countChanges } from "./counts/count-changes.ts";
-import { hostEstate } from "./counts/host-estate.ts";
+import { countChanges } from "../support/counts/count-changes.ts";
+import { hostEstate } from "../support/counts/host-estate.ts";
+import { peerEstate, wideEstate } from "../support/counts/ring-estates.ts";
+import { routeEstate } from "../support/counts/route-estate.ts";
+import { simulateFleet } from "../support/counts/simulated-fleet.ts";
+import { COUNTED_STREAMS, type HostCounts, type Tally } from "../support/counts/tally.ts";
 import { startNatsFleet } from "./counts/nats-fleet.ts";
-import { peerEstate, wideEstate } from "./counts/ring-estates.ts";
-import { routeEstate } from "./counts/route-estate.ts";
-import { simulateFleet } from "./counts/simulated-fleet.ts";
-import { COUNTED_STREAMS, type HostCounts, type Tally } from "./counts/tally.ts";
 
 const LABEL_WIDTH = 26;
 const COLUMN_WIDTH = 12;

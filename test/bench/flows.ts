@@ -8,7 +8,8 @@ import { EnforcementMode } from "@ringwall/wire";
 import { Machine } from "../support/kernel/machine.ts";
 import { policyOf } from "../support/kernel/policies.ts";
 import { Witness } from "../support/kernel/witness.ts";
-import { percentiles, report, reportMachine } from "./harness.ts";
+import { percentiles } from "../support/timing.ts";
+import { report, reportMachine } from "./harness.ts";
 
 const CALLER = fileURLToPath(new URL("flows/caller.ts", import.meta.url));
 const SOURCES = 1000;

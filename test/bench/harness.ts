@@ -1,4 +1,5 @@
 import { availableParallelism } from "node:os";
+import { percentiles } from "../support/timing.ts";
 
 /** Warm-up time for each implementation. */
 const WARM_UP_MS = 100;
@@ -90,14 +91,6 @@ export function time<Input>(subject: Subject<Input>): Timing {
     index += batch;
   }
   return { ...percentiles(samples), samples: samples.length };
-}
-
-/** Median and 99th percentile of durations. */
-export function percentiles(durations: readonly number[]): { p50: number; p99: number } {
-  const sorted = [...durations].sort((a, b) => a - b);
-  const at = (share: number) =>
-    sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0;
-  return { p50: at(0.5), p99: at(0.99) };
 }
 
 /** Runs the subject to warm up the JIT, and returns the number of calls per sample. */

@@ -15,7 +15,8 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import { EVERYBODY, type OrderedText, withOrdered } from "../support/kernel/ordered-policies.ts";
-import { percentiles, report, reportMachine } from "./harness.ts";
+import { percentiles } from "../support/timing.ts";
+import { report, reportMachine } from "./harness.ts";
 
 const NETNS_VARIABLE = "RINGWALL_BENCH_NETNS";
 

@@ -22,8 +22,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { inNetns, Netlab } from "@ringwall/devenv";
+import { Ring } from "../support/ring.ts";
 import { reportMachine } from "./harness.ts";
-import { Ring } from "./peer/estate.ts";
 import { addHosts, HOSTS, IS_WITH_OVN, SIZE } from "./peer/network.ts";
 import { fetchOvn } from "./peer/ovn/programs.ts";
 

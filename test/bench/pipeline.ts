@@ -8,9 +8,10 @@
 import { setTimeout } from "node:timers/promises";
 import { connectBus } from "@ringwall/bus";
 import { startNats } from "@ringwall/testkit";
-import { percentiles, report, reportMachine } from "./harness.ts";
-import { RenderPipeline } from "./pipeline/render-pipeline.ts";
-import { watchVersions } from "./pipeline/version-watch.ts";
+import { RenderPipeline } from "../support/pipeline/render-pipeline.ts";
+import { watchVersions } from "../support/pipeline/version-watch.ts";
+import { percentiles } from "../support/timing.ts";
+import { report, reportMachine } from "./harness.ts";
 
 const CASES = [
   { workloads: 1_000, classes: 1 },

@@ -17,7 +17,8 @@ import {
   WatchFrameSchema,
   WorkloadSource,
 } from "@ringwall/wire";
-import { percentiles, report, reportMachine } from "./harness.ts";
+import { percentiles } from "../support/timing.ts";
+import { report, reportMachine } from "./harness.ts";
 
 const WORKLOADS = Number(process.env.RINGWALL_BENCH_WORKLOADS ?? 100_000);
 const WATCHERS = Number(process.env.RINGWALL_BENCH_WATCHERS ?? 1_000);

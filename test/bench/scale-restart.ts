@@ -12,10 +12,10 @@ import { type Cluster, startCluster } from "../support/plane/cluster.ts";
 import { ROOT } from "../support/plane/paths.ts";
 import { ServiceProcess } from "../support/plane/service-process.ts";
 import { cpuMs, statusKiB } from "../support/process-figures.ts";
-import { until } from "./scale/deadline.ts";
-import { Estate } from "./scale/estate.ts";
-import { SETTINGS } from "./scale/measure.ts";
-import { readSettings } from "./scale/settings.ts";
+import { until } from "../support/scale/deadline.ts";
+import { Estate } from "../support/scale/estate.ts";
+import { SETTINGS } from "../support/scale/measure.ts";
+import { readSettings } from "../support/scale/settings.ts";
 
 /** A registrar is idle once it uses less than this share of a core for `IDLE_WINDOW_MS`. */
 const IDLE_SHARE = 0.08;

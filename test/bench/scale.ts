@@ -1,7 +1,7 @@
-import { Estate } from "./scale/estate.ts";
-import type { Figures } from "./scale/figures.ts";
-import { measure } from "./scale/measure.ts";
-import { readSettings } from "./scale/settings.ts";
+import { Estate } from "../support/scale/estate.ts";
+import type { Figures } from "../support/scale/figures.ts";
+import { measure } from "../support/scale/measure.ts";
+import { readSettings } from "../support/scale/settings.ts";
 
 const LABEL_COLUMNS = 48;
 const VALUE_COLUMNS = 10;

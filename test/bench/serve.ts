@@ -16,7 +16,8 @@ import { DevProcess } from "../support/cli/dev-process.ts";
 import { ROOT } from "../support/plane/paths.ts";
 import { cpuMs, statusKiB } from "../support/process-figures.ts";
 import { program } from "../support/programs.ts";
-import { percentiles, report, reportMachine } from "./harness.ts";
+import { percentiles } from "../support/timing.ts";
+import { report, reportMachine } from "./harness.ts";
 
 const STARTS = 7;
 const SETTLE_MS = 5_000;

@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { buildUnpacked } from "../../scripts/release/unpacked-package.ts";
 import { NODE } from "../support/cli/command.ts";
 import { ROOT } from "../support/plane/paths.ts";
-import { percentiles, report, reportMachine } from "./harness.ts";
+import { percentiles } from "../support/timing.ts";
+import { report, reportMachine } from "./harness.ts";
 
 const ROUNDS = 21;
 

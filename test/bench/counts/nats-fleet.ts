@@ -4,10 +4,10 @@ import { natsTransport } from "@ringwall/agent";
 import { type Bus, connectBus } from "@ringwall/bus";
 import { HEADER, type StreamName } from "@ringwall/streams";
 import { accessTo, eventually, startNats } from "@ringwall/testkit";
+import type { CountedFleet } from "../../support/counts/count-changes.ts";
+import { CountingHosts } from "../../support/counts/counting-host.ts";
+import { COUNTED_STREAMS, type Tally } from "../../support/counts/tally.ts";
 import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
-import type { CountedFleet } from "./count-changes.ts";
-import { CountingHosts } from "./counting-host.ts";
-import { COUNTED_STREAMS, type Tally } from "./tally.ts";
 
 const DEADLINE_MS = 120_000;
 

@@ -12,9 +12,10 @@ import { type Bus, connectBus } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
 import { DownSchema } from "@ringwall/wire";
+import { unixMs } from "../../support/timing.ts";
 import { Callers } from "./callers.ts";
 import { PUSH, workOfHost } from "./host-work.ts";
-import { agentId, type Order, plainSubjects, type Report, unixMs } from "./protocol.ts";
+import { agentId, type Order, plainSubjects, type Report } from "./protocol.ts";
 
 /** Records when each policy is saved. Its acknowledgement is sent in the same event loop turn. */
 class TimedStore extends MemoryStore {

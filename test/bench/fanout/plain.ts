@@ -1,5 +1,5 @@
 import type { Bus } from "@ringwall/bus";
-import { percentiles } from "../harness.ts";
+import { percentiles } from "../../support/timing.ts";
 import { PUSH } from "./host-work.ts";
 import { type Plain, plainSubjects } from "./protocol.ts";
 import type { Spread } from "./spread.ts";

@@ -41,8 +41,3 @@ export function plainSubjects(plain: Plain, place: number | "*") {
   const own = `plain.${plain}.${place === "*" ? place : agentId(place)}`;
   return { down: `${own}.down`, up: `${own}.up` };
 }
-
-/** Returns the current time in fractional Unix milliseconds, comparable across local processes. */
-export function unixMs(): number {
-  return performance.timeOrigin + performance.now();
-}

@@ -1,4 +1,4 @@
-import { percentiles } from "../harness.ts";
+import { percentiles } from "../../support/timing.ts";
 
 /** Distribution of latency over all agents, in milliseconds. */
 export interface Spread {

@@ -6,7 +6,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { encode } from "dns-packet";
-import { percentiles } from "../harness.ts";
+import { percentiles } from "../../support/timing.ts";
 
 const LABEL_OFFSET = 13;
 /** An A record for the name in the question, with a TTL of 300, up to its address. */

@@ -1,6 +1,7 @@
 import { setTimeout } from "node:timers/promises";
-import { percentiles, report } from "../harness.ts";
-import type { Edit } from "./estate.ts";
+import type { Edit } from "../../support/ring.ts";
+import { percentiles } from "../../support/timing.ts";
+import { report } from "../harness.ts";
 import type { Cpu, System } from "./system.ts";
 
 /** The shortest round. It includes work that follows the acknowledgements, such as writing STATUS. */

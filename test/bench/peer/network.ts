@@ -1,5 +1,5 @@
 import { type Netlab, runTool } from "@ringwall/devenv";
-import type { Ring } from "./estate.ts";
+import type { Ring } from "../../support/ring.ts";
 
 export const SIZE = Number(process.env.PEER_N ?? 1000);
 export const HOSTS = Number(process.env.PEER_HOSTS ?? 10);

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { type Edit, Ring } from "./estate.ts";
+import { type Edit, Ring } from "../../support/ring.ts";
 import { Meter, type Sample } from "./measure.ts";
 import { HOSTS, IS_WITH_OVN, SIZE } from "./network.ts";
 import { startOvn } from "./ovn/system.ts";

@@ -1,5 +1,5 @@
+import type { Edit } from "../../support/ring.ts";
 import { childrenCpuMs, cpuMs } from "../fanout/cpu.ts";
-import type { Edit } from "./estate.ts";
 
 /** CPU milliseconds of the control plane with its store, and of all hosts together. */
 export interface Cpu {

@@ -8,7 +8,8 @@ import {
 import { type Pod, received, startPods } from "../../release/kubernetes/cluster/harness/pods.ts";
 import { converge } from "../../release/kubernetes/cluster/harness/ringwall.ts";
 import { retry } from "../../release/kubernetes/cluster/harness/shell.ts";
-import { percentiles, report } from "../harness.ts";
+import { percentiles } from "../../support/timing.ts";
+import { report } from "../harness.ts";
 
 const NAMESPACE = "bench-start";
 const SENDERS = 15;

@@ -9,7 +9,8 @@ import {
 import { onMachine } from "../../release/kubernetes/cluster/harness/machines.ts";
 import { type Pod, startPods } from "../../release/kubernetes/cluster/harness/pods.ts";
 import { converge } from "../../release/kubernetes/cluster/harness/ringwall.ts";
-import { percentiles, report } from "../harness.ts";
+import { percentiles } from "../../support/timing.ts";
+import { report } from "../harness.ts";
 
 const NAMESPACE = "bench-throughput";
 const ROUNDS = 9;

@@ -8,7 +8,8 @@ import {
   makeRow,
   WORKLOADS_PER_APP,
 } from "@ringwall/testkit";
-import { collectGarbage, percentiles, report, threadCpu } from "../harness.ts";
+import { percentiles } from "../../support/timing.ts";
+import { collectGarbage, report, threadCpu } from "../harness.ts";
 import { withOrderedRules } from "./ordered-rules.ts";
 import { assertSameHeads, snapshotOf } from "./snapshot.ts";
 import { type Taken, takeObjects } from "./take-objects.ts";

@@ -2,9 +2,9 @@ import { connectBus } from "@ringwall/bus";
 import { PARTITIONS } from "@ringwall/streams";
 import { eventually, startNats } from "@ringwall/testkit";
 import { describe, expect, it } from "vitest";
-import { RenderPipeline } from "../../bench/pipeline/render-pipeline.ts";
-import { watchVersions } from "../../bench/pipeline/version-watch.ts";
 import { FaultyProxy } from "../../support/chaos/faulty-proxy.ts";
+import { RenderPipeline } from "../../support/pipeline/render-pipeline.ts";
+import { watchVersions } from "../../support/pipeline/version-watch.ts";
 
 const DEADLINE_MS = 90_000;
 

@@ -2,12 +2,12 @@
 // virtual time, so the counts do not depend on the machine. `npm run bench counts` prints them.
 import { beforeAll, describe, expect, it, vi } from "vitest";
 import { FencedAppender } from "../../../services/version-keeper/src/versions/fenced-appender.ts";
-import { countChanges } from "../../bench/counts/count-changes.ts";
-import { hostEstate } from "../../bench/counts/host-estate.ts";
-import { peerEstate, wideEstate } from "../../bench/counts/ring-estates.ts";
-import { routeEstate } from "../../bench/counts/route-estate.ts";
-import { simulateFleet } from "../../bench/counts/simulated-fleet.ts";
-import type { Tally } from "../../bench/counts/tally.ts";
+import { countChanges } from "../../support/counts/count-changes.ts";
+import { hostEstate } from "../../support/counts/host-estate.ts";
+import { peerEstate, wideEstate } from "../../support/counts/ring-estates.ts";
+import { routeEstate } from "../../support/counts/route-estate.ts";
+import { simulateFleet } from "../../support/counts/simulated-fleet.ts";
+import type { Tally } from "../../support/counts/tally.ts";
 
 const HOSTS = 10;
 const KIB = 1024;

@@ -9,9 +9,9 @@ import { partitionOf } from "@ringwall/streams";
 import { AGENT_KEY, type SimAnswer } from "@ringwall/testkit";
 import { createKeeper } from "@ringwall/version-keeper";
 import { answerOf, type CallRequestInit, requestBytes, WorkloadSource } from "@ringwall/wire";
-import { CountingHosts } from "../../bench/counts/counting-host.ts";
-import { Ring } from "../../bench/peer/estate.ts";
 import { document } from "../../support/chaos/estate.ts";
+import { CountingHosts } from "../../support/counts/counting-host.ts";
+import { Ring } from "../../support/ring.ts";
 import { SimulatedPlane } from "../store/simulated-plane.ts";
 import { FIRST_NUMBER, lastPages, type Pod, podsOf } from "./pods.ts";
 

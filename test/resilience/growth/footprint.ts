@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { writeHeapSnapshot } from "node:v8";
 import { STREAMS } from "@ringwall/streams";
 import type { SimBus } from "@ringwall/testkit";
-import { bytesByRetainer } from "../../bench/heap/retainers.ts";
+import { bytesByRetainer } from "../../support/heap/retainers.ts";
 
 /** Writes the heap and the streams' sizes to files. Kept in memory, they would count as growth. */
 export function saveFootprint(bus: SimBus, path: string): void {

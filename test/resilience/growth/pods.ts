@@ -1,6 +1,6 @@
 import { addressBytes, DAY_S } from "@ringwall/analysis";
 import { type CallRequestInit, WorkloadSource } from "@ringwall/wire";
-import { APP, type Ring } from "../../bench/peer/estate.ts";
+import { APP, type Ring } from "../../support/ring.ts";
 
 /** Keeps the numbers in names and addresses at four digits, so that every rollout has the same size. */
 export const FIRST_NUMBER = 1000;

@@ -6,7 +6,7 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { CODE, WEAK_TABLES } from "../../bench/heap/retainers.ts";
+import { CODE, WEAK_TABLES } from "../../support/heap/retainers.ts";
 import { ChurningFleet } from "./churning-fleet.ts";
 import { readFootprint, saveFootprint } from "./footprint.ts";
 

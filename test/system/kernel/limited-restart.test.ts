@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { Estate } from "../../bench/scale/estate.ts";
-import { measure } from "../../bench/scale/measure.ts";
-import { readSettings } from "../../bench/scale/settings.ts";
+import { Estate } from "../../support/scale/estate.ts";
+import { measure } from "../../support/scale/measure.ts";
+import { readSettings } from "../../support/scale/settings.ts";
 
 it.skipIf(process.getuid?.() !== 0)(
   "a restart with 10,000 pods and a twentieth of a core for each service loses no lease and no change",

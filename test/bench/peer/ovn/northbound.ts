@@ -1,6 +1,6 @@
 /** Translates the fleet for OVN. A ruleset's scope is a port group, and a peer is an address set. */
 import type { Reported } from "../../../support/plane/operator.ts";
-import { type Edit, type Ring, SHARED_NETWORK } from "../estate.ts";
+import { type Edit, type Ring, SHARED_NETWORK } from "../../../support/ring.ts";
 import { identifier, insert, type Operation, references } from "./database.ts";
 
 /** The ring's selectors have one key and one value. */

@@ -1,6 +1,6 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import type { Ring } from "../estate.ts";
+import type { Ring } from "../../../support/ring.ts";
 import { type System, totalCpuMs } from "../system.ts";
 import { insert, type Operation, references } from "./database.ts";
 import { createFleet, editFleet } from "./northbound.ts";

@@ -1,7 +1,7 @@
 import { NAMESPACE_LABEL } from "@ringwall/policy";
-import { document } from "../../support/chaos/estate.ts";
-import type { Reported } from "../../support/plane/operator.ts";
-import { rule, ruleset } from "../peer/estate.ts";
+import { document } from "../chaos/estate.ts";
+import type { Reported } from "../plane/operator.ts";
+import { rule, ruleset } from "../ring.ts";
 import type { CountedChange, CountedEstate } from "./counted-estate.ts";
 
 const HOST = "host-0";

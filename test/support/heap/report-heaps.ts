@@ -1,7 +1,7 @@
 import { constants } from "node:buffer";
 import { mkdir, readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
-import type { ServiceProcess } from "../../support/plane/service-process.ts";
+import type { ServiceProcess } from "../plane/service-process.ts";
 import { bytesByRetainer } from "./retainers.ts";
 
 const RETAINERS_LISTED = 12;

@@ -1,5 +1,5 @@
-import { document } from "../../support/chaos/estate.ts";
-import type { Document, Operator, Reported } from "../../support/plane/operator.ts";
+import { document } from "./chaos/estate.ts";
+import type { Document, Operator, Reported } from "./plane/operator.ts";
 
 /** Workloads per application. */
 export const APP = 20;

@@ -1,6 +1,6 @@
 import type { NatsServer } from "@ringwall/testkit";
-import type { ControlPlane } from "../../support/plane/control-plane.ts";
-import { cpuMs, statusKiB } from "../../support/process-figures.ts";
+import type { ControlPlane } from "../plane/control-plane.ts";
+import { cpuMs, statusKiB } from "../process-figures.ts";
 import type { Nodes } from "./nodes.ts";
 
 const AGENTS = "agents";

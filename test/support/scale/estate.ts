@@ -1,6 +1,6 @@
 import { podWorkloadId } from "@ringwall/kubernetes";
-import { document } from "../../support/chaos/estate.ts";
-import type { Document } from "../../support/plane/operator.ts";
+import { document } from "../chaos/estate.ts";
+import type { Document } from "../plane/operator.ts";
 
 export const PODS_PER_NODE = 100;
 export const PODS_PER_APP = 20;

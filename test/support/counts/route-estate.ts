@@ -1,6 +1,6 @@
 import { NAMESPACE_LABEL } from "@ringwall/policy";
-import { document } from "../../support/chaos/estate.ts";
-import type { Reported } from "../../support/plane/operator.ts";
+import { document } from "../chaos/estate.ts";
+import type { Reported } from "../plane/operator.ts";
 import type { CountedChange, CountedEstate } from "./counted-estate.ts";
 
 const SERVICE = "shop/payments";

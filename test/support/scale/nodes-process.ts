@@ -19,7 +19,7 @@ import {
   RuleTier,
   type WorkloadPolicy,
 } from "@ringwall/wire";
-import { unixMs } from "../fanout/protocol.ts";
+import { unixMs } from "../timing.ts";
 import { Estate, nodeName, PODS_PER_NODE } from "./estate.ts";
 import { PeerCheck } from "./peer-check.ts";
 import type { Expectation, NodesApi, Request, Response } from "./protocol.ts";

@@ -1,5 +1,5 @@
-import type { Operator } from "../../support/plane/operator.ts";
-import { APP, Ring, rule, ruleset } from "../peer/estate.ts";
+import type { Operator } from "../plane/operator.ts";
+import { APP, Ring, rule, ruleset } from "../ring.ts";
 import type { CountedChange, CountedEstate } from "./counted-estate.ts";
 
 const GUESTS_PER_HOST = 100;

@@ -1,5 +1,5 @@
 import type { ClusterServiceSpec } from "@ringwall/policy";
-import type { Document, Operator, Reported } from "../../support/plane/operator.ts";
+import type { Document, Operator, Reported } from "../plane/operator.ts";
 
 /** The operations that change a fleet. */
 export type FleetOperator = Pick<Operator, "commit" | "report" | "reportAll">;

@@ -17,7 +17,7 @@ import {
 } from "@ringwall/wire";
 import { Operator } from "../../model/simulation/world/operator.ts";
 import { createService, SERVICES } from "../../model/simulation/world/services.ts";
-import type { Document, Reported } from "../../support/plane/operator.ts";
+import type { Document, Reported } from "../plane/operator.ts";
 import type { CountedFleet } from "./count-changes.ts";
 import type { CountedEstate, FleetOperator } from "./counted-estate.ts";
 import { CountingHosts } from "./counting-host.ts";

@@ -4,9 +4,9 @@ import { mkdtemp, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type NatsServer, startNats } from "@ringwall/testkit";
-import { NatsCluster } from "../../support/chaos/nats-cluster.ts";
-import { statusKiB } from "../../support/process-figures.ts";
-import { program } from "../../support/programs.ts";
+import { NatsCluster } from "../chaos/nats-cluster.ts";
+import { statusKiB } from "../process-figures.ts";
+import { program } from "../programs.ts";
 import type { Meter } from "./figures.ts";
 
 const SAMPLE_MS = 20;

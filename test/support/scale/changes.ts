@@ -1,6 +1,6 @@
 import type { ClusterServer } from "@ringwall/testkit";
-import type { Operator } from "../../support/plane/operator.ts";
-import { unixMs } from "../fanout/protocol.ts";
+import type { Operator } from "../plane/operator.ts";
+import { unixMs } from "../timing.ts";
 import { withDeadline } from "./deadline.ts";
 import {
   appOf,

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ControlPlane } from "../../support/plane/control-plane.ts";
+import type { ControlPlane } from "../plane/control-plane.ts";
 
 const POLL_INTERVAL_MS = 1000;
 const FAILURES = [

@@ -1,7 +1,7 @@
 import { startNats } from "@ringwall/testkit";
-import { startCluster } from "../../support/plane/cluster.ts";
-import { ControlPlane, type PlaneOptions } from "../../support/plane/control-plane.ts";
 import { reportHeaps } from "../heap/report-heaps.ts";
+import { startCluster } from "../plane/cluster.ts";
+import { ControlPlane, type PlaneOptions } from "../plane/control-plane.ts";
 import type { Estate } from "./estate.ts";
 import type { Figures } from "./figures.ts";
 import { Nodes } from "./nodes.ts";

@@ -13,6 +13,8 @@ const QUICK = [
 /** Tests that `npm test` leaves to the suite `slow`. The core runs those that test/core.txt names. */
 const SLOW = [
   "test/{model,resilience,release/compatibility}/**/*.test.ts",
+  // `npm test` must work without micromamba.
+  "test/project/ci/actionlint.test.ts",
   "test/release/{kubernetes,packages}/*.test.ts",
   "test/system/e2e/!(shop).test.ts",
   "services/*/src/**/*.{sim,simulation,process}.test.ts",
@@ -27,26 +29,32 @@ const SLOW = [
   "packages/analysis/src/agreement.test.ts",
 ];
 
-const CHANGES_GLOBALS = /\bvi\.(mock|doMock|stub|spyOn|useFake|setSystem)|process\.env\.\w+ = /;
+const KINDS = ["shared", "isolated", "mocking"] as const;
+const MOCKS_MODULES = /\bvi\.(mock|doMock)\(/;
+const CHANGES_GLOBALS = /\bvi\.(stub|spyOn|useFake|setSystem)|process\.env\.\w+ = /;
 
 const root = import.meta.dirname;
 
 /**
- * Tests that get a process of their own: those that change global state, and the system tests, which
+ * Tests get a process of their own if they change global state, and so do the system tests, which
  * may change the process's test keys. The others share workers, which load each module once.
  */
-function needsIsolation(file: string): boolean {
-  if (/^test\/(system|resilience|release)\//.test(file)) return true;
-  return CHANGES_GLOBALS.test(readFileSync(join(root, file), "utf8"));
+function kindOf(file: string): (typeof KINDS)[number] {
+  const source = readFileSync(join(root, file), "utf8");
+  if (MOCKS_MODULES.test(source)) return "mocking";
+  const isSystemTest = /^test\/(system|resilience|release)\//.test(file);
+  return isSystemTest || CHANGES_GLOBALS.test(source) ? "isolated" : "shared";
 }
 
 function projects(name: string, patterns: string[], exclude: string[]): TestProjectConfiguration[] {
   const files = globSync(patterns, { cwd: root, exclude });
-  return [false, true].map((isolate) => ({
+  return KINDS.map((kind) => ({
     test: projectOptions({
-      name: isolate ? `${name}-isolated` : name,
-      include: files.filter((file) => needsIsolation(file) === isolate),
-      isolate,
+      name: kind === "shared" ? name : `${name}-${kind}`,
+      include: files.filter((file) => kindOf(file) === kind),
+      isolate: kind !== "shared",
+      // Vitest must load the modules that a test mocks.
+      ...(kind === "mocking" && { server: {} }),
       testTimeout: 150_000,
       hookTimeout: 150_000,
     }),

@@ -10,6 +10,12 @@ const ROOT = join(import.meta.dirname, "../..");
 const { RINGWALL_TEST_LIST: LIST, RINGWALL_TEST_REPORT: REPORT } = process.env;
 const LISTED = LIST ? readListedTests(resolve(ROOT, LIST)) : undefined;
 
+/**
+ * Node loads the sources itself, and Vitest transforms only the tests. That saves the transformation,
+ * and a getter for each use of an import. `vi.mock` does not reach the modules that Node loads.
+ */
+const LOADED_BY_NODE = /^(?!.*(\.test\.ts|\/support\/vitest\/[^/]+)$).*\.ts$/;
+
 /** Vitest's options for a group of test files. */
 export interface SuiteOptions extends TestUserConfig {
   readonly include: string[];
@@ -34,7 +40,8 @@ export function projectOptions({ include, exclude = [], ...others }: SuiteOption
   const files = globSync(include, { cwd: ROOT, exclude: [...exclude, "**/node_modules"] });
   return {
     environment: "node",
-    setupFiles: ["test/support/vitest/seed-properties.ts"],
+    setupFiles: ["test/support/vitest/set-up-file.ts"],
+    server: { deps: { external: [LOADED_BY_NODE] } },
     ...others,
     include: files.filter((file) => LISTED === undefined || file in LISTED),
     ...(LISTED && {

@@ -4,7 +4,7 @@ import type { Reporter, TestModule, TestSpecification, Vitest } from "vitest/nod
 
 /**
  * Appends a line of JSON for each test file as it is planned and as it ends, so that `.ci/run` knows
- * the slowest files, and what an interrupted suite has left. `scripts/ci/file-results.mjs` reads them.
+ * the slowest files, and what an interrupted suite has left. `scripts/ci/result-folder.mjs` reads them.
  */
 export class FileReporter implements Reporter {
   readonly #path: string;

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
 
@@ -20,4 +20,21 @@ it("every script that a test or a benchmark names by a relative path exists", ()
     );
   expect(scripts.length).toBeGreaterThan(0);
   expect(scripts.filter((script) => !existsSync(join(ROOT, script)))).toEqual([]);
+});
+
+// Turborepo ignores an input that matches nothing, and would then take a stale result from its cache.
+it("every input that a turbo.json names exists", () => {
+  const inputs = globSync(["turbo.json", "test/turbo.json", "{packages,services}/*/turbo.json"], {
+    cwd: ROOT,
+  })
+    .flatMap((file) => Object.values(JSON.parse(readFileSync(join(ROOT, file), "utf8")).tasks))
+    .flatMap((task) => task.inputs ?? [])
+    .filter((input) => input.startsWith("$TURBO_ROOT$/"))
+    .flatMap((input) => {
+      const [, before, choices, after] = /^[^/]+\/([^{]*)(?:\{(.*)\})?(.*)$/.exec(input);
+      return (choices ?? "").split(",").map((choice) => before + choice + after);
+    });
+  expect(inputs.length).toBeGreaterThan(0);
+  const isMissing = (input) => globSync(input.replace("**", "*"), { cwd: ROOT }).length === 0;
+  expect(inputs.filter(isMissing)).toEqual([]);
 });

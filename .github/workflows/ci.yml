@@ -25,15 +25,16 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { name: test, suites: lint types proto reference test slow }
+          - { name: test, suites: lint types build proto reference test slow }
           - { name: kernel, suites: kernel }
-          - { name: system, suites: separate operations console }
+          - { name: system, suites: operations console }
           - { name: release, suites: kubernetes packages install containers }
           # This job takes every new suite. The cluster suites need cgroup v1, which these runners lack.
           - name: other suites
             suites: >-
-              --except lint types proto reference test slow kernel separate operations console
-              kubernetes packages install containers cluster cluster-ha cluster-grow cluster-flannel
+              --except lint types build proto reference test slow kernel operations
+              console kubernetes packages install containers cluster cluster-ha cluster-grow
+              cluster-flannel
     steps:
       - uses: actions/checkout@v4
         with:
@@ -63,3 +64,10 @@ jobs:
           sudo env CI=true "PATH=$PATH" DEBIAN_MIRROR=http://ftp.us.debian.org/debian .ci/run
           ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--full' || '' }}
           ${{ matrix.suites }}
+      - name: Keep the logs
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs of ${{ matrix.name }}
+          path: .ci/results
+          include-hidden-files: true

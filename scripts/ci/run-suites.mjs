@@ -1,63 +1,96 @@
-// Schedules suites and prints their results. Plain JavaScript that runs on Node 20.
-import { evaluate, formatCounts } from "./results.mjs";
+// Schedules suites and records their results. Plain JavaScript that runs on Node 20.
+import { appendFileSync } from "node:fs";
+import { evaluate } from "./counts.mjs";
+import { remainingFiles } from "./result-folder.mjs";
 import { runSuiteProcess } from "./suite-process.mjs";
 
 /**
- * Runs the suites, continues after a failure, and ends the output with the total counts.
- * Foreground suites run one after the other, each together with those that name it in `beside`.
- * Background suites run one after the other at the lowest priority, so they use the CPU time that the
- * foreground spends waiting.
- * @param {readonly import("./suites.mjs").Suite[]} suites
- * @param {{ root: string, required: boolean, timeoutMs: number, write: (text: string) => void }} options
- * @returns {Promise<boolean>} true if nothing failed
+ * @typedef {import("./select-suites.mjs").SelectedSuite} SelectedSuite
+ * @typedef {object} Options
+ * @property {string} root
+ * @property {import("./result-folder.mjs").ResultFolder} folder
+ * @property {string} list The path of the list of the core's tests.
+ * @property {number} seed
+ * @property {boolean} resume Runs only what has not passed, with the seed of its earlier run.
+ * @property {boolean} required A skip is a failure.
+ * @property {number} timeoutMs The limit for the whole run.
+ * @property {(text: string) => void} write
  */
-export async function runSuites(suites, { root, required, timeoutMs, write }) {
-  const startMs = Date.now();
+
+/**
+ * Runs the suites, and continues after a failure.
+ * Foreground suites run one after the other, each together with those that name it in `beside`.
+ * Other background suites run one after the other at the lowest priority, so they use the CPU time that the
+ * foreground spends waiting. One suite at a time prints as it runs, and the others after that one.
+ * @param {readonly SelectedSuite[]} selected
+ * @param {Options} options
+ * @returns {Promise<import("./summary.mjs").SuiteResult[]>}
+ */
+export async function runSuites(selected, options) {
+  const { folder, resume, write } = options;
+  const suites = selected.filter(({ name }) => !(resume && folder.progress(name).passed));
+  const deadlineMs = Date.now() + options.timeoutMs;
   const results = new Map();
-  const run = async (suite, deferOutput) => {
-    const beganMs = Date.now();
-    if (!deferOutput) write(`\n=== ${suite.name}\n`);
-    const finished = await runSuiteProcess(suite.command, {
-      root,
-      cleanup: suite.cleanup,
-      timeoutMs: Math.min(
-        (suite.timeoutMinutes ?? Infinity) * 60_000,
-        startMs + timeoutMs - beganMs,
-      ),
-      background: suite.background === true,
-      onOutput: deferOutput ? () => {} : write,
-    });
-    results.set(suite, { ...evaluate(suite, finished, required), tookMs: Date.now() - beganMs });
-    return deferOutput ? `\n=== ${suite.name}\n${finished.output}` : "";
+  const deferred = [];
+  const run = async (suite, isLive) => {
+    const heading = `\n=== ${suite.name}\n`;
+    if (isLive) write(heading);
+    const { output, ...result } = await runSuite(suite, options, deadlineMs, isLive);
+    results.set(suite, result);
+    if (!isLive) deferred.push(heading + output);
   };
-  const runInOrder = async (lane, deferOutput) => {
-    let deferred = "";
+  const runInOrder = async (lane, isLive) => {
     for (const suite of lane) {
       if (lane.some(({ name }) => name === suite.beside)) continue;
       const companions = lane.filter(({ beside }) => beside === suite.name);
-      const outputs = await Promise.all([run(suite, deferOutput), runInOrder(companions, true)]);
-      if (deferOutput) deferred += outputs.join("");
-      else write(outputs.join(""));
+      await Promise.all([run(suite, isLive), runInOrder(companions, false)]);
+      if (isLive) write(deferred.splice(0).join(""));
     }
-    return deferred;
   };
-  const foreground = suites.filter((suite) => !suite.background);
-  const background = suites.filter((suite) => suite.background);
-  const [, deferred] = await Promise.all([
-    runInOrder(foreground, false),
-    runInOrder(background, foreground.length > 0),
+  const foreground = suites.filter(
+    ({ background, beside }) => !background || suites.some(({ name }) => name === beside),
+  );
+  const background = suites.filter((suite) => !foreground.includes(suite));
+  await Promise.all([
+    runInOrder(foreground, true),
+    runInOrder(background, foreground.length === 0),
   ]);
-  write(`${deferred}\n`);
+  write(deferred.join(""));
+  return suites.map((suite) => results.get(suite));
+}
 
-  const total = { passed: 0, failed: 0, skipped: 0 };
-  for (const suite of suites) {
-    const result = results.get(suite);
-    for (const key of Object.keys(total)) total[key] += result[key];
-    const time = `${Math.round(result.tookMs / 1000)} s`.padStart(7);
-    write(`${result.status.padEnd(7)} ${time}  ${suite.name.padEnd(14)} ${formatCounts(result)}\n`);
-    for (const problem of result.problems) write(`        ${problem}\n`);
-  }
-  write(`\nFinished in ${((Date.now() - startMs) / 60_000).toFixed(1)} minutes.\n`);
-  write(`${formatCounts(total)}\n`);
-  return total.failed === 0;
+async function runSuite(suite, options, deadlineMs, isLive) {
+  const { root, folder, list, resume, required, write } = options;
+  const { name } = suite;
+  const earlier = resume ? folder.progress(name) : undefined;
+  const files = earlier === undefined ? [] : remainingFiles(earlier);
+  // With a new seed, a resumed run could pass without a fix for what the old one found.
+  const seed = earlier?.seed ?? options.seed;
+  const command = [suite.command, ...files].join(" ");
+  const log = (text) => appendFileSync(folder.file(name, "log"), text);
+  const beganMs = Date.now();
+  folder.recordStart(name, { seed, isResumed: files.length > 0 });
+  log(`=== ${new Date(beganMs).toISOString()} RINGWALL_TEST_SEED=${seed} ${command}\n`);
+  const finished = await runSuiteProcess(command, {
+    root,
+    environment: {
+      RINGWALL_TEST_SEED: String(seed),
+      RINGWALL_TEST_LIST: suite.isListed ? list : "",
+      RINGWALL_TEST_REPORT: suite.isVitest ? folder.file(name, "jsonl") : "",
+    },
+    cleanup: suite.cleanup,
+    timeoutMs: Math.min((suite.timeoutMinutes ?? Infinity) * 60_000, deadlineMs - beganMs),
+    background: suite.background === true,
+    timesFile: folder.file(name, "times"),
+    onOutput: (text) => {
+      log(text);
+      if (isLive) write(text);
+    },
+  });
+  const result = evaluate(suite, finished, required);
+  folder.recordEnd(name, result.status === "ok" && result.skipped === 0);
+  if (result.status === "FAILED") result.problems.push(`RINGWALL_TEST_SEED=${seed}`);
+  const { output, cpuMs } = finished;
+  const { times } = folder.progress(name);
+  return { ...result, name, output, cpuMs, times, tookMs: Date.now() - beganMs };
 }

@@ -2,31 +2,49 @@
 
 /**
  * @typedef {import("./suites.mjs").Suite} Suite
- * @typedef {{ kind: "run", suites: Suite[], tier: "core" | "full", ownArguments?: string[] }} Run
+ * @typedef {Suite & { isListed?: boolean }} SelectedSuite With `isListed`, only the listed tests run.
+ * @typedef {object} Run
+ * @property {"run"} kind
+ * @property {SelectedSuite[]} suites
+ * @property {"core" | "full"} tier
+ * @property {boolean} resume Leave out what has passed on this commit.
+ * @property {string[]} [ownArguments]
  */
+
+const FLAGS = ["--full", "--except", "--resume", "--pending"];
 
 /**
  * Returns the suites to run. Their commands have the tier's arguments, unless the user gave others.
  * @param {readonly Suite[]} all
+ * @param {ReadonlyMap<string, import("./core-list.d.mts").CoreSuite>} core
  * @param {readonly string[]} argv
- * @returns {Run | { kind: "help" } | { kind: "error", message: string }}
+ * @returns {Run | { kind: "pending", suites: Suite[] } | { kind: "help" } | { kind: "error", message: string }}
  */
-export function selectSuites(all, argv) {
+export function selectSuites(all, core, argv) {
   const end = argv.includes("--") ? argv.indexOf("--") : argv.length;
   const args = argv.slice(0, end);
   if (args.includes("--help") || args.includes("-h")) return { kind: "help" };
-  const tier = args.includes("--full") ? "full" : "core";
-  const names = args.filter((arg) => arg !== "--full" && arg !== "--except");
-  const unknown = names.filter((name) => !all.some((suite) => suite.name === name));
+  const resume = args.includes("--resume");
+  const isFull = resume || args.includes("--full") || args.includes("--pending");
+  const tier = isFull ? "full" : "core";
+  const names = args.filter((arg) => !FLAGS.includes(arg));
+  const unknown = [...names, ...core.keys()].filter((name) => !all.some((s) => s.name === name));
   if (unknown.length > 0) return { kind: "error", message: `Unknown suite: ${unknown.join(", ")}` };
+  const isInTier = ({ name, onlyByName }) => (isFull ? !onlyByName : core.has(name));
   const suites =
     names.length === 0 || args.includes("--except")
-      ? all.filter(({ name, only = tier }) => only === tier && !names.includes(name))
+      ? all.filter((suite) => isInTier(suite) && !names.includes(suite.name))
       : all.filter(({ name }) => names.includes(name));
+  if (args.includes("--pending")) return { kind: "pending", suites };
   if (end < argv.length) {
     if (suites.length !== 1) return { kind: "error", message: "Name exactly one suite before --" };
-    return { kind: "run", suites, tier, ownArguments: argv.slice(end + 1) };
+    if (resume) return { kind: "error", message: "--resume takes no arguments after --" };
+    return { kind: "run", suites, tier, resume, ownArguments: argv.slice(end + 1) };
   }
-  const sized = (suite) => ({ ...suite, command: `${suite.command} ${suite[tier] ?? ""}`.trim() });
-  return { kind: "run", suites: suites.map(sized), tier };
+  const sized = (suite) => {
+    const listed = isFull ? undefined : core.get(suite.name);
+    const command = `${suite.command} ${(listed ?? suite).arguments ?? ""}`.trim();
+    return { ...suite, command, isListed: listed !== undefined && listed.files.size > 0 };
+  };
+  return { kind: "run", suites: suites.map(sized), tier, resume };
 }

@@ -1,13 +1,21 @@
 // Runs the command of one suite. Plain JavaScript that runs on Node 20.
 import { spawn, spawnSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
-import { constants, setPriority } from "node:os";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
-/** How much of the end of a suite's output is kept. */
+/** How much of the end of a suite's output is kept in memory. */
 const MAX_OUTPUT_CHARACTERS = 400_000;
 /** How long to wait for output after the exit. A process outside the group may hold the pipes open. */
 const DRAIN_MS = 5000;
+
+/** Runs the command $1, and writes the CPU time of all descendants that were waited for to $2. */
+const TIMED = 'sh -c "$1"; status=$?; times >"$2"; exit $status';
+
+/**
+ * Linux shares the CPU between sessions first, so the session needs the nice value too. See "The
+ * autogroup feature" in sched(7). The priority only saves time, so a failure does not matter.
+ */
+const LOWER_PRIORITY = "{ renice -n 19 -p $$; echo 19 >/proc/$$/autogroup; } >/dev/null 2>&1";
 
 /** For each running suite, the function that ends it and cleans up. */
 const running = new Set();
@@ -16,22 +24,23 @@ const running = new Set();
  * Runs a shell command in its own process group, and kills the group when the command ends.
  * Then runs `cleanup`, for processes that have left the group.
  * @param {string} command
- * @param {{ root: string, cleanup?: string, timeoutMs: number, background: boolean, onOutput: (text: string) => void }} options
- * @returns {Promise<{ exitedOk: boolean, output: string }>}
+ * @param {{ root: string, environment: Record<string, string>, cleanup?: string, timeoutMs: number, background: boolean, timesFile: string, onOutput: (text: string) => void }} options
+ * @returns {Promise<{ exitedOk: boolean, output: string, cpuMs?: number }>}
  */
-export function runSuiteProcess(command, { root, cleanup, timeoutMs, background, onOutput }) {
-  const child = spawn("sh", ["-c", command], {
+export function runSuiteProcess(command, options) {
+  const { root, environment, cleanup, timeoutMs, background, timesFile, onOutput } = options;
+  const script = background ? `${LOWER_PRIORITY}; ${TIMED}` : TIMED;
+  const child = spawn("sh", ["-c", script, "sh", command, timesFile], {
     cwd: root,
     detached: true,
     stdio: ["ignore", "pipe", "pipe"],
-    env: { ...process.env, CI: "true", NO_COLOR: "1", PATH: searchPath(root) },
+    env: { ...process.env, ...environment, CI: "true", NO_COLOR: "1", PATH: searchPath(root) },
   });
   const end = () => {
     killGroup(child);
     if (cleanup) spawnSync("sh", ["-c", cleanup], { cwd: root, stdio: "ignore" });
   };
   running.add(end);
-  if (background && child.pid !== undefined) lowerPriority(child.pid);
   let output = "";
   const collect = (text) => {
     onOutput(text);
@@ -56,7 +65,7 @@ export function runSuiteProcess(command, { root, cleanup, timeoutMs, background,
       clearTimeout(timer);
       end();
       running.delete(end);
-      resolve({ exitedOk: code === 0, output });
+      resolve({ exitedOk: code === 0, output, cpuMs: takeCpuMs(timesFile) });
     });
   });
 }
@@ -78,6 +87,17 @@ export function killRunningSuites() {
   for (const end of running) end();
 }
 
+/** Reads and removes the output of `times`. Returns undefined if the shell was killed. */
+function takeCpuMs(file) {
+  if (!existsSync(file)) return undefined;
+  const times = [...readFileSync(file, "utf8").matchAll(/(\d+)m([\d.]+)s/g)];
+  rmSync(file);
+  return times.reduce(
+    (sum, [, minutes, seconds]) => sum + (minutes * 60 + Number(seconds)) * 1000,
+    0,
+  );
+}
+
 function searchPath(root) {
   return `${join(root, "node_modules", ".bin")}:${process.env.PATH}`;
 }
@@ -87,17 +107,5 @@ function killGroup({ pid }) {
     if (pid !== undefined) process.kill(-pid, "SIGKILL");
   } catch (error) {
     if (error.code !== "ESRCH") throw error;
-  }
-}
-
-function lowerPriority(pid) {
-  const { PRIORITY_LOW } = constants.priority;
-  try {
-    setPriority(pid, PRIORITY_LOW);
-    // Linux shares the CPU between sessions first, so the session needs the nice value too.
-    // See "The autogroup feature" in sched(7).
-    writeFileSync(`/proc/${pid}/autogroup`, String(PRIORITY_LOW));
-  } catch {
-    // No autogroups here, or the command has already ended. The priority only saves time.
   }
 }

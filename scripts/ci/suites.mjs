@@ -1,4 +1,5 @@
-// The suites that `.ci/run` runs, in order. Plain JavaScript that runs on Node 20.
+// The suites that `.ci/run` runs, in order. test/core.txt says which of them, and which of their tests,
+// are in the core. Plain JavaScript that runs on Node 20.
 import { existsSync } from "node:fs";
 
 /**
@@ -6,16 +7,16 @@ import { existsSync } from "node:fs";
  * @property {string} name
  * @property {string} description One line for `.ci/run --help`.
  * @property {string} command Run by `sh` in the checkout, with node_modules/.bin on PATH.
- * @property {string} [core] Arguments of `command` in the core tier.
- * @property {string} [full] Arguments in the full tier. Tests can also ask: test/support/tier.ts.
- * @property {"full" | "named"} [only] Leaves the suite out of the core tier, or out of both.
+ * @property {string} [arguments] Arguments of `command` for the whole suite. The core's are in test/core.txt.
+ * @property {boolean} [onlyByName] Leaves the suite out of the full tier too.
+ * @property {boolean} [isVitest] The command runs Vitest, and takes test files as further arguments.
  * @property {string} [beside] Runs at the same time as this suite. One of the two should mostly wait.
  * @property {string} [cleanup] Run after `command`, also if that timed out or was interrupted.
  * @property {string[]} [packages] Debian packages that the suite needs.
  * @property {number} [timeoutMinutes] The suite fails after this time. Default: the run's limit.
  * @property {boolean} [singleCheck] The command prints no counts; its exit code is one result.
- * @property {boolean} [background] Runs at the lowest priority beside the other suites. Only for
- *   pure computation without deadlines.
+ * @property {boolean} [background] Runs at the lowest priority, beside all other suites unless
+ *   `beside` names one. Only for pure computation without deadlines.
  */
 
 /** Debian's engine conflicts with Docker's own packages, so it is installed only if there is none. */
@@ -26,13 +27,24 @@ const DOCKER_TOOLS = [
 ];
 const NETWORK_TOOLS = ["nftables", "iproute2", "conntrack", "iputils-ping"];
 
-const ON_CLUSTER = {
-  command:
-    "bash scripts/ci/with-docker.sh bash scripts/kubernetes/with-cluster.sh vitest run --config test/release/kubernetes/cluster/vitest.config.ts",
+const WITH_DOCKER = "bash scripts/ci/with-docker.sh";
+const TURBO = "TURBO_TELEMETRY_DISABLED=1 turbo run --continue --output-logs=errors-only";
+
+/** Runs the Vitest configuration in `folder`. `prefix` holds variables and wrappers. */
+function vitest(folder, prefix = "") {
+  const command = `${prefix} vitest run --config ${folder}/vitest.config.ts`.trim();
+  return { command, isVitest: true };
+}
+
+const onCluster = (folder, variables = "") => ({
+  ...vitest(
+    `test/release/kubernetes/${folder}`,
+    `${variables} ${WITH_DOCKER} bash scripts/kubernetes/with-cluster.sh`,
+  ),
   cleanup: "bash scripts/kubernetes/cluster.sh down --keep",
   packages: [...NETWORK_TOOLS, "iptables", "jq", "openssl", "procps"],
   timeoutMinutes: 40,
-};
+});
 
 /** @type {readonly Suite[]} */
 export const SUITES = [
@@ -41,14 +53,24 @@ export const SUITES = [
     description: "Biome on all code, and the import rules",
     command: "biome ci --colors=off --error-on-warnings . && node scripts/check-imports.ts",
     singleCheck: true,
-    timeoutMinutes: 5,
+    background: true,
   },
   {
     name: "types",
-    description: "tsc on the sources",
-    command: "tsc -p . && tsc -p packages/console && tsc -p test",
+    description: "tsc on the sources of each package",
+    command: `${TURBO} types`,
     singleCheck: true,
-    timeoutMinutes: 5,
+    beside: "kernel",
+    background: true,
+  },
+  {
+    name: "build",
+    description: "each package and service builds",
+    command: `${TURBO} build`,
+    singleCheck: true,
+    // It must end before the release suites, which copy the folders that it writes to.
+    beside: "kernel",
+    background: true,
   },
   {
     name: "proto",
@@ -56,18 +78,19 @@ export const SUITES = [
     command:
       "buf lint && buf breaking --against proto/baseline.binpb && sh scripts/check-generated.sh",
     singleCheck: true,
-    timeoutMinutes: 5,
+    background: true,
   },
   {
     name: "reference",
     description: "docs/reference is current",
     command: "node scripts/docs/reference.ts --check",
-    timeoutMinutes: 5,
+    background: true,
   },
   {
     name: "test",
     description: "npm test: unit and integration tests, and the main job",
-    command: "npm test --silent",
+    command: "npm test --silent --",
+    isVitest: true,
     packages: ["nftables"],
     timeoutMinutes: 15,
   },
@@ -75,20 +98,21 @@ export const SUITES = [
     name: "slow",
     description: "the tests that are too slow for npm test",
     command: "npm test --silent -- --project 'slow*'",
-    timeoutMinutes: 40,
+    isVitest: true,
+    timeoutMinutes: 90,
   },
   {
     name: "separate",
     description: "end-to-end tests with one process for each service",
     command: "RINGWALL_E2E_SEPARATE=1 vitest run",
-    core: "test/system/e2e/shop.test.ts",
-    full: "test/system/e2e/shop.test.ts test/system/e2e/declared.test.ts",
+    isVitest: true,
+    arguments: "test/system/e2e/shop.test.ts test/system/e2e/declared.test.ts",
     timeoutMinutes: 15,
   },
   {
     name: "kernel",
     description: "real nftables and packets in network namespaces (root)",
-    command: "vitest run --config test/system/kernel/vitest.config.ts",
+    ...vitest("test/system/kernel"),
     packages: [
       ...NETWORK_TOOLS,
       ...DOCKER_TOOLS,
@@ -104,7 +128,7 @@ export const SUITES = [
   {
     name: "operations",
     description: "restores, rotations, documented commands and telemetry",
-    command: "vitest run --config test/system/operations/vitest.config.ts",
+    ...vitest("test/system/operations"),
     packages: ["ansible-core", "fish", "jq", "prometheus", "zsh"],
     timeoutMinutes: 30,
   },
@@ -112,23 +136,22 @@ export const SUITES = [
     name: "chaos",
     description: "real processes under faults",
     command: "node test/resilience/chaos/run.ts",
-    beside: "install",
-    core: "--size ci --core",
-    full: "--size ci",
+    beside: "containers",
+    arguments: "--size ci",
     timeoutMinutes: 20,
   },
   {
     name: "fuzz",
     description: "malformed input for every reader and service",
     command: "node test/resilience/fuzz/run.ts",
-    core: "--seconds 12",
-    full: "--seconds 120",
+    beside: "console",
+    arguments: "--seconds 120",
     timeoutMinutes: 10,
   },
   {
     name: "console",
     description: "the console in Chromium",
-    command: "vitest run --config test/system/console/vitest.config.ts",
+    ...vitest("test/system/console"),
     // Ubuntu's package installs a snap. GitHub's runners have a Chromium that is not from a package.
     packages: existsSync("/usr/bin/chromium") ? [] : ["chromium"],
     timeoutMinutes: 15,
@@ -136,60 +159,55 @@ export const SUITES = [
   {
     name: "kubernetes",
     description: "the Helm chart and the Kubernetes manifests",
-    command: "node test/release/kubernetes/run.ts",
-    timeoutMinutes: 5,
+    ...vitest("test/release/kubernetes"),
+    beside: "install",
+    timeoutMinutes: 10,
   },
   {
     name: "packages",
     description: "the npm packages, installed outside the checkout",
-    command: "node test/release/packages/run.ts",
+    ...vitest("test/release/packages"),
     packages: [...NETWORK_TOOLS, "rpm"],
     timeoutMinutes: 20,
   },
   {
     name: "install",
     description: "host packages, installation and backup under systemd (root)",
-    command: "vitest run --config test/release/install/vitest.config.ts",
+    ...vitest("test/release/install"),
     packages: [...NETWORK_TOOLS, "curl", "systemd", "rpm", "dropbear-bin", "openssh-client", "jq"],
     timeoutMinutes: 20,
   },
   {
     name: "containers",
     description: "the image and docker compose up",
-    command: "bash scripts/ci/with-docker.sh node test/release/containers/run.ts",
+    ...vitest("test/release/containers", WITH_DOCKER),
     timeoutMinutes: 20,
   },
   {
     name: "cluster",
     description: "the chart and pods' packets on a real Kubernetes (root)",
-    ...ON_CLUSTER,
+    ...onCluster("cluster"),
   },
   {
     name: "cluster-ha",
     description: "the ha profile through drains and an upgrade (root)",
-    ...ON_CLUSTER,
-    command: `RINGWALL_TEST_PROFILE=ha RINGWALL_TEST_TIER=full ${ON_CLUSTER.command} churn`,
-    only: "full",
+    ...onCluster("cluster", "RINGWALL_TEST_PROFILE=ha"),
+    arguments: "cluster/churn.test.ts",
   },
   {
     name: "cluster-grow",
     description: "from the small profile to ha, and back (root)",
-    ...ON_CLUSTER,
-    command: ON_CLUSTER.command.replace("vitest.config", "grow/vitest.config"),
-    only: "full",
+    ...onCluster("cluster/grow"),
   },
   {
     name: "cluster-flannel",
     description: "the guide, the seeded test and recovery on an overlay (root)",
-    ...ON_CLUSTER,
-    command: `RINGWALL_CLUSTER_CNI=flannel RINGWALL_TEST_TIER=full ${ON_CLUSTER.command.replace("vitest.config", "flannel/vitest.config")}`,
-    only: "full",
+    ...onCluster("cluster/flannel", "RINGWALL_CLUSTER_CNI=flannel"),
   },
   {
     name: "qemu",
     description: "tables, IPVS and domain names on Linux 5.10, 6.1 and 6.12 (root)",
-    command: "vitest run --config test/system/qemu/vitest.config.ts",
-    only: "full",
+    ...vitest("test/system/qemu"),
     packages: [
       ...NETWORK_TOOLS,
       "qemu-system-x86",
@@ -205,7 +223,6 @@ export const SUITES = [
     name: "faults",
     description: "real packets while each part fails (root)",
     command: "node test/resilience/faults/run.ts",
-    only: "full",
     packages: NETWORK_TOOLS,
     timeoutMinutes: 40,
   },
@@ -213,7 +230,6 @@ export const SUITES = [
     name: "rule-mutations",
     description: "the agreement tests catch injected bugs (root)",
     command: "node test/model/agreement/run-mutations.ts",
-    only: "full",
     packages: NETWORK_TOOLS,
     timeoutMinutes: 40,
   },
@@ -221,28 +237,26 @@ export const SUITES = [
     name: "mutations",
     description: "the simulator's checks catch injected bugs",
     command: "node test/model/simulation/mutations/run.ts",
-    only: "full",
   },
   {
     name: "soak",
     description: "resource use under steady change",
     command: "node test/resilience/soak/run.ts",
-    core: "--minutes 60",
-    only: "named",
+    arguments: "--minutes 60",
+    onlyByName: true,
   },
   {
     name: "simulation",
     description: "the simulator's corpus of seeds",
     command: "node test/model/simulation/main.ts",
-    core: "--corpus --sample 8",
-    full: "--corpus",
+    arguments: "--corpus",
     background: true,
   },
   {
     name: "growth",
     description: "deleted workloads leave nothing in memory or in the store",
     command: "node test/resilience/growth/run.ts",
-    full: "--rollouts 30",
+    arguments: "--rollouts 30",
     singleCheck: true,
     background: true,
   },
@@ -250,23 +264,20 @@ export const SUITES = [
     name: "differential",
     description: "the engine against the oracle on random histories",
     command: "node test/model/differential/run.ts",
-    core: "--histories 150 --seed 100000",
-    full: "--histories 1500 --seed 100000",
+    arguments: "--histories 1500",
     background: true,
   },
   {
     name: "declared",
     description: "pull, plan and apply on random trees",
     command: "node test/model/declared/long.ts",
-    core: "--trees 400 --seed 1",
-    full: "--trees 4000 --seed 1",
+    arguments: "--trees 4000",
     background: true,
   },
   {
     name: "agreement",
     description: "the oracle, the engine, explain and the matrix agree",
     command: "node test/model/agreement/run.ts",
-    only: "full",
     background: true,
   },
 ];

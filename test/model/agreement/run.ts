@@ -5,6 +5,7 @@
  * `--mutation NAME` injects a bug and stops at the first failure.
  */
 import { readFlags } from "../../support/flags.ts";
+import { SEED } from "../../support/seed.ts";
 import { patchSources } from "../simulation/patch-sources.ts";
 import { MUTATIONS } from "./mutations.ts";
 
@@ -14,7 +15,7 @@ const PRINTED_LINES = 3;
 const USAGE = "usage: agreement [--seeds N] [--seed S] [--kernel | --cluster] [--mutation NAME]\n";
 const values = readFlags(USAGE, {
   seeds: { type: "string", default: "1000" },
-  seed: { type: "string", default: "1" },
+  seed: { type: "string", default: String(SEED) },
   kernel: { type: "boolean", default: false },
   cluster: { type: "boolean", default: false },
   mutation: { type: "string" },

@@ -7,6 +7,7 @@ import { inspect } from "node:util";
 import { IGNITION, type Profile, RINGWALL } from "@ringwall/declared";
 import fc from "fast-check";
 import { readFlags } from "../../support/flags.ts";
+import { SEED } from "../../support/seed.ts";
 import { checkLaws } from "./laws.ts";
 import { ignitionSides, type LiveSide, ringwallSides } from "./live-sides.ts";
 
@@ -15,10 +16,10 @@ const BATCH = 500;
 const USAGE = "usage: declared:long [--trees N] [--seed S], both integers, N ≥ 2\n";
 const values = readFlags(USAGE, {
   trees: { type: "string", default: "20000" },
-  seed: { type: "string" },
+  seed: { type: "string", default: String(SEED) },
 });
 const trees = Number(values.trees);
-const seed = values.seed === undefined ? Date.now() >>> 0 : Number(values.seed);
+const seed = Number(values.seed);
 if (!Number.isInteger(trees) || trees < 2 || !Number.isInteger(seed)) {
   process.stderr.write(USAGE);
   process.exit(2);

@@ -4,6 +4,7 @@
  * runs a larger fleet. Prints `N passed, M failed` last.
  */
 import { readFlags } from "../../support/flags.ts";
+import { SEED } from "../../support/seed.ts";
 import { checkChurn } from "./check-churn.ts";
 import { checkHistory } from "./check-history.ts";
 
@@ -15,7 +16,7 @@ const HISTORIES_PER_CHURN = 100;
 const USAGE = "usage: differential [--histories N] [--seed S], both integers, N ≥ 1\n";
 const values = readFlags(USAGE, {
   histories: { type: "string", default: "1000" },
-  seed: { type: "string", default: "1" },
+  seed: { type: "string", default: String(SEED) },
 });
 const histories = Number(values.histories);
 const first = Number(values.seed);

@@ -1,24 +1,9 @@
-import { existsSync, mkdtempSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { runSuites } from "../../../scripts/ci/run-suites.mjs";
-
-async function run(suites, { required = true, timeoutMs = 120_000 } = {}) {
-  let output = "";
-  const passed = await runSuites(
-    suites.map((suite, index) => ({ name: `suite-${index}`, ...suite })),
-    {
-      root: mkdtempSync(join(tmpdir(), "ci-")),
-      required,
-      timeoutMs,
-      write: (text) => {
-        output += text;
-      },
-    },
-  );
-  return { passed, output, lastLine: output.trimEnd().split("\n").at(-1) };
-}
+import { summarize } from "../../../scripts/ci/summary.mjs";
+import { runInCheckout as run } from "./run-in-checkout.mjs";
 
 const prints = (text) => ({ command: `printf '%s\\n' '${text}'` });
 
@@ -76,12 +61,43 @@ describe("the CI runner", () => {
     expect(output).toContain("timed out");
   });
 
+  it("keeps the whole log of a suite, however long", async () => {
+    const command = "echo first; seq 100000; echo '1 passed, 0 failed'";
+    const { folder } = await run([{ command, background: true }, prints("1 passed, 0 failed")]);
+    const log = readFileSync(folder.file("suite-0", "log"), "utf8");
+    expect(log).toMatch(/^=== .* RINGWALL_TEST_SEED=1 echo first.*\nfirst\n1\n2\n/);
+    expect(log).toMatch(/\n100000\n1 passed, 0 failed\n$/);
+  });
+
+  it("counts the CPU time of a suite's child processes", async () => {
+    const busy = `${process.execPath} -e "while (process.cpuUsage().user < 300_000);"`;
+    const { results } = await run([{ command: `(${busy}); true`, singleCheck: true }]);
+    expect(results[0].cpuMs).toBeGreaterThanOrEqual(250);
+  });
+
+  it("names the ten slowest files, and warns only of a core that takes over 35 minutes", () => {
+    const times = Array.from({ length: 12 }, (_, n) => ({ file: `file-${n}`, tookMs: n * 1000 }));
+    const counts = { status: "ok", passed: 1, failed: 0, skipped: 0, problems: [] };
+    const results = [{ ...counts, name: "slow", tookMs: 9000, cpuMs: 4000, times }];
+    const summary = (tier, minutes) =>
+      summarize(results, { tier, tookMs: minutes * 60_000, machineCpuMs: 0, logs: "" }).join("\n");
+    expect(summary("core", 35).match(/file-\d+/g)).toEqual(
+      times
+        .slice(2)
+        .toReversed()
+        .map(({ file }) => file),
+    );
+    expect(summary("core", 35)).toMatch(/ok +9 s +4 s +slow +1 passed/);
+    expect(summary("core", 36)).toContain("WARNING");
+    expect(summary("core", 35) + summary("full", 200)).not.toContain("WARNING");
+  });
+
   it("runs a suite alone if the one that it overlaps is not selected", async () => {
     const suites = [{ ...prints("1 passed, 0 failed"), beside: "absent" }];
     expect(await run(suites)).toMatchObject({ passed: true, lastLine: "1 passed, 0 failed" });
   });
 
-  it.each([{ background: true }, { beside: "suite-0" }])(
+  it.each([{ background: true }, { beside: "suite-0" }, { background: true, beside: "suite-0" }])(
     "overlaps a suite with %j, and prints its output afterwards",
     async (overlap) => {
       const suites = [

@@ -1,20 +1,19 @@
-import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
+import { parseCoreList } from "../../../scripts/ci/core-list.mjs";
 import { selectSuites } from "../../../scripts/ci/select-suites.mjs";
 import { SUITES } from "../../../scripts/ci/suites.mjs";
-import { provideCondaProgram } from "../../../scripts/conda-program.ts";
 import { ROOT } from "../../support/plane/paths.ts";
-import { IS_FULL_TIER } from "../../support/tier.ts";
 
 const WORKFLOW = join(ROOT, ".github/workflows/ci.yml");
+const CORE = parseCoreList(readFileSync(join(ROOT, "test/core.txt"), "utf8"));
 const jobs: { suites: string }[] = parse(readFileSync(WORKFLOW, "utf8")).jobs.ci.strategy.matrix
   .include;
 
 function select(args: readonly string[]) {
-  const selection = selectSuites(SUITES, args);
+  const selection = selectSuites(SUITES, CORE, args);
   if (selection.kind !== "run") throw new Error(`.ci/run refuses ${args.join(" ")}`);
   return selection.suites;
 }
@@ -31,13 +30,4 @@ describe("the GitHub workflow", () => {
       runnable.map(({ name }) => name).sort(),
     );
   });
-
-  // `npm test` must work without micromamba.
-  if (IS_FULL_TIER) {
-    it("passes actionlint", { timeout: 300_000 }, () => {
-      const actionlint = provideCondaProgram("actionlint");
-      const { status, stdout } = spawnSync(actionlint, [WORKFLOW], { encoding: "utf8" });
-      expect({ status, stdout }).toEqual({ status: 0, stdout: "" });
-    });
-  }
 });

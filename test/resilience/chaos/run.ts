@@ -1,17 +1,17 @@
 /**
- * `.ci/run chaos -- [--only NAME]… [--size full|ci] [--core] [--list]` injects faults into a running control
+ * `.ci/run chaos -- [--only NAME]… [--size full|ci] [--list]` injects faults into a running control
  * plane, one scenario at a time. It checks that no update is lost, no wrong policy is installed and
  * every agent reaches the latest policy. Exits with 1 if a scenario fails.
  */
 import { readFlags } from "../../support/flags.ts";
 import { Ground } from "./ground.ts";
 import { type Measured, type Scenario, Skipped } from "./scenario.ts";
-import { CORE_SCENARIOS, SCENARIOS } from "./scenarios/index.ts";
+import { SCENARIOS } from "./scenarios/index.ts";
 import { header, row } from "./table.ts";
 import type { Size, Trial } from "./trial.ts";
 import { judge } from "./verdict.ts";
 
-const USAGE = "usage: chaos [--only NAME]... [--size full|ci] [--core] [--list]\n";
+const USAGE = "usage: chaos [--only NAME]... [--size full|ci] [--list]\n";
 
 /** A scenario that takes longer than this is considered hung. */
 const LONGEST_MS = { ci: 180_000, full: 1_800_000 } as const;
@@ -94,13 +94,10 @@ async function main(): Promise<number> {
   const values = readFlags(USAGE, {
     only: { type: "string", multiple: true },
     size: { type: "string", default: "full" },
-    core: { type: "boolean", default: false },
     list: { type: "boolean", default: false },
   });
   const { size } = values;
-  const all = (values.core ? CORE_SCENARIOS : SCENARIOS).filter(
-    ({ fullOnly }) => size === "full" || fullOnly !== true,
-  );
+  const all = SCENARIOS.filter(({ fullOnly }) => size === "full" || fullOnly !== true);
   const { only = all.map(({ name }) => name) } = values;
   const chosen = SCENARIOS.filter(({ name }) => only.includes(name));
   const unknown = only.filter((name) => !SCENARIOS.some((scenario) => scenario.name === name));

@@ -5,6 +5,7 @@
  */
 import { seededRandom } from "@ringwall/testkit";
 import { readFlags } from "../../support/flags.ts";
+import { SEED } from "../../support/seed.ts";
 import { fuzzBus } from "./bus.ts";
 import { mutated } from "./mutate.ts";
 import { READERS, type Reader } from "./texts.ts";
@@ -15,7 +16,7 @@ const SLOW_MS = 1000;
 
 const flags = readFlags(USAGE, {
   seconds: { type: "string", default: "600" },
-  seed: { type: "string", default: String(Date.now() % 1_000_000) },
+  seed: { type: "string", default: String(SEED) },
 });
 const seconds = Number(flags.seconds);
 const random = seededRandom(Number(flags.seed));

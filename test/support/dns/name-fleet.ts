@@ -200,8 +200,7 @@ export class NameFleet implements AgentOnNode, AsyncDisposable {
   async #enrol(args: readonly string[]): Promise<void> {
     const admit = (line: string) => this.plane.must(["workload", "admit", ...line.split(" ")]);
     await admit(`node --key ${AGENT_KEY} lab=yes names=yes dns=server`);
-    for (const name of GUESTS)
-      await admit(`${name} --host node lab=yes ${LABELS[name]}`);
+    for (const name of GUESTS) await admit(`${name} --host node lab=yes ${LABELS[name]}`);
     await this.apply(DNS_RULES, "");
     await this.listGuests();
     await this.launch(args);

@@ -34,12 +34,3 @@ export const SCENARIOS: readonly Scenario[] = [
   cluster,
   sessionCycles,
 ];
-
-/** The scenarios of CI's core tier: each kind of process dies, a lease expires, and a store is lost. */
-export const CORE_SCENARIOS: readonly Scenario[] = [
-  ...DELIVERY_SERVICES.map(killService),
-  freezeService("version-keeper"),
-  killAgents,
-  killServer,
-  olderStore,
-];

@@ -48,6 +48,16 @@ export function evaluate({ singleCheck = false }, { exitedOk, output }, required
 }
 
 /**
+ * Adds up the counts of several suites.
+ * @param {readonly Counts[]} all
+ * @returns {Counts}
+ */
+export function addCounts(all) {
+  const sum = (key) => all.reduce((total, counts) => total + counts[key], 0);
+  return { passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped") };
+}
+
+/**
  * Formats counts as `N passed, M failed`, followed by the skips if there are any.
  * @param {Counts} counts
  * @returns {string}

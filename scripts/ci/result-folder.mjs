@@ -1,0 +1,122 @@
+// Keeps the logs and results of one tier on one commit. Plain JavaScript that runs on Node 20.
+//
+// Each suite has a log, NAME.log, and a record, NAME.jsonl, and each run appends to both. The record has
+// a line for the start and the end of a run. Between them, test/support/vitest/file-reporter.ts adds
+// lines for the test files, so a run that is killed still leaves the files that have passed.
+import { spawnSync } from "node:child_process";
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+} from "node:fs";
+import { join } from "node:path";
+
+const FOLDER = ".ci/results";
+const KEPT_FOLDERS_PER_TIER = 5;
+
+/**
+ * @typedef {object} Progress
+ * @property {boolean} passed The whole suite has passed, with no skip.
+ * @property {number} [seed] The seed of the suite's last run.
+ * @property {Map<string, boolean>} files Whether each test file has passed. Empty for a script.
+ * @property {{ file: string, tookMs: number }[]} times The files of the last run.
+ */
+
+/** The folder of results for a tier and the checked-out commit. */
+export class ResultFolder {
+  #root;
+  #tier;
+
+  /**
+   * @param {string} root
+   * @param {"core" | "full"} tier
+   */
+  constructor(root, tier) {
+    this.#root = root;
+    this.#tier = tier;
+    /** @type {string | undefined} Undefined if the checkout differs from its commit. */
+    this.commit = cleanCommit(root);
+    /** Relative to the checkout. */
+    this.path = `${FOLDER}/${tier}-${this.commit ?? "uncommitted"}`;
+  }
+
+  /** Creates the folder, and removes the oldest others. */
+  create() {
+    if (this.commit === undefined)
+      rmSync(join(this.#root, this.path), { recursive: true, force: true });
+    mkdirSync(join(this.#root, this.path), { recursive: true });
+    const others = readdirSync(join(this.#root, FOLDER))
+      .filter((name) => name.startsWith(this.#tier) && `${FOLDER}/${name}` !== this.path)
+      .map((name) => join(this.#root, FOLDER, name))
+      .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
+    for (const old of others.slice(KEPT_FOLDERS_PER_TIER - 1)) rmSync(old, { recursive: true });
+  }
+
+  /** Returns the absolute path of a suite's file with this extension. */
+  file(suite, extension) {
+    return join(this.#root, this.path, `${suite}.${extension}`);
+  }
+
+  /** Records the start of a run. Unless it resumes an earlier one, that one no longer counts. */
+  recordStart(suite, { seed, isResumed }) {
+    this.#append(suite, { event: "start", seed, isResumed });
+  }
+
+  /** Records the end of a run. If the checkout has changed since its start, nothing of it counts. */
+  recordEnd(suite, passed) {
+    const event = cleanCommit(this.#root) === this.commit ? "end" : "changed";
+    this.#append(suite, { event, passed });
+  }
+
+  /** @returns {Progress} */
+  progress(suite) {
+    const progress = { passed: false, seed: undefined, files: new Map(), times: [] };
+    for (const { event, file, passed, tookMs, seed, isResumed } of this.#read(suite)) {
+      if (event === "start") Object.assign(progress, { passed: false, seed, times: [] });
+      if (event === "changed" || (event === "start" && !isResumed)) progress.files.clear();
+      if (event === "end") progress.passed = passed;
+      if (file !== undefined) progress.files.set(file, passed);
+      if (tookMs !== undefined) progress.times.push({ file, tookMs });
+    }
+    return progress;
+  }
+
+  // The first newline ends a line that a killed process has left unfinished.
+  #append(suite, record) {
+    appendFileSync(this.file(suite, "jsonl"), `\n${JSON.stringify(record)}\n`);
+  }
+
+  #read(suite) {
+    const path = this.file(suite, "jsonl");
+    const lines = existsSync(path) ? readFileSync(path, "utf8").split("\n") : [];
+    return lines.flatMap((line) => {
+      try {
+        return [JSON.parse(line)];
+      } catch {
+        return [];
+      }
+    });
+  }
+}
+
+/**
+ * Returns the files that a suite has left, or none if it must run whole.
+ * @param {Progress} progress
+ * @returns {string[]}
+ */
+export function remainingFiles({ files }) {
+  const remaining = [...files].filter(([, passed]) => !passed).map(([file]) => file);
+  return remaining.length < files.size ? remaining : [];
+}
+
+function cleanCommit(root) {
+  const git = (...args) => spawnSync("git", args, { cwd: root, encoding: "utf8" });
+  const head = git("rev-parse", "--short=8", "HEAD");
+  const status = git("--no-optional-locks", "status", "--porcelain");
+  const isClean = head.status === 0 && status.status === 0 && status.stdout === "";
+  return isClean ? head.stdout.trim() : undefined;
+}

@@ -1,0 +1,76 @@
+// Formats the end of a run's output. Plain JavaScript that runs on Node 20.
+import { formatCounts } from "./counts.mjs";
+import { remainingFiles } from "./result-folder.mjs";
+
+const SLOWEST_FILES = 10;
+/** The core should take 30 minutes on two cores. A time never fails a run. */
+const CORE_WARNING_MINUTES = 35;
+const MAX_NAMED_FILES = 5;
+
+/**
+ * @typedef {import("./counts.mjs").Result & { name: string, tookMs: number, cpuMs?: number, times: { file: string, tookMs: number }[] }} SuiteResult
+ */
+
+/**
+ * Returns the table of suites, the slowest files and the times of the whole run.
+ * @param {readonly SuiteResult[]} results
+ * @param {{ tier: "core" | "full", tookMs: number, machineCpuMs: number, logs: string }} run
+ * @returns {string[]} lines
+ */
+export function summarize(results, { tier, tookMs, machineCpuMs, logs }) {
+  const slowest = results
+    .flatMap(({ times }) => times)
+    .sort((a, b) => b.tookMs - a.tookMs)
+    .slice(0, SLOWEST_FILES);
+  return [
+    ...(slowest.length > 0 ? ["", "The slowest files:"] : []),
+    ...slowest.map(({ file, tookMs }) => `${seconds(tookMs)}  ${file}`),
+    "",
+    `${"wall".padStart(15)}${"CPU".padStart(8)}  suite`,
+    ...results.flatMap((result) => [
+      `${result.status.padEnd(7)} ${seconds(result.tookMs)} ${seconds(result.cpuMs)}  ${result.name.padEnd(15)} ${formatCounts(result)}`,
+      ...result.problems.map((problem) => `        ${problem}`),
+    ]),
+    "",
+    `Finished in ${minutes(tookMs)} minutes, with ${minutes(machineCpuMs)} minutes of CPU time on the whole machine.`,
+    `Each suite's whole log is in ${logs}.`,
+    ...(tier === "core" && tookMs > CORE_WARNING_MINUTES * 60_000
+      ? [
+          `WARNING: the core took more than ${CORE_WARNING_MINUTES} minutes. Make its slowest tests faster, or`,
+          "move repeats to the full tier by removing them from test/core.txt.",
+        ]
+      : []),
+  ];
+}
+
+/**
+ * Says which of the suites have not passed whole on the commit.
+ * @param {readonly { name: string }[]} suites
+ * @param {import("./result-folder.mjs").ResultFolder} folder
+ * @returns {string[]} lines
+ */
+export function describePending(suites, folder) {
+  const { commit } = folder;
+  if (commit === undefined)
+    return ["The checkout has uncommitted changes, so no result counts for a commit."];
+  const pending = suites.filter(({ name }) => !folder.progress(name).passed);
+  const passed = `${suites.length - pending.length} of ${suites.length} suites have passed the full tier on ${commit}.`;
+  if (pending.length === 0) return [passed];
+  const describe = ({ name }) => {
+    const progress = folder.progress(name);
+    const files = remainingFiles(progress);
+    if (files.length === 0) return [`  ${name}`];
+    const named = files.length <= MAX_NAMED_FILES ? files : [];
+    const count = `  ${name}: ${files.length} of ${progress.files.size} files`;
+    return [count, ...named.map((file) => `    ${file}`)];
+  };
+  return [passed, "These have not. `.ci/run --resume` runs them:", ...pending.flatMap(describe)];
+}
+
+function seconds(ms) {
+  return (ms === undefined ? "-" : `${Math.round(ms / 1000)} s`).padStart(7);
+}
+
+function minutes(ms) {
+  return (ms / 60_000).toFixed(1);
+}

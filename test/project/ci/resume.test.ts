@@ -1,0 +1,59 @@
+import { execSync } from "node:child_process";
+import { describe, expect, it } from "vitest";
+import { ResultFolder } from "../../../scripts/ci/result-folder.mjs";
+import { describePending } from "../../../scripts/ci/summary.mjs";
+import { COMMIT, newCheckout, runInCheckout } from "./run-in-checkout.mjs";
+
+const PASSES = { command: "echo '1 passed, 0 failed'" };
+const report = (file, passed) =>
+  `echo '${JSON.stringify({ file, passed })}' >>"$RINGWALL_TEST_REPORT"`;
+
+function pending(root, count = 1) {
+  const suites = Array.from({ length: count }, (_, index) => ({ name: `suite-${index}` }));
+  return describePending(suites, new ResultFolder(root, "full")).join("\n");
+}
+
+describe("the full tier on one commit", () => {
+  it("resumes with the files that a killed suite has left, and with that run's seed", async () => {
+    const root = newCheckout();
+    const killed = [report("a", false), report("b", false), report("a", true), "kill -9 0"];
+    await runInCheckout([PASSES, { command: killed.join(";"), isVitest: true }], { root, seed: 7 });
+    expect(pending(root, 3)).toMatch(
+      /^1 of 3 .*\n.*\n {2}suite-1: 1 of 2 files\n {4}b\n {2}suite-2$/,
+    );
+
+    const echoes = { command: `${PASSES.command}; echo "seed $RINGWALL_TEST_SEED runs"` };
+    const resumed = await runInCheckout([echoes, echoes, echoes], { root, seed: 8, resume: true });
+    expect(resumed.output.match(/^seed.*/gm)).toEqual(["seed 7 runs b", "seed 8 runs"]);
+    expect(pending(root, 3)).toMatch(/^3 of 3 suites have passed the full tier on \w+\.$/);
+  });
+
+  it("runs a suite whole if it failed although all its files passed", async () => {
+    const root = newCheckout();
+    await runInCheckout([{ command: `${report("a", true)}; false`, isVitest: true }], { root });
+    expect(pending(root)).toMatch(/\n {2}suite-0$/);
+  });
+
+  it.each([
+    ["failed after an earlier pass", "false"],
+    ["skipped a test", "echo '1 passed, 0 failed, 1 skipped'"],
+    ["ran while a file changed", `touch changed; ${PASSES.command}`],
+  ])("does not count a suite that %s", async (_, command) => {
+    const root = newCheckout();
+    await runInCheckout([PASSES], { root });
+    expect(pending(root)).toMatch(/^1 of 1/);
+    await runInCheckout([{ command }], { root, required: false });
+    execSync("rm -f changed", { cwd: root });
+    expect(pending(root)).toMatch(/^0 of 1/);
+  });
+
+  it("counts nothing for uncommitted changes, or for the next commit", async () => {
+    const root = newCheckout();
+    await runInCheckout([PASSES], { root });
+    execSync("touch changed", { cwd: root });
+    await runInCheckout([PASSES], { root });
+    expect(pending(root)).toContain("uncommitted changes");
+    execSync(COMMIT, { cwd: root });
+    expect(pending(root)).toMatch(/^0 of 1/);
+  });
+});

@@ -1,9 +1,11 @@
 import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
 import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { eventually, freePort } from "@ringwall/testkit";
+import { freePort } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { runOvertaken } from "../../support/chaos/overtaken-command.ts";
 import { cleanEnvironment, MAIN, NODE } from "../../support/cli/command.ts";
 import { DevProcess } from "../../support/cli/dev-process.ts";
 import { HeldProxy } from "../../support/cli/held-proxy.ts";
@@ -81,23 +83,6 @@ describe("a declared repo", { timeout: 600_000 }, () => {
     return commits[0];
   }
 
-  /** Starts the CLI through a proxy. `ended` resolves to its exit code and JSON output. */
-  async function runThrough(proxy: HeldProxy, ...args: readonly string[]) {
-    const child = spawn(NODE, [MAIN, ...dev.reach, "--nats-url", proxy.url, "--json", ...args], {
-      cwd: ROOT,
-      env: cleanEnvironment(),
-      stdio: ["ignore", "pipe", "ignore"],
-    });
-    let stdout = "";
-    child.stdout.setEncoding("utf8").on("data", (text: string) => {
-      stdout += text;
-    });
-    const ended = new Promise<{ code: number | null; stdout: string }>((resolve) => {
-      child.once("close", (code) => resolve({ code, stdout }));
-    });
-    return { child, ended };
-  }
-
   it("matches the control plane, and takes ownership on apply", async () => {
     expect(await plan()).toMatchObject({ hasChanges: false, counts: { unmanaged: 0 } });
     expect((await dev.run(...at("verify"))).code).toBe(6);
@@ -146,16 +131,12 @@ describe("a declared repo", { timeout: 600_000 }, () => {
 
   it("reports a conflict to the slower of two concurrent applies, and can be applied again", async () => {
     await edit(SERVICE, (text) => `${text}\n# first\n`);
-    await using proxy = await HeldProxy.start(port, dev.serverKeys, (subject) =>
-      subject.endsWith(".config.commit") ? "hold" : "pass",
-    );
-    const slow = await runThrough(proxy, ...at("apply"));
-    await eventually("the first apply asks for its commit", () => proxy.isHolding);
-    await edit(SERVICE, (text) => `${text}# second\n`);
-    await dev.read(...at("apply"), "-m", "was first");
-    proxy.release();
-    const { code, stdout } = await slow.ended;
-    expect(code).toBe(6);
+    const slow = [...dev.reach, "--json", ...at("apply")];
+    const { code, stdout, output } = await runOvertaken(slow, async () => {
+      await edit(SERVICE, (text) => `${text}# second\n`);
+      await dev.read(...at("apply"), "-m", "was first");
+    });
+    expect(code, output).toBe(6);
     const document: ErrorDocument = JSON.parse(stdout);
     expect(document.error.conflict).toMatchObject({ author: "admin", message: "was first" });
     expect(await plan()).toMatchObject({ hasChanges: false });
@@ -179,9 +160,10 @@ describe("a declared repo", { timeout: 600_000 }, () => {
         setTimeout(() => kill(), isSent ? 15 : 0);
         return isSent ? "pass" : "drop";
       });
-      const { child, ended } = await runThrough(proxy, ...at("apply"));
+      const args = [MAIN, ...dev.reach, "--nats-url", proxy.url, "--json", ...at("apply")];
+      const child = spawn(NODE, args, { cwd: ROOT, env: cleanEnvironment(), stdio: "ignore" });
       kill = () => child.kill("SIGKILL");
-      await ended;
+      await once(child, "close");
       const after = await dev.read<PlanDocument & ApplyDocument>(...at("apply"));
       if (after.unchanged) expect(after.live).not.toBe(live);
       else expect(after).toMatchObject({ live, counts: { added: 0, changed: 1, removed: 0 } });

@@ -3,10 +3,10 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { eventually, freePort } from "@ringwall/testkit";
+import { freePort } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { runOvertaken } from "../../support/chaos/overtaken-command.ts";
 import type { CommandOutcome } from "../../support/cli/command.ts";
-import { HeldProxy } from "../../support/cli/held-proxy.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 const run = promisify(execFile);
@@ -233,15 +233,13 @@ split: [{ weight: 1, tags: { service: shop/paymints } }]
   });
 
   it("two concurrent applies", async () => {
-    const { port } = plane.nats;
-    await using proxy = await HeldProxy.start(port, plane.nats.keysOf("nats"), (subject) =>
-      subject.endsWith(".config.commit") ? "hold" : "pass",
-    );
     const group = (name: string) => `kind: AddressGroup\nname: ${name}\ncidrs: [10.3.0.0/16]\n`;
-    const slow = plane.ringwall(["--nats-url", proxy.url, "apply", "-f", "-"], group("slow"));
-    await eventually("the first asks for its commit", () => proxy.isHolding);
-    await plane.must(["apply", "-f", "-", "-m", "was first"], group("fast"));
-    proxy.release();
+    const file = join(plane.directory, "slow.yaml");
+    await writeFile(file, group("slow"));
+    const reach = ["--context", plane.nats.keysOf("admin"), "--nats-url", plane.nats.url];
+    const slow = runOvertaken([...reach, "apply", "-f", file], () =>
+      plane.must(["apply", "-f", "-", "-m", "was first"], group("fast")),
+    );
     await expectAnswer(slow, {
       code: 6,
       says: [/another commit was applied first: admin.*was first/, /→ /],

@@ -1,8 +1,8 @@
 import { hash, randomBytes } from "node:crypto";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { api, fetchBallast } from "@ringwall/bus/client";
+import { api, fetchBallast, fetchStoreUsage, STORE_RESERVED_RATIO } from "@ringwall/bus/client";
 import type { ServiceName } from "@ringwall/keys";
 import { eventually, freePort, type NatsServer, startNats } from "@ringwall/testkit";
 import { afterEach, describe, expect, it } from "vitest";
@@ -11,7 +11,6 @@ import { Fleet } from "../../support/chaos/fleet.ts";
 import { NatsCluster } from "../../support/chaos/nats-cluster.ts";
 import { SmallDisk } from "../../support/chaos/small-disk.ts";
 import { Witness } from "../../support/chaos/witness.ts";
-import { runCommand } from "../../support/cli/command.ts";
 import {
   ControlPlane,
   DELIVERY_SERVICES,
@@ -24,7 +23,13 @@ const CLIENTS = ["10.0.0.1/32", "10.0.0.2/32"];
 const FILLER_BYTES = 64 * 1024;
 /** A blob part number that no real file in these tests has. */
 const FILLER_PART = 99;
+/** NATS's error codes for a store that has reached `max_file_store`. */
+const NO_RESOURCES = [10023, 10047];
+/** Only stops a request that hangs. A slow answer says nothing about the store. */
+const ANSWER_MS = 60_000;
 const REJECTS_WRITES = /rejects writes/;
+
+const SEPARATE: PlaneOptions = { separate: DELIVERY_SERVICES };
 
 interface Ground {
   readonly nats: NatsServer;
@@ -41,16 +46,16 @@ afterEach(async () => {
 
 /** Starts a NATS server, a control plane, and one enforced host that allows both clients. */
 async function build(
-  options: Parameters<typeof startNats>[0],
-  environment: PlaneOptions["environment"] = {},
+  server: Parameters<typeof startNats>[0],
+  options: PlaneOptions = SEPARATE,
 ): Promise<Ground> {
-  const nats = await startNats(options);
+  const nats = await startNats(server);
   cleanUps.push(() => nats.stop());
-  return buildOn(nats, { environment });
+  return buildOn(nats, options);
 }
 
 async function buildOn(nats: NatsServer, options: PlaneOptions): Promise<Ground> {
-  const plane = await ControlPlane.start({ ...options, nats, separate: DELIVERY_SERVICES });
+  const plane = await ControlPlane.start({ ...options, nats });
   cleanUps.push(() => plane.close());
   const witness = new Witness({ ever: new Set(CLIENTS) });
   await plane.operator.commit([lets(CLIENTS), ENFORCED], "both clients");
@@ -93,19 +98,16 @@ function letsIn({ witness }: Ground, clients: readonly string[]): Promise<unknow
   );
 }
 
-/** Returns the CLI options to connect to a server as an admin. */
-const reach = (nats: NatsServer) => ["--context", nats.keysOf("admin"), "--nats-url", nats.url];
-
 /** Applies a tighter policy that denies the first client. */
-function tighten({ nats, folder }: Ground) {
-  return runCommand(["apply", "-f", folder, ...reach(nats)]);
+function tighten({ plane, folder }: Ground) {
+  return plane.ringwall(["apply", "-f", folder]);
 }
 
 /**
  * Checks that the service's readiness and metrics, `status` and `doctor` all report a stream that
  * refuses writes.
  */
-async function isLoud({ plane, nats }: Ground, service: ServiceName, stream: string) {
+async function isLoud({ plane }: Ground, service: ServiceName, stream: string) {
   const [instance] = plane.instances(service);
   await eventually(
     `${service} says that ${stream} rejects writes`,
@@ -116,7 +118,7 @@ async function isLoud({ plane, nats }: Ground, service: ServiceName, stream: str
   const gauge = () => instance?.metric("ringwall_streams_refusing") ?? Promise.resolve(0);
   await eventually("the metric", gauge, (streams) => streams > 0);
   const [status, doctor] = await Promise.all(
-    ["status", "doctor"].map((command) => runCommand([command, ...reach(nats)])),
+    ["status", "doctor"].map((command) => plane.ringwall([command])),
   );
   expect(status?.stdout).toMatch(REJECTS_WRITES);
   expect(doctor?.stdout).toMatch(REJECTS_WRITES);
@@ -125,17 +127,20 @@ async function isLoud({ plane, nats }: Ground, service: ServiceName, stream: str
 
 let fillers = 0;
 
-/** Fills the store with unreferenced blobs until it refuses writes. */
-async function fill({ plane }: Ground): Promise<void> {
-  const { nc } = plane.bus;
-  for (let size = FILLER_BYTES; size >= 64; size /= 2) {
-    for (let isFull = false; !isFull; ) {
-      fillers += 1;
-      const subject = plane.bus.names.blob(`${fillers}`, FILLER_PART);
-      const answer = await nc.request(subject, new Uint8Array(size)).catch(() => undefined);
-      isFull = answer?.json<{ error?: object }>().error !== undefined || answer === undefined;
-    }
-  }
+/** Stores an unreferenced blob, as another client of NATS. Returns false if the store is full. */
+async function storeFiller({ plane }: Ground, size: number): Promise<boolean> {
+  fillers += 1;
+  const { nc, names } = plane.bus;
+  const subject = names.blob(`${fillers}`, FILLER_PART);
+  const answer = await nc.request(subject, new Uint8Array(size), { timeout: ANSWER_MS });
+  const { error } = answer.json<{ error?: { err_code: number } }>();
+  if (error !== undefined) expect(NO_RESOURCES, JSON.stringify(error)).toContain(error.err_code);
+  return error === undefined;
+}
+
+/** Fills the store until NATS refuses even a small write. */
+async function fill(ground: Ground): Promise<void> {
+  for (let size = FILLER_BYTES; size >= 64; ) if (!(await storeFiller(ground, size))) size /= 2;
 }
 
 function empty({ plane }: Ground): Promise<unknown> {
@@ -166,7 +171,7 @@ describe("a tightening change while the store is full", () => {
     expect(refused.code).not.toBe(0);
     expect(refused.stderr).toMatch(/insufficient resources/);
     await isLoud(ground, "version-keeper", "rw-");
-    const admitted = await runCommand(["workload", "admit", "db-2", ...reach(ground.nats)]);
+    const admitted = await ground.plane.ringwall(["workload", "admit", "db-2"]);
     expect(admitted.stderr).toMatch(/insufficient resources/);
     expect(admitted.stderr).not.toContain("start the control plane");
     await empty(ground);
@@ -198,13 +203,15 @@ describe("a tightening change while the store is full", () => {
     const { config, environment } = await monitoring();
     const ground = await build(
       { storeDir, jetstream: "max_file_store: 10GB", config },
-      environment,
+      { ...SEPARATE, environment },
     );
     expect(await doctor(ground)).toMatch(/disk .*a full disk refuses even quarantines/s);
     await disk.fill();
     // A small write may still fit into a file's last block. This one does not, and gets no answer.
     const { nc, names } = ground.plane.bus;
-    await nc.request(names.blob("0", FILLER_PART), new Uint8Array(FILLER_BYTES)).catch(() => {});
+    nc.publish(names.blob("0", FILLER_PART), new Uint8Array(FILLER_BYTES));
+    const log = () => readFile(ground.nats.logFile, "utf8");
+    await eventually("NATS fails to write", log, (text) => text.includes("no space left"));
     await eventually(
       "somebody says that a stream rejects writes",
       async () => {
@@ -214,28 +221,31 @@ describe("a tightening change while the store is full", () => {
       (problems) => REJECTS_WRITES.test(problems),
       120_000,
     );
-    const refused = await ground.plane.ringwall(["quarantine", HOST]);
-    expect(refused.stderr).toMatch(/rejects writes: .*the disk of NATS may be full/);
-    expect(await doctor(ground)).toMatch(/the disk of NATS is or was full/);
+    // A service names the cause only after its own write has timed out, which a busy one notices late.
+    const refusal = async () => {
+      const { code, stderr } = await ground.plane.ringwall(["quarantine", HOST]);
+      expect(code, stderr).not.toBe(0);
+      return stderr;
+    };
+    await untilMatch(refusal, /rejects writes: .*the disk of NATS may be full/);
+    await untilMatch(() => doctor(ground), /the disk of NATS is or was full/);
     await disk.empty();
     await ground.nats.restart();
     await ground.plane.ready();
     await eventually("the change is made", async () => (await tighten(ground)).code, isZero);
     await letsIn(ground, CLIENTS.slice(1));
-  });
+  }, 300_000);
 });
 
 describe("quarantines and revocations while the store is full", () => {
   it("use the ballast's room, whatever has filled the server", async () => {
+    await respondWithBallast(await build({ jetstream: "max_file_store: 16MB" }, {}));
+  }, 300_000);
+
+  it("are refused once that room is used up, until the ballast is stored again", async () => {
     const ground = await build({ jetstream: "max_file_store: 16MB" });
     const { plane } = ground;
-    const incident = await prepareIncident(ground);
-    const ballast = () => fetchBallast(plane.bus);
-    const isKept = ({ subjects }: Awaited<ReturnType<typeof ballast>>) => subjects.size > 0;
-    await eventually("the ballast", ballast, isKept, 60_000);
-    expect(await doctor(ground)).toMatch(/reserve +1 MiB of ballast/);
-    await fill(ground);
-    await incident();
+    await respondWithBallast(ground);
 
     // Another client takes the freed room too, and no version-keeper can free more.
     await plane.instances("version-keeper")[0]?.stop();
@@ -246,14 +256,15 @@ describe("quarantines and revocations while the store is full", () => {
 
     await empty(ground);
     await plane.add("version-keeper");
-    await eventually("the ballast is back", ballast, isKept, 60_000);
+    await ballastStored(ground);
     await eventually("a change is made", async () => (await tighten(ground)).code, isZero, 60_000);
   }, 300_000);
 
   it("use the last part of a visible limit, which uploads cannot fill", async () => {
     const { config, environment } = await monitoring();
     await respondAfterUploads(
-      await build({ jetstream: "max_file_store: 32MB", config }, environment),
+      await build({ jetstream: "max_file_store: 32MB", config }, { ...SEPARATE, environment }),
+      environment.RINGWALL_NATS_MONITOR_URL,
     );
   }, 300_000);
 
@@ -266,9 +277,14 @@ describe("quarantines and revocations while the store is full", () => {
         `jetstream { store_dir: "${folder}/${node}", max_file_store: 32MB }\n${node === 0 ? config : ""}`,
     );
     cleanUps.push(() => cluster.stop());
-    const options = { url: cluster.url, environment: { ...environment, RINGWALL_REPLICAS: "3" } };
+    const options = {
+      ...SEPARATE,
+      url: cluster.url,
+      environment: { ...environment, RINGWALL_REPLICAS: "3" },
+    };
     await respondAfterUploads(
       await buildOn(cluster.named(`test-${cluster.nodes[0]?.port}`), options),
+      environment.RINGWALL_NATS_MONITOR_URL,
     );
   }, 300_000);
 });
@@ -284,17 +300,54 @@ async function doctor({ plane }: Ground): Promise<string> {
   return (await plane.ringwall(["doctor"])).stdout;
 }
 
-/** Uploads files, as an author's dry runs do, until even a small one is refused. Then an incident follows. */
-async function respondAfterUploads(ground: Ground): Promise<void> {
+/** Waits until the version-keeper has stored all of the ballast. */
+function ballastStored({ plane }: Ground): Promise<unknown> {
+  return eventually(
+    "the ballast",
+    () => fetchBallast(plane.bus),
+    ({ subjects, wantedParts }) => wantedParts > 0 && subjects.size >= wantedParts,
+  );
+}
+
+/** Lets another client fill the store. Then an incident follows. */
+async function respondWithBallast(ground: Ground): Promise<void> {
   const incident = await prepareIncident(ground);
+  await ballastStored(ground);
+  expect(await doctor(ground)).toMatch(/reserve +1 MiB of ballast/);
+  await fill(ground);
+  await incident();
+}
+
+/** Uploads files, as an author's dry runs do, until even a small one is refused for lack of room. */
+async function uploadUntilRefused({ plane }: Ground): Promise<void> {
   for (let size = 4 * FILLER_BYTES; size >= 64; ) {
     const data = randomBytes(size);
     const request = { sha256: hash("sha256", data, "buffer"), count: 1, data };
-    const { error } = await api(ground.plane.bus).call("config.blob", request, {
-      timeoutMs: 60_000,
-    });
-    if (error !== undefined) size /= 2;
+    const { error } = await api(plane.bus).call("config.blob", request, { timeoutMs: ANSWER_MS });
+    if (error?.message.includes("the store is full")) size /= 2;
+    else if (error !== undefined) expect(error.code, error.message).toBe("unavailable");
   }
+}
+
+/** Fills the store with uploads. Then an incident follows. */
+async function respondAfterUploads(ground: Ground, monitorUrl: string): Promise<void> {
+  const incident = await prepareIncident(ground);
+  // Until its next measurement, the version-keeper may count a write twice, and so refuse too early.
+  const roomForUploads = async () => {
+    await uploadUntilRefused(ground);
+    const usage = await fetchStoreUsage(ground.plane.bus, monitorUrl);
+    return usage === undefined
+      ? Infinity
+      : usage.limitBytes * STORE_RESERVED_RATIO - usage.usedBytes;
+  };
+  await eventually(
+    "uploads reach the reserve",
+    roomForUploads,
+    (bytes) => bytes < FILLER_BYTES / 2,
+  );
+  // The services delete old records of a nearly full store, which must not make room for an upload.
+  expect(await storeFiller(ground, FILLER_BYTES)).toBe(true);
+  await uploadUntilRefused(ground);
   expect((await tighten(ground)).stderr).toMatch(/above 95% of the server's store/);
   await incident();
   expect(await doctor(ground)).toMatch(/reserve +the last 5% of the store/);
@@ -342,6 +395,10 @@ async function prepareIncident(ground: Ground): Promise<() => Promise<void>> {
     await plane.must(["quarantine", "web", "--release"]);
     await denies(0);
   };
+}
+
+function untilMatch(read: () => Promise<string>, pattern: RegExp): Promise<string> {
+  return eventually(String(pattern), read, (text) => pattern.test(text));
 }
 
 function isZero(code: number): boolean {

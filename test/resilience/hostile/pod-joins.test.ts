@@ -24,7 +24,8 @@ beforeAll(async () => {
   cluster.put(pod("ringwall", "agent-b", "node-b"));
   cluster.put(pod("ringwall", "agent-c", "db-1"));
   cluster.put(pod("shop", "web-1", "node.a"));
-  plane = await ControlPlane.start({ environment: running.environment });
+  const { environment } = running;
+  plane = await ControlPlane.start({ settings: { "control-plane": { environment } } });
   const account = ["--service-account", "ringwall/agent", "--expires", "3650d"];
   line = await plane.must(["token", "create", "--ids", "*", "--namespace", "nodes", ...account]);
   text = parseJoinToken(line);

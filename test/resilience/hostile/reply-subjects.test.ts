@@ -27,7 +27,8 @@ let plane: ControlPlane;
 let bus: Bus;
 beforeAll(async () => {
   cluster = await startCluster();
-  plane = await ControlPlane.start({ workloads: WORKLOADS, environment: cluster.environment });
+  const settings = { "control-plane": { environment: cluster.environment } };
+  plane = await ControlPlane.start({ workloads: WORKLOADS, settings });
   await settle(plane);
   bus = await connectBus({ ...plane.nats.access, name: "hostile" });
 });

@@ -13,8 +13,9 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { unpackServices } from "../../release/compatibility/released-agent/unpack-release.ts";
 import { document } from "../../support/chaos/estate.ts";
 import { NatsCluster } from "../../support/chaos/nats-cluster.ts";
-import { cleanEnvironment, MAIN, NODE, runCommand } from "../../support/cli/command.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { cleanEnvironment, MAIN, NODE } from "../../support/cli/command.ts";
+import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
+import { ControlPlane, type PlaneOptions } from "../../support/plane/control-plane.ts";
 import { rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
 import { holdsSecret } from "../../support/plane/leaked-secrets.ts";
 
@@ -45,7 +46,7 @@ const digests = new Map<string, string>();
 const until = (what: string, look: () => Promise<unknown>) =>
   eventually(what, look, Boolean, POLL.timeout);
 const reach = (nats: NatsServer) => ["--context", nats.keysOf("admin"), "--nats-url", nats.url];
-const ringwall = (nats: NatsServer, ...args: string[]) => runCommand([...reach(nats), ...args]);
+const ringwall = (nats: NatsServer, ...args: string[]) => runAsAdmin({ nats }, args);
 const hostRules = ({ directory }: ControlPlane) =>
   readFile(join(directory, "agents", "db-1", "ringwall.nft"), "utf8");
 
@@ -132,11 +133,15 @@ async function moveHosts(plane: ControlPlane): Promise<void> {
   ]);
 }
 
+function withJournal(folder: string): PlaneOptions {
+  return { settings: { "control-plane": { environment: { RINGWALL_REVOCATIONS_DIR: folder } } } };
+}
+
 /** Gives a control plane its own copy of the source's revocation journal. */
-async function copyJournal(): Promise<Record<string, string>> {
+async function copyJournal(): Promise<PlaneOptions> {
   const copy = await mkdtemp(join(directory, "journal-"));
   await cp(join(directory, "journal"), copy, { recursive: true });
-  return { RINGWALL_REVOCATIONS_DIR: copy };
+  return withJournal(copy);
 }
 
 beforeAll(async () => {
@@ -147,7 +152,10 @@ beforeAll(async () => {
     ...AGGRESSIVE_COLLECTION,
     RINGWALL_REVOCATIONS_DIR: join(directory, "journal"),
   };
-  source = await ControlPlane.start({ workloads: WORKLOADS, environment });
+  source = await ControlPlane.start({
+    workloads: WORKLOADS,
+    settings: { "control-plane": { environment } },
+  });
   recordDigests(source.bus);
   await settle(source);
   joinLine = await source.must(["token", "create", "--id", "new-1"]);
@@ -196,7 +204,7 @@ describe.each([1, 3])("a restore into %i NATS server(s)", { timeout: 480_000 }, 
     const journal = await mkdtemp(join(directory, "journal-"));
     await using plane = await ControlPlane.start({
       ...target,
-      environment: { RINGWALL_REVOCATIONS_DIR: journal },
+      ...withJournal(journal),
     });
     await plane.ready();
 
@@ -241,7 +249,7 @@ describe.each([1, 3])("a restore into %i NATS server(s)", { timeout: 480_000 }, 
     const outcome = await ringwall(target.nats, "restore", archives.final);
     expect(outcome.code, outcome.stderr).toBe(0);
     expect(outcome.stderr).toMatch(/^(restoring|waiting) /m);
-    await using plane = await ControlPlane.start({ ...target, environment: await copyJournal() });
+    await using plane = await ControlPlane.start({ ...target, ...(await copyJournal()) });
     await plane.ready();
     await moveHosts(plane);
     await expect.poll(() => plane.operator.state("db-1"), POLL).toBe(AgentState.SYNCED);
@@ -262,7 +270,7 @@ async function interruptRestore(bus: Bus): Promise<void> {
 }
 
 it("restores into a new installation only while its services are stopped or waiting", async () => {
-  await using plane = await ControlPlane.start({ environment: await copyJournal() });
+  await using plane = await ControlPlane.start(await copyJournal());
   await plane.ready();
   await moveHosts(plane);
   await expect.poll(() => plane.operator.state("db-1"), POLL).toBe(AgentState.HELD);
@@ -291,7 +299,7 @@ it("restores into a new installation only while its services are stopped or wait
 }, 480_000);
 
 it("stops services that reconnect to a half-restored store", async () => {
-  await using plane = await ControlPlane.start({ environment: await copyJournal() });
+  await using plane = await ControlPlane.start(await copyJournal());
   const services = plane.process("control-plane");
   services.freeze();
   await plane.nats.restart();

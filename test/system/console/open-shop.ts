@@ -1,11 +1,12 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { runCli } from "@ringwall/cli/testing";
 import { eventually, freePort } from "@ringwall/testkit";
 import type { Browser, Page } from "playwright-core";
 import { launchBrowser } from "../../support/browser/browser.ts";
 import { ConsoleProcess } from "../../support/browser/console-process.ts";
-import { runCommand } from "../../support/cli/command.ts";
+import type { CommandOutcome } from "../../support/cli/command.ts";
 import { DevProcess } from "../../support/cli/dev-process.ts";
 
 /** Options of `openShop`. */
@@ -30,11 +31,18 @@ export interface OpenShop extends AsyncDisposable {
   server: ConsoleProcess;
 }
 
+/** Runs its CLI commands in this process, because the tests compare many answers with the page. */
+class ShopProcess extends DevProcess {
+  override run(...args: readonly string[]): Promise<CommandOutcome> {
+    return runCli([...this.reach, ...args]);
+  }
+}
+
 /** Waits until the flow data of the last week has no gaps. */
 export function sampleTrafficStored(dev: DevProcess): Promise<unknown> {
-  const args = ["flows", "--since", "7d", "--group-by", "role", "--json", ...dev.reach];
+  const args = ["flows", "--since", "7d", "--group-by", "role", "--json"];
   const gaps = async (): Promise<unknown> =>
-    JSON.parse((await runCommand(args)).stdout).withoutEvidence;
+    JSON.parse((await dev.run(...args)).stdout).withoutEvidence;
   return eventually("the sample traffic is stored", gaps, (count) => count === 0, 120_000);
 }
 
@@ -47,7 +55,7 @@ export async function openShop({
   await using started = new AsyncDisposableStack();
   const directory = await mkdtemp(join(tmpdir(), "ringwall-console-"));
   started.defer(() => rm(directory, { recursive: true, force: true }));
-  const dev = new DevProcess(
+  const dev = new ShopProcess(
     join(directory, "state"),
     await freePort(),
     isSeparate,

@@ -52,7 +52,7 @@ it("a deleted node leaves the registry, and comes back unless it was revoked", a
   const metadata = { namespace: "ringwall", name: "agent", uid: "uid-1" };
   server.put({ kind: "Pod", metadata, spec: { nodeName: "node-1", hostNetwork: true } });
   server.put(NODE);
-  await using plane = await ControlPlane.start({ environment });
+  await using plane = await ControlPlane.start({ settings: { "control-plane": { environment } } });
   const { directory } = plane;
   const terms = ["--ids", "*", "--namespace", "nodes", "--service-account", "ringwall/agent"];
   const podToken = server.tokens.issue({ namespace: "ringwall", account: "agent", pod: "agent" });

@@ -306,7 +306,7 @@ tests: [{ from: shop_web, to: shop_db, allowed: [5432/tcp] }]
     await bus.jsm.streams.delete(stream);
     await bus.jsm.streams.add(config);
     for (const { subject, payload } of records.filter((each) => each.payload.length > 0)) {
-      await bus.nc.request(subject, payload);
+      await bus.nc.request(subject, payload, { timeout: DEADLINE_MS });
     }
     plane.process("registrar").thaw();
     return async () => {

@@ -189,7 +189,12 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
     await ringwall(["agent", "revoke", two.id]);
     // The row that the stopped gateway left behind must not come back.
     expect((await stateIs("OFFLINE", "db"))?.detail).toContain("its host host-2");
-    expect(await apply(5435, 1, 7)).toContain("db");
+    // Until the commit is rendered, the CLI cannot name the workloads that lack it.
+    await eventually(
+      "db is named",
+      () => apply(5435, 1, 7),
+      (text) => text.includes("db"),
+    );
     expect(databaseAllows()).toMatch(/ on 5434$/);
     expect(two.held).toEqual(["db", "web"]);
   });

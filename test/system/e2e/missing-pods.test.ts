@@ -16,7 +16,7 @@ it("status and doctor report missing pods until the suggested command removes th
   await using cluster = await startCluster();
   const { server, environment } = cluster;
   for (let number = 1; number <= 7; number += 1) server.put(pod(number));
-  await using plane = await ControlPlane.start({ environment });
+  await using plane = await ControlPlane.start({ settings: { "control-plane": { environment } } });
   const until = (pattern: RegExp, ...args: readonly string[]) =>
     eventually(
       String(pattern),

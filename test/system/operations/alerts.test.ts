@@ -76,7 +76,10 @@ function startService(name: string, args: readonly string[]): void {
 function startAgent(name: string, args: readonly string[], token = ""): void {
   const main = program("agent");
   const own = ["--state-dir", join(directory, name), "--nft", join(directory, "no-nft")];
-  start(name, process.execPath, [main, ...own, ...args], { RINGWALL_JOIN: token });
+  start(name, process.execPath, [main, ...own, ...args], {
+    RINGWALL_JOIN: token,
+    RINGWALL_DRIFT_INTERVAL_MS: "2000",
+  });
 }
 
 async function ringwall(...args: readonly string[]) {

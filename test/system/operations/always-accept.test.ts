@@ -28,7 +28,7 @@ beforeAll(async () => {
   plane = await ControlPlane.start({
     separate: true,
     workloads: ["web-1", "db-1"],
-    environment: { RINGWALL_ALWAYS_ACCEPT: "tcp/22" },
+    settings: { agent: { environment: { RINGWALL_ALWAYS_ACCEPT: "tcp/22" } } },
   });
   await plane.must(["workload", "admit", "web-1", ...ADMITTED, "role=web"]);
   await plane.must(["workload", "admit", "db-1", ...ADMITTED, "role=db"]);

@@ -21,7 +21,7 @@ function runAgent(stateDir: string, address: string): void {
 it(
   "a cloned host does not take its original's addresses, and status, doctor and a metric report it",
   async () => {
-    const plane = await ControlPlane.start({ separate: true });
+    const plane = await ControlPlane.start();
     onTestFinished(() => plane[Symbol.asyncDispose](), DEADLINE_MS);
     await plane.must(["apply", "-f", join(ROOT, "deploy", "example", "rules.yaml")]);
     const [original, clone] = [join(plane.directory, "original"), join(plane.directory, "clone")];
@@ -34,8 +34,8 @@ it(
 
     await eventually(
       "the gateway counts the duplicate",
-      () => plane.process("agent-gateway").page("/metrics"),
-      (page) => /^ringwall_duplicate_agents(\{\})? 1$/m.test(page),
+      () => plane.process("control-plane").metric("ringwall_duplicate_agents"),
+      (count) => count === 1,
       DEADLINE_MS,
     );
     const line = /copied +front: refusing a second agent at 10\.30\.0\.2/;

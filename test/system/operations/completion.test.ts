@@ -105,7 +105,7 @@ describe.skipIf(lacksProgram("script", "zsh", "fish"))("shell completion", () =>
     await once(silent.listen(port, "127.0.0.1"), "listening");
     onTestFinished(() => void silent.close());
     const nothing = { code: 0, stdout: "words\n\n", stderr: "" };
-    const complete = (line: string) => plane.ringwall(["completion", "bash", `--line=${line}`]);
+    const complete = (line: string) => plane.spawn(["completion", "bash", `--line=${line}`]);
     expect(await complete(`ringwall --nats-url tls://127.0.0.1:${port} label `)).toEqual(nothing);
     plane.process("registrar").freeze();
     onTestFinished(() => plane.process("registrar").thaw());

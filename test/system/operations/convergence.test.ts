@@ -26,7 +26,7 @@ beforeAll(async () => {
   plane = await ControlPlane.start({
     separate: true,
     workloads: WORKLOADS,
-    environment: { RINGWALL_NFT: nft },
+    settings: { agent: { environment: { RINGWALL_NFT: nft } } },
   });
   await settle(plane);
 }, 240_000);
@@ -41,7 +41,7 @@ const apply = (port: number, ...more: string[]) =>
 
 describe("--wait", () => {
   it("exits with 0 once the only affected host has the change", async () => {
-    const { code, stdout } = await apply(5433);
+    const { code, stdout } = await apply(5433, "--wait=60");
     expect({ code, stdout }).toMatchObject({
       code: 0,
       stdout: expect.stringContaining("1 agent "),

@@ -35,7 +35,6 @@ interface ShownRule {
 
 let plane: ControlPlane;
 
-/** Runs the CLI in this process, which is much cheaper than starting it. */
 async function cli(line: string, ...more: readonly string[]) {
   const { code, stdout, output } = await runAsAdmin(plane, [...line.split(" "), ...more]);
   return { code, text: line.includes("--json") ? stdout : output };
@@ -64,7 +63,7 @@ let original: unknown;
 beforeAll(async () => {
   plane = await ControlPlane.start({
     workloads: Object.keys(ROLES),
-    environment: { RINGWALL_ALWAYS_ACCEPT: "tcp/22" },
+    settings: { agent: { environment: { RINGWALL_ALWAYS_ACCEPT: "tcp/22" } } },
   });
   for (const [id, role] of Object.entries(ROLES)) {
     await json(`workload admit ${id} ${ADMITTED.join(" ")} role=${role}`);

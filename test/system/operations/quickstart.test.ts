@@ -32,7 +32,10 @@ describe("the quickstart", () => {
     const printed: string[] = [];
     for (const line of block?.text.trim().split("\n") ?? []) {
       const words = line.replace(/#.*/, "").trim().split(/\s+/).slice(2);
-      printed.push(await plane.must(words.map((word) => (word === asked?.name ? file : word))));
+      const args = words.map((word) => (word === asked?.name ? file : word));
+      const { code, stdout, stderr } = await plane.spawn(args);
+      expect(code, `${line}\n${stdout}${stderr}`).toBe(0);
+      printed.push(stdout);
     }
     const [dryRun, applied, traced, explained, history, rolledBack] = printed;
     expect(dryRun).toContain("would commit");

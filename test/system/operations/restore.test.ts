@@ -1,5 +1,4 @@
-import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { connectBus, joinHost } from "@ringwall/bus/client";
 import { KeyPair, parseJoinToken } from "@ringwall/keys";
@@ -9,7 +8,6 @@ import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED, ROLES, rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
 
 let plane: ControlPlane;
-let directory = "";
 let journal = "";
 
 interface Line {
@@ -21,18 +19,12 @@ interface Line {
 }
 
 beforeAll(async () => {
-  directory = await mkdtemp(join(tmpdir(), "ringwall-drill-"));
-  journal = join(directory, "revocations");
-  await mkdir(journal);
-  const environment = { RINGWALL_REVOCATIONS_DIR: journal };
-  plane = await ControlPlane.start({ separate: true, workloads: WORKLOADS, environment });
+  plane = await ControlPlane.start({ separate: true, workloads: WORKLOADS });
+  journal = join(plane.directory, "journals");
   await settle(plane);
 }, 240_000);
 
-afterAll(async () => {
-  await plane?.[Symbol.asyncDispose]();
-  await rm(directory, { recursive: true, force: true });
-}, 60_000);
+afterAll(() => plane?.close(), 60_000);
 
 async function workloads(): Promise<readonly Line[]> {
   const { code, stdout } = await plane.ringwall(["get", "workloads", "--json"]);

@@ -18,6 +18,8 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 
+const REQUEST = { timeout: 60_000 };
+
 let plane: ControlPlane;
 let bus: Bus;
 let directory = "";
@@ -60,7 +62,7 @@ async function record(days = 8, outbound = false): Promise<void> {
     };
     const asked = create(StoreFlowsRequestSchema, { workload: "db-1", page });
     const subject = bus.names.internal("flow.store", partitionOf("db-1"));
-    const answer = await bus.nc.request(subject, toBinary(StoreFlowsRequestSchema, asked));
+    const answer = await bus.nc.request(subject, toBinary(StoreFlowsRequestSchema, asked), REQUEST);
     expect(fromBinary(StoreFlowsResponseSchema, answer.data)).toMatchObject({ stored: true });
   }
 }
@@ -70,7 +72,7 @@ beforeAll(async () => {
   plane = await ControlPlane.start({
     separate: true,
     workloads: ["web-1", "db-1"],
-    environment: { RINGWALL_GUARD: "7d" },
+    settings: { "version-keeper": { environment: { RINGWALL_GUARD: "7d" } } },
   });
   bus = await connectBus({ ...plane.nats.access, name: "seen-test", prefix: "rw" });
   await plane.must(["workload", "admit", "web-1", ...ADMITTED, "role=web"]);
@@ -123,7 +125,7 @@ describe("a control plane with --guard 7d", () => {
     expect(lastHour.stdout).toContain("not safe: the change denies flows seen in 1 h");
 
     const request = toBinary(ListFlowsRequestSchema, create(ListFlowsRequestSchema, {}));
-    const answer = await bus.nc.request(bus.names.api("flow.list"), request);
+    const answer = await bus.nc.request(bus.names.api("flow.list"), request, REQUEST);
     const { records, missing } = fromBinary(ListFlowsResponseSchema, answer.data);
     const timeUnixMs = BigInt(Date.now());
     const times = { timeUnixMs, sinceUnixMs: timeUnixMs - 86_400_000n };

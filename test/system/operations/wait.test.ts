@@ -77,6 +77,29 @@ it("--wait claims no rollout time if the command commits nothing", async () => {
   expect(stdout).toMatch(/^converged: 1 agent \(earlier commit; waited [\d.]+ s\)$/m);
 });
 
+it("agent revoke names the hosts that still allow the workload, and --wait waits for them", async () => {
+  const revoke = (...flags: string[]) => plane.ringwall(["agent", "revoke", "web-1", ...flags]);
+  plane.process("agent").freeze();
+  try {
+    const listed = await revoke("--json");
+    expect(listed.code).toBe(0);
+    expect(JSON.parse(listed.stdout)).toMatchObject({
+      revoked: true,
+      closed: false,
+      open: [{ workload: "db-1" }],
+    });
+    const waited = await revoke("--wait=0.5");
+    expect(waited.code).toBe(7);
+    expect(waited.stderr).toMatch(/db-1: \w+ \(this host's rules still list the revoked address/);
+  } finally {
+    plane.process("agent").thaw();
+  }
+  expect(await revoke("--wait=120")).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining("no host lists web-1 as a peer"),
+  });
+}, 240_000);
+
 it("--wait fails without waiting for a revoked host, until it is deregistered", async () => {
   expect(await ringwall("agent revoke web-1 --wait=60")).toMatchObject({ code: 0 });
   const { code, stderr } = await ringwall("mode role=web visibility --expect=2 --wait=86400");

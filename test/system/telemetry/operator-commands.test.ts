@@ -1,4 +1,4 @@
-import { createTestPerson } from "@ringwall/testkit";
+import { createTestPerson, eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
@@ -33,13 +33,11 @@ interface Trace {
 }
 
 /** Traces a commit once STATUS shows the acknowledgements, at most a second after they came. */
-async function traced(commit: string): Promise<Trace> {
-  for (let attempt = 0; ; attempt += 1) {
-    // The CLI's documented JSON output.
-    const trace = JSON.parse(await plane.must(["trace", commit, "--json"])) as Trace;
-    const acked = trace.hops.at(-1);
-    if (acked?.done === acked?.of || attempt === 20) return trace;
-  }
+function traced(commit: string): Promise<Trace> {
+  // The CLI's documented JSON output.
+  const read = async () => JSON.parse(await plane.must(["trace", commit, "--json"])) as Trace;
+  const isAcked = ({ hops }: Trace) => hops.at(-1)?.done === hops.at(-1)?.of;
+  return eventually("the acknowledgements", read, isAcked);
 }
 
 describe("ringwall trace", () => {

@@ -18,12 +18,19 @@ kernelSuite("compiled ordered rules", () => {
     }
   });
 
-  it("treat guests, host-network pods and services as the oracle, explain and tests do", {
-    timeout: 300_000,
-  }, async () => {
-    await using lab = await ClusterLab.open();
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + POLICIES; seed++) {
-      expect((await lab.findDisagreements(seed)).slice(0, 10), `seed ${seed}`).toEqual([]);
-    }
-  });
+  it.each([
+    [1, 5],
+    [6, POLICIES],
+  ])(
+    "treat guests, host-network pods and services as the oracle, explain and tests do, in policies %i to %i",
+    {
+      timeout: 300_000,
+    },
+    async (first, last) => {
+      await using lab = await ClusterLab.open();
+      for (let seed = FIRST_SEED + first - 1; seed < FIRST_SEED + last; seed++) {
+        expect((await lab.findDisagreements(seed)).slice(0, 10), `seed ${seed}`).toEqual([]);
+      }
+    },
+  );
 });

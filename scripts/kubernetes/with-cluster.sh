@@ -15,7 +15,8 @@ if [ "$(id -u)" != 0 ] || [ ! -d /sys/fs/cgroup/memory ] || ! command -v microma
   exit 0
 fi
 
-trap 'wait; cluster down --keep' EXIT
+images=$(mktemp)
+trap 'rm -f "$images"; wait; cluster down --keep' EXIT
 cluster down --keep
 nodes=2
 [ "${RINGWALL_TEST_PROFILE:-}" != ha ] || nodes=3
@@ -25,7 +26,9 @@ starting=$!
 node_modules/.bin/node --eval 'import("./scripts/kubernetes/helm.ts").then((helm) => helm.provideHelm())'
 docker build --quiet --file deploy/Dockerfile --tag "$RINGWALL_TEST_IMAGE" . >/dev/null
 docker image inspect "$nats_image" >/dev/null 2>&1 || docker pull --quiet "$nats_image"
+docker save "$RINGWALL_TEST_IMAGE" "$nats_image" >"$images"
 wait "$starting"
-docker save "$RINGWALL_TEST_IMAGE" "$nats_image" | cluster load -
+cluster load "$images"
+rm "$images"
 echo "The cluster and the image are ready after $SECONDS s."
 cluster exec "$@"

@@ -18,7 +18,9 @@ import { setTimeout as delay } from "node:timers/promises";
 const SCRIPT = join(import.meta.dirname, "machine.sh");
 const CHECKOUT = join(import.meta.dirname, "../../..");
 const DEADLINE_MS = 120_000;
-const POLL_INTERVAL_MS = 250;
+const POLL_INTERVAL_MS = 50;
+/** `waitFor` backs off to this pause, because most of its scripts start the CLI. */
+const MAX_PAUSE_MS = 1000;
 const ENVIRONMENT = ["HOME=/root", "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"];
 
 /** Exit code and combined stdout and stderr of a shell script. */
@@ -123,11 +125,11 @@ export class Machine implements AsyncDisposable {
   /** Repeats a script until it succeeds, and returns its output. */
   async waitFor(script: string): Promise<string> {
     const deadline = performance.now() + DEADLINE_MS;
-    for (;;) {
+    for (let pause = POLL_INTERVAL_MS; ; pause = Math.min(2 * pause, MAX_PAUSE_MS)) {
       const result = await this.attempt(script);
       if (result.code === 0) return result.output;
       if (performance.now() > deadline) throw await this.#failure(script, result);
-      await delay(POLL_INTERVAL_MS);
+      await delay(pause);
     }
   }
 

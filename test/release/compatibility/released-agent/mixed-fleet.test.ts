@@ -10,7 +10,6 @@ import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../../support/plane/estate.ts";
 import { ROOT } from "../../../support/plane/paths.ts";
 import { program } from "../../../support/programs.ts";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
 import { unpackFixture } from "../stored-state/fixture.ts";
 import { unpackRelease } from "./unpack-release.ts";
 
@@ -144,40 +143,38 @@ it("a released agent is frozen by ordered rules until they go or it is upgraded"
   expect(await downgraded.script("table")).not.toContain("10.8.0.0/14");
 });
 
-if (IS_FULL_TIER) {
-  it("the agent of 0.2.0 is frozen by interfaces and domains, and keeps its denials after a downgrade", {
-    timeout: 600_000,
-  }, async () => {
-    const release = removeAfterTest(await unpackRelease("526b281"));
-    await using plane = await ControlPlane.start();
-    const { start, apply, modesOf, isFrozen } = fleetOf(plane);
-    await using old = start(release, "old", "192.0.2.1");
-    await plane.must(["workload", "admit", "old", "role=db", ...ADMITTED]);
-    await apply(`${allow("10.0.0.0/8")}---\n${ENFORCED}`);
-    const before = await old.script("10.0.0.0/8");
-    await plane.synced(1);
+it("the agent of 0.2.0 is frozen by interfaces and domains, and keeps its denials after a downgrade", {
+  timeout: 600_000,
+}, async () => {
+  const release = removeAfterTest(await unpackRelease("526b281"));
+  await using plane = await ControlPlane.start();
+  const { start, apply, modesOf, isFrozen } = fleetOf(plane);
+  await using old = start(release, "old", "192.0.2.1");
+  await plane.must(["workload", "admit", "old", "role=db", ...ADMITTED]);
+  await apply(`${allow("10.0.0.0/8")}---\n${ENFORCED}`);
+  const before = await old.script("10.0.0.0/8");
+  await plane.synced(1);
 
-    const change = `${VPN}---\n${GUARDRAIL}`;
-    expect(JSON.parse((await apply(change)).stdout).error).toMatchObject({ frozen: ["old"] });
-    expect(await modesOf(change, "--expect-frozen", "1")).toMatchObject({ frozen: ["old"] });
-    await isFrozen();
-    expect(await old.script("")).toBe(before);
+  const change = `${VPN}---\n${GUARDRAIL}`;
+  expect(JSON.parse((await apply(change)).stdout).error).toMatchObject({ frozen: ["old"] });
+  expect(await modesOf(change, "--expect-frozen", "1")).toMatchObject({ frozen: ["old"] });
+  await isFrozen();
+  expect(await old.script("")).toBe(before);
 
-    await old[Symbol.asyncDispose]();
-    await using upgraded = start(ROOT, "old", "192.0.2.1");
-    expect(await upgraded.script("100.64.0.0/10")).toContain('"wg0"');
-    const stored = () => readFile(join(plane.directory, "old", "policy"), "latin1").catch(() => "");
-    await eventually("the policy is stored", stored, (text) => text.includes("wg0"), DEADLINE_MS);
+  await old[Symbol.asyncDispose]();
+  await using upgraded = start(ROOT, "old", "192.0.2.1");
+  expect(await upgraded.script("100.64.0.0/10")).toContain('"wg0"');
+  const stored = () => readFile(join(plane.directory, "old", "policy"), "latin1").catch(() => "");
+  await eventually("the policy is stored", stored, (text) => text.includes("wg0"), DEADLINE_MS);
 
-    await upgraded[Symbol.asyncDispose]();
-    await rm(join(plane.directory, "old", "ringwall.nft"));
-    await using downgraded = start(release, "old", "192.0.2.1");
-    await isFrozen();
-    const script = await downgraded.script("table");
-    for (const kept of ["10.0.0.0/8", "10.9.0.0/16", "closed-out"]) expect(script).toContain(kept);
-    expect(script).not.toContain("100.64.0.0/10");
+  await upgraded[Symbol.asyncDispose]();
+  await rm(join(plane.directory, "old", "ringwall.nft"));
+  await using downgraded = start(release, "old", "192.0.2.1");
+  await isFrozen();
+  const script = await downgraded.script("table");
+  for (const kept of ["10.0.0.0/8", "10.9.0.0/16", "closed-out"]) expect(script).toContain(kept);
+  expect(script).not.toContain("100.64.0.0/10");
 
-    await plane.must(["delete", "ruleset", "vpn"]);
-    await plane.synced(1);
-  });
-}
+  await plane.must(["delete", "ruleset", "vpn"]);
+  await plane.synced(1);
+});

@@ -5,11 +5,10 @@ import { startNats } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 import { runCommand } from "../../../support/cli/command.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
-import { firstInCore } from "../../../support/tier.ts";
 import { BACKUP_FILE, DELETED_FIXTURE, FIXTURES, reportState, unpackFixture } from "./fixture.ts";
 import { KEEP_HISTORY, openFixture } from "./open-fixture.ts";
 
-/** Fixtures, each with a backup of it. The newest comes first. */
+/** Fixtures, each with a backup of it. */
 const ARCHIVES = [
   ["format-2-journals", join(FIXTURES, "format-2-journals", BACKUP_FILE)],
   ["format-2", join(import.meta.dirname, "archives", "format-1.backup")],
@@ -17,7 +16,7 @@ const ARCHIVES = [
   ["format-2-marks", join(FIXTURES, "format-2-marks", BACKUP_FILE)],
 ] as const;
 
-it.each(firstInCore(ARCHIVES))(
+it.each(ARCHIVES)(
   "restores the archive of %s with its history, labels and versions",
   async (fixture, archive) => {
     const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));

@@ -11,7 +11,6 @@ import { EnforcementMode } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { cleanEnvironment } from "../../../support/cli/command.ts";
 import { program } from "../../../support/programs.ts";
-import { IS_FULL_TIER } from "../../../support/tier.ts";
 import { awaitJobVersions, jobPods } from "./deleted-pods.ts";
 import {
   DELETED_FIXTURE,
@@ -24,10 +23,7 @@ import {
 } from "./fixture.ts";
 import { openFixture } from "./open-fixture.ts";
 
-/** The core tier opens the oldest fixture and the newest. */
-const SETTLED = IS_FULL_TIER
-  ? listFixtures().filter((name) => name !== UNCONFIRMED_FIXTURE)
-  : ["format-1", "format-2-journals"];
+const SETTLED = listFixtures().filter((name) => name !== UNCONFIRMED_FIXTURE);
 
 /** The Kubernetes node of the fixtures with guests. */
 const NODE = "node-1";

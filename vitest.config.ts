@@ -21,6 +21,8 @@ const SLOW = [
   "services/*/src/main.test.ts",
   "services/registrar/src/sources/{kubernetes-estate,kubernetes.service}.test.ts",
   "services/version-keeper/src/{checkpoints,content,held,versions}/*.integration.test.ts",
+  "services/registrar/src/registry/record-size.test.ts",
+  "packages/agent/src/store/guest-crashes.test.ts",
   "packages/bus/src/{overloaded-server,slots}.test.ts",
   "packages/declared/src/fs/folder-swap.test.ts",
   "packages/analysis/src/flows/evidence.test.ts",
@@ -49,11 +51,13 @@ function kindOf(file: string): (typeof KINDS)[number] {
 function projects(name: string, patterns: string[], exclude: string[]): TestProjectConfiguration[] {
   const files = globSync(patterns, { cwd: root, exclude });
   return KINDS.map((kind) => ({
+    // Vitest must load the modules that a test mocks. Projects that extend this file share a Vite
+    // server, which remembers that Node loads a module.
+    extends: kind !== "mocking",
     test: projectOptions({
       name: kind === "shared" ? name : `${name}-${kind}`,
       include: files.filter((file) => kindOf(file) === kind),
       isolate: kind !== "shared",
-      // Vitest must load the modules that a test mocks.
       ...(kind === "mocking" && { server: {} }),
       testTimeout: 150_000,
       hookTimeout: 150_000,

@@ -7,9 +7,12 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { ROOT } from "../../../support/plane/paths.ts";
 
+/** The commit of the previous release, 0.6.2. Downgrades and mixed services are promised for it. */
+export const PREVIOUS_RELEASE = "910b0aec";
+
 /** Unpacks a release's archive into a new temporary directory and links its dependencies. */
 export function unpackRelease(
-  release: "c95794e" | "0ebe184" | "526b281" | "e813421" = "c95794e",
+  release: "c95794e" | "0ebe184" | "526b281" | "e813421" | "910b0aec" = "c95794e",
 ): Promise<string> {
   return unpack([release]);
 }

@@ -3,10 +3,10 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GuestFileStore } from "@ringwall/agent";
-import { beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { body, stateWith } from "../../../../packages/agent/src/guests/testing/pushes.ts";
 import { restoreGuests } from "../../../../packages/agent/src/store/guest-store.ts";
-import { unpackRelease } from "../released-agent/unpack-release.ts";
+import { PREVIOUS_RELEASE, unpackRelease } from "../released-agent/unpack-release.ts";
 
 const WIDE = stateWith(1n, { a: body(80, ["10.0.0.0/8"]), b: body(443, ["10.0.0.0/8"]) });
 const NARROW = stateWith(2n, { a: body(80, ["10.0.0.1/32"]) }, WIDE);
@@ -50,5 +50,27 @@ describe("guests that release 0ebe184 stored and this release changed", () => {
     await released.save(later);
     expect(await readdir(join(directory, "guests"))).toContain("journal");
     expect(await new GuestFileStore("node-1", directory).load()).toEqual(restoreGuests(later));
+  });
+});
+
+describe("guests that the previous release stored and this release changed", () => {
+  let ReleasedStore: typeof GuestFileStore;
+
+  beforeAll(async () => {
+    const root = await unpackRelease(PREVIOUS_RELEASE);
+    const file = join(root, "packages/agent/src/store/guest-file-store.ts");
+    ReleasedStore = createRequire(import.meta.url)(file).GuestFileStore;
+    return () => rm(root, { recursive: true, force: true });
+  }, 120_000);
+
+  it.each(["a clean stop", "a kill"])("open whole in that release after %s", async (end) => {
+    const directory = await mkdtemp(join(tmpdir(), "ringwall-downgrade-"));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    await new ReleasedStore("node-1", directory).save(WIDE);
+    const store = new GuestFileStore("node-1", directory);
+    expect(await store.load()).toEqual(restoreGuests(WIDE));
+    await store.save(NARROW);
+    if (end === "a clean stop") await store.close();
+    expect(await new ReleasedStore("node-1", directory).load()).toEqual(restoreGuests(NARROW));
   });
 });

@@ -1,15 +1,26 @@
-import { mkdtemp } from "node:fs/promises";
+import { cp, mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { startNats } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 import { runCommand } from "../../../support/cli/command.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
-import { BACKUP_FILE, DELETED_FIXTURE, FIXTURES, reportState, unpackFixture } from "./fixture.ts";
+import {
+  BACKUP_FILE,
+  DELETED_FIXTURE,
+  EARLY_BACKUP_FILE,
+  FIXTURES,
+  ROUTES_FIXTURE,
+  reportRoutes,
+  reportRules,
+  reportState,
+  unpackFixture,
+} from "./fixture.ts";
 import { KEEP_HISTORY, openFixture } from "./open-fixture.ts";
 
 /** Fixtures, each with a backup of it. */
 const ARCHIVES = [
+  [ROUTES_FIXTURE, join(FIXTURES, ROUTES_FIXTURE, BACKUP_FILE)],
   ["format-2-journals", join(FIXTURES, "format-2-journals", BACKUP_FILE)],
   ["format-2", join(import.meta.dirname, "archives", "format-1.backup")],
   [DELETED_FIXTURE, join(FIXTURES, DELETED_FIXTURE, BACKUP_FILE)],
@@ -20,7 +31,10 @@ it.each(ARCHIVES)(
   "restores the archive of %s with its history, labels and versions",
   async (fixture, archive) => {
     const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));
-    const { commits, workloads } = await unpackFixture(fixture, stateDir);
+    const { commits, workloads, rulesets, quarantines, endpoints, callers } = await unpackFixture(
+      fixture,
+      stateDir,
+    );
     await using stack = new AsyncDisposableStack();
     const nats = stack.adopt(await startNats(), (each) => each.stop());
     const restore = ["--context", nats.keysOf("admin"), "--nats-url", nats.url, "restore", archive];
@@ -38,9 +52,35 @@ it.each(ARCHIVES)(
     await expect
       .poll(() => reportState({ read }), { timeout: 120_000 })
       .toMatchObject({ commits, workloads });
+    if (callers === undefined) return;
+    expect(await reportRules({ read })).toMatchObject({ rulesets, quarantines });
+    expect(await reportRoutes({ read })).toMatchObject({ endpoints, callers });
   },
   600_000,
 );
+
+it("the journals of 0.6.2 bring back the quarantines that its early archive lacks", async () => {
+  const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));
+  await unpackFixture(ROUTES_FIXTURE, stateDir);
+  const journals = join(stateDir, "journals");
+  for (const service of ["registrar", "version-keeper"]) {
+    await cp(join(stateDir, "keys", service), journals, { recursive: true });
+  }
+  await using stack = new AsyncDisposableStack();
+  const nats = stack.adopt(await startNats(), (each) => each.stop());
+  const archive = join(FIXTURES, ROUTES_FIXTURE, EARLY_BACKUP_FILE);
+  const reach = ["--context", nats.keysOf("admin"), "--nats-url", nats.url];
+  const restored = await runCommand([...reach, "restore", archive, "--other-installation"]);
+  expect(restored).toMatchObject({ code: 0 });
+
+  const environment = { ...KEEP_HISTORY, RINGWALL_REVOCATIONS_DIR: journals };
+  await using plane = await ControlPlane.start({ nats, environment });
+  const list = async () => JSON.parse(await plane.must(["quarantine", "--list", "--json"]));
+  await expect.poll(list, { timeout: 120_000, interval: 250 }).toMatchObject({
+    quarantines: ["batch-1", "cache-1", "vm-1"].map((workload) => ({ workload })),
+  });
+  expect(await plane.operator.head()).toMatchObject({ author: "ringwall" });
+}, 600_000);
 
 it("backs up with the keys that an earlier release issued", async () => {
   const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));

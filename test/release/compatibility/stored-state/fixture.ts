@@ -4,12 +4,15 @@ import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import type { EndpointView } from "@ringwall/client";
 import type { Release } from "./release.ts";
 
 /** One directory for each stored format, each with an archive and a report. */
 export const FIXTURES = fileURLToPath(new URL("fixtures", import.meta.url));
 export const ARCHIVE_FILE = "state.tar.gz";
 export const BACKUP_FILE = "state.backup";
+/** A backup from before the commits of `history.ts`, and so older than the journals. */
+export const EARLY_BACKUP_FILE = "early.backup";
 export const REPORT_FILE = "expected.json";
 
 /** This fixture has an overdue commit, which is rolled back as soon as the fixture is opened. */
@@ -17,6 +20,9 @@ export const UNCONFIRMED_FIXTURE = "format-2-unconfirmed";
 
 /** The fixture of 0.3.2. It has deleted pods and a backup archive. */
 export const DELETED_FIXTURE = "format-2-deleted";
+
+/** The fixture of 0.6.2. It has routes, health, version floors and a backup archive. */
+export const ROUTES_FIXTURE = "format-2-routes";
 
 /** What a release reports about its state. */
 export interface StateReport {
@@ -35,6 +41,12 @@ export interface StateReport {
   readonly quarantines?: readonly object[];
   /** The last version of each deleted pod, in fixtures that have any. */
   readonly deleted?: Readonly<Record<string, number>>;
+  /** Only in fixtures with routes: the last version of each forgotten pod. */
+  readonly forgotten?: Readonly<Record<string, number>>;
+  /** Only in fixtures with routes. */
+  readonly endpoints?: readonly object[];
+  /** Only in fixtures with routes: the rendered policies of the workloads that have routes. */
+  readonly callers?: Readonly<Record<string, object>>;
 }
 
 /** Reads commits, workloads and version histories through the CLI. */
@@ -59,6 +71,28 @@ export async function reportRules(release: Pick<Release, "read">): Promise<Rules
     release.read<RulesReport>("quarantine", "--list"),
   ]);
   return { rulesets, quarantines };
+}
+
+type RoutesReport = Required<Pick<StateReport, "endpoints" | "callers">>;
+
+/** Reads the endpoints, and the policies of a host, a VM and a pod with routes, through the CLI. */
+export async function reportRoutes(release: Pick<Release, "read">): Promise<RoutesReport> {
+  const listed = await release.read<{ endpoints: EndpointView[] }>("get", "endpoints");
+  // Apart from a failing check, health depends on which agents run now.
+  const endpoints = listed.endpoints.map(
+    ({ service, workload, addresses, port, health, reason }) => ({
+      service,
+      workload,
+      addresses,
+      port,
+      failure: health === "failing" ? reason : "",
+    }),
+  );
+  const callers: Record<string, object> = {};
+  for (const id of ["api-1", "vm-1", "shop_queue"]) {
+    callers[id] = (await release.read<{ policy: object }>("get", "policy", id)).policy;
+  }
+  return { endpoints, callers };
 }
 
 /** Names of all fixtures. */

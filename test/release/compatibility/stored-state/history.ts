@@ -26,6 +26,7 @@ export async function writeHistory(release: Release, confirms: boolean): Promise
   await commit("mode", "role=db", "enforced", "--expect", "1", "-m", "Enforce the database");
   await commit("label", "web-1", "role=api", "-m", "Give web-1 access to the database");
   await commit(...apply("cluster"));
+  await commit(...apply("routes"));
   await commit(...apply("simulate"));
   await commit("quarantine", "vm-1", "--allow", "api-1");
 

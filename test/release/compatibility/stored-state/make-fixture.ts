@@ -5,20 +5,25 @@ import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promi
 import { homedir, hostname, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { TOMBSTONE_TTL_MS } from "@ringwall/streams";
 import { eventually } from "@ringwall/testkit";
-import { churnPods } from "./deleted-pods.ts";
+import { churnPods, FORGOTTEN_JOB } from "./deleted-pods.ts";
+import { startFailingEndpoint } from "./failing-endpoint.ts";
 import {
   ARCHIVE_FILE,
   BACKUP_FILE,
+  EARLY_BACKUP_FILE,
   FIXTURES,
   REPORT_FILE,
+  reportRoutes,
   reportRules,
   reportState,
   type StateReport,
 } from "./fixture.ts";
 import { startFixtureCluster } from "./fixture-cluster.ts";
 import { endsWithRollback, writeHistory } from "./history.ts";
-import { GUEST_FLEET, startRelease } from "./release.ts";
+import { KEEP_HISTORY } from "./open-fixture.ts";
+import { ROUTE_FLEET, startRelease } from "./release.ts";
 
 /** Logs, configuration and context files hold local paths, and `dev` writes them again. */
 const KEPT = [
@@ -37,22 +42,44 @@ const VARIABLES = {
   RINGWALL_AUTHOR: "fixture",
   RINGWALL_KEEPER_CHECKPOINT_MS: "2000",
   RINGWALL_KEEPER_CHECKPOINT_LOOK_MS: "500",
+  ...KEEP_HISTORY,
 };
+
+/** Sets the clock of every Node process back, so far that its tombstones have expired by now. */
+const CLOCK_BEHIND = `--import=data:text/javascript,${encodeURIComponent(
+  `const now = Date.now; Date.now = () => now() - ${TOMBSTONE_TTL_MS + 3_600_000};`,
+)}`;
 
 async function writeState(
   checkout: string,
   stateDir: string,
   confirms: boolean,
 ): Promise<StateReport> {
-  await using cluster = await startFixtureCluster();
+  await using cluster = await startFixtureCluster(true);
   const variables = { ...VARIABLES, ...cluster.environment };
-  await using release = await startRelease(checkout, stateDir, variables, GUEST_FLEET);
+  const start = (more = {}) =>
+    startRelease(checkout, stateDir, { ...variables, ...more }, ROUTE_FLEET);
+  // The agents join first, because NATS would refuse a join token from the past.
+  await (await start())[Symbol.asyncDispose]();
+  const past = await start({ NODE_OPTIONS: CLOCK_BEHIND });
+  const forgotten = await churnPods(past, cluster.server, FORGOTTEN_JOB).finally(() =>
+    past[Symbol.asyncDispose](),
+  );
+  await using release = await start();
+  await using _endpoint = await startFailingEndpoint(checkout, stateDir, release);
   const checkpoints = join(stateDir, "nats/jetstream/*/streams/rw-CHECKPOINTS/msgs/*.blk");
   const hasCheckpoint = () => globSync(checkpoints).some((file) => statSync(file).size > 0);
   await eventually("a checkpoint is stored", hasCheckpoint, Boolean, 60_000);
+  await release.read("backup", join(stateDir, EARLY_BACKUP_FILE));
   await writeHistory(release, confirms);
   const deleted = await churnPods(release, cluster.server);
-  const report = { ...(await reportState(release)), ...(await reportRules(release)), deleted };
+  const report = {
+    ...(await reportState(release)),
+    ...(await reportRules(release)),
+    ...(await reportRoutes(release)),
+    deleted,
+    forgotten,
+  };
   await release.read("backup", join(stateDir, BACKUP_FILE), "--flows");
   if (await endsWithRollback(release)) throw new Error("the deadline passed too early; try again");
   return report;
@@ -80,7 +107,9 @@ async function makeFixture(checkout: string, name: string, confirms: boolean): P
       .sort();
     await checkPortable(stateDir, files, checkout);
     await mkdir(target, { recursive: true });
-    await copyFile(join(stateDir, BACKUP_FILE), join(target, BACKUP_FILE));
+    for (const file of [BACKUP_FILE, EARLY_BACKUP_FILE]) {
+      await copyFile(join(stateDir, file), join(target, file));
+    }
     const anonymous = ["--owner=0", "--group=0", "--numeric-owner"];
     const archive = join(target, ARCHIVE_FILE);
     execFileSync("tar", ["-czf", archive, ...anonymous, "-C", stateDir, ...files]);

@@ -15,6 +15,9 @@ export const FLEET = fileURLToPath(new URL("fleet", import.meta.url));
 /** The fleet and declared repo of the fixtures with guests. */
 export const GUEST_FLEET = fileURLToPath(new URL("fleet-guests", import.meta.url));
 
+/** The fleet and declared repo of the fixtures with routes. */
+export const ROUTE_FLEET = fileURLToPath(new URL("fleet-routes", import.meta.url));
+
 const SYNC_DEADLINE_MS = 300_000;
 
 /** A running `ringwall dev` of any release. Uses only what every release offers. */

@@ -15,6 +15,7 @@ import { awaitJobVersions, jobPods } from "./deleted-pods.ts";
 import {
   DELETED_FIXTURE,
   listFixtures,
+  ROUTES_FIXTURE,
   reportRules,
   reportState,
   type StateReport,
@@ -29,7 +30,13 @@ const SETTLED = listFixtures().filter((name) => name !== UNCONFIRMED_FIXTURE);
 const NODE = "node-1";
 
 /** Fixtures with rules by name. Their releases already have what `afterUpgrade` adds. */
-const WITH_NAMES = ["format-2-names", DELETED_FIXTURE, "format-2-marks", "format-2-journals"];
+const WITH_NAMES = [
+  "format-2-names",
+  DELETED_FIXTURE,
+  "format-2-marks",
+  "format-2-journals",
+  ROUTES_FIXTURE,
+];
 
 let stateDir: string;
 

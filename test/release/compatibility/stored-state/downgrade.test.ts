@@ -1,0 +1,60 @@
+import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { PREVIOUS_RELEASE, unpackRelease } from "../released-agent/unpack-release.ts";
+import {
+  ROUTES_FIXTURE,
+  reportRoutes,
+  reportRules,
+  type StateReport,
+  unpackFixture,
+} from "./fixture.ts";
+import { openFixture } from "./open-fixture.ts";
+import type { Release } from "./release.ts";
+
+/** The address of web-1, which may reach the database while it has the role `api`. */
+const WEB_ADDRESS = "192.0.2.31";
+
+const POLL = { timeout: 120_000, interval: 250 };
+
+async function reportAll(release: Release) {
+  const { workloads } = await release.read<StateReport>("get", "workloads");
+  return {
+    commits: (await release.read<StateReport>("history")).commits,
+    workloads: workloads.map(({ id, mode, labels }) => ({ id, mode, labels })),
+    database: (
+      await release.read<StateReport["workloads"][number]>("history", "db-1")
+    ).versions.map(({ epoch, digest }) => ({ epoch, digest })),
+    ...(await reportRules(release)),
+    ...(await reportRoutes(release)),
+  };
+}
+
+it("the previous release takes back the store and the agents that this release changed", async () => {
+  const stateDir = await mkdtemp(join(tmpdir(), "ringwall-downgrade-"));
+  const previous = await unpackRelease(PREVIOUS_RELEASE);
+  onTestFinished(async () => {
+    for (const folder of [stateDir, previous]) await rm(folder, { recursive: true, force: true });
+  });
+  const report = await unpackFixture(ROUTES_FIXTURE, stateDir);
+  const rulesOf = (id: string) => readFile(join(stateDir, "agents", id, "ringwall.nft"), "utf8");
+
+  await using upgraded = await openFixture(stateDir, report);
+  // No `--wait`: a quarantine changes every policy, and the fixture's failing endpoint has no agent.
+  await upgraded.read("quarantine", "batch-2");
+  await upgraded.read("label", "web-1", "role=web");
+  await expect.poll(() => rulesOf("db-1"), POLL).not.toContain(WEB_ADDRESS);
+  await expect.poll(() => rulesOf("batch-2"), POLL).toContain("chain quarantine_forward");
+  const changed = await reportAll(upgraded);
+  expect(changed.quarantines).toHaveLength(4);
+  await upgraded[Symbol.asyncDispose]();
+
+  await using downgraded = await openFixture(stateDir, report, previous);
+  expect(await downgraded.read("version")).toMatchObject({ version: "0.6.2" });
+  await expect.poll(() => reportAll(downgraded), POLL).toEqual(changed);
+  expect(await rulesOf("batch-2")).toContain("chain quarantine_forward");
+  expect(await rulesOf("db-1")).not.toContain(WEB_ADDRESS);
+  await downgraded.read("label", "web-1", "role=api");
+  await expect.poll(() => rulesOf("db-1"), POLL).toContain(WEB_ADDRESS);
+}, 900_000);

@@ -1,0 +1,5 @@
+schema_version: 1
+types:
+  - policy/inventory
+  - policy/ruleset
+  - policy/service

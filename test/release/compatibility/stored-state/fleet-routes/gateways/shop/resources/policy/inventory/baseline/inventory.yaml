@@ -1,0 +1,5 @@
+kind: Inventory
+name: baseline
+selector:
+  app: [shop]
+mode: visibility

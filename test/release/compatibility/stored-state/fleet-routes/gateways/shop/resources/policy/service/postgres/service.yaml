@@ -1,0 +1,5 @@
+kind: Service
+name: postgres
+entries:
+  - protocol: tcp
+    ports: ["5432"]

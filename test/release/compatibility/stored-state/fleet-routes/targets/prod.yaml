@@ -1,0 +1,4 @@
+schema_version: 1
+gateway: shop
+environment: prod
+os: linux

@@ -13,6 +13,7 @@ import {
 import { openFixture } from "./open-fixture.ts";
 import type { Release } from "./release.ts";
 
+const API_ADDRESS = "192.0.2.11";
 /** The address of web-1, which may reach the database while it has the role `api`. */
 const WEB_ADDRESS = "192.0.2.31";
 
@@ -39,12 +40,17 @@ it("the previous release takes back the store and the agents that this release c
   });
   const report = await unpackFixture(ROUTES_FIXTURE, stateDir);
   const rulesOf = (id: string) => readFile(join(stateDir, "agents", id, "ringwall.nft"), "utf8");
+  const databaseCallers = async () => {
+    const rules = await rulesOf("db-1");
+    const [, set] = /ip saddr @(\w+) tcp dport 5432 counter accept/.exec(rules) ?? [];
+    return new RegExp(`set ${set} .*elements = \\{ (.*?) \\}`).exec(rules)?.[1];
+  };
 
   await using upgraded = await openFixture(stateDir, report);
   // No `--wait`: a quarantine changes every policy, and the fixture's failing endpoint has no agent.
   await upgraded.read("quarantine", "batch-2");
   await upgraded.read("label", "web-1", "role=web");
-  await expect.poll(() => rulesOf("db-1"), POLL).not.toContain(WEB_ADDRESS);
+  await expect.poll(databaseCallers, POLL).toBe(API_ADDRESS);
   await expect.poll(() => rulesOf("batch-2"), POLL).toContain("chain quarantine_forward");
   const changed = await reportAll(upgraded);
   expect(changed.quarantines).toHaveLength(4);
@@ -54,7 +60,7 @@ it("the previous release takes back the store and the agents that this release c
   expect(await downgraded.read("version")).toMatchObject({ version: "0.6.2" });
   await expect.poll(() => reportAll(downgraded), POLL).toEqual(changed);
   expect(await rulesOf("batch-2")).toContain("chain quarantine_forward");
-  expect(await rulesOf("db-1")).not.toContain(WEB_ADDRESS);
+  expect(await databaseCallers()).toBe(API_ADDRESS);
   await downgraded.read("label", "web-1", "role=api");
-  await expect.poll(() => rulesOf("db-1"), POLL).toContain(WEB_ADDRESS);
+  await expect.poll(databaseCallers, POLL).toBe(`${API_ADDRESS}, ${WEB_ADDRESS}`);
 }, 900_000);

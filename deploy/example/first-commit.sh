@@ -4,8 +4,9 @@ set -eu
 cd "$(dirname "$0")"
 . ./retry.sh
 
+# Any arguments are a wrapper for the request.
 exit_if_committed() {
-  history=$(retry "list the commits" ringwall history --limit 1) || exit
+  history=$("$@" ringwall history --limit 1) || exit
   case $history in
     "no commit yet"*) ;;
     *) echo "keeping the existing configuration"; exit 0 ;;
@@ -18,7 +19,7 @@ commit() {
   ringwall apply -f rules.yaml routes.yaml --message "Example of docker compose" --wait=60
 }
 
-exit_if_committed
+exit_if_committed retry "list the commits"
 
 # If a host never reports its addresses, `apply` warns of the rules that match no workload.
 echo "waiting for the five hosts to report their addresses"
@@ -33,7 +34,7 @@ status=0
 retry "commit the example" commit || status=$?
 case $status in
   # Refused, perhaps only because another commit came first.
-  6) exit_if_committed ;;
+  6) exit_if_committed retry "list the commits" ;;
   # The rules are committed, but a host does not enforce them. The console starts, and shows why.
   7) echo "Some hosts enforce nothing. See the console, or: docker compose logs web-1"; exit 0 ;;
 esac

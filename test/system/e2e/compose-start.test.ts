@@ -79,6 +79,7 @@ describe("the start-up steps of Compose", { timeout: 300_000 }, () => {
     expect(first.code, first.output).toBe(0);
     expect(first.output).toContain("waiting for the control plane to list the commits");
     expect(first.output).toContain("waiting for the control plane to commit the example");
+    expect(first.output).not.toContain("error:");
     expect(await messages()).toEqual([EXAMPLE]);
 
     await plane.must(["apply", "-f", "-", "-m", "mine"], OWN_RULES);

@@ -137,6 +137,15 @@ describe("a reader whose consumer is on a lagging replica", () => {
     expect(history()).toEqual(["caught-up"]);
   });
 
+  it("delivers all records if its start time is earlier than any date", async () => {
+    await store(leader, [0, 1]);
+    await store(replica, [0, 1]);
+    formCluster();
+    follow([], { sinceUnixMs: Date.now() - Number.MAX_SAFE_INTEGER });
+    await caughtUp();
+    expect(history()).toEqual([1, 2, "caught-up"]);
+  });
+
   it("replaces a consumer that makes no progress", async () => {
     await store(leader, [0, 0]);
     await store(replica, [0]);

@@ -400,7 +400,8 @@ interface DeliveryInfo {
 
 function deliverPolicyFor(from: FollowEffect["from"]): Partial<ConsumerConfig> {
   if (typeof from === "object") {
-    const start = new Date(from.sinceUnixMs).toISOString();
+    // A time limit that is meant as "forever" can give a start that neither Date nor NATS can hold.
+    const start = new Date(Math.max(0, from.sinceUnixMs)).toISOString();
     return { deliver_policy: DeliverPolicy.StartTime, opt_start_time: start };
   }
   const isLast = from === "last-per-subject";

@@ -10,7 +10,12 @@ import { ARCHIVED_STREAMS, type ArchivedRecord } from "../archive/format.ts";
 import { restore } from "../restore/restore.ts";
 
 /** Options that suit both a backup and a restore. */
-export const OPTIONS = {
+export const OPTIONS: {
+  signal: AbortSignal;
+  progress: () => void;
+  installation: string;
+  flows: boolean;
+} = {
   signal: new AbortController().signal,
   progress: (): void => undefined,
   installation: "test",

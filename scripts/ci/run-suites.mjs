@@ -20,7 +20,7 @@ import { runSuiteProcess } from "./suite-process.mjs";
 /**
  * Runs the suites, and continues after a failure.
  * Foreground suites run one after the other, each together with those that name it in `beside`.
- * Other background suites run one after the other at the lowest priority, so they use the CPU time that the
+ * Background suites run one after the other at the lowest priority, so they use the CPU time that the
  * foreground spends waiting. One suite at a time prints as it runs, and the others after that one.
  * @param {readonly SelectedSuite[]} selected
  * @param {Options} options
@@ -47,10 +47,8 @@ export async function runSuites(selected, options) {
       if (isLive) write(deferred.splice(0).join(""));
     }
   };
-  const foreground = suites.filter(
-    ({ background, beside }) => !background || suites.some(({ name }) => name === beside),
-  );
-  const background = suites.filter((suite) => !foreground.includes(suite));
+  const foreground = suites.filter((suite) => !suite.background);
+  const background = suites.filter((suite) => suite.background);
   await Promise.all([
     runInOrder(foreground, true),
     runInOrder(background, foreground.length === 0),

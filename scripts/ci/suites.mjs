@@ -15,8 +15,8 @@ import { existsSync } from "node:fs";
  * @property {string[]} [packages] Debian packages that the suite needs.
  * @property {number} [timeoutMinutes] The suite fails after this time. Default: the run's limit.
  * @property {boolean} [singleCheck] The command prints no counts; its exit code is one result.
- * @property {boolean} [background] Runs at the lowest priority, beside all other suites unless
- *   `beside` names one. Only for pure computation without deadlines.
+ * @property {boolean} [background] Runs at the lowest priority beside the other suites. Only for
+ *   pure computation without deadlines.
  */
 
 /** Debian's engine conflicts with Docker's own packages, so it is installed only if there is none. */
@@ -60,7 +60,6 @@ export const SUITES = [
     description: "tsc on the sources of each package",
     command: `${TURBO} types`,
     singleCheck: true,
-    beside: "kernel",
     background: true,
   },
   {
@@ -68,8 +67,6 @@ export const SUITES = [
     description: "each package and service builds",
     command: `${TURBO} build`,
     singleCheck: true,
-    // It must end before the release suites, which copy the folders that it writes to.
-    beside: "kernel",
     background: true,
   },
   {

@@ -16,6 +16,9 @@ const SOURCES = [
   "*.d.ts",
 ];
 
+/** `npm run build` may be replacing these folders. */
+const BUILD_OUTPUT = /^packages\/[^/]+\/(dist|\.turbo)$/;
+
 /** Returns the folders of the public libraries: the packages that have a `prepack` script. */
 export function libraryFolders(): string[] {
   return globSync("packages/*/package.json", { cwd: ROOT })
@@ -32,7 +35,11 @@ export function libraryFolders(): string[] {
  */
 export async function packLibraries(scratch: string, out: string): Promise<void> {
   for (const source of globSync(SOURCES, { cwd: ROOT })) {
-    cpSync(join(ROOT, source), join(scratch, source), { recursive: true, verbatimSymlinks: true });
+    cpSync(join(ROOT, source), join(scratch, source), {
+      recursive: true,
+      verbatimSymlinks: true,
+      filter: (path) => !BUILD_OUTPUT.test(relative(ROOT, path)),
+    });
   }
   symlinkSync(join(ROOT, "node_modules"), join(scratch, "node_modules"));
   for (const folder of libraryFolders()) {

@@ -97,7 +97,7 @@ describe("the CI runner", () => {
     expect(await run(suites)).toMatchObject({ passed: true, lastLine: "1 passed, 0 failed" });
   });
 
-  it.each([{ background: true }, { beside: "suite-0" }, { background: true, beside: "suite-0" }])(
+  it.each([{ background: true }, { beside: "suite-0" }])(
     "overlaps a suite with %j, and prints its output afterwards",
     async (overlap) => {
       const suites = [

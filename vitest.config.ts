@@ -3,6 +3,7 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig, type TestProjectConfiguration } from "vitest/config";
 import { projectOptions, runOptions } from "./test/support/suite-config.ts";
+import { slowestFirst } from "./test/support/vitest/slowest-first.ts";
 
 const QUICK = [
   "{packages,services}/*/src/**/*.test.ts",
@@ -70,6 +71,7 @@ export default defineConfig({
     ...runOptions(),
     // One more than the cores, because integration tests often wait.
     maxWorkers: Math.min(availableParallelism() + 1, 8),
+    sequence: { sequencer: slowestFirst(["e2e/shop", "nats-driver", "kubernetes.service"]) },
     projects: [...projects("quick", QUICK, SLOW), ...projects("slow", SLOW, [])],
   },
 });

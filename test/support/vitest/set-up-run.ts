@@ -1,4 +1,5 @@
-import { chmodSync, mkdtempSync, rmSync } from "node:fs";
+import { chmodSync, mkdtempSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -6,7 +7,7 @@ import { join } from "node:path";
  * Vitest global setup: gives each run its own TMPDIR, which also holds test keys, and removes it
  * afterwards. Workers are killed from outside, so they cannot clean up themselves.
  */
-export default function setUp(): () => void {
+export default function setUp(): () => Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "ringwall-tests-"));
   // Some tests run programs as another user.
   chmodSync(folder, 0o755);
@@ -16,5 +17,5 @@ export default function setUp(): () => void {
   // These apply to this run, and not to a Vitest that a test starts.
   delete process.env.RINGWALL_TEST_LIST;
   delete process.env.RINGWALL_TEST_REPORT;
-  return () => rmSync(folder, { recursive: true, force: true });
+  return () => rm(folder, { recursive: true, force: true });
 }

@@ -1,7 +1,6 @@
-import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { defineSuite } from "../../support/suite-config.ts";
+import { slowestFirst } from "../../support/vitest/slowest-first.ts";
 
-/** The slowest files, in the order in which they start, so that none ends alone. The largest follow. */
 const SLOWEST = [
   "limited-restart",
   "sequences",
@@ -19,16 +18,6 @@ const SLOWEST = [
   "host-faults",
 ];
 
-class SlowestFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification): number => {
-      const at = SLOWEST.findIndex((name) => moduleId.endsWith(`/kernel/${name}.test.ts`));
-      return at < 0 ? SLOWEST.length : at;
-    };
-    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b));
-  }
-}
-
 export default defineSuite({
   include: ["test/system/kernel/**/*.test.ts"],
   testTimeout: 120_000,
@@ -37,5 +26,5 @@ export default defineSuite({
   maxWorkers: 4,
   // A worker imports the harness only once. So a file must close its labs and restore its spies.
   isolate: false,
-  sequence: { sequencer: SlowestFirst },
+  sequence: { sequencer: slowestFirst(SLOWEST) },
 });

@@ -65,7 +65,9 @@ async function pull(session: Session, options: PullOptions): Promise<void> {
   const { gateway, environment } = target;
   const root = options.repo;
   const folder = folderOf(root, gateway);
-  const holds = await asOperatorError(folder, () => hasDeclaredFiles(root, gateway, environment));
+  const holds = await asOperatorError(folder, () =>
+    hasDeclaredFiles(root, gateway, environment, chosen.profile),
+  );
   if (holds && options.yes !== true && options.dryRun !== true) {
     throw new OperatorError("usage", `${folder} already has declarations for ${environment}`, {
       hint: "commit them, then add --yes to overwrite them, or preview with --dry-run",
@@ -73,7 +75,7 @@ async function pull(session: Session, options: PullOptions): Promise<void> {
   }
   const manifest = await asOperatorError(folder, () => readRepoManifest(root, gateway));
   checkLeaveOut(options.leaveOut, manifest, folder);
-  const present = holds ? await readExistingTree(session, root, target, folder) : EMPTY;
+  const present = holds ? await readExistingTree(session, chosen, root, target, folder) : EMPTY;
   const reading = await readLive(session, chosen, environment, contentsByDigest(present));
   if (reading.config !== undefined && reading.config.commit === undefined) {
     throw new OperatorError(
@@ -84,7 +86,7 @@ async function pull(session: Session, options: PullOptions): Promise<void> {
   const live = await pullTree(chosen, target, manifest, reading, folder, options.leaveOut);
   const pulled = { ...live, tree: keepLocalForms(chosen.profile, live.tree, present) };
   const changes = changesOf(present, pulled.tree);
-  if (options.dryRun !== true) await write(session, root, target, isNew, pulled, folder);
+  if (options.dryRun !== true) await write(session, chosen, root, target, isNew, pulled, folder);
   reportPull(session, { options, chosen, target, reading, pulled, present, changes });
 }
 
@@ -132,13 +134,14 @@ async function resolveTarget(
 
 async function readExistingTree(
   session: Session,
+  { profile }: ChosenProfile,
   root: string,
   target: Target,
   folder: string,
 ): Promise<Tree> {
   const progress = new Progress(session);
   const { tree } = await asOperatorError(folder, () =>
-    readRepo(root, target, (files) => progress.show("reading the repo", files)),
+    readRepo(root, target, (files) => progress.show("reading the repo", files), profile),
   );
   progress.clear();
   return tree;
@@ -165,6 +168,7 @@ function pullTree(
 
 async function write(
   session: Session,
+  { profile }: ChosenProfile,
   root: string,
   target: Target,
   isNew: boolean,
@@ -177,6 +181,7 @@ async function write(
   await asOperatorError(folder, () =>
     writeRepo(root, {
       ...target,
+      profile,
       tree: pulled.tree,
       ...(isNew ? { newTarget: target } : {}),
       observe: (step) => {

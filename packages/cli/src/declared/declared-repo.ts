@@ -105,7 +105,7 @@ export async function readDeclaredRepo(
   const progress = new Progress(session);
   const { root, target, folder } = place;
   const { manifest, tree } = await asOperatorError(folder, () =>
-    readRepo(root, target, (files) => progress.show("reading the repo", files)),
+    readRepo(root, target, (files) => progress.show("reading the repo", files), profile),
   );
   progress.clear();
   if (manifest === undefined) {

@@ -3,8 +3,8 @@ import { readdir, realpath, stat } from "node:fs/promises";
 import { join, posix, relative, sep } from "node:path";
 import { type FindingLine, OperatorError, systemCode } from "@ringwall/basics";
 import type { LayerName } from "@ringwall/client";
-import { DOCUMENT_EXTENSION } from "@ringwall/declared";
-import { readRepoTarget } from "@ringwall/declared/fs";
+import { DOCUMENT_EXTENSION, isIgnoredFile, isSidecarName, RINGWALL } from "@ringwall/declared";
+import { mayBeFolder, readRepoTarget } from "@ringwall/declared/fs";
 import { decodeText } from "@ringwall/text-formats";
 import { asOperatorError } from "../declared/failure.ts";
 import { overlayWarnings } from "../declared/overlay-warnings.ts";
@@ -31,8 +31,8 @@ const FILES_LIMIT = 100_000;
 const HIDDEN = /^(?:.*?[\\/])??\.[^\\/]*/;
 
 /**
- * Lists all regular files under a directory. For each symlink or special file, `refuses` decides
- * whether to fail or skip it.
+ * Lists all regular files under a directory, except editors' locks and macOS metadata. For each
+ * symlink or special file, `refuses` decides whether to fail or skip it.
  */
 async function walk(
   directory: string,
@@ -42,6 +42,7 @@ async function walk(
     const entries = await readdir(directory, { recursive: true, withFileTypes: true });
     for (const entry of entries) {
       const path = join(entry.parentPath, entry.name);
+      if (isSidecarName(entry.name)) continue;
       if (entry.isFile() || entry.isDirectory() || !(await refuses(entry, path))) continue;
       const kind = entry.isSymbolicLink()
         ? "a symbolic link, which is not followed"
@@ -51,7 +52,7 @@ async function walk(
       });
     }
     const files = entries
-      .filter((entry) => entry.isFile())
+      .filter((entry) => entry.isFile() && !isSidecarName(entry.name))
       .map((entry) => join(entry.parentPath, entry.name))
       .sort();
     if (files.length > FILES_LIMIT) {
@@ -123,11 +124,15 @@ export async function filesOfRepo(
     ["core", join(gateway, "resources")],
     ["environment", join(gateway, "modes", environment, "resources")],
   ];
+  const isIgnored = (file: string) =>
+    isIgnoredFile(RINGWALL, relative(gateway, file).split(sep).join(posix.sep));
+  const refuses = async (entry: Dirent, file: string) =>
+    !isIgnored(file) || mayBeFolder(file, entry);
   const found: InputFile[] = [];
   for (const [layer, root] of layers) {
     if (!(await isDirectory(root))) continue;
-    for (const file of await walk(root, () => Promise.resolve(true))) {
-      if (file.endsWith(`${sep}.gitkeep`)) continue;
+    for (const file of await walk(root, refuses)) {
+      if (isIgnored(file)) continue;
       const path = relative(root, file).split(sep).join(posix.sep);
       found.push({ file, bytes: await readInput(file), layer, path });
     }

@@ -1,6 +1,7 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { OperatorError } from "@ringwall/basics";
+import { isSidecarName } from "@ringwall/declared";
 
 /**
  * Builds the error for a repo that has no target for `environment`. Lists the targets that exist,
@@ -22,6 +23,7 @@ export async function missingTargetError(
 
 /** Returns the environments for which a repo has a target file, sorted. */
 export async function listTargets(root: string): Promise<string[]> {
-  const names = await readdir(join(root, "targets")).catch(() => []);
+  const all = await readdir(join(root, "targets")).catch(() => []);
+  const names = all.filter((name) => !isSidecarName(name));
   return [...new Set(names.flatMap((name) => /^(.+)\.ya?ml$/.exec(name)?.[1] ?? []))].sort();
 }

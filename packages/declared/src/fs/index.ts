@@ -6,7 +6,7 @@ export {
   writeDataDirectory,
 } from "./data-directory.ts";
 export type { SwapStep } from "./folder-swap.ts";
-export { type FolderSnapshot, readFolder } from "./read-folder.ts";
+export { type FolderSnapshot, mayBeFolder, readFolder } from "./read-folder.ts";
 export {
   hasDeclaredFiles,
   type RepoSnapshot,
@@ -15,5 +15,6 @@ export {
   readRepoManifest,
   readRepoTarget,
   writeRepo,
+  writeRepoFiles,
 } from "./repo.ts";
 export { findUnusedOverlays } from "./unused-overlays.ts";

@@ -9,12 +9,14 @@ import {
   openSync,
   readdirSync,
   readFileSync,
+  statSync,
 } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { systemCode } from "@ringwall/basics";
 import { DeclaredError } from "../errors.ts";
 import { LIMITS } from "../limits.ts";
 import { Content } from "../tree/content.ts";
+import { isSidecarName } from "../tree/ignored-files.ts";
 import { sortPaths } from "../tree/path.ts";
 import type { Tree } from "../tree/tree.ts";
 import { transportError } from "./fs-errors.ts";
@@ -22,6 +24,8 @@ import { transportError } from "./fs-errors.ts";
 export interface ReadOptions {
   /** Returns true for files and folders to skip. The path is relative to the root. */
   readonly leaveOut?: (path: string) => boolean;
+  /** Like `leaveOut`, but never skips a folder or a link that may lead to one. */
+  readonly ignoreFile?: (path: string) => boolean;
   /** Progress callback, called periodically with the number of files read. */
   readonly observe?: (files: number) => void;
 }
@@ -88,6 +92,7 @@ function scan(root: string, options: ReadOptions): ScannedFile[] {
     for (const entry of entriesOf(root, folder)) {
       const path = childOf(root, folder, entry.name);
       if (options.leaveOut?.(path) === true) continue;
+      if (options.ignoreFile?.(path) === true && !mayBeFolder(`${root}/${path}`, entry)) continue;
       if (entry.isDirectory()) enter(path, depth + 1);
       else if (entry.isFile()) {
         const file = stampOf(root, path);
@@ -99,6 +104,16 @@ function scan(root: string, options: ReadOptions): ScannedFile[] {
   };
   enter("", 0);
   return sortPaths([...found.keys()]).flatMap((path) => found.get(path) ?? []);
+}
+
+/** A broken link may stand for a folder that is not checked out, unless it is an editor's lock. */
+export function mayBeFolder(path: string, entry: Dirent<Buffer> | Dirent): boolean {
+  if (!entry.isSymbolicLink()) return entry.isDirectory();
+  try {
+    return statSync(path).isDirectory();
+  } catch {
+    return !isSidecarName(entry.name.toString());
+  }
 }
 
 function entriesOf(root: string, folder: string): Dirent<Buffer>[] {

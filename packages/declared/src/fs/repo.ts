@@ -1,11 +1,16 @@
+import type { Dirent } from "node:fs";
 import { lstat, mkdir, open, readdir, rename } from "node:fs/promises";
+import { join, relative } from "node:path";
 import { systemCode } from "@ringwall/basics";
 import { decodeText } from "@ringwall/text-formats";
 import { DeclaredError } from "../errors.ts";
 import { MANIFEST_FILES, type Manifest, readManifest } from "../manifest/manifest.ts";
 import { environmentProblem, readTarget, type Target, writeTarget } from "../manifest/target.ts";
+import { withTypeRules } from "../manifest/type-rules.ts";
+import type { Profile } from "../profile/profile.ts";
 import { isKeepFile } from "../render/collect.ts";
 import { Content } from "../tree/content.ts";
+import { isIgnoredFile } from "../tree/ignored-files.ts";
 import type { Tree } from "../tree/tree.ts";
 import {
   currentFolder,
@@ -68,11 +73,15 @@ function readOneOf(
   ]);
 }
 
-/** Reads a declared tree for one environment. Throws DeclaredError. */
+/**
+ * Reads a declared tree for one environment, without the files that `profile` ignores. Throws
+ * DeclaredError.
+ */
 export async function readRepo(
   root: string,
   target: Target,
   observe?: (files: number) => void,
+  profile?: Profile,
 ): Promise<RepoSnapshot> {
   const { environment, gateway } = target;
   const folder = await currentFolder(gatewayFolder(root, gateway));
@@ -82,10 +91,23 @@ export async function readRepo(
   }
   const { tree } = await readFolder(folder, {
     leaveOut: (path) => path.startsWith("modes/") && !isOverlay(path, environment),
+    ignoreFile: await readIgnoreTest(root, gateway, profile),
     ...(observe === undefined ? {} : { observe }),
   });
   const manifest = manifestOf((name) => tree.get(name));
   return { target, tree, ...(manifest === undefined ? {} : { manifest }) };
+}
+
+/** Returns `isIgnoredFile` for a gateway's folder, with the type rules of its manifest. */
+async function readIgnoreTest(
+  root: string,
+  gateway: string,
+  profile: Profile | undefined,
+): Promise<(path: string) => boolean> {
+  if (profile === undefined) return () => false;
+  const manifest = await readRepoManifest(root, gateway);
+  const known = manifest === undefined ? profile : withTypeRules(profile, manifest);
+  return (path) => isIgnoredFile(known, path);
 }
 
 function isOverlay(path: string, environment: string): boolean {
@@ -117,17 +139,22 @@ async function isFolder(path: string): Promise<boolean> {
 
 /**
  * True if writing a gateway's tree for an environment would replace something: files of the base or
- * of the environment's overlay, or a manifest.
+ * of the environment's overlay, or a manifest. Files that `profile` ignores do not count.
  */
 export async function hasDeclaredFiles(
   root: string,
   gateway: string,
   environment: string,
+  profile?: Profile,
 ): Promise<boolean> {
   const folder = await currentFolder(gatewayFolder(root, gateway));
-  for (const part of ["resources", "tags", `modes/${environment}`, ...MANIFEST_FILES]) {
+  const isDeclared = (entry: Dirent) =>
+    !entry.isDirectory() &&
+    !(profile && isIgnoredFile(profile, relative(folder, join(entry.parentPath, entry.name))));
+  for (const part of [...MANIFEST_FILES, "resources", "tags", `modes/${environment}`]) {
     try {
-      if ((await readdir(`${folder}/${part}`)).length > 0) return true;
+      const entries = await readdir(`${folder}/${part}`, { recursive: true, withFileTypes: true });
+      if (entries.some(isDeclared)) return true;
     } catch (error) {
       const code = systemCode(error);
       if (code === "ENOTDIR") return true;
@@ -142,6 +169,8 @@ export interface RepoWrite {
   readonly environment: string;
   /** Files relative to the gateway's folder, as returned by `pull`. */
   readonly tree: Tree;
+  /** The files that this profile ignores are preserved. */
+  readonly profile?: Profile;
   /** Set this to create the target file, if the repo has none for the environment. */
   readonly newTarget?: Pick<Target, "os">;
   readonly observe?: (step: SwapStep) => void;
@@ -154,13 +183,23 @@ export interface RepoWrite {
  */
 export async function writeRepo(root: string, write: RepoWrite): Promise<void> {
   const { gateway, environment, tree, newTarget, observe } = write;
+  const isIgnored = await readIgnoreTest(root, gateway, write.profile);
   if (newTarget !== undefined) await writeTargetFile(root, gateway, environment, newTarget.os);
   const replaced = ["resources/", "tags/", `modes/${environment}/`];
   await replaceFolder(gatewayFolder(root, gateway), {
     files: tree,
-    leaveOut: (path) => replaced.some((part) => path.startsWith(part)) && !isKeepFile(path),
+    leaveOut: (path) =>
+      replaced.some((part) => path.startsWith(part)) && !isKeepFile(path) && !isIgnored(path),
     ...(observe === undefined ? {} : { observe }),
   });
+}
+
+/**
+ * Adds or replaces files of a gateway's folder in one atomic swap, and keeps all others. Throws
+ * DeclaredError `transport`.
+ */
+export function writeRepoFiles(root: string, gateway: string, files: Tree): Promise<void> {
+  return replaceFolder(gatewayFolder(root, gateway), { files, leaveOut: () => false });
 }
 
 async function writeTargetFile(

@@ -1,5 +1,6 @@
 import { MANIFEST_FILES } from "../manifest/manifest.ts";
 import { isDocumentType, storedContent, storedPath } from "../tree/document-file.ts";
+import { isIgnoredFile } from "../tree/ignored-files.ts";
 import { parseRepoPath } from "../tree/mapping.ts";
 import { lastOf, relPathProblem, sortPaths } from "../tree/path.ts";
 import type { Tree } from "../tree/tree.ts";
@@ -36,6 +37,7 @@ export function collect(tree: Tree, context: RenderContext): Collected {
   const overlay = new Map<string, Source>();
   let collides = false;
   for (const [source, content] of tree) {
+    if (isIgnoredFile(context.profile, source)) continue;
     const problem = relPathProblem(source);
     if (problem !== undefined) {
       findings.add(source, "bad-path", `${problem}; rename it`);

@@ -62,7 +62,7 @@ function checkNames({ source, path }: Source, { profile, findings }: RenderConte
     findings.add(source, "gateway-owned", "the gateway writes this file itself; remove it");
   }
   if (path.split("/").some(isDotName)) {
-    const message = "only .gitkeep may begin with a dot; remove or rename the file";
+    const message = "a declared file or folder cannot begin with a dot; remove or rename it";
     findings.add(source, "dot-name", message);
   }
 }

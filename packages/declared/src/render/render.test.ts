@@ -57,13 +57,13 @@ describe("rendering for a control plane", () => {
   it("also validates a file that an overlay replaces, because it is still written", () => {
     const files = {
       [`${base}/ssh/service.yaml`]: "a\n",
-      [`${base}/ssh/notes.txt`]: "a\n",
-      [`modes/prod/${base}/ssh/notes.txt`]: "b\n",
+      [`${base}/ssh/notes.yaml`]: "a\n",
+      [`modes/prod/${base}/ssh/notes.yaml`]: "b\n",
       [`modes/prod/${base}/ssh/service.yaml`]: "b\n",
     };
     expect(findings({ files })).toEqual([
-      `shape modes/prod/${base}/ssh/notes.txt`,
-      `shape ${base}/ssh/notes.txt`,
+      `shape modes/prod/${base}/ssh/notes.yaml`,
+      `shape ${base}/ssh/notes.yaml`,
     ]);
   });
 

@@ -11,7 +11,6 @@ import {
 import type { AgentSigners } from "@ringwall/keys";
 import { DEFAULT_BUDGETS } from "@ringwall/kubernetes";
 import type { Names } from "@ringwall/streams";
-import type { RevocationJournal } from "./revocations/journal.ts";
 
 /** Default time without a heartbeat after which a workload is stale. */
 export const STALE_AFTER_MS = 45_000;
@@ -83,9 +82,7 @@ export interface RegistrarEnv {
   readonly options: RegistrarOptions;
   /** Signs the credentials of joining hosts. If absent, no host can join. */
   readonly signers?: AgentSigners;
-  /** Persists revocations across restarts. If absent, they are kept only in memory. */
-  readonly journal?: RevocationJournal;
-  /** Persists the workloads' keys and removals, and the uses of join tokens. */
+  /** Persists revocations, keys, removals and token uses. If absent, they are kept only in memory. */
   readonly journals?: JournalFolder | undefined;
   /** Reports a mass expiry freeze in OWNERS, where the alert sender reads it. Default false. */
   readonly publishesFreeze?: boolean;

@@ -69,7 +69,7 @@ export class Registrar implements Reducer {
   readonly #readiness: Readiness;
   readonly #enrolment: Enrolment;
   readonly #revocations: RevocationKeeper;
-  readonly #journals: readonly Pick<Journal<object>, "save" | "problem">[];
+  readonly #journals: readonly Pick<Journal<object>, "save" | "retryNow" | "problem">[];
   readonly #guests: GuestReconciler;
   #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
   #readState: "reading" | "current" = "reading";
@@ -141,13 +141,13 @@ export class Registrar implements Reducer {
     const answers = (slot: string) =>
       slot === LEASE_SLOT || this.#writes[partitionOfSlot(slot)]?.isOpen === true;
     this.#readiness = new Readiness(context, this.#slots, answers);
-    const list = new RevocationList(context, env.journal);
+    const list = new RevocationList(context, env.journals);
     const workloads = new WorkloadJournal(context, env.journals);
     const uses = new TokenUses(context, env.journals);
     const expire = (id: string) => this.#leases.expire(id);
     this.#revocations = new RevocationKeeper({ context, registry, list, workloads, expire });
     this.#enrolment = new Enrolment(context, env.signers, list, uses);
-    this.#journals = [workloads.journal, uses.journal];
+    this.#journals = [list.journal, workloads.journal, uses.journal];
   }
 
   /** Changes whenever this instance finds that REGISTRY was replaced, or that it missed a removal. */
@@ -196,11 +196,14 @@ export class Registrar implements Reducer {
       this.#start();
     } else if (message.kind === "reconnected") {
       for (const writer of this.#writers) writer.reconnected();
+    } else if (message.kind === "stop") {
+      for (const journal of this.#journals) journal.retryNow();
     }
     if (FROM_BUS.has(message.kind)) this.#leases.recordTraffic(moment.monotonicMs);
     if (!tasks.handleMessage(message) && message.kind === "failed") this.#failed(message);
     this.#stepSlots(message);
     this.#readiness.update();
+    this.#revocations.save();
     for (const journal of this.#journals) journal.save();
     return outbox.takeEffects();
   }

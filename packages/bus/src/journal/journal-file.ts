@@ -10,13 +10,14 @@ import {
 } from "node:fs";
 import { dirname } from "node:path";
 
-/** A file with one JSON value on each line. Writes are synced. All methods throw file system errors. */
+/** A file with one JSON value on each line. All methods throw file system errors. */
 export interface JournalFile {
   /** Returns the value of each line, or undefined for a damaged one. */
   read(): unknown[];
+  /** Appends values, and syncs the file. */
   append(values: readonly unknown[]): void;
-  /** Replaces the whole file atomically. */
-  replace(values: readonly unknown[]): void;
+  /** Replaces the whole file atomically. Without `flush`, a power cut can undo that or empty it. */
+  replace(values: readonly unknown[], options?: { readonly flush: boolean }): void;
 }
 
 /** Returns the journal file at a path. The first write creates it and its directory. */
@@ -32,12 +33,12 @@ export function openJournalFile(path: string): JournalFile {
       makeDirectory();
       appendFileSync(path, textOf(values), { flush: true });
     },
-    replace(values) {
+    replace(values, options = { flush: true }) {
       makeDirectory();
       // Instances can share a directory, and in containers they have the same process id.
       const temporary = `${path}.${randomUUID()}.tmp`;
       try {
-        writeFileSync(temporary, textOf(values), { flush: true });
+        writeFileSync(temporary, textOf(values), options);
         renameSync(temporary, path);
       } finally {
         rmSync(temporary, { force: true });

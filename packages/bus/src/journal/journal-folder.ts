@@ -14,14 +14,9 @@ export const JOURNAL_OPTIONS = ownOptions("RINGWALL_", {
 
 type JournalEnv = Pick<ServiceEnv<OwnValues<typeof JOURNAL_OPTIONS>>, "options" | "keys">;
 
-/** Returns the directory of a service's journals, or undefined if it has none. */
-export function journalDirectory({ options, keys }: JournalEnv): string | undefined {
-  return options.revocationsDir || keys || undefined;
-}
-
 /** Returns the folder of a service's journals, or undefined if it has none. */
-export function journalFolder(env: JournalEnv): JournalFolder | undefined {
-  const directory = journalDirectory(env);
-  if (directory === undefined) return undefined;
+export function journalFolder({ options, keys }: JournalEnv): JournalFolder | undefined {
+  const directory = options.revocationsDir || keys;
+  if (!directory) return undefined;
   return (name) => openJournalFile(join(directory, name));
 }

@@ -1,10 +1,9 @@
 import { readFileSync } from "node:fs";
 import { messageOf } from "@ringwall/basics";
-import { BusError, journalDirectory, journalFolder, type ServiceEnv } from "@ringwall/bus";
+import { BusError, journalFolder, type ServiceEnv } from "@ringwall/bus";
 import { readSigners } from "@ringwall/keys";
 import type { RegistrarEnv, RegistrarFlags, Scope } from "../options.ts";
 import { Scopes } from "../reports/scopes.ts";
-import { openJournal } from "./journal-file.ts";
 
 /** A Kubernetes qualified name: an optional DNS subdomain and a slash, then up to 63 characters. */
 const TAINT_KEY =
@@ -31,11 +30,8 @@ export function registrarEnv(env: ServiceEnv<RegistrarFlags>): RegistrarEnv {
   }
   const read = scopes === "" ? {} : { scopes: readScopes(scopes) };
   const signers = env.keys === undefined ? {} : { signers: readSigners(env.keys) };
-  const directory = journalDirectory(env);
-  const journal = directory
-    ? { journal: openJournal(directory), journals: journalFolder(env) }
-    : {};
-  return { ...env, options: { ...given, ...read }, ...signers, ...journal, publishesFreeze: true };
+  const journals = journalFolder(env);
+  return { ...env, options: { ...given, ...read }, ...signers, journals, publishesFreeze: true };
 }
 
 function readScopes(file: string): Record<string, Scope> {

@@ -87,7 +87,7 @@ export class RevocationKeeper {
     if (revision > 0) this.#position = { revision, timeMs: Math.trunc(timeUnixMs) };
     if (key?.kind === "owner") this.#takeOvers.add(stored);
     if (change !== undefined) this.changed(change);
-    this.#deps.list.markWatched(timeUnixMs);
+    if (this.#read.isCaughtUp) this.#deps.list.markWatched(timeUnixMs);
   }
 
   /** Call for each change of a workload that no record made. */
@@ -106,6 +106,11 @@ export class RevocationKeeper {
       // The lease began again with the restored record, and would make the workload live.
       expire(id);
     }
+  }
+
+  /** Saves the revocation list. Call it at the end of each step. */
+  save(): void {
+    if (this.#deps.list.save()) this.#compare();
   }
 
   /** REGISTRY is read to its end. */
@@ -144,6 +149,7 @@ export class RevocationKeeper {
     workloads.journal.load();
     for (const stored of registry.workloads()) {
       const { record } = stored;
+      if (this.#pending.has(record.id)) continue;
       const repairs = workloads.repairsOf(record, (position) => this.#isLost(position));
       const endsKeys = repairs.some(({ kind }) => kind !== "expire");
       if (!endsKeys && list.isUndoneBy(stored)) repairs.unshift({ kind: "revoke" });

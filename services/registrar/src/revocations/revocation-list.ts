@@ -1,8 +1,9 @@
+import { Journal, type JournalFile, type JournalFolder } from "@ringwall/bus";
 import type { RegistrarContext } from "../context.ts";
 import { isRevoked } from "../enrolment/workload-key.ts";
 import type { RegistryChange } from "../registry/registry.ts";
 import type { StoredWorkload } from "../registry/stored-workload.ts";
-import type { JournalEntry, RevocationJournal } from "./journal.ts";
+import { COMPLETE_UNTIL_FILE, type JournalEntry, REVOCATIONS } from "./revocation-format.ts";
 
 /** The journal is marked complete this far ahead, which limits it to one such write a second. */
 const MARK_AHEAD_MS = 1000;
@@ -16,28 +17,43 @@ interface RevokedWorkload {
 
 /** The host keys and join tokens that this registrar has seen revoked, in any copy of the store. */
 export class RevocationList {
+  readonly journal: Journal<JournalEntry>;
   readonly #context: RegistrarContext;
   readonly #workloads = new Map<string, RevokedWorkload>();
   readonly #tokens = new Set<string>();
   readonly #gaps: Extract<JournalEntry, { kind: "gap" }>[] = [];
-  #journal: RevocationJournal | undefined;
+  readonly #untilFile: JournalFile | undefined;
   #completeUntilMs = 0;
+  #savedUntilMs = 0;
 
-  /** Without a journal, the list lasts as long as the process. */
-  constructor(context: RegistrarContext, journal: RevocationJournal | undefined) {
+  /** Without a folder, the list lasts as long as the process. */
+  constructor(context: RegistrarContext, folder: JournalFolder | undefined) {
     this.#context = context;
-    this.#journal = journal;
+    this.journal = new Journal(context, folder, REVOCATIONS);
+    this.#untilFile = folder?.(COMPLETE_UNTIL_FILE);
   }
 
   /** Loads the journal, and records the period in which this registrar did not run. */
   start(): void {
-    this.#useJournal((journal) => {
-      const { entries, completeUntilMs } = journal.read();
-      for (const entry of entries) this.#apply(entry);
-      this.#completeUntilMs = completeUntilMs;
-    });
+    this.journal.load();
+    this.#applyJournal();
+    this.#completeUntilMs = this.#savedUntilMs = this.#readCompleteUntil();
     const toMs = this.#context.moment().wallMs;
     this.#add({ kind: "gap", fromMs: this.#completeUntilMs, toMs });
+  }
+
+  /**
+   * Writes the changes. Call it at the end of each step. Returns true if the journal has gained
+   * entries, because its file could not be read until now.
+   */
+  save(): boolean {
+    const { size } = this.journal.entries;
+    this.journal.save();
+    // The journal must never be marked complete past an entry that is not in the file.
+    if (this.journal.problem === undefined) this.#saveCompleteUntil();
+    if (this.journal.entries.size === size) return false;
+    this.#applyJournal();
+    return true;
   }
 
   /** Returns whether REGISTRY was watched without a gap between two times. */
@@ -66,7 +82,6 @@ export class RevocationList {
   markWatched(timeMs: number): void {
     if (timeMs <= this.#completeUntilMs) return;
     this.#completeUntilMs = Math.ceil(timeMs) + MARK_AHEAD_MS;
-    this.#useJournal((journal) => journal.markComplete(this.#completeUntilMs));
   }
 
   /** Records a revocation or readmission, if the change is one. */
@@ -94,7 +109,12 @@ export class RevocationList {
 
   #add(entry: JournalEntry): void {
     this.#apply(entry);
-    this.#useJournal((journal) => journal.append(entry));
+    this.journal.set(JSON.stringify(entry), entry);
+  }
+
+  #applyJournal(): void {
+    this.#gaps.length = 0;
+    for (const entry of this.journal.entries.values()) this.#apply(entry);
   }
 
   #apply(entry: JournalEntry): void {
@@ -102,7 +122,7 @@ export class RevocationList {
       this.#gaps.push(entry);
     } else if (entry.kind === "token-revoked") {
       this.#tokens.add(entry.key);
-    } else {
+    } else if (entry.kind !== "damaged") {
       const known = this.#workloads.get(entry.workload);
       const keys = new Set(known?.keys);
       for (const key of entry.keys) {
@@ -117,18 +137,26 @@ export class RevocationList {
     }
   }
 
-  /**
-   * Stops using the journal after its first error, so that it is never marked complete past a lost
-   * entry.
-   */
-  #useJournal(use: (journal: RevocationJournal) => void): void {
+  /** Returns 0 if the time is unknown, or a line was damaged since the coverage began. */
+  #readCompleteUntil(): number {
+    const latest = [...this.journal.entries.values()].findLast(
+      (entry) => entry.kind === "damaged" || (entry.kind === "gap" && entry.fromMs === 0),
+    );
+    if (latest?.kind !== "gap") return 0;
     try {
-      if (this.#journal !== undefined) use(this.#journal);
-    } catch (error) {
-      this.#journal = undefined;
-      const message =
-        "revocations are kept in memory only; set RINGWALL_REVOCATIONS_DIR to a writable directory";
-      this.#context.outbox.log("warn", message, { reason: String(error) });
+      return Number(this.#untilFile?.read()[0]) || 0;
+    } catch {
+      return 0;
+    }
+  }
+
+  #saveCompleteUntil(): void {
+    if (this.#savedUntilMs === this.#completeUntilMs) return;
+    this.#savedUntilMs = this.#completeUntilMs;
+    try {
+      this.#untilFile?.replace([this.#completeUntilMs], { flush: false });
+    } catch {
+      // The next record repeats the write. An earlier time only makes `accept-state` list more hosts.
     }
   }
 }

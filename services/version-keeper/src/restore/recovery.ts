@@ -120,7 +120,10 @@ export class Recovery {
   stop(): void {
     const id = this.timed?.commit.id;
     if (id !== undefined) this.#confirmations.setUnconfirmed(id, true);
-    this.#confirmations.journal.save();
+    for (const { journal } of [this.#deps.quarantines, this.#confirmations]) {
+      journal.retryNow();
+      journal.save();
+    }
   }
 
   /**

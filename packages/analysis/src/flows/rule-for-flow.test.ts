@@ -117,6 +117,17 @@ describe("ruleForFlow", () => {
     });
   });
 
+  it("gives each flow's draft a name of its own, whichever drafts were applied before", () => {
+    const draft = (flow: TestFlow, applied: readonly RulesetSpec[] = []) => {
+      const rule = ruleFor(flow, applied);
+      return rule.kind === "rule" ? rule.suggestion.rulesets : [];
+    };
+    const [first, second] = [draft(FROM_API), draft(FROM_OFFICE)];
+    expect(first[0]?.name).toMatch(/^seen-prod-db-[0-9a-f]{8}$/);
+    expect(second[0]?.name).not.toBe(first[0]?.name);
+    expect(draft(FROM_API, second)).toEqual(first);
+  });
+
   it("writes no rule if an admin deny rule decides", () => {
     const rules = [{ ...fromApi("5432"), action: "deny" as const }];
     expect(ruleFor(FROM_API, [{ name: "guard", tier: "admin", scope, rules }])).toEqual({

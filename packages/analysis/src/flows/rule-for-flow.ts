@@ -59,6 +59,7 @@ export function ruleForFlow(request: FlowRuleRequest): FlowRule {
     span,
     fleet,
     selector: {},
+    hashNames: true,
     configuration: { ...configuration, rulesets },
   });
   if (suggestion.rulesets.length === 0)

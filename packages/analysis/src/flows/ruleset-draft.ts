@@ -9,7 +9,7 @@ import {
 import type { Labels } from "./fleet-index.ts";
 
 /** Bytes of a ruleset's name that describe its scope. A name has at most 63. */
-const TITLE_BYTES = 50;
+export const TITLE_BYTES = 50;
 
 /** A protocol as rules name it, with a port unless the protocol has none. */
 export interface Target {

@@ -1,6 +1,12 @@
 import { compareBytes } from "@ringwall/byte-order";
 import { matches, selectorTerms } from "@ringwall/labels";
-import { LIMITS, type RulesetSpec, type SelectorSpec } from "@ringwall/policy";
+import {
+  authoredRuleId,
+  LIMITS,
+  type RuleSpec,
+  type RulesetSpec,
+  type SelectorSpec,
+} from "@ringwall/policy";
 import { protocolName } from "@ringwall/wire";
 import { createDenyTest, type RuleDocuments } from "./denied-by-rule.ts";
 import { FleetIndex, type Labelled, type Labels } from "./fleet-index.ts";
@@ -14,10 +20,13 @@ import {
   RulesetDraft,
   selectorOf,
   type Target,
+  TITLE_BYTES,
 } from "./ruleset-draft.ts";
 import { candidatesOf, isAggregated, type Source } from "./source.ts";
 import type { ObservedFlow } from "./stored-day.ts";
 import { suggestedNames } from "./suggested-names.ts";
+
+const HASH_DIGITS = 8;
 
 /** The input of `suggestRules`. */
 export interface SuggestionRequest {
@@ -30,6 +39,8 @@ export interface SuggestionRequest {
   readonly selector: SelectorSpec;
   /** The only label keys that scopes and peers use, which widens them. Default: all labels of each workload. */
   readonly groupBy?: readonly string[];
+  /** Ends each ruleset's name in a hash of its content, so that separate drafts never share one. */
+  readonly hashNames?: boolean;
   /** Provides the address groups, the deny rules, and the ruleset names that are taken. */
   readonly configuration: RuleDocuments;
 }
@@ -122,7 +133,7 @@ export function suggestRules(request: SuggestionRequest): Suggestion {
 
 function writeRulesets(
   drafts: RulesetDraft[],
-  { configuration, selector, table }: SuggestionRequest,
+  { configuration, selector, table, hashNames = false }: SuggestionRequest,
   index: FleetIndex,
   calls: ReadonlyMap<string, readonly Call[]>,
 ): Pick<Suggestion, "rulesets" | "pairs"> {
@@ -138,8 +149,9 @@ function writeRulesets(
     const all = draft.rules();
     for (let start = 0; start < all.length; start += LIMITS.rulesPerRuleset) {
       const rules = all.slice(start, start + LIMITS.rulesPerRuleset);
-      const name = takeName(`${isInbound ? "seen" : "sent"}-${draft.title}`, names);
       const specs = rules.map(({ spec }) => spec);
+      const title = hashNames ? hashedTitle(draft.title, scope, specs) : draft.title;
+      const name = takeName(`${isInbound ? "seen" : "sent"}-${title}`, names);
       // A ruleset closes each direction whose key it has, so it gets only one.
       rulesets.push({ name, scope, ...(isInbound ? { rules: specs } : { outbound: specs }) });
       for (const [at, rule] of rules.entries()) {
@@ -271,6 +283,12 @@ function targetOf(flow: ObservedFlow): Target | undefined {
   const protocol = protocolOf(flow.protocol);
   if (protocol === undefined) return undefined;
   return { protocol: protocolName(protocol), port: recordedPort(flow.protocol, flow.port) };
+}
+
+function hashedTitle(title: string, scope: SelectorSpec, rules: readonly RuleSpec[]): string {
+  const id = rules.reduce((seed, rule) => authoredRuleId(seed, rule), JSON.stringify(scope));
+  const start = title.slice(0, TITLE_BYTES - HASH_DIGITS - 1).replace(/-$/, "");
+  return `${start}-${id.slice(0, HASH_DIGITS)}`;
 }
 
 function takeName(wanted: string, taken: Set<string>): string {

@@ -40,6 +40,21 @@ describe("readCsvHosts", () => {
     ]);
   });
 
+  it.each([",Total,", ",TOTAL:,2", "Total,2,", "Grand Total", ",web Total,1", "Total: 2 hosts,,"])(
+    "skips the summary row %j with a warning",
+    (row) => {
+      expect(read(["site,host,ip", "a,db-1,10.0.0.1", row])).toMatchObject({
+        hosts: [{ name: "db-1" }],
+        findings: [{ line: 3, warning: true, message: "skipped: a summary row" }],
+      });
+    },
+  );
+
+  it.each(["a,total,10.0.0.1", "a,total-1,", "a,total.example.com,", "Total,db-1,", "a,sum,"])(
+    "reads %j as a host",
+    (row) => expect(read(["site,host,ip", row]).hosts).toHaveLength(1),
+  );
+
   it("makes a label of free text only if its column is chosen", () => {
     const lines = ["host,role,Notes", "a,db,Ask Ann first"];
     expect(read(lines).hosts[0]?.labels).toEqual({ role: "db" });

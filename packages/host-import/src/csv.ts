@@ -1,4 +1,5 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
+import { isReadableAddress } from "@ringwall/endpointmeta";
 import { CsvError, parse } from "csv-parse/sync";
 import { isFreeText } from "./free-text.ts";
 import {
@@ -42,6 +43,9 @@ const NAME_TITLES = [
 const ADDRESS_TITLE =
   /^(?:(?:primary|private|public|internal)?ip(?:v[46])?(?:s|addr|address|addresses)?|address|addresses)\d*$/;
 const NO_FIXED_ADDRESS = /^[(<]?(?:dhcp|dynamic|pending|no (?:ip|address))[)>]?$/i;
+/** The caption of a spreadsheet's summary row, such as `Total`, `Grand total: 12` or `web Total`. */
+const TOTAL = /^(?:(?:\S+\s+)?(?:sub-?)?totals?|(?:sum|count)(?=\s*:)|summe|gesamt)(?:$|[\s:(])/i;
+const COUNT = /^(?:\d[\d,]*(?:\s+\p{L}+)?)?$/u;
 
 /**
  * Reads hosts from CSV text. Every line that has content becomes an entry or a finding.
@@ -64,6 +68,8 @@ export function readCsvHosts(file: string, text: string, columns: CsvColumns): H
     if (lastFilled(cells) < 0) continue;
     if (cells.map(normalizeTitle).join() === repeatedHeader) {
       findings.push(warningAt(at, "row", "", "skipped: repeats the header"));
+    } else if (isSummaryRow(cells, header)) {
+      findings.push(warningAt(at, "row", name, "skipped: a summary row"));
     } else if (cells.length < width || lastFilled(cells) >= width) {
       const advice =
         cells.length < width
@@ -92,6 +98,14 @@ export function readCsvHosts(file: string, text: string, columns: CsvColumns): H
     };
   });
   return { entries, findings };
+}
+
+/** True if a caption such as `Total` stands in place of a host. A row with an address never is one. */
+function isSummaryRow(cells: readonly string[], { name, addresses }: Header): boolean {
+  const given = addresses.flatMap((column) => splitAddresses(cells[column] ?? ""));
+  if (given.some(isReadableAddress)) return false;
+  const host = cells[name] ?? "";
+  return TOTAL.test(host) || (COUNT.test(host) && TOTAL.test(cells.find(Boolean) ?? ""));
 }
 
 function normalizeTitle(title: string): string {

@@ -88,6 +88,10 @@ describe("a stale checkout", () => {
     await commit("anna", "wider");
     expect(await apply("anna", "-m", "wider")).toMatchObject({ code: 0 });
     const undone = await head();
+    const revision = (await git("anna", "rev-parse", "HEAD")).trim();
+    expect(await plane.must(["history"])).toContain(`wider (Git ${revision.slice(0, 12)})`);
+    expect(await plane.must(["show", `${undone}`])).toContain(`\ngit     ${revision}\n`);
+    expect(JSON.parse(await plane.must(["history", "--json"])).commits[0].revision).toBe(revision);
     const { code, stdout } = await apply("ben");
     expect(code).toBe(6);
     expect(JSON.parse(stdout).error.undone).toMatchObject([

@@ -3,6 +3,7 @@ import {
   isoTime,
   type Operator,
   readConfiguration,
+  revisionText,
   ruleNames,
   shortHex,
   timeText,
@@ -72,6 +73,7 @@ async function showCommits(session: Session, limit: number): Promise<void> {
     author: commit.author,
     claimedAuthor: commit.claimedAuthor,
     message: commit.message,
+    ...(commit.revision === "" ? {} : { revision: commit.revision }),
     puts: commit.puts,
     deletes: commit.deletes,
     ...(commit.override === "" ? {} : { override: commit.override }),
@@ -97,12 +99,14 @@ async function showCommits(session: Session, limit: number): Promise<void> {
 
 function formatCommitMessage(row: {
   readonly message: string;
+  readonly revision?: string;
   readonly confirmBy?: string;
   readonly override?: string;
 }): string {
   const waits = row.confirmBy === undefined ? "" : "(not confirmed yet) ";
   const breaks = row.override === undefined ? "" : ` (override: ${row.override})`;
-  return `${waits}${row.message}${breaks}`;
+  const git = row.revision === undefined ? "" : ` (Git ${revisionText(row.revision)})`;
+  return `${waits}${row.message}${git}${breaks}`;
 }
 
 async function showVersions(session: Session, workload: string, limit: number): Promise<void> {

@@ -41,7 +41,7 @@ function Commit({ answer }: { readonly answer: CommitAnswer }) {
       <p class="message">{commit.message || "no message"}</p>
       <p class="caption">
         by {commit.author}, <Time unixMs={commit.timeUnixMs} />
-        {commit.revision === "" ? "" : `, from Git ${commit.revision.slice(0, 12)}`}
+        {commit.revision === "" ? "" : `, from Git ${commit.revision}`}
       </p>
       <section>
         <h2>

@@ -20,6 +20,7 @@ export {
   type PortShare,
   workloadPairs,
 } from "./connections/connection-matrix.ts";
+export { changesOnceEnforced } from "./connections/once-enforced.ts";
 export type { OutboundChange, OutboundChanges } from "./connections/outbound-changes.ts";
 export {
   type AllowedTraffic,

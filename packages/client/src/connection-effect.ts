@@ -1,5 +1,6 @@
 import {
   type ConnectionChanges,
+  changesOnceEnforced,
   connectionChanges,
   FleetModel,
   FleetTooLargeError,
@@ -27,6 +28,8 @@ import { listWorkloads } from "./registry.ts";
 
 /** The connections that a change to the live tree opens, closes or reroutes. */
 export interface ConnectionEffect extends ConnectionChanges, RouteEffect {
+  /** What else opens and closes once the unenforced workloads are enforced; absent if nothing does. */
+  readonly onceEnforced?: ConnectionChanges;
   /** Describes sets of workloads for display, using their labels after the change. */
   readonly names: SetNames;
   /** Ports within `opens` and `closes` that agents keep open to everyone; absent if not read. */
@@ -129,11 +132,16 @@ function effectOf(
 ): ConnectionEffect {
   // A host-network pod's own rules change nothing. Its connections are listed under its node.
   const owners = workloads.filter(({ id }) => (model?.networkOwnerOf(id) ?? id) === id);
-  return withSizeLimitError(() => ({
-    ...connectionChanges(before, after, owners, weakened),
-    names: new SetNames(after, owners),
-    ...routeEffect(before, after, workloads, { model, weakened }),
-  }));
+  return withSizeLimitError(() => {
+    const changes = connectionChanges(before, after, owners, weakened);
+    const onceEnforced = changesOnceEnforced(changes, before, after, owners, weakened);
+    return {
+      ...changes,
+      ...(onceEnforced && { onceEnforced }),
+      names: new SetNames(after, owners),
+      ...routeEffect(before, after, workloads, { model, weakened }),
+    };
+  });
 }
 
 /** Runs an analysis and converts an FleetTooLargeError to an OperatorError `refused`. */

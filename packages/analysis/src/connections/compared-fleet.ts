@@ -6,6 +6,7 @@ import type {
   ModeName,
   RuleSpec,
   SelectorSpec,
+  WorkloadRole,
   WorkloadSpec,
 } from "@ringwall/policy";
 import { LIMITS, modeChange, withPeerAddresses, workloadRoles } from "@ringwall/policy";
@@ -36,6 +37,8 @@ interface AnalysisOptions {
    * units take out.
    */
   readonly weakened?: readonly string[];
+  /** Treats the workloads that neither side enforces as enforced on both. */
+  readonly assumeEnforced?: boolean;
   readonly selectors?: readonly SelectorSpec[];
   readonly prefixes?: readonly string[];
   readonly protocols?: readonly Protocol[];
@@ -92,8 +95,9 @@ export class ComparedFleet {
     before: Configuration | undefined,
     after: Configuration,
     workloads: readonly WorkloadSpec[],
-    { weakened, selectors = [], prefixes = [], protocols = [], former = [] }: AnalysisOptions = {},
+    options: AnalysisOptions = {},
   ) {
+    const { weakened, selectors = [], prefixes = [], protocols = [], former = [] } = options;
     const sides = before === undefined ? [after] : [before, after];
     const open = new Set(weakened);
     if (before !== undefined && weakened !== undefined) {
@@ -104,6 +108,7 @@ export class ComparedFleet {
     );
     const newer = workloadRoles(after, later);
     const older = before === undefined ? newer : workloadRoles(before, workloads);
+    if (options.assumeEnforced === true) enforceRemaining(older, newer);
     this.#workloads = withPeerAddresses(after, workloads);
     this.modesBefore = older.map(({ mode }) => mode);
     this.modes = newer.map(({ mode }) => mode);
@@ -255,6 +260,16 @@ export class ComparedFleet {
       `${size} address classes times ${rulesets} rulesets is ${size * rulesets}, ` +
         `but the limit is ${LIMITS.comparedClasses}${sides.length > 1 ? hint : ""}`,
     );
+  }
+}
+
+/** Sets the mode `enforced`, in place, for each workload that has it on neither side. */
+function enforceRemaining(older: WorkloadRole[], newer: WorkloadRole[]): void {
+  for (const [at, was] of older.entries()) {
+    const is = newer[at] ?? was;
+    if (was.mode === "enforced" || is.mode === "enforced") continue;
+    older[at] = { ...was, mode: "enforced" };
+    newer[at] = { ...is, mode: "enforced" };
   }
 }
 

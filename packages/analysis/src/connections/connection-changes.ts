@@ -74,7 +74,14 @@ export function connectionChanges(
   workloads: readonly WorkloadSpec[],
   weakened: readonly string[] = [],
 ): ConnectionChanges {
-  const fleet = new ComparedFleet(before, after, workloads, { weakened });
+  return compareConnections(new ComparedFleet(before, after, workloads, { weakened }), workloads);
+}
+
+/** Like `connectionChanges`, for a fleet that was built from `workloads`. */
+export function compareConnections(
+  fleet: ComparedFleet,
+  workloads: readonly WorkloadSpec[],
+): ConnectionChanges {
   const groups = fleet.ruleGroups();
   const isTouched = fleet.touchedGroups(RuleDirection.INBOUND);
   const difference = new ConnectionDiff(fleet);

@@ -1,6 +1,7 @@
 import {
   type Callers,
   type ConnectionChange,
+  type ConnectionChanges,
   type ConnectionSet,
   guestCaveatLines,
   type OutboundChange,
@@ -57,6 +58,7 @@ export function connectionLines(
     alwaysSend = [],
     guests,
     guestCaveats,
+    onceEnforced,
   }: ConnectionEffect,
   paint: Paint,
   { all = false }: { readonly all?: boolean } = {},
@@ -78,9 +80,13 @@ export function connectionLines(
     return changes.length === 0 ? [] : section(title, changes, (each) => outboundText(each, names));
   };
   const outside = [...leaving("opens", paint.red), ...leaving("closes", paint.yellow)];
+  const later = onceEnforcedParts(onceEnforced, names).flatMap(({ title, lines }) =>
+    section(paint.yellow(`once all workloads are enforced, ${title}`), lines, (line) => line),
+  );
+  const limits = `${outside.length === 0 ? "" : " to a workload"}${later.length === 0 ? "" : " yet"}`;
   return [
     ...(opens.length + closes.length === 0
-      ? [`opens and closes no connection${outside.length === 0 ? "" : " to a workload"}`]
+      ? [`opens and closes no connection${limits}`]
       : [
           ...section(paint.red(`opens ${opens.length}`), opens, write),
           ...section(
@@ -90,6 +96,7 @@ export function connectionLines(
           ),
         ]),
     ...outside,
+    ...later,
     ...guestCaveatLines(guestCaveats).map((line) => paint.yellow(line)),
     ...(guests === undefined ? [] : [paint.yellow(OWN_HOST_TEXT)]),
     ...(alwaysAccept.length === 0
@@ -105,6 +112,27 @@ export function connectionLines(
       ? []
       : section(paint.yellow("route warnings"), routeWarnings, (each) => warningText(each, names))),
   ];
+}
+
+/** Lists the changes that take effect only once more workloads are enforced. Omits empty lists. */
+function onceEnforcedParts(
+  changes: ConnectionChanges | undefined,
+  names: SetNames,
+): MarkdownPart[] {
+  if (changes === undefined) return [];
+  const { outbound = NO_CHANGES } = changes;
+  return (["opens", "closes"] as const)
+    .flatMap((verb) => [
+      {
+        title: `${verb} ${changes[verb].length}`,
+        lines: changes[verb].map((change) => changeText(change, names)),
+      },
+      {
+        title: `${verb} ${outbound[verb].length} to addresses outside the fleet`,
+        lines: outbound[verb].map((change) => outboundText(change, names)),
+      },
+    ])
+    .filter(({ lines }) => lines.length > 0);
 }
 
 /** Formats an always-accept port, such as `22/tcp on role=db (3)`. */
@@ -158,6 +186,7 @@ export function connectionParts(
     alwaysSend = [],
     guests,
     guestCaveats,
+    onceEnforced,
   }: ConnectionEffect,
   effect?: FlowImpact,
 ): MarkdownPart[] {
@@ -182,6 +211,10 @@ export function connectionParts(
     ...part(`Closes ${closes.length}`, closes, effect),
     ...leaving("Opens", outbound.opens),
     ...leaving("Closes", outbound.closes),
+    ...onceEnforcedParts(onceEnforced, names).map((each) => ({
+      ...each,
+      title: `Once all workloads are enforced, ${each.title}`,
+    })),
     ...(ofGuests.length === 0 ? [] : [{ title: "Guests", lines: ofGuests }]),
     ...(open.length === 0 ? [] : [{ title: "Open to everyone (always-accept)", lines: open }]),
     ...(sent.length === 0 ? [] : [{ title: "Always let out (always-send)", lines: sent }]),
@@ -192,7 +225,20 @@ export function connectionParts(
 
 /** Converts a change's effect on connections to JSON, with every id and address. */
 export function connectionsJson(effect: ConnectionEffect) {
-  const { opens, closes, outbound, moves, names, alwaysAccept, alwaysSend, guests } = effect;
+  const { moves, names, alwaysAccept, alwaysSend, guests, onceEnforced } = effect;
+  return {
+    ...changesJson(effect, names),
+    ...(onceEnforced && { onceEnforced: changesJson(onceEnforced, names) }),
+    moves,
+    ...(effect.routeWarnings.length > 0 && { routeWarnings: effect.routeWarnings }),
+    ...(alwaysAccept === undefined ? {} : { alwaysAccept }),
+    ...(alwaysSend && { alwaysSend }),
+    ...(guests && { guests }),
+    ...(effect.guestCaveats && { guestCaveats: effect.guestCaveats }),
+  };
+}
+
+function changesJson({ opens, closes, outbound }: ConnectionChanges, names: SetNames) {
   const write = ({ connections, ...change }: ConnectionChange) => ({
     text: changeText({ ...change, connections }, names),
     ...change,
@@ -215,12 +261,6 @@ export function connectionsJson(effect: ConnectionEffect) {
         closes: outbound.closes.map(writeOutbound),
       },
     }),
-    moves,
-    ...(effect.routeWarnings.length > 0 && { routeWarnings: effect.routeWarnings }),
-    ...(alwaysAccept === undefined ? {} : { alwaysAccept }),
-    ...(alwaysSend && { alwaysSend }),
-    ...(guests && { guests }),
-    ...(effect.guestCaveats && { guestCaveats: effect.guestCaveats }),
   };
 }
 

@@ -29,6 +29,35 @@ afterAll(async () => {
 }, 60_000);
 
 describe("the connections that a change opens and closes", () => {
+  it("are shown for a host that is not enforced yet", async () => {
+    const later = "once all workloads are enforced,";
+    const changed = ruleset(5433, WEB);
+    expect(await plane.must(["apply", "--dry-run", "-f", "-"], changed)).toContain(
+      `opens and closes no connection yet\n${later} opens 1\n  role=web (1) → role=db (1)  tcp/5433\n` +
+        `${later} closes 1\n  role=web (1) → role=db (1)  tcp/5432\n`,
+    );
+    expect(await plane.must(["show", "1", "--flows"])).toContain(`${later} opens 1`);
+    const repo = join(directory, "unenforced");
+    const at = ["--repo", repo, "--gateway", "site", "--env", "prod"];
+    await plane.must(["pull", ...at]);
+    await writeFile(join(repo, "gateways/site/resources/policy/ruleset/db/ruleset.yaml"), changed);
+    expect(await plane.must(["plan", ...at, "--markdown"])).toContain(
+      "**Once all workloads are enforced, closes 1**\n- `role=web (1) → role=db (1)  tcp/5432`",
+    );
+    expect(
+      JSON.parse(await plane.must(["plan", ...at, "--flows", "--json"])).connections,
+    ).toMatchObject({
+      opens: [],
+      closes: [],
+      onceEnforced: { opens: [{ called: ["db-1"] }], closes: [{ called: ["db-1"] }] },
+    });
+    const codes: unknown[] = [];
+    for (const what of ["opens", "closes", "would-open", "would-open-outside", "would-close"]) {
+      codes.push((await plane.ringwall(["plan", ...at, "--fail-on", what])).code);
+    }
+    expect(codes).toEqual([0, 0, 1, 0, 1]);
+  });
+
   it("are shown by a dry run, which writes nothing", async () => {
     const enforce = await plane.must(["apply", "--dry-run", "-f", "-"], MODE);
     expect(enforce).toContain(

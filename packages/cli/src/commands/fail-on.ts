@@ -1,3 +1,4 @@
+import type { ConnectionChanges } from "@ringwall/analysis";
 import { type ConnectionEffect, type FlowImpact, isSafe } from "@ringwall/client";
 import { Option } from "commander";
 
@@ -8,18 +9,21 @@ export const EXIT_CHECK_FAILED = 1;
 const FAIL_ON_CONDITIONS: Readonly<
   Record<string, (flows: ConnectionEffect, seen?: FlowImpact) => boolean>
 > = {
-  opens: (flows) => flows.opens.length > 0 || opensOutbound(flows),
-  "opens-outside": (flows) => flows.opens.some(({ outside }) => outside) || opensOutbound(flows),
+  opens: opensAnything,
+  "opens-outside": opensOutside,
   closes: closesAnything,
   // Missing flow data counts as a failure: the closed connections may be in use.
   "closes-seen": (flows, seen) => (seen === undefined ? closesAnything(flows) : !isSafe(seen)),
+  "would-open": nowOrOnceEnforced(opensAnything),
+  "would-open-outside": nowOrOnceEnforced(opensOutside),
+  "would-close": nowOrOnceEnforced(closesAnything),
 };
 
 /** `--fail-on` of the commands that preview a change. */
 export function failOnOption(): Option {
   return new Option(
     "--fail-on <what...>",
-    "exit with 1 if the change has one of these effects",
+    "exit with 1 if the change has one of these effects; would-… also counts unenforced workloads",
   ).choices(Object.keys(FAIL_ON_CONDITIONS));
 }
 
@@ -32,11 +36,25 @@ export function meetsFailOn(
   return (conditions ?? []).some((what) => FAIL_ON_CONDITIONS[what]?.(flows, seen));
 }
 
-function opensOutbound({ outbound }: ConnectionEffect): boolean {
+function nowOrOnceEnforced(
+  test: (changes: ConnectionChanges) => boolean,
+): (flows: ConnectionEffect) => boolean {
+  return (flows) => test(flows) || (flows.onceEnforced !== undefined && test(flows.onceEnforced));
+}
+
+function opensAnything(changes: ConnectionChanges): boolean {
+  return changes.opens.length > 0 || opensOutbound(changes);
+}
+
+function opensOutside(changes: ConnectionChanges): boolean {
+  return changes.opens.some(({ outside }) => outside) || opensOutbound(changes);
+}
+
+function opensOutbound({ outbound }: ConnectionChanges): boolean {
   return outbound !== undefined && outbound.opens.length > 0;
 }
 
 /** True if a change closes a connection in either direction. */
-export function closesAnything({ closes, outbound }: ConnectionEffect): boolean {
+export function closesAnything({ closes, outbound }: ConnectionChanges): boolean {
   return closes.length > 0 || (outbound !== undefined && outbound.closes.length > 0);
 }

@@ -52,6 +52,7 @@ const DOCUMENTS = section(
       `${YAML_LIMITS.aliasFactor} times its size, up to ${size(YAML_LIMITS.aliasCharacters)}`,
     ],
     ["Rules in a ruleset", count(LIMITS.rulesPerRuleset)],
+    ["Prefixes that address ranges add to a document", count(LIMITS.rangePrefixesPerDocument)],
     ["Domains in a rule", count(LIMITS.domainsPerRule)],
     ["Interfaces in a rule", count(LIMITS.interfacesPerRule)],
     ["Keys of a selector *", count(SELECTOR_LIMITS.keys)],

@@ -1,4 +1,4 @@
-import { parseIp } from "./ip-text.ts";
+import { formatIp, parseIp } from "./ip-text.ts";
 
 /** First address of ::ffff:0:0/96, the IPv4-mapped range. */
 const MAPPED_FIRST = 0xffff_0000_0000n;
@@ -10,13 +10,32 @@ export interface AddressRange {
   readonly last: bigint;
 }
 
-/** Parses an IPv6 address without a zone as an integer. Returns undefined if it is invalid. */
-export function parseV6(text: string): bigint | undefined {
+/** An address as an integer. */
+export interface IpNumber {
+  readonly value: bigint;
+  /** 32 for IPv4, 128 for IPv6. */
+  readonly bits: number;
+}
+
+/** Parses an address without a zone. Returns undefined if it is invalid. */
+export function parseIpNumber(text: string): IpNumber | undefined {
   const groups = parseIp(text);
-  if (groups?.length !== 8) return undefined;
+  if (groups === undefined) return undefined;
   let value = 0n;
   for (const group of groups) value = (value << 16n) | BigInt(group);
-  return value;
+  return { value, bits: 16 * groups.length };
+}
+
+/** Formats an address canonically. */
+export function formatIpNumber({ value, bits }: IpNumber): string {
+  const groupAt = (at: number) => Number((value >> BigInt(bits - 16 * (at + 1))) & 0xffffn);
+  return formatIp(Array.from({ length: bits / 16 }, (_, at) => groupAt(at)));
+}
+
+/** Parses an IPv6 address without a zone as an integer. Returns undefined if it is invalid. */
+export function parseV6(text: string): bigint | undefined {
+  const address = parseIpNumber(text);
+  return address?.bits === 128 ? address.value : undefined;
 }
 
 /** Returns the address range of a prefix. `bits` is 32 for IPv4 or 128 for IPv6. */

@@ -1,4 +1,13 @@
-export { type AddressRange, isMapped, parseV6, rangeOf, unmappedText } from "./address-range.ts";
+export {
+  type AddressRange,
+  formatIpNumber,
+  type IpNumber,
+  isMapped,
+  parseIpNumber,
+  parseV6,
+  rangeOf,
+  unmappedText,
+} from "./address-range.ts";
 export {
   isDomainName,
   isDomainPattern,
@@ -8,6 +17,7 @@ export {
   normalizeDomain,
   patternsOfDomain,
 } from "./domain-names.ts";
+export { expandPrefixes } from "./expand-prefixes.ts";
 export { addressBits, isIpv6 } from "./family.ts";
 export { interfaceAddresses } from "./interface-addresses.ts";
 export { isInterfacePattern, matchesInterface } from "./interface-names.ts";

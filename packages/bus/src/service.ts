@@ -378,6 +378,7 @@ class Service<Own extends object> implements RunningService {
           reason,
           slots: [...slots],
           environment: options.environment,
+          readsPastedForms: true,
           ...own,
           store: this.#sync && {
             syncWarning: this.#sync.warnings[0] ?? "",

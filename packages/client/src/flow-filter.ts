@@ -4,12 +4,13 @@ import { messageOf, OperatorError } from "@ringwall/basics";
 import { matches, parseBoundedSelector } from "@ringwall/labels";
 import { containsCidr, isAddress, isCidr } from "@ringwall/policy";
 import { parseConnectionTarget } from "./connection-query.ts";
+import { readPrefixes } from "./read-prefixes.ts";
 
 /** A test for recorded flows. */
 export type FlowMatcher = (flow: ObservedFlow) => boolean;
 
 const GROUP_PREFIX = "group:";
-const ADDRESS = /^\d+(\.\d+){3}(\/|$)|:/;
+const ADDRESS = /^\d+(\.\d+){3}(\/|$|\s*-\s*\d+(\.\d+){3}$)|:/;
 const PORT_MAX = 65_535;
 
 /**
@@ -45,11 +46,13 @@ function sourceTest(text: string): (source: Source) => boolean {
     return ({ party, names = [] }) =>
       party.workload === text || names.some((name) => matchesDomain(pattern, name));
   }
-  if (!isAddress(text) && !isCidr(text)) {
+  const prefixes = readPrefixes(text);
+  if (!prefixes.every((each) => isAddress(each) || isCidr(each))) {
     throw new OperatorError("usage", `"${text}" is not a valid address or prefix`);
   }
   // A host may have recorded only the network of an address.
-  return ({ cidr }) => containsCidr(text, cidr) || containsCidr(cidr, text);
+  return ({ cidr }) =>
+    prefixes.some((each) => containsCidr(each, cidr) || containsCidr(cidr, each));
 }
 
 /**

@@ -148,6 +148,7 @@ export { type RendererSupport, readRendererSupport } from "./quarantine/renderer
 export { planQuarantines, selectQuarantines, selectWorkloads } from "./quarantine/targets.ts";
 export { findUnenforced } from "./quarantine/unenforced.ts";
 export { READ_ONLY_STREAMS, READ_ONLY_VERBS } from "./read-only-verbs.ts";
+export { readPrefixes } from "./read-prefixes.ts";
 export { readSelector } from "./read-selector.ts";
 export { readVerdict } from "./read-verdict.ts";
 export { listWorkloads, type Registry } from "./registry.ts";

@@ -1,9 +1,16 @@
-import { normalizeCidr, parseIp, parseLength } from "@ringwall/addresses";
+import { expandPrefixes, normalizeCidr, parseIp, parseLength } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 
-/** Parses a comma-separated list of prefixes and addresses. Throws AgentError `option-invalid`. */
+/**
+ * Parses a comma-separated list of prefixes, addresses and address ranges. Throws AgentError
+ * `option-invalid`.
+ */
 export function parsePrefixes(text: string): readonly string[] {
-  const entries = text.split(",").map(normalizeCidr);
+  const entries = text.split(",").flatMap((entry) => {
+    const prefixes = expandPrefixes(entry) ?? [entry];
+    if (typeof prefixes === "string") throw new AgentError("option-invalid", prefixes);
+    return prefixes.map(normalizeCidr);
+  });
   return entries.filter(Boolean).map((entry) => {
     const slash = entry.lastIndexOf("/");
     const groups = parseIp(entry.slice(0, Math.max(slash, 0)));

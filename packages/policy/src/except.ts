@@ -1,9 +1,9 @@
 import {
   type AddressRange,
-  formatIp,
+  formatIpNumber,
   isMapped,
   packetCidr,
-  parseIp,
+  parseIpNumber,
   rangeOf,
 } from "@ringwall/addresses";
 import type { PeerSpec } from "./model.ts";
@@ -61,15 +61,11 @@ function blockOf(address: bigint, length: number, bits: number): Block {
 
 function parseBlock(text: string): Block | undefined {
   const [, address = "", length = ""] = /^(.+)\/(\d{1,3})$/.exec(packetCidr(text)) ?? [];
-  const groups = parseIp(address);
-  if (groups === undefined || Number(length) > 16 * groups.length) return undefined;
-  const value = groups.reduce((sum, group) => (sum << 16n) | BigInt(group), 0n);
-  return blockOf(value, Number(length), 16 * groups.length);
+  const parsed = parseIpNumber(address);
+  if (parsed === undefined || Number(length) > parsed.bits) return undefined;
+  return blockOf(parsed.value, Number(length), parsed.bits);
 }
 
 function formatBlock({ first, length, bits }: Block): string {
-  const groups = Array.from({ length: bits / 16 }, (_, index) =>
-    Number((first >> BigInt(bits - 16 * (index + 1))) & 0xffffn),
-  );
-  return `${formatIp(groups)}/${length}`;
+  return `${formatIpNumber({ value: first, bits })}/${length}`;
 }

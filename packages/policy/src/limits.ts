@@ -14,6 +14,8 @@ export const LIMITS = {
   priority: 1_000,
   /** Prefixes under `except` in one ruleset. Each can split a network into up to 128 prefixes. */
   exceptsPerRuleset: 4_096,
+  /** Prefixes that the address ranges of one document add, with the exceptions of those ranges. */
+  rangePrefixesPerDocument: 4_096,
   /** Interfaces of one rule. */
   interfacesPerRule: 8,
   /** Distinct domain patterns of one rule. */

@@ -25,7 +25,7 @@ export interface PeerSpec {
   readonly workloads?: SelectorSpec;
   /** Name of an address group. */
   readonly addressGroup?: string;
-  /** A network such as `10.0.0.0/8`, or one address. */
+  /** A network such as `10.0.0.0/8`, one address, or a range such as `10.0.0.5-10.0.0.20`. */
   readonly cidr?: string;
   /** A name such as `api.example.com` or `"*.example.net"`. Only in outbound allow rules. */
   readonly domain?: string;
@@ -115,7 +115,7 @@ export interface AddressGroupSpec {
   readonly name: string;
   /** A note for people, such as a ticket number. It has no effect. */
   readonly description?: string;
-  /** Networks such as `10.0.0.0/8`. */
+  /** Networks such as `10.0.0.0/8`, addresses or address ranges. */
   readonly cidrs: readonly string[];
 }
 

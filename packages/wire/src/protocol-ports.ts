@@ -14,8 +14,8 @@ export interface ProtocolPorts {
 
 /**
  * Parses `tcp/22`, `22/tcp`, `udp/6000-6010`, `icmp/echo-request`, or a whole protocol such as
- * `tcp`, `gre`, `89` or `any`. A bare number is an IP protocol, never a port. Returns a message that
- * explains the problem if the text is invalid.
+ * `tcp`, `gre`, `89` or `any`. A range may have a colon, as in iptables. A bare number is an IP
+ * protocol, never a port. Returns a message that explains the problem if the text is invalid.
  */
 export function parseProtocolPorts(text: string): ProtocolPorts | string {
   const [first = "", second, ...more] = text.split("/").map((part) => part.trim());
@@ -31,7 +31,7 @@ export function parseProtocolPorts(text: string): ProtocolPorts | string {
     return `ICMP type "${detail}" is not known; write a name such as echo-request, or 0 to 255`;
   }
   if (!protocolHasPorts(protocol)) return `protocol ${protocolName(protocol)} has no ports`;
-  const match = /^(\d{1,5})(?:-(\d{1,5}))?$/.exec(detail);
+  const match = /^(\d{1,5})(?:[-:](\d{1,5}))?$/.exec(detail);
   const start = Number(match?.[1]);
   const end = Number(match?.[2] ?? start);
   if (start <= end && end <= PORT_MAX) return { protocol, ports: [{ start, end }] };

@@ -113,6 +113,20 @@ describe("the connections that a change opens and closes", () => {
     expect(await plane.must([...lint, "--estate", estate])).toContain("no problems found");
   });
 
+  it("are none if a rule is rewritten in the notation of iptables", async () => {
+    const canonical = ruleset(5432, "{cidr: 10.0.0.0/16}, {cidr: 192.0.2.2/31}, {cidr: 192.0.2.4}");
+    const pasted = ruleset(5432, "{cidr: 10.0.0.0/255.255.0.0}, {cidr: 192.0.2.2-192.0.2.4}");
+    await plane.must(["apply", "-f", "-", "--wait"], canonical.replace("5432", "6000-6010"));
+    const policy = async () => JSON.parse(await plane.must(["get", "policy", "db-1", "--json"]));
+    const { digest } = await policy();
+    const apply = (flag: string) =>
+      plane.must(["apply", "-f", "-", flag], pasted.replace("5432", "6000:6010"));
+    expect(await apply("--dry-run")).toContain("opens and closes no connection\n");
+    await apply("--wait");
+    expect(digest).toMatch(/^[0-9a-f]{64}$/);
+    expect(await policy()).toMatchObject({ digest });
+  });
+
   it("are shown for a past commit, using the modes declared at that time", async () => {
     const shown = await plane.must(["show", "2", "--flows", "--no-diff"]);
     expect(shown).toContain(

@@ -5,6 +5,7 @@ import {
   checkConnectionEnds,
   parseConnectionTarget,
   readFleet,
+  readPrefixes,
   readVerdict,
 } from "@ringwall/client";
 import { isClusterRuleset, type RulesetSpec } from "@ringwall/policy";
@@ -73,10 +74,16 @@ function readInterface(text: string): string {
 async function explain(
   session: Session,
   from: string,
-  to: string,
+  destination: string,
   text: string,
   options: ExplainOptions,
 ): Promise<ConnectionVerdict> {
+  const [to = "", ...more] = readPrefixes(destination);
+  if (more.length > 0) {
+    throw new OperatorError("usage", `"${destination}" is not one prefix`, {
+      hint: `explain each of ${[to, ...more].join(", ")}`,
+    });
+  }
   const query = { from, to, interface: options.interface, ...parseConnectionTarget(text) };
   const operator = await session.operator();
   const fleet = await readFleet(operator);

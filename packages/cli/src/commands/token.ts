@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { OperatorError } from "@ringwall/basics";
-import { timeText, unwrapResponse } from "@ringwall/client";
+import { readPrefixes, timeText, unwrapResponse } from "@ringwall/client";
 import type { TokenRecord } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { parseClusterUrl } from "../connection/cluster-url.ts";
@@ -104,7 +104,7 @@ async function create(session: Session, options: CreateOptions): Promise<void> {
       uses: options.serviceAccount === undefined ? options.uses : 0,
       serviceAccount: options.serviceAccount ?? "",
       expiresUnixMs: BigInt(Date.now() + options.expires),
-      subnets: [...options.subnets],
+      subnets: options.subnets.flatMap(readPrefixes),
     },
     { url: options.agentsUrl ?? url, prefix: globals.prefix, authority: keys().authority },
   );

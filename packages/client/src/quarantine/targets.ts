@@ -14,6 +14,7 @@ import { normalizeCidr } from "@ringwall/rendered";
 import { isWorkloadId } from "@ringwall/wire";
 import { count } from "../count.ts";
 import { type FleetSnapshot, findWorkload } from "../fleet.ts";
+import { readPrefixes } from "../read-prefixes.ts";
 import { readSelector } from "../read-selector.ts";
 import { unmatchedText } from "../unmatched.ts";
 import { addressRecorder } from "./addresses.ts";
@@ -78,7 +79,7 @@ function readAllowed(
 ): Pick<Quarantine, "allowedPrefixes" | "allowedWorkloads"> {
   const prefixes: string[] = [];
   const ids: string[] = [];
-  for (const text of allow) {
+  for (const text of allow.flatMap(readPrefixes)) {
     if (isAddress(text) || isCidr(text)) {
       const prefix = readPrefix(text);
       prefixes.push(prefix);

@@ -12,6 +12,15 @@ export interface ParseState {
   readonly findings: Finding[];
   /** Line number of every path visited. */
   readonly lines: Map<string, number>;
+  readonly pasted: PastedForms;
+}
+
+/** What a document has of the forms in `pasted-forms.ts`. */
+export interface PastedForms {
+  /** The first value in such a form. */
+  example?: string;
+  /** The prefixes that address ranges have added so far. */
+  addedPrefixes: number;
 }
 
 /** Reads the value at a cursor. Returns undefined after recording a finding. */
@@ -174,6 +183,11 @@ export class Cursor {
   /** True for null and for blank text. */
   get isEmpty(): boolean {
     return this.#node === null || this.#scalar() === null || scalarText(this.#node)?.trim() === "";
+  }
+
+  /** Shared by all cursors of the document. */
+  get pasted(): PastedForms {
+    return this.#reading.pasted;
   }
 
   /** True if this node is a list. */

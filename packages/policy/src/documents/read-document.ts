@@ -25,6 +25,8 @@ export interface LocatedDocument {
   readonly file: string;
   /** Line of every path in it; the empty path is the document itself. */
   readonly lines: ReadonlyMap<string, number>;
+  /** The first value that only a service with `reads_pasted_forms` can read, if there is one. */
+  readonly pastedForm?: string;
 }
 
 /** The result of parsing one document: the document, or at least one finding. */
@@ -83,11 +85,23 @@ function readAll(
   const documents: LocatedDocument[] = [];
   const problems = refusal === undefined ? [] : [toFinding(refusal, file)];
   for (const each of parsed) {
-    const reading: ParseState = { file, counter, findings: [], lines: new Map() };
+    const reading: ParseState = {
+      file,
+      counter,
+      findings: [],
+      lines: new Map(),
+      pasted: { addedPrefixes: 0 },
+    };
     const document = readParsed(each, text, reading);
     for (const finding of firstFindings(reading.findings)) problems.push(finding);
     if (document !== undefined && reading.findings.length === 0) {
-      documents.push({ document, file, lines: reading.lines });
+      const { example } = reading.pasted;
+      documents.push({
+        document,
+        file,
+        lines: reading.lines,
+        ...(example && { pastedForm: example }),
+      });
     }
   }
   return { documents, problems };

@@ -19,7 +19,20 @@ import type {
 import { DOMAIN_PREFIX, parseNamedDestination } from "../named-destination.ts";
 import type { Cursor, Reader, Shape } from "./cursor.ts";
 import type { Document, DocumentKind, DocumentSpecs } from "./document.ts";
-import { completePrefix, listOrText, readPorts, shortEntry } from "./short-forms.ts";
+import {
+  expandPasted,
+  expandPeer,
+  joinRanges,
+  keepPositions,
+  withDashRanges,
+} from "./pasted-forms.ts";
+import {
+  completePrefix,
+  listOrText,
+  readPorts,
+  shortEntry,
+  split as splitText,
+} from "./short-forms.ts";
 
 const text = (cursor: Cursor) => cursor.text();
 const word = (rule: FindingRule) => (cursor: Cursor) => cursor.word(rule);
@@ -100,6 +113,13 @@ function party(cursor: Cursor): PartySpec | undefined {
   if (given === "outside") return { outside: true };
   if (isWorkloadId(given)) return { workload: given };
   if (isAddress(given) || isCidr(given)) return { cidr: given };
+  const expanded = expandPasted(cursor, given);
+  if (expanded !== undefined) {
+    const [cidr, ...more] = expanded;
+    if (more.length === 0) return cidr === undefined ? undefined : { cidr };
+    const message = `"${given}" is not one prefix; write a test for each of ${expanded.join(", ")}`;
+    return cursor.report("test-party", message);
+  }
   const domain = parseNamedDestination(given);
   if (given.startsWith(DOMAIN_PREFIX)) {
     const message = `"${given}" has no valid name; write domain:api.example.com or domain:*.example.com`;
@@ -119,7 +139,7 @@ function entry(cursor: Cursor): EntrySpec | undefined {
   if (cursor.isText) {
     const given = cursor.text() ?? "";
     const message = `"${given}" is not a protocol and port; write tcp/22, or a map with protocol and ports`;
-    return shortEntry(given) ?? cursor.report("type", message);
+    return shortEntry(withDashRanges(cursor, given)) ?? cursor.report("type", message);
   }
   return cursor.fields<EntrySpec>({
     protocol: requiredKey(paddedWord("protocol")),
@@ -145,8 +165,31 @@ function interfaces(cursor: Cursor): string[] | undefined {
   return listOrText(paddedWord("interface"), (name) => name.trim())(cursor);
 }
 
+/** Reads a list of prefixes, or one text with several. */
+function prefixes(cursor: Cursor): string[] | undefined {
+  const expand = (at: Cursor, given: string | undefined) =>
+    given === undefined ? [] : (expandPasted(at, given) ?? [completePrefix(given)]);
+  const items = cursor.isText ? splitText(joinRanges(cursor.text() ?? "")) : [];
+  const lists =
+    items.length > 0
+      ? items.map((item) => expand(cursor, item))
+      : cursor.list((item) => expand(item, item.paddedWord("cidr")));
+  return lists && keepPositions(lists);
+}
+
+function peers(cursor: Cursor): PeerSpec[] | undefined {
+  const lists = cursor.list((item) => {
+    const spec = peer(item);
+    return spec && expandPeer(item, spec);
+  });
+  return lists && keepPositions(lists);
+}
+
+function testPorts(cursor: Cursor): string[] | undefined {
+  return listOrText(paddedWord("test-ports"), (item) => withDashRanges(cursor, item))(cursor);
+}
+
 const entries = list(entry);
-const prefixes = listOrText(paddedWord("cidr"), completePrefix);
 const peer = map<PeerSpec>({
   workloads: selector,
   addressGroup: word("address-group-unknown"),
@@ -162,7 +205,7 @@ const rule = map<RuleSpec>({
   enabled: boolean,
   direction: paddedWord("direction"),
   action,
-  peers: requiredKey(list(peer)),
+  peers: requiredKey(peers),
   interfaces,
   services: listOrText(word("service-unknown")),
   entries,
@@ -176,8 +219,8 @@ const split = map<SplitSpec>({
 const test = map<ConnectionTestSpec>({
   from: requiredKey(party),
   to: requiredKey(party),
-  allowed: listOrText(paddedWord("test-ports")),
-  denied: listOrText(paddedWord("test-ports")),
+  allowed: testPorts,
+  denied: testPorts,
 });
 
 /** Schema of each document kind, without the `kind` key. */

@@ -15,6 +15,7 @@ import { isAddress } from "../cidr.ts";
 import type { EntrySpec } from "../model.ts";
 import { parsePorts } from "../ports.ts";
 import type { Cursor, Reader } from "./cursor.ts";
+import { withDashRanges } from "./pasted-forms.ts";
 
 const SEPARATORS = /[\s,;]+/;
 
@@ -32,7 +33,8 @@ export function listOrText(
   };
 }
 
-function split(text: string): string[] {
+/** Splits a text at commas, semicolons and white space. */
+export function split(text: string): string[] {
   return text.split(SEPARATORS).filter((item) => item !== "");
 }
 
@@ -47,7 +49,7 @@ export function readPorts(cursor: Cursor, protocol: string): string[] | undefine
   if (cursor.isEmpty) return cursor.report("ports-empty", emptyListMessage("ports"));
   const read = (item: Cursor) => {
     const text = item.paddedWord("port-spec");
-    return text === undefined ? undefined : splitPorts(text, protocol);
+    return text === undefined ? undefined : splitPorts(withDashRanges(item, text), protocol);
   };
   return cursor.isText ? read(cursor) : cursor.list(read)?.flat();
 }

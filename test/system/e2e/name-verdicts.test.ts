@@ -13,7 +13,7 @@ const repo = () => join(plane.directory, "repo");
 const write = (path: string, document: object) =>
   writeFile(
     join(repo(), "gateways/site/resources", path),
-    JSON.stringify({ name: "example", ...document }),
+    JSON.stringify({ name: "example-site", ...document }),
   );
 
 async function must(...args: readonly string[]): Promise<string> {
@@ -27,13 +27,13 @@ async function declare(
   domain: string,
   ...tests: readonly object[]
 ): Promise<void> {
-  await write("policy/ruleset/example/ruleset.yaml", {
+  await write("policy/ruleset/example-site/ruleset.yaml", {
     kind: "Ruleset",
     scope: "role=db",
     rules: [{ name: "vpn", peers: [{ cidr: "10.9.0.0/24" }], interfaces, entries: ["tcp/9100"] }],
     outbound: [{ name: "api", peers: [{ domain }], entries: ["tcp/443"] }],
   });
-  await write("tests/connection-tests/example/connection-tests.yaml", {
+  await write("tests/connection-tests/example-site/connection-tests.yaml", {
     kind: "ConnectionTests",
     tests,
   });

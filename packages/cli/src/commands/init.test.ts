@@ -58,3 +58,44 @@ it.each([
   expect((await ringwall("init", root, ...args)).code).toBe(2);
   expect(await readdir(root)).toEqual([]);
 });
+
+it("init adds an environment to a repo's only gateway, and changes no other file", async () => {
+  await ringwall("init", root, "--gateway", "Search_2.");
+  const { output } = await ringwall("init", root, "--env", "lab", "--json");
+  expect(JSON.parse(output).files).toEqual([
+    "gateways/Search_2./modes/lab/resources/.gitkeep",
+    "targets/lab.yaml",
+  ]);
+  expect((await ringwall("lint", "repo", root)).output).toMatch(
+    /^lab: 2 documents: no problems found\nprod: 2 documents/,
+  );
+});
+
+it("init adds no environment that exists, was not named, or has no clear gateway", async () => {
+  await ringwall("init", root, "--env", "lab");
+  await ringwall("init", root, "--env", "test", "--gateway", "other");
+  expect((await ringwall("lint", "repo", root)).code).toBe(0);
+  const before = await readdir(root, { recursive: true });
+  for (const args of [
+    ["--gateway", "main"],
+    ["--env", "lab", "--gateway", "main"],
+    ["--env", "prod"],
+  ]) {
+    expect((await ringwall("init", root, ...args)).code).toBe(2);
+  }
+  expect((await ringwall("init", root, "--env", "prod", "--gateway", "x".repeat(300))).code).toBe(
+    2,
+  );
+  expect(await readdir(root, { recursive: true })).toEqual(before);
+});
+
+it("the examples of two teams have different names", async () => {
+  const rulesetsOf = async (team: string) => {
+    await ringwall("init", join(root, team), "--gateway", team);
+    return readdir(join(root, team, "gateways", team, "resources/policy/ruleset"));
+  };
+  expect([await rulesetsOf("shop"), await rulesetsOf("search")]).toEqual([
+    ["example-shop"],
+    ["example-search"],
+  ]);
+});

@@ -1,13 +1,18 @@
 import { MANIFEST_FILE, RINGWALL, writeManifest, writeTarget } from "@ringwall/declared";
+import { LIMITS } from "@ringwall/policy";
 // Generated together with docs/reference/schema.json.
 import schema from "./schema.json" with { type: "json" };
 
 /** The repo has its own copy, so that the hints resolve in every clone, with or without the CLI. */
 const SCHEMA_FILE = "ringwall.schema.json";
 
-const RULESET = `kind: Ruleset
-name: example
-# The workloads that these rules protect.
+/** The folder below `gateways/` of a repo that was given no name. */
+export const DEFAULT_GATEWAY = "main";
+
+const ruleset = (name: string) => `kind: Ruleset
+name: ${name}
+# The workloads that these rules protect. If your credentials have a scope,
+# include it, as in "team=search role=api".
 scope: role=api
 rules:
   - name: from-web
@@ -19,9 +24,10 @@ rules:
 `;
 
 // `denied` is commented out, because it would fail on a fleet whose live rules allow that port.
-const CONNECTION_TESTS = `kind: ConnectionTests
-name: example
-# A change that breaks one of these tests is refused.
+const connectionTests = (name: string) => `kind: ConnectionTests
+name: ${name}
+# A change that breaks one of these tests is refused. If your credentials have a
+# scope, include it in both from and to.
 tests:
   - from: role=web
     to: role=api
@@ -31,17 +37,36 @@ tests:
 
 /** Returns the text of each file of a minimal declared repo, by its path in the repo. */
 export function starterRepo(gateway: string, environment: string): ReadonlyMap<string, string> {
-  const folder = `gateways/${gateway}`;
   return new Map([
     [SCHEMA_FILE, `${JSON.stringify(schema, undefined, 2)}\n`],
-    [`targets/${environment}.yaml`, writeTarget(gateway, environment, "linux")],
-    [`${folder}/${MANIFEST_FILE}`, writeManifest(RINGWALL, [...RINGWALL.types.keys()].sort(), [])],
-    withSchemaHint(`${folder}/resources/policy/ruleset/example/ruleset.yaml`, RULESET),
-    withSchemaHint(
-      `${folder}/resources/tests/connection-tests/example/connection-tests.yaml`,
-      CONNECTION_TESTS,
-    ),
+    targetFile(gateway, environment),
+    ...starterGateway(gateway),
   ]);
+}
+
+/** Returns the path and text of an environment's target. */
+export function targetFile(gateway: string, environment: string): [string, string] {
+  return [`targets/${environment}.yaml`, writeTarget(gateway, environment, "linux")];
+}
+
+/** Returns the path and text of each file of a new folder below `gateways/`. */
+export function starterGateway(gateway: string): [string, string][] {
+  const folder = `gateways/${gateway}`;
+  const name = exampleName(gateway);
+  return [
+    [`${folder}/${MANIFEST_FILE}`, writeManifest(RINGWALL, [...RINGWALL.types.keys()].sort(), [])],
+    withSchemaHint(`${folder}/resources/policy/ruleset/${name}/ruleset.yaml`, ruleset(name)),
+    withSchemaHint(
+      `${folder}/resources/tests/connection-tests/${name}/connection-tests.yaml`,
+      connectionTests(name),
+    ),
+  ];
+}
+
+/** The repos of one control plane share the names of documents, so each needs its own example. */
+function exampleName(gateway: string): string {
+  if (gateway === DEFAULT_GATEWAY) return "example";
+  return `example-${gateway}`.slice(0, LIMITS.labelBytes).replace(/[_.-]+$/, "");
 }
 
 /** The YAML language server resolves the schema's path from the document's folder. */

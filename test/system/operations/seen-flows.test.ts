@@ -1,4 +1,4 @@
-import { cp, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { appendFile, cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create, fromBinary, toBinary, toJsonString } from "@bufbuild/protobuf";
@@ -148,6 +148,25 @@ describe("a control plane with --guard 7d", () => {
       plane.ringwall([...plan, "--recorded", recorded, "--since", since]);
     expect(await within("2h")).toMatchObject({ code: 0 });
     expect((await within("2d")).stdout).toContain("flow data for 2 days is incomplete");
+  });
+
+  it("writes suggested rulesets into a repo, and commits nothing", async () => {
+    const at = ["--repo", join(directory, "suggested"), "--env", "prod"];
+    await plane.must(["pull", ...at, "--gateway", "site"]);
+    const history = await plane.must(["history"]);
+    const suggest = ["suggest", "role=db", ...at];
+    const [file] = JSON.parse(await plane.must([...suggest, "--json"])).written.added;
+    expect(file).toContain("gateways/site/modes/prod/resources/policy/ruleset/seen-");
+    expect(await readFile(file, "utf8")).toBe(await plane.must(["suggest", "role=db"]));
+    expect(await plane.must(["history"])).toBe(history);
+    await plane.must(["lint", "repo", join(directory, "suggested")]);
+    expect(await plane.must(["plan", ...at])).toContain("policy/ruleset/seen-");
+    await appendFile(file, "# reviewed\n");
+    expect(await plane.ringwall(suggest)).toMatchObject({ code: 6 });
+    expect(await readFile(file, "utf8")).toContain("# reviewed");
+    await plane.must(["init", join(directory, "suggested"), "--env", "lab"]);
+    const elsewhere = await plane.ringwall([...suggest, "--env", "lab"]);
+    expect(elsewhere).toMatchObject({ code: 6, stderr: expect.stringContaining("prod") });
   });
 
   it("checks outbound rules only against recorded outbound flows, also from a file", async () => {

@@ -15,13 +15,20 @@ import {
 } from "@ringwall/host-import";
 import { isLabelKey } from "@ringwall/labels";
 import { Command, InvalidArgumentError } from "commander";
-import { stringify } from "yaml";
+import {
+  addDocuments,
+  addOutputRepoOptions,
+  type OutputRepoOptions,
+  readOutputRepo,
+  writtenLines,
+} from "../declared/add-documents.ts";
+import { hostDocuments, hostDocumentText } from "../import/host-documents.ts";
 import { LOCAL_FILES, readInventoryInput, readInventoryText } from "../import/read-text.ts";
 import { registerHosts } from "../import/register-hosts.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { showWarnings } from "./commit-result.ts";
 
-interface HostOptions {
+interface HostOptions extends OutputRepoOptions {
   readonly apply?: true;
   readonly replace?: true;
   readonly addresses: boolean;
@@ -38,8 +45,8 @@ interface Importer {
 }
 
 const RESULT_HELP =
-  "Prints one Inventory document for each host, or registers the hosts with --apply. If an " +
-  "entry cannot be used, it is named and nothing is imported.";
+  "Prints one Inventory document for each host, writes them into a repo with --repo, or " +
+  "registers the hosts with --apply. If an entry cannot be used, it is named and nothing is imported.";
 
 /** `ringwall import csv`. */
 export function importCsvCommand(context: CommandContext): Command {
@@ -96,11 +103,11 @@ export function importAnsibleCommand(context: CommandContext): Command {
 }
 
 function addHostOptions(command: Command): Command {
-  return command
+  return addOutputRepoOptions(command, "apply")
     .option("--full-names", "keep the domain in workload ids, with - for each dot")
     .option("--skip-invalid", "import the other hosts if some entries cannot be used")
     .option("--apply", "register the hosts instead of printing documents")
-    .option("--replace", "with --apply, allow changing or removing labels of registered hosts")
+    .option("--replace", "with --apply or --repo, allow changing or removing labels of known hosts")
     .option("--no-addresses", "ignore the file's addresses, so that the agents report them");
 }
 
@@ -134,9 +141,10 @@ async function importHosts(
   options: HostOptions,
   importer: Importer,
 ): Promise<void> {
-  if (options.replace && !options.apply) {
-    throw new OperatorError("usage", "--replace requires --apply");
+  if (options.replace && !options.apply && options.repo === undefined) {
+    throw new OperatorError("usage", "--replace requires --apply or --repo");
   }
+  const repo = await readOutputRepo(session, options);
   const file = path === "-" ? "stdin" : path;
   const text = await (path === "-" ? readInventoryInput(session.context) : readInventoryText(path));
   const input = convertLabels(await importer.read(file, text));
@@ -160,28 +168,21 @@ async function importHosts(
       ? finding
       : { ...finding, warning: true, message: `skipped: ${finding.message}` },
   );
-  if (options.apply) await applyHosts(session, hosts, warnings, options.replace === true);
-  else printHosts(session, hosts, warnings);
-}
-
-function printHosts(session: Session, hosts: readonly Host[], warnings: readonly FindingLine[]) {
+  const replace = options.replace === true;
+  if (options.apply) return applyHosts(session, hosts, warnings, replace);
   showWarnings(session, warnings);
-  session.out.result({ hosts: hosts.map(hostJson), findings: warnings }, () =>
-    hosts.flatMap(documentLines),
+  const written = repo && (await addDocuments(session, repo, hostDocuments(repo, hosts), replace));
+  session.out.result(
+    { hosts: hosts.map(hostJson), findings: warnings, ...(written && { written }) },
+    () =>
+      written
+        ? writtenLines(written)
+        : hosts.flatMap((host) => ["---", ...hostDocumentText(host).trimEnd().split("\n")]),
   );
 }
 
 function hostJson({ id, name, addresses, labels }: Host) {
   return { id, name, addresses, labels };
-}
-
-/** An Inventory document has no field for addresses, so they are a comment for the reviewer. */
-function documentLines({ id, addresses, labels }: Host): string[] {
-  const hasLabels = Object.keys(labels).length > 0;
-  const document = { kind: "Inventory", name: id, workload: id, ...(hasLabels && { labels }) };
-  // Also quote what YAML 1.1 tools would read as a boolean or number, such as `no`.
-  const lines = stringify(document, { compat: "yaml-1.1" }).trimEnd().split("\n");
-  return ["---", ...(addresses.length > 0 ? [`# ${addresses.join(" ")}`] : []), ...lines];
 }
 
 async function applyHosts(

@@ -8,6 +8,11 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { Command, Option } from "commander";
+import {
+  addOutputRepoOptions,
+  type OutputRepoOptions,
+  readOutputRepo,
+} from "../declared/add-documents.ts";
 import { printPolicies } from "../import/kubernetes-policies.ts";
 import { readKubernetesFile } from "../input/kubernetes-file.ts";
 import { readInput } from "../input/read-input.ts";
@@ -18,10 +23,11 @@ import { importAnsibleCommand, importCsvCommand } from "./import-hosts.ts";
 /** Maximum input file size in bytes: about 20,000 pods in kubectl's JSON output. */
 const CLUSTER_LIMIT_BYTES = 256 * 1024 * 1024;
 
-interface ImportOptions {
+interface ImportOptions extends OutputRepoOptions {
   readonly file: readonly string[];
   readonly policies?: true;
   readonly strict?: true;
+  readonly replace?: true;
   readonly prune?: true;
   readonly dryRun?: true;
 }
@@ -36,8 +42,7 @@ interface ImportResult {
 /** `ringwall import`. */
 export function importCommand(context: CommandContext): Command {
   const command = new Command().description("Imports workloads from other systems.");
-  command
-    .command("kubernetes")
+  addOutputRepoOptions(command.command("kubernetes"))
     .summary("register pods, or translate network policies")
     .description(
       "Registers the running pods in the output of `kubectl get pods,svc -A -o json`, with " +
@@ -57,6 +62,7 @@ export function importCommand(context: CommandContext): Command {
       "--strict",
       "refuse pods whose endpoint annotations have problems, and policies that cannot be translated exactly",
     )
+    .option("--replace", "with --repo, allow changing the rulesets of an earlier import")
     .option("--prune", "remove registered pods that are not in the files")
     .option("--dry-run", "show what would be registered, change nothing")
     .action((options: ImportOptions, self: Command) =>
@@ -66,12 +72,18 @@ export function importCommand(context: CommandContext): Command {
 }
 
 async function importKubernetes(session: Session, options: ImportOptions): Promise<void> {
+  if (options.repo !== undefined && !options.policies) {
+    throw new OperatorError("usage", "--repo requires --policies, because pods are not documents");
+  }
+  const repo = await readOutputRepo(session, options);
+  const replace = options.replace === true;
+  if (replace && repo === undefined) throw new OperatorError("usage", "--replace requires --repo");
   const documents = await Promise.all(
     options.file.map((file) => readDocument(file, session.context)),
   );
   const list = { kind: "List", items: documents };
   const strict = options.strict ?? false;
-  if (options.policies) return printPolicies(session, list, strict);
+  if (options.policies) return printPolicies(session, list, { strict, repo, replace });
   const { reports, problems } = kubernetesReports(list, { strict });
   const findings = problems.map(problemFinding);
   if (options.prune) requireCompleteInput(reports.length, problems);

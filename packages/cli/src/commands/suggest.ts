@@ -3,12 +3,20 @@ import { OperatorError } from "@ringwall/basics";
 import { count, listFlows, readFleet, readSelector } from "@ringwall/client";
 import { isLabelKey } from "@ringwall/labels";
 import { Command, InvalidArgumentError, Option } from "commander";
-import { omittedJson, rulesetNoteLines, suggestionLines } from "../output/suggestion.ts";
+import {
+  addDocuments,
+  addOutputRepoOptions,
+  type OutputRepoOptions,
+  readOutputRepo,
+  rulesetDocuments,
+  writtenLines,
+} from "../declared/add-documents.ts";
+import { omittedJson, rulesetNoteLines, suggestionFormatter } from "../output/suggestion.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { sinceOption } from "./options.ts";
 import { suggestPolicies } from "./suggest-policies.ts";
 
-interface SuggestOptions {
+interface SuggestOptions extends OutputRepoOptions {
   /** Window of observed flows in milliseconds. */
   readonly since: number;
   readonly groupBy?: readonly string[];
@@ -18,7 +26,7 @@ interface SuggestOptions {
 
 /** `ringwall suggest`. */
 export function suggestCommand(context: CommandContext): Command {
-  return new Command()
+  return addOutputRepoOptions(new Command())
     .description(
       "Writes rulesets that allow the observed flows to these workloads, for you to review and apply. " +
         "Scopes stay within the selector, and peers are as narrow as their labels allow. " +
@@ -52,11 +60,12 @@ function readKeys(text: string): readonly string[] {
   throw new InvalidArgumentError("Write label keys separated by commas, such as app,env.");
 }
 
-async function suggest(
-  session: Session,
-  selector: string,
-  { since, format, groupBy, outbound = false }: SuggestOptions,
-): Promise<void> {
+async function suggest(session: Session, selector: string, options: SuggestOptions): Promise<void> {
+  const { since, format, groupBy, outbound = false } = options;
+  if (options.repo !== undefined && format !== "ruleset") {
+    throw new OperatorError("usage", "a repo cannot hold NetworkPolicies; omit --repo or --format");
+  }
+  const repo = await readOutputRepo(session, options);
   const { out } = session;
   const operator = await session.operator();
   const nowMs = Date.now();
@@ -103,7 +112,16 @@ async function suggest(
   }
   const gaps = new Set(found.missing.map(({ workload }) => workload)).size;
   if (gaps > 0) out.note(`flow data is incomplete for ${count(gaps, "workload")}`);
-  out.result({ rulesets, pairs, omitted: omittedJson(omitted), prefixesWithWorkloads }, () =>
-    suggestionLines(suggestion),
+  const textOf = suggestionFormatter(suggestion);
+  const written =
+    repo &&
+    (await addDocuments(
+      session,
+      repo,
+      rulesetDocuments(rulesets, (each) => textOf([each])),
+    ));
+  const data = { rulesets, pairs, omitted: omittedJson(omitted), prefixesWithWorkloads };
+  out.result({ ...data, ...(written && { written }) }, () =>
+    written ? writtenLines(written) : textOf(rulesets).trimEnd().split("\n"),
   );
 }

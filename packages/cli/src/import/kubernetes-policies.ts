@@ -1,6 +1,8 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { type Dependency, kubernetesRulesets } from "@ringwall/kubernetes/policies";
 import { rulesetDocument, rulesetText } from "@ringwall/policy";
+import { addDocuments, rulesetDocuments, writtenLines } from "../declared/add-documents.ts";
+import type { DeclaredRepo } from "../declared/declared-repo.ts";
 import type { Session } from "../session.ts";
 
 const INPUT_HINT = "write the input with: kubectl get ns,pods,netpol -A -o json";
@@ -16,11 +18,23 @@ const TRIGGERS: readonly (readonly [Dependency, string])[] = [
 /** The most names that one message lists. */
 const NAMES_SHOWN = 3;
 
+interface PolicyOptions {
+  readonly strict: boolean;
+  /** Takes the rulesets in place of standard output. */
+  readonly repo: DeclaredRepo | undefined;
+  readonly replace: boolean;
+}
+
 /**
  * Prints the rulesets for the network policies in `document`. Throws OperatorError `invalid` if
  * namespaces are missing, or if `strict` is set and the translation is not exact.
  */
-export function printPolicies({ out }: Session, document: unknown, strict: boolean): void {
+export async function printPolicies(
+  session: Session,
+  document: unknown,
+  { strict, repo, replace }: PolicyOptions,
+): Promise<void> {
+  const { out } = session;
   const { rulesets, policies, problems, dependencies, missingNamespaces } =
     kubernetesRulesets(document);
   if (missingNamespaces.length > 0) {
@@ -53,10 +67,21 @@ export function printPolicies({ out }: Session, document: unknown, strict: boole
       return titles === undefined ? [] : [`${trigger} (${listNames(titles)})`];
     }),
   ];
-  out.result({ rulesets: rulesets.map(rulesetDocument), findings, repeatWhen }, () =>
-    rulesetText(rulesets).trimEnd().split("\n"),
+  const written =
+    repo &&
+    (await addDocuments(
+      session,
+      repo,
+      rulesetDocuments(rulesets, (each) => rulesetText([each])),
+      replace,
+    ));
+  out.result(
+    { rulesets: rulesets.map(rulesetDocument), findings, repeatWhen, ...(written && { written }) },
+    () => (written ? writtenLines(written) : rulesetText(rulesets).trimEnd().split("\n")),
   );
   out.note("These rulesets take effect on pods in the mode enforced whose node runs an agent.");
+  if (written)
+    out.note("An import removes no file: delete the rulesets of deleted policies yourself.");
   out.note("Repeat the import when:");
   for (const trigger of repeatWhen) out.note(`  - ${trigger}`);
 }

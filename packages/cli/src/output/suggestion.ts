@@ -9,7 +9,7 @@ import type {
 import { isAggregated, namesText } from "@ringwall/analysis";
 import { groupBy } from "@ringwall/basics";
 import { count, targetJson } from "@ringwall/client";
-import { containsCidr, rulesetText } from "@ringwall/policy";
+import { containsCidr, type RulesetSpec, rulesetText } from "@ringwall/policy";
 import { stringify } from "yaml";
 
 /** Maximum number of omitted flows listed for each reason. */
@@ -47,16 +47,17 @@ const PREFIX_HINT = [
 /** A flow and the workload that recorded it. */
 type ListedFlow = Omit<OmittedFlow, "reason">;
 
-/** Formats suggested rulesets as YAML, with a comment above each rule that says how much the rule opens. */
-export function suggestionLines({ rulesets, pairs }: Suggestion): readonly string[] {
+/** Returns a function that formats suggested rulesets as YAML, with a comment on how much each rule opens. */
+export function suggestionFormatter({
+  pairs,
+}: Suggestion): (rulesets: readonly RulesetSpec[]) => string {
   const comments = new Map(
     pairs.map(({ ruleset, rule, opened, seen }) => [
       `${ruleset} ${rule}`,
       `opens ${count(opened, "pair")}, ${seen} seen`,
     ]),
   );
-  const text = rulesetText(rulesets, (ruleset, rule) => comments.get(`${ruleset} ${rule}`));
-  return text.trimEnd().split("\n");
+  return (rulesets) => rulesetText(rulesets, (ruleset, rule) => comments.get(`${ruleset} ${rule}`));
 }
 
 /** Lists the flows that suggested rulesets do not cover, and the peers that need a review. */

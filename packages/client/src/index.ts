@@ -96,6 +96,7 @@ export {
   previewFrozenAgents,
 } from "./frozen-agents.ts";
 export { shortHex } from "./hex.ts";
+export { findHiddenChanges, findUncoveredFiles } from "./hidden-changes.ts";
 export { formatIdList } from "./id-list.ts";
 export { type OwnUnit, ownUnit, unitPut } from "./inventory-unit.ts";
 export {

@@ -163,8 +163,21 @@ describe("ringwall quarantine", () => {
     expect((await cli("get policy web-2")).text).toMatch(/^web-2 version \d+, visibility/);
   });
 
-  const applyUnit = (fields: string) =>
-    plane.must(["apply", "-f", "-"], `kind: Inventory\n${fields}`);
+  /** Writes the core layer even under a quarantine's own unit, as `apply --repo` does. */
+  const applyUnit = (fields: string) => {
+    const path = `policy/inventory/${/^name: (.+)/.exec(fields)?.[1]}/inventory.yaml`;
+    return plane.operator.commit([{ path, text: `kind: Inventory\n${fields}` }], fields);
+  };
+
+  it("refuses `apply -f` of a unit that a quarantine's own would hide", async () => {
+    await json("workload admit late-8 role=late-8");
+    await json("quarantine late-8");
+    const unit = "kind: Inventory\nname: late-8\nworkload: late-8\nmode: simulation";
+    const { code, stderr } = await plane.ringwall(["apply", "-f", "-"], unit);
+    expect(stderr).toContain("this would lift or change the quarantine of late-8");
+    expect(code).toBe(6);
+    await json("quarantine late-8 --release");
+  });
 
   it.each<[string, string, () => Promise<unknown>]>([
     ["id", "late-2", () => json("mode late-2 enforced")],

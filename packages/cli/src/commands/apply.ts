@@ -19,6 +19,7 @@ import {
 import { Command, Option } from "commander";
 import { Checkout } from "../input/checkout.ts";
 import { filesOf, filesOfRepo, type InputFile, isDeclaredRepo } from "../input/find-files.ts";
+import { hiddenFindings } from "../input/hidden-sources.ts";
 import { KubernetesManifests } from "../input/kubernetes-manifests.ts";
 import { readSources, type Sources } from "../input/read-sources.ts";
 import { confirmReverts, findRevertedCommits } from "../input/reverted-commits.ts";
@@ -51,7 +52,7 @@ import { previewConnectionChanges } from "./preview-connections.ts";
 
 interface ApplyOptions extends ApplyRepoOptions, ClusterEditOptions {
   readonly file?: readonly string[];
-  readonly layer: LayerName;
+  readonly layer?: LayerName;
 }
 
 /** Validation rules that can fail merely as a side effect of an unreadable document. */
@@ -73,10 +74,8 @@ export function applyCommand(context: CommandContext): Command {
     .addOption(
       new Option(
         "--layer <layer>",
-        "configuration layer for plain YAML files; environment overrides core",
-      )
-        .choices(["core", "environment"])
-        .default("core"),
+        "configuration layer for plain YAML files; environment overrides core; default: the layer in effect, or core",
+      ).choices(["core", "environment"]),
     )
     .option("--all", "with --dry-run, list all connection changes, not only 20");
   addCommitOptions(command, { dryRun: "validate and preview the changes, including connections" });
@@ -119,9 +118,14 @@ async function apply(
     for (const file of await filesOfRepo(repo, environment, warn)) files.push(file);
   }
   const manifests = new KubernetesManifests(options.namespace);
-  const sources = readSources(files, { layer: options.layer, environment, manifests });
+  const read = readSources(files, {
+    layer: options.layer ?? layerInEffect(tree),
+    environment,
+    manifests,
+  });
+  const puts = effectivePuts(tree, read.puts);
+  const sources = { ...read, findings: [...read.findings, ...hiddenFindings(tree, read, puts)] };
   const locate: SourceLocator = (file) => sources.origins.get(file);
-  const puts = effectivePuts(tree, sources.puts);
   const checkout = options.file.includes("-") ? undefined : await Checkout.of(options.file);
   const change = {
     base: tree,
@@ -182,6 +186,14 @@ async function apply(
   const flows = change.dryRun ? await previewConnectionChanges(session, change) : undefined;
   const applied = { tree, sources, puts, restored, committed, warnings, waited, change, flows };
   report(session, applied, options);
+}
+
+/** Returns a function from a path to the layer at which a write takes effect. */
+function layerInEffect({ files }: LiveTree): (path: string) => LayerName {
+  const overlays = new Set(
+    files.filter(({ layer }) => layer === "environment").map(({ path }) => path),
+  );
+  return (path) => (overlays.has(path) ? "environment" : "core");
 }
 
 /** Input that has Kubernetes objects. `change` holds Ringwall's own documents among them. */

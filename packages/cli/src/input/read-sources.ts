@@ -32,8 +32,8 @@ export interface Sources {
 
 /** Options that determine a document's layer. */
 export interface SourceOptions {
-  /** Layer for documents outside a declared repo; default core. */
-  readonly layer: LayerName;
+  /** Layer for documents outside a declared repo, or a function from their path to it. */
+  readonly layer: LayerName | ((path: string) => LayerName);
   /** The only environment whose overlay files are accepted. */
   readonly environment: string;
   /** Takes the Kubernetes objects outside a declared repo. Without it, they are errors. */
@@ -130,11 +130,9 @@ function readFileInto(input: InputFile, options: SourceOptions, collected: Colle
       );
       continue;
     }
-    addUnlessDuplicate(
-      { layer: place?.layer ?? options.layer, path, bytes: Buffer.from(document.text) },
-      origin,
-      collected,
-    );
+    const wanted = place?.layer ?? options.layer;
+    const layer = typeof wanted === "string" ? wanted : wanted(path);
+    addUnlessDuplicate({ layer, path, bytes: Buffer.from(document.text) }, origin, collected);
   }
 }
 

@@ -21,6 +21,8 @@ export interface Sender {
   readonly key: string;
   /** The subjects that the sender may publish to; may contain wildcards. */
   readonly publish: readonly string[];
+  /** Set for an author who may change only the documents within this scope. */
+  readonly scope?: { readonly selector: string; readonly namespaces: readonly string[] };
   /** Why the request must be refused; absent if it may be served. */
   readonly refused?: { readonly code: string; readonly message: string };
 }

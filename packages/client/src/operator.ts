@@ -81,6 +81,9 @@ const HINT_OF_MISSING: Readonly<Record<string, string>> = {
 
 function hintOf(verb: string, { code, message }: ApiError): string | undefined {
   if (code === "not_found") return HINT_OF_MISSING[verb];
+  // A service that knows scopes permits this role's commits, so the refusal is from an older one.
+  if (verb === "config.commit" && message.includes("role scoped-author, which does not permit"))
+    return "the version-keeper is too old for authors with a scope; upgrade it";
   return code === "unavailable" && message.includes(STORE_FULL)
     ? "raise the storage limit of NATS; `ringwall doctor` shows which limit is reached"
     : HINT_OF_API[code];

@@ -94,6 +94,8 @@ export interface UserOptions {
   readonly nowMs: number;
   /** Expiry time in Unix milliseconds. Default: no expiry. */
   readonly endsMs?: number;
+  /** The JWT's tags, as `name:value`. */
+  readonly tags?: readonly string[];
   /** Default: a newly generated key. */
   readonly key?: KeyPair;
 }
@@ -109,12 +111,13 @@ export function userToken(
   accountKey: string,
   signer: KeyPair,
   userKey: string,
-  parts: Omit<UserOptions, "key">,
+  { tags, ...parts }: Omit<UserOptions, "key">,
 ): string {
   // A user signed by the account's own key has no role template, so its JWT must carry the limits.
   const own =
     signer.publicKey === accountKey
       ? { subs: ANY, data: ANY, payload: ANY }
       : { issuer_account: accountKey };
-  return issueToken(signer, { sub: userKey, ...parts, nats: { type: "user", ...own } });
+  const nats = { type: "user", ...own, ...(tags && { tags }) };
+  return issueToken(signer, { sub: userKey, ...parts, nats });
 }

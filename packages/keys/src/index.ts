@@ -7,6 +7,7 @@ export {
   type UserOptions,
   userToken,
 } from "./account.ts";
+export { type AuthorScope, readScope, SCOPED_AUTHOR } from "./author-scope.ts";
 export {
   type ConnectionFlags,
   folderFiles,

@@ -1,5 +1,6 @@
 import { appendFile } from "node:fs/promises";
 import { join } from "node:path";
+import { type AuthorScope, readScope } from "./author-scope.ts";
 import { parseCredentials } from "./credentials.ts";
 import { KeysError } from "./errors.ts";
 import { ACCOUNTS_FILE, readIfExists, SERVER_FOLDER } from "./folders.ts";
@@ -15,6 +16,8 @@ const BUILT_IN = ["admin", "monitor"];
 export interface IssuedPerson {
   readonly name: string;
   readonly role: string;
+  /** Set for an author with a scope. */
+  readonly scope: AuthorScope | undefined;
   /** The person's public key. */
   readonly key: string;
   /** Unix ms. Undefined: the credentials do not expire. */
@@ -56,6 +59,7 @@ export async function listPeople(
     .map(({ role, claims }) => ({
       name: claims.name,
       role,
+      scope: readScope(claims),
       key: claims.sub,
       expiresMs: claims.exp === undefined ? undefined : claims.exp * 1000,
       state: stateOf(claims, account, nowMs),

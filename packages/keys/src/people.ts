@@ -1,4 +1,5 @@
 import { createUser } from "./account.ts";
+import { type AuthorScope, SCOPED_AUTHOR, scopeTags } from "./author-scope.ts";
 import type { Credentials } from "./credentials.ts";
 import { KeysError } from "./errors.ts";
 import { type Root, signerOf } from "./root.ts";
@@ -16,7 +17,8 @@ export const PERSON_ROLES = [
 export type PersonRole = (typeof PERSON_ROLES)[number];
 
 /**
- * Creates expiring credentials for a person. Throws KeysError if the root has no keys for `prefix`.
+ * Creates expiring credentials for a person. Throws KeysError if the root has no keys for `prefix`,
+ * or none for the role. Throws RangeError if a role other than author has a scope.
  */
 export function createPerson(
   root: Root,
@@ -24,6 +26,7 @@ export function createPerson(
   person: {
     readonly name: string;
     readonly role: PersonRole;
+    readonly scope?: AuthorScope | undefined;
     readonly nowMs: number;
     readonly endsMs: number;
   },
@@ -35,8 +38,12 @@ export function createPerson(
       `the root keys were not created for the subject prefix "${prefix}"`,
     );
   }
-  const { role, ...parts } = person;
-  return createUser(account.key.publicKey, signerOf(account, role), parts);
+  const { role, scope, ...parts } = person;
+  const { publicKey } = account.key;
+  if (scope === undefined) return createUser(publicKey, signerOf(account, role), parts);
+  if (role !== "author") throw new RangeError(`only an author can have a scope, not ${role}`);
+  const tags = scopeTags(scope);
+  return createUser(publicKey, signerOf(account, SCOPED_AUTHOR), { ...parts, tags });
 }
 
 /**

@@ -1,4 +1,5 @@
 import { type Request, readAuth, signedBytes } from "@ringwall/wire/node";
+import { type AuthorScope, readScope, withScopedCommit } from "./author-scope.ts";
 import { KeysError } from "./errors.ts";
 import { type SignatureCheck, signatureCheck } from "./nkey.ts";
 import { matches } from "./operations.ts";
@@ -18,6 +19,8 @@ export interface Sender {
   readonly key: string;
   /** The subjects that the sender may publish to, as NATS permission patterns. */
   readonly publish: readonly string[];
+  /** Set for an author with a scope. The service must keep its commits within it. */
+  readonly scope?: AuthorScope;
   /** Why the request is refused. Absent if it is authorized. */
   readonly refused?: Refusal;
 }
@@ -84,11 +87,13 @@ export class RequestAuthenticator {
     }
     const user = known.claims;
     const signer = this.#accountClaims.signing_keys?.find(({ key }) => key === user.iss);
+    const publish = signer?.template.pub?.allow ?? [];
+    const scope = readScope(user);
     const sender = {
       name: user.name,
       role: signer?.role ?? "",
       key: user.sub,
-      publish: signer?.template.pub?.allow ?? [],
+      ...(scope === undefined ? { publish } : { publish: withScopedCommit(publish), scope }),
     };
     const refused = this.#refusal(user, sender, request, auth.atMs);
     return refused === undefined ? sender : { ...sender, refused };

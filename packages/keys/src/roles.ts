@@ -1,3 +1,4 @@
+import { SCOPED_AUTHOR, SCOPED_COMMIT } from "./author-scope.ts";
 import { OPERATIONS } from "./operations.ts";
 
 /**
@@ -138,6 +139,13 @@ export function roles(prefix: string) {
     monitor: person("reads service health and agent states", "service.status", "status.list"),
     viewer: person("reads everything except flows and the audit log", ...OPERATIONS.viewer),
     observer: person("also reads flows", ...OPERATIONS.viewer, ...OPERATIONS.observer),
+    [SCOPED_AUTHOR]: person(
+      "commits configuration within the scope in its credentials",
+      ...OPERATIONS.viewer,
+      ...OPERATIONS.observer,
+      "config.blob",
+      SCOPED_COMMIT,
+    ),
     author: person(
       "also commits configuration",
       ...OPERATIONS.viewer,

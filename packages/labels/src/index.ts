@@ -9,6 +9,7 @@ export {
   type LabelProblem,
   labelProblems,
 } from "./grammar.ts";
+export { implies } from "./implies.ts";
 export {
   EVERY_WORKLOAD,
   hasPositiveTerm,

@@ -130,6 +130,15 @@ export { type ModeChange, modeChange } from "./inventory/weakened.ts";
 export { LIMITS, type LimitName } from "./limits.ts";
 export type * from "./model.ts";
 export { DOMAIN_PREFIX, parseNamedDestination } from "./named-destination.ts";
+export { findOutOfScope } from "./permissions/author-scope.ts";
+export {
+  type DocumentVersions,
+  definitionPaths,
+  documentText,
+  type Restriction,
+} from "./permissions/document-versions.ts";
+export { findOperatorOnly, isInventoryPath, mayBeGuardrail } from "./permissions/operator-only.ts";
+export { readVersions } from "./permissions/read-versions.ts";
 export {
   ALL_PORTS,
   containsTraffic,

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
   type Account,
+  type AuthorScope,
   createPerson,
   createUser,
   initKeys,
@@ -54,12 +55,13 @@ export async function createTestPerson(
   url: string,
   name: string,
   role: PersonRole,
+  scope?: AuthorScope,
 ): Promise<string> {
   const directory = await testKeys();
   const root = await readRoot(directory);
   if (root === undefined) throw new Error("the test keys have no root");
   const nowMs = Date.now();
-  const person = createPerson(root, "rw", { name, role, nowMs, endsMs: nowMs + LIFE_MS });
+  const person = createPerson(root, "rw", { name, role, scope, nowMs, endsMs: nowMs + LIFE_MS });
   const folder = join(directory, "people", `${name}-${role}`);
   const login = { ...person, authority: root.authority.certificate };
   await writeLogin(folder, "control", login, url);

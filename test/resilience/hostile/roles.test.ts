@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { type Bus, connectBus } from "@ringwall/bus";
-import { createUser, type RoleName, readRoot, roles, signerOf } from "@ringwall/keys";
+import { createPerson, createUser, type RoleName, readRoot, roles, signerOf } from "@ringwall/keys";
 import { accessTo, type NatsServer, startNats, testKeys } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { callersOf, LEAST_ROLE } from "./operations.ts";
@@ -90,7 +90,16 @@ async function holderOf(role: RoleName): Promise<Bus> {
   const account = root?.planes.get("rw")?.[TABLE[role].account];
   if (root === undefined || account === undefined) throw new Error("no root keys");
   const parts = { name: role, nowMs: Date.now() };
-  const user = createUser(account.key.publicKey, signerOf(account, role), parts);
+  const scope = { selector: "team=a", namespaces: [] };
+  const user =
+    role === "scoped-author"
+      ? createPerson(root, "rw", {
+          ...parts,
+          role: "author",
+          scope,
+          endsMs: parts.nowMs + 3_600_000,
+        })
+      : createUser(account.key.publicKey, signerOf(account, role), parts);
   const login = { ...user, authority: root.authority.certificate };
   return connectBus({ url: nats.url, keys: () => login, name: role });
 }
@@ -117,7 +126,8 @@ async function arrivals(from: Bus, to: Bus, subjects: readonly string[]): Promis
 }
 
 function allowed(table: Readonly<Record<string, readonly RoleName[]>>, role: RoleName): string[] {
-  return Object.keys(table).filter((subject) => table[subject]?.includes(role));
+  const like = role === "scoped-author" ? "author" : role;
+  return Object.keys(table).filter((subject) => table[subject]?.includes(like));
 }
 
 describe.each(NAMES)("a user with the role %s", (role) => {

@@ -5,21 +5,24 @@ import { pushAccounts } from "@ringwall/bus/client";
 import { count, timeText } from "@ringwall/client";
 import { findDefaultKeys } from "@ringwall/installation";
 import {
+  type AuthorScope,
   contextFile,
   createPerson,
   isKeysDirectory,
   isPublicKey,
   listPeople,
   PERSON_ROLES,
-  type PersonRole,
+  type Root,
   readContext,
   recordPerson,
+  SCOPED_AUTHOR,
   withRevokedUser,
   writeKeys,
   writeLogin,
 } from "@ringwall/keys";
 import { Command, Option } from "commander";
 import { withNatsUrl } from "../connection/open-tunnel.ts";
+import { readAuthorScope, type ScopeOptions } from "../input/author-scope.ts";
 import { withKeyErrors } from "../input/key-errors.ts";
 import { notKeysDirectory, requireRoot } from "../input/root-keys.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -29,8 +32,7 @@ interface KeysOption {
   readonly keys?: string;
 }
 
-interface AddOptions extends KeysOption {
-  readonly role: PersonRole;
+interface AddOptions extends KeysOption, ScopeOptions {
   /** Lifetime in milliseconds. */
   readonly expires: number;
   readonly out?: string;
@@ -57,6 +59,8 @@ export function operatorCommand(context: CommandContext): Command {
     .addOption(
       new Option("--role <role>", "the person's role").choices([...PERSON_ROLES]).default("viewer"),
     )
+    .option("--scope <selector>", "limit an author to the rules of these workloads: team=search")
+    .option("--namespaces <names...>", "with --scope, the namespaces whose services it may route")
     .addOption(
       new Option("--expires <time>", "time until the credentials expire: 12h, 30d")
         .default(90 * DAY_MS, "90d")
@@ -103,17 +107,20 @@ async function add(session: Session, name: string, options: AddOptions): Promise
   }
   const { out, globals } = session;
   const { role, expires } = options;
+  const scope = readAuthorScope(options);
   const keys = resolveKeysDirectory(options);
   const root = await requireRoot(keys);
+  const { url } = readContext(contextFile(join(keys, "admin")));
+  if (scope !== undefined) requireScopedRole(root, globals.prefix, keys, url);
   const nowMs = Date.now();
   const person = createPerson(root, globals.prefix, {
     name,
     role,
+    scope,
     nowMs,
     endsMs: nowMs + expires,
   });
   const folder = resolve(options.out ?? name);
-  const { url } = readContext(contextFile(join(keys, "admin")));
   const login = { ...person, authority: root.authority.certificate };
   // Record first, so that no usable credentials are missing from the list.
   await recordPerson(keys, { role, token: person.token });
@@ -122,11 +129,29 @@ async function add(session: Session, name: string, options: AddOptions): Promise
   const lifetime = Number.isInteger(days)
     ? `for ${count(days, "day")}`
     : `until ${timeText(new Date(nowMs + expires).toISOString())} (UTC)`;
-  const document = { name, role, days, key: person.key.publicKey, folder };
+  const document = { name, role, scope, days, key: person.key.publicKey, folder };
   out.result(document, () => [
     `${name} is ${role} ${lifetime}; hand over ${folder}, which is secret`,
+    ...scopeLines(scope),
     `to use it: ringwall --context ${options.out === undefined ? name : folder} status`,
   ]);
+}
+
+/** Throws OperatorError `refused` if the keys are from a release that had no scopes. */
+function requireScopedRole(root: Root, prefix: string, keys: string, url: string): void {
+  const signers = root.planes.get(prefix)?.control.signers;
+  if (signers === undefined || signers.some(({ role }) => role === SCOPED_AUTHOR)) return;
+  throw new OperatorError("refused", "these keys are from a release without scopes", {
+    lines: [`ringwall keys init ${keys} --url ${url}`, `ringwall keys apply ${keys}`],
+    hint: "run these commands, which keep the existing keys, and try again",
+  });
+}
+
+function scopeLines(scope: AuthorScope | undefined): string[] {
+  if (scope === undefined) return [];
+  const { selector, namespaces } = scope;
+  const routed = namespaces.length === 0 ? [] : [`  namespaces: ${namespaces.join(", ")}`];
+  return [`  scope: ${selector}`, ...routed];
 }
 
 async function revoke(session: Session, key: string, keys: string): Promise<void> {
@@ -150,8 +175,9 @@ async function list({ out, globals }: Session, keys: string): Promise<void> {
   }));
   // `operator revoke` needs the whole key, which leaves no room for columns beside it.
   out.result({ operators }, () =>
-    operators.flatMap(({ name, role, state, expiresAt, key }) => [
+    operators.flatMap(({ name, role, scope, state, expiresAt, key }) => [
       `${name}: ${role}, ${state}${expiresAt === null ? "" : `, expiry ${expiresAt.slice(0, 10)}`}`,
+      ...scopeLines(scope),
       `  ${out.paint.dim(key)}`,
     ]),
   );

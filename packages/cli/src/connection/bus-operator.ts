@@ -2,7 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { messageOf, OperatorError } from "@ringwall/basics";
 import { type Api, api, type Bus, BusError, connectBus, watch } from "@ringwall/bus/client";
 import { ByteOperator, type CallOptions, listServices } from "@ringwall/client";
-import { isReadOnlyOperation } from "@ringwall/keys";
+import { isReadOnlyOperation, type Keys, readScope, readToken } from "@ringwall/keys";
 import type { CallRequestInit, WatchFrame, WatchName } from "@ringwall/wire";
 import type { Globals } from "../globals.ts";
 import type { Out } from "../output/out.ts";
@@ -54,17 +54,18 @@ export async function connectOperator(
     return new BusOperator(bus);
   } catch (error) {
     tunnel?.[Symbol.dispose]();
-    throw tunnel?.failure ?? connectFailure(error);
+    throw tunnel?.failure ?? connectFailure(error, context.keys);
   }
 }
 
-function connectFailure(error: unknown): Error {
+function connectFailure(error: unknown, keys: Keys): Error {
   if (error instanceof RangeError) return new OperatorError("usage", error.message);
   if (!(error instanceof BusError))
     return error instanceof Error ? error : new Error(String(error));
   switch (error.code) {
     case "denied":
       return new OperatorError("denied", error.message, {
+        lines: scopeAdvice(keys),
         hint:
           error.hint ??
           "the credentials have expired, were revoked, or belong to another control plane: check --context, or ask an admin for new ones (ringwall operator add)",
@@ -76,6 +77,16 @@ function connectFailure(error: unknown): Error {
         hint: error.hint ?? "start NATS, or select another control plane with --context",
       });
   }
+}
+
+function scopeAdvice(keys: Keys): string[] {
+  try {
+    if (readScope(readToken(keys().token, 0)) === undefined) return [];
+  } catch {
+    // The refusal itself explains credentials that can't be read.
+    return [];
+  }
+  return ["After an upgrade, NATS accepts a scope once `ringwall keys apply` has run."];
 }
 
 /** Client for the operator API over one NATS connection. */

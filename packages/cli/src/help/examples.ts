@@ -60,7 +60,10 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "token create": ["--ids 'web-*' --uses 10 --labels role=web"],
   "token list": [""],
   "token revoke": ['"$TOKEN_KEY"'],
-  "operator add": ["alice --role author --expires 30d"],
+  "operator add": [
+    "alice --role author --expires 30d",
+    "search-ci --role author --scope team=search",
+  ],
   "operator list": [""],
   "operator revoke": ['"$PUBLIC_KEY"'],
   "keys init": ["keys --url nats://nats.example.com:4222"],

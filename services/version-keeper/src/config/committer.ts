@@ -9,7 +9,7 @@ import {
 import type { Configuration, Finding } from "@ringwall/policy";
 import { commitId, type UnconfirmedCommit } from "@ringwall/streams";
 import { type CommitRequest, type CommitResponse, fromHex, toHex } from "@ringwall/wire";
-import { checkInventoryPermission, hasOperatorRole } from "../api/permissions.ts";
+import { changedPaths, checkInventoryPermission, hasOperatorRole } from "../api/permissions.ts";
 import { checkConfirmPermission } from "../confirm/confirm-permission.ts";
 import { checkConfirmFields, type Proposal, proposeRollback } from "../confirm/proposal.ts";
 import { checkRestorable } from "../confirm/released-hosts.ts";
@@ -25,6 +25,7 @@ import { accepted, checkRequest, conflict, rejected } from "./commit-responses.t
 import { type Base, buildCommit, type Origin, storeCommit } from "./commit-writer.ts";
 import { guardFindings } from "./flow-guard.ts";
 import { checkGuardrailPermission } from "./guardrail-permission.ts";
+import { checkPendingDefinitions, checkScopePermission } from "./scope-permission.ts";
 import { checkStored } from "./stored-content.ts";
 import { commitInputs, confirmBy } from "./summaries.ts";
 import { asWarning, EMPTY_CONFIGURATION, TreeCheck } from "./tree-validation.ts";
@@ -226,6 +227,9 @@ export class Committer {
     const unchanged = base.head !== undefined && !changes;
     if (sender !== undefined && changesTree) {
       yield* checkGuardrailPermission(this.#deps, sender, proposed.change, configuration);
+      const paths = changedPaths(proposed.change);
+      yield* checkScopePermission(this.#deps, sender, paths, proposed.change, configuration);
+      yield* checkPendingDefinitions(this.#deps, sender, configuration);
       const next = { change: proposed.change, ledgerSha256: ledger };
       yield* checkRollback(this.#deps, sender, next, (rollback) =>
         this.#treeCheck.validate(rollback, "rollback", true, configuration),

@@ -1,12 +1,15 @@
 import type { Sender, Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
+import { isInventoryPath } from "@ringwall/policy";
 import type { CommitEntry } from "@ringwall/streams";
-import { changedPaths, hasOperatorRole, isInventory } from "../api/permissions.ts";
-import { changesGuardrail, type GuardrailDeps } from "../config/guardrail-permission.ts";
+import { changedPaths, hasOperatorRole } from "../api/permissions.ts";
+import type { PermissionDeps } from "../config/document-versions.ts";
+import { changesGuardrail } from "../config/guardrail-permission.ts";
+import { changeOutOfScope } from "../config/scope-permission.ts";
 
-/** Returns whether the sender has the role that making the commit required. Throws EffectFailed. */
+/** Returns whether the sender has the role and scope that making the commit required. Throws EffectFailed. */
 export function* mayConfirm(
-  deps: GuardrailDeps,
+  deps: PermissionDeps,
   sender: Sender,
   commit: CommitEntry,
 ): Task<boolean> {
@@ -15,7 +18,7 @@ export function* mayConfirm(
 
 /** Throws ApiFailure `denied` unless the sender may confirm the commit. Throws EffectFailed. */
 export function* checkConfirmPermission(
-  deps: GuardrailDeps,
+  deps: PermissionDeps,
   sender: Sender,
   commit: CommitEntry,
 ): Task<void> {
@@ -27,11 +30,13 @@ export function* checkConfirmPermission(
 }
 
 function* forbiddenChange(
-  deps: GuardrailDeps,
+  deps: PermissionDeps,
   sender: Sender,
   commit: CommitEntry,
 ): Task<string | undefined> {
   if (hasOperatorRole(deps.context.names, sender)) return undefined;
-  if (commit.weakens > 0 || changedPaths(commit.change).some(isInventory)) return "labels or modes";
-  return (yield* changesGuardrail(deps, commit)) ? "a tiered ruleset or what it uses" : undefined;
+  if (commit.weakens > 0 || changedPaths(commit.change).some(isInventoryPath))
+    return "labels or modes";
+  if (yield* changesGuardrail(deps, commit)) return "a tiered ruleset or what it uses";
+  return yield* changeOutOfScope(deps, sender, commit);
 }

@@ -3,7 +3,7 @@ import { ApiFailure } from "@ringwall/bus";
 import { type ProposedChange, validateProposedChange } from "@ringwall/config-tree";
 import { type CommitEntry, encodeChange, planRevert } from "@ringwall/streams";
 import type { BlobStore } from "../config/blob-store.ts";
-import type { GuardrailDeps } from "../config/guardrail-permission.ts";
+import type { PermissionDeps } from "../config/document-versions.ts";
 import type { TreeValidation } from "../config/tree-validation.ts";
 import { mayConfirm } from "./confirm-permission.ts";
 import { mergedLedger } from "./restored-ledger.ts";
@@ -14,7 +14,7 @@ import { mergedLedger } from "./restored-ledger.ts";
  * must check a tree as the rollback does. Stores nothing. Throws ApiFailure.
  */
 export function* checkRollback(
-  deps: GuardrailDeps & { readonly blobs: BlobStore },
+  deps: PermissionDeps & { readonly blobs: BlobStore },
   sender: Sender,
   next: Pick<CommitEntry, "change" | "ledgerSha256">,
   validate: (rollback: ProposedChange) => Task<TreeValidation>,

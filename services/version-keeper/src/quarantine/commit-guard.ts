@@ -12,6 +12,7 @@ import {
   findQuarantines,
   hasStandardRulesets,
   indexInventory,
+  isInventoryPath,
   pathOf,
   QUARANTINE_LABEL,
   quarantineKey,
@@ -26,7 +27,7 @@ import {
   Layer,
 } from "@ringwall/wire";
 import { abbreviate } from "../abbreviate.ts";
-import { changedPaths, isInventory } from "../api/permissions.ts";
+import { changedPaths } from "../api/permissions.ts";
 import { isQuarantineRuleset, type QuarantineDeps, readHeadDocuments } from "./head-documents.ts";
 
 /** The quarantines of one configuration. Everything is keyed by workload id. */
@@ -48,7 +49,7 @@ export function* guardQuarantines(
   after: Configuration,
 ): Task<CommitResponse | undefined> {
   const paths = changedPaths(change);
-  const changesModes = paths.some(isInventory) || request.weakens.length > 0;
+  const changesModes = paths.some(isInventoryPath) || request.weakens.length > 0;
   if (!paths.some(isQuarantineRuleset) && !(changesModes && findQuarantines(after).length > 0)) {
     return undefined;
   }
@@ -58,7 +59,7 @@ export function* guardQuarantines(
   const isDeliberate =
     !request.keepQuarantines &&
     request.ledgerSha256.length === 0 &&
-    paths.every((path) => isQuarantineRuleset(path) || isInventory(path)) &&
+    paths.every((path) => isQuarantineRuleset(path) || isInventoryPath(path)) &&
     changesOnlyMarks(before, after, now, change);
   const weakened = new Set(request.weakens);
   const losesMode = (id: string) =>

@@ -1,8 +1,12 @@
 import { type Task, yieldToMailbox } from "@ringwall/actor";
 import type { Admission, HeadTree } from "@ringwall/config-tree";
-import { type Configuration, PolicyTree, quarantineKeyOfPath } from "@ringwall/policy";
+import {
+  type Configuration,
+  isInventoryPath,
+  PolicyTree,
+  quarantineKeyOfPath,
+} from "@ringwall/policy";
 import { layerName } from "@ringwall/streams";
-import { isInventory } from "../api/permissions.ts";
 import type { BlobStore } from "../config/blob-store.ts";
 import type { KeeperLogs } from "../context.ts";
 import type { Fleet } from "../fleet.ts";
@@ -33,7 +37,9 @@ export function* readHeadDocuments(deps: QuarantineDeps): Task<Configuration> {
   const result = yield* admission.check(files);
   if (result.kind === "admitted") return result.configuration;
   const tree = new PolicyTree();
-  for (const file of files.filter(({ path }) => isQuarantineRuleset(path) || isInventory(path))) {
+  for (const file of files.filter(
+    ({ path }) => isQuarantineRuleset(path) || isInventoryPath(path),
+  )) {
     const reading = yield* blobs.read(file.sha256);
     if (reading.ok) tree.put(layerName(file), file.path, new TextDecoder().decode(reading.bytes));
     yield* yieldToMailbox();

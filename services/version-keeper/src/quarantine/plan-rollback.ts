@@ -15,6 +15,7 @@ import {
   hasStandardRulesets,
   indexInventory,
   isEnforcedUntilRelease,
+  isInventoryPath,
   LIMITS,
   pathOf,
   QUARANTINE_LABEL,
@@ -29,7 +30,7 @@ import {
   planRevert,
   type RevertPlan,
 } from "@ringwall/streams";
-import { changedPaths, isInventory } from "../api/permissions.ts";
+import { changedPaths } from "../api/permissions.ts";
 import { fitRollback, type RollbackFit } from "../confirm/fit-rollback.ts";
 import { releasedHosts } from "../confirm/released-hosts.ts";
 import type { RegisteredWorkload } from "../fleet.ts";
@@ -92,7 +93,7 @@ export function* planRollback(deps: QuarantineDeps, commit: CommitEntry): Task<R
 }
 
 function unitPathsOf(commits: readonly CommitEntry[]): ReadonlySet<string> {
-  return new Set(commits.flatMap(({ change }) => changedPaths(change).filter(isInventory)));
+  return new Set(commits.flatMap(({ change }) => changedPaths(change).filter(isInventoryPath)));
 }
 
 function* findEnforcedByQuarantine({ log, commit, later, draft }: Rollback): Task<Set<string>> {
@@ -119,7 +120,7 @@ function leaveRewrittenQuarantines({ later, draft }: Rollback): void {
 function* restoreMarkedUnits({ log, commit, later, present, draft }: Rollback): Task<void> {
   const left = new Set(draft.left);
   const restoredUnits = new Map<string | undefined, string>();
-  for (const file of draft.change.puts.filter(({ path }) => isInventory(path))) {
+  for (const file of draft.change.puts.filter(({ path }) => isInventoryPath(path))) {
     restoredUnits.set((yield* draft.readUnit(file))?.workload, file.key);
     yield* yieldToMailbox();
   }

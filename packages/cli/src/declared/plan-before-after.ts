@@ -9,8 +9,8 @@ import {
   readFleetModel,
   touchesInventory,
 } from "@ringwall/client";
-import { PolicyTree } from "@ringwall/policy";
 import type { Session } from "../session.ts";
+import { parseLiveTree } from "./live-documents.ts";
 import type { PlanResult } from "./make-plan.ts";
 import { planChange } from "./plan-change.ts";
 
@@ -36,14 +36,7 @@ export async function planBeforeAfter(
   const operator = await session.operator();
   const { workloads } = await listWorkloads(operator);
   const model = await readFleetModel(operator, workloads);
-  const documents = new PolicyTree();
-  for (const layer of ["core", "environment"] as const) {
-    for (const [path, live] of reading.live[layer]) {
-      const isSame = repo.rendered.layers[layer].get(path)?.sha256 === live.sha256;
-      if (isSame) documents.adopt(repo.policy, layer, path);
-      else documents.put(layer, path, live.text() ?? "");
-    }
-  }
+  const documents = parseLiveTree({ repo, reading });
   const sides = await mergeBeforeAfter(operator, computeBeforeAfter(documents, change));
   return { ...sides, workloads: model.workloads, lost: [], model };
 }

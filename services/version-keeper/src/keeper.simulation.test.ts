@@ -286,6 +286,17 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
     },
   );
 
+  it("gives a commit its time although a keeper's clock is ahead of the server's", () => {
+    const world = new World(1, 2);
+    world.bus.run(3_000);
+    for (const keeper of world.keepers) keeper.clockSkewMs = 180_000;
+    world.change({ confirmWithinMs: 10_000n });
+    world.bus.run(9_000);
+    expect(world.takenBack()).toBe(0);
+    world.bus.run(2_000);
+    expect(world.takenBack()).toBe(1);
+  });
+
   it("shows an unconfirmed commit as waiting while the control plane is held, then reverts it", () => {
     const world = new World(1, 2);
     world.bus.run(3_000);

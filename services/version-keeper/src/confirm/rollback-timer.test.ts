@@ -1,6 +1,6 @@
 import { pause, type Task } from "@ringwall/actor";
 import { serviceContext } from "@ringwall/bus";
-import { names } from "@ringwall/streams";
+import { ConfigReader, names } from "@ringwall/streams";
 import { expect, it } from "vitest";
 import type { KeeperLogs } from "../context.ts";
 import { RollbackTimer } from "./rollback-timer.ts";
@@ -32,8 +32,9 @@ it.each([
     rollbacks += 1;
     for (;;) yield* pause(WITHIN_MS);
   }
-  // The timer reads none of the logs.
-  new RollbackTimer(context as KeeperLogs, rollBack, () => log.unconfirmed).start();
+  const config = new ConfigReader({ context, kept: "ids" });
+  // The timer reads no other log.
+  new RollbackTimer({ ...context, config } as KeeperLogs, rollBack, () => log.unconfirmed).start();
   nowMs = WITHIN_MS + stallMs;
   fireTimers();
   if (isConfirmedNext) delete log.unconfirmed;

@@ -69,12 +69,16 @@ export class RollbackTimer {
 
   /**
    * Returns the time until the commit's deadline. The wall clock is read only when the commit is
-   * first seen, which matters for an instance that starts after it was stored.
+   * first seen, which matters for an instance that starts after it was stored. It may be ahead of the
+   * server's, so the commit counts as no older than the last time at which CONFIG lacked it.
    */
   #remainingMs({ commit, storedUnixMs, withinMs }: UnconfirmedCommit): number {
     const { wallMs, monotonicMs } = this.#context.moment();
     if (this.#due?.id !== commit.id) {
-      const restMs = Math.min(Math.max(storedUnixMs + withinMs - wallMs, 0), withinMs);
+      const absentAtMs =
+        this.#context.config.absentAtMs(commit.sequence) ?? Number.NEGATIVE_INFINITY;
+      const ageMs = Math.min(wallMs - storedUnixMs, monotonicMs - absentAtMs);
+      const restMs = Math.min(Math.max(withinMs - ageMs, 0), withinMs);
       this.#due = { id: commit.id, monotonicMs: monotonicMs + restMs };
     }
     return this.#due.monotonicMs - monotonicMs;

@@ -9,6 +9,20 @@ import { TokenStore } from "./token-store.ts";
 
 const DAY_MS = 24 * 3_600_000;
 
+it("TokenUses still knows a use after a clock that was days ahead is corrected", () => {
+  let wallMs = 0;
+  const context = testContext(names("t"), () => ({ wallMs, monotonicMs: 0, random: () => 0 }));
+  const uses = new TokenUses(context, undefined);
+  const restored = create(TokenRecordSchema, { key: "T", expiresUnixMs: BigInt(DAY_MS) });
+  uses.record({ ...restored, usedBy: ["host"] });
+  wallMs = 7 * DAY_MS;
+  uses.sweep();
+  expect(uses.usedBy(restored)).toEqual(["host"]);
+  wallMs = 32 * DAY_MS;
+  uses.sweep();
+  expect(uses.usedBy(restored)).toEqual([]);
+});
+
 it("TokenStore forgets a token 30 days after it expired, as the stream does", () => {
   const moment = () => ({ wallMs: 32 * DAY_MS, monotonicMs: 0, random: () => 0 });
   const context = testContext(names("t"), moment);

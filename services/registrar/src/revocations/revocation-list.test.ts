@@ -95,6 +95,15 @@ describe("the revocation list", () => {
     expect(list.wasWatching(5000, 61_000)).toBe(false);
   });
 
+  it("takes no outage for watched after the clock was set back", () => {
+    watch(startAt(1000), 300_000);
+    const list = startAt(60_000);
+    expect(list.wasWatching(30_000, 50_000)).toBe(false);
+    watch(list, 300_000);
+    watch(list, 70_000);
+    expect(startAt(400_000).wasWatching(100_000, 200_000)).toBe(false);
+  });
+
   it("keeps the readable entries of a damaged journal, and begins its coverage again", () => {
     const first = startAt(1000);
     first.addToken("T");

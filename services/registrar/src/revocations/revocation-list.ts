@@ -39,6 +39,8 @@ export class RevocationList {
     this.#applyJournal();
     this.#completeUntilMs = this.#savedUntilMs = this.#readCompleteUntil();
     const toMs = this.#context.moment().wallMs;
+    // After a clock is set back, the times no longer tell which period was missed.
+    if (this.#isSteppedBack(toMs)) this.#completeUntilMs = 0;
     this.#add({ kind: "gap", fromMs: this.#completeUntilMs, toMs });
   }
 
@@ -80,7 +82,7 @@ export class RevocationList {
 
   /** Notes that a REGISTRY record with this storage time has been handled. */
   markWatched(timeMs: number): void {
-    if (timeMs <= this.#completeUntilMs) return;
+    if (timeMs <= this.#completeUntilMs && !this.#isSteppedBack(timeMs)) return;
     this.#completeUntilMs = Math.ceil(timeMs) + MARK_AHEAD_MS;
   }
 
@@ -105,6 +107,10 @@ export class RevocationList {
     } else if (before !== undefined && isRevoked(before.record) && this.isUndoneBy(after)) {
       this.#add({ kind: "readmitted", workload, keys });
     }
+  }
+
+  #isSteppedBack(timeMs: number): boolean {
+    return timeMs < this.#completeUntilMs - 2 * MARK_AHEAD_MS;
   }
 
   #add(entry: JournalEntry): void {

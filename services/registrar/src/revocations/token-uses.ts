@@ -11,7 +11,10 @@ const FORMAT: JournalFormat<Use> = {
   isValue: ({ expiresUnixMs }) => Number.isFinite(expiresUnixMs),
 };
 
-/** Keeps outside the store which hosts have used each join token, until the token expires. */
+/** How long a use outlasts its token, which becomes valid again if a clock that was ahead is corrected. */
+const KEPT_AFTER_EXPIRY_MS = 30 * 86_400_000;
+
+/** Keeps outside the store which hosts have used each join token. */
 export class TokenUses {
   /** A key is the token's public key, a space, and the host's. */
   readonly journal: Journal<Use>;
@@ -34,7 +37,7 @@ export class TokenUses {
 
   /** Records the uses that a stored token lists. */
   record({ key, usedBy, expiresUnixMs }: TokenRecord): void {
-    if (expiresUnixMs <= this.#context.moment().wallMs) return;
+    if (expiresUnixMs <= this.#context.moment().wallMs - KEPT_AFTER_EXPIRY_MS) return;
     for (const host of usedBy) {
       if (this.#byToken.get(key)?.has(host)) continue;
       this.#add(key, host);
@@ -47,11 +50,11 @@ export class TokenUses {
     return [...new Set([...usedBy, ...(this.#byToken.get(key) ?? [])])];
   }
 
-  /** Forgets the tokens that have expired. */
+  /** Forgets the tokens that expired long ago. */
   sweep(): void {
     const { wallMs } = this.#context.moment();
     for (const [key, { expiresUnixMs }] of this.journal.entries) {
-      if (expiresUnixMs > wallMs) continue;
+      if (expiresUnixMs > wallMs - KEPT_AFTER_EXPIRY_MS) continue;
       this.journal.set(key, undefined);
       this.#byToken.delete(key.slice(0, key.indexOf(" ")));
     }

@@ -16,6 +16,13 @@ interface Entry extends Quarantine {
   readonly commit: string;
   readonly sequence: number;
   readonly timeUnixMs: number;
+  /** The highest time among the commits that had changed it, if a clock was set back since. */
+  readonly highestUnixMs?: number;
+}
+
+/** The last commit that changed a quarantine, and the highest time among all that did. */
+interface Writer extends Pick<CommitEntry, "id" | "sequence" | "timeUnixMs"> {
+  readonly highestUnixMs: number;
 }
 
 const FORMAT: JournalFormat<Entry> = {
@@ -35,7 +42,7 @@ export class QuarantineJournal {
   readonly journal: Journal<Entry>;
   readonly #context: KeeperLogs;
   /** The last commit that changed each quarantine, among the first `count` commits of `log`. */
-  #index: { log: ConfigLog; count: number; writers: Map<string, CommitEntry> } | undefined;
+  #index: { log: ConfigLog; count: number; writers: Map<string, Writer> } | undefined;
   #recorded: CommitEntry | undefined;
 
   constructor(context: KeeperLogs, folder: JournalFolder | undefined) {
@@ -47,7 +54,8 @@ export class QuarantineJournal {
   lost(head: Configuration | undefined): Quarantine[] {
     const writers = this.#writers();
     const entries = [...this.journal.entries].filter(([key, entry]) => {
-      const isLater = (writers.get(key)?.timeUnixMs ?? 0n) > entry.timeUnixMs;
+      const isLater =
+        (writers.get(key)?.timeUnixMs ?? 0n) > (entry.highestUnixMs ?? entry.timeUnixMs);
       return !isLater && this.#context.config.log.idAt(entry.sequence) !== entry.commit;
     });
     if (entries.length === 0) return [];
@@ -73,15 +81,21 @@ export class QuarantineJournal {
       if (writer === undefined || lost.has(key)) continue;
       if (this.journal.entries.get(key)?.commit === writer.id) continue;
       const { workload, addresses, allowedPrefixes, allowedWorkloads } = quarantine;
-      const { id: commit, sequence } = writer;
-      const origin = { commit, sequence, timeUnixMs: Number(writer.timeUnixMs) };
+      const { id: commit, sequence, highestUnixMs } = writer;
+      const timeUnixMs = Number(writer.timeUnixMs);
+      const origin = {
+        commit,
+        sequence,
+        timeUnixMs,
+        ...(highestUnixMs > timeUnixMs && { highestUnixMs }),
+      };
       this.journal.set(key, { workload, addresses, allowedPrefixes, allowedWorkloads, ...origin });
     }
     for (const key of ended) if (!lost.has(key)) this.journal.set(key, undefined);
     return lost.size > 0;
   }
 
-  #writers(): ReadonlyMap<string, CommitEntry> {
+  #writers(): ReadonlyMap<string, Writer> {
     const { log } = this.#context.config;
     if (this.#index?.log !== log) {
       this.#index = { log, count: 0, writers: new Map() };
@@ -91,7 +105,10 @@ export class QuarantineJournal {
     for (const commit of log.commits.slice(count)) {
       for (const path of changedPaths(commit.change)) {
         const key = quarantineKeyOfPath(path);
-        if (key !== undefined) writers.set(key, commit);
+        if (key === undefined) continue;
+        const { id, sequence, timeUnixMs } = commit;
+        const highestUnixMs = Math.max(Number(timeUnixMs), writers.get(key)?.highestUnixMs ?? 0);
+        writers.set(key, { id, sequence, timeUnixMs, highestUnixMs });
       }
     }
     this.#index.count = log.commits.length;

@@ -9,6 +9,12 @@ const INPUTS = {
   commitId: new Uint8Array(32).fill(3),
   registryRevision: 4n,
   registryTimeUnixMs: 5n,
+  registryTakeover: { partition: 1, revision: 3n, id: 6 },
+};
+
+const OTHERS: Readonly<Record<string, unknown>> = {
+  commitId: new Uint8Array(32),
+  registryTakeover: { ...INPUTS.registryTakeover, id: 9 },
 };
 
 function read(init: Partial<typeof INPUTS>): Inputs {
@@ -29,7 +35,7 @@ describe("copyInputs", () => {
     );
     for (const name of Object.keys(INPUTS)) {
       copyInputs(read(INPUTS));
-      const other = read({ ...INPUTS, [name]: name === "commitId" ? new Uint8Array(32) : 9n });
+      const other = read({ ...INPUTS, [name]: OTHERS[name] ?? 9n });
       expect(copyInputs(other)).toEqual(other);
     }
   });

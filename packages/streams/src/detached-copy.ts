@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { type Inputs, InputsSchema } from "@ringwall/wire";
-import { sameInputs } from "./inputs.ts";
+import { sameInputs, sameTakeover } from "./inputs.ts";
 
 /** The most recent copy, cached only to save memory. */
 let latest: Inputs | undefined;
@@ -10,7 +10,7 @@ let latest: Inputs | undefined;
  * alive. Consecutive equal inputs share one copy, since many agents report the same ones.
  */
 export function copyInputs(inputs: Inputs | undefined): Inputs | undefined {
-  if (inputs === undefined || sameInputs(latest, inputs)) {
+  if (inputs === undefined || (sameInputs(latest, inputs) && sameTakeover(latest, inputs))) {
     return inputs && latest;
   }
   latest = create(InputsSchema, { ...inputs, commitId: new Uint8Array(inputs.commitId) });

@@ -23,7 +23,14 @@ export type { LogContext } from "./context.ts";
 export { copyInputs, copyString } from "./detached-copy.ts";
 export { GenerationalCache } from "./generational-cache.ts";
 export { HEADER, purgeHeaders } from "./headers.ts";
-export { type CommitPosition, commitName, isBelow, isLaterCommit, sameInputs } from "./inputs.ts";
+export {
+  type CommitPosition,
+  commitName,
+  isBelow,
+  isLaterCommit,
+  sameInputs,
+  sameTakeover,
+} from "./inputs.ts";
 export { ALL_PARTITIONS, type Names, names } from "./names.ts";
 export { CONTENT_REUSE_MS, PART_BYTES, partCount, readObject, splitObject } from "./objects.ts";
 export { OwnersNotice } from "./owners-notice.ts";
@@ -34,7 +41,14 @@ export { RegistryFollower } from "./registry/registry-follower.ts";
 export { parseRegistryKey, type RegistryKey } from "./registry/registry-key.ts";
 export * from "./registry/registry-values.ts";
 export {
+  type ChainLink,
+  readChain,
+  type StoredChain,
+  writeChain,
+} from "./registry/takeover-chain.ts";
+export {
   CLOCK_SKEW_MS,
+  type HistoryVerdict,
   type RegistryReference,
   TakeoverHistory,
 } from "./registry/takeover-history.ts";

@@ -14,7 +14,9 @@ describe("sameInputs", () => {
     ]);
   });
 
-  it.each(InputsSchema.fields.map(({ localName }) => localName))("compares %s", (field) => {
+  // An older service may leave the takeover out.
+  const fields = InputsSchema.fields.map(({ localName }) => localName);
+  it.each(fields.filter((field) => field !== "registryTakeover"))("compares %s", (field) => {
     const other = field === "commitId" ? Uint8Array.of(1, 3) : 7n;
     expect(sameInputs(inputs, { ...inputs, [field]: other })).toBe(false);
   });

@@ -29,6 +29,16 @@ export function sameInputs(one: Inputs | undefined, other: Inputs | undefined): 
   );
 }
 
+/** True if both name the same takeover, or none. `sameInputs` ignores it, as older releases do. */
+export function sameTakeover(one: Inputs | undefined, other: Inputs | undefined): boolean {
+  const [first, second] = [one?.registryTakeover, other?.registryTakeover];
+  return (
+    first?.id === second?.id &&
+    first?.revision === second?.revision &&
+    first?.partition === second?.partition
+  );
+}
+
 /** A position in the commit history. `Inputs` also satisfies this type. */
 export type CommitPosition = Pick<CommitPlace, "generation" | "configSequence">;
 

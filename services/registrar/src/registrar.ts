@@ -145,7 +145,15 @@ export class Registrar implements Reducer {
     const workloads = new WorkloadJournal(context, env.journals);
     const uses = new TokenUses(context, env.journals);
     const expire = (id: string) => this.#leases.expire(id);
-    this.#revocations = new RevocationKeeper({ context, registry, list, workloads, expire });
+    const follower = this.#follower;
+    this.#revocations = new RevocationKeeper({
+      context,
+      registry,
+      follower,
+      list,
+      workloads,
+      expire,
+    });
     this.#enrolment = new Enrolment(context, env.signers, list, uses);
     this.#journals = [list.journal, workloads.journal, uses.journal];
   }
@@ -232,7 +240,7 @@ export class Registrar implements Reducer {
       this.#context.tasks.signal(REGISTRY_ADVANCED);
       return;
     }
-    this.#revocations.record(record, key, folded.change);
+    this.#revocations.record(record, folded.change);
     if (folded.change !== undefined) this.#changed(folded.change);
     this.#writers[folded.partition]?.onRecordApplied(record);
     this.#context.tasks.signal(REGISTRY_ADVANCED);

@@ -305,6 +305,7 @@ export class RenderRun {
   /** Returns the current read position in CONFIG and REGISTRY. Undefined if there is no commit. */
   #read(): Inputs | undefined {
     const { head, generation } = this.#config.log;
+    const { takeover } = this.#follower;
     return head === undefined
       ? undefined
       : create(InputsSchema, {
@@ -313,6 +314,7 @@ export class RenderRun {
           commitId: fromHex(head.id),
           registryRevision: BigInt(this.#follower.revision),
           registryTimeUnixMs: BigInt(this.#follower.timeUnixMs),
+          ...(takeover && { registryTakeover: takeover }),
         });
   }
 

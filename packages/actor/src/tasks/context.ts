@@ -60,23 +60,32 @@ export class Context extends Tasks {
 
   /**
    * Follows a stream indefinitely, restarting the reader after a short delay whenever it is lost.
+   * Returns a function that treats the reader as lost, for a caller that has other evidence of that.
    */
-  keepFollowing(what: FollowOptions, follower: FollowCallbacks): void {
-    this.follow(what, {
-      ...follower,
-      lost: (detail) => {
-        const fields = { stream: what.stream, detail };
-        this.out.log("warn", "stream was recreated or rolled back; re-reading it", fields);
-        this.start(this.#refollow(what, follower));
-        // Call this last, because the callback may drop all tasks of this context.
-        follower.lost?.(detail);
-      },
-    });
+  keepFollowing(what: FollowOptions, follower: FollowCallbacks): (detail: string) => void {
+    let stop: (() => void) | undefined;
+    const open = () => {
+      stop = this.follow(what, { ...follower, lost });
+    };
+    const lost = (detail: string) => {
+      stop = undefined;
+      const fields = { stream: what.stream, detail };
+      this.out.log("warn", "stream was recreated or rolled back; re-reading it", fields);
+      this.start(this.#refollow(open));
+      // Call this last, because the callback may drop all tasks of this context.
+      follower.lost?.(detail);
+    };
+    open();
+    return (detail) => {
+      if (stop === undefined) return;
+      stop();
+      lost(detail);
+    };
   }
 
-  *#refollow(what: FollowOptions, follower: FollowCallbacks): Task<void> {
+  *#refollow(open: () => void): Task<void> {
     yield* pause(REFOLLOW_DELAY_MS);
-    this.keepFollowing(what, follower);
+    open();
   }
 
   /** Calls `call` every `delayMs`, indefinitely. The first call is after one delay. */

@@ -44,8 +44,7 @@ type State =
  * delivered message.
  *
  * Before resuming, the reader verifies that the stream was not recreated or rolled back: it has the
- * same creation time, is no shorter, still holds the last delivered messages, and continues with no
- * older ones.
+ * same creation time, is no shorter, and still holds the last delivered messages.
  *
  * In a cluster the consumer may be on a replica that lags. "Nothing pending" from the consumer
  * therefore counts as caught up only after the stream's leader has confirmed it.
@@ -249,7 +248,7 @@ export class OrderedReader {
       this.restart();
       return;
     }
-    if (place.delivery === 1 && this.#rollbackDetector.isLaterThan(place.unixMs)) {
+    if (place.delivery === 1 && this.#rollbackDetector.isDoubtful(place.unixMs)) {
       this.#reportLost(
         `stream ${this.#stream}: message ${place.sequence} is older than the last one read`,
       );

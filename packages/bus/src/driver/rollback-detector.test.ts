@@ -55,6 +55,16 @@ describe("the trail of a reader", () => {
     expect(await check(read, branch)).toContain("message 3 is gone");
   });
 
+  it("doubts an older next record only if the last one read cannot be found", async () => {
+    const trail = new RollbackDetector();
+    trail.add({ ...mark(1, "a"), unixMs: 300_000 });
+    const lastOf = () => Promise.resolve(2);
+    await trail.check({ timeAt: () => Promise.resolve(300_000), lastOf }, 1);
+    expect(trail.isDoubtful(1000)).toBe(false);
+    await trail.check({ timeAt: () => Promise.resolve(undefined), lastOf }, 1);
+    expect([trail.isDoubtful(1000), trail.isDoubtful(300_000)]).toEqual([true, false]);
+  });
+
   it("tolerates trimmed and expired records", async () => {
     expect(await check(read, [[9, "z", 90]], 9)).toBeUndefined();
     const lease = [...read, mark(4, "lease", true)];

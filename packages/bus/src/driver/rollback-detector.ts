@@ -31,6 +31,8 @@ interface StreamLookups {
  */
 export class RollbackDetector {
   #records: DeliveredRecord[] = [];
+  /** The record that the last check found unchanged. */
+  #confirmed: DeliveredRecord | undefined;
 
   add(mark: DeliveredRecord): void {
     this.#records.push(mark);
@@ -38,12 +40,13 @@ export class RollbackDetector {
   }
 
   /**
-   * True if the last delivered record was stored later than `unixMs`, allowing for clock skew.
-   * Timestamps grow within a stream, so an older next record must come from a different stream.
-   * This catches a replacement even if none of the remembered records is left to compare.
+   * True if a next record that was stored at `unixMs` may come from a different stream: it is older
+   * than the last delivered one, which `check` could not find. A clock step has the same effect, so
+   * this is only a reason to read the stream again.
    */
-  isLaterThan(unixMs: number): boolean {
-    return (this.#records.at(-1)?.unixMs ?? 0) > unixMs + CLOCK_SKEW_MS;
+  isDoubtful(unixMs: number): boolean {
+    const last = this.#records.at(-1);
+    return last !== this.#confirmed && (last?.unixMs ?? 0) > unixMs + CLOCK_SKEW_MS;
   }
 
   /**
@@ -55,13 +58,15 @@ export class RollbackDetector {
     const reached = this.#records.at(-1)?.sequence ?? 0;
     const replaced = new Set<string>();
     for (const mark of this.#records.slice(-LENGTH).reverse()) {
-      if (mark.sequence < firstSequence) return undefined;
-      const unixMs = await store.timeAt(mark.sequence);
+      const isTrimmed = mark.sequence < firstSequence;
+      const unixMs = isTrimmed ? undefined : await store.timeAt(mark.sequence);
       if (unixMs !== undefined) {
-        return unixMs === mark.unixMs
-          ? undefined
-          : `message ${mark.sequence} has changed since it was read`;
+        if (unixMs !== mark.unixMs) return `message ${mark.sequence} has changed since it was read`;
+        this.#confirmed = mark;
+        return undefined;
       }
+      if (mark === this.#confirmed) this.#confirmed = undefined;
+      if (isTrimmed) return undefined;
       if (!mark.expires && !replaced.has(mark.subject)) {
         const last = await store.lastOf(mark.subject);
         if (last === undefined || last <= reached) {

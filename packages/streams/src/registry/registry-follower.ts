@@ -9,10 +9,12 @@ import {
   type Task,
   waitForSignal,
 } from "@ringwall/actor";
+import type { Takeover } from "@ringwall/wire";
 import type { LogContext } from "../context.ts";
 import { purgeHeaders } from "../headers.ts";
 import { parseRegistryKey, type RegistryKey } from "./registry-key.ts";
 import { isRemoval, MARKER_TTL_MS } from "./registry-values.ts";
+import { TakeoverHistory } from "./takeover-history.ts";
 
 /** How often a follower without gaps confirms that it is at the end of the stream. */
 const CONFIRM_INTERVAL_MS = MARKER_TTL_MS / 12;
@@ -65,6 +67,8 @@ class Read {
  * the follower read all keys again. See docs/adr/0014-one-registry-follower.md.
  */
 export class RegistryFollower {
+  /** The OWNER records that were applied. Without payloads, only their revisions are known. */
+  readonly takeovers: TakeoverHistory;
   readonly #context: Pick<LogContext, "names" | "tasks">;
   readonly #projection: RegistryProjection;
   readonly #gapSignal: string;
@@ -79,10 +83,12 @@ export class RegistryFollower {
   /** Every removal from before this time has been read, or is covered by the read in progress. */
   #confirmedAt: Omit<StepClock, "random"> = { wallMs: 0, monotonicMs: 0 };
   #createdUnixNs: bigint | undefined;
+  #lastConsistentRevision = 0;
 
   constructor(context: Pick<LogContext, "names" | "tasks">, projection: RegistryProjection) {
     this.#context = context;
     this.#projection = projection;
+    this.takeovers = new TakeoverHistory(context.names);
     this.#gapSignal = context.tasks.newSignal();
     this.#progressSignal = context.tasks.newSignal();
   }
@@ -95,6 +101,16 @@ export class RegistryFollower {
   /** When the record at `revision` was stored, in Unix milliseconds; 0 if it was not read. */
   get timeUnixMs(): number {
     return Math.trunc(this.#applied.timeUnixMs);
+  }
+
+  /** The last takeover at or before `revision`. Undefined if a gap may hide a later one. */
+  get takeover(): Takeover | undefined {
+    return this.isConsistent ? this.takeovers.latest : undefined;
+  }
+
+  /** A revision up to which the projection has missed nothing. */
+  get consistentRevision(): number {
+    return this.isConsistent ? this.revision : this.#lastConsistentRevision;
   }
 
   /** False during a full read, while the projection is incomplete or may have removed workloads. */
@@ -125,6 +141,8 @@ export class RegistryFollower {
     const read = new Read();
     this.#read = this.#applied = read;
     this.#sequences.clear();
+    this.takeovers.clear();
+    this.#lastConsistentRevision = 0;
     this.#createdUnixNs = undefined;
     tasks.out.log("warn", "REGISTRY was recreated or rolled back; re-reading it", { detail });
     tasks.start(pause(RETRY_MS), () => read === this.#read && this.#open(read));
@@ -169,6 +187,7 @@ export class RegistryFollower {
     if (read !== this.#read) return false;
     read.refusal = undefined;
     if (sequence <= read.position) return true;
+    this.#lastConsistentRevision = this.consistentRevision;
     const [then, now] = [this.#confirmedAt, this.#context.tasks.moment()];
     // The monotonic clock stops while a machine is suspended, and the wall clock can be set back.
     const elapsedMs = Math.max(now.monotonicMs - then.monotonicMs, now.wallMs - then.wallMs);
@@ -189,7 +208,9 @@ export class RegistryFollower {
   #apply(record: StoredRecord): void {
     if (isRemoval(record)) this.#sequences.delete(record.subject);
     else this.#sequences.set(record.subject, record.sequence);
-    this.#projection.apply(record, parseRegistryKey(this.#context.names, record.subject));
+    const key = parseRegistryKey(this.#context.names, record.subject);
+    if (key?.kind === "owner") this.takeovers.add(record);
+    this.#projection.apply(record, key);
   }
 
   #notify(read: Read): void {

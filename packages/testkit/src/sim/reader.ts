@@ -36,7 +36,8 @@ export class SimReader {
   /** True after a reconnect, until `#trail` has been compared with the stream. */
   #suspicious = false;
   /**
-   * True until the first record after a reconnect, which must not be older than its predecessor.
+   * True until the first record after a reconnect, which must not be older than its predecessor if
+   * that one is gone.
    */
   #isRevived = false;
   /**
@@ -209,6 +210,7 @@ export class SimReader {
       const { sequence, subject, headers } = record;
       const stored = this.#stream.at(sequence);
       if (stored !== undefined) {
+        if (sequence === reached) this.#isRevived = false;
         return stored === record ? undefined : `message ${sequence} is another than it was`;
       }
       if (sequence < this.#stream.firstSequence) return undefined;

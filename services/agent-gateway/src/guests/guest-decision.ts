@@ -61,13 +61,15 @@ export function hasDeparted(guest: Guest, logs: Logs): boolean {
 }
 
 /**
- * True if this gateway saw the guest placed on another host after its policy was rendered. Unlike
- * revisions, times can be compared even if a restore has lost the inputs of that policy.
+ * True if this gateway saw the guest placed on another host after its policy was rendered. It
+ * compares times, so it applies only where a loss or an acceptance has made revisions incomparable.
  */
 function hasMovedSince({ agent, link, sync }: Guest, logs: Logs): boolean {
   const record = logs.registry.guests.get(agent.workload);
   const renderedUnixMs = Number(sync.inputs?.registryTimeUnixMs ?? 0n);
   if (record === undefined || renderedUnixMs === 0) return false;
+  if (sync.inputs?.generation === logs.config.generation && logs.hasInputs(sync.inputs))
+    return false;
   const isLater = record.placedUnixMs > renderedUnixMs + CLOCK_SKEW_MS;
   return isLater && record.host !== link.agent.workload;
 }

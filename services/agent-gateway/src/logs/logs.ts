@@ -10,6 +10,7 @@ import {
   Checkpoints,
   ConfigLog,
   HEADER,
+  type HistoryVerdict,
   RegistryFollower,
   UnchangedLog,
   VersionLog,
@@ -21,6 +22,7 @@ import { FleetAddresses } from "./fleet-addresses.ts";
 import { HoldStatusPoller } from "./hold-status-poller.ts";
 import { Partition } from "./partition.ts";
 import { PodLag } from "./pod-lag.ts";
+import { RegistryHistory } from "./registry-history.ts";
 import { WorkloadKeyIndex } from "./workload-key-index.ts";
 
 /** Delay before searching again for an epoch's first record. A checkpoint may cover it by then. */
@@ -49,6 +51,8 @@ export class Logs {
   readonly podLag = new PodLag();
   readonly addresses: FleetAddresses;
   readonly #follower: RegistryFollower;
+  readonly #history: RegistryHistory;
+  #rereadOwners: ((detail: string) => void) | undefined;
   readonly #context: GatewayContext;
   readonly #environment: string;
   readonly #events: LogEvents;
@@ -94,6 +98,7 @@ export class Logs {
           const write = { revision: record.sequence, readMs: context.moment().monotonicMs };
           this.podLag.add(key.partition, write);
         }
+        this.#history.advance();
         // Guests wait until the gateway has read the revision that their heads are from.
         if (this.#isRegistryBehind && this.registryRevision >= this.#renderedRevision) {
           this.#isRegistryBehind = false;
@@ -106,13 +111,20 @@ export class Logs {
         this.#discontinuities += 1;
         events.moved();
       },
-      lost: () => {
+      consistent: () => this.#history.advance(),
+      lost: (detail) => {
+        // The OWNER keys that it has read may be unchanged, so their reader can miss the rollback.
+        this.#rereadOwners?.(detail);
         this.registry.clear();
         this.podLag.clear();
         this.addresses.clear();
         this.#isRegistryBehind = true;
         events.registryLost();
       },
+    });
+    this.#history = new RegistryHistory(context.names, this.#follower, () => {
+      this.#discontinuities += 1;
+      events.moved();
     });
     this.#keepers = new HoldStatusPoller(context, events.moved);
     this.#versions = new VersionLog(
@@ -149,14 +161,18 @@ export class Logs {
     this.#follower.start();
     // The follower delivers no payloads. Owner keys need theirs, and are never removed.
     const registry = { stream: "REGISTRY", from: "last-per-subject" } as const;
-    this.read({ ...registry, filters: [names.registryOwners] }, "owners of REGISTRY", {
-      record: (record) => {
-        this.registry.owners.add(record);
-        this.#discontinuities += 1;
-        this.#knownInputs = new WeakSet();
+    this.#rereadOwners = this.read(
+      { ...registry, filters: [names.registryOwners] },
+      "owners of REGISTRY",
+      {
+        record: (record) => {
+          this.#discontinuities += 1;
+          this.#knownInputs = new WeakSet();
+          this.#history.addOwner(record);
+        },
+        lost: () => this.#history.clear(),
       },
-      lost: () => this.registry.owners.clear(),
-    });
+    );
     this.#reader.start();
     // These records only feed the convergence status, so pushes do not wait for this reader.
     this.#context.tasks.keepFollowing(
@@ -168,10 +184,10 @@ export class Logs {
     );
   }
 
-  /** Follows a stream indefinitely. Nothing is pushed until the reader has caught up. */
-  read(what: FollowOptions, name: string, follower: FollowCallbacks): void {
+  /** Calls `keepFollowing`. Nothing is pushed until the reader has caught up. */
+  read(what: FollowOptions, name: string, follower: FollowCallbacks): (detail: string) => void {
     this.#unread.add(name);
-    this.#context.tasks.keepFollowing(what, {
+    return this.#context.tasks.keepFollowing(what, {
       ...follower,
       caughtUp: (sequence) => {
         follower.caughtUp?.(sequence);
@@ -253,18 +269,19 @@ export class Logs {
    */
   hasInputs(inputs: Inputs | undefined): boolean {
     if (inputs === undefined || this.#knownInputs.has(inputs)) return true;
-    const isThere = this.#config.has(inputs) && this.mayHaveRegistry(inputs);
-    if (isThere) this.#knownInputs.add(inputs);
-    return isThere;
+    const verdict = this.#config.has(inputs) ? this.verifyRegistry(inputs) : "lost";
+    if (verdict === "kept") this.#knownInputs.add(inputs);
+    return verdict !== "lost";
   }
 
-  /**
-   * False if `inputs` refer to a different incarnation of the REGISTRY stream than the current one.
-   */
-  mayHaveRegistry(inputs: Inputs): boolean {
-    return (
-      inputs.generation !== this.#config.generation || !this.registry.owners.contradicts(inputs)
-    );
+  /** True if REGISTRY is not read far enough to confirm or contradict `inputs`. */
+  isRegistryUnread(inputs: Inputs): boolean {
+    return !this.#knownInputs.has(inputs) && this.verifyRegistry(inputs) === "unread";
+  }
+
+  /** Decides whether `inputs` refer to the current history of REGISTRY. Acceptance settles any doubt. */
+  verifyRegistry(inputs: Inputs): HistoryVerdict {
+    return inputs.generation === this.#config.generation ? this.#history.verify(inputs) : "kept";
   }
 
   /**

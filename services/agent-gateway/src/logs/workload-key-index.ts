@@ -1,13 +1,11 @@
 import type { StoredRecord } from "@ringwall/actor";
-import { copyString, HEADER, isRemoval, TakeoverHistory } from "@ringwall/streams";
+import { copyString, HEADER, isRemoval } from "@ringwall/streams";
 import { GuestIndex } from "./guest-index.ts";
 
 /**
  * An index of registered workloads and their authorized keys, built from REGISTRY headers alone.
  */
 export class WorkloadKeyIndex {
-  /** Partition takeovers. Used to detect revisions from another incarnation of the stream. */
-  readonly owners = new TakeoverHistory();
   readonly guests = new GuestIndex();
   readonly #keys = new Map<string, string>();
   readonly #retired = new Map<string, string>();

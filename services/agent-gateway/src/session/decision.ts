@@ -1,4 +1,4 @@
-import { CLAIM_LIMIT, isBelow, predatesAcceptance } from "@ringwall/streams";
+import { CLAIM_LIMIT, isBelow, predatesAcceptance, sameTakeover } from "@ringwall/streams";
 import { AgentState, StatusReason } from "@ringwall/wire";
 import { hasRecord, whyNotForInstance } from "../guests/guest-decision.ts";
 import type { Logs } from "../logs/logs.ts";
@@ -97,7 +97,7 @@ function checkWorkload(
       `agent has commit ${inputs.configSequence}, which CONFIG does not have`,
     );
   }
-  if (inputs !== undefined && !logs.mayHaveRegistry(inputs)) {
+  if (inputs !== undefined && logs.verifyRegistry(inputs) === "lost") {
     return withhold(
       AgentState.HELD,
       `agent has revision ${inputs.registryRevision} of another REGISTRY; restore it, or accept the state`,
@@ -151,6 +151,12 @@ function checkLog(
     return withhold(
       AgentState.PENDING,
       "the gateway has not yet read the commit or registry that the policy is from",
+    );
+  }
+  if (inputs && !sameTakeover(inputs, partition.inputs) && logs.isRegistryUnread(inputs)) {
+    return withhold(
+      AgentState.PENDING,
+      "the gateway has not yet read the registry that the agent's policy is from",
     );
   }
   return undefined;

@@ -1,6 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { apply, bodyDigest, empty, withVersion } from "@ringwall/rendered";
-import { purgeHeaders } from "@ringwall/streams";
+import { partitionOf, purgeHeaders } from "@ringwall/streams";
 import {
   AgentState,
   ClaimRequestSchema,
@@ -8,10 +8,12 @@ import {
   DirectiveKind,
   fromHex,
   HeldResponseSchema,
+  PartitionOwnerSchema,
   ReportWorkloadRequestSchema,
   ReportWorkloadResponseSchema,
   SessionTakenSchema,
   StatusReason,
+  TakeoverSchema,
   WorkloadSource,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
@@ -300,6 +302,34 @@ describe("the gateway withholds policy", () => {
       expect(detail.includes("agent has revision 30 of another REGISTRY")).toBe(held);
     },
   );
+
+  it.each([
+    ["has it, although the clock was set back", { sequence: 28, id: 7 }, false],
+    ["has another one there", { sequence: 28, id: 8 }, true],
+    ["grows past it", undefined, true],
+  ])("from an agent until REGISTRY shows its takeover (here: it %s)", (_what, shown, isHeld) => {
+    const bench = withHead();
+    const takeOver = (partition: number, sequence: number, id: number, timeUnixMs: number) => {
+      const value = create(PartitionOwnerSchema, { takeoverIds: [id] });
+      const subject = bench.names.registryOwner(partition);
+      const payload = toBinary(PartitionOwnerSchema, value);
+      bench.record("REGISTRY", { subject, sequence, timeUnixMs, payload });
+    };
+    const register = (sequence: number) => {
+      const subject = bench.names.registryWorkload(partitionOf("other"), "other");
+      bench.record("REGISTRY", { subject, sequence });
+    };
+    for (let sequence = 2; sequence <= 26; sequence += 1) register(sequence);
+    takeOver(0, 27, 1, 5000);
+    bench.feed(batch("rw", "web-1", { inputs: inputsAt(1, 40) }));
+    const registryTakeover = create(TakeoverSchema, { partition: 1, revision: 28n, id: 7 });
+    const inputs = { ...inputsAt(1, 30), registryTimeUnixMs: 7000n, registryTakeover };
+    bench.hello("web-1", { ...claim(A, 1), inputs });
+    expect(bench.status().detail).toContain("has not yet read the registry that the agent's");
+    if (shown === undefined) register(28);
+    else takeOver(1, shown.sequence, shown.id, isHeld ? 6000 : 300_000);
+    expect(bench.state()).toBe(isHeld ? AgentState.HELD : AgentState.SYNCED);
+  });
 
   it("from an agent that claims a version far above the head", () => {
     const bench = withHead();

@@ -10,9 +10,8 @@ import { callService, Operations } from "@ringwall/bus";
 import {
   ALL_PARTITIONS,
   partitionOf,
-  type RegistryKey,
+  type RegistryFollower,
   type RegistryReference,
-  TakeoverHistory,
 } from "@ringwall/streams";
 import { type Inputs, Presence, type PresenceMark, type WorkloadRecord } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
@@ -38,6 +37,7 @@ const REPAIR_MESSAGES: Readonly<Record<Repair["kind"], string>> = {
 interface RevocationDeps {
   readonly context: RegistrarContext;
   readonly registry: Registry;
+  readonly follower: RegistryFollower;
   readonly list: RevocationList;
   readonly workloads: WorkloadJournal;
   /** Ends a workload's lease. */
@@ -51,7 +51,6 @@ interface RevocationDeps {
  */
 export class RevocationKeeper {
   readonly #deps: RevocationDeps;
-  readonly #takeOvers = new TakeoverHistory();
   /** The remaining repairs of each restored workload, in order. */
   readonly #pending = new Map<string, Repair[]>();
   #position: Position = { revision: 0, timeMs: 0 };
@@ -82,17 +81,16 @@ export class RevocationKeeper {
   }
 
   /** Call for each REGISTRY record, with the change that it made. */
-  record(stored: StoredRecord, key: RegistryKey | undefined, change?: RegistryChange): void {
+  record(stored: StoredRecord, change?: RegistryChange): void {
     const { sequence: revision, timeUnixMs } = stored;
     if (revision > 0) this.#position = { revision, timeMs: Math.trunc(timeUnixMs) };
-    if (key?.kind === "owner") this.#takeOvers.add(stored);
     if (change !== undefined) this.changed(change);
     if (this.#read.isCaughtUp) this.#deps.list.markWatched(timeUnixMs);
   }
 
   /** Call for each change of a workload that no record made. */
   changed(change: RegistryChange): void {
-    const { list, workloads, registry, expire } = this.#deps;
+    const { list, expire } = this.#deps;
     const { id, before, after } = change;
     list.changed(change);
     if (!this.#isCompared) return;
@@ -101,7 +99,7 @@ export class RevocationKeeper {
     if (repairs === undefined && after !== undefined && list.isUndoneBy(after)) {
       this.#startRepairs(id, [{ kind: "revoke" }]);
     } else if (repairs === undefined && record !== undefined) {
-      workloads.record(record, after === undefined, this.#position, registry.size);
+      this.#journal(record, after === undefined);
     } else if (record?.presence === Presence.EXPIRED && repairs?.at(-1)?.kind === "expire") {
       // The lease began again with the restored record, and would make the workload live.
       expire(id);
@@ -121,7 +119,6 @@ export class RevocationKeeper {
 
   /** REGISTRY was recreated or rolled back. */
   lost(): void {
-    this.#takeOvers.clear();
     this.#pending.clear();
     this.#position = { revision: 0, timeMs: 0 };
     this.#read = { isCaughtUp: false, hasOrigin: false };
@@ -155,8 +152,13 @@ export class RevocationKeeper {
       if (!endsKeys && list.isUndoneBy(stored)) repairs.unshift({ kind: "revoke" });
       const open = repairs.filter((repair) => !isRepaired(record, repair));
       if (open.length > 0) this.#startRepairs(record.id, open);
-      else workloads.record(record, false, this.#position, registry.size);
+      else this.#journal(record, false);
     }
+  }
+
+  #journal(record: WorkloadRecord, isRemoved: boolean): void {
+    const { workloads, registry, follower } = this.#deps;
+    workloads.record(record, isRemoved, this.#position, registry.size, follower);
   }
 
   #startRepairs(workload: string, repairs: Repair[]): void {
@@ -171,7 +173,7 @@ export class RevocationKeeper {
    * revision, and a workload that gets other keys in the meantime has joined again and is left alone.
    */
   *#repair(workload: string, repairs: Repair[]): Task<void> {
-    const { context, registry, workloads } = this.#deps;
+    const { context, registry } = this.#deps;
     const keysOf = (record: WorkloadRecord | undefined) => record?.keys.join();
     let keys = keysOf(registry.get(workload)?.record);
     while (this.#pending.get(workload) === repairs) {
@@ -182,7 +184,7 @@ export class RevocationKeeper {
         keys = keysOf(stored.record);
       } else if (stored === undefined || repair === undefined || keysOf(stored.record) !== keys) {
         this.#pending.delete(workload);
-        if (stored) workloads.record(stored.record, false, this.#position, registry.size);
+        if (stored) this.#journal(stored.record, false);
       } else {
         const revision = BigInt(stored.sequence);
         const marks = [{ workload, revision, ...markOf(repair, stored.record) }];
@@ -194,8 +196,9 @@ export class RevocationKeeper {
   }
 
   #isLost(position: RegistryReference): boolean {
-    const isBeyond = position.registryRevision > BigInt(this.#deps.registry.revision);
-    return isBeyond || this.#takeOvers.contradicts(position);
+    const { registry, follower } = this.#deps;
+    const isBeyond = position.registryRevision > BigInt(registry.revision);
+    return isBeyond || follower.takeovers.verify(position, follower.consistentRevision) !== "kept";
   }
 
   /**

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { serviceContext } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
-import { Presence, WorkloadRecordSchema } from "@ringwall/wire";
+import { Presence, TakeoverSchema, WorkloadRecordSchema } from "@ringwall/wire";
 import { beforeEach, describe, expect, it } from "vitest";
 import { WorkloadJournal } from "./workload-journal.ts";
 
@@ -35,6 +35,17 @@ describe("the workload journal", () => {
     record(368, "web-3");
     expect(repairsOf("web-1")).toEqual([]);
     expect(workloads.journal.entries.size).toBe(2);
+  });
+
+  it("repeats a removal that followed a correction of the clock, and names its takeover", () => {
+    const manual = create(WorkloadRecordSchema, { id: "db-1", timeUnixMs: 300_000n });
+    const takeover = create(TakeoverSchema, { partition: 3, revision: 4n, id: 7 });
+    workloads.record(manual, true, { revision: 9, timeMs: 1000 }, 2, { takeover });
+    const repairs = workloads.repairsOf(
+      manual,
+      ({ registryTakeover }) => registryTakeover?.id === 7,
+    );
+    expect(repairs).toEqual([{ kind: "remove" }]);
   });
 
   it("keeps the key of a registered host for longer", () => {

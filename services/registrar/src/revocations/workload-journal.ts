@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { isStringList, Journal, type JournalFolder, type JournalFormat } from "@ringwall/bus";
-import type { RegistryReference } from "@ringwall/streams";
+import type { RegistryFollower, RegistryReference } from "@ringwall/streams";
 import { NodeRole, Presence, type WorkloadRecord } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import { RETIRED_KEPT } from "../enrolment/workload-key.ts";
@@ -27,6 +27,14 @@ interface Entry {
   /** The REGISTRY revision at which this was true, and the time of that record. */
   readonly revision: number;
   readonly timeMs: number;
+  /** The last takeover at or before that revision. Older releases do not record it. */
+  readonly takeover?: {
+    readonly partition: number;
+    readonly revision: number;
+    readonly id: number;
+  };
+  /** The time in the workload's record, which is later than `timeMs` after a clock is set back. */
+  readonly recordMs?: number;
 }
 
 const FORMAT: JournalFormat<Entry> = {
@@ -35,7 +43,8 @@ const FORMAT: JournalFormat<Entry> = {
     STATES.some((state) => state === entry.state) &&
     typeof entry.terms === "string" &&
     [entry.keys, entry.formerKeys].every(isStringList) &&
-    [entry.revision, entry.timeMs].every(Number.isFinite),
+    [entry.revision, entry.timeMs].every(Number.isFinite) &&
+    (entry.takeover === undefined || Number.isInteger(entry.takeover?.revision)),
 };
 
 /** A REGISTRY record's revision and storage time. */
@@ -65,7 +74,13 @@ export class WorkloadJournal {
   }
 
   /** Records a workload as of `position`. `fleetSize` is the number of registered workloads. */
-  record(record: WorkloadRecord, isRemoved: boolean, position: Position, fleetSize: number): void {
+  record(
+    record: WorkloadRecord,
+    isRemoved: boolean,
+    position: Position,
+    fleetSize: number,
+    follower?: Pick<RegistryFollower, "takeover">,
+  ): void {
     this.#sweep(position.timeMs);
     if (isPod(record)) return;
     const known = this.#entryOf(record.id);
@@ -76,7 +91,18 @@ export class WorkloadJournal {
     if (state === knownState && isSame(keys, knownKeys)) return;
     const all = [...(known?.formerKeys ?? record.retiredKeys), ...knownKeys, ...record.keys];
     const formerKeys = [...new Set(all)].filter((key) => !keys.includes(key)).slice(-RETIRED_KEPT);
-    const entry = { state, keys, formerKeys, terms: termsOf(record), ...position };
+    const last = follower?.takeover;
+    const takeover = last && {
+      partition: last.partition,
+      revision: Number(last.revision),
+      id: last.id,
+    };
+    const origin = {
+      ...position,
+      ...(takeover && { takeover }),
+      recordMs: Number(record.timeUnixMs),
+    };
+    const entry = { state, keys, formerKeys, terms: termsOf(record), ...origin };
     this.journal.set(`${this.origin} ${record.id}`, entry);
     this.journal.trim(fleetSize + REMOVED_KEPT);
   }
@@ -88,10 +114,17 @@ export class WorkloadJournal {
   repairsOf(record: WorkloadRecord, isLost: (position: RegistryReference) => boolean): Repair[] {
     const entry = isPod(record) ? undefined : this.#entryOf(record.id);
     if (entry === undefined) return [];
-    const { state, keys, formerKeys, revision, timeMs } = entry;
+    const { state, keys, formerKeys, revision, timeMs, takeover, recordMs = 0 } = entry;
     // Another registrar may have rewritten the record since the restore, but not with a former key.
-    const isOld = record.timeUnixMs < timeMs || record.keys.some((key) => formerKeys.includes(key));
-    const position = { registryRevision: BigInt(revision), registryTimeUnixMs: BigInt(timeMs) };
+    const isOld =
+      record.timeUnixMs < timeMs ||
+      record.timeUnixMs <= recordMs ||
+      record.keys.some((key) => formerKeys.includes(key));
+    const position = {
+      registryRevision: BigInt(revision),
+      registryTimeUnixMs: BigInt(timeMs),
+      registryTakeover: takeover && { ...takeover, revision: BigInt(takeover.revision) },
+    };
     if (!isOld || !isLost(position)) return [];
     if (state === "removed") return [{ kind: "remove" }];
     const expiry: Repair[] = state === "expired" && record.leased ? [{ kind: "expire" }] : [];

@@ -1,4 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import type { StoredChain } from "@ringwall/streams";
 import {
   type PartitionOwner,
   PartitionOwnerSchema,
@@ -10,7 +11,7 @@ import type { EnforcedMark } from "../reports/report.ts";
 import { hasGeneratedName } from "./removed-kinds.ts";
 import type { RemovedMarks } from "./removed-marks.ts";
 
-/** Maximum takeovers recorded per partition. The oldest are dropped. */
+/** Maximum takeover times recorded per partition. The oldest are dropped. */
 const TAKE_OVERS_MAX = 128;
 
 /**
@@ -101,7 +102,7 @@ export class OwnerKey {
   /**
    * Returns the encoded value to write and clears `due`. Drops the oldest entries over the limits.
    */
-  write(wallMs: number): Uint8Array {
+  write(wallMs: number, chain: StoredChain): Uint8Array {
     this.#marks.trim();
     this.#takeOvers = this.#takeOvers.slice(-TAKE_OVERS_MAX);
     this.#lacksTakeOver = this.#takenAt !== undefined;
@@ -113,6 +114,7 @@ export class OwnerKey {
         timeUnixMs: BigInt(wallMs),
         ...this.#marks.encode(),
         claims: [...this.#takeOvers],
+        ...chain,
       }),
     );
   }

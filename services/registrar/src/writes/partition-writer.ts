@@ -20,6 +20,7 @@ import { evaluateJobs } from "./evaluate-jobs.ts";
 import { completeJobs, isUrgent, JOB_AGE_MAX_MS, type Job, refuseJobs } from "./job.ts";
 import { JobQueue } from "./job-queue.ts";
 import { LatestWorkloads } from "./latest-workloads.ts";
+import { OwnerChain } from "./owner-chain.ts";
 import { OwnerKey } from "./owner-key.ts";
 import { PartitionReload } from "./partition-reload.ts";
 import { RemovedMarks } from "./removed-marks.ts";
@@ -103,6 +104,7 @@ export class PartitionWriter {
   readonly #queue = new JobQueue();
   readonly #latest: LatestWorkloads;
   readonly #ownerKey: OwnerKey;
+  readonly #chain: OwnerChain;
   #isOwned = false;
   /** True while the store may have been replaced since it was last verified. */
   #needsVerification = false;
@@ -121,6 +123,7 @@ export class PartitionWriter {
     this.#signal = `writer.${partition}`;
     const marks = new RemovedMarks((namespace) => host.registry.indexes.hasPods(namespace));
     this.#ownerKey = new OwnerKey(host.context.instance, marks);
+    this.#chain = new OwnerChain(host.context);
     this.#latest = new LatestWorkloads(host.registry);
   }
 
@@ -179,6 +182,8 @@ export class PartitionWriter {
     if (this.#isOwned) {
       this.#needsVerification = true;
       this.#ownerKey.markDue();
+      // The store may have lost records that this instance never read.
+      this.#chain.markTakeoverDue();
       this.#host.context.tasks.signal(this.#signal);
     }
   }
@@ -188,7 +193,10 @@ export class PartitionWriter {
     const { context, registry } = this.#host;
     // The fence moves past another instance's writes, so that instance's enforced marks must be
     // merged in.
-    const owner = registry.owner(this.#partition)?.owner;
+    const { owner, place } = registry.owner(this.#partition) ?? {};
+    if (this.#isOwned && owner !== undefined && place?.revision === BigInt(record.sequence)) {
+      this.#chain.follow(owner, record.sequence);
+    }
     if (this.#isOwned && owner?.instance !== context.instance) this.#ownerKey.adopt(owner);
     this.#fence = Math.max(this.#fence, record.sequence);
     this.#ownerKey.onRecordApplied(record.sequence, record.timeUnixMs);
@@ -218,7 +226,9 @@ export class PartitionWriter {
     const { registry, serving } = this.#host;
     const folded = registry.owner(this.#partition);
     this.#ownerKey.adopt(folded?.owner);
-    this.#ownerKey.prepareTakeover(reload === undefined ? folded : reload.owner);
+    const stored = reload === undefined ? folded : reload.owner;
+    this.#ownerKey.prepareTakeover(stored);
+    this.#chain.reset(stored);
     const sequence = yield* this.#writeOwner();
     const contradiction = reload?.contradiction(registry, this.#partition, sequence);
     if (contradiction !== undefined) throw new Contradiction(contradiction);
@@ -410,14 +420,17 @@ export class PartitionWriter {
     throw error;
   }
 
-  #writeOwner(): Task<number> {
+  *#writeOwner(): Task<number> {
     const { names, moment } = this.#host.context;
-    return this.#append({
+    const chain = this.#chain.next();
+    const sequence = yield* this.#append({
       subject: names.registryOwner(this.#partition),
-      payload: this.#ownerKey.write(moment().wallMs),
+      payload: this.#ownerKey.write(moment().wallMs, chain),
       headers: OWNER_HEADERS,
       isUrgent: true,
     });
+    this.#chain.follow(chain, sequence);
+    return sequence;
   }
 
   /**

@@ -1,5 +1,13 @@
-import { parallel, readAt, type StreamState, streamState, type Task } from "@ringwall/actor";
+import {
+  parallel,
+  readAt,
+  readLast,
+  type StreamState,
+  streamState,
+  type Task,
+} from "@ringwall/actor";
 import { TakeoverHistory } from "@ringwall/streams";
+import type { Inputs } from "@ringwall/wire";
 import type { KeeperContext } from "../context.ts";
 import { registryPositionKey, type StateReference } from "./state-reference.ts";
 
@@ -13,7 +21,7 @@ const READ_CONCURRENCY = 32;
 export class RegistryPositionVerifier {
   readonly #context: KeeperContext;
   readonly #changed: () => void;
-  readonly #owners = new TakeoverHistory();
+  readonly #owners: TakeoverHistory;
   #isRead = false;
   /**
    * For each checked position (see `registryPositionKey`), whether REGISTRY has the referenced record there.
@@ -24,6 +32,7 @@ export class RegistryPositionVerifier {
   constructor(context: KeeperContext, changed: () => void) {
     this.#context = context;
     this.#changed = changed;
+    this.#owners = new TakeoverHistory(context.names);
   }
 
   /** The positions (see `registryPositionKey`) that hold a different record from the one referenced. */
@@ -70,36 +79,48 @@ export class RegistryPositionVerifier {
    */
   *verify(named: readonly StateReference[], generation: bigint): Task<StreamState | undefined> {
     const state = yield* streamState("REGISTRY");
-    const wanted = new Set<string>();
+    const wanted = new Map<string, Inputs>();
     for (const each of named) {
       const place = registryPositionKey(each);
-      if (place !== undefined && each.inputs.generation === generation) wanted.add(place);
+      if (place !== undefined && each.inputs.generation === generation)
+        wanted.set(place, each.inputs);
     }
     for (const place of this.#matches.keys()) {
       if (!wanted.has(place)) this.#matches.delete(place);
     }
-    const unsure = [...wanted].filter((place) => this.#matches.get(place) !== true);
-    yield* parallel(this.#context.tasks, unsure, READ_CONCURRENCY, (place) =>
-      this.#verifyPosition(place),
+    const unsure = [...wanted].filter(([place]) => this.#matches.get(place) !== true);
+    yield* parallel(this.#context.tasks, unsure, READ_CONCURRENCY, ([place, inputs]) =>
+      this.#verifyPosition(place, inputs, state.lastSequence),
     );
     return this.#isRead ? state : undefined;
   }
 
-  *#verifyPosition(place: string): Task<void> {
-    const [revision = "", time = ""] = place.split(" ");
-    const record = yield* readAt("REGISTRY", Number(revision));
+  /** `end` is REGISTRY's last sequence before the call. */
+  *#verifyPosition(place: string, inputs: Inputs, end: number): Task<void> {
+    const record = yield* readAt("REGISTRY", Number(inputs.registryRevision));
     if (record !== undefined) {
-      this.#matches.set(place, String(Math.trunc(record.timeUnixMs)) === time);
+      this.#matches.set(place, Math.trunc(record.timeUnixMs) === Number(inputs.registryTimeUnixMs));
     } else if (this.#isRead) {
       // A missing record was superseded by a later one for its key, so compare with the partition
-      // takeover times instead. The end of a rolled-back stream proves nothing, as it may still
-      // grow.
-      const inputs = { registryRevision: BigInt(revision), registryTimeUnixMs: BigInt(time) };
-      if (this.#owners.contradicts(inputs)) {
+      // takeovers instead. The end of a rolled-back stream proves nothing, as it may still grow.
+      if (yield* this.#isLost(inputs, end)) {
         this.#matches.set(place, false);
       } else {
         this.#matches.delete(place);
       }
     }
+  }
+
+  *#isLost(inputs: Inputs, end: number): Task<boolean> {
+    const verdict = this.#owners.verify(inputs, 0);
+    const takeover = inputs.registryTakeover;
+    if (verdict !== "unread" || takeover === undefined) return verdict === "lost";
+    if (takeover.revision > end) return false;
+    // Only the leader can tell a takeover that is lost from one that this reader has yet to receive.
+    const { names } = this.#context;
+    const owner = yield* readLast("REGISTRY", names.registryOwner(takeover.partition));
+    const current = new TakeoverHistory(names);
+    if (owner !== undefined) current.add(owner);
+    return current.verify(inputs, end) === "lost";
   }
 }

@@ -11,12 +11,15 @@ export interface StateReference {
 }
 
 /**
- * Returns a key made of the REGISTRY revision and its record's timestamp, or undefined if the
- * timestamp is unknown.
+ * Returns a key made of the REGISTRY revision, its record's timestamp and its takeover, or undefined
+ * if the timestamp is unknown.
  */
 export function registryPositionKey({ inputs }: StateReference): string | undefined {
-  const { registryRevision, registryTimeUnixMs } = inputs;
-  return registryTimeUnixMs === 0n ? undefined : `${registryRevision} ${registryTimeUnixMs}`;
+  const { registryRevision, registryTimeUnixMs, registryTakeover } = inputs;
+  const takeover = registryTakeover === undefined ? "" : ` ${registryTakeover.id}`;
+  return registryTimeUnixMs === 0n
+    ? undefined
+    : `${registryRevision} ${registryTimeUnixMs}${takeover}`;
 }
 
 /** Returns the states referenced by the latest VERSIONS records and by the checkpoints. */

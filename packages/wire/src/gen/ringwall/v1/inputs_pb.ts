@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/inputs.proto.
  */
 export const file_ringwall_v1_inputs: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9pbnB1dHMucHJvdG8SC3Jpbmd3YWxsLnYxIoIBCgZJbnB1dHMSEgoKZ2VuZXJhdGlvbhgBIAEoBBIXCg9jb25maWdfc2VxdWVuY2UYAiABKAQSEQoJY29tbWl0X2lkGAMgASgMEhkKEXJlZ2lzdHJ5X3JldmlzaW9uGAQgASgEEh0KFXJlZ2lzdHJ5X3RpbWVfdW5peF9tcxgFIAEoBCI6CgtDb21taXRQbGFjZRISCgpnZW5lcmF0aW9uGAEgASgEEhcKD2NvbmZpZ19zZXF1ZW5jZRgCIAEoBGIGcHJvdG8z");
+  fileDesc("ChhyaW5nd2FsbC92MS9pbnB1dHMucHJvdG8SC3Jpbmd3YWxsLnYxIrQBCgZJbnB1dHMSEgoKZ2VuZXJhdGlvbhgBIAEoBBIXCg9jb25maWdfc2VxdWVuY2UYAiABKAQSEQoJY29tbWl0X2lkGAMgASgMEhkKEXJlZ2lzdHJ5X3JldmlzaW9uGAQgASgEEh0KFXJlZ2lzdHJ5X3RpbWVfdW5peF9tcxgFIAEoBBIwChFyZWdpc3RyeV90YWtlb3ZlchgGIAEoCzIVLnJpbmd3YWxsLnYxLlRha2VvdmVyIjsKCFRha2VvdmVyEhEKCXBhcnRpdGlvbhgBIAEoDRIQCghyZXZpc2lvbhgCIAEoBBIKCgJpZBgDIAEoByI6CgtDb21taXRQbGFjZRISCgpnZW5lcmF0aW9uGAEgASgEEhcKD2NvbmZpZ19zZXF1ZW5jZRgCIAEoBGIGcHJvdG8z");
 
 /**
  * The configuration and registry state that a result was computed from. Compared by generation
@@ -58,6 +58,14 @@ export type Inputs = Message<"ringwall.v1.Inputs"> & {
    * @generated from field: uint64 registry_time_unix_ms = 5;
    */
   registryTimeUnixMs: bigint;
+
+  /**
+   * The last takeover at or before that sequence. It identifies the stream's history after a later
+   * record has replaced the one at that sequence. Older releases do not set it.
+   *
+   * @generated from field: ringwall.v1.Takeover registry_takeover = 6;
+   */
+  registryTakeover?: Takeover | undefined;
 };
 
 /**
@@ -66,6 +74,41 @@ export type Inputs = Message<"ringwall.v1.Inputs"> & {
  */
 export const InputsSchema: GenMessage<Inputs> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_inputs, 0);
+
+/**
+ * The first write to a REGISTRY partition after a registrar has acquired it, or has reconnected.
+ *
+ * @generated from message ringwall.v1.Takeover
+ */
+export type Takeover = Message<"ringwall.v1.Takeover"> & {
+  /**
+   * The partition.
+   *
+   * @generated from field: uint32 partition = 1;
+   */
+  partition: number;
+
+  /**
+   * Stream sequence of the partition's OWNER record.
+   *
+   * @generated from field: uint64 revision = 2;
+   */
+  revision: bigint;
+
+  /**
+   * Distinguishes the takeover from one at the same sequence in another history.
+   *
+   * @generated from field: fixed32 id = 3;
+   */
+  id: number;
+};
+
+/**
+ * Describes the message ringwall.v1.Takeover.
+ * Use `create(TakeoverSchema)` to create a new message.
+ */
+export const TakeoverSchema: GenMessage<Takeover> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_inputs, 1);
 
 /**
  * A position in the commit history. Compared by generation first.
@@ -93,5 +136,5 @@ export type CommitPlace = Message<"ringwall.v1.CommitPlace"> & {
  * Use `create(CommitPlaceSchema)` to create a new message.
  */
 export const CommitPlaceSchema: GenMessage<CommitPlace> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_inputs, 1);
+  messageDesc(file_ringwall_v1_inputs, 2);
 

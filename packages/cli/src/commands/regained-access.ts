@@ -65,6 +65,7 @@ async function withUnknownLoss(
   const inputs = held.map(({ inputs }) => ({
     registryRevision: inputs?.registryRevision ?? 0n,
     registryTimeUnixMs: inputs?.registryTimeUnixMs ?? 0n,
+    ...(inputs?.registryTakeover && { registryTakeover: inputs.registryTakeover }),
   }));
   try {
     const verb = "agent.revocations";

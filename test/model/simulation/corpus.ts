@@ -1,3 +1,4 @@
+import { FIRST_CLOCK_SEED } from "./schedule/clock-steps.ts";
 import { FIRST_GUEST_SEED } from "./schedule/guests.ts";
 import { FIRST_MARKER_SEED } from "./schedule/markers.ts";
 import { FIRST_ORDERED_SEED } from "./schedule/ordered-rules.ts";
@@ -118,7 +119,8 @@ const WITH_GUESTS: readonly Omit<CorpusEntry, "partitions">[] = [
 /**
  * Returns the corpus in run order: regression seeds, seeds with 64 partitions, a range of
  * single-server seeds, a range of cluster seeds, a range with ordered rules, seeds with guests, a
- * range with expired removal markers, and ranges in which forgotten workloads return.
+ * range with expired removal markers, ranges in which forgotten workloads return, and a range with
+ * clock steps.
  */
 export function corpus(): readonly CorpusEntry[] {
   const onOneServer = [
@@ -164,5 +166,11 @@ export function corpus(): readonly CorpusEntry[] {
         singleServer: false,
       })),
     ),
+    ...Array.from({ length: 8 }, (_, index) => ({
+      seed: FIRST_CLOCK_SEED + index,
+      steps: 150,
+      partitions: 4,
+      singleServer: false,
+    })),
   ];
 }

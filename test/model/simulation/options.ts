@@ -30,7 +30,8 @@ export const HELP = `Simulates a whole control plane under faults and checks its
   --seed S          first seed; default 1; from 1000000000 on, with deny, pass and outbound rules;
                     from 2000000000 on, also with pods and other guests;
                     from 2100000000 on, also with outages that outlast a removal marker;
-                    from 2120000000 on, also with workloads that are forgotten and return
+                    from 2120000000 on, also with workloads that are forgotten and return;
+                    from 2140000000 on, with steps of the server's clock instead of those two
   --seeds K         how many seeds; default 1
   --steps N         steps of the schedule: an operation or a fault, then some time; default 500
   --partitions P    partitions of the control plane; default 4, outside it is 64

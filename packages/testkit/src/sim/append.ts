@@ -24,6 +24,8 @@ export interface DriverHost extends CoreHost {
   readonly maxPayload: number;
   stream(logical: string): SimStream;
   wallMs(): number;
+  /** The time that the server gives to a record. */
+  serverWallMs(): number;
   /** Returns a unique reply subject. */
   inbox(): string;
   /** Called after a record is stored, to wake readers and start the record's TTL. */
@@ -116,7 +118,13 @@ export class SimAppender {
       const id = record === effect && write !== undefined ? { [HEADER.write]: write } : {};
       const headers = { ...headersOf(record), ...id };
       const payload = record.payload.slice();
-      const answer = stream.append(record.subject, payload, headers, this.#host.wallMs(), fence);
+      const answer = stream.append(
+        record.subject,
+        payload,
+        headers,
+        this.#host.serverWallMs(),
+        fence,
+      );
       if (answer.kind === "stored") this.#host.stored(stream, answer.sequence, answer.ttlMs);
       return answer;
     };

@@ -42,6 +42,8 @@ export class SimBus {
   readonly seed: number;
   readonly names: Names;
   readonly core: SimCore;
+  /** How far the NATS server's clock is ahead. It dates records and streams. */
+  serverSkewMs = 0;
   readonly #schedule = new EventQueue();
   readonly #random: () => number;
   readonly #streams = new Map<string, SimStream>();
@@ -277,6 +279,7 @@ export class SimBus {
       },
       random: () => this.#random(),
       wallMs: () => this.wallMs,
+      serverWallMs: () => this.wallMs + this.serverSkewMs,
       inbox: () => {
         this.#inboxes += 1;
         return `_INBOX.sim.${this.#inboxes}`;
@@ -322,6 +325,6 @@ export class SimBus {
   #nextCreated(): bigint {
     // Creation times must be unique, because they identify a stream's incarnation.
     this.#created += 1n;
-    return BigInt(Math.floor(this.wallMs)) * 1_000_000n + this.#created;
+    return BigInt(Math.floor(this.wallMs + this.serverSkewMs)) * 1_000_000n + this.#created;
   }
 }

@@ -8,6 +8,7 @@ import { ConfigOracle } from "./config-oracle.ts";
 import { checkExpiry } from "./expiry-checks.ts";
 import { GuestChecks } from "./guest-checks.ts";
 import { hex, short } from "./hex.ts";
+import { HistoryChecks } from "./history-checks.ts";
 import { HostChecks } from "./host-checks.ts";
 import { inputsText, isBelow } from "./inputs.ts";
 import { OpeningChecks } from "./opening-checks.ts";
@@ -36,6 +37,7 @@ export class Checker implements HostWatcher {
   readonly guests: GuestChecks;
   readonly refusals = new RefusalChecks();
   readonly #unchanged = new UnchangedChecks();
+  readonly #histories: HistoryChecks | undefined;
   readonly #bus: SimBus;
   readonly #agentHead: string;
   readonly #hosts = new Map<string, Host>();
@@ -47,7 +49,8 @@ export class Checker implements HostWatcher {
   #renderedLives = 0;
   #rendersChecked = 0;
 
-  constructor(bus: SimBus) {
+  constructor(bus: SimBus, hasClockSteps = false) {
+    this.#histories = hasClockSteps ? new HistoryChecks() : undefined;
     this.#bus = bus;
     this.#agentHead = `${bus.names.prefix}.agent.`;
     this.registry = new RegistryOracle(bus.names);
@@ -97,7 +100,10 @@ export class Checker implements HostWatcher {
    * call stack, so that the agent's code cannot catch a Violation.
    */
   settleHosts(): void {
-    for (const host of this.#wrote) this.hosts.stored(host);
+    for (const host of this.#wrote) {
+      this.hosts.stored(host);
+      this.#histories?.stored(host);
+    }
     this.#wrote.clear();
     for (const checks of this.guests.hosts.values()) checks.flush();
   }
@@ -110,6 +116,7 @@ export class Checker implements HostWatcher {
   /** Discards a host's history because the host was restored from an older disk image. */
   forget(host: Host): void {
     this.hosts.forget(host);
+    this.#histories?.forget(host);
     this.openings.forget(host);
     this.guests.hosts.get(host.workload)?.forget();
   }
@@ -124,6 +131,7 @@ export class Checker implements HostWatcher {
           break;
         case "REGISTRY":
           this.registry.regressed(stream.records, stream.lastSequence, this.#bus.nowMs);
+          this.#histories?.regressed(stream.records, stream.lastSequence);
           break;
         case "VERSIONS":
           this.versions.regressed(stream.records);
@@ -199,6 +207,7 @@ export class Checker implements HostWatcher {
       case "REGISTRY": {
         const before = new Map(this.registry.current);
         this.registry.take(record);
+        this.#histories?.take(record);
         this.guests.registered();
         const tree = this.config.tree(this.config.head);
         if (tree !== undefined) checkExpiry(tree.configuration, before, this.registry.current);

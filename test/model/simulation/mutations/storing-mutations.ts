@@ -1,4 +1,5 @@
 import type { SourcePatch } from "../patch-sources.ts";
+import { FIRST_CLOCK_SEED } from "../schedule/clock-steps.ts";
 import { FIRST_MARKER_SEED } from "../schedule/markers.ts";
 import { FIRST_RETURN_SEED } from "../schedule/returns.ts";
 import type { Mutation } from "./mutation.ts";
@@ -244,6 +245,30 @@ export const STORING: readonly Mutation[] = [
       {
         file: "packages/streams/src/registry/registry-follower.ts",
         find: "if (elapsedMs > MARKER_TTL_MS / 2) this.#reread();",
+        replace: "",
+      },
+    ],
+  },
+  {
+    name: "trust-any-history",
+    description: "services do not notice that REGISTRY was rolled back and has grown again",
+    firstSeed: FIRST_CLOCK_SEED,
+    patches: [
+      {
+        file: "packages/streams/src/registry/takeover-history.ts",
+        find: "    let isFound = false;\n",
+        replace: '    let isFound = false;\n    if (takenAt > 0) return "kept";\n',
+      },
+    ],
+  },
+  {
+    name: "trust-the-clock",
+    description: "inputs name no takeover, so times decide whether REGISTRY was rolled back",
+    firstSeed: FIRST_CLOCK_SEED,
+    patches: [
+      {
+        file: `${RENDERER}/render-run.ts`,
+        find: "          ...(takeover && { registryTakeover: takeover }),\n",
         replace: "",
       },
     ],

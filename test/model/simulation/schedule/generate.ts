@@ -1,5 +1,11 @@
 import type { StreamName } from "@ringwall/streams";
 import type { Faults } from "@ringwall/testkit";
+import {
+  FIRST_CLOCK_SEED,
+  mayCauseHold,
+  someClockStep,
+  someHiddenRollback,
+} from "./clock-steps.ts";
 import { type Dice, dice } from "./dice.ts";
 import { badFile, someDeclaration, someFile, someInventory, WORKLOADS } from "./estate.ts";
 import { FIRST_GUEST_SEED, someGuestChange } from "./guests.ts";
@@ -8,7 +14,7 @@ import type { Action, Move, Setting } from "./move.ts";
 import { FIRST_ORDERED_SEED, someOrderedRuleset, someVisitor } from "./ordered-rules.ts";
 import { FIRST_RETURN_SEED, someReturn } from "./returns.ts";
 
-type WeightedKind = Exclude<Action["kind"], "visit" | "guest" | "miss-removal">;
+type WeightedKind = Exclude<Action["kind"], "visit" | "guest" | "miss-removal" | "clock">;
 
 const SERVICES = ["registrar", "renderer", "keeper", "gateway"] as const;
 
@@ -141,6 +147,9 @@ const MARKER_SHARE = 0.02;
 /** Share of the moves that start an episode in which forgotten workloads return. */
 const RETURN_SHARE = 0.1;
 
+/** Share of the moves that a seed with clock steps spends on them. */
+const CLOCK_SHARE = 0.08;
+
 /** Longer than a lease lasts with short intervals. */
 const EXPIRY_MS = 50_000;
 
@@ -165,6 +174,8 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
   const guests = dice(seed, "guests");
   const markers = dice(seed, "markers");
   const returns = dice(seed, "returns");
+  const clocks = dice(seed, "clocks");
+  const hasClockSteps = seed >= FIRST_CLOCK_SEED;
   const hasGuests = seed >= FIRST_GUEST_SEED;
   const moves: Move[] = [];
   for (let step = 0; moves.length < steps; step += 1) {
@@ -175,10 +186,16 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
     const isOrdered = seed >= FIRST_ORDERED_SEED && ordered.random() < ORDERED_SHARE;
     const usual = isCluster ? someAction(CLUSTER, instances, cluster) : anywhere;
     const move = { action: usual, thenMs: someGap(chance) };
-    if (seed >= FIRST_RETURN_SEED && returns.random() < RETURN_SHARE) {
+    // Accepting the state would also end a hold that a clock step has caused.
+    const isSpared = seed % 2 === 0 && (mayCauseHold(usual) || usual.kind === "accept");
+    if (hasClockSteps && (clocks.random() < CLOCK_SHARE || isSpared)) {
+      const isRollback = seed % 2 === 1 && clocks.random() < 0.25;
+      const everything = [...new Set(LOSSES.flat())];
+      moves.push(...(isRollback ? someHiddenRollback(everything, clocks) : someClockStep(clocks)));
+    } else if (!hasClockSteps && seed >= FIRST_RETURN_SEED && returns.random() < RETURN_SHARE) {
       const streams = returns.pick(LOSSES.filter((group) => group.includes("VERSIONS")));
       moves.push(...someReturn(step, instances, streams, returns));
-    } else if (seed >= FIRST_MARKER_SEED && markers.random() < MARKER_SHARE) {
+    } else if (!hasClockSteps && seed >= FIRST_MARKER_SEED && markers.random() < MARKER_SHARE) {
       const service = `${markers.pick(SERVICES)}-${1 + markers.below(instances)}`;
       const declaration = someVisitor(`visitor-${step}`, markers.pick);
       moves.push({
@@ -191,7 +208,7 @@ export function generate(seed: number, steps: number, singleServer: boolean): Se
       moves.push(isOrdered ? { ...move, ...orderedMove(step, hurried, ordered) } : move);
     }
   }
-  return { instances, hurried, hasGuests, moves: moves.slice(0, steps) };
+  return { instances, hurried, hasGuests, hasClockSteps, moves: moves.slice(0, steps) };
 }
 
 function orderedMove(step: number, hurried: boolean, { pick, below }: Dice): Partial<Move> {

@@ -56,6 +56,8 @@ export type Action =
   /** An operator accepts the present state. */
   | { readonly kind: "accept" }
   | { readonly kind: "skew"; readonly actor: string; readonly byMs: number }
+  /** The server's clock steps to this offset from the true time. If shared, so do all other clocks. */
+  | { readonly kind: "clock"; readonly skewMs: number; readonly isShared: boolean }
   /** The server denies subjects to a connection for a while. */
   | {
       readonly kind: "deny";
@@ -124,6 +126,8 @@ export interface Setting {
   readonly hurried: boolean;
   /** If true, some hosts take guests. */
   readonly hasGuests?: boolean;
+  /** If true, the server's clock steps, and hosts must not leave a lost history of REGISTRY. */
+  readonly hasClockSteps?: boolean;
   readonly moves: readonly Move[];
 }
 

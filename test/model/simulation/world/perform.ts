@@ -28,6 +28,7 @@ export class Performer {
   readonly #crashes = new Map<string, { left: number; readonly downMs: number }>();
   /** Incremented by `stopFaults` to cancel all scheduled callbacks. */
   #round = 0;
+  #hasSteppedClock = false;
 
   constructor(world: World) {
     this.#world = world;
@@ -66,6 +67,9 @@ export class Performer {
         break;
       case "server":
         bus.restartServer(action.downMs);
+        break;
+      case "clock":
+        this.#stepClock(action.skewMs, action.isShared);
         break;
       case "backup":
         this.#world.backup = bus.backup();
@@ -117,6 +121,8 @@ export class Performer {
   stopFaults(): void {
     const { bus, denied, members } = this.#world;
     this.#round += 1;
+    // A gateway whose clock stays ahead of the server's shows other gateways' guests as offline.
+    if (this.#hasSteppedClock) this.#stepClock(0, true);
     this.#noises = [];
     this.#crashes.clear();
     bus.setFaults({});
@@ -154,6 +160,13 @@ export class Performer {
       this.#world.wish(1, { kind: "declare", declaration: { ...declaration, workload } });
       this.#later(afterMs, () => this.#world.wish(1, { kind: "deregister", workload }));
     }
+  }
+
+  #stepClock(skewMs: number, isShared: boolean): void {
+    const { bus } = this.#world;
+    this.#hasSteppedClock = true;
+    bus.serverSkewMs = skewMs;
+    for (const actor of isShared ? bus.actors.values() : []) actor.clockSkewMs = skewMs;
   }
 
   #failSomeKernels(): void {

@@ -78,7 +78,7 @@ export class World {
   constructor(seed: number, setting: Setting) {
     this.#setting = setting;
     this.bus = new SimBus({ seed });
-    this.checker = new Checker(this.bus);
+    this.checker = new Checker(this.bus, setting.hasClockSteps);
     this.bus.onStep(() => this.checker.stepped());
     for (const service of SERVICES) {
       for (let number = 1; number <= setting.instances; number += 1) {

@@ -2,11 +2,14 @@
 // to load than most CLI commands take to run.
 export { type Api, api } from "./api.ts";
 export { applyTopology, diffTopology, type TopologyChange } from "./apply-topology.ts";
+export { isClustered } from "./cluster-info.ts";
 export { type Bus, type BusLog, serverPorts } from "./connect.ts";
 export { connectBus } from "./connect-with-expiry.ts";
 export { copyStreams } from "./copy-streams.ts";
 export { BusError, isDenied } from "./errors.ts";
 export { EXPIRY_KINDS, type Expiry, type ExpiryKind, isExpiring, readExpiries } from "./expiry.ts";
+export { startFailover } from "./failover.ts";
+export type { Outage } from "./failover-policy.ts";
 export { joinHost } from "./join.ts";
 export { fetchMonitorPage, field } from "./monitor-page.ts";
 export { pushAccounts } from "./push-accounts.ts";

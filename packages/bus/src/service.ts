@@ -14,11 +14,13 @@ import { Discovery } from "./discovery.ts";
 import { NatsDriver } from "./driver/nats-driver.ts";
 import { BusError, MissingStreamsError, UnfinishedRestoreError } from "./errors.ts";
 import { ExpiryGauge } from "./expiry-gauge.ts";
+import { startFailover } from "./failover.ts";
 import { type HealthServer, startHealth } from "./health.ts";
 import { respondToInbox } from "./inbox.ts";
 import { BallastKeeper } from "./reserve/ballast-keeper.ts";
 import type { ServiceDefinition, ServiceReducer } from "./service-definition.ts";
 import { StoreMonitor } from "./store-monitor.ts";
+import { StreamAccess } from "./stream-access.ts";
 import { SyncCheck } from "./sync-warning.ts";
 
 /** Version that services report. */
@@ -93,6 +95,7 @@ class Service<Own extends object> implements RunningService {
   #health: HealthServer | undefined;
   #bus: Bus | undefined;
   #agents: Bus | undefined;
+  #streams: StreamAccess | undefined;
   #driver: NatsDriver | undefined;
   #store: StoreMonitor | undefined;
   #ballast: BallastKeeper | undefined;
@@ -137,6 +140,8 @@ class Service<Own extends object> implements RunningService {
       const expired = this.#expired.get("control");
       return [`NATS is not reachable${expired === undefined ? "" : `: ${expired}`}`];
     }
+    const stale = this.#streams?.problem ?? "";
+    if (stale !== "") return [stale];
     if (this.#topologyProblem !== "") return [this.#topologyProblem];
     const expired = this.#expired.get("agents");
     if (expired !== undefined) return [`the agents' NATS is not reachable: ${expired}`];
@@ -165,9 +170,14 @@ class Service<Own extends object> implements RunningService {
     this.telemetry.metrics.gauge({ name: "ringwall_service_info", value: 1, labels });
     this.#gauges = setInterval(() => this.#updateGauges(), GAUGES_MS);
     this.#bus = await this.#connect("control", options.natsUrl);
+    const streams = new StreamAccess(this.#bus);
+    this.#streams = streams;
+    const { log } = this.telemetry;
+    startFailover(this.#bus, { log, pings: true, outage: () => streams.outage });
     const agentsUrl = this.#definition.agentsNatsUrl?.(options.own);
     if (agentsUrl !== undefined) {
       this.#agents = await this.#connect("agents", agentsUrl || options.natsUrl);
+      startFailover(this.#agents, { log, pings: true });
     }
     await this.#ensureTopology(this.#bus, STARTUP_GRACE_MS);
     this.#runActor(this.#bus);
@@ -318,6 +328,7 @@ class Service<Own extends object> implements RunningService {
       options: own,
       keys: options.keys,
       traceRatio: this.telemetry.traceRatio,
+      streamsProblem: () => this.#streams?.problem ?? "",
       infrastructure: () => ({
         storeProblems: [...store.warnings, ...store.problems],
         expiries: this.#expiry.latest,
@@ -419,6 +430,7 @@ class Service<Own extends object> implements RunningService {
     metrics.gauge({ name: "ringwall_mailbox_depth", value: this.depth });
     metrics.gauge({ name: "ringwall_bus_connected", value: this.#bus?.connected === true ? 1 : 0 });
     metrics.gauge({ name: "ringwall_ready", value: this.problems().length === 0 ? 1 : 0 });
+    this.#streams?.poll();
     this.#sync?.poll(systemClock.monotonicMs());
     this.#store?.poll(systemClock.monotonicMs());
     this.#ballast?.poll(systemClock.monotonicMs());

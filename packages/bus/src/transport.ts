@@ -9,6 +9,7 @@ import {
   TimeoutError,
 } from "@nats-io/nats-core/internal";
 import { NodeTransport, nodeResolveHost } from "@nats-io/transport-node/lib/node_transport.js";
+import { isCutOff } from "./cluster-info.ts";
 import type { ConnectRetry } from "./connect-retry.ts";
 import { dial } from "./dial.ts";
 import { decodeHeaders } from "./driver/headers.ts";
@@ -34,7 +35,12 @@ export async function connect(options: ConnectionOptions): Promise<NatsConnectio
   if (!options.ignoreClusterUpdates && connection instanceof NatsConnectionImpl) {
     const { protocol } = connection;
     protocol.options.ignoreClusterUpdates = false;
-    if (protocol.info) protocol.servers.update(protocol.info);
+    const { servers } = protocol;
+    const update = servers.update.bind(servers);
+    // The library forgets the servers that are no longer announced, which a cut-off server's clients need.
+    servers.update = (info, isEncrypted) =>
+      isCutOff(info) ? { added: [], deleted: [] } : update(info, isEncrypted);
+    if (protocol.info) servers.update(protocol.info);
   }
   return connection;
 }
@@ -63,6 +69,7 @@ export function paceReconnects(
     const hasTimedOut = isLoginTimeout(transport.failure);
     if (wasLoggedIn) {
       retry.reset();
+      tryLast(protocol);
     } else {
       onFailedAttempt?.(transport.failure);
       // Another server's refusal must not end the pause for an overloaded one.
@@ -74,6 +81,13 @@ export function paceReconnects(
     delayMs = hasTimedOut ? pauseEndsMs - server.lastConnect : pauseMs;
     return delayMs;
   };
+}
+
+/** Moves the lost server to the end of the list. The library would try it first, for a whole timeout. */
+function tryLast({ servers, server, info }: NatsConnectionImpl["protocol"]): void {
+  const alias = isCutOff(info) ? info?.connect_urls?.[0] : undefined;
+  const rank = ({ listen }: typeof server) => Number(listen === server.listen || listen === alias);
+  servers.getServers().sort((a, b) => rank(a) - rank(b));
 }
 
 /** Returns the socket of a connection that `connect` made, or undefined while it has none. */

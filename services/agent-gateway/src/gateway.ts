@@ -16,6 +16,7 @@ import { GatewayInbox } from "./gateways/gateway-inbox.ts";
 import { HelloListener } from "./gateways/hello-listener.ts";
 import { OtherGateways } from "./gateways/other-gateways.ts";
 import { UnansweredHellos } from "./gateways/unanswered-hellos.ts";
+import { Withdrawal } from "./gateways/withdrawal.ts";
 import { Gauges } from "./gauges.ts";
 import { HEARTBEAT_MS, STALL_TICK_MS } from "./limits.ts";
 import { Logs } from "./logs/logs.ts";
@@ -56,7 +57,8 @@ class Gateway implements ServiceReducer {
   readonly #components: readonly { start(): void }[];
   #moment: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
 
-  constructor({ names, instance, environment, options }: ServiceEnv<Partial<GatewayOptions>>) {
+  constructor(env: ServiceEnv<Partial<GatewayOptions>>) {
+    const { names, instance, environment, options } = env;
     const outbox = new Outbox();
     const moment = () => this.#moment;
     const { heartbeatMs = HEARTBEAT_MS } = options;
@@ -118,6 +120,8 @@ class Gateway implements ServiceReducer {
     const authorizer = new AgentAuthorizer(context, logs.registry);
     const inbox = new AgentInbox({ context, logs, authorizer, others, events, ...sessions });
     const unanswered = new UnansweredHellos();
+    const withdrawal = new Withdrawal(context, sessions, env.streamsProblem);
+    const peers = { watch, unanswered, withdrawal };
     const queries = new StatusQueries({ logs, states, index });
     this.#operations = createOperations(context, queries, events);
     this.#context = context;
@@ -125,17 +129,18 @@ class Gateway implements ServiceReducer {
     this.#sessions = sessions;
     this.#index = index;
     this.#events = events;
-    this.#hellos = new HelloListener({ context, logs, authorizer, inbox, watch, unanswered });
+    this.#hellos = new HelloListener({ context, logs, authorizer, inbox, ...peers });
     this.#components = [
       logs,
       content,
       pages,
       others,
       inbox,
-      new GatewayInbox({ context, logs, others, oldReaders, watch, unanswered, ...sessions }),
+      new GatewayInbox({ context, logs, others, oldReaders, ...peers, ...sessions }),
       this.#hellos,
       new JoinProxy(context),
-      new LivenessMonitor(context, logs, sessions),
+      withdrawal,
+      new LivenessMonitor(context, logs, sessions, withdrawal),
       events.server,
       index,
       gauges,

@@ -1,11 +1,26 @@
 import { platform } from "node:os";
-import { type AgentRuntime, hasSourceAddress, natsTransport } from "@ringwall/agent";
-import { type Bus, connectBus, type ServiceOptions, traceHeaders } from "@ringwall/bus";
+import { systemClock } from "@ringwall/actor";
+import {
+  type AgentRuntime,
+  type AgentTransport,
+  hasSourceAddress,
+  natsTransport,
+} from "@ringwall/agent";
+import {
+  type Bus,
+  connectBus,
+  type ServiceOptions,
+  startFailover,
+  traceHeaders,
+} from "@ringwall/bus";
 import type { Telemetry } from "@ringwall/telemetry";
 import type { Identity } from "./identity.ts";
 import type { InventoryReporter } from "./inventory-reporter.ts";
 import type { NatsExemption } from "./nats-exemption.ts";
 import type { AgentOptions } from "./options.ts";
+
+/** A gateway is silent for at most one and a half pulse intervals. */
+const SILENT_PULSES = 2;
 
 /** What the connections need from their process. */
 export interface ConnectionsDeps {
@@ -57,7 +72,7 @@ export class Connections {
       buses.push(bus);
       await nats.follow(bus);
     }
-    const transports = buses.map((bus) => natsTransport(bus.nc, traceHeaders));
+    const transports = buses.map((bus) => this.#transportOn(bus));
     // Refresh the inventory on every connect. A host has no addresses while its network is down,
     // and reporting that stale list would make its peers block it.
     for (const transport of transports) transport.onReconnect(() => void this.#onReconnect());
@@ -85,6 +100,22 @@ export class Connections {
 
   async close(): Promise<void> {
     await Promise.all(this.#buses.map((bus) => bus.close()));
+  }
+
+  /** Creates a transport that moves to another server of a cluster if no gateway serves its agents. */
+  #transportOn(bus: Bus): AgentTransport {
+    const { runtime, log } = this.#deps;
+    const transport = natsTransport(bus.nc, traceHeaders);
+    const openedMs = systemClock.monotonicMs();
+    const outage = () => {
+      const contact = runtime.contactOn(transport);
+      if (contact === undefined) return undefined;
+      const forMs = systemClock.monotonicMs() - Math.max(contact.atMs, openedMs);
+      const reason = `no agent-gateway has answered for ${Math.round(forMs / 1000)} s`;
+      return { reason, forMs, patienceMs: contact.pulseIntervalMs * SILENT_PULSES };
+    };
+    startFailover(bus, { log, outage });
+    return transport;
   }
 
   #isGone(address: string): boolean {

@@ -22,6 +22,7 @@ import {
   RETRY_MS,
   TIMERS,
 } from "../session/contract.ts";
+import type { Contact } from "../session/link.ts";
 import type { SessionStatus } from "../session/phase.ts";
 import { AgentSession } from "../session/session.ts";
 import type { StoredGuests } from "../store/guest-store.ts";
@@ -119,6 +120,10 @@ export class AgentDriver {
     return [this.#recorder, this.#guestRecorder].flatMap((each) =>
       each && "loop" in each ? each.loop : [],
     );
+  }
+
+  get contact(): Contact {
+    return this.#session.contact;
   }
 
   get backend(): EnforcementBackend {

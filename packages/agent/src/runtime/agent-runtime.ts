@@ -5,6 +5,7 @@ import type { FlowSource, SampleSource } from "@ringwall/flow-recorder";
 import type { InventoryReport } from "@ringwall/wire";
 import type { EnforcementBackend } from "../backend/backend.ts";
 import type { AgentSubjects } from "../session/contract.ts";
+import type { Contact } from "../session/link.ts";
 import type { SessionStatus } from "../session/phase.ts";
 import type { PolicyStore } from "../store/policy-store.ts";
 import { AgentDriver } from "./agent-driver.ts";
@@ -125,6 +126,16 @@ export class AgentRuntime {
 
   get(workload: string): AgentDriver | undefined {
     return this.#agents.get(workload);
+  }
+
+  /** Returns the latest contact of the agents on a transport, or undefined if it has no agent. */
+  contactOn(transport: AgentTransport): Contact | undefined {
+    const { agents = [] } = this.#connections.find((each) => each.transport === transport) ?? {};
+    let latest: Contact | undefined;
+    for (const { contact } of agents) {
+      if (latest === undefined || contact.atMs > latest.atMs) latest = contact;
+    }
+    return latest;
   }
 
   /** Returns the status of every agent, sorted by workload id. */

@@ -12,6 +12,7 @@ import {
   type AgentEffect,
   type AgentEnv,
   DEAD_INTERVALS,
+  HEARTBEAT_MS,
   REPAIR_REPORT_DELAY_MS,
   TIMERS,
 } from "./contract.ts";
@@ -29,6 +30,13 @@ const NO_MOMENT: StepClock = { wallMs: 0, monotonicMs: 0, random: () => 0 };
 
 /** The part of a Hello that describes the host and its guests. */
 export type HelloClaims = Omit<HelloState, "nonce" | "lastSession" | "seniority" | "displaced">;
+
+/** The last sign that a gateway serves the agent. */
+export interface Contact {
+  /** Monotonic. */
+  readonly atMs: number;
+  readonly pulseIntervalMs: number;
+}
 
 /** What a link needs from the policies that it carries. */
 export interface LinkListener {
@@ -58,6 +66,8 @@ export class Link {
   /** Hellos sent since the last session was opened. */
   #unanswered = 0;
   #lastSession = 0n;
+  #contactMs = Number.NEGATIVE_INFINITY;
+  #pulseIntervalMs = HEARTBEAT_MS;
   #rejoinRequests = 0;
   /** True if the next heartbeat has news and must not be skipped. */
   #isHeartbeatUrgent = false;
@@ -87,6 +97,10 @@ export class Link {
   /** How often a gateway has asked this agent to join again. */
   get rejoinRequests(): number {
     return this.#rejoinRequests;
+  }
+
+  get contact(): Contact {
+    return { atMs: this.#contactMs, pulseIntervalMs: this.#pulseIntervalMs };
   }
 
   /** The clock of the current step. */
@@ -222,6 +236,8 @@ export class Link {
       return;
     }
     const phase = this.#phase;
+    // A gateway that gives up its sessions says so in a directive.
+    if (down.body.case !== "directive") this.#contactMs = this.#moment.monotonicMs;
     this.#out.push(...this.#identity.receive(down, phase, this.#moment));
     if (down.body.case === "identityProbe" || down.body.case === "helloRefused") return;
     if (down.body.case === "helloAck") this.#onHelloAck(down, down.body.value);
@@ -254,6 +270,7 @@ export class Link {
     this.#unanswered = 0;
     const open = createOpenPhase(down, ack, this.#env.subjects.up(ack.gateway), moment.monotonicMs);
     this.#phase = open;
+    this.#pulseIntervalMs = open.pulseIntervalMs;
     this.#out.push({ kind: "cancel-timer", id: TIMERS.hello });
     this.setTimer(TIMERS.heartbeat, Math.ceil(open.intervalMs * (0.5 + moment.random() / 2)));
     this.#listener.onOpened();

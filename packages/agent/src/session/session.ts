@@ -18,7 +18,7 @@ import { GuestMember } from "./guest-member.ts";
 import type { HostInstaller } from "./host-installer.ts";
 import { HostMember } from "./host-member.ts";
 import { DUPLICATE_STATUS } from "./identity-guard.ts";
-import { Link, type LinkListener } from "./link.ts";
+import { type Contact, Link, type LinkListener } from "./link.ts";
 import { type SessionStatus, statusOf } from "./phase.ts";
 import { ProblemReport } from "./problem-report.ts";
 
@@ -78,6 +78,10 @@ export class AgentSession {
     const { isRefused, rejoinRequests } = this.#link;
     if (isRefused) return { ...status, duplicate: true, detail: DUPLICATE_STATUS };
     return rejoinRequests === 0 ? status : { ...status, rejoinRequests };
+  }
+
+  get contact(): Contact {
+    return this.#link.contact;
   }
 
   /** Digests of the policies that the host refuses, oldest first. */

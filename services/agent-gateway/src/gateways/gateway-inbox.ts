@@ -9,6 +9,7 @@ import type { GatewayFailureDetector } from "./failure-detector.ts";
 import type { OtherGateways } from "./other-gateways.ts";
 import type { UnansweredHellos } from "./unanswered-hellos.ts";
 import { UnlistedSessions } from "./unlisted-sessions.ts";
+import type { Withdrawal } from "./withdrawal.ts";
 
 const BEACON_INTERVAL_MS = 1000;
 
@@ -19,6 +20,7 @@ interface GatewayInboxDeps extends Sessions {
   readonly oldReaders: OldReaders;
   readonly watch: GatewayFailureDetector;
   readonly unanswered: UnansweredHellos;
+  readonly withdrawal: Withdrawal;
 }
 
 /** Handles messages between gateways: session announcements and liveness beacons. */
@@ -42,6 +44,7 @@ export class GatewayInbox {
    * proves that its connection works.
    */
   #sendBeacon(): void {
+    if (this.#deps.withdrawal.isActive) return;
     const { outbox, names, instance } = this.#deps.context;
     const sign = create(SessionTakenSchema, { gateway: instance, statusFormat: STATUS_FORMAT });
     const payload = toBinary(SessionTakenSchema, sign);

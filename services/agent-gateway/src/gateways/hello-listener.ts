@@ -5,6 +5,7 @@ import type { AgentAuthorizer } from "../session/agent-authorizer.ts";
 import type { AgentInbox } from "../session/agent-inbox.ts";
 import type { GatewayFailureDetector } from "./failure-detector.ts";
 import type { UnansweredHellos } from "./unanswered-hellos.ts";
+import type { Withdrawal } from "./withdrawal.ts";
 
 const CHECK_INTERVAL_MS = 1000;
 
@@ -15,6 +16,7 @@ interface HelloListenerDeps {
   readonly inbox: AgentInbox;
   readonly watch: GatewayFailureDetector;
   readonly unanswered: UnansweredHellos;
+  readonly withdrawal: Withdrawal;
 }
 
 /**
@@ -45,13 +47,14 @@ export class HelloListener {
 
   /**
    * Subscribes to Hellos once the logs needed to evaluate them are read. Unsubscribes on shutdown,
-   * or if the logs belong to another environment.
+   * during a withdrawal, or if the logs belong to another environment.
    */
   update(): void {
-    if (this.#isStopped || this.#deps.logs.wrongEnvironment !== "") {
+    const { logs, withdrawal } = this.#deps;
+    if (this.#isStopped || withdrawal.isActive || logs.wrongEnvironment !== "") {
       this.#unsubscribeQueue?.();
       this.#unsubscribeQueue = undefined;
-    } else if (this.#unsubscribeQueue === undefined && this.#deps.logs.loading === "") {
+    } else if (this.#unsubscribeQueue === undefined && logs.loading === "") {
       this.#unsubscribeQueue = this.#listen(
         (hello) => this.#deps.inbox.handleHello(hello),
         "gateway",

@@ -1,6 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type LeaseBatch, LeaseBatchSchema } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
+import type { Withdrawal } from "../gateways/withdrawal.ts";
 import { DEAD_INTERVALS, STALL_TICK_MS } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Session } from "./session.ts";
@@ -41,11 +42,13 @@ export class LivenessMonitor {
   readonly #context: GatewayContext;
   readonly #logs: Logs;
   readonly #sessions: Sessions;
+  readonly #withdrawal: Withdrawal;
   #sweptMs = 0;
   /** The monotonic and the running time of the last renewal. */
   #renewed = { nowMs: 0, runningMs: 0 };
 
-  constructor(context: GatewayContext, logs: Logs, sessions: Sessions) {
+  constructor(context: GatewayContext, logs: Logs, sessions: Sessions, withdrawal: Withdrawal) {
+    this.#withdrawal = withdrawal;
     this.#context = context;
     this.#logs = logs;
     this.#sessions = sessions;
@@ -123,7 +126,8 @@ export class LivenessMonitor {
     const runningMs = stalls.runningMs(nowMs);
     const last = this.#renewed;
     this.#renewed = { nowMs, runningMs };
-    const receivingMs = this.#logs.loading === "" ? runningMs - last.runningMs : 0;
+    const isReceiving = this.#logs.loading === "" && !this.#withdrawal.isActive;
+    const receivingMs = isReceiving ? runningMs - last.runningMs : 0;
     return Math.min(Math.max(0, Math.round(nowMs - last.nowMs - receivingMs)), MAX_STALLED_MS);
   }
 }

@@ -49,6 +49,8 @@ export class Bench {
   effects: Effect[] = [];
   /** The stream info that VERSIONS reports. */
   info = INFO;
+  /** Why the gateway cannot read its streams; empty if it can. */
+  streamsProblem = "";
   monotonicMs = 10_000;
   wallMs = 1_800_000_000_000;
   readonly #sequences = new Map<string, number>();
@@ -68,6 +70,7 @@ export class Bench {
       instance,
       environment: "prod",
       options: {},
+      streamsProblem: () => this.streamsProblem,
     });
   }
 

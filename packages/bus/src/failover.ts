@@ -1,0 +1,58 @@
+import { isClustered, isCutOff } from "./cluster-info.ts";
+import type { Bus, BusLog } from "./connect.ts";
+import { FailoverPolicy, type Outage } from "./failover-policy.ts";
+
+const TICK_MS = 1000;
+/** Counted in ticks, so that a stall of this process is not taken for the server's silence. */
+const SILENT_TICKS = 4;
+
+/** Options of `startFailover`. */
+export interface FailoverOptions {
+  readonly log: Pick<BusLog, "warn">;
+  /** Returns for how long the client has not been served, or undefined while it is. */
+  readonly outage?: () => Outage | undefined;
+  /**
+   * Pings an idle server every second, to leave a frozen or unreachable one after 5 s instead of 15.
+   * That is too much traffic for a fleet of agents. Default false.
+   */
+  readonly pings?: boolean;
+}
+
+/**
+ * Moves a connection to another server of its cluster whenever its own stops serving it, until the
+ * connection closes. Does nothing on a single server.
+ */
+export function startFailover(bus: Bus, { log, outage, pings = false }: FailoverOptions): void {
+  const { nc } = bus;
+  const policy = new FailoverPolicy(Math.random);
+  let received = 0;
+  let silentTicks = 0;
+  const isSilent = (): boolean => {
+    const { inMsgs } = nc.stats();
+    silentTicks = inMsgs === received ? silentTicks + 1 : 0;
+    received = inMsgs;
+    if (silentTicks === 1) {
+      const onPong = () => {
+        silentTicks = 0;
+      };
+      nc.flush().then(onPong, () => undefined);
+    }
+    return silentTicks > SILENT_TICKS;
+  };
+  const tick = () => {
+    if (!bus.connected || !isClustered(nc)) return;
+    const reason =
+      pings && isSilent()
+        ? "it does not answer pings"
+        : policy.decide(performance.now(), isCutOff(nc.info), outage?.());
+    if (reason === undefined) return;
+    log.warn({}, `leaving NATS server ${nc.info?.server_name}: ${reason}`);
+    bus.reconnect();
+  };
+  bus.onReconnect(() => {
+    policy.onConnected(performance.now());
+    silentTicks = 0;
+  });
+  const timer = setInterval(tick, TICK_MS).unref();
+  void nc.closed().then(() => clearInterval(timer));
+}

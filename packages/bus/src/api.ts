@@ -28,6 +28,8 @@ export interface CallOptions {
   readonly timeoutMs?: number;
   /** Traceparent to propagate with the request. */
   readonly trace?: string;
+  /** Fails with `closed` on a reconnect, instead of waiting for the timeout. Default false. */
+  readonly endsOnReconnect?: boolean;
 }
 
 /** Creates an API client on a connection. */
@@ -76,7 +78,8 @@ export class Api {
     const auth = isSigned ? this.#bus.sign(subject, payload) : undefined;
     const headers = toWire({ [HEADER.trace]: trace, [HEADER.auth]: auth });
     try {
-      return (await nc.request(subject, payload, { timeout: timeoutMs, ...headers })).data;
+      const answer = nc.request(subject, payload, { timeout: timeoutMs, ...headers });
+      return (await (options.endsOnReconnect ? this.#bus.rejectOnReconnect(answer) : answer)).data;
     } catch (error) {
       throw callError(subject, timeoutMs, error);
     }

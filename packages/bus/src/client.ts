@@ -2,7 +2,7 @@
 // to load than most CLI commands take to run.
 export { type Api, api } from "./api.ts";
 export { applyTopology, diffTopology, type TopologyChange } from "./apply-topology.ts";
-export { isClustered } from "./cluster-info.ts";
+export { hasPeers } from "./cluster-info.ts";
 export { type Bus, type BusLog, serverPorts } from "./connect.ts";
 export { connectBus } from "./connect-with-expiry.ts";
 export { copyStreams } from "./copy-streams.ts";

@@ -13,3 +13,8 @@ export function isClustered({ info }: NatsConnection): boolean {
 export function isCutOff(info: ServerInfo | undefined): boolean {
   return Boolean(info?.cluster) && info?.connect_urls?.length === 1;
 }
+
+/** True if the connected server is in a cluster, and not known to be cut off from it. */
+export function hasPeers(nc: NatsConnection): boolean {
+  return isClustered(nc) && !isCutOff(nc.info);
+}

@@ -5,6 +5,7 @@ import { hasOperatorRole, senderOf } from "./api/permissions.ts";
 import { getBlob, putBlob } from "./config/blob-operations.ts";
 import type { BlobStore } from "./config/blob-store.ts";
 import type { Committer } from "./config/committer.ts";
+import { commitOnce } from "./config/repeated-commit.ts";
 import { acceptState } from "./config/state-acceptance.ts";
 import { TreeReader } from "./config/tree-reader.ts";
 import type { RollbackTimer } from "./confirm/rollback-timer.ts";
@@ -49,9 +50,11 @@ export function keeperOperations(context: KeeperLogs, deps: OperationDeps): Oper
     const mayQuarantine = sender !== undefined && hasOperatorRole(names, sender);
     return putBlob(blobs, request, mayQuarantine ? deps.head.configuration : undefined);
   });
-  operations.add("config.commit", (request, delivery) =>
-    committer.commit(request, senderOf(delivery), delivery.trace),
-  );
+  operations.add("config.commit", function* (request, delivery) {
+    const sender = senderOf(delivery);
+    const commit = () => committer.commit(request, sender, delivery.trace);
+    return yield* commitOnce(context, request, sender.name, commit);
+  });
   operations.add("config.commits", (request) => trees.commits(request));
   operations.add("config.get-blob", (request) => getBlob(names, request));
   operations.add("config.trace", (request) => traceCommit(context, request));

@@ -1,12 +1,28 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { messageOf, OperatorError } from "@ringwall/basics";
-import { type Api, api, type Bus, BusError, connectBus, watch } from "@ringwall/bus/client";
+import {
+  type Api,
+  api,
+  type Bus,
+  BusError,
+  connectBus,
+  hasPeers,
+  startFailover,
+  watch,
+} from "@ringwall/bus/client";
 import { ByteOperator, type CallOptions, listServices } from "@ringwall/client";
 import { isReadOnlyOperation, type Keys, readScope, readToken } from "@ringwall/keys";
-import type { CallRequestInit, WatchFrame, WatchName } from "@ringwall/wire";
+import type {
+  CallName,
+  CallRequestInit,
+  CallResponse,
+  WatchFrame,
+  WatchName,
+} from "@ringwall/wire";
 import type { Globals } from "../globals.ts";
 import type { Out } from "../output/out.ts";
 import { serviceProblems } from "../service-problems.ts";
+import { CallRepeater, type RepeaterDeps } from "./call-repeater.ts";
 import { findContext } from "./context.ts";
 import { tunnelFor } from "./open-tunnel.ts";
 
@@ -21,7 +37,8 @@ const WRITE_FAILURE_DELAY_MS = 1_000;
 
 /**
  * Connects to the control plane that the global options name. While NATS is unreachable, prints a
- * note and retries for 30 s; with `--no-retry`, fails immediately with exit code 4.
+ * note and retries for 30 s; with `--no-retry`, fails immediately with exit code 4. On a cluster, the
+ * operator also repeats failed calls and changes servers, unless `--no-retry` is given.
  */
 export async function connectOperator(
   globals: Globals,
@@ -51,7 +68,9 @@ export async function connectOperator(
       },
     });
     void bus.nc.closed().then(() => tunnel?.[Symbol.dispose]());
-    return new BusOperator(bus);
+    // If no server with peers was found, the quorum is gone, and repeating would only delay the error.
+    const repeats = globals.retry && hasPeers(bus.nc);
+    return new BusOperator(bus, repeats ? { note: (text) => out.note(text), signal } : undefined);
   } catch (error) {
     tunnel?.[Symbol.dispose]();
     throw tunnel?.failure ?? connectFailure(error, context.keys);
@@ -93,11 +112,35 @@ function scopeAdvice(keys: Keys): string[] {
 export class BusOperator extends ByteOperator {
   readonly bus: Bus;
   readonly #api: Api;
+  readonly #repeater: CallRepeater | undefined;
 
-  constructor(bus: Bus) {
+  /** With `repeats`, it repeats the calls that are safe to repeat, and leaves a server that fails. */
+  constructor(bus: Bus, repeats?: Omit<RepeaterDeps, "call">) {
     super();
     this.bus = bus;
     this.#api = api(bus);
+    if (repeats === undefined) return;
+    const repeater = new CallRepeater({
+      ...repeats,
+      call: (verb, body, options) =>
+        this.#api.call(verb, body, { ...options, endsOnReconnect: true }),
+    });
+    this.#repeater = repeater;
+    const log = { warn: (_fields: object, message: string) => repeats.note(message) };
+    startFailover(bus, { log, pings: true, outage: () => repeater.outage });
+  }
+
+  override async call<Name extends CallName>(
+    verb: Name,
+    body: CallRequestInit<Name>,
+    options: CallOptions = {},
+  ): Promise<CallResponse<Name>> {
+    if (this.#repeater === undefined) return super.call(verb, body, options);
+    try {
+      return await this.#repeater.call(verb, body, options);
+    } catch (error) {
+      throw error instanceof OperatorError ? error : await this.#explain(verb, error);
+    }
   }
 
   override async ask(
@@ -110,24 +153,29 @@ export class BusOperator extends ByteOperator {
       try {
         return await this.#api.callRaw(verb, request, options);
       } catch (error) {
-        if (error instanceof BusError && error.code === "timeout")
-          throw await this.#explainTimeout(verb, error);
-        if (!(error instanceof BusError && error.code === "no-responders"))
-          throw callFailure(verb, error);
-        // A running service stops answering when it cannot work, for example with a full store.
-        const services = await listServices(this).catch(() => []);
-        if (services.length === 0) throw callFailure(verb, error);
         // No service received the request, so repeating it is safe. Listing the services paces the loop.
-        const awaitsOwner =
-          options.partition !== undefined &&
-          services.some(({ service, ready }) => service === "registrar" && ready);
-        if (awaitsOwner && performance.now() < deadlineMs) continue;
-        throw new OperatorError("transport", error.message, {
-          lines: serviceProblems(services),
-          hint: "the control plane runs but cannot serve this now: see `ringwall doctor`",
-        });
+        const mayWait = options.partition !== undefined && performance.now() < deadlineMs;
+        if (mayWait && isUndelivered(error) && (await this.#hasReadyRegistrar())) continue;
+        throw await this.#explain(verb, error);
       }
     }
+  }
+
+  async #hasReadyRegistrar(): Promise<boolean> {
+    const services = await listServices(this).catch(() => []);
+    return services.some(({ service, ready }) => service === "registrar" && ready);
+  }
+
+  async #explain(verb: string, error: unknown): Promise<Error> {
+    if (error instanceof BusError && error.code === "timeout")
+      return this.#explainTimeout(verb, error);
+    // A running service stops answering when it cannot work, for example with a full store.
+    const services = isUndelivered(error) ? await listServices(this).catch(() => []) : [];
+    if (services.length === 0) return callFailure(verb, error);
+    return new OperatorError("transport", messageOf(error), {
+      lines: serviceProblems(services),
+      hint: "the control plane runs but cannot serve this now: see `ringwall doctor`",
+    });
   }
 
   /** A write that NATS does not acknowledge, as with a full disk, shows only in the services' status. */
@@ -167,6 +215,10 @@ export class BusOperator extends ByteOperator {
   override async [Symbol.asyncDispose](): Promise<void> {
     await this.bus.close();
   }
+}
+
+function isUndelivered(error: unknown): boolean {
+  return error instanceof BusError && error.code === "no-responders";
 }
 
 function callFailure(verb: string, error: unknown): Error {

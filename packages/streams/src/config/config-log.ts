@@ -31,6 +31,8 @@ export interface CommitEntry {
   readonly revision: string;
   /** The author's reason for overriding failed checks; empty if there was no override. */
   readonly override: string;
+  /** The id with which a client may repeat its request; empty if it had none. */
+  readonly requestId: string;
   readonly treeSha256: string;
   /** Empty when the tree has no ledger. */
   readonly ledgerSha256: string;
@@ -274,6 +276,7 @@ export class ConfigLog {
       weakens: commit.weakens.length,
       revision: commit.revision,
       override: commit.override,
+      requestId: toHex(commit.requestId),
       treeSha256: toHex(commit.treeSha256),
       ledgerSha256: toHex(commit.ledgerSha256),
     };

@@ -66,6 +66,7 @@ export function* buildCommit(
     revision: request.revision,
     confirmWithinMs: request.confirmWithinMs,
     confirms: request.confirms,
+    requestId: request.requestId,
   });
   if (base.head === undefined) {
     commit.generation = highestOf([BigInt(Math.trunc(wallMs)), base.generation]);

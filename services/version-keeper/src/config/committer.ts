@@ -151,6 +151,7 @@ export class Committer {
     // Another instance may have suspended the deadline while this one waited for its turn.
     if (unconfirmed.isSuspended && rejection === undefined) return accepted(undefined, true, []);
     const proposal = yield* proposeRollback(this.#deps, unconfirmed, rejection);
+    if (rejection !== undefined) proposal.request.requestId = rejection.requestId;
     // An accepted state confirms the commit without moving the head.
     if (config.log.unconfirmed?.commit.id !== id) return accepted(undefined, true, []);
     return yield* this.#attempt({ ...proposal, ...fields }, origin);

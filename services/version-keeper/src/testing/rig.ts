@@ -143,6 +143,7 @@ export class Rig {
       weakens?: string[];
       override?: string;
       keepQuarantines?: boolean;
+      requestId?: Uint8Array;
     } = {},
   ): Promise<CommitResponse> {
     const puts = [];
@@ -169,6 +170,7 @@ export class Rig {
       weakens: options.weakens ?? [],
       override: options.override ?? "",
       keepQuarantines: options.keepQuarantines ?? false,
+      requestId: new Uint8Array(options.requestId ?? []),
     });
   }
 

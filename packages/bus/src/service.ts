@@ -8,6 +8,7 @@ import { ServiceStatusResponseSchema } from "@ringwall/wire";
 import manifest from "../package.json" with { type: "json" };
 import { resolveAccess } from "./access.ts";
 import { ensureTopology, type TopologyChange } from "./apply-topology.ts";
+import { ClockCheck } from "./clock-check.ts";
 import type { Bus } from "./connect.ts";
 import { connectBus } from "./connect-with-expiry.ts";
 import { Discovery } from "./discovery.ts";
@@ -96,6 +97,7 @@ class Service<Own extends object> implements RunningService {
   #bus: Bus | undefined;
   #agents: Bus | undefined;
   #streams: StreamAccess | undefined;
+  #clock: ClockCheck | undefined;
   #driver: NatsDriver | undefined;
   #store: StoreMonitor | undefined;
   #ballast: BallastKeeper | undefined;
@@ -146,6 +148,7 @@ class Service<Own extends object> implements RunningService {
     const expired = this.#expired.get("agents");
     if (expired !== undefined) return [`the agents' NATS is not reachable: ${expired}`];
     if (this.#agents?.connected === false) return ["the agents' NATS is not reachable"];
+    if (this.#clock?.problem) return [this.#clock.problem];
     const refused = [...(this.#store?.problems ?? []), ...(this.#driver?.problems ?? [])];
     return this.#ready.ready ? refused : [...refused, this.#ready.reason || "not ready"];
   }
@@ -308,7 +311,9 @@ class Service<Own extends object> implements RunningService {
     this.#store = store;
     store.poll(systemClock.monotonicMs());
     if (this.#definition.keepsBallast) this.#ballast = new BallastKeeper(bus, store.room);
+    this.#clock = new ClockCheck(bus, service, instance, this.telemetry.log);
     this.#driver = new NatsDriver({
+      clockCheck: this.#clock,
       bus,
       ...(this.#agents === undefined ? {} : { agents: this.#agents }),
       clock: systemClock,

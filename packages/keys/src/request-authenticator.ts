@@ -71,9 +71,9 @@ export class RequestAuthenticator {
 
   /**
    * Verifies a request's `Rw-Auth` header and returns its sender. `request.atMs` must be the
-   * current time. The caller must check `refused`.
+   * current time. The caller must check `refused`. `verifier` names the caller in refusals.
    */
-  authenticate(header: string, request: Request): Sender {
+  authenticate(header: string, request: Request, verifier = "this service"): Sender {
     const auth = header === "" ? undefined : readAuth(header);
     if (auth === undefined) return unauthenticated(UNSIGNED);
     const known = this.#user(auth.token);
@@ -95,7 +95,7 @@ export class RequestAuthenticator {
       key: user.sub,
       ...(scope === undefined ? { publish } : { publish: withScopedCommit(publish), scope }),
     };
-    const refused = this.#refusal(user, sender, request, auth.atMs);
+    const refused = this.#refusal(user, sender, request, auth.atMs, verifier);
     return refused === undefined ? sender : { ...sender, refused };
   }
 
@@ -104,6 +104,7 @@ export class RequestAuthenticator {
     { name, role, publish }: Sender,
     { subject, atMs }: Request,
     signedAtMs: number,
+    verifier: string,
   ): Refusal | undefined {
     const again = "ask an admin for new ones (ringwall operator add)";
     const { revocations = {} } = this.#accountClaims;
@@ -120,7 +121,7 @@ export class RequestAuthenticator {
       const now = new Date(atMs).toISOString();
       return {
         code: "stale-request",
-        message: `the request's timestamp is ${off} this service's clock (${now}); the limit is ${MAX_REQUEST_AGE_MS / 1000} s; synchronize the clocks (NTP)`,
+        message: `the request's timestamp is ${off} ${verifier}'s clock (${now}); the limit is ${MAX_REQUEST_AGE_MS / 1000} s; synchronize the clocks (NTP)`,
       };
     }
     return publish.some((pattern) => matches(pattern, subject))

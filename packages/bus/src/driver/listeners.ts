@@ -2,6 +2,7 @@ import type { Msg, Subscription } from "@nats-io/nats-core";
 import type { Inbox, ListenEffect } from "@ringwall/actor";
 import { HEADER } from "@ringwall/streams";
 import type { AuditedRequest, AuditLog } from "../audit/audit-log.ts";
+import type { ClockCheck } from "../clock-check.ts";
 import type { Bus } from "../connect.ts";
 import type { Discovery, Endpoint } from "../discovery.ts";
 import { isDenied } from "../errors.ts";
@@ -59,15 +60,25 @@ export class Listeners {
   readonly #joinSubject: string;
   readonly #senders: SenderVerifier;
   readonly #audit: AuditLog;
+  readonly #clock: ClockCheck | undefined;
+  /** The listeners for signed requests that another instance can take as well. */
+  readonly #shared = new Map<string, ListenEffect>();
 
-  constructor(sides: Connections, inbox: Inbox, discovery: Discovery | undefined, audit: AuditLog) {
+  constructor(
+    sides: Connections,
+    inbox: Inbox,
+    discovery: Discovery | undefined,
+    audit: AuditLog,
+    clock?: ClockCheck,
+  ) {
+    this.#clock = clock;
     this.#connections = sides;
     this.#inbox = inbox;
     this.#discovery = discovery;
     this.#apiPrefix = `${sides.bus.names.prefix}.api.`;
     this.#agentPrefix = `${sides.bus.names.prefix}.agent.`;
     this.#joinSubject = sides.bus.names.internal("agent.join");
-    this.#senders = new SenderVerifier(sides.bus);
+    this.#senders = new SenderVerifier(sides.bus, clock);
     this.#audit = audit;
   }
 
@@ -79,8 +90,24 @@ export class Listeners {
   /** Starts a listener, replacing any with the same id. */
   listen(effect: ListenEffect): void {
     this.unlisten(effect.listener);
-    if (this.#senders.requiresSignature(effect.subject)) this.#senders.startPolling();
+    const isSigned = this.#senders.requiresSignature(effect.subject);
+    if (isSigned) {
+      this.#senders.startPolling();
+      this.#clock?.start(() => this.#followClock());
+    }
+    if (effect.queue !== undefined && (isSigned || effect.subject === this.#joinSubject)) {
+      this.#shared.set(effect.listener, effect);
+      if (this.#clock?.problem) return;
+    }
     this.#subscribe(effect, true);
+  }
+
+  /**
+   * Leaves the queue groups of signed requests while this instance's clock is wrong. A request that
+   * only this instance can take is checked against the majority's clock instead.
+   */
+  #followClock(): void {
+    for (const effect of [...this.#shared.values()]) this.listen(effect);
   }
 
   #subscribe(effect: ListenEffect, first: boolean): void {
@@ -115,6 +142,7 @@ export class Listeners {
 
   /** Ends a listener. Ignores unknown ids. */
   unlisten(id: string): void {
+    this.#shared.delete(id);
     this.#clearDenial(id);
     const listener = this.#listeners.get(id);
     this.#listeners.delete(id);
@@ -147,6 +175,7 @@ export class Listeners {
   /** Drains all subscriptions. Messages that were already received are still delivered. */
   drain(): void {
     this.#senders.stopPolling();
+    this.#shared.clear();
     for (const id of [...this.#refused.keys()]) this.#clearDenial(id);
     for (const [id, { subscription, count }] of this.#listeners) {
       this.#listeners.delete(id);

@@ -16,6 +16,7 @@ import { messageOf } from "@ringwall/basics";
 import { HEADER } from "@ringwall/streams";
 import type { Telemetry } from "@ringwall/telemetry";
 import { AuditLog } from "../audit/audit-log.ts";
+import type { ClockCheck } from "../clock-check.ts";
 import type { Bus } from "../connect.ts";
 import type { Discovery } from "../discovery.ts";
 import { isDenied } from "../errors.ts";
@@ -44,6 +45,8 @@ export interface NatsDriverDeps {
   /** Called when the actor reports its readiness. */
   readonly onReady?: (ready: boolean, reason: string) => void;
   readonly discovery?: Discovery;
+  /** Tells whether this instance's clock is fit for checking signed requests. */
+  readonly clockCheck?: ClockCheck;
   /** Notified of the result of each write. */
   readonly writes?: WriteObserver;
   /** Keeps room for urgent writes. */
@@ -75,7 +78,13 @@ export class NatsDriver implements Driver {
     this.#inbox = inbox;
     this.#readers = new Readers(bus, inbox, owner, this.#deps.onReaderLost);
     const audit = new AuditLog(this.#deps);
-    this.#listeners = new Listeners({ bus, agents }, inbox, discovery, audit);
+    this.#listeners = new Listeners(
+      { bus, agents },
+      inbox,
+      discovery,
+      audit,
+      this.#deps.clockCheck,
+    );
   }
 
   /** One message for each subscription or reader that the server denies. */

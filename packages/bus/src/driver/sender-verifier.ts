@@ -6,6 +6,7 @@ import {
   RequestAuthenticator,
   readToken,
 } from "@ringwall/keys";
+import type { ClockCheck } from "../clock-check.ts";
 import type { Bus } from "../connect.ts";
 
 /**
@@ -33,13 +34,15 @@ interface SignedRequest {
 export class SenderVerifier {
   readonly #bus: Bus;
   readonly #operations: string;
+  readonly #clock: ClockCheck | undefined;
   #senders: RequestAuthenticator | undefined;
   #newest: { readonly senders: RequestAuthenticator; readonly issuedS: number } | undefined;
   #poller: NodeJS.Timeout | undefined;
   #fetchedMs = Number.NEGATIVE_INFINITY;
   #fetching: Promise<Result> | undefined;
 
-  constructor(bus: Bus) {
+  constructor(bus: Bus, clock?: ClockCheck) {
+    this.#clock = clock;
     this.#bus = bus;
     this.#operations = `${bus.names.prefix}.api.`;
   }
@@ -81,8 +84,8 @@ export class SenderVerifier {
 
   #senderOf({ subject, payload, auth }: SignedRequest, fetched: Result): Sender {
     if (this.#senders !== undefined && fetched.ok) {
-      const request = { subject, payload, atMs: Date.now() };
-      const sender = this.#senders.authenticate(auth, request);
+      const request = { subject, payload, atMs: this.#clock?.nowMs() ?? Date.now() };
+      const sender = this.#senders.authenticate(auth, request, this.#clock?.name);
       const newest = this.#newest?.senders ?? this.#senders;
       if (sender.refused !== undefined || newest === this.#senders) return sender;
       const { refused } = newest.authenticate(auth, request);

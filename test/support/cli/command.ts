@@ -30,16 +30,18 @@ export function cleanEnvironment(): NodeJS.ProcessEnv {
 
 /**
  * Runs the CLI and waits for it to exit. If `stdin` is null, standard input stays open. `started`
- * receives the child process.
+ * receives the child process. `wrapper` is a command that executes Node in its own place.
  */
 export function runCommand(
   args: readonly string[],
   stdin: string | null = "",
   environment: NodeJS.ProcessEnv = {},
   started?: (child: ChildProcess) => void,
+  wrapper: readonly string[] = [],
 ): Promise<CommandOutcome> {
   const env = { ...cleanEnvironment(), ...environment };
-  const child = spawn(NODE, [MAIN, ...args], { cwd: ROOT, env });
+  const [command = NODE, ...before] = [...wrapper, NODE];
+  const child = spawn(command, [...before, MAIN, ...args], { cwd: ROOT, env });
   started?.(child);
   let stdout = "";
   let stderr = "";

@@ -13,7 +13,7 @@ export interface Globals extends ConnectionFlags {
   readonly environment: string | undefined;
   readonly json: boolean;
   readonly colour: boolean;
-  /** If false, exit immediately with code 4 when NATS is unreachable. */
+  /** If false, exit with code 4 instead of retrying a connection or a request. */
   readonly retry: boolean;
 }
 
@@ -71,7 +71,7 @@ export function addGlobalOptions(program: Command): void {
     )
     .option("--json", "write one JSON document, or one per line for streams")
     .option("--no-color", "disable colours (or set NO_COLOR=1)")
-    .option("--no-retry", "exit with code 4 immediately if NATS is unreachable");
+    .option("--no-retry", "exit with code 4 instead of retrying a connection or request");
 }
 
 /** Reads the global options from any subcommand. */

@@ -45,6 +45,8 @@ export interface NatsServer {
   stop(): Promise<void>;
   /** Kills the server with SIGKILL to simulate a crash. The store is kept. */
   kill(): Promise<void>;
+  /** Stops the server cleanly. The store is kept. */
+  shutDown(): Promise<void>;
   /**
    * Restarts the server on the same port and store, killing it first if it is running. `config`
    * replaces the extra configuration lines.
@@ -156,6 +158,10 @@ class Server implements NatsServer {
 
   async kill(): Promise<void> {
     await this.#end("SIGKILL");
+  }
+
+  async shutDown(): Promise<void> {
+    await this.#end("SIGTERM");
   }
 
   async wipe(): Promise<void> {

@@ -76,7 +76,19 @@ export class NatsDriver implements Driver {
   attach(inbox: Inbox): void {
     const { bus, agents, owner, discovery } = this.#deps;
     this.#inbox = inbox;
-    this.#readers = new Readers(bus, inbox, owner, this.#deps.onReaderLost);
+    this.#readers = new Readers(bus, inbox, owner, {
+      lost: this.#deps.onReaderLost,
+      skipped: (server, sequence) => {
+        const message =
+          "a NATS server skipped a commit; trying another replica. Run ringwall doctor";
+        this.#deps.telemetry.perform({
+          kind: "log",
+          level: "error",
+          message,
+          fields: { server, sequence },
+        });
+      },
+    });
     const audit = new AuditLog(this.#deps);
     this.#listeners = new Listeners(
       { bus, agents },

@@ -5,6 +5,8 @@ import { Backoff, messageOf } from "@ringwall/basics";
 import { HEADER } from "@ringwall/streams";
 import type { Bus } from "../connect.ts";
 import { isDenied, isStreamNotFound } from "../errors.ts";
+import { parseDeliveryInfo } from "./delivery-info.ts";
+import { GapTracker } from "./gap-tracker.ts";
 import { fromWire } from "./headers.ts";
 import { hasMessageFrom, isReplicated, leaderInfo } from "./leader.ts";
 import { toStreamState } from "./read.ts";
@@ -30,6 +32,8 @@ interface ReaderHost {
   consumerName(): string;
   /** Called when the reader ends because its stream was deleted, recreated or rolled back. */
   lost(): void;
+  /** Called when a server has skipped a record that the stream must have. */
+  skipped(server: string, sequence: number): void;
 }
 
 type State =
@@ -48,6 +52,7 @@ type State =
  *
  * In a cluster the consumer may be on a replica that lags. "Nothing pending" from the consumer
  * therefore counts as caught up only after the stream's leader has confirmed it.
+ * The replica may also be damaged, so a gap in CONFIG makes the reader try another one.
  */
 export class OrderedReader {
   readonly #bus: Bus;
@@ -58,6 +63,10 @@ export class OrderedReader {
   /** The stream's state at the first successful check. */
   #origin: StreamState | undefined;
   readonly #rollbackDetector = new RollbackDetector();
+  readonly #gaps = new GapTracker();
+  /** The server of the current consumer. Messages can arrive before it is known. */
+  #server: Promise<string> | undefined;
+  #replicas = 1;
   #delivered = 0;
   /**
    * The next sequence to read. Undefined until the first message, unless `from` is a number or
@@ -167,7 +176,13 @@ export class OrderedReader {
       },
     });
     this.#state = { kind: "following", consumer: name, subscription };
-    const info = await this.#bus.jsm.consumers.add(this.#stream, this.#config(name, deliver));
+    const added = this.#bus.jsm.consumers.add(this.#stream, this.#config(name, deliver));
+    // If NATS names no server, each consumer counts as one, so that no gap blocks the reader for ever.
+    this.#server = added.then(
+      ({ cluster }) => cluster?.leader ?? name,
+      () => "",
+    );
+    const info = await added;
     if (overtaken()) return undefined;
     this.#backoff.reset();
     if (info.num_pending === 0 && info.delivered.consumer_seq === 0) this.#handleDrained();
@@ -186,6 +201,7 @@ export class OrderedReader {
     const wanted = (this.#next ?? 1) - 1;
     const info = await leaderInfo(this.#bus, this.#stream);
     this.#isReplicated = isReplicated(info);
+    this.#replicas = info.config.num_replicas;
     const state = toStreamState(info);
     return { state, problem: await this.#detectRollback(state, wanted) };
   }
@@ -254,6 +270,7 @@ export class OrderedReader {
       );
       return;
     }
+    if (this.#avoidGap(place.sequence)) return;
     this.#deliveryCount = place.delivery;
     const record: StoredRecord = {
       subject: message.subject,
@@ -277,6 +294,21 @@ export class OrderedReader {
     } else if (place.pending === 0) {
       this.#handleDrained();
     }
+  }
+
+  /** Returns true if the consumer has skipped a record of CONFIG, and is being replaced. */
+  #avoidGap(sequence: number): boolean {
+    const { stream, from } = this.#effect;
+    const expected = this.#next ?? (from === "all" ? 1 : sequence);
+    if (stream !== "CONFIG" || this.#replicas === 1 || sequence === expected) return false;
+    if (this.#gaps.isLost(expected, sequence, this.#replicas)) return false;
+    void this.#server?.then((server) => {
+      if (server !== "" && this.#gaps.add(server, expected, sequence))
+        this.#host.skipped(server, expected);
+    });
+    // NATS places each consumer on a random replica.
+    this.#scheduleRestart(RETRY_MIN_MS);
+    return true;
   }
 
   #handleStatus(message: Msg, status: number): void {
@@ -390,13 +422,6 @@ export class OrderedReader {
   }
 }
 
-interface DeliveryInfo {
-  readonly sequence: number;
-  readonly delivery: number;
-  readonly unixMs: number;
-  readonly pending: number;
-}
-
 function deliverPolicyFor(from: FollowEffect["from"]): Partial<ConsumerConfig> {
   if (typeof from === "object") {
     // A time limit that is meant as "forever" can give a start that neither Date nor NATS can hold.
@@ -405,21 +430,4 @@ function deliverPolicyFor(from: FollowEffect["from"]): Partial<ConsumerConfig> {
   }
   const isLast = from === "last-per-subject";
   return { deliver_policy: isLast ? DeliverPolicy.LastPerSubject : DeliverPolicy.All };
-}
-
-// Parses a delivered message's position from its reply subject:
-// $JS.ACK[.<domain>.<account>].<stream>.<consumer>.<times>.<stream seq>.<delivery seq>.<ns>.<pending>[.<token>]
-function parseDeliveryInfo(reply: string | undefined): DeliveryInfo | undefined {
-  const tokens = reply?.split(".") ?? [];
-  if (tokens[0] !== "$JS" || tokens[1] !== "ACK") return undefined;
-  const offset = tokens.length === 9 ? 5 : 7;
-  const [sequence, delivery, unixNs, pending] = tokens.slice(offset, offset + 4);
-  if (unixNs === undefined) return undefined;
-  return {
-    sequence: Number(sequence),
-    delivery: Number(delivery),
-    // Convert nanoseconds to milliseconds by dropping six digits.
-    unixMs: Number(unixNs.slice(0, -6)),
-    pending: Number(pending),
-  };
 }

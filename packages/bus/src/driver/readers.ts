@@ -6,20 +6,28 @@ const SILENCE_CHECK_MS = 500;
 /** A consumer is recreated after this long without a message or heartbeat. */
 const SILENCE_MS = 3500;
 
+/** What the owner of the readers is told besides their messages. */
+interface ReaderEvents {
+  /** A reader's stream was deleted, recreated or rolled back. */
+  readonly lost?: (() => void) | undefined;
+  /** A server has skipped a record of CONFIG. */
+  readonly skipped?: (server: string, sequence: number) => void;
+}
+
 /** Manages one actor's ordered readers. */
 export class Readers {
   readonly #bus: Bus;
   readonly #inbox: Inbox;
   readonly #consumerPrefix: string;
-  readonly #onLost: () => void;
+  readonly #events: ReaderEvents;
   readonly #readers = new Map<string, OrderedReader>();
   readonly #check: NodeJS.Timeout;
   #consumers = 0;
 
   /** `owner` (service and instance) becomes part of each consumer's name. */
-  constructor(bus: Bus, inbox: Inbox, owner: string, onLost: () => void = () => undefined) {
+  constructor(bus: Bus, inbox: Inbox, owner: string, events: ReaderEvents = {}) {
     this.#bus = bus;
-    this.#onLost = onLost;
+    this.#events = events;
     this.#inbox = inbox;
     this.#consumerPrefix = `${bus.names.prefix}-${owner}`.replace(/[^A-Za-z0-9_-]/g, "_");
     const stalls = new StallTracker(SILENCE_CHECK_MS);
@@ -49,8 +57,9 @@ export class Readers {
       },
       lost: () => {
         if (this.#readers.get(effect.reader) === reader) this.#readers.delete(effect.reader);
-        this.#onLost();
+        this.#events.lost?.();
       },
+      skipped: (server, sequence) => this.#events.skipped?.(server, sequence),
     });
     this.#readers.set(effect.reader, reader);
   }

@@ -6,6 +6,7 @@ export { hasPeers } from "./cluster-info.ts";
 export { type Bus, type BusLog, serverPorts } from "./connect.ts";
 export { connectBus } from "./connect-with-expiry.ts";
 export { copyStreams } from "./copy-streams.ts";
+export { compareConfigReplicas } from "./damaged-replicas.ts";
 export { BusError, isDenied } from "./errors.ts";
 export { EXPIRY_KINDS, type Expiry, type ExpiryKind, isExpiring, readExpiries } from "./expiry.ts";
 export { startFailover } from "./failover.ts";

@@ -3,6 +3,7 @@ import { type Bus, diffTopology, isDenied, syncWarning } from "@ringwall/bus/cli
 import { STREAMS } from "@ringwall/streams";
 import type { StoreStatus } from "@ringwall/wire";
 import { type Check, fail, ok, warn } from "./check.ts";
+import { replicaChecks } from "./replica-checks.ts";
 import { roomChecks } from "./room-checks.ts";
 import { checkServerVersion } from "./server-version.ts";
 
@@ -46,6 +47,7 @@ async function storeChecks(bus: Bus, monitoring: Monitoring): Promise<readonly C
     await checkClockSkew(bus),
     ...(await roomChecks(bus, monitoring.url, monitoring.reports)),
     ...(await checkStreams(bus)),
+    ...(await replicaChecks(bus)),
   ];
 }
 

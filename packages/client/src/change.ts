@@ -48,6 +48,12 @@ export interface Change {
   readonly rejects?: Uint8Array;
   /** New contents of the ledger, which lists the files that a declared repo owns. Default: keep. */
   readonly ledger?: Uint8Array;
+  /** The declared repo that the change applies, as `ledger` names it. */
+  readonly repo?: string;
+  /** That repo's former name, if this is its first apply after a rename. */
+  readonly formerRepo?: string;
+  /** For a rollback, the id of the commit whose tree it restores. */
+  readonly restores?: Uint8Array;
   /**
    * Called with the change's effect on modes before anything is written. Throw to abort, or return
    * additional hosts that the author explicitly takes out of enforced mode. Not called in a dry

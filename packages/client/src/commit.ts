@@ -72,11 +72,8 @@ export async function submit(operator: Operator, change: Change): Promise<Commit
     if (outcome.kind !== "accepted") return outcome;
     const { inputs } = outcome.commit;
     const head = create(CommitSummarySchema, inputs === undefined ? {} : { inputs });
-    const {
-      ledger: _,
-      confirmWithinMs: __,
-      ...rest
-    } = { ...change, base: { ...change.base, head } };
+    const { ledger: _, confirmWithinMs: __, ...others } = change;
+    const rest = { ...others, base: { ...change.base, head }, repo: "", formerRepo: "" };
     const next = weakened.slice(at, at + WEAKENED_PER_COMMIT);
     outcome = await append(operator, { ...rest, puts: [], removals: [] }, next);
     at += WEAKENED_PER_COMMIT;
@@ -151,6 +148,9 @@ export async function prepareCommitRequest(
     dryRun: change.dryRun,
     weakens: [...weakens],
     revision: change.revision ?? "",
+    repo: change.repo ?? "",
+    formerRepo: change.formerRepo ?? "",
+    restores: change.restores ?? new Uint8Array(),
     confirmWithinMs: BigInt(change.confirmWithinMs ?? 0),
     confirms: change.confirms ?? new Uint8Array(),
     rejects: change.rejects ?? new Uint8Array(),
@@ -199,8 +199,8 @@ function quarantineError(quarantines: readonly string[]): OperatorError {
     `this would lift or change the quarantine of ${formatIdList(quarantines)}; nothing was written`,
     {
       lines: [
-        "To keep it, run `ringwall pull` in your repo first, or leave the host",
-        `out of your selector with '${QUARANTINE_LABEL}!=*'.`,
+        "To keep it, use `ringwall apply --repo`, or leave the host out of",
+        `your selector with '${QUARANTINE_LABEL}!=*'.`,
       ],
       hint: `to lift it: ringwall quarantine ${quarantines[0]} --release`,
       data: { quarantines },

@@ -1,5 +1,5 @@
 import { OperatorError } from "@ringwall/basics";
-import type { CommitSummary, GetTreeResponse, WaitingCommit } from "@ringwall/wire";
+import type { CommitSummary, GetTreeResponse, RepoApply, WaitingCommit } from "@ringwall/wire";
 import { type LiveFile, liveFile } from "./live-file.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
@@ -14,6 +14,15 @@ export interface ConfigTree {
   readonly ledgerSha256: Uint8Array;
   /** The newest commit, if it will be rolled back unless it is confirmed. */
   readonly waiting?: WaitingCommit | undefined;
+}
+
+/** Returns each declared repo's last apply up to a commit. An older version-keeper reports none. */
+export async function listLastApplies(
+  operator: Operator,
+  commitId: Uint8Array,
+): Promise<readonly RepoApply[]> {
+  const request = { commitId, limit: 1, withApplies: true };
+  return unwrapResponse("config.tree", await operator.call("config.tree", request)).applies;
 }
 
 const PAGES_LIMIT = 1_000;

@@ -28,7 +28,7 @@ export {
 } from "./commit.ts";
 export { type CommitTrace, type TracedWorkload, traceCommit } from "./commit-trace.ts";
 export { commitsNewestFirst, type FoundCommit, findCommit, idOf } from "./commits.ts";
-export { type ConfigTree, readConfigTree } from "./config-tree.ts";
+export { type ConfigTree, listLastApplies, readConfigTree } from "./config-tree.ts";
 export {
   type ConnectionEffect,
   computeConnectionEffect,
@@ -53,6 +53,7 @@ export { findDanglingReferences, unmatchedSelectors } from "./dangling-reference
 export { ENDPOINT_STATE_TEXTS } from "./endpoint-states.ts";
 export { type EndpointView, endpointPortsText, endpointViews } from "./endpoint-views.ts";
 export { enumName } from "./enum-name.ts";
+export { refuseEssentialServices } from "./essential-services.ts";
 export {
   type FleetSnapshot,
   findWorkload,
@@ -183,6 +184,7 @@ export {
   readTexts,
 } from "./tree.ts";
 export { unmatchedText } from "./unmatched.ts";
+export { refuseUnreadableForms } from "./unreadable-forms.ts";
 export {
   type FilterableWorkload,
   matchesFilter,

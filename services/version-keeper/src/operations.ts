@@ -38,7 +38,7 @@ export function keeperOperations(context: KeeperLogs, deps: OperationDeps): Oper
   const failed = (operation: string, code: string) =>
     outbox.count("ringwall_api_failures_total", { operation, code });
   const operations = new Operations({ names, context: tasks, queue: "keeper", failed });
-  const trees = new TreeReader(context, () =>
+  const trees = new TreeReader(context, blobs, () =>
     recovery.isSuspended ? { suspended: true, problem: SUSPENDED } : { problem: timer.problem },
   );
   const policies = new PolicyReader(context, content);

@@ -36,6 +36,11 @@ export interface CommitEntry {
   readonly treeSha256: string;
   /** Empty when the tree has no ledger. */
   readonly ledgerSha256: string;
+  /** The declared repo that the commit applies, and its name before a rename; otherwise empty. */
+  readonly repo: string;
+  readonly formerRepo: string;
+  /** For a rollback, the id of the commit that it restores, which is empty if there was none. */
+  readonly restores: string | undefined;
 }
 
 /** A commit that is rolled back unless it is confirmed in time. */
@@ -279,6 +284,9 @@ export class ConfigLog {
       requestId: toHex(commit.requestId),
       treeSha256: toHex(commit.treeSha256),
       ledgerSha256: toHex(commit.ledgerSha256),
+      repo: commit.repo,
+      formerRepo: commit.formerRepo,
+      restores: this.#restoredBy(commit),
     };
     this.tree.apply(change);
     this.#head = entry;
@@ -289,6 +297,12 @@ export class ConfigLog {
     const place = create(CommitPlaceSchema, { generation, configSequence: BigInt(sequence) });
     for (const workload of commit.weakens) this.#weakened.set(workload, place);
     this.#finishRecord(stored, true);
+  }
+
+  #restoredBy({ restores, takesBack }: ConfigCommit): string | undefined {
+    if (takesBack.length === 0) return toHex(restores) || undefined;
+    const id = toHex(takesBack);
+    return this.commits[this.commits.findLastIndex((each) => each.id === id) - 1]?.id ?? "";
   }
 
   #updateUnconfirmed(commit: ConfigCommit, entry: CommitEntry, storedUnixMs: number): void {

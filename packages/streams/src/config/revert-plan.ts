@@ -6,12 +6,6 @@ import type { FileEntry, TreeChange } from "./live-tree.ts";
 export interface RevertPlan {
   /** Restores the commit's files to their previous state. */
   readonly change: TreeChange;
-  /**
-   * Digest of the ledger before the commit; empty if there was none. `laterLedgerSha256` is the
-   * current ledger if a later commit changed it, otherwise empty.
-   */
-  readonly formerLedgerSha256: string;
-  readonly laterLedgerSha256: string;
   /** Keys of the commit's files that later commits wrote or deleted. These are not reverted. */
   readonly left: readonly string[];
 }
@@ -23,7 +17,7 @@ export interface RevertPlan {
 export function planRevert(
   log: ConfigLog,
   commit: CommitEntry,
-  next?: Pick<CommitEntry, "change" | "ledgerSha256">,
+  next?: Pick<CommitEntry, "change">,
 ): RevertPlan {
   const open = new Set(keysOf(commit.change));
   const at = log.commits.findLastIndex(({ sequence }) => sequence === commit.sequence);
@@ -39,15 +33,11 @@ export function planRevert(
   }
   // A file that no earlier commit wrote did not exist, so delete it.
   for (const key of open) deletes.push(key);
-  const present = (next ?? log.head)?.ledgerSha256 ?? "";
-  const before = log.commits[at - 1]?.ledgerSha256 ?? "";
   return {
     change: {
       puts: puts.sort((a, b) => compareBytes(a.key, b.key)),
       deletes: deletes.sort(compareBytes),
     },
-    formerLedgerSha256: before,
-    laterLedgerSha256: present === commit.ledgerSha256 ? "" : present,
     left: left.sort(compareBytes),
   };
 }

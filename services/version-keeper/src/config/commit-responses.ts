@@ -48,8 +48,8 @@ export function checkRequest(request: CommitRequest): void {
     const message = `the ids of weakened workloads have ${bytes} bytes, the limit is ${LIMITS.weakensBytes}; weaken the rest in another commit`;
     throw new ApiFailure("too_large", message);
   }
-  const { ledgerSha256, changesBlob, expectedParent, confirms, rejects } = request;
-  for (const digest of [ledgerSha256, changesBlob, expectedParent, confirms, rejects]) {
+  const { ledgerSha256, changesBlob, expectedParent, confirms, rejects, restores } = request;
+  for (const digest of [ledgerSha256, changesBlob, expectedParent, confirms, rejects, restores]) {
     if (digest.length !== 0 && digest.length !== 32) {
       throw new ApiFailure("invalid", `a digest has ${digest.length} bytes, SHA-256 has 32`);
     }

@@ -66,6 +66,9 @@ export function* buildCommit(
     revision: request.revision,
     confirmWithinMs: request.confirmWithinMs,
     confirms: request.confirms,
+    repo: request.repo,
+    formerRepo: request.formerRepo,
+    restores: request.restores,
     requestId: request.requestId,
   });
   if (base.head === undefined) {

@@ -25,6 +25,8 @@ import { accepted, checkRequest, conflict, rejected } from "./commit-responses.t
 import { type Base, buildCommit, type Origin, storeCommit } from "./commit-writer.ts";
 import { guardFindings } from "./flow-guard.ts";
 import { checkGuardrailPermission } from "./guardrail-permission.ts";
+import { checkRepoFields } from "./repo-applies.ts";
+import { checkRepoPermission } from "./repo-permission.ts";
 import { checkPendingDefinitions, checkScopePermission } from "./scope-permission.ts";
 import { checkStored } from "./stored-content.ts";
 import { commitInputs, confirmBy } from "./summaries.ts";
@@ -214,8 +216,9 @@ export class Committer {
     }
     const { puts, deletes } = proposed.change;
     const before = base.head?.ledgerSha256 ?? "";
-    const ledger = takesBack ? yield* takesBack.ledger() : toHex(request.ledgerSha256) || before;
+    const ledger = toHex(request.ledgerSha256) || before;
     yield* checkStored(context.tasks, blobs, proposed.change, ledger === before ? "" : ledger);
+    yield* checkRepoFields(blobs, request);
     const validated = yield* this.#treeCheck.validate(
       proposed,
       isOwn ? request.message : request.override,
@@ -231,12 +234,12 @@ export class Committer {
       const paths = changedPaths(proposed.change);
       yield* checkScopePermission(this.#deps, sender, paths, proposed.change, configuration);
       yield* checkPendingDefinitions(this.#deps, sender, configuration);
-      const next = { change: proposed.change, ledgerSha256: ledger };
-      yield* checkRollback(this.#deps, sender, next, (rollback) =>
+      yield* checkRollback(this.#deps, sender, proposed, (rollback) =>
         this.#treeCheck.validate(rollback, "rollback", true, configuration),
       );
     }
     if (!isOwn) {
+      yield* checkRepoPermission(this.#deps, sender, request, proposed.change, configuration);
       const refusal = yield* guardQuarantines(this.#deps, request, proposed.change, configuration);
       // The guard reads the current head, which another instance may have moved.
       if (refusal !== undefined)

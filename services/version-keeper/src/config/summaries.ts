@@ -42,5 +42,8 @@ export function commitSummary(log: ConfigLog, commit: CommitEntry): CommitSummar
     revision: commit.revision,
     confirmByUnixMs: confirmBy(log, commit),
     override: commit.override,
+    repo: commit.repo,
+    isRollback: commit.restores !== undefined,
+    restores: fromHex(commit.restores ?? ""),
   });
 }

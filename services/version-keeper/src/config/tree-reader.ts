@@ -2,6 +2,7 @@ import { type Task, yieldToMailbox } from "@ringwall/actor";
 import { firstIndex } from "@ringwall/basics";
 import { ApiFailure } from "@ringwall/bus";
 import { compareBytes } from "@ringwall/byte-order";
+import type { BlobSource } from "@ringwall/config-tree";
 import {
   type CommitEntry,
   type ConfigLog,
@@ -20,6 +21,7 @@ import {
   toHex,
 } from "@ringwall/wire";
 import type { KeeperLogs } from "../context.ts";
+import { findLastApplies } from "./repo-applies.ts";
 import { commitSummary } from "./summaries.ts";
 
 const MAX_COUNTED_PREFIXES = 16;
@@ -39,13 +41,15 @@ type DescribeWait = () => { readonly problem: string; readonly suspended?: boole
 /** Reads the live tree at the head or at an earlier commit. */
 export class TreeReader {
   readonly #context: KeeperLogs;
+  readonly #blobs: BlobSource;
   /** Caches the last older tree, because a client requests its pages in succession. */
   #older: { readonly commit: CommitEntry; readonly files: readonly FileEntry[] } | undefined;
 
   readonly #describeWait: DescribeWait;
 
-  constructor(context: KeeperLogs, describeWait: DescribeWait) {
+  constructor(context: KeeperLogs, blobs: BlobSource, describeWait: DescribeWait) {
     this.#context = context;
+    this.#blobs = blobs;
     this.#describeWait = describeWait;
   }
 
@@ -70,9 +74,14 @@ export class TreeReader {
     }
     const files = commit === log.head ? log.tree.sorted() : yield* this.#olderFiles(log, commit);
     const page = pageOf(files, request.after, request.limit || DEFAULT_FILES);
+    const applies = request.withApplies ? yield* findLastApplies(this.#blobs, log, commit) : [];
     const waits = log.unconfirmed?.commit;
     return {
       ...page,
+      applies: Array.from(applies, ([, apply]) => ({
+        commit: commitSummary(log, apply),
+        ledgerSha256: fromHex(apply.ledgerSha256),
+      })),
       counts: countPrefixes.map((prefix) => countFiles(files, prefix)),
       commit: commitSummary(log, commit),
       environment,

@@ -8,7 +8,6 @@ import { abbreviate } from "../abbreviate.ts";
 import type { QuarantineDeps } from "../quarantine/head-documents.ts";
 import { planRollback } from "../quarantine/plan-rollback.ts";
 import { releasedHosts } from "./released-hosts.ts";
-import { restoredLedger } from "./restored-ledger.ts";
 
 /** Maximum confirmation timeout: 7 days. */
 const MAX_CONFIRM_MS = 7 * 24 * 60 * 60 * 1_000;
@@ -37,8 +36,6 @@ export interface Proposal {
 /** Rollback fields, which only the keeper may set on a commit. */
 interface Rollback {
   readonly id: string;
-  /** Returns the digest of the ledger after the rollback, or an empty string if there is none. */
-  readonly ledger: () => Task<string>;
   /** Returns the hosts that the rollback takes out of enforced mode. */
   readonly releases: (before: Configuration, after: Configuration) => Task<readonly string[]>;
 }
@@ -59,7 +56,7 @@ export function* proposeRollback(
   { commit, withinMs }: UnconfirmedCommit,
   rejection?: CommitRequest,
 ): Task<Proposal> {
-  const { context, blobs, fleet } = deps;
+  const { context, fleet } = deps;
   // Read before planning, so that a commit which arrives meanwhile causes a conflict.
   const base = ownProposal(context.config.log, "").request;
   const restored = yield* planRollback(deps, commit);
@@ -81,7 +78,6 @@ export function* proposeRollback(
     message: `take back commit ${commit.sequence} by ${commit.author}: ${notes.join("; ")}`,
     ...encodeChange(change),
   };
-  const ledger = () => restoredLedger(blobs, restored);
   function* releases(before: Configuration, after: Configuration): Task<readonly string[]> {
     // The registry may have changed since the plan was made.
     const quarantined = new Set(findQuarantines(after).map(({ workload }) => workload));
@@ -91,7 +87,7 @@ export function* proposeRollback(
       .map((each) => (enforcedByQuarantine.has(each.id) ? { ...each, enforced: false } : each));
     return releasedHosts(before, after, others, commit);
   }
-  return { request, takesBack: { id: commit.id, ledger, releases } };
+  return { request, takesBack: { id: commit.id, releases } };
 }
 
 /** Validates a request's `confirms`, `rejects` and `confirmWithinMs` fields. Throws ApiFailure. */

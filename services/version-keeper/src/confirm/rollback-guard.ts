@@ -2,11 +2,9 @@ import type { Sender, Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { type ProposedChange, validateProposedChange } from "@ringwall/config-tree";
 import { type CommitEntry, encodeChange, planRevert } from "@ringwall/streams";
-import type { BlobStore } from "../config/blob-store.ts";
 import type { PermissionDeps } from "../config/document-versions.ts";
 import type { TreeValidation } from "../config/tree-validation.ts";
 import { mayConfirm } from "./confirm-permission.ts";
-import { mergedLedger } from "./restored-ledger.ts";
 
 /**
  * Refuses the commit `next` if the pending rollback would be refused after it, unless the sender
@@ -14,9 +12,9 @@ import { mergedLedger } from "./restored-ledger.ts";
  * must check a tree as the rollback does. Stores nothing. Throws ApiFailure.
  */
 export function* checkRollback(
-  deps: PermissionDeps & { readonly blobs: BlobStore },
+  deps: PermissionDeps,
   sender: Sender,
-  next: Pick<CommitEntry, "change" | "ledgerSha256">,
+  next: Pick<CommitEntry, "change">,
   validate: (rollback: ProposedChange) => Task<TreeValidation>,
 ): Task<void> {
   const { log } = deps.context.config;
@@ -31,7 +29,6 @@ export function* checkRollback(
   let reason: string;
   try {
     const rollback = validateProposedChange(puts, deletes, log.tree, true);
-    yield* mergedLedger(deps.blobs, restored);
     const validated = yield* validate(rollback);
     if (validated.kind === "admitted") return;
     const { result } = validated.response;

@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/config.proto.
  */
 export const file_ringwall_v1_config: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9jb25maWcucHJvdG8SC3Jpbmd3YWxsLnYxIncKDENvbmZpZ1JlY29yZBIrCgZjb21taXQYASABKAsyGS5yaW5nd2FsbC52MS5Db25maWdDb21taXRIABIwCgxhY2NlcHRfc3RhdGUYAiABKAsyGC5yaW5nd2FsbC52MS5BY2NlcHRTdGF0ZUgAQggKBnJlY29yZCLmAwoMQ29uZmlnQ29tbWl0EgoKAmlkGAEgASgMEg4KBnBhcmVudBgCIAEoDBIOCgZhdXRob3IYAyABKAkSDwoHbWVzc2FnZRgEIAEoCRIUCgx0aW1lX3VuaXhfbXMYBSABKAQSIgoEcHV0cxgGIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSKAoHZGVsZXRlcxgHIAMoCzIXLnJpbmd3YWxsLnYxLkZpbGVEZWxldGUSFAoMY2hhbmdlc19ibG9iGAggASgMEhUKDWxlZGdlcl9zaGEyNTYYCSABKAwSEwoLdHJlZV9zaGEyNTYYCiABKAwSEgoKZ2VuZXJhdGlvbhgLIAEoBBITCgtlbnZpcm9ubWVudBgMIAEoCRIPCgd3ZWFrZW5zGA0gAygJEhAKCHJldmlzaW9uGA4gASgJEhkKEWNvbmZpcm1fd2l0aGluX21zGA8gASgEEhAKCGNvbmZpcm1zGBAgASgMEhIKCnRha2VzX2JhY2sYESABKAwSEAoIb3ZlcnJpZGUYEiABKAkSFgoOY2xhaW1lZF9hdXRob3IYEyABKAkSEAoIc3VzcGVuZHMYFCABKAwSFgoOa2VlcHNfZGVhZGxpbmUYFSABKAwSEgoKcmVxdWVzdF9pZBgZIAEoDCJaCgpDaGFuZ2VMaXN0EiIKBHB1dHMYASADKAsyFC5yaW5nd2FsbC52MS5GaWxlUHV0EigKB2RlbGV0ZXMYAiADKAsyFy5yaW5nd2FsbC52MS5GaWxlRGVsZXRlIlgKB0ZpbGVQdXQSIQoFbGF5ZXIYASABKA4yEi5yaW5nd2FsbC52MS5MYXllchIMCgRwYXRoGAIgASgJEg4KBnNoYTI1NhgDIAEoDBIMCgRzaXplGAQgASgEIj0KCkZpbGVEZWxldGUSIQoFbGF5ZXIYASABKA4yEi5yaW5nd2FsbC52MS5MYXllchIMCgRwYXRoGAIgASgJIpABCgtBY2NlcHRTdGF0ZRISCgpnZW5lcmF0aW9uGAEgASgEEi8KCW92ZXJydWxlZBgCIAMoCzIcLnJpbmd3YWxsLnYxLk92ZXJydWxlZENvbW1pdBIOCgZhdXRob3IYAyABKAkSFAoMdGltZV91bml4X21zGAQgASgEEhYKDmNsYWltZWRfYXV0aG9yGAUgASgJIlEKD092ZXJydWxlZENvbW1pdBISCgpnZW5lcmF0aW9uGAEgASgEEhcKD2NvbmZpZ19zZXF1ZW5jZRgCIAEoBBIRCgljb21taXRfaWQYAyABKAwiqwEKEFF1YXJhbnRpbmVOb3RpY2USEwoLcXVhcmFudGluZWQYASADKAkSSwoQcmVsZWFzZWRfdW5peF9tcxgCIAMoCzIxLnJpbmd3YWxsLnYxLlF1YXJhbnRpbmVOb3RpY2UuUmVsZWFzZWRVbml4TXNFbnRyeRo1ChNSZWxlYXNlZFVuaXhNc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoBDoCOAEiYwoHRmluZGluZxIMCgRmaWxlGAEgASgJEgwKBGxpbmUYAiABKA0SDAoEcGF0aBgDIAEoCRIMCgRydWxlGAQgASgJEg8KB21lc3NhZ2UYBSABKAkSDwoHd2FybmluZxgGIAEoCCJMCg5QdXRCbG9iUmVxdWVzdBIOCgZzaGEyNTYYASABKAwSDQoFaW5kZXgYAiABKA0SDQoFY291bnQYAyABKA0SDAoEZGF0YRgEIAEoDCI3Cg9QdXRCbG9iUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvciIvCg5HZXRCbG9iUmVxdWVzdBIOCgZzaGEyNTYYASABKAwSDQoFaW5kZXgYAiABKA0iVAoPR2V0QmxvYlJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISDQoFY291bnQYAiABKA0SDAoEZGF0YRgDIAEoDCKLAwoNQ29tbWl0UmVxdWVzdBIXCg9leHBlY3RlZF9wYXJlbnQYASABKAwSDgoGYXV0aG9yGAIgASgJEg8KB21lc3NhZ2UYAyABKAkSIgoEcHV0cxgEIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSKAoHZGVsZXRlcxgFIAMoCzIXLnJpbmd3YWxsLnYxLkZpbGVEZWxldGUSFQoNbGVkZ2VyX3NoYTI1NhgGIAEoDBITCgtlbnZpcm9ubWVudBgHIAEoCRIPCgdkcnlfcnVuGAggASgIEhQKDGNoYW5nZXNfYmxvYhgJIAEoDBIPCgd3ZWFrZW5zGAogAygJEhAKCHJldmlzaW9uGAsgASgJEhkKEWNvbmZpcm1fd2l0aGluX21zGAwgASgEEhAKCGNvbmZpcm1zGA0gASgMEhAKCG92ZXJyaWRlGA4gASgJEhgKEGtlZXBfcXVhcmFudGluZXMYDyABKAgSDwoHcmVqZWN0cxgQIAEoDBISCgpyZXF1ZXN0X2lkGBQgASgMIqYCCg5Db21taXRSZXNwb25zZRIvCghhY2NlcHRlZBgBIAEoCzIbLnJpbmd3YWxsLnYxLkNvbW1pdEFjY2VwdGVkSAASLwoIY29uZmxpY3QYAiABKAsyGy5yaW5nd2FsbC52MS5Db21taXRDb25mbGljdEgAEi8KCHJlamVjdGVkGAMgASgLMhsucmluZ3dhbGwudjEuQ29tbWl0UmVqZWN0ZWRIABImCgVlcnJvchgEIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9ySAASJgoId2FybmluZ3MYBSADKAsyFC5yaW5nd2FsbC52MS5GaW5kaW5nEhMKC3F1YXJhbnRpbmVzGAYgAygJEhIKCnVuZW5mb3JjZWQYByADKAlCCAoGcmVzdWx0ImQKDkNvbW1pdEFjY2VwdGVkEiMKBmlucHV0cxgBIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIRCgl1bmNoYW5nZWQYAiABKAgSGgoSY29uZmlybV9ieV91bml4X21zGAMgASgEIlQKDkNvbW1pdENvbmZsaWN0EigKBGhlYWQYASABKAsyGi5yaW5nd2FsbC52MS5Db21taXRTdW1tYXJ5EhgKEGlzX290aGVyX3JlcXVlc3QYAiABKAgiOAoOQ29tbWl0UmVqZWN0ZWQSJgoIZmluZGluZ3MYASADKAsyFC5yaW5nd2FsbC52MS5GaW5kaW5nIvMBCg1Db21taXRTdW1tYXJ5EiMKBmlucHV0cxgBIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIOCgZhdXRob3IYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIUCgx0aW1lX3VuaXhfbXMYBCABKAQSDAoEcHV0cxgFIAEoDRIPCgdkZWxldGVzGAYgASgNEg8KB3dlYWtlbnMYByABKA0SEAoIcmV2aXNpb24YCCABKAkSGgoSY29uZmlybV9ieV91bml4X21zGAkgASgEEhAKCG92ZXJyaWRlGAogASgJEhYKDmNsYWltZWRfYXV0aG9yGAsgASgJIl8KDVdhaXRpbmdDb21taXQSKgoGY29tbWl0GAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIPCgdwcm9ibGVtGAIgASgJEhEKCXN1c3BlbmRlZBgDIAEoCCJZCg5HZXRUcmVlUmVxdWVzdBIRCgljb21taXRfaWQYASABKAwSDQoFYWZ0ZXIYAiABKAkSDQoFbGltaXQYAyABKA0SFgoOY291bnRfcHJlZml4ZXMYBCADKAki/wEKD0dldFRyZWVSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEioKBmNvbW1pdBgCIAEoCzIaLnJpbmd3YWxsLnYxLkNvbW1pdFN1bW1hcnkSEwoLZW52aXJvbm1lbnQYAyABKAkSIwoFZmlsZXMYBCADKAsyFC5yaW5nd2FsbC52MS5GaWxlUHV0EgwKBG1vcmUYBSABKAgSFQoNbGVkZ2VyX3NoYTI1NhgGIAEoDBIrCgd3YWl0aW5nGAcgASgLMhoucmluZ3dhbGwudjEuV2FpdGluZ0NvbW1pdBIOCgZjb3VudHMYCCADKA0iPAoSTGlzdENvbW1pdHNSZXF1ZXN0EhcKD2JlZm9yZV9zZXF1ZW5jZRgBIAEoBBINCgVsaW1pdBgCIAEoDSJ2ChNMaXN0Q29tbWl0c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISKwoHY29tbWl0cxgCIAMoCzIaLnJpbmd3YWxsLnYxLkNvbW1pdFN1bW1hcnkSDAoEbW9yZRgDIAEoCCJXChJBY2NlcHRTdGF0ZVJlcXVlc3QSDgoGZXhwZWN0GAEgASgEEg4KBmF1dGhvchgCIAEoCRIhCgRoZWxkGAMgAygLMhMucmluZ3dhbGwudjEuSW5wdXRzIpEBChNBY2NlcHRTdGF0ZVJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISIwoGaW5wdXRzGAIgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEhMKC3F1YXJhbnRpbmVkGAMgAygJEhoKEmNvbmZpcm1lZF9zZXF1ZW5jZRgEIAEoBCIpCghBcGlFcnJvchIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkizwEKEENvbmZpZ0NoZWNrcG9pbnQSHgoWc3RyZWFtX2NyZWF0ZWRfdW5peF9ucxgCIAEoBBIYChBjb3ZlcmVkX3NlcXVlbmNlGAMgASgEEiMKBmlucHV0cxgEIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIUCgx0b3RhbF9kaWdlc3QYByABKAwSIAoYcmVnaXN0cnlfY3JlYXRlZF91bml4X25zGAkgASgEEg8KB2NvbW1pdHMYCyABKAQSEwoLdHJlZV9zaGEyNTYYDCABKAwiPAoSVHJhY2VDb21taXRSZXF1ZXN0EhcKD2NvbmZpZ19zZXF1ZW5jZRgBIAEoBBINCgVhZnRlchgCIAEoCSKNAgoTVHJhY2VDb21taXRSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhEKCWNvbW1pdF9pZBgCIAEoDBIOCgZhdXRob3IYAyABKAkSDwoHbWVzc2FnZRgEIAEoCRIWCg5zdG9yZWRfdW5peF9tcxgFIAEoBBIvCgpwYXJ0aXRpb25zGAYgAygLMhsucmluZ3dhbGwudjEuUGFydGl0aW9uVHJhY2USLQoJd29ya2xvYWRzGAcgAygLMhoucmluZ3dhbGwudjEuV29ya2xvYWRUcmFjZRIMCgRtb3JlGAggASgIEhYKDmNsYWltZWRfYXV0aG9yGAkgASgJIlgKDlBhcnRpdGlvblRyYWNlEhEKCXBhcnRpdGlvbhgBIAEoDRIYChByZW5kZXJlZF91bml4X21zGAIgASgEEhkKEXZlcnNpb25lZF91bml4X21zGAMgASgEIkgKDVdvcmtsb2FkVHJhY2USEAoId29ya2xvYWQYASABKAkSFAoMZnJvbV92ZXJzaW9uGAIgASgEEg8KB3ZlcnNpb24YAyABKAQqRQoFTGF5ZXISFQoRTEFZRVJfVU5TUEVDSUZJRUQQABIOCgpMQVlFUl9DT1JFEAESFQoRTEFZRVJfRU5WSVJPTk1FTlQQAmIGcHJvdG8z", [file_ringwall_v1_inputs]);
+  fileDesc("ChhyaW5nd2FsbC92MS9jb25maWcucHJvdG8SC3Jpbmd3YWxsLnYxIncKDENvbmZpZ1JlY29yZBIrCgZjb21taXQYASABKAsyGS5yaW5nd2FsbC52MS5Db25maWdDb21taXRIABIwCgxhY2NlcHRfc3RhdGUYAiABKAsyGC5yaW5nd2FsbC52MS5BY2NlcHRTdGF0ZUgAQggKBnJlY29yZCKbBAoMQ29uZmlnQ29tbWl0EgoKAmlkGAEgASgMEg4KBnBhcmVudBgCIAEoDBIOCgZhdXRob3IYAyABKAkSDwoHbWVzc2FnZRgEIAEoCRIUCgx0aW1lX3VuaXhfbXMYBSABKAQSIgoEcHV0cxgGIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSKAoHZGVsZXRlcxgHIAMoCzIXLnJpbmd3YWxsLnYxLkZpbGVEZWxldGUSFAoMY2hhbmdlc19ibG9iGAggASgMEhUKDWxlZGdlcl9zaGEyNTYYCSABKAwSEwoLdHJlZV9zaGEyNTYYCiABKAwSEgoKZ2VuZXJhdGlvbhgLIAEoBBITCgtlbnZpcm9ubWVudBgMIAEoCRIPCgd3ZWFrZW5zGA0gAygJEhAKCHJldmlzaW9uGA4gASgJEhkKEWNvbmZpcm1fd2l0aGluX21zGA8gASgEEhAKCGNvbmZpcm1zGBAgASgMEhIKCnRha2VzX2JhY2sYESABKAwSEAoIb3ZlcnJpZGUYEiABKAkSFgoOY2xhaW1lZF9hdXRob3IYEyABKAkSEAoIc3VzcGVuZHMYFCABKAwSFgoOa2VlcHNfZGVhZGxpbmUYFSABKAwSDAoEcmVwbxgWIAEoCRITCgtmb3JtZXJfcmVwbxgXIAEoCRIQCghyZXN0b3JlcxgYIAEoDBISCgpyZXF1ZXN0X2lkGBkgASgMIloKCkNoYW5nZUxpc3QSIgoEcHV0cxgBIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSKAoHZGVsZXRlcxgCIAMoCzIXLnJpbmd3YWxsLnYxLkZpbGVEZWxldGUiWAoHRmlsZVB1dBIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkSDgoGc2hhMjU2GAMgASgMEgwKBHNpemUYBCABKAQiPQoKRmlsZURlbGV0ZRIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkikAEKC0FjY2VwdFN0YXRlEhIKCmdlbmVyYXRpb24YASABKAQSLwoJb3ZlcnJ1bGVkGAIgAygLMhwucmluZ3dhbGwudjEuT3ZlcnJ1bGVkQ29tbWl0Eg4KBmF1dGhvchgDIAEoCRIUCgx0aW1lX3VuaXhfbXMYBCABKAQSFgoOY2xhaW1lZF9hdXRob3IYBSABKAkiUQoPT3ZlcnJ1bGVkQ29tbWl0EhIKCmdlbmVyYXRpb24YASABKAQSFwoPY29uZmlnX3NlcXVlbmNlGAIgASgEEhEKCWNvbW1pdF9pZBgDIAEoDCKrAQoQUXVhcmFudGluZU5vdGljZRITCgtxdWFyYW50aW5lZBgBIAMoCRJLChByZWxlYXNlZF91bml4X21zGAIgAygLMjEucmluZ3dhbGwudjEuUXVhcmFudGluZU5vdGljZS5SZWxlYXNlZFVuaXhNc0VudHJ5GjUKE1JlbGVhc2VkVW5peE1zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ASJjCgdGaW5kaW5nEgwKBGZpbGUYASABKAkSDAoEbGluZRgCIAEoDRIMCgRwYXRoGAMgASgJEgwKBHJ1bGUYBCABKAkSDwoHbWVzc2FnZRgFIAEoCRIPCgd3YXJuaW5nGAYgASgIIkwKDlB1dEJsb2JSZXF1ZXN0Eg4KBnNoYTI1NhgBIAEoDBINCgVpbmRleBgCIAEoDRINCgVjb3VudBgDIAEoDRIMCgRkYXRhGAQgASgMIjcKD1B1dEJsb2JSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yIi8KDkdldEJsb2JSZXF1ZXN0Eg4KBnNoYTI1NhgBIAEoDBINCgVpbmRleBgCIAEoDSJUCg9HZXRCbG9iUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchINCgVjb3VudBgCIAEoDRIMCgRkYXRhGAMgASgMIsADCg1Db21taXRSZXF1ZXN0EhcKD2V4cGVjdGVkX3BhcmVudBgBIAEoDBIOCgZhdXRob3IYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIiCgRwdXRzGAQgAygLMhQucmluZ3dhbGwudjEuRmlsZVB1dBIoCgdkZWxldGVzGAUgAygLMhcucmluZ3dhbGwudjEuRmlsZURlbGV0ZRIVCg1sZWRnZXJfc2hhMjU2GAYgASgMEhMKC2Vudmlyb25tZW50GAcgASgJEg8KB2RyeV9ydW4YCCABKAgSFAoMY2hhbmdlc19ibG9iGAkgASgMEg8KB3dlYWtlbnMYCiADKAkSEAoIcmV2aXNpb24YCyABKAkSGQoRY29uZmlybV93aXRoaW5fbXMYDCABKAQSEAoIY29uZmlybXMYDSABKAwSEAoIb3ZlcnJpZGUYDiABKAkSGAoQa2VlcF9xdWFyYW50aW5lcxgPIAEoCBIPCgdyZWplY3RzGBAgASgMEgwKBHJlcG8YESABKAkSEwoLZm9ybWVyX3JlcG8YEiABKAkSEAoIcmVzdG9yZXMYEyABKAwSEgoKcmVxdWVzdF9pZBgUIAEoDCKmAgoOQ29tbWl0UmVzcG9uc2USLwoIYWNjZXB0ZWQYASABKAsyGy5yaW5nd2FsbC52MS5Db21taXRBY2NlcHRlZEgAEi8KCGNvbmZsaWN0GAIgASgLMhsucmluZ3dhbGwudjEuQ29tbWl0Q29uZmxpY3RIABIvCghyZWplY3RlZBgDIAEoCzIbLnJpbmd3YWxsLnYxLkNvbW1pdFJlamVjdGVkSAASJgoFZXJyb3IYBCABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvckgAEiYKCHdhcm5pbmdzGAUgAygLMhQucmluZ3dhbGwudjEuRmluZGluZxITCgtxdWFyYW50aW5lcxgGIAMoCRISCgp1bmVuZm9yY2VkGAcgAygJQggKBnJlc3VsdCJkCg5Db21taXRBY2NlcHRlZBIjCgZpbnB1dHMYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSEQoJdW5jaGFuZ2VkGAIgASgIEhoKEmNvbmZpcm1fYnlfdW5peF9tcxgDIAEoBCJUCg5Db21taXRDb25mbGljdBIoCgRoZWFkGAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIYChBpc19vdGhlcl9yZXF1ZXN0GAIgASgIIjgKDkNvbW1pdFJlamVjdGVkEiYKCGZpbmRpbmdzGAEgAygLMhQucmluZ3dhbGwudjEuRmluZGluZyKoAgoNQ29tbWl0U3VtbWFyeRIjCgZpbnB1dHMYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDgoGYXV0aG9yGAIgASgJEg8KB21lc3NhZ2UYAyABKAkSFAoMdGltZV91bml4X21zGAQgASgEEgwKBHB1dHMYBSABKA0SDwoHZGVsZXRlcxgGIAEoDRIPCgd3ZWFrZW5zGAcgASgNEhAKCHJldmlzaW9uGAggASgJEhoKEmNvbmZpcm1fYnlfdW5peF9tcxgJIAEoBBIQCghvdmVycmlkZRgKIAEoCRIWCg5jbGFpbWVkX2F1dGhvchgLIAEoCRIMCgRyZXBvGAwgASgJEhMKC2lzX3JvbGxiYWNrGA0gASgIEhAKCHJlc3RvcmVzGA4gASgMIl8KDVdhaXRpbmdDb21taXQSKgoGY29tbWl0GAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIPCgdwcm9ibGVtGAIgASgJEhEKCXN1c3BlbmRlZBgDIAEoCCJvCg5HZXRUcmVlUmVxdWVzdBIRCgljb21taXRfaWQYASABKAwSDQoFYWZ0ZXIYAiABKAkSDQoFbGltaXQYAyABKA0SFgoOY291bnRfcHJlZml4ZXMYBCADKAkSFAoMd2l0aF9hcHBsaWVzGAUgASgIIqgCCg9HZXRUcmVlUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIqCgZjb21taXQYAiABKAsyGi5yaW5nd2FsbC52MS5Db21taXRTdW1tYXJ5EhMKC2Vudmlyb25tZW50GAMgASgJEiMKBWZpbGVzGAQgAygLMhQucmluZ3dhbGwudjEuRmlsZVB1dBIMCgRtb3JlGAUgASgIEhUKDWxlZGdlcl9zaGEyNTYYBiABKAwSKwoHd2FpdGluZxgHIAEoCzIaLnJpbmd3YWxsLnYxLldhaXRpbmdDb21taXQSDgoGY291bnRzGAggAygNEicKB2FwcGxpZXMYCSADKAsyFi5yaW5nd2FsbC52MS5SZXBvQXBwbHkiTgoJUmVwb0FwcGx5EioKBmNvbW1pdBgBIAEoCzIaLnJpbmd3YWxsLnYxLkNvbW1pdFN1bW1hcnkSFQoNbGVkZ2VyX3NoYTI1NhgCIAEoDCI8ChJMaXN0Q29tbWl0c1JlcXVlc3QSFwoPYmVmb3JlX3NlcXVlbmNlGAEgASgEEg0KBWxpbWl0GAIgASgNInYKE0xpc3RDb21taXRzUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIrCgdjb21taXRzGAIgAygLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIMCgRtb3JlGAMgASgIIlcKEkFjY2VwdFN0YXRlUmVxdWVzdBIOCgZleHBlY3QYASABKAQSDgoGYXV0aG9yGAIgASgJEiEKBGhlbGQYAyADKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMikQEKE0FjY2VwdFN0YXRlUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIjCgZpbnB1dHMYAiABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSEwoLcXVhcmFudGluZWQYAyADKAkSGgoSY29uZmlybWVkX3NlcXVlbmNlGAQgASgEIikKCEFwaUVycm9yEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCSLPAQoQQ29uZmlnQ2hlY2twb2ludBIeChZzdHJlYW1fY3JlYXRlZF91bml4X25zGAIgASgEEhgKEGNvdmVyZWRfc2VxdWVuY2UYAyABKAQSIwoGaW5wdXRzGAQgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEhQKDHRvdGFsX2RpZ2VzdBgHIAEoDBIgChhyZWdpc3RyeV9jcmVhdGVkX3VuaXhfbnMYCSABKAQSDwoHY29tbWl0cxgLIAEoBBITCgt0cmVlX3NoYTI1NhgMIAEoDCI8ChJUcmFjZUNvbW1pdFJlcXVlc3QSFwoPY29uZmlnX3NlcXVlbmNlGAEgASgEEg0KBWFmdGVyGAIgASgJIo0CChNUcmFjZUNvbW1pdFJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISEQoJY29tbWl0X2lkGAIgASgMEg4KBmF1dGhvchgDIAEoCRIPCgdtZXNzYWdlGAQgASgJEhYKDnN0b3JlZF91bml4X21zGAUgASgEEi8KCnBhcnRpdGlvbnMYBiADKAsyGy5yaW5nd2FsbC52MS5QYXJ0aXRpb25UcmFjZRItCgl3b3JrbG9hZHMYByADKAsyGi5yaW5nd2FsbC52MS5Xb3JrbG9hZFRyYWNlEgwKBG1vcmUYCCABKAgSFgoOY2xhaW1lZF9hdXRob3IYCSABKAkiWAoOUGFydGl0aW9uVHJhY2USEQoJcGFydGl0aW9uGAEgASgNEhgKEHJlbmRlcmVkX3VuaXhfbXMYAiABKAQSGQoRdmVyc2lvbmVkX3VuaXhfbXMYAyABKAQiSAoNV29ya2xvYWRUcmFjZRIQCgh3b3JrbG9hZBgBIAEoCRIUCgxmcm9tX3ZlcnNpb24YAiABKAQSDwoHdmVyc2lvbhgDIAEoBCpFCgVMYXllchIVChFMQVlFUl9VTlNQRUNJRklFRBAAEg4KCkxBWUVSX0NPUkUQARIVChFMQVlFUl9FTlZJUk9OTUVOVBACYgZwcm90bzM", [file_ringwall_v1_inputs]);
 
 /**
  * A record of the CONFIG stream.
@@ -211,6 +211,28 @@ export type ConfigCommit = Message<"ringwall.v1.ConfigCommit"> & {
    * @generated from field: bytes keeps_deadline = 21;
    */
   keepsDeadline: Uint8Array;
+
+  /**
+   * Name of the declared repo that this commit applies, which is its folder below gateways/. The
+   * ledger is then that repo's. Empty for other commits, and for applies before 0.7.0.
+   *
+   * @generated from field: string repo = 22;
+   */
+  repo: string;
+
+  /**
+   * The repo's former name, if this commit is its first apply after a rename; otherwise empty.
+   *
+   * @generated from field: string former_repo = 23;
+   */
+  formerRepo: string;
+
+  /**
+   * Id of the commit whose tree a rollback restores; empty for other commits.
+   *
+   * @generated from field: bytes restores = 24;
+   */
+  restores: Uint8Array;
 
   /**
    * CommitRequest.request_id of the request that made this commit; empty if it had none.
@@ -745,6 +767,27 @@ export type CommitRequest = Message<"ringwall.v1.CommitRequest"> & {
   rejects: Uint8Array;
 
   /**
+   * Name of the declared repo that the commit applies; see ConfigCommit. It requires a ledger.
+   *
+   * @generated from field: string repo = 17;
+   */
+  repo: string;
+
+  /**
+   * The repo's former name, whose documents it takes over. It requires `repo`.
+   *
+   * @generated from field: string former_repo = 18;
+   */
+  formerRepo: string;
+
+  /**
+   * Id of the commit whose tree this rollback restores; empty for other commits.
+   *
+   * @generated from field: bytes restores = 19;
+   */
+  restores: Uint8Array;
+
+  /**
    * 16 random bytes, or empty. A client that got no answer may repeat the request with the same id.
    * If its commit is already stored, the answer is `accepted` and names that commit.
    *
@@ -1002,6 +1045,27 @@ export type CommitSummary = Message<"ringwall.v1.CommitSummary"> & {
    * @generated from field: string claimed_author = 11;
    */
   claimedAuthor: string;
+
+  /**
+   * Name of the declared repo that the commit applies; see ConfigCommit.
+   *
+   * @generated from field: string repo = 12;
+   */
+  repo: string;
+
+  /**
+   * True if the commit is a rollback, whether someone asked for it or nobody confirmed in time.
+   *
+   * @generated from field: bool is_rollback = 13;
+   */
+  isRollback: boolean;
+
+  /**
+   * Id of the commit whose tree the rollback restores; empty if there was no commit before.
+   *
+   * @generated from field: bytes restores = 14;
+   */
+  restores: Uint8Array;
 };
 
 /**
@@ -1081,6 +1145,13 @@ export type GetTreeRequest = Message<"ringwall.v1.GetTreeRequest"> & {
    * @generated from field: repeated string count_prefixes = 4;
    */
   countPrefixes: string[];
+
+  /**
+   * Also return the last apply of each declared repo.
+   *
+   * @generated from field: bool with_applies = 5;
+   */
+  withApplies: boolean;
 };
 
 /**
@@ -1151,6 +1222,14 @@ export type GetTreeResponse = Message<"ringwall.v1.GetTreeResponse"> & {
    * @generated from field: repeated uint32 counts = 8;
    */
   counts: number[];
+
+  /**
+   * For each declared repo, its last apply up to the commit that was read. Set if `with_applies`
+   * is. Older services leave it empty.
+   *
+   * @generated from field: repeated ringwall.v1.RepoApply applies = 9;
+   */
+  applies: RepoApply[];
 };
 
 /**
@@ -1159,6 +1238,34 @@ export type GetTreeResponse = Message<"ringwall.v1.GetTreeResponse"> & {
  */
 export const GetTreeResponseSchema: GenMessage<GetTreeResponse> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_config, 21);
+
+/**
+ * The last apply of a declared repo.
+ *
+ * @generated from message ringwall.v1.RepoApply
+ */
+export type RepoApply = Message<"ringwall.v1.RepoApply"> & {
+  /**
+   * The commit, whose tree has the repo's documents as they were applied.
+   *
+   * @generated from field: ringwall.v1.CommitSummary commit = 1;
+   */
+  commit?: CommitSummary | undefined;
+
+  /**
+   * SHA-256 of the repo's ledger in BLOBS.
+   *
+   * @generated from field: bytes ledger_sha256 = 2;
+   */
+  ledgerSha256: Uint8Array;
+};
+
+/**
+ * Describes the message ringwall.v1.RepoApply.
+ * Use `create(RepoApplySchema)` to create a new message.
+ */
+export const RepoApplySchema: GenMessage<RepoApply> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_config, 22);
 
 /**
  * Lists commits, newest first.
@@ -1186,7 +1293,7 @@ export type ListCommitsRequest = Message<"ringwall.v1.ListCommitsRequest"> & {
  * Use `create(ListCommitsRequestSchema)` to create a new message.
  */
 export const ListCommitsRequestSchema: GenMessage<ListCommitsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 22);
+  messageDesc(file_ringwall_v1_config, 23);
 
 /**
  * Response to ListCommitsRequest.
@@ -1221,7 +1328,7 @@ export type ListCommitsResponse = Message<"ringwall.v1.ListCommitsResponse"> & {
  * Use `create(ListCommitsResponseSchema)` to create a new message.
  */
 export const ListCommitsResponseSchema: GenMessage<ListCommitsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 23);
+  messageDesc(file_ringwall_v1_config, 24);
 
 /**
  * Accepts the current state of the streams and starts a new generation. This releases a held
@@ -1259,7 +1366,7 @@ export type AcceptStateRequest = Message<"ringwall.v1.AcceptStateRequest"> & {
  * Use `create(AcceptStateRequestSchema)` to create a new message.
  */
 export const AcceptStateRequestSchema: GenMessage<AcceptStateRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 24);
+  messageDesc(file_ringwall_v1_config, 25);
 
 /**
  * Response to AcceptStateRequest.
@@ -1301,7 +1408,7 @@ export type AcceptStateResponse = Message<"ringwall.v1.AcceptStateResponse"> & {
  * Use `create(AcceptStateResponseSchema)` to create a new message.
  */
 export const AcceptStateResponseSchema: GenMessage<AcceptStateResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 25);
+  messageDesc(file_ringwall_v1_config, 26);
 
 /**
  * An error of an operation. Codes are stable.
@@ -1330,7 +1437,7 @@ export type ApiError = Message<"ringwall.v1.ApiError"> & {
  * Use `create(ApiErrorSchema)` to create a new message.
  */
 export const ApiErrorSchema: GenMessage<ApiError> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 26);
+  messageDesc(file_ringwall_v1_config, 27);
 
 /**
  * The state of CONFIG and REGISTRY at one point, used to detect the loss of either. Fields shared
@@ -1394,7 +1501,7 @@ export type ConfigCheckpoint = Message<"ringwall.v1.ConfigCheckpoint"> & {
  * Use `create(ConfigCheckpointSchema)` to create a new message.
  */
 export const ConfigCheckpointSchema: GenMessage<ConfigCheckpoint> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 27);
+  messageDesc(file_ringwall_v1_config, 28);
 
 /**
  * Traces a commit to the policy versions that it produced.
@@ -1422,7 +1529,7 @@ export type TraceCommitRequest = Message<"ringwall.v1.TraceCommitRequest"> & {
  * Use `create(TraceCommitRequestSchema)` to create a new message.
  */
 export const TraceCommitRequestSchema: GenMessage<TraceCommitRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 28);
+  messageDesc(file_ringwall_v1_config, 29);
 
 /**
  * Response to TraceCommitRequest.
@@ -1499,7 +1606,7 @@ export type TraceCommitResponse = Message<"ringwall.v1.TraceCommitResponse"> & {
  * Use `create(TraceCommitResponseSchema)` to create a new message.
  */
 export const TraceCommitResponseSchema: GenMessage<TraceCommitResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 29);
+  messageDesc(file_ringwall_v1_config, 30);
 
 /**
  * When a partition reached a commit.
@@ -1535,7 +1642,7 @@ export type PartitionTrace = Message<"ringwall.v1.PartitionTrace"> & {
  * Use `create(PartitionTraceSchema)` to create a new message.
  */
 export const PartitionTraceSchema: GenMessage<PartitionTrace> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 30);
+  messageDesc(file_ringwall_v1_config, 31);
 
 /**
  * The effect of a commit on one workload.
@@ -1570,7 +1677,7 @@ export type WorkloadTrace = Message<"ringwall.v1.WorkloadTrace"> & {
  * Use `create(WorkloadTraceSchema)` to create a new message.
  */
 export const WorkloadTraceSchema: GenMessage<WorkloadTrace> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 31);
+  messageDesc(file_ringwall_v1_config, 32);
 
 /**
  * The layer of the live configuration that a file belongs to.

@@ -7,7 +7,7 @@
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
-import type { CommitSummary, Layer } from "./config_pb.ts";
+import type { CommitSummary, FilePut, Layer, RepoApply } from "./config_pb.ts";
 import { file_ringwall_v1_config } from "./config_pb.ts";
 import type { ClusterPolicyRecords, WorkloadRecord } from "./registry_pb.ts";
 import { file_ringwall_v1_registry } from "./registry_pb.ts";
@@ -19,7 +19,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/estate.proto.
  */
 export const file_ringwall_v1_estate: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9lc3RhdGUucHJvdG8SC3Jpbmd3YWxsLnYxIrYDCgpFc3RhdGVGaWxlEhQKDHRpbWVfdW5peF9tcxgBIAEoBBITCgtlbnZpcm9ubWVudBgCIAEoCRIoCgRoZWFkGAMgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIuCgl3b3JrbG9hZHMYBCADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFJlY29yZBIqCgVmaWxlcxgFIAMoCzIbLnJpbmd3YWxsLnYxLkVzdGF0ZVRyZWVGaWxlEg4KBmxlZGdlchgGIAEoDBJACg1hbHdheXNfYWNjZXB0GAcgAygLMikucmluZ3dhbGwudjEuRXN0YXRlRmlsZS5BbHdheXNBY2NlcHRFbnRyeRI7ChBjbHVzdGVyX3BvbGljaWVzGAggASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMSMwoOZ3Vlc3Rfc3RhdHVzZXMYCSADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFN0YXR1cxozChFBbHdheXNBY2NlcHRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIk8KDkVzdGF0ZVRyZWVGaWxlEiEKBWxheWVyGAEgASgOMhIucmluZ3dhbGwudjEuTGF5ZXISDAoEcGF0aBgCIAEoCRIMCgRkYXRhGAMgASgMYgZwcm90bzM", [file_ringwall_v1_config, file_ringwall_v1_registry, file_ringwall_v1_status]);
+  fileDesc("ChhyaW5nd2FsbC92MS9lc3RhdGUucHJvdG8SC3Jpbmd3YWxsLnYxIvQDCgpFc3RhdGVGaWxlEhQKDHRpbWVfdW5peF9tcxgBIAEoBBITCgtlbnZpcm9ubWVudBgCIAEoCRIoCgRoZWFkGAMgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIuCgl3b3JrbG9hZHMYBCADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFJlY29yZBIqCgVmaWxlcxgFIAMoCzIbLnJpbmd3YWxsLnYxLkVzdGF0ZVRyZWVGaWxlEg4KBmxlZGdlchgGIAEoDBJACg1hbHdheXNfYWNjZXB0GAcgAygLMikucmluZ3dhbGwudjEuRXN0YXRlRmlsZS5BbHdheXNBY2NlcHRFbnRyeRI7ChBjbHVzdGVyX3BvbGljaWVzGAggASgLMiEucmluZ3dhbGwudjEuQ2x1c3RlclBvbGljeVJlY29yZHMSMwoOZ3Vlc3Rfc3RhdHVzZXMYCSADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFN0YXR1cxIqCgdjb21taXRzGAogAygLMhkucmluZ3dhbGwudjEuRXN0YXRlQ29tbWl0EhAKCGNvbnRlbnRzGAsgAygMGjMKEUFsd2F5c0FjY2VwdEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEijwEKDEVzdGF0ZUNvbW1pdBIrCgdzdW1tYXJ5GAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIpCgtkaWZmZXJlbmNlcxgCIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSJwoHYXBwbGllcxgDIAMoCzIWLnJpbmd3YWxsLnYxLlJlcG9BcHBseSJPCg5Fc3RhdGVUcmVlRmlsZRIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkSDAoEZGF0YRgDIAEoDGIGcHJvdG8z", [file_ringwall_v1_config, file_ringwall_v1_registry, file_ringwall_v1_status]);
 
 /**
  * Workloads and the live tree at one moment, written as JSON.
@@ -89,6 +89,20 @@ export type EstateFile = Message<"ringwall.v1.EstateFile"> & {
    * @generated from field: repeated ringwall.v1.WorkloadStatus guest_statuses = 9;
    */
   guestStatuses: WorkloadStatus[];
+
+  /**
+   * The latest commits and the last applies, newest first. They reveal drift and stale checkouts.
+   *
+   * @generated from field: repeated ringwall.v1.EstateCommit commits = 10;
+   */
+  commits: EstateCommit[];
+
+  /**
+   * The ledgers of those applies, and the applied files that have changed since.
+   *
+   * @generated from field: repeated bytes contents = 11;
+   */
+  contents: Uint8Array[];
 };
 
 /**
@@ -97,6 +111,41 @@ export type EstateFile = Message<"ringwall.v1.EstateFile"> & {
  */
 export const EstateFileSchema: GenMessage<EstateFile> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_estate, 0);
+
+/**
+ * One commit of a snapshot.
+ *
+ * @generated from message ringwall.v1.EstateCommit
+ */
+export type EstateCommit = Message<"ringwall.v1.EstateCommit"> & {
+  /**
+   * The commit.
+   *
+   * @generated from field: ringwall.v1.CommitSummary summary = 1;
+   */
+  summary?: CommitSummary | undefined;
+
+  /**
+   * The files in which its tree differs from the head's. A file that it lacks has no digest.
+   *
+   * @generated from field: repeated ringwall.v1.FilePut differences = 2;
+   */
+  differences: FilePut[];
+
+  /**
+   * The last apply of each declared repo, as of this commit.
+   *
+   * @generated from field: repeated ringwall.v1.RepoApply applies = 3;
+   */
+  applies: RepoApply[];
+};
+
+/**
+ * Describes the message ringwall.v1.EstateCommit.
+ * Use `create(EstateCommitSchema)` to create a new message.
+ */
+export const EstateCommitSchema: GenMessage<EstateCommit> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_estate, 1);
 
 /**
  * One file of the live tree.
@@ -131,5 +180,5 @@ export type EstateTreeFile = Message<"ringwall.v1.EstateTreeFile"> & {
  * Use `create(EstateTreeFileSchema)` to create a new message.
  */
 export const EstateTreeFileSchema: GenMessage<EstateTreeFile> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_estate, 1);
+  messageDesc(file_ringwall_v1_estate, 2);
 

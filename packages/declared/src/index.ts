@@ -43,7 +43,7 @@ export { generateManifest, inScope, type Scoped } from "./pull/scope.ts";
 export { isKeepFile } from "./render/collect.ts";
 export { layeredTree, type Rendered, type RenderInput, render } from "./render/render.ts";
 export { Content } from "./tree/content.ts";
-export { DOCUMENT_EXTENSION, storedPath } from "./tree/document-file.ts";
+export { DOCUMENT_EXTENSION, storedContent, storedPath } from "./tree/document-file.ts";
 export { isIgnoredFile, isSidecarName } from "./tree/ignored-files.ts";
 export { collectionPath, parseRepoPath, repoPath, typeOf } from "./tree/mapping.ts";
 export { compareBytes, isRelPath, relPathProblem, sortPaths } from "./tree/path.ts";

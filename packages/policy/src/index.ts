@@ -182,6 +182,7 @@ export {
   hasStandardRulesets,
   type Quarantine,
   quarantineKey,
+  quarantineKeyOf,
   quarantineKeyOfPath,
   quarantineRuleId,
   quarantineRulesets,

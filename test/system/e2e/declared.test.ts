@@ -181,7 +181,8 @@ describe("a declared repo", { timeout: 600_000 }, () => {
     await dev.read("rollback", "--to", String(first?.sequence), "--yes", "--wait=30");
     await dev.synced();
     expect((await plan()).counts).toMatchObject({ changed: 2, added: 0, removed: 0 });
-    await dev.read(...at("apply"), "--wait=30");
+    expect((await dev.run(...at("apply"))).code).toBe(6);
+    await dev.read(...at("apply"), "--allow-drift", "it was right", "--wait=30");
     expect(await plan()).toMatchObject({ hasChanges: false });
   });
 });

@@ -30,7 +30,7 @@ const untilTakenBack = (commit: number) =>
   );
 
 describe("a declared repo whose unconfirmed apply was reverted", () => {
-  it("can be applied again, including its deletions, without reporting drift", async () => {
+  it("is applied again, including its deletions, only with --allow-drift", async () => {
     const repo = join(directory, "shop");
     await cp(join(ROOT, "examples", "shop"), repo, { recursive: true });
     const apply = ["apply", "--repo", repo];
@@ -47,8 +47,9 @@ describe("a declared repo whose unconfirmed apply was reverted", () => {
     await untilTakenBack(2);
     const plan = await plane.must(["plan", "--repo", repo]);
     expect(plan).toContain("0 added, 1 changed, 1 removed");
-    expect(plan).not.toContain("changed live since");
-    await plane.must(risky);
+    expect(plan).toContain("changed live since the last apply: 2 files");
+    expect((await plane.ringwall(risky)).code).toBe(6);
+    await plane.must([...risky, "--allow-drift", "confirmed this time"]);
     expect((await plane.ringwall(["plan", "--repo", repo, "--check"])).code).toBe(0);
   });
 

@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { OperatorError } from "@ringwall/basics";
 import {
   confirmClosed,
   findDanglingReferences,
@@ -13,7 +14,7 @@ import type { Command } from "commander";
 import { stopIfInterrupted } from "../connection/interruption.ts";
 import { readDeclaredRepo } from "../declared/declared-repo.ts";
 import { asOperatorError } from "../declared/failure.ts";
-import { checkGates } from "../declared/gates.ts";
+import { checkDigest, findRefusals, isEmptied } from "../declared/gates.ts";
 import { runIdAfter } from "../declared/live-snapshot.ts";
 import { makePlan, type PlanResult } from "../declared/make-plan.ts";
 import {
@@ -23,13 +24,22 @@ import {
   type GateOptions,
   gatewayOption,
   profileOption,
+  pruneOption,
   type RepoOptions,
   undoOption,
 } from "../declared/options.ts";
-import { planChange } from "../declared/plan-change.ts";
-import { countsText } from "../declared/plan-view.ts";
+import { countsText, driftLines } from "../declared/plan-view.ts";
+import {
+  formatPlanned,
+  noteLines,
+  plannedToJson,
+  refusalJson,
+  refusalLines,
+} from "../declared/planned-view.ts";
+import { uncheckedText } from "../declared/stale-check.ts";
 import { confirmReverts } from "../input/reverted-commits.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
+import { PLAIN } from "../output/paint.ts";
 import type { Session } from "../session.ts";
 import {
   type CommitOptions,
@@ -43,7 +53,6 @@ import {
   toChangeOptions,
   waitIfRequested,
 } from "./commit-result.ts";
-import { formatPlanned, plannedToJson } from "./plan.ts";
 import { previewConnectionChanges } from "./preview-connections.ts";
 
 /** Options of `ringwall apply --repo`, including those shared with `--file`. */
@@ -54,7 +63,7 @@ export interface ApplyRepoOptions extends Omit<RepoOptions, "repo">, GateOptions
   readonly dryRun?: boolean;
   readonly all?: boolean;
   readonly diff?: boolean;
-  readonly undo?: readonly string[];
+  readonly prune?: boolean;
   readonly wait?: number | true;
   readonly expectClosed?: number;
 }
@@ -69,6 +78,7 @@ export function addApplyRepoOptions(command: Command): Command {
       .addOption(dataDirectoryOption())
       .option("--base <path>", "last applied repo, used to detect changes made outside it")
       .option("--diff", "with --repo, also show the diff, with secrets redacted")
+      .addOption(pruneOption())
       .addOption(undoOption()),
   );
 }
@@ -83,33 +93,42 @@ export async function applyRepo(
 ): Promise<void> {
   const { out } = session;
   const chosen = chooseProfile(options);
-  const repo = await readDeclaredRepo(session, chosen.profile, options);
+  const repo = await readDeclaredRepo(session, chosen.profile, options, "references");
   const planned = await makePlan(session, chosen, repo, options);
   showWarnings(session, repo.warnings);
-  const { checkout, undone } = planned;
+  const { checkout, undone, unchecked, change } = planned;
   await confirmReverts(checkout, undone, options);
+  const refusals = findRefusals(planned, options);
+  if (unchecked !== undefined && unchecked.fromGit === undefined)
+    out.warn(uncheckedText(unchecked));
   const document = { ...plannedToJson(planned, options), dryRun: options.dryRun === true };
   if (options.dryRun === true) {
     const isLive = planned.reading.config !== undefined;
     const modes = isLive ? (await commit(session, planned, options)).modes : NO_EFFECT;
-    const change = planChange(planned.plan);
     const flows = isLive ? await previewConnectionChanges(session, change) : undefined;
     const connections = flows === undefined ? {} : { connections: connectionsJson(flows) };
-    out.result({ ...document, modes, ...connections, commit: null }, () => [
-      ...formatPlanned(planned, out, options),
-      ...modeLines(modes),
-      ...(flows === undefined ? [] : connectionLines(flows, out.paint, options)),
-      "nothing was written (--dry-run)",
-    ]);
+    out.result(
+      { ...document, modes, ...connections, refusals: refusals.map(refusalJson), commit: null },
+      () => [
+        ...formatPlanned(planned, out, options),
+        ...modeLines(modes),
+        ...(flows === undefined ? [] : connectionLines(flows, out.paint, options)),
+        ...refusalLines(refusals, out.paint),
+        "nothing was written (--dry-run)",
+      ],
+    );
     return;
   }
-  checkGates(planned.plan, options, undone);
+  checkDigest(planned.plan, options);
+  if (refusals[0] !== undefined) throw await withClosedConnections(session, planned, refusals[0]);
   const isSettled = !planned.plan.hasChanges && isLedgerCurrent(planned);
   if (isSettled) {
     const head = planned.reading.config?.commit;
     const converged = await waitIfRequested(session, head, options.wait);
     const data = { ...document, unchanged: true, commit: null, ...(converged && { converged }) };
     out.result(data, () => [
+      ...driftLines(planned.plan, planned.lastApply?.since, out.paint),
+      ...noteLines(planned, out.paint),
       `nothing changed: ${countsText(planned.plan)}`,
       ...convergedLines(converged),
     ]);
@@ -125,8 +144,7 @@ export async function applyRepo(
     return;
   }
   const committed = await commit(session, planned, options);
-  const { puts } = planChange(planned.plan);
-  const warnings = await findDanglingReferences(await session.operator(), puts, (unit) => {
+  const warnings = await findDanglingReferences(await session.operator(), change.puts, (unit) => {
     const { sources } = repo.rendered;
     const source = sources.get(`environment/${unit}`) ?? sources.get(`core/${unit}`);
     return source === undefined ? undefined : { file: `${repo.folder}${source}`, line: 0 };
@@ -150,6 +168,22 @@ export async function applyRepo(
   ]);
 }
 
+/** Adds to the refusal of an emptied repo what its apply would close. */
+async function withClosedConnections(
+  session: Session,
+  planned: PlanResult,
+  refusal: OperatorError,
+): Promise<OperatorError> {
+  const flows = isEmptied(planned) && (await previewConnectionChanges(session, planned.change));
+  if (!flows) return refusal;
+  const { lines = [], data } = refusal.details;
+  return new OperatorError(refusal.code, refusal.message, {
+    ...refusal.details,
+    lines: [...lines, ...connectionLines(flows, PLAIN)],
+    data: { ...data, connections: connectionsJson(flows) },
+  });
+}
+
 /** Returns the ledger (the list of files that the repo owns) as it will be after the apply. */
 function nextLedger({ repo, plan, ownedOutOfScope }: PlanResult, runId: string): Ledger {
   return {
@@ -161,12 +195,13 @@ function nextLedger({ repo, plan, ownedOutOfScope }: PlanResult, runId: string):
   };
 }
 
-/** True if applying would leave the ledger's render digest and file list unchanged. */
+/** True if applying would leave the ledger's name, render digest and file list unchanged. */
 function isLedgerCurrent(planned: PlanResult): boolean {
-  const { ledger } = planned.reading;
+  const { ledger } = planned;
   if (ledger === undefined) return false;
   const next = nextLedger(planned, ledger.runId);
   return (
+    next.gateway === ledger.gateway &&
     next.renderSha256 === ledger.renderSha256 &&
     next.files.length === ledger.files.length &&
     next.files.every((path, index) => path === ledger.files[index])
@@ -190,21 +225,26 @@ async function commit(
   planned: PlanResult,
   options: ApplyRepoOptions,
 ): Promise<CommitResult> {
-  const { repo, plan, reading } = planned;
+  const { repo, change, reading, checkout } = planned;
   const head: CommitSummary | undefined = reading.config?.commit;
-  const { environment } = repo.target;
+  const { gateway, environment } = repo.target;
+  const formerRepo = planned.ledger?.gateway ?? gateway;
+  const message = options.message ?? (await checkout?.subject()) ?? `apply ${gateway}`;
+  const retired = isEmptied(planned) && options.override ? ` (emptied: ${options.override})` : "";
   const why = options.allowDrift === undefined ? "" : ` (drift allowed: ${options.allowDrift})`;
   const ledger = await asOperatorError("", () =>
     writeLedger(nextLedger(planned, runIdAfter(head))),
   );
   const outcome = await submit(await session.operator(), {
     base: { head, environment, files: [] },
-    ...planChange(plan),
-    message: `${options.message ?? `apply ${repo.target.gateway}`}${why}`,
+    ...change,
+    message: `${message}${why}${retired}`,
     environment,
     dryRun: options.dryRun === true,
     ledger: ledger.bytes,
-    ...(planned.checkout === undefined ? {} : { revision: planned.checkout.revision }),
+    repo: gateway,
+    ...(formerRepo === gateway ? {} : { formerRepo }),
+    ...(checkout === undefined ? {} : { revision: checkout.revision }),
     ...toChangeOptions(options),
     checkModes: (effect) => confirmClosed(effect, options.expectClosed),
   });

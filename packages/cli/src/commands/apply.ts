@@ -17,6 +17,7 @@ import {
   wireFindings,
 } from "@ringwall/client";
 import { Command, Option } from "commander";
+import { NO_GIT, uncheckedText } from "../declared/stale-check.ts";
 import { Checkout } from "../input/checkout.ts";
 import { filesOf, filesOfRepo, type InputFile, isDeclaredRepo } from "../input/find-files.ts";
 import { hiddenFindings } from "../input/hidden-sources.ts";
@@ -127,11 +128,16 @@ async function apply(
   const sources = { ...read, findings: [...read.findings, ...hiddenFindings(tree, read, puts)] };
   const locate: SourceLocator = (file) => sources.origins.get(file);
   const checkout = options.file.includes("-") ? undefined : await Checkout.of(options.file);
+  for (const path of checkout === undefined ? options.file.filter((it) => it !== "-") : []) {
+    if (!(await Checkout.lacksProgram(path))) continue;
+    session.out.warn(uncheckedText({ reason: NO_GIT }));
+    break;
+  }
   const change = {
     base: tree,
     puts,
     removals: [],
-    message: options.message ?? `apply ${options.file.join(" ")}`,
+    message: options.message ?? (await checkout?.subject()) ?? `apply ${options.file.join(" ")}`,
     environment,
     dryRun: options.dryRun === true,
     ...(checkout === undefined ? {} : { revision: checkout.revision }),

@@ -118,10 +118,12 @@ async function lintTarget(
   gateway: string | undefined,
   snapshot: Session | undefined,
 ): Promise<TargetResult> {
-  const repo = await readDeclaredRepo(session, RINGWALL, {
-    repo: path,
-    ...(gateway !== undefined && { gateway }),
-  });
+  const repo = await readDeclaredRepo(
+    { ...session, operator: (snapshot ?? session).operator },
+    RINGWALL,
+    { repo: path, ...(gateway !== undefined && { gateway }) },
+    snapshot && "all",
+  );
   const tree = testedRepo(repo);
   const operator = await snapshot?.operator();
   // Without a snapshot, every file counts as new.
@@ -134,7 +136,7 @@ async function lintTarget(
     throw new OperatorError("invalid", formatFindingCounts(findings), { findings });
   return {
     environment: requireEnvironment(session),
-    documents: tree.documents.sources.size,
+    documents: repo.rendered.tree.size,
     tests: countTests(tree.documents),
     findings,
     isByRulesAlone: warnings.length > 0,

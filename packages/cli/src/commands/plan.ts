@@ -2,12 +2,10 @@ import { guestInterfaceFindings } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import {
   type BeforeAfter,
-  type ConnectionEffect,
   checkRecordedFlowImpact,
   computeConnectionEffect,
   computeModeEffect,
   type FlowImpact,
-  type ModeEffect,
   modeLines,
   NO_EFFECT,
   previewFrozenAgents,
@@ -21,21 +19,26 @@ import { makePlan, type PlanResult } from "../declared/make-plan.ts";
 import {
   addRepoOptions,
   chooseProfile,
+  pruneOption,
   type RepoOptions,
   undoOption,
 } from "../declared/options.ts";
 import { planBeforeAfter } from "../declared/plan-before-after.ts";
-import { planChange } from "../declared/plan-change.ts";
-import { countsText, driftLines, planJson, planLines, scopeLines } from "../declared/plan-view.ts";
+import { errorComment, planComment } from "../declared/plan-comment.ts";
+import { findPlanRefusals } from "../declared/plan-refusals.ts";
+import {
+  formatPlanned,
+  plannedToJson,
+  refusalJson,
+  refusalLines,
+} from "../declared/planned-view.ts";
 import { warningsWithShadowed } from "../declared/shadow-warnings.ts";
+import { uncheckedText } from "../declared/stale-check.ts";
 import { ExitStatus, exitCodeOf } from "../errors.ts";
 import { confirmReverts } from "../input/reverted-commits.ts";
 import { warnIfClusterHeld } from "../output/cluster-policies.ts";
-import { connectionLines, connectionParts, connectionsJson } from "../output/connections.ts";
-import { markdownLines } from "../output/markdown.ts";
+import { connectionLines, connectionsJson } from "../output/connections.ts";
 import { flowVerdictJson, verdictLines } from "../output/observed-flows.ts";
-import type { Out } from "../output/out.ts";
-import { PLAIN } from "../output/paint.ts";
 import { type CommandContext, type Session, withSession, withSnapshot } from "../session.ts";
 import { showWarnings } from "./commit-result.ts";
 import { closesAnything, EXIT_CHECK_FAILED, failOnOption, meetsFailOn } from "./fail-on.ts";
@@ -47,6 +50,7 @@ interface PlanCommandOptions extends RepoOptions {
   readonly base?: string;
   readonly diff?: boolean;
   readonly check?: boolean;
+  readonly prune?: boolean;
   readonly flows?: boolean;
   readonly recorded?: string;
   /** Window of observed flows in milliseconds. */
@@ -62,8 +66,8 @@ interface PlanCommandOptions extends RepoOptions {
 export function planCommand(context: CommandContext): Command {
   const command = new Command().description(
     "Compares a declared repo with the live configuration, unit by unit, and shows what " +
-      "differs in each changed file.\nNothing is written. Undeclared units are listed and " +
-      "never touched.",
+      "differs in each changed file.\nNothing is written. Live content that Git never had is " +
+      "listed as drift.",
   );
   return addRepoOptions(command)
     .option("--base <path>", "last applied repo, used to detect changes made outside it")
@@ -90,16 +94,32 @@ export function planCommand(context: CommandContext): Command {
       }),
     )
     .addOption(estateOption())
+    .addOption(pruneOption())
     .addOption(undoOption())
     .action((options: PlanCommandOptions, invoked: Command) =>
-      withSession(context, invoked, async (session) =>
-        planRepo(await withSnapshot(session, options.estate), options),
-      ),
+      withSession(context, invoked, (session) => planRepo(session, options)),
     );
 }
 
-async function planRepo(session: Session, options: PlanCommandOptions): Promise<void> {
-  const { out } = session;
+/** Makes the plan. If that fails, a comment says why, because the pipeline posts it in any case. */
+async function readPlan(
+  given: Session,
+  options: PlanCommandOptions,
+): Promise<readonly [Session, PlanResult]> {
+  try {
+    const session = await withSnapshot(given, options.estate);
+    const chosen = chooseProfile(options);
+    const repo = await readDeclaredRepo(session, chosen.profile, options, "references");
+    return [session, await makePlan(session, chosen, repo, options)];
+  } catch (error) {
+    const isComment = options.markdown === true && !given.out.json;
+    if (isComment && error instanceof OperatorError) given.out.lines(errorComment(error));
+    throw error;
+  }
+}
+
+async function planRepo(given: Session, options: PlanCommandOptions): Promise<void> {
+  const { out } = given;
   if (
     options.since !== undefined &&
     options.estate !== undefined &&
@@ -109,17 +129,16 @@ async function planRepo(session: Session, options: PlanCommandOptions): Promise<
       hint: "add --recorded with a file from `ringwall flows --export`",
     });
   }
-  const chosen = chooseProfile(options);
-  const repo = await readDeclaredRepo(session, chosen.profile, options);
-  const planned = await makePlan(session, chosen, repo, options);
+  const [session, planned] = await readPlan(given, options);
+  const { repo, change, unchecked } = planned;
   showWarnings(session, warningsWithShadowed(repo));
+  if (unchecked !== undefined) out.warn(uncheckedText(unchecked));
   const sides = await planBeforeAfter(session, planned, options.flows);
   if (sides !== undefined) warnIfClusterHeld(session.out, sides.after);
   const ineffective = sides
     ? testedRepo(repo).locate(guestInterfaceFindings(sides.tree, sides.workloads))
     : [];
   showWarnings(session, ineffective);
-  const change = planChange(planned.plan);
   const isLive = planned.reading.config !== undefined;
   const modes = {
     ...(sides === undefined || !touchesInventory(change) ? NO_EFFECT : computeModeEffect(sides)),
@@ -130,36 +149,41 @@ async function planRepo(session: Session, options: PlanCommandOptions): Promise<
   const closes = flows !== undefined && closesAnything(flows);
   const seen =
     sides && closes ? await findDeniedFlows(session, planned, sides, options) : undefined;
+  const refusals = await findPlanRefusals(session, planned, { modes, broken }, options);
+  const failed = (options.failOn ?? []).filter((it) => flows && meetsFailOn([it], flows, seen));
   const data = {
     ...plannedToJson(planned, options),
     modes,
     tests: broken,
+    refusals: refusals.map(refusalJson),
+    ...(options.failOn && { failedOn: failed }),
     ...(ineffective.length > 0 && { guestWarnings: ineffective }),
     ...(flows === undefined ? {} : { connections: connectionsJson(flows) }),
     ...(seen === undefined ? {} : { seen: flowVerdictJson(seen) }),
   };
   out.result(data, () =>
     options.markdown === true
-      ? formatPlanMarkdown(planned, modes, flows, seen)
+      ? planComment({ planned, modes, flows, seen, refusals, failed })
       : [
           ...formatPlanned(planned, out, options),
           ...modeLines(modes),
           ...(flows === undefined ? [] : connectionLines(flows, out.paint, options, seen)),
           ...(seen === undefined ? [] : verdictLines(seen, out.paint, options)),
+          ...refusalLines(refusals, out.paint),
         ],
   );
   await confirmPlan(session, planned, options);
   requirePassingTests(session, broken);
   const { hasChanges, drift } = planned.plan;
   const isDifferent = options.check === true && (hasChanges || drift.length > 0);
-  const isFound = flows !== undefined && meetsFailOn(options.failOn, flows, seen);
-  if (isDifferent || isFound) throw new ExitStatus(EXIT_CHECK_FAILED);
+  if (failed.length > 0) out.note(`the change meets --fail-on ${failed.join(" ")}`);
+  if (isDifferent || failed.length > 0) throw new ExitStatus(EXIT_CHECK_FAILED);
 }
 
 /** Returns the observed flows that a plan would deny, or undefined if flow data is unavailable. */
 async function findDeniedFlows(
   session: Session,
-  { repo, reading, plan }: PlanResult,
+  { repo, reading, change }: PlanResult,
   sides: BeforeAfter,
   { recorded, estate, since }: PlanCommandOptions,
 ): Promise<FlowImpact | undefined> {
@@ -170,27 +194,7 @@ async function findDeniedFlows(
   const { environment } = repo.target;
   const base = { head: reading.config?.commit, environment, files: [] };
   const terms = { message: "", environment, dryRun: true };
-  return previewDeniedFlows(session, { base, ...planChange(plan), ...terms }, [], since);
-}
-
-function formatPlanMarkdown(
-  { repo, plan }: PlanResult,
-  modes: ModeEffect,
-  flows: ConnectionEffect | undefined,
-  seen: FlowImpact | undefined,
-): string[] {
-  const { gateway, environment } = repo.target;
-  const files = plan.entries
-    .filter(({ status }) => status !== "same" && status !== "unmanaged")
-    .map(({ status, key }) => `${status} ${key}`);
-  const parts = [
-    ...(seen === undefined ? [] : [{ title: "Seen", lines: verdictLines(seen, PLAIN) }]),
-    ...(flows === undefined ? [] : connectionParts(flows, seen)),
-    { title: "Modes", lines: modeLines(modes) },
-    { title: countsText(plan), lines: files },
-  ].filter(({ lines }, at, all) => lines.length > 0 || at === all.length - 1);
-  const digest = `plan \`${plan.planSha256}\``;
-  return [...markdownLines(`ringwall plan: ${gateway} for ${environment}`, parts), "", digest];
+  return previewDeniedFlows(session, { base, ...change, ...terms }, [], since);
 }
 
 /** Fails as `apply` would if a stale checkout would revert commits that `--undo` does not name. */
@@ -207,45 +211,4 @@ async function confirmPlan(
       ? new ExitStatus(exitCodeOf(error))
       : error;
   }
-}
-
-/** Converts a plan, with its target and scope, to the `--json` form. */
-export function plannedToJson(planned: PlanResult, options: { readonly diff?: boolean }) {
-  const { repo, reading, plan, scope, ownedOutOfScope } = planned;
-  return {
-    gateway: repo.target.gateway,
-    environment: repo.target.environment,
-    profile: repo.profile.name,
-    live: reading.name,
-    renderSha256: repo.rendered.renderSha256,
-    ...planJson(repo.profile, plan, options),
-    notInScope: scope.notInScope,
-    excludedProviders: scope.excludedProviders,
-    ownedOutOfScope,
-    undone: planned.undone,
-    warnings: warningsWithShadowed(repo),
-  };
-}
-
-/** Formats a plan, with its target, drift and scope, for the terminal. */
-export function formatPlanned(
-  planned: PlanResult,
-  out: Out,
-  options: { readonly diff?: boolean },
-): string[] {
-  const { repo, reading, plan, scope, lastApply, ownedOutOfScope } = planned;
-  const { gateway, environment } = repo.target;
-  const owned = ownedOutOfScope.length;
-  return [
-    out.paint.bold(`${gateway} for ${environment}, live is ${reading.name}`),
-    ...planLines(repo.profile, plan, out, options),
-    ...driftLines(plan, lastApply?.since, out.paint),
-    ...scopeLines(scope.notInScope, scope.excludedProviders, out.paint, reading.unread),
-    ...(owned === 0
-      ? []
-      : [
-          `${owned} previously applied files are kept: their resource type or tag provider is not managed`,
-        ]),
-    `${countsText(plan)}; plan ${plan.planSha256}`,
-  ];
 }

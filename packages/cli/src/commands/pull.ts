@@ -1,4 +1,5 @@
 import { OperatorError } from "@ringwall/basics";
+import { readConfigTree } from "@ringwall/client";
 import {
   environmentProblem,
   keepLocalForms,
@@ -10,7 +11,7 @@ import {
   type Tree,
 } from "@ringwall/declared";
 import { hasDeclaredFiles, readRepo, readRepoManifest, writeRepo } from "@ringwall/declared/fs";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { stopIfInterrupted } from "../connection/interruption.ts";
 import {
   contentsByDigest,
@@ -27,11 +28,15 @@ import {
   gatewayNameProblem,
   type RepoOptions,
 } from "../declared/options.ts";
+import { findOtherEnvironments } from "../declared/other-environments.ts";
 import { Progress } from "../declared/progress.ts";
+import { chooseLiveGateway, readPullSource } from "../declared/pull-source.ts";
 import { changesOf, reportPull } from "../declared/pull-view.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
+import { pullDriftInto } from "./pull-drift.ts";
 
 interface PullOptions extends RepoOptions {
+  readonly drift?: boolean;
   readonly yes?: boolean;
   readonly dryRun?: boolean;
   readonly diff?: boolean;
@@ -44,9 +49,15 @@ export function pullCommand(context: CommandContext): Command {
     "Writes the live configuration into a declared repo, with core as the base and the " +
       "environment's files as an overlay.\nItems that can't be declared are skipped and " +
       "listed with the reason: secrets, types without a rule, and units that would not render " +
-      "back to their live form.",
+      "back to their live form. Quarantines and other repos' documents are left out.",
   );
   return addRepoOptions(command)
+    .addOption(
+      new Option(
+        "--drift",
+        "write only what changed live, for this environment alone; conflicts exit with 6",
+      ).conflicts("leaveOut"),
+    )
     .option("--yes", "overwrite the repo's existing declarations")
     .option("--dry-run", "only show what would be written")
     .option(
@@ -55,13 +66,15 @@ export function pullCommand(context: CommandContext): Command {
     )
     .option("--diff", "also show the diff against the repo, with secrets redacted")
     .action((options: PullOptions, invoked: Command) =>
-      withSession(context, invoked, (session) => pull(session, options)),
+      withSession(context, invoked, (session) =>
+        (options.drift === true ? pullDriftInto : pull)(session, options),
+      ),
     );
 }
 
 async function pull(session: Session, options: PullOptions): Promise<void> {
   const chosen = chooseProfile(options);
-  const { target, isNew } = await resolveTarget(session, options);
+  const { target, isNew } = await resolveTarget(session, chosen, options);
   const { gateway, environment } = target;
   const root = options.repo;
   const folder = folderOf(root, gateway);
@@ -70,7 +83,10 @@ async function pull(session: Session, options: PullOptions): Promise<void> {
   );
   if (holds && options.yes !== true && options.dryRun !== true) {
     throw new OperatorError("usage", `${folder} already has declarations for ${environment}`, {
-      hint: "commit them, then add --yes to overwrite them, or preview with --dry-run",
+      hint:
+        chosen.kind === "ringwall"
+          ? "add --drift for the live changes alone, or commit them and add --yes to overwrite them"
+          : "commit them, then add --yes to overwrite them, or preview with --dry-run",
     });
   }
   const manifest = await asOperatorError(folder, () => readRepoManifest(root, gateway));
@@ -83,11 +99,26 @@ async function pull(session: Session, options: PullOptions): Promise<void> {
       "the control plane has no commit yet: there is nothing to pull",
     );
   }
-  const live = await pullTree(chosen, target, manifest, reading, folder, options.leaveOut);
+  const { config } = reading;
+  const source =
+    config && (await readPullSource(session, { ...reading, config }, { root, target, present }));
+  const live = await pullTree(
+    chosen,
+    target,
+    manifest,
+    source ?? reading,
+    folder,
+    options.leaveOut,
+  );
   const pulled = { ...live, tree: keepLocalForms(chosen.profile, live.tree, present) };
   const changes = changesOf(present, pulled.tree);
   if (options.dryRun !== true) await write(session, chosen, root, target, isNew, pulled, folder);
-  reportPull(session, { options, chosen, target, reading, pulled, present, changes });
+  const effects = source && {
+    takenBack: source.takenBack(pulled.rendered.layers),
+    quarantined: source.quarantined,
+    otherEnvironments: await findOtherEnvironments(root, target),
+  };
+  reportPull(session, { options, chosen, target, reading, pulled, present, changes, effects });
 }
 
 const EMPTY: Tree = new Map();
@@ -111,6 +142,7 @@ function checkLeaveOut(
 
 async function resolveTarget(
   session: Session,
+  chosen: ChosenProfile,
   options: PullOptions,
 ): Promise<{ readonly target: Target; readonly isNew: boolean }> {
   const environment = requireEnvironment(session);
@@ -118,18 +150,29 @@ async function resolveTarget(
   if (problem !== undefined) throw new OperatorError("usage", problem);
   const place = await locateTarget(options.repo, environment, options.gateway);
   if (place !== undefined) return { target: place.target, isNew: false };
-  const gateway = options.gateway ?? "";
-  const message =
-    options.gateway === undefined
-      ? `${options.repo} has no targets/${environment}.yaml`
-      : gatewayNameProblem(gateway);
-  if (message !== undefined) {
-    throw new OperatorError("usage", message, {
-      hint: "pass --gateway NAME, the folder under gateways/ to write to",
-    });
+  let gateway = options.gateway;
+  if (gateway !== undefined) requireGatewayName(gateway, options.repo, environment);
+  if (chosen.kind === "ringwall") {
+    const operator = await session.operator();
+    gateway = await chooseLiveGateway(operator, await readConfigTree(operator), gateway);
   }
+  requireGatewayName(gateway, options.repo, environment);
   const target = { gateway, environment, os: "linux", nodes: [], excludeTagProviders: [] } as const;
   return { target, isNew: true };
+}
+
+function requireGatewayName(
+  gateway: string | undefined,
+  root: string,
+  environment: string,
+): asserts gateway is string {
+  const message =
+    gateway === undefined
+      ? `${root} has no targets/${environment}.yaml`
+      : gatewayNameProblem(gateway);
+  if (message === undefined) return;
+  const hint = "pass --gateway NAME, the folder under gateways/ to write to";
+  throw new OperatorError("usage", message, { hint });
 }
 
 async function readExistingTree(
@@ -151,7 +194,7 @@ function pullTree(
   { profile }: ChosenProfile,
   target: Target,
   manifest: Manifest | undefined,
-  { live }: LiveSnapshot,
+  { live }: Pick<LiveSnapshot, "live">,
   folder: string,
   leaveOut: readonly string[] = [],
 ): Promise<PullResult> {

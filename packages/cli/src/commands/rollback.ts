@@ -5,6 +5,7 @@ import {
   count,
   environmentFor,
   findCommit,
+  findHiddenChanges,
   formatIdList,
   idOf,
   type ModeEffect,
@@ -13,25 +14,12 @@ import {
   readConfigTree,
   submit,
 } from "@ringwall/client";
-import {
-  type Ledger,
-  layeredTree,
-  type Plan,
-  plan as planTrees,
-  RINGWALL,
-  writeLedger,
-} from "@ringwall/declared";
+import { layeredTree, type Plan, plan as planTrees, RINGWALL } from "@ringwall/declared";
 import type { CommitSummary } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { contentsByDigest } from "../declared/declared-repo.ts";
-import { asOperatorError } from "../declared/failure.ts";
-import { checkGates } from "../declared/gates.ts";
-import {
-  commitName,
-  type LiveSnapshot,
-  readCommit,
-  runIdAfter,
-} from "../declared/live-snapshot.ts";
+import { checkDigest } from "../declared/gates.ts";
+import { commitName, type LiveSnapshot, readCommit } from "../declared/live-snapshot.ts";
 import { planChange } from "../declared/plan-change.ts";
 import { countsText, planJson, planLines } from "../declared/plan-view.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
@@ -99,15 +87,20 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
     live: now.live,
     ledger: { files: [...layeredTree(now.live).keys()] },
   });
+  const hidden = findHiddenChanges(now.config?.files ?? [], planChange(restored)).map(
+    (path) => `core/${path}`,
+  );
   const document = {
     to: { sequence: target.inputs?.configSequence ?? 0n, message: target.message },
     live: now.name,
     dryRun: options.dryRun === true,
     ...planJson(RINGWALL, restored, view),
+    hidden,
   };
   const lines = () => [
     out.paint.bold(`from ${now.name} back to ${then.name} "${target.message}"`),
     ...planLines(RINGWALL, restored, out, view),
+    ...hidden.map((key) => out.paint.yellow(`no effect, because an overlay hides it: ${key}`)),
     `${countsText(restored)}; plan ${restored.planSha256}`,
   ];
   if (!restored.hasChanges) {
@@ -126,7 +119,7 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
       data: document,
     });
   }
-  checkGates(restored, { ...options, allowDestructive: true });
+  checkDigest(restored, options);
   const committed = await commit(session, options, now, then, restored);
   showWarnings(session, committed.warnings);
   if (options.dryRun === true) {
@@ -209,14 +202,6 @@ function restoredModes(
   );
 }
 
-/** Returns the restored commit's ledger. If that commit had none, the repo owns no files. */
-function ledgerAfter(now: LiveSnapshot, then: LiveSnapshot): Ledger | undefined {
-  const ledger = then.ledger ?? now.ledger;
-  if (ledger === undefined) return undefined;
-  const files = then.ledger === undefined ? [] : ledger.files;
-  return { ...ledger, files, runId: runIdAfter(now.config?.commit) };
-}
-
 async function commit(
   session: Session,
   options: RollbackOptions,
@@ -227,8 +212,6 @@ async function commit(
   const operator = await session.operator();
   const head = now.config?.commit;
   const base = { head, environment: now.config?.environment ?? "", files: [] };
-  const ledger = ledgerAfter(now, then);
-  const bytes = ledger && (await asOperatorError("", () => writeLedger(ledger).bytes));
   const to = then.config?.commit;
   const outcome = await submit(operator, {
     base,
@@ -236,7 +219,7 @@ async function commit(
     message: options.message ?? `roll back to ${to === undefined ? "nothing" : commitName(to)}`,
     environment: await environmentFor(operator, base, session.globals.environment),
     dryRun: options.dryRun === true,
-    ...(bytes === undefined ? {} : { ledger: bytes }),
+    ...(to === undefined ? {} : { restores: idOf(to) }),
     ...toChangeOptions(options),
     checkModes: (effect) => restoredModes(effect, then.name, options),
   });

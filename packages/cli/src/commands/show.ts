@@ -91,7 +91,7 @@ async function show(session: Session, name: string, options: ShowOptions): Promi
     `time    ${timeText(time)}`,
     ...(commit.revision === "" ? [] : [`git     ${commit.revision}`]),
     ...commit.message.split("\n").map((line, at) => `${at === 0 ? "message" : "       "} ${line}`),
-    ...(isApply ? ["this commit applied a whole declared repo, or rolled back to one"] : []),
+    ...(isApply ? ["this commit applied a whole declared repo"] : []),
     "",
     ...files.map(({ path, change: what }) => `${signs[what]} ${path}`),
     ...(files.length === 0 ? ["no file changed"] : []),

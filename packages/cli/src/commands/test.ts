@@ -52,7 +52,9 @@ async function test(session: Session, { repo, ...options }: TestOptions): Promis
   const tree =
     repo === undefined
       ? await liveTree(operator)
-      : testedRepo(checkAllFiles(await readDeclaredRepo(session, RINGWALL, { ...options, repo })));
+      : testedRepo(
+          checkAllFiles(await readDeclaredRepo(session, RINGWALL, { ...options, repo }, "all")),
+        );
   const { failed, unknown } = await runHostTests(operator, tree);
   const tests = countTests(tree.documents);
   session.out.result({ tests, failed, alwaysAcceptUnknown: unknown }, () => [

@@ -12,13 +12,13 @@ import { showWarnings } from "./commit-result.ts";
 export function verifyCommand(context: CommandContext): Command {
   const command = new Command().description(
     "Reads every live file that the repo declares, checks its digest, and compares the " +
-      "ledger with both the repo and the live configuration.\nOn any mismatch, lists the " +
+      "ledger with both the repo and the live configuration.\nOn any mismatch or drift, lists the " +
       "problems and exits with 6.",
   );
   return addRepoOptions(command).action((options: RepoOptions, invoked: Command) =>
     withSession(context, invoked, async (session) => {
       const chosen = chooseProfile(options);
-      const repo = await readDeclaredRepo(session, chosen.profile, options);
+      const repo = await readDeclaredRepo(session, chosen.profile, options, "references");
       const planned = await makePlan(session, chosen, repo, {});
       showWarnings(session, repo.warnings);
       const problems = findMismatches(planned);
@@ -37,10 +37,7 @@ export function verifyCommand(context: CommandContext): Command {
           "refused",
           `the live configuration differs from the repo: ${count(problems.length, "problem")}`,
           {
-            hint:
-              reading.ledger === undefined || !plan.hasChanges
-                ? "`ringwall apply` with the same options records the repo as applied"
-                : "`ringwall plan --diff` shows the differences",
+            hint: remedy(planned),
             lines: problems,
             data: document,
           },
@@ -53,13 +50,22 @@ export function verifyCommand(context: CommandContext): Command {
   );
 }
 
-function findMismatches({ repo, reading, plan, ownedOutOfScope }: PlanResult): string[] {
+function remedy({ plan, ledger }: PlanResult): string {
+  if (plan.drift.length > 0)
+    return "`ringwall plan` shows the drift, and `pull --drift` imports it";
+  return ledger === undefined || !plan.hasChanges
+    ? "`ringwall apply` with the same options records the repo as applied"
+    : "`ringwall plan --diff` shows the differences";
+}
+
+function findMismatches({ repo, ledger, plan, ownedOutOfScope }: PlanResult): string[] {
+  const drifted = new Set(plan.drift.map(({ key }) => key));
   const problems = plan.entries.flatMap(({ key, status, files }) => {
+    if (status === "unmanaged" && drifted.has(key)) return [`${key} is live, but no repo has it`];
     if (status === "same" || status === "unmanaged") return [];
     const places = files.filter((file) => !isSame(file)).map(({ path }) => path);
     return [`${key} is ${status}: ${places.join(", ")}`];
   });
-  const { ledger } = reading;
   if (ledger === undefined)
     return [...problems, "there is no ledger (list of applied files): nothing was applied yet"];
   if (problems.length > 0) return problems;

@@ -4,6 +4,7 @@ import { ALWAYS_ACCEPT_FACT, FleetModel } from "@ringwall/analysis";
 import { messageOf, OperatorError } from "@ringwall/basics";
 import {
   getBlob,
+  idOf,
   listWorkloads,
   mapParallel,
   type Operator,
@@ -23,6 +24,7 @@ import {
   type EstateFile,
   EstateFileSchema,
   type GetBlobRequest,
+  type GetTreeRequest,
   nodeNetworkAttributes,
   readBridgeAddresses,
   readNodeNetwork,
@@ -31,6 +33,7 @@ import {
   WorkloadRecordSchema,
 } from "@ringwall/wire";
 import { decodeInput } from "../input/read-input.ts";
+import { readSnapshotHistory } from "./snapshot-history.ts";
 
 /** Exports all workloads and the live tree to a snapshot file. Returns the workload count. */
 export async function writeSnapshotFile(operator: Operator, file: string): Promise<number> {
@@ -62,6 +65,7 @@ export async function writeSnapshotFile(operator: Operator, file: string): Promi
       guests.has(workload) ? { workload, reason, cause, detail, guestGaps } : [],
     ),
     files,
+    ...(await readSnapshotHistory(operator, tree)),
     ...(index && { clusterPolicies: { index, rulesets: [...rulesets.values()] } }),
     ...(hasLedger ? { ledger: await getBlob(operator, tree.ledgerSha256) } : {}),
   });
@@ -99,7 +103,7 @@ export class SnapshotOperator implements Operator {
 
   constructor(estate: EstateFile) {
     this.#snapshot = estate;
-    const contents = [...estate.files.map(({ data }) => data), estate.ledger];
+    const contents = [...estate.files.map(({ data }) => data), estate.ledger, ...estate.contents];
     this.#blobs = new Map(contents.map((data) => [toHex(sha256(data)), data]));
   }
 
@@ -146,21 +150,38 @@ export class SnapshotOperator implements Operator {
 
   async [Symbol.asyncDispose](): Promise<void> {}
 
+  #tree({ commitId = new Uint8Array() }: Partial<GetTreeRequest>): object {
+    const { head, environment, files, ledger, commits } = this.#snapshot;
+    const headId = toHex(head?.inputs?.commitId ?? new Uint8Array());
+    const id = toHex(commitId) || headId;
+    const commit = commits.find(({ summary }) => summary && toHex(idOf(summary)) === id);
+    if (commit === undefined && id !== headId) {
+      return { error: { code: "not_found", message: `the fleet snapshot has no commit ${id}` } };
+    }
+    const all = [
+      ...files.map(({ layer, path, data }) => {
+        return { layer, path, sha256: sha256(data), size: BigInt(data.length) };
+      }),
+      ...(commit?.differences ?? []),
+    ];
+    const latest = new Map(all.map((file) => [`${file.layer}/${file.path}`, file]));
+    return {
+      environment,
+      more: false,
+      commit: commit?.summary ?? head,
+      files: [...latest.values()].filter((file) => file.sha256.length > 0),
+      ledgerSha256: ledger.length === 0 || id !== headId ? new Uint8Array() : sha256(ledger),
+      applies: commit?.applies ?? [],
+    };
+  }
+
   #answer(verb: string, body: unknown): object {
-    const { head, environment, files, ledger, workloads, alwaysAccept } = this.#snapshot;
+    const { commits, workloads, alwaysAccept } = this.#snapshot;
+    // The verb determines the request type.
     switch (verb) {
       case "config.tree":
-        return {
-          environment,
-          more: false,
-          ...(head === undefined ? {} : { commit: head }),
-          files: files.map(({ layer, path, data }) => {
-            return { layer, path, sha256: sha256(data), size: BigInt(data.length) };
-          }),
-          ledgerSha256: ledger.length === 0 ? new Uint8Array() : sha256(ledger),
-        };
+        return this.#tree(body as Partial<GetTreeRequest>);
       case "config.get-blob": {
-        // The verb determines the request type.
         const { sha256: digest } = body as GetBlobRequest;
         const data = this.#blobs.get(toHex(digest));
         return data === undefined
@@ -173,7 +194,7 @@ export class SnapshotOperator implements Operator {
           : { count: 1, data };
       }
       case "config.commits":
-        return { commits: [], more: false };
+        return { commits: commits.map(({ summary }) => summary), more: false };
       case "workload.list":
         return { workloads, more: false, clusterPolicies: this.#snapshot.clusterPolicies };
       case "status.list":

@@ -48,7 +48,12 @@ export async function readOutputRepo(
 ): Promise<DeclaredRepo | undefined> {
   if (repo === "") throw new OperatorError("usage", "--repo is empty");
   if (repo !== undefined)
-    return readDeclaredRepo(session, RINGWALL, { repo, ...(gateway !== undefined && { gateway }) });
+    return readDeclaredRepo(
+      session,
+      RINGWALL,
+      { repo, ...(gateway !== undefined && { gateway }) },
+      "references",
+    );
   if (gateway !== undefined) throw new OperatorError("usage", "--gateway requires --repo");
   return undefined;
 }

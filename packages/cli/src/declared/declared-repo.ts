@@ -29,6 +29,7 @@ import {
 import { formatFindingCounts } from "../commands/commit-result.ts";
 import { missingTargetError } from "../input/missing-target.ts";
 import type { Session } from "../session.ts";
+import { readOtherReposFiles } from "./applied-repos.ts";
 import { asOperatorError } from "./failure.ts";
 import { overlayWarnings } from "./overlay-warnings.ts";
 import { Progress } from "./progress.ts";
@@ -55,6 +56,8 @@ export interface DeclaredRepo extends RepoLocation {
   /** Non-fatal validation findings. */
   readonly warnings: readonly FindingLine[];
 }
+
+const UNKNOWN_NAMES: ReadonlySet<string> = new Set(["service-unknown", "address-group-unknown"]);
 
 /** Returns the environment given with `--env`. Throws OperatorError `usage` if there is none. */
 export function requireEnvironment(session: Session): string {
@@ -89,12 +92,14 @@ export function folderOf(root: string, gateway: string): string {
 
 /**
  * Reads, renders and validates a declared repo. Throws OperatorError `invalid` with all findings.
- * Checks that apply only to new files yield warnings here; see `checkNewFiles`.
+ * Checks that apply only to new files yield warnings here; see `checkNewFiles`. With `others`, the
+ * live documents of other repos count too: `all` of them, or only if the repo `references` one.
  */
 export async function readDeclaredRepo(
   session: Session,
   profile: Profile,
   options: { readonly repo: string; readonly gateway?: string },
+  others?: "references" | "all",
 ): Promise<DeclaredRepo> {
   const environment = requireEnvironment(session);
   const place = await locateTarget(options.repo, environment, options.gateway);
@@ -120,8 +125,20 @@ export async function readDeclaredRepo(
   for (const { layer, path, text } of profile === RINGWALL ? treeFiles(rendered.layers) : []) {
     policy.put(layer, path, text);
   }
-  const documents = policy.effective();
-  const findings = admitTree(documents);
+  let documents = policy.effective();
+  let findings = admitTree(documents);
+  const needsOthers = others === "all" || findings.some(({ rule }) => UNKNOWN_NAMES.has(rule));
+  if (others !== undefined && needsOthers) {
+    const files = await readOtherReposFiles(
+      await session.operator(),
+      target.gateway,
+      rendered.layers,
+    );
+    for (const { layer, path, text } of files) policy.put(layer, path, text);
+    documents = policy.effective();
+    // Findings in other repos' files are for their owners.
+    findings = admitTree(documents).filter(({ file }) => !file || rendered.sources.has(file));
+  }
   const downgraded = downgradeUnlessWritten(findings);
   if (hasErrors(downgraded)) throw invalidRepoError(locateFindings(findings, rendered, folder));
   return {

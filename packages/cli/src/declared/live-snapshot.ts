@@ -1,7 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
 import {
   type ConfigTree,
-  commitsNewestFirst,
   getBlob,
   idOf,
   type Operator,
@@ -27,6 +26,7 @@ import { readContents } from "./read-contents.ts";
 /** A read-only snapshot of the live configuration. */
 export interface LiveSnapshot {
   readonly live: LiveTrees;
+  /** The ledger of the repo that was applied last. */
   readonly ledger?: Ledger;
   /** Display name: a commit or a data directory. */
   readonly name: string;
@@ -94,7 +94,8 @@ export async function readCommit(
   const live = await readContents(operator, config.files, known, (read, all) =>
     progress.show("reading the live configuration", read, all),
   );
-  const ledger = await readCommitLedger(operator, config);
+  const { ledgerSha256 } = config;
+  const ledger = ledgerSha256.length === 0 ? undefined : await fetchLedger(operator, ledgerSha256);
   progress.clear();
   return {
     live,
@@ -104,12 +105,9 @@ export async function readCommit(
   };
 }
 
-async function readCommitLedger(
-  operator: Operator,
-  { ledgerSha256 }: ConfigTree,
-): Promise<Ledger | undefined> {
-  if (ledgerSha256.length === 0) return undefined;
-  const bytes = await getBlob(operator, ledgerSha256);
+/** Downloads a ledger. Throws OperatorError `refused` if it is invalid. */
+export async function fetchLedger(operator: Operator, sha256: Uint8Array): Promise<Ledger> {
+  const bytes = await getBlob(operator, sha256);
   return asOperatorError("", () => readLedger(new Content(bytes)));
 }
 
@@ -118,47 +116,10 @@ export function commitName(commit: CommitSummary): string {
   return `commit ${commit.inputs?.configSequence ?? 0n} (${shortHex(idOf(commit))})`;
 }
 
-/** The live configuration immediately after the last apply of a declared repo. */
-export interface LastApply {
-  readonly commit: CommitSummary;
-  /** Digest of every file, by `<layer>/<path>`. */
-  readonly files: ReadonlyMap<string, string>;
-  /** Later commits, newest first. */
-  readonly since: readonly CommitSummary[];
-}
-
-/**
- * Finds the commit that wrote the ledger. A ledger's `runId` is the id of that commit's parent.
- * Returns undefined if there is no such commit.
- */
-export async function readLastApply(
-  operator: Operator,
-  ledger: Ledger | undefined,
-): Promise<LastApply | undefined> {
-  if (ledger === undefined) return undefined;
-  const since: CommitSummary[] = [];
-  let commit: CommitSummary | undefined;
-  let isFound = ledger.runId === FIRST_RUN;
-  for await (const older of commitsNewestFirst(operator)) {
-    if (toHex(idOf(older)) === ledger.runId) {
-      isFound = true;
-      break;
-    }
-    if (commit !== undefined) since.push(commit);
-    commit = older;
-  }
-  if (commit === undefined || !isFound) return undefined;
-  const { files } = await readConfigTree(operator, idOf(commit));
-  const digests = files.map(
-    ({ layer, path, sha256 }) => [`${layer}/${path}`, toHex(sha256)] as const,
-  );
-  return { commit, files: new Map(digests), since };
-}
-
 /** The `runId` of an apply that made the first commit, which has no parent. */
 const FIRST_RUN = "first";
 
-/** Returns the `runId` for an apply on top of `commit`. `readLastApply` relies on this value. */
+/** Returns the `runId` for an apply on top of `commit`. Older CLIs find the apply by it. */
 export function runIdAfter(commit: CommitSummary | undefined): string {
   return commit === undefined ? FIRST_RUN : toHex(idOf(commit));
 }

@@ -1,4 +1,5 @@
 import { OperatorError } from "@ringwall/basics";
+import type { Change, ConfigTree } from "@ringwall/client";
 import {
   inScope,
   keepsLayers,
@@ -9,45 +10,61 @@ import {
   type Scoped,
   typeOf,
 } from "@ringwall/declared";
+import { SnapshotOperator } from "../connection/snapshot-file.ts";
 import { Checkout } from "../input/checkout.ts";
-import { findRevertedCommits, type RevertedCommit } from "../input/reverted-commits.ts";
 import type { Session } from "../session.ts";
+import { OtherRepos, readOwnership } from "./applied-repos.ts";
 import {
   checkNewFiles,
   contentsByDigest,
   type DeclaredRepo,
   readDeclaredRepo,
 } from "./declared-repo.ts";
-import {
-  digestsOf,
-  type LastApply,
-  type LiveSnapshot,
-  readLastApply,
-  readLive,
-} from "./live-snapshot.ts";
+import { type Digests, fileAt, splitKey } from "./file-keys.ts";
+import { type Baseline, type LastApply, readLastApply } from "./last-apply.ts";
+import { digestsOf, type LiveSnapshot, readLive } from "./live-snapshot.ts";
+import { findMovedDocuments } from "./moved-documents.ts";
 import type { ChosenProfile } from "./options.ts";
+import { findOutOfReach } from "./out-of-reach.ts";
 import { planChange } from "./plan-change.ts";
+import { keepQuarantineMarks } from "./quarantine-view.ts";
+import { checkStale, type StaleCheck } from "./stale-check.ts";
+import { compareThreeWays } from "./three-way.ts";
 
-/** A plan together with its inputs. */
-export interface PlanResult {
+/** A plan together with its inputs. Files are named by their keys in a ledger. */
+export interface PlanResult extends StaleCheck {
   readonly repo: DeclaredRepo;
   readonly reading: LiveSnapshot;
   readonly scope: Scoped;
   readonly plan: Plan;
-  /** The last time a declared tree was applied to the control plane. */
-  readonly lastApply?: LastApply;
+  /** The commit that carries out the plan. It keeps the marks of quarantines. */
+  readonly change: Pick<Change, "puts" | "removals">;
+  /** The repo's own ledger. After a rename, it has the former name. */
+  readonly ledger: Ledger | undefined;
+  readonly lastApply?: LastApply | undefined;
+  /** The contents that the repo and the live configuration last had in common. */
+  readonly base: Digests;
   /** Ledger files that the manifest does not cover. They stay live and stay in the ledger. */
   readonly ownedOutOfScope: readonly string[];
   /** The Git checkout that contains the repo, if any. */
-  readonly checkout?: Checkout;
-  /** Commits that applying would undo, because the checkout does not contain them. */
-  readonly undone: readonly RevertedCommit[];
+  readonly checkout?: Checkout | undefined;
+  readonly others: OtherRepos;
+  /** Files that have left the repo, but stay live because another repo declares them. */
+  readonly handedOver: readonly string[];
+  /** Deletions that change no policy. */
+  readonly moved: readonly string[];
+  /** Deletions that `--prune` asks for. */
+  readonly pruned: readonly string[];
+  /** Workloads whose quarantines the plan leaves as they are. */
+  readonly quarantined: readonly string[];
 }
 
 /** Options of `makePlan`. */
 export interface PlanOptions {
   /** Path of a repo to use as the baseline for drift, instead of the last apply. */
   readonly base?: string;
+  /** Also delete the documents that no repo declares. */
+  readonly prune?: boolean;
 }
 
 /** Reads the live configuration and compares it with a declared repo. */
@@ -57,59 +74,112 @@ export async function makePlan(
   repo: DeclaredRepo,
   options: PlanOptions,
 ): Promise<PlanResult> {
-  const { profile, target, manifest, rendered } = repo;
-  const { layers } = rendered;
+  if (options.prune === true && chosen.kind !== "ringwall") {
+    throw new OperatorError("usage", "--prune needs a control plane, not a data directory");
+  }
+  const { layers } = repo.rendered;
   const known = contentsByDigest(layers.core, layers.environment);
-  const reading = await readLive(session, chosen, target.environment, known);
-  checkLedger(reading.ledger, repo);
+  const reading = await readLive(session, chosen, repo.target.environment, known);
   checkNewFiles(repo, reading.live);
-  const scope = inScope(reading.live, {
-    profile,
-    manifest,
-    excludeTagProviders: target.excludeTagProviders,
+  const base = options.base === undefined ? undefined : await readBase(session, repo, options.base);
+  return reading.config === undefined
+    ? planDataDirectory(repo, reading, base)
+    : planControlPlane(session, repo, { ...reading, config: reading.config }, base, options);
+}
+
+async function planControlPlane(
+  session: Session,
+  repo: DeclaredRepo,
+  reading: LiveSnapshot & { readonly config: ConfigTree },
+  base: Baseline | undefined,
+  { prune = false }: PlanOptions,
+): Promise<PlanResult> {
+  const { config, live } = reading;
+  const operator = await session.operator();
+  const isSnapshot = operator instanceof SnapshotOperator;
+  const declared = repo.rendered.layers;
+  const checkout = await Checkout.ofRepo(repo.root, repo.target);
+  const ownership = await readOwnership(operator, config, { ...repo, declared, checkout });
+  const { own } = ownership;
+  const lastApply = await readLastApply(operator, own, reading, declared);
+  const compared = await compareThreeWays({
+    ...ownership,
+    repo,
+    live,
+    lastApply,
+    base,
+    checkout,
+    prune,
+    findOutOfReach: (keys) => (isSnapshot ? [] : findOutOfReach(session, live, keys)),
   });
-  const lastApply =
-    reading.config === undefined
-      ? undefined
-      : await readLastApply(await session.operator(), reading.ledger);
-  const base =
-    options.base === undefined ? lastApply?.files : await readBase(session, repo, options.base);
+  const change = keepQuarantineMarks(live, planChange(compared.plan));
+  const others = new OtherRepos(ownership.others);
+  const listed = own?.ledger.files ?? [];
+  const managed = inScope(live, repo).live;
+  return {
+    ...compared,
+    ...(await checkStale(operator, { ...ownership, repo, reading, checkout, change, isSnapshot })),
+    repo,
+    reading,
+    change,
+    ledger: own?.ledger,
+    lastApply,
+    checkout,
+    others,
+    ownedOutOfScope: outOfScope(own?.ledger, live, managed, true),
+    handedOver: listed.filter((key) => others.isForeign(key, declared) && fileAt(managed, key)),
+    moved: findMovedDocuments(compared.scope.live, compared.plan),
+  };
+}
+
+/** A data directory has one repo and no history, so only `--base` reveals drift. */
+function planDataDirectory(
+  repo: DeclaredRepo,
+  reading: LiveSnapshot,
+  base: Baseline | undefined,
+): PlanResult {
+  const { profile, target, manifest, rendered } = repo;
+  const { ledger, live } = reading;
+  checkLedger(ledger, repo);
+  const { excludeTagProviders } = target;
+  const scope = inScope(live, { profile, manifest, excludeTagProviders });
   const made = plan({
     profile,
-    desired: layers,
+    desired: rendered.layers,
     live: scope.live,
-    ...(reading.ledger === undefined ? {} : { ledger: reading.ledger }),
-    ...(base === undefined ? {} : { base }),
+    ...(ledger === undefined ? {} : { ledger }),
+    ...(base === undefined ? {} : { base: base.files }),
   });
   return {
     repo,
     reading,
     scope,
+    ledger,
     plan: made,
-    ...(await findRevertedByPlan(session, repo, reading, made)),
-    ...(lastApply === undefined ? {} : { lastApply }),
-    ownedOutOfScope: outOfScope(reading.ledger, reading.live, scope.live, keepsLayers(profile)),
+    change: planChange(made),
+    base: base?.files ?? new Map(),
+    ownedOutOfScope: outOfScope(ledger, live, scope.live, keepsLayers(profile)),
+    others: new OtherRepos([]),
+    undone: [],
+    handedOver: [],
+    moved: [],
+    pruned: [],
+    quarantined: [],
   };
 }
 
-async function findRevertedByPlan(
+async function readBase(
   session: Session,
-  { root }: DeclaredRepo,
-  { config }: LiveSnapshot,
-  made: Plan,
-): Promise<Pick<PlanResult, "checkout" | "undone">> {
-  const checkout = config === undefined ? undefined : await Checkout.of([root]);
-  if (config === undefined || checkout === undefined) return { undone: [] };
-  const operator = await session.operator();
-  const undone = await findRevertedCommits(operator, checkout, planChange(made), config.files);
-  // Commits without a Git revision are drift, which `checkGates` checks separately.
-  return { checkout, undone: undone.filter(({ revision }) => revision !== "") };
-}
-
-async function readBase(session: Session, { profile, target }: DeclaredRepo, root: string) {
+  { profile, target }: DeclaredRepo,
+  root: string,
+): Promise<Baseline> {
   const options = { repo: root, gateway: target.gateway };
-  const base = await readDeclaredRepo(session, profile, options);
-  return digestsOf(base.rendered.layers, keepsLayers(profile));
+  const { layers } = (await readDeclaredRepo(session, profile, options, "references")).rendered;
+  const contents = contentsByDigest(layers.core, layers.environment);
+  return {
+    files: digestsOf(layers, keepsLayers(profile)),
+    read: async (sha256) => contents.get(sha256),
+  };
 }
 
 function checkLedger(ledger: Ledger | undefined, { target }: DeclaredRepo): void {
@@ -130,10 +200,8 @@ function outOfScope(
   scoped: LiveTrees,
   layered: boolean,
 ): string[] {
-  return (ledger?.files ?? []).filter((name) => {
-    const slash = layered ? name.indexOf("/") : -1;
-    const layer = layered && name.slice(0, slash) === "core" ? "core" : "environment";
-    const path = name.slice(slash + 1);
+  return (ledger?.files ?? []).filter((key) => {
+    const { layer, path } = splitKey(layered ? key : `environment/${key}`);
     return typeOf(path) !== undefined && live[layer].has(path) && !scoped[layer].has(path);
   });
 }

@@ -11,7 +11,6 @@ import { SnapshotOperator } from "../connection/snapshot-file.ts";
 import type { Session } from "../session.ts";
 import { parseLiveTree } from "./live-documents.ts";
 import type { PlanResult } from "./make-plan.ts";
-import { planChange } from "./plan-change.ts";
 
 /** A document of a plan that not every author may apply. */
 export interface RoleProblem {
@@ -34,7 +33,7 @@ export async function findRoleProblems(
   planned: PlanResult,
 ): Promise<RoleProblem[]> {
   const { config } = planned.reading;
-  const { puts, removals } = planChange(planned.plan);
+  const { puts, removals } = planned.change;
   const paths = [...new Set([...puts, ...removals].map(({ path }) => path))].sort();
   if (config === undefined || paths.length === 0) return [];
   const versions = readPlanVersions(planned);
@@ -60,7 +59,7 @@ export async function findRoleProblems(
 function readPlanVersions(planned: PlanResult): DocumentVersions {
   const { core, environment } = planned.reading.live;
   const { puts } = planned.plan;
-  const { before, after } = computeBeforeAfter(parseLiveTree(planned), planChange(planned.plan));
+  const { before, after } = computeBeforeAfter(parseLiveTree(planned), planned.change);
   const overlays = new Set([
     ...environment.keys(),
     ...puts.filter(({ layer }) => layer === "environment").map(({ path }) => path),

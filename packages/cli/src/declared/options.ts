@@ -10,11 +10,13 @@ export interface RepoOptions {
   readonly dataDir?: string;
 }
 
-/** Options that satisfy the safety checks in `checkGates`. */
+/** Options that satisfy the safety checks in gates.ts. */
 export interface GateOptions {
   readonly planSha256?: string;
   readonly allowDestructive?: boolean;
   readonly allowDrift?: string;
+  readonly undo?: readonly string[];
+  readonly override?: string;
 }
 
 /** Adds `--repo`, `--gateway`, `--profile` and `--data-dir`. */
@@ -59,6 +61,11 @@ export function addGateOptions(command: Command): Command {
     .option("--plan-sha256 <digest>", "apply only if the plan still has this digest")
     .option("--allow-destructive", "allow deleting files that are no longer declared")
     .option("--allow-drift <reason>", "allow overwriting live changes; the reason is recorded");
+}
+
+/** `--prune`. */
+export function pruneOption(): Option {
+  return new Option("--prune", "also delete the live documents that no repo declares");
 }
 
 /** `--undo`: names the commits that applying a stale checkout is allowed to revert. */

@@ -12,7 +12,6 @@ import {
 import type { Session } from "../session.ts";
 import { parseLiveTree } from "./live-documents.ts";
 import type { PlanResult } from "./make-plan.ts";
-import { planChange } from "./plan-change.ts";
 
 /**
  * Returns the configuration before and after a plan, with the current workloads. Returns undefined
@@ -21,7 +20,7 @@ import { planChange } from "./plan-change.ts";
  */
 export async function planBeforeAfter(
   session: Session,
-  { repo, reading, plan }: PlanResult,
+  { repo, reading, change }: PlanResult,
   flows = false,
 ): Promise<BeforeAfter | undefined> {
   if (reading.config === undefined) {
@@ -29,7 +28,6 @@ export async function planBeforeAfter(
     const why = "--flows needs a control plane: a data directory has no workloads";
     throw new OperatorError("usage", why);
   }
-  const change = planChange(plan);
   const isChecked =
     countTests(repo.documents) > 0 || hasInterfaceRules(repo.documents.configuration);
   if (!flows && !isChecked && !touchesInventory(change)) return undefined;

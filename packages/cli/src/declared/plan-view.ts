@@ -20,6 +20,8 @@ export interface PlanViewOptions {
   readonly diff?: boolean;
   /** Labels for the two sides of a diff. Default: "live" and "declared". */
   readonly sides?: DiffLabels;
+  /** Keys of the deleted files whose documents stay in effect under another name or layer. */
+  readonly moved?: readonly string[];
 }
 
 /** Labels for the old and the new side of a diff. */
@@ -74,7 +76,11 @@ export function planLines(
 ): string[] {
   const visible = plan.entries.filter(({ status }) => status !== "same");
   const drifted = new Set(plan.drift.map(({ key }) => key));
-  const lines = visible.flatMap((entry) => entryLines(entry, drifted.has(entry.key), out.paint));
+  const moved = new Set(options.moved);
+  const lines = visible.flatMap((entry) => {
+    const isMoved = entry.files.every(({ path }) => moved.has(path));
+    return entryLines(entry, drifted.has(entry.key), isMoved, out.paint);
+  });
   if (options.diff === true) {
     for (const line of diffLines(profile, plan, options.sides))
       lines.push(diffColour(line, out.paint));
@@ -82,7 +88,7 @@ export function planLines(
   return lines;
 }
 
-function entryLines(entry: PlanEntry, drifted: boolean, paint: Paint): string[] {
+function entryLines(entry: PlanEntry, drifted: boolean, isMoved: boolean, paint: Paint): string[] {
   const { key, status, liveIn, destructive, files } = entry;
   const notes = [
     ...(status === "changed" &&
@@ -91,7 +97,7 @@ function entryLines(entry: PlanEntry, drifted: boolean, paint: Paint): string[] 
     !key.startsWith("core/")
       ? ["inherited from core"]
       : []),
-    ...(destructive ? [paint.red("destructive")] : []),
+    ...(destructive ? [isMoved ? "changes no policy" : paint.red("destructive")] : []),
     ...(drifted ? [paint.yellow("drift")] : []),
   ];
   const title = `${sign(status, paint)} ${key}`;
@@ -183,10 +189,14 @@ export function driftLines(
       return `    ${path}  ${paint.dim(`(${effect})`)}`;
     }),
   ];
-  for (const commit of (since ?? []).slice(0, COMMITS_SHOWN)) {
+  // Other repos' applies cause no drift in this one.
+  for (const commit of (since ?? []).filter(({ repo }) => repo === "").slice(0, COMMITS_SHOWN)) {
     const time = timeText(new Date(Number(commit.timeUnixMs)).toISOString());
     const what = `${commitName(commit)} by ${commit.author} at ${time}: ${commit.message}`;
     lines.push(`    ${paint.dim(what)}`);
+  }
+  if (since !== undefined && plan.drift.some(({ overwritten }) => !overwritten)) {
+    lines.push("keep it with `ringwall pull --drift`, or delete it with `apply --prune`");
   }
   return lines;
 }

@@ -1,7 +1,8 @@
-import { count } from "@ringwall/client";
+import { count, formatIdList } from "@ringwall/client";
 import {
   collectionPath,
   MANIFEST_FILES,
+  type Profile,
   type PullResult,
   type Target,
   type Tree,
@@ -45,13 +46,26 @@ export interface PullReport {
   readonly pulled: PullResult;
   readonly present: Tree;
   readonly changes: Changes;
+  /** Undefined for a data directory. */
+  readonly effects: PullEffects | undefined;
+}
+
+/** What a pull from a control plane does beyond copying. */
+interface PullEffects {
+  /** Keys of the files whose changes in Git it undoes. */
+  readonly takenBack: readonly string[];
+  /** The workloads whose quarantines it leaves out. */
+  readonly quarantined: readonly string[];
+  /** The other environments that use the base. */
+  readonly otherEnvironments: readonly string[];
 }
 
 /** Prints what was pulled, and what was left out and why. */
 export function reportPull(session: Session, report: PullReport): void {
   const { out } = session;
-  const { options, target, reading, pulled, changes } = report;
-  const diff = options.diff === true ? diffOf(report) : undefined;
+  const { options, target, reading, pulled, present, changes, effects } = report;
+  const profile = withTypeRules(report.chosen.profile, pulled.manifest);
+  const diff = options.diff === true ? diffOf(profile, present, pulled.tree, changes) : undefined;
   const { skipped, notInScope, excludedProviders, warnings, manifestIs } = pulled;
   const document = {
     gateway: target.gateway,
@@ -70,14 +84,13 @@ export function reportPull(session: Session, report: PullReport): void {
     unreadCollections: reading.unread ?? [],
     taken: pulled.taken,
     present: pulled.present,
+    ...(effects && { takenBack: effects.takenBack, quarantined: effects.quarantined }),
     ...(diff === undefined ? {} : { diff: diff.join("\n") }),
   };
   const { paint } = out;
   out.result(document, () => [
-    ...pathLines(paint.green("+"), changes.added),
-    ...pathLines(paint.yellow("~"), changes.changed),
-    ...pathLines(paint.red("-"), changes.removed),
-    ...(diff ?? []).map((line) => diffColour(line, paint)),
+    ...changeLines(changes, diff, paint),
+    ...(effects === undefined ? [] : effectLines(effects, changes, paint)),
     ...skippedLines(session, pulled),
     ...warnings.map((warning) => paint.dim(warning)),
     ...scopeLines(notInScope, excludedProviders, paint, reading.unread),
@@ -86,6 +99,43 @@ export function reportPull(session: Session, report: PullReport): void {
       `${reading.name}: ${changes.added.length} added, ${changes.changed.length} changed, ` +
       `${changes.removed.length} removed, ${skipped.length} left out; manifest ${manifestIs}`,
   ]);
+}
+
+/** Lists the files that a pull writes and removes, followed by their diff. */
+export function changeLines(
+  { added, changed, removed }: Changes,
+  diff: readonly string[] | undefined,
+  paint: Paint,
+): string[] {
+  return [
+    ...pathLines(paint.green("+"), added),
+    ...pathLines(paint.yellow("~"), changed),
+    ...pathLines(paint.red("-"), removed),
+    ...(diff ?? []).map((line) => diffColour(line, paint)),
+  ];
+}
+
+function effectLines(
+  { takenBack, quarantined, otherEnvironments }: PullEffects,
+  { added, changed, removed }: Changes,
+  paint: Paint,
+): string[] {
+  const base = [...added, ...changed, ...removed].filter((path) => path.startsWith("resources/"));
+  const lines: string[] = [];
+  if (takenBack.length > 0) {
+    const what = count(takenBack.length, "change");
+    lines.push(paint.yellow(`takes back ${what} that the repo had since its last apply`));
+    for (const key of takenBack) lines.push(`    ${key}`);
+  }
+  if (base.length > 0 && otherEnvironments.length > 0) {
+    const others = otherEnvironments.join(", ");
+    lines.push(
+      paint.yellow(`also changes ${others}, through ${count(base.length, "shared file")}`),
+    );
+  }
+  if (lines.length > 0) lines.push("`ringwall pull --drift` writes only what changed live");
+  if (quarantined.length > 0) lines.push(`left out the quarantine of ${formatIdList(quarantined)}`);
+  return lines;
 }
 
 const PATHS_SHOWN = 50;
@@ -125,12 +175,12 @@ function skippedLines({ out }: Session, { skipped }: PullResult): string[] {
   ]);
 }
 
-function diffOf({ chosen, pulled, present, changes }: PullReport): string[] {
+/** Returns a unified diff from the repo's files to the pulled ones, with secrets redacted. */
+export function diffOf(profile: Profile, present: Tree, pulled: Tree, changes: Changes): string[] {
   const paths = [...changes.added, ...changes.changed, ...changes.removed];
-  const profile = withTypeRules(chosen.profile, pulled.manifest);
   return paths.flatMap((path) => {
     const older = present.get(path);
-    const newer = pulled.tree.get(path);
+    const newer = pulled.get(path);
     return unifiedDiff(profile, {
       name: path,
       path: collectionPath(profile, path) ?? path,

@@ -1,19 +1,19 @@
-import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
-import { dirname, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { OperatorError } from "@ringwall/basics";
+import {
+  DeclaredError,
+  DOCUMENT_EXTENSION,
+  isSidecarName,
+  readTarget,
+  type Target,
+} from "@ringwall/declared";
+import { DocumentHistory } from "./document-history.ts";
+import { git, NO_EXIT } from "./git.ts";
 
 const DIRTY = "-dirty";
-const GIT_TIMEOUT_MS = 60_000;
-/** Stands in for the exit code if Git did not start, timed out or was killed. */
-const NO_EXIT = -1;
-
-/** Result of a Git command: exit code, stdout (`text`) and stderr, both trimmed. */
-interface GitResult {
-  readonly code: number;
-  readonly text: string;
-  readonly stderr: string;
-}
+const MAX_SUBJECT_LENGTH = 200;
 
 /** A Git checkout that documents are applied from. */
 export class Checkout {
@@ -51,11 +51,70 @@ export class Checkout {
     }
     if (head.code !== 0) return undefined;
     const files = paths.map((path) => resolve(path));
-    const state = ["status", "--porcelain", "--ignored", "--untracked-files=all", "--", ...files];
-    const status = await git(root, state);
+    const state = ["--porcelain", "-z", "--no-renames", "--ignored", "--untracked-files=all"];
+    const status = await git(root, ["status", ...state, "--", ...files]);
     // If `git status` fails, nothing shows that the documents match the commit.
-    const isDirty = status.code !== 0 || status.text !== "";
+    const isDirty =
+      status.code !== 0 || status.text.split("\0").some((line) => isInput(root, line, files));
     return new Checkout(root, `${head.text}${isDirty ? DIRTY : ""}`);
+  }
+
+  /** Like `of`, for the parts of a declared repo that a target uses. */
+  static ofRepo(root: string, { gateway }: Target): Promise<Checkout | undefined> {
+    const folders = [join(root, "targets"), join(root, "gateways", gateway)].filter(existsSync);
+    return Checkout.of(folders);
+  }
+
+  /** True if a path is in a checkout that cannot be read, because Git is not installed. */
+  static async lacksProgram(path: string): Promise<boolean> {
+    let folder = resolve(path);
+    while (!existsSync(join(folder, ".git"))) {
+      if (folder === dirname(folder)) return false;
+      folder = dirname(folder);
+    }
+    return (await git(folder, ["version"])).code === NO_EXIT;
+  }
+
+  /** Returns the subject of HEAD. Undefined if it does not describe the documents, which have changed. */
+  async subject(): Promise<string | undefined> {
+    if (this.revision.endsWith(DIRTY)) return undefined;
+    const format = ["--no-show-signature", "--encoding=UTF-8", "--format=%s"];
+    const { code, text } = await git(this.#root, ["log", "-1", ...format]);
+    return code === 0 && text !== "" ? [...text].slice(0, MAX_SUBJECT_LENGTH).join("") : undefined;
+  }
+
+  /** True if the target of an environment named `gateway` at an ancestor of HEAD. */
+  async hadGateway(
+    revision: string,
+    root: string,
+    environment: string,
+    gateway: string,
+  ): Promise<boolean> {
+    if (!(await this.contains(revision))) return false;
+    for (const file of [`targets/${environment}.yaml`, `targets/${environment}.yml`]) {
+      const { code, text } = await git(root, [
+        "cat-file",
+        "blob",
+        `${commitOf(revision)}:./${file}`,
+      ]);
+      try {
+        if (code === 0) return readTarget(text, file, environment).gateway === gateway;
+      } catch (error) {
+        if (!(error instanceof DeclaredError)) throw error;
+      }
+    }
+    return false;
+  }
+
+  /** Returns what a declared repo's documents were after a revision, or ever if none is given. */
+  documentsSince(
+    revision: string | undefined,
+    root: string,
+    target: Target,
+  ): DocumentHistory | undefined {
+    if (revision === undefined) return new DocumentHistory(root, target, "HEAD");
+    const commit = commitOf(revision);
+    return commit === undefined ? undefined : new DocumentHistory(root, target, `${commit}..HEAD`);
   }
 
   /**
@@ -63,8 +122,8 @@ export class Checkout {
    * `-dirty` revision counts as its base commit.
    */
   contains(revision: string): Promise<boolean> {
-    const commit = revision.endsWith(DIRTY) ? revision.slice(0, -DIRTY.length) : revision;
-    if (!/^[0-9a-f]{40,64}$/.test(commit)) return Promise.resolve(false);
+    const commit = commitOf(revision);
+    if (commit === undefined) return Promise.resolve(false);
     const known = this.#contained.get(commit) ?? this.#isAncestor(commit);
     this.#contained.set(commit, known);
     return known;
@@ -74,10 +133,18 @@ export class Checkout {
     return (await git(this.#root, ["merge-base", "--is-ancestor", commit, "HEAD"])).code === 0;
   }
 
-  /** True if any commit in HEAD's history contains a file with exactly these bytes. */
-  async hasContentInHistory(bytes: Uint8Array): Promise<boolean> {
+  /** True if a commit in HEAD's history, after `since` if given, has a file with exactly these bytes. */
+  async hasContentInHistory(bytes: Uint8Array, since = ""): Promise<boolean> {
+    const range = commitOf(since) === undefined ? "HEAD" : `${commitOf(since)}..HEAD`;
     const { text: id } = await git(this.#root, ["hash-object", "--stdin"], bytes);
-    const found = await git(this.#root, ["log", "-1", "--format=%H", `--find-object=${id}`]);
+    const found = await git(this.#root, [
+      "log",
+      "-1",
+      "--format=%H",
+      `--find-object=${id}`,
+      range,
+      "--",
+    ]);
     return found.code === 0 && found.text !== "";
   }
 
@@ -87,30 +154,15 @@ export class Checkout {
   }
 }
 
-/** Runs Git. If Git is not installed, the result is treated as "not a checkout". */
-function git(folder: string, args: readonly string[], stdin?: Uint8Array): Promise<GitResult> {
-  return new Promise((done) => {
-    const child = spawn("git", ["-C", folder, ...args], {
-      env: { ...process.env, LC_ALL: "C" },
-      // The `timeout` option would keep this process alive when Git is not installed.
-      signal: AbortSignal.timeout(GIT_TIMEOUT_MS),
-    });
-    let text = "";
-    let stderr = "";
-    child.stdout.setEncoding("utf8").on("data", (part: string) => {
-      text += part;
-    });
-    child.stderr.setEncoding("utf8").on("data", (part: string) => {
-      stderr += part;
-    });
-    const fail = (reason: string) => done({ code: NO_EXIT, text: "", stderr: reason });
-    child.once("error", ({ name }) =>
-      fail(name === "AbortError" ? `git did not finish within ${GIT_TIMEOUT_MS / 1000} s` : ""),
-    );
-    child.once("close", (code, signal) => {
-      if (code === null) fail(`git was killed by ${signal}`);
-      else done({ code, text: text.trimEnd(), stderr: stderr.trim() });
-    });
-    child.stdin.on("error", () => undefined).end(stdin);
-  });
+/** Returns a revision without `-dirty`; undefined if it is not the id of a Git commit. */
+function commitOf(revision: string): string | undefined {
+  const commit = revision.endsWith(DIRTY) ? revision.slice(0, -DIRTY.length) : revision;
+  return /^[0-9a-f]{40,64}$/.test(commit) ? commit : undefined;
+}
+
+/** An editor's swap file or a README beside the documents changes nothing that is applied. */
+function isInput(root: string, statusLine: string, given: readonly string[]): boolean {
+  const path = statusLine.slice("?? ".length);
+  if (path.endsWith("/") || given.includes(join(root, path))) return true;
+  return DOCUMENT_EXTENSION.test(path) && !isSidecarName(basename(path));
 }

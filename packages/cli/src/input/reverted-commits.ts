@@ -20,6 +20,8 @@ export interface RevertedCommit {
   readonly revision: string;
   /** The commit's files that would be overwritten or removed, as `<layer>/<path>`. */
   readonly files: readonly string[];
+  /** The repo that the commit applied, if any. Such a commit is no drift, even without a revision. */
+  readonly repo: string;
 }
 
 /** Options that allow reverting commits. */
@@ -35,16 +37,18 @@ type Files = ReadonlyMap<string, Uint8Array>;
 /**
  * Finds the commits that a change from a Git checkout would revert, newest first. Candidates are
  * the commits since the last one that the checkout contains. One counts if the change overwrites or
- * removes a file that it changed, and that file's live content appears nowhere in the checkout's
- * history. Returns nothing if no commit has come from Git yet.
+ * removes a file that it changed, and that file's live content appears in none of the checkout's
+ * later commits. Returns nothing if no commit has come from Git yet. Only a commit that passes `mayBeBase`
+ * counts as contained.
  */
 export async function findRevertedCommits(
   operator: Operator,
   checkout: Checkout,
   { puts, removals }: Pick<Change, "puts" | "removals">,
   live: readonly LiveFile[],
+  mayBeBase: (commit: CommitSummary) => boolean = () => true,
 ): Promise<readonly RevertedCommit[]> {
-  const { since, base } = await commitsSince(operator, checkout);
+  const { since, base } = await commitsSince(operator, checkout, mayBeBase);
   if (since.length === 0) return [];
   const names = [...puts, ...removals].map(({ layer, path }) => `${layer}/${path}`);
   const now = digestsOf(live);
@@ -54,7 +58,8 @@ export async function findRevertedCommits(
     if (isSame(now.get(name), before.get(name))) continue;
     const digest = now.get(name);
     const isKnown =
-      digest !== undefined && (await checkout.hasContentInHistory(await getBlob(operator, digest)));
+      digest !== undefined &&
+      (await checkout.hasContentInHistory(await getBlob(operator, digest), base?.revision));
     if (!isKnown) open.add(name);
   }
   const undone: RevertedCommit[] = [];
@@ -63,22 +68,26 @@ export async function findRevertedCommits(
     const older = await filesAt(operator, since[index + 1] ?? base);
     const files = [...open].filter((name) => !isSame(now.get(name), older.get(name))).sort();
     for (const name of files) open.delete(name);
-    if (files.length > 0) {
-      const { inputs, message, revision } = commit;
+    const { inputs, message, revision, repo } = commit;
+    if (files.length > 0 && !(await checkout.contains(revision))) {
       const sequence = inputs?.configSequence ?? 0n;
-      undone.push({ sequence, author: commit.author, message, revision, files });
+      undone.push({ sequence, author: commit.author, message, revision, files, repo });
     }
   }
   return undone;
 }
 
 /** Returns the commits that the checkout lacks, newest first, and the commit before them. */
-async function commitsSince(operator: Operator, checkout: Checkout) {
+async function commitsSince(
+  operator: Operator,
+  checkout: Checkout,
+  mayBeBase: (commit: CommitSummary) => boolean,
+) {
   const since: CommitSummary[] = [];
   let ofGit = 0;
   for await (const commit of commitsNewestFirst(operator)) {
     const { revision } = commit;
-    if (revision !== "" && (await checkout.contains(revision))) return { since, base: commit };
+    if (mayBeBase(commit) && (await checkout.contains(revision))) return { since, base: commit };
     since.push(commit);
     if (revision !== "") ofGit = since.length;
   }
@@ -115,20 +124,30 @@ export function revertedLines(undone: readonly RevertedCommit[]): string[] {
 export async function confirmReverts(
   checkout: Checkout | undefined,
   undone: readonly RevertedCommit[],
-  { undo = [], allowDrift = "" }: UndoOptions,
+  options: UndoOptions,
 ): Promise<void> {
+  const error = await revertError(checkout, undone, options);
+  if (error !== undefined) throw error;
+}
+
+/** Returns the error that `confirmReverts` throws, if any. */
+export async function revertError(
+  checkout: Checkout | undefined,
+  undone: readonly RevertedCommit[],
+  { undo = [], allowDrift = "" }: UndoOptions,
+): Promise<OperatorError | undefined> {
   const open = undone.filter(
-    ({ sequence, revision }) =>
-      !undo.includes(`${sequence}`) && !(revision === "" && allowDrift !== ""),
+    ({ sequence, revision, repo }) =>
+      !undo.includes(`${sequence}`) && !(revision === "" && repo === "" && allowDrift !== ""),
   );
-  if (open.length === 0) return;
-  const numbers = undone.map(({ sequence }) => sequence).join(" ");
+  if (open.length === 0) return undefined;
+  const numbers = [...new Set(undone.map(({ sequence }) => sequence))].join(" ");
   const fetch = (await checkout?.isShallow())
     ? "fetch the whole history, which this shallow clone lacks (git fetch --unshallow)"
     : "bring the checkout up to date (git pull)";
-  throw new OperatorError("refused", "this checkout is missing changes that are already live", {
+  return new OperatorError("refused", "this checkout is missing changes that are already live", {
     lines: revertedLines(open),
-    hint: `${fetch}, import live changes (ringwall pull), or add --undo ${numbers} to revert them`,
+    hint: `${fetch}, import live changes (ringwall pull --drift), or add --undo ${numbers} to revert them`,
     data: { undone: open },
   });
 }

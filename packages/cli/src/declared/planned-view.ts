@@ -1,0 +1,89 @@
+/** Presents a repo's plan together with its target, its drift and what would stop its apply. */
+import type { OperatorError } from "@ringwall/basics";
+import { count, formatIdList } from "@ringwall/client";
+import type { Out } from "../output/out.ts";
+import type { Paint } from "../output/paint.ts";
+import { hiddenChanges, uncoveredFiles } from "./gates.ts";
+import type { PlanResult } from "./make-plan.ts";
+import { countsText, driftLines, planJson, planLines, scopeLines } from "./plan-view.ts";
+import { warningsWithShadowed } from "./shadow-warnings.ts";
+
+/** Converts a plan, with its target and scope, to the `--json` form. */
+export function plannedToJson(planned: PlanResult, options: { readonly diff?: boolean }) {
+  const { repo, reading, plan, scope, ownedOutOfScope, handedOver, moved, quarantined } = planned;
+  return {
+    gateway: repo.target.gateway,
+    environment: repo.target.environment,
+    profile: repo.profile.name,
+    live: reading.name,
+    renderSha256: repo.rendered.renderSha256,
+    ...planJson(repo.profile, plan, options),
+    notInScope: scope.notInScope,
+    excludedProviders: scope.excludedProviders,
+    ownedOutOfScope,
+    undone: planned.undone,
+    ...(reading.config && { hidden: hiddenChanges(planned), moved, handedOver, quarantined }),
+    warnings: warningsWithShadowed(repo),
+  };
+}
+
+/** Formats a plan, with its target, drift and scope, for the terminal. */
+export function formatPlanned(
+  planned: PlanResult,
+  out: Out,
+  options: { readonly diff?: boolean },
+): string[] {
+  const { repo, reading, plan, scope, lastApply, moved } = planned;
+  const { gateway, environment } = repo.target;
+  return [
+    out.paint.bold(`${gateway} for ${environment}, live is ${reading.name}`),
+    ...planLines(repo.profile, plan, out, { ...options, moved }),
+    ...driftLines(plan, lastApply?.since, out.paint),
+    ...scopeLines(scope.notInScope, scope.excludedProviders, out.paint, reading.unread),
+    ...noteLines(planned, out.paint),
+    `${countsText(plan)}; plan ${plan.planSha256}`,
+  ];
+}
+
+/** Names what an apply leaves as it is, although the plan's list may suggest otherwise. */
+export function noteLines(planned: PlanResult, paint: Paint): string[] {
+  const { repo, ledger, ownedOutOfScope, handedOver, others, quarantined } = planned;
+  const { gateway, environment } = repo.target;
+  const list = (title: string, lines: readonly string[]) =>
+    lines.length === 0 ? [] : [paint.yellow(title), ...lines.map((line) => `    ${line}`)];
+  const hidden = hiddenChanges(planned);
+  const owned = ownedOutOfScope.length;
+  return [
+    ...(ledger === undefined || ledger.gateway === gateway
+      ? []
+      : [`the repo ${ledger.gateway} is now called ${gateway}`]),
+    ...list(
+      `no effect in ${environment}, because an overlay hides ${count(hidden.length, "change")}`,
+      hidden,
+    ),
+    ...list("in effect once its overlay is deleted", uncoveredFiles(planned)),
+    ...list(
+      "removed from this repo, but kept for another",
+      handedOver.map((key) => `${key}  (repo ${others.ownerOf(key)})`),
+    ),
+    ...(quarantined.length === 0 ? [] : [`stays in quarantine: ${formatIdList(quarantined)}`]),
+    ...(owned === 0
+      ? []
+      : [
+          `${owned} previously applied files are kept: their resource type or tag provider is not managed`,
+        ]),
+  ];
+}
+
+/** Converts a reason to refuse an apply to the `--json` form. */
+export function refusalJson({ message, details: { hint = "", lines = [] } }: OperatorError) {
+  return { message, lines, hint };
+}
+
+/** Lists the reasons to refuse an apply, each with its remedy. */
+export function refusalLines(refusals: readonly OperatorError[], paint: Paint): string[] {
+  return refusals.flatMap(({ message, details: { hint } }) => [
+    paint.yellow(`stops the apply: ${message}`),
+    ...(hint === undefined ? [] : [`    ${paint.dim(hint)}`]),
+  ]);
+}

@@ -1,0 +1,86 @@
+/** Decides what `pull --drift` writes: only what changed live, and only for one environment. */
+import { idOf, type Operator, readConfigTree } from "@ringwall/client";
+import { type Content, keepLocalForms, orderedTree, repoPath, type Tree } from "@ringwall/declared";
+import {
+  type Digests,
+  effectiveContent,
+  effectiveDigest,
+  fileAt,
+  indexDigests,
+  splitKey,
+} from "./file-keys.ts";
+import type { PlanResult } from "./make-plan.ts";
+
+/** A live change that a person must merge. */
+export interface DriftConflict {
+  /** The live file, as `<layer>/<path>`. */
+  readonly path: string;
+  readonly reason: "changed-in-git" | "shared-with-other-environments";
+}
+
+/** The gateway's folder with the live changes, and those that were left out. */
+export interface PulledDrift {
+  readonly tree: Tree;
+  readonly conflicts: readonly DriftConflict[];
+}
+
+/** This many commits are searched for a version that the repo has already pulled. */
+const COMMITS_SEARCHED = 50;
+
+/** Writes a plan's drift into its repo's tree. `isShared` says that other environments use the base. */
+export async function pullDrift(
+  operator: Operator,
+  planned: PlanResult,
+  isShared: boolean,
+): Promise<PulledDrift> {
+  const { repo, plan, scope } = planned;
+  const { profile, rendered, target } = repo;
+  const files = new Map(repo.tree);
+  const conflicts: DriftConflict[] = [];
+  const put = (key: string, content: Content | undefined) => {
+    const { layer, path } = splitKey(key);
+    const overlay = layer === "core" ? "" : `modes/${target.environment}/`;
+    files.delete(rendered.sources.get(key) ?? "");
+    if (content === undefined) return;
+    const pulled = new Map([[`${overlay}${repoPath(profile, path)}`, content]]);
+    const source = rendered.sources.get(key) ?? "";
+    const local = new Map([...repo.tree].filter(([name]) => name === source));
+    for (const [name, kept] of keepLocalForms(profile, pulled, local)) files.set(name, kept);
+  };
+  const isMerged = mergedInGit(operator, planned);
+  for (const { path: key } of plan.drift) {
+    const { layer, path } = splitKey(key);
+    const content = fileAt(scope.live, key);
+    if (await isMerged(key)) conflicts.push({ path: key, reason: "changed-in-git" });
+    else if (layer === "environment" || !isShared) put(key, content);
+    else if (content !== undefined && effectiveContent(scope.live, path) === content) {
+      put(`environment/${path}`, content);
+    } else conflicts.push({ path: key, reason: "shared-with-other-environments" });
+  }
+  return { tree: orderedTree(files), conflicts };
+}
+
+/** Returns a test for a file whose live version would take back or hide work that only Git has. */
+function mergedInGit(
+  operator: Operator,
+  { repo, base, lastApply }: PlanResult,
+): (key: string) => Promise<boolean> {
+  const { layers } = repo.rendered;
+  const trees = new Map<number, Digests>();
+  return async (key) => {
+    const { path } = splitKey(key);
+    const wanted = effectiveContent(layers, path)?.sha256;
+    const isUnchanged =
+      fileAt(layers, key)?.sha256 === base.get(key) && wanted === effectiveDigest(base, path);
+    if (isUnchanged) return false;
+    if (wanted === undefined || wanted === effectiveDigest(base, path)) return true;
+    // Git's version may be an earlier pull's, which the live one has replaced since.
+    for (const [index, commit] of (lastApply?.since ?? []).slice(0, COMMITS_SEARCHED).entries()) {
+      const digests =
+        trees.get(index) ?? indexDigests((await readConfigTree(operator, idOf(commit))).files);
+      trees.set(index, digests);
+      if (effectiveDigest(digests, path) === wanted) return false;
+    }
+    return true;
+  };
+}

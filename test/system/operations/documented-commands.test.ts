@@ -8,6 +8,7 @@ import { ScratchCheckout } from "./scratch-checkout.ts";
 
 const COMPOSE = "test/release/containers runs these commands";
 const GUIDES = "guides.test.ts runs these commands, and compares their output";
+const PIPELINES = "pipeline-guide.test.ts runs them, and the jobs of the workflow";
 const INSTALL = "test/system/e2e/server-init.test.ts runs these commands";
 const PACKAGES = "test/release/install runs these commands, as root";
 const CLUSTER = "test/release/kubernetes/cluster runs these commands on a cluster";
@@ -86,6 +87,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "drill=admit": RESTORE,
   "drill=rebuild": RESTORE,
   "guide=changes": GUIDES,
+  "teams=repos": PIPELINES,
+  "teams=keys": PIPELINES,
   "routes=admin": ROUTES,
   "routes=web-1": ROUTES,
   "routes=api-2": ROUTES,
@@ -200,13 +203,13 @@ describe("the commands in the documentation", { timeout: 240_000 }, () => {
 
   it("in docs/policies/ci.md check a change without a control plane", async () => {
     const page = "examples/shop/README.md";
-    const text = blocks.find((block) => block.page === "docs/policies/ci.md")?.text ?? "";
+    const text = "ringwall get workloads --export estate.json";
     expect(await checkout.run({ page, text })).toMatchObject({ code: 0 });
     await checkout.stop();
-    const jobs = [...readPage("docs/policies/ci.md").matchAll(/^ +- run: (ringwall .*)$/gm)];
+    const jobs = [...readPage("docs/policies/ci.md").matchAll(/ringwall .* --estate [^`\n]*/g)];
     expect(jobs).toHaveLength(2);
-    for (const [, text = ""] of jobs) {
-      const { code, said } = await checkout.run({ page, text });
+    for (const [job] of jobs) {
+      const { code, said } = await checkout.run({ page, text: `RINGWALL_ENVIRONMENT=prod ${job}` });
       expect(code, said).toBe(0);
     }
     const plan = await readFile(join(checkout.root, "examples/shop/plan.md"), "utf8");

@@ -23,7 +23,7 @@ export function faultsPage(rows: readonly Row[], former: string): string {
     "One of these faults opens an enforced host: **if nft fails for more than 15 s at boot, the network starts without rules.** The guest here",
     "is routed and listed in a guests file. [What Ringwall does not protect](../limits-of-protection.md#after-a-failure) has the other cases.",
     "",
-    "`npm run generate faults` writes this page. It injects each fault into real services and agents, with nftables in network namespaces.",
+    "`npm run generate faults` writes this table. It injects each fault into real services and agents, with nftables in network namespaces.",
     "Meanwhile a commit tightens the policy of one host and its guest, loosens that of a second host, and leaves a third alone.",
     "*Closed* means that no connection got through that both the old and the new rules deny. Where the commit applies *afterwards*,",
     "the wider policy stays in force until the fault ends.",
@@ -32,6 +32,8 @@ export function faultsPage(rows: readonly Row[], former: string): string {
     "|---|---|---|---|",
     ...lines.filter((each) => each !== undefined),
     "",
+    // The sections after the table are written by hand.
+    ...kept.slice(kept.findIndex((each) => each.startsWith("## "))),
   ].join("\n");
 }
 

@@ -13,7 +13,7 @@ export interface FailoverOptions {
   readonly outage?: () => Outage | undefined;
   /**
    * Pings an idle server every second, to leave a frozen or unreachable one after 5 s instead of 15.
-   * That is too much traffic for a fleet of agents. Default false.
+   * That is too much traffic for a fleet of agents, and a long upload delays the answer. Default false.
    */
   readonly pings?: boolean;
 }

@@ -19,6 +19,9 @@ export class StreamAccess {
   readonly #bus: Bus;
   #probed = 0;
   #isProbing = false;
+  /** These two outlast a disconnection, during which the client knows nothing of its server. */
+  #isClustered = false;
+  #cutOff = "";
   #failure: { readonly reason: string; readonly sinceMs: number } | undefined;
 
   constructor(bus: Bus) {
@@ -35,18 +38,17 @@ export class StreamAccess {
   get problem(): string {
     const { outage } = this;
     if (outage === undefined) return "";
-    const { info } = this.#bus.nc;
-    if (isCutOff(info))
-      return `NATS server ${info?.server_name} has lost contact with the other servers`;
-    return outage.forMs < PATIENCE_MS ? "" : outage.reason;
+    return this.#cutOff || (outage.forMs < PATIENCE_MS ? "" : outage.reason);
   }
 
   /** Probes the next stream, or the one that failed last. Call it every second. */
   poll(): void {
     const { nc, connected } = this.#bus;
-    if (this.#isProbing) return;
-    if (connected && !isClustered(nc)) this.#failure = undefined;
-    else if (isClustered(nc)) void this.#probe();
+    if (connected) this.#isClustered = isClustered(nc);
+    if (isCutOff(nc.info))
+      this.#cutOff = `NATS server ${nc.info?.server_name} has lost contact with the other servers`;
+    if (!this.#isClustered) this.#failure = undefined;
+    else if (!this.#isProbing) void this.#probe();
   }
 
   async #probe(): Promise<void> {
@@ -67,6 +69,7 @@ export class StreamAccess {
       this.#isProbing = false;
     }
     this.#failure = undefined;
+    this.#cutOff = "";
     this.#probed += 1;
   }
 }

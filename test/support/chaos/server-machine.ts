@@ -110,11 +110,13 @@ export class ServerMachine {
     this.controlPlane.signal("SIGUSR2");
   }
 
-  /** Returns the control plane's `/readyz` page, or "" if it does not answer. */
+  /** Returns the control plane's `/readyz` page, or why it does not answer. */
   readiness(): Promise<string> {
     const script =
       'exec 3<>/dev/tcp/127.0.0.1/$0 && printf "GET /readyz HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3';
-    return this.#run(["timeout", "5", "bash", "-c", script, this.#healthPort]).catch(() => "");
+    return this.#run(["timeout", "5", "bash", "--norc", "-c", script, this.#healthPort]).catch(
+      String,
+    );
   }
 
   async #nft(script: string): Promise<void> {

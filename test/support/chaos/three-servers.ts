@@ -92,12 +92,10 @@ export class ThreeServers implements AsyncDisposable {
 
   /** Waits until every control plane is ready. */
   async ready(): Promise<void> {
-    await eventually(
-      "every control plane is ready",
-      () => Promise.all(this.servers.map((server) => server.readiness())),
-      (pages) => pages.every((page) => page.startsWith("HTTP/1.1 200")),
-      START_MS,
-    );
+    for (const server of this.servers) {
+      const isReady = (page: string) => page.startsWith("HTTP/1.1 200");
+      await eventually(`${server.address} is ready`, () => server.readiness(), isReady, START_MS);
+    }
   }
 
   /** Joins one host to each server, as `host-1` and so on, with the label `app=guarded`. */

@@ -127,7 +127,7 @@ export class BusOperator extends ByteOperator {
     });
     this.#repeater = repeater;
     const log = { warn: (_fields: object, message: string) => repeats.note(message) };
-    startFailover(bus, { log, pings: true, outage: () => repeater.outage });
+    startFailover(bus, { log, outage: () => repeater.outage });
   }
 
   override async call<Name extends CallName>(

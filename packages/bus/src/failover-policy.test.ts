@@ -54,13 +54,14 @@ describe("the failover policy", () => {
     expect(busiestSecond(all.filter((second) => second > 300))).toBeLessThan(FLEET / 40);
   });
 
-  it("leaves a cut-off server within 3 s, and only once if no other is left", () => {
+  it("leaves a cut-off server within 3 s, and only twice if no other is left", () => {
     const clients = fleet(600, { isCutOff: (now) => now >= 100 });
-    expect(new Set(clients.map(String))).toEqual(new Set(["101", "102", "103"]));
+    expect(new Set(clients.map(([first]) => first))).toEqual(new Set([101, 102, 103]));
+    expect(new Set(clients.map(({ length }) => length))).toEqual(new Set([2]));
   });
 
   it("leaves a cut-off server again after the cluster has recovered", () => {
-    expect(moves(300, { isCutOff: (now) => now % 100 >= 50 })).toHaveLength(3);
+    expect(moves(300, { isCutOff: (now) => now % 100 >= 50 })).toHaveLength(6);
   });
 
   it("gives a server time to answer after a reconnect", () => {

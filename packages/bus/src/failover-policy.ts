@@ -2,6 +2,8 @@ import { backoffMs } from "@ringwall/basics";
 
 /** The clients of a cut-off server all learn of it at once, and leave within this time. */
 const CUT_OFF_SPREAD_MS = 3000;
+/** The first move may end on the same server, under another of its names. */
+const CUT_OFF_MOVES = 2;
 /** The first move comes up to this fraction of the client's patience later. */
 const FIRST_SPREAD = 0.3;
 /** The range of the pause between two moves grows up to this. */
@@ -26,8 +28,9 @@ export class FailoverPolicy {
   #moves = 0;
   #movedMs = 0;
   #connectedMs = Number.NEGATIVE_INFINITY;
-  /** When to leave a cut-off server. Infinite after that move, until a server has a cluster again. */
   #cutOffDueMs: number | undefined;
+  /** The moves since the client was last on a server that was not cut off. */
+  #cutOffMoves = 0;
 
   constructor(random: () => number) {
     this.#random = random;
@@ -41,11 +44,15 @@ export class FailoverPolicy {
 
   /** Returns the reason to leave now, if there is one, and counts that as a move. */
   decide(nowMs: number, isCutOff: boolean, outage: Outage | undefined): string | undefined {
-    if (isCutOff) this.#cutOffDueMs ??= nowMs + this.#random() * CUT_OFF_SPREAD_MS;
-    else this.#cutOffDueMs = undefined;
     if (outage === undefined || nowMs - outage.forMs > this.#movedMs) this.#moves = 0;
-    if (this.#cutOffDueMs !== undefined && nowMs >= this.#cutOffDueMs) {
-      this.#cutOffDueMs = Number.POSITIVE_INFINITY;
+    if (!isCutOff) {
+      this.#cutOffDueMs = undefined;
+      this.#cutOffMoves = 0;
+    } else if (this.#cutOffMoves < CUT_OFF_MOVES) {
+      this.#cutOffDueMs ??= nowMs + this.#random() * CUT_OFF_SPREAD_MS;
+      if (nowMs < this.#cutOffDueMs) return undefined;
+      this.#cutOffDueMs = undefined;
+      this.#cutOffMoves += 1;
       return this.#move(nowMs, "it has lost contact with the other servers");
     }
     return outage !== undefined && this.#isDue(nowMs, outage)

@@ -7,7 +7,7 @@ import { MAIN, NODE } from "../cli/command.ts";
 import { Daemon } from "./daemon.ts";
 import { SmallDisk } from "./small-disk.ts";
 
-const DISK_MEGABYTES = 256;
+const DISK_MEGABYTES = 32;
 const CLOCK = new URL("./stepped-clock.mjs", import.meta.url).href;
 const OFFSET_FILE = "clock-offset";
 

@@ -95,7 +95,9 @@ beforeAll(async () => {
   await must(block("repos"));
   for (const name of ENVIRONMENTS) {
     mkdirSync(join(home, name));
-    await must(block("keys"), join(home, name), { KEYS: planes[name].nats.keysOf("") });
+    const { nats } = planes[name];
+    const variables = { KEYS: nats.keysOf(""), RINGWALL_NATS_URL: nats.url };
+    await must(block("keys"), join(home, name), variables);
   }
   edit("search", /^(scope: | {2}- from: | {4}to: )/gm, "$1team=search ");
   for (const team of ["shop", "search"]) {
@@ -143,7 +145,7 @@ it("a live change fails one nightly job, until its pull request is merged", asyn
   expect(existsSync(join(home, "shop-hub/pull-request"))).toBe(false);
   expect(await runJob("nightly", "shop", "prod")).toMatchObject({ failed: true });
   const changed = await must(
-    'git merge --stat=200 "$(cat ../shop-hub/pull-request)"',
+    'git merge -q "$(cat ../shop-hub/pull-request)"; git show --name-only',
     join(home, "shop"),
   );
   expect(changed).toContain("modes/prod/resources/policy/inventory/api-1");

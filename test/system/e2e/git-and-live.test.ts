@@ -118,6 +118,16 @@ describe("a rule that was made by hand", () => {
     await ok("verify");
   });
 
+  it("stays unmanaged if pull skips it", async () => {
+    await plane.must(["delete", "ruleset", "open"]);
+    await byHand(rulesetText("aux", 1));
+    repo.write("targets/prod.yaml", writeTarget("main", "prod", "windows"));
+    expect(await ok("pull", "--dry-run")).toContain("left out policy/ruleset/aux");
+    await ok("plan", "--check");
+    await ok("apply", "--prune");
+    expect(await live(documentPath("ruleset", "aux"))).toBeDefined();
+  });
+
   it("is not hidden by a new overlay unasked", async () => {
     merge(OPEN, rulesetText("open", 1), "prod");
     expect(await run("apply")).toMatchObject(says(refused, `core/${OPEN}`));

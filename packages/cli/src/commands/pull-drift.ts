@@ -58,7 +58,7 @@ export async function pullDriftInto(session: Session, options: PullDriftOptions)
       `${count(conflicts.length, "live change")} can't be pulled`,
       {
         lines: conflicts.flatMap((each) => conflictLines(each, others)),
-        hint: "compare with `ringwall plan --diff`, edit the repo, and apply with --allow-drift REASON",
+        hint: "merge what `ringwall plan --diff` shows, then apply with --allow-drift REASON",
         data: document,
       },
     );

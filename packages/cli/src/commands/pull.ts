@@ -85,7 +85,7 @@ async function pull(session: Session, options: PullOptions): Promise<void> {
     throw new OperatorError("usage", `${folder} already has declarations for ${environment}`, {
       hint:
         chosen.kind === "ringwall"
-          ? "add --drift for the live changes alone, or commit them and add --yes to overwrite them"
+          ? "add --drift for the live changes alone, or --yes to overwrite the repo"
           : "commit them, then add --yes to overwrite them, or preview with --dry-run",
     });
   }

@@ -66,7 +66,7 @@ function contested({ plan, others, lastApply }: PlanResult) {
     `this would change ${count(files.length, "file")} that another repo owns`,
     {
       lines: truncateList(files.map(({ path, repo }) => `${path} (repo ${repo})`)),
-      hint: "rename yours; to take one over, apply it unchanged, then remove it from the other repo",
+      hint: "rename yours, or apply it unchanged and then remove it from that repo",
       data: { contested: files },
     },
   );
@@ -96,7 +96,7 @@ function drifted({ plan, undone, reading }: PlanResult, { allowDrift = "" }: Gat
     "refused",
     `this would replace ${count(lost.length, "file")} changed live`,
     {
-      hint: `\`ringwall ${pull}\` imports the changes; --allow-drift REASON overwrites them`,
+      hint: `\`ringwall ${pull}\` keeps them; --allow-drift REASON overwrites them`,
       lines: truncateList(lost.map(({ path }) => path)),
       data: { drift: lost },
     },

@@ -183,9 +183,7 @@ export function driftLines(
   const lines = [
     paint.yellow(`changed live since the last apply: ${count(plan.drift.length, "file")}`),
     ...plan.drift.map(({ path, overwritten }) => {
-      const effect = overwritten
-        ? "applying would replace or delete this file"
-        : "applying leaves it";
+      const effect = overwritten ? "apply would undo it" : "apply leaves it";
       return `    ${path}  ${paint.dim(`(${effect})`)}`;
     }),
   ];

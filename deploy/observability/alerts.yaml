@@ -55,6 +55,28 @@ groups:
         annotations:
           summary: "{{ $labels.job }} {{ $labels.instance }} cannot reach NATS"
           runbook: docs/runbook.md#ringwallbusaway
+      - alert: RingwallServerUnhealthy
+        expr: max by (server, kind) (ringwall_server_problem) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Server {{ $labels.server }} is unhealthy: {{ $labels.kind }}"
+          runbook: docs/runbook.md#ringwallserverunhealthy
+      - alert: RingwallQuorumAtRisk
+        expr: max(ringwall_quorum{state="at-risk"}) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: One more failed NATS server would stop all changes
+          runbook: docs/runbook.md#ringwallquorumatrisk
+      # An instance on a server that is cut off sees no quorum, although the others have one.
+      - alert: RingwallQuorumLost
+        expr: max(ringwall_quorum{state="lost"}) == 1 unless max(ringwall_quorum{state=~"ok|at-risk"}) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The NATS cluster has no quorum; hosts keep their policy and no change is delivered
+          runbook: docs/runbook.md#ringwallquorumlost
       - alert: RingwallStoreRefuses
         expr: max_over_time(ringwall_streams_refusing[1m]) > 0
         for: 30s

@@ -7,6 +7,7 @@ import type {
   Inputs,
   MissingPodsStatus,
   RenderSummary,
+  ServerReport,
 } from "@ringwall/wire";
 import type { Expiry } from "./expiry.ts";
 import type { HealthView } from "./health.ts";
@@ -18,6 +19,8 @@ export interface InfrastructureHealth {
   /** Messages about a store that is nearly full or refuses writes. */
   readonly storeProblems: readonly string[];
   readonly expiries: readonly Expiry[];
+  /** Set only for the service that watches the servers of a cluster. */
+  readonly servers?: ServerReport | undefined;
 }
 
 /** The arguments for creating a service's reducer. */
@@ -70,6 +73,8 @@ export interface ServiceDefinition<Own extends object = object> {
   readonly createsStreams?: boolean;
   /** True for the one service that stores and deletes the ballast. */
   readonly keepsBallast?: boolean;
+  /** True for the one service that reports on the servers of a NATS cluster. */
+  readonly watchesServers?: boolean;
   readonly create: (env: ServiceEnv<Own>) => ServiceReducer;
   /**
    * A background task that runs outside the actor until `signal` aborts. If it rejects, the service

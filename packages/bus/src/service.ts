@@ -1,3 +1,4 @@
+import { hostname } from "node:os";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type RunningActor, runActor, systemClock } from "@ringwall/actor";
 import { deferred, messageOf } from "@ringwall/basics";
@@ -19,6 +20,7 @@ import { startFailover } from "./failover.ts";
 import { type HealthServer, startHealth } from "./health.ts";
 import { respondToInbox } from "./inbox.ts";
 import { BallastKeeper } from "./reserve/ballast-keeper.ts";
+import { ServerWatch } from "./servers/server-watch.ts";
 import type { ServiceDefinition, ServiceReducer } from "./service-definition.ts";
 import { StoreMonitor } from "./store-monitor.ts";
 import { StreamAccess } from "./stream-access.ts";
@@ -102,6 +104,7 @@ class Service<Own extends object> implements RunningService {
   #store: StoreMonitor | undefined;
   #ballast: BallastKeeper | undefined;
   #sync: SyncCheck | undefined;
+  #servers: ServerWatch | undefined;
   #discovery: Discovery | undefined;
   #actor: RunningActor | undefined;
   #reducer: ServiceReducer | undefined;
@@ -177,6 +180,8 @@ class Service<Own extends object> implements RunningService {
     this.#streams = streams;
     const { log } = this.telemetry;
     startFailover(this.#bus, { log, pings: true, outage: () => streams.outage });
+    if (this.#definition.watchesServers)
+      this.#servers = new ServerWatch(this.#bus, this.telemetry, this.#stopped.signal);
     const agentsUrl = this.#definition.agentsNatsUrl?.(options.own);
     if (agentsUrl !== undefined) {
       this.#agents = await this.#connect("agents", agentsUrl || options.natsUrl);
@@ -337,6 +342,7 @@ class Service<Own extends object> implements RunningService {
       infrastructure: () => ({
         storeProblems: [...store.warnings, ...store.problems],
         expiries: this.#expiry.latest,
+        servers: this.#servers?.report,
       }),
     });
     this.#serveStatus(bus);
@@ -395,6 +401,9 @@ class Service<Own extends object> implements RunningService {
           slots: [...slots],
           environment: options.environment,
           readsPastedForms: true,
+          servers: this.#servers?.report,
+          timeUnixMs: BigInt(Date.now()),
+          host: hostname(),
           ...own,
           store: this.#sync && {
             syncWarning: this.#sync.warnings[0] ?? "",
@@ -439,6 +448,7 @@ class Service<Own extends object> implements RunningService {
     this.#sync?.poll(systemClock.monotonicMs());
     this.#store?.poll(systemClock.monotonicMs());
     this.#ballast?.poll(systemClock.monotonicMs());
+    this.#servers?.poll();
     metrics.gauge({ name: "ringwall_streams_refusing", value: this.#store?.refusing ?? 0 });
     metrics.gauge({ name: "ringwall_store_used_ratio", value: this.#store?.usedShare ?? 0 });
     metrics.gauge({ name: "ringwall_mailbox_dropped", value: this.#actor?.dropped ?? 0 });

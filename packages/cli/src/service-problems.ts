@@ -1,14 +1,25 @@
+import { SLOW_SERVICE_WAIT_MS } from "@ringwall/bus/client";
 import { SERVICE_NAMES } from "@ringwall/keys";
 import type { ServiceStatusResponse } from "@ringwall/wire";
 
 /** The services that a control plane cannot work without. */
 export const NEEDED_SERVICES = SERVICE_NAMES.filter((name) => name !== "flow-keeper");
 
+/** Describes a service that has a connection to NATS, but did not answer. */
+export const UNRESPONSIVE = `connected, but no instance answers within ${SLOW_SERVICE_WAIT_MS / 1000} s`;
+
 /** Returns one line for each required service that is down and each instance that is not ready. */
-export function serviceProblems(services: readonly ServiceStatusResponse[]): string[] {
+export function serviceProblems(
+  services: readonly ServiceStatusResponse[],
+  unresponsive: readonly string[] = [],
+): string[] {
   const down = NEEDED_SERVICES.filter((name) => services.every(({ service }) => service !== name));
   return [
-    ...down.map((name) => `${name} is down: no instance answers`),
+    ...down.map((name) =>
+      unresponsive.includes(name)
+        ? `${name} is ${UNRESPONSIVE}`
+        : `${name} is down: no instance answers`,
+    ),
     ...services
       .filter(({ ready }) => !ready)
       .map(({ service, instance, reason }) => `${service} ${instance} is not ready: ${reason}`),

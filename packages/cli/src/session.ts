@@ -1,7 +1,8 @@
 import type { Readable } from "node:stream";
+import type { Bus } from "@ringwall/bus/client";
 import { type Operator, timeText } from "@ringwall/client";
 import type { Command } from "commander";
-import { connectOperator } from "./connection/bus-operator.ts";
+import { BusOperator, connectOperator } from "./connection/bus-operator.ts";
 import { type CommandTrace, startTrace, TracedOperator } from "./connection/command-trace.ts";
 import { CommitTimer } from "./connection/commit-timer.ts";
 import { checkEnvironment } from "./connection/environment.ts";
@@ -34,6 +35,8 @@ export interface Session {
   readonly interrupted: AbortSignal;
   /** Connects to the control plane on first use, and returns the same client afterwards. */
   readonly operator: () => Promise<Operator>;
+  /** The NATS connection of `operator`. Undefined until it has connected, or if it has none. */
+  readonly bus: () => Bus | undefined;
   /** When the command sent its commit, by `performance.now()`. Undefined if it has stored none. */
   readonly commitSentAtMs: () => number | undefined;
 }
@@ -57,10 +60,12 @@ export async function withSession(
   const trace = await startTrace(command, context.environment, (text) => out.warn(text));
   let connecting: Promise<Operator> | undefined;
   let timer: CommitTimer | undefined;
+  let bus: Bus | undefined;
   const commitSentAtMs = () => timer?.sentAtMs;
   const operator = () => {
     connecting ??= connect(context, globals, out, trace).then((connected) => {
-      timer = new CommitTimer(connected);
+      bus = connected.bus;
+      timer = new CommitTimer(connected.operator);
       return timer;
     });
     return connecting;
@@ -72,6 +77,7 @@ export async function withSession(
       context,
       interrupted: context.interrupted,
       operator,
+      bus: () => bus,
       commitSentAtMs,
     });
   } catch (error) {
@@ -97,7 +103,7 @@ async function connect(
   globals: Globals,
   out: Out,
   trace: CommandTrace | undefined,
-): Promise<Operator> {
+): Promise<{ operator: Operator; bus: Bus | undefined }> {
   const operator = await (context.connect ?? connectOperator)(globals, out, context.interrupted);
   try {
     await checkEnvironment(operator, globals.environment);
@@ -107,9 +113,9 @@ async function connect(
   }
   const traced = trace === undefined ? operator : new TracedOperator(operator, trace.traceparent);
   const note = (text: string) => out.note(text);
-  return new InterruptibleOperator(
-    new SampleNoticeOperator(traced, note),
-    context.interrupted,
-    note,
-  );
+  const noticed = new SampleNoticeOperator(traced, note);
+  return {
+    operator: new InterruptibleOperator(noticed, context.interrupted, note),
+    bus: operator instanceof BusOperator ? operator.bus : undefined,
+  };
 }

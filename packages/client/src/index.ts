@@ -158,6 +158,7 @@ export { revisionText } from "./revision-text.ts";
 export { alikePorts, type RouteView, rankText, routeView } from "./route-view.ts";
 export { authoredRuleName, isClosingRule, ruleNames, withRuleNames } from "./rule-names.ts";
 export { sanitizeControlCharacters } from "./sanitize.ts";
+export { adviceForHold, latestServerReport } from "./servers.ts";
 export { environmentFor, listServices } from "./services.ts";
 export {
   countStates,

@@ -1,6 +1,6 @@
 import type { Credentials } from "./credentials.ts";
 import { KeyPair } from "./nkey.ts";
-import { ACCOUNT_LOOKUP, type Role } from "./roles.ts";
+import { ACCOUNT_LOOKUP, REPLICA_LOOKUP, type Role } from "./roles.ts";
 import { issueToken } from "./token.ts";
 
 /**
@@ -25,6 +25,13 @@ export interface Account {
 
 const ANY = -1;
 
+/** The system account's services that another account may call about itself. */
+const LOOKUPS = [
+  { name: "claims", verb: "CLAIMS.LOOKUP", local: ACCOUNT_LOOKUP, response: {} },
+  // Every server answers, and by default NATS forwards only the first response.
+  { name: "replicas", verb: "JSZ", local: REPLICA_LOOKUP, response: { response_type: "Stream" } },
+] as const;
+
 /** Issues the NATS operator JWT, which is the servers' root of trust. */
 export function operatorToken(operator: KeyPair, system: Account, nowMs: number): string {
   const nats = { type: "operator", system_account: system.key.publicKey };
@@ -42,7 +49,10 @@ export function accountToken(
   nowMs: number,
 ): string {
   const { name, key, storageBytes, signers, revoked } = account;
-  const shared = key.publicKey === system ? { exports: 1, wildcards: true } : { imports: 1 };
+  const shared =
+    key.publicKey === system
+      ? { exports: LOOKUPS.length, wildcards: true }
+      : { imports: LOOKUPS.length };
   const limits = {
     subs: ANY,
     data: ANY,
@@ -55,7 +65,7 @@ export function accountToken(
   const revocations = Object.entries(revoked).map(([user, at]) => [user, Math.ceil(at / 1000)]);
   const nats = {
     type: "account",
-    ...lookup(key.publicKey, system),
+    ...lookups(key.publicKey, system),
     limits: storageBytes === 0 ? limits : { ...limits, ...storage },
     signing_keys: signers.map(({ role, key: signer, permissions }) => ({
       kind: "user_scope",
@@ -73,18 +83,27 @@ export function accountToken(
   return issueToken(operator, { sub: key.publicKey, name, nowMs, nats });
 }
 
-/**
- * Returns the export or import that lets an account look up its own JWT, but no other account's.
- */
-function lookup(account: string, system: string) {
-  const shared = { name: "claims", type: "service" };
-  const subject = (whose: string) => `$SYS.REQ.ACCOUNT.${whose}.CLAIMS.LOOKUP`;
+/** Returns the exports or imports that let an account ask about itself, but about no other account. */
+function lookups(account: string, system: string): { exports: object[] } | { imports: object[] } {
+  const service = (name: string, verb: string, whose: string) => ({
+    name,
+    type: "service",
+    subject: `$SYS.REQ.ACCOUNT.${whose}.${verb}`,
+  });
   return account === system
-    ? { exports: [{ ...shared, subject: subject("*"), account_token_position: 4 }] }
+    ? {
+        exports: LOOKUPS.map(({ name, verb, response }) => ({
+          ...service(name, verb, "*"),
+          ...response,
+          account_token_position: 4,
+        })),
+      }
     : {
-        imports: [
-          { ...shared, subject: subject(account), account: system, local_subject: ACCOUNT_LOOKUP },
-        ],
+        imports: LOOKUPS.map(({ name, verb, local }) => ({
+          ...service(name, verb, account),
+          account: system,
+          local_subject: local,
+        })),
       };
 }
 

@@ -63,7 +63,14 @@ export { withPendingKey } from "./pending-key.ts";
 export { createPerson, PERSON_ROLES, type PersonRole, withRevokedUser } from "./people.ts";
 export { type IssuedPerson, listPeople, recordPerson } from "./people-list.ts";
 export { type Refusal, RequestAuthenticator, type Sender } from "./request-authenticator.ts";
-export { ACCOUNT_LOOKUP, type AccountName, type Role, type RoleName, roles } from "./roles.ts";
+export {
+  ACCOUNT_LOOKUP,
+  type AccountName,
+  REPLICA_LOOKUP,
+  type Role,
+  type RoleName,
+  roles,
+} from "./roles.ts";
 export { accountsOf, createRoot, type Plane, type Root, signerOf, withPlane } from "./root.ts";
 export { withRotatedKey } from "./rotate.ts";
 export { formatServerConfig, type ServerConfig } from "./server-config.ts";

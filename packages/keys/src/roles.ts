@@ -24,6 +24,9 @@ export interface Role {
  */
 export const ACCOUNT_LOOKUP = "$ACCOUNT.CLAIMS";
 
+/** The subject on which every server reports its clock and its replicas of the account's streams. */
+export const REPLICA_LOOKUP = "$ACCOUNT.REPLICAS";
+
 /** Allows one subscription for each of a host's up to 1,000 workloads, plus a few more. */
 const HOST_LIMITS = { subs: 1008, payload: 256 * 1024 };
 
@@ -101,6 +104,9 @@ export function roles(prefix: string) {
         ...["config.commit", "blob.>", "version.*", "checkpoint.>"].map((to) => `${prefix}.${to}`),
         ...internal("batch.want", "content.want", "flow.check", "instance.version-keeper.*"),
         "$JS.API.STREAM.CREATE.*",
+        // To compare the servers' replicas, and all clocks.
+        REPLICA_LOOKUP,
+        ...calls("service.status"),
         ACCOUNT_LOOKUP,
         `${prefix}.audit`,
         ...["BLOBS", "CONTENT", "VERSIONS", "RENDERED"].map(

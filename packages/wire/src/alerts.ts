@@ -11,6 +11,8 @@ export const ALERT_EVENTS = [
   "certificate-expiring",
   "route-empty",
   "route-panicking",
+  "server-unhealthy",
+  "quorum-lost",
 ] as const;
 
 export type AlertEvent = (typeof ALERT_EVENTS)[number];

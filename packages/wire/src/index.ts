@@ -88,6 +88,7 @@ export {
 } from "./protocols.ts";
 export { readMessage } from "./read-message.ts";
 export { readUp } from "./read-up.ts";
+export { hasQuorum, serverProblemLines } from "./server-report.ts";
 export {
   createSourceDrops,
   describeSourceDrops,

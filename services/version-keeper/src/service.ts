@@ -11,6 +11,7 @@ export const keeperService: ServiceMain<KeeperOptions> = {
   own: OWN_OPTIONS,
   createsStreams: true,
   keepsBallast: true,
+  watchesServers: true,
   create: (env) =>
     createKeeper({ ...env, webhooks: new HttpWebhooks(env.options), journals: journalFolder(env) }),
 };

@@ -46,6 +46,7 @@ const PUBLISHERS: Readonly<Record<string, readonly RoleName[]>> = {
   "$JS.API.STREAM.SNAPSHOT.rw-CONFIG": ["admin"],
   "$JS.API.STREAM.MSG.DELETE.rw-CONFIG": ["admin"],
   "$ACCOUNT.CLAIMS": ["registrar", "version-keeper", "admin"],
+  "$ACCOUNT.REPLICAS": ["version-keeper", "admin"],
   "_INBOX.somebody.1": [...SERVICES, "admin"],
   "rw.agent.SOMEBODY.web-1.hello": ["admin"],
   "rw.agent.SOMEBODY.web-1.up.gateway": ["admin"],

@@ -96,7 +96,8 @@ it("reads a commit that is damaged on one server from the others, and names that
   await third.kill();
   renameSync(join(third.storeDir, "jetstream"), join(third.storeDir, "jetstream.damaged"));
   await third.restart();
-  const isRepaired = (text: string) => text.includes("every server has the same commits");
+  const isRepaired = (text: string) =>
+    text.includes("3 of 3 servers are current") && !text.includes("not checked: the");
   await eventually("the repair", doctor, isRepaired, DEADLINE_MS);
   await plane.stop();
 

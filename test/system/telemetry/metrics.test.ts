@@ -64,6 +64,9 @@ const KERNEL_ONLY = [
   "ringwall_agent_dns_records",
 ];
 
+/** Only a NATS cluster has these; e2e/server-health.test.ts checks them. */
+const CLUSTER_ONLY = ["ringwall_quorum", "ringwall_server_problem"];
+
 describe("the metrics pages", () => {
   it.each(PROCESSES)("of the %s show every documented metric and nothing else", async (name) => {
     const missing = async () => {
@@ -71,7 +74,7 @@ describe("the metrics pages", () => {
       return metricsOf(name)
         .filter((metric) => !isRare(metric) && !families.has(metric.name))
         .map((metric) => metric.name)
-        .filter((metric) => !KERNEL_ONLY.includes(metric));
+        .filter((metric) => ![...KERNEL_ONLY, ...CLUSTER_ONLY].includes(metric));
     };
     await eventually("every metric", missing, (names) => names.length === 0);
     expect(undescribed(name, await page(name))).toEqual([]);

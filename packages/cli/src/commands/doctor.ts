@@ -1,6 +1,6 @@
 import { failure, messageOf, OperatorError, success } from "@ringwall/basics";
-import { readExpiries } from "@ringwall/bus/client";
-import { listServices } from "@ringwall/client";
+import { isClustered, readExpiries } from "@ringwall/bus/client";
+import { latestServerReport } from "@ringwall/client";
 import { Command } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { parseClusterUrl } from "../connection/cluster-url.ts";
@@ -17,10 +17,12 @@ import {
   kubernetesChecks,
 } from "../doctor/kubernetes-checks.ts";
 import { nodeCheck } from "../doctor/node-check.ts";
+import { serverChecks } from "../doctor/server-checks.ts";
 import { EXIT_CODES, ExitStatus } from "../errors.ts";
 import { foldLine } from "../output/fold-line.ts";
 import type { Out } from "../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
+import { inspectIfAllowed, surveyServices } from "../survey.ts";
 import { cliVersion } from "./version.ts";
 
 /** `ringwall doctor`. */
@@ -28,7 +30,7 @@ export function doctorCommand(context: CommandContext): Command {
   return new Command()
     .description(
       "Checks this host (Node, kernel, nft, permissions), NATS (version, limits, clock, " +
-        "durability, streams, expiry of certificates and of your credentials) and the control " +
+        "durability, streams, each server and the quorum, expiry of certificates and of your credentials) and the control " +
         "plane (services, versions, configuration, agents). If that runs in Kubernetes, it also " +
         "checks admission webhooks and access to NATS, and this host only if it has an agent." +
         "\nExits with 6 if a check fails. Unless the services have it, set " +
@@ -85,16 +87,23 @@ async function remoteChecks({
   try {
     // Do not retry: an unreachable server is itself the diagnosis.
     await using operator = await connectOperator({ ...globals, retry: false }, out, interrupted);
-    const services = await listServices(operator).then(success, (error: unknown) =>
+    const { bus } = operator;
+    const hasCluster = isClustered(bus.nc);
+    const inspection = await inspectIfAllowed(bus, interrupted);
+    const survey = await surveyServices(operator, bus).then(success, (error: unknown) =>
       failure(messageOf(error)),
     );
-    const reports = services.ok ? services.value.flatMap(({ store }) => store ?? []) : [];
+    const services = survey.ok ? survey.value.services : [];
+    const servers = inspection?.report ?? latestServerReport(services);
+    const reports = services.flatMap(({ store }) => store ?? []);
     const url = context.environment.RINGWALL_NATS_MONITOR_URL;
+    const expected = { version: cliVersion(), environment: globals.environment };
     const checks = [
-      ...(await busChecks(operator.bus, { url, reports }, address !== undefined)),
-      ...(services.ok
-        ? await controlPlaneChecks(operator, services.value, cliVersion(), globals.environment)
-        : [fail("services", services.reason, "run `ringwall status` for details")]),
+      ...(await busChecks(bus, { url, reports }, address !== undefined, inspection)),
+      ...serverChecks(servers, hasCluster),
+      ...(survey.ok
+        ? await controlPlaneChecks(operator, survey.value, servers, expected)
+        : [fail("services", survey.reason, "run `ringwall status` for details")]),
     ];
     // The checks above report why the fleet cannot be read.
     return { checks, cluster: await findHostingCluster(operator, address).catch(() => address) };

@@ -7,7 +7,6 @@ import {
   formatIdList,
   keptEnforcedLines,
   listNotEnforcing,
-  listServices,
   listStatus,
   type NotEnforcing,
   type Operator,
@@ -18,7 +17,13 @@ import {
   shortHex,
   timeText,
 } from "@ringwall/client";
-import { AgentState, decodeReason, type ServiceStatusResponse, StatusReason } from "@ringwall/wire";
+import {
+  AgentState,
+  decodeReason,
+  type ServiceStatusResponse,
+  StatusReason,
+  serverProblemLines,
+} from "@ringwall/wire";
 import { Command } from "commander";
 import { type CopiedHost, copiedHosts, copiedLines } from "../copied-hosts.ts";
 import { type AlertsJson, alertLines, alertsJson } from "../output/alerts.ts";
@@ -31,13 +36,16 @@ import { countedNoun } from "../output/counted-noun.ts";
 import { foldLine } from "../output/fold-line.ts";
 import { notEnforcingLines } from "../output/not-enforcing.ts";
 import { type RouteStatus, routeStatus, routeStatusLines } from "../output/route-status.ts";
+import { serverLines, serversJson } from "../output/server-status.ts";
 import { paintState } from "../output/states.ts";
 import {
   readUnconfirmedPeers,
   type UnconfirmedPeers,
   unconfirmedPeerLines,
 } from "../output/unconfirmed-peers.ts";
+import { serviceProblems } from "../service-problems.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
+import { type Survey, survey } from "../survey.ts";
 import { checkStatus } from "./status-check.ts";
 
 const TITLE_WIDTH = 15;
@@ -50,21 +58,36 @@ export function statusCommand(context: CommandContext): Command {
       "Shows every service instance, the head of the configuration, whether it has converged, and " +
         "the number of agents in each state.",
     )
-    .option("--check", "only check the services; exit with 6 if one is down or not ready")
+    .option("--check", "only check the services and servers; exit with 6 if one is unhealthy")
     .action((options: { readonly check?: boolean }, command: Command) =>
       withSession(context, command, options.check === true ? checkStatus : status),
     );
 }
 
 async function status(session: Session): Promise<void> {
-  const { out } = session;
-  const operator = await session.operator();
-  const services = await listServices(operator);
+  const found = await survey(session);
+  const { services, unresponsive, servers } = found;
+  const lines = servers ? serverProblemLines(servers) : [];
   if (services.length === 0) {
+    const isRunning = lines.length > 0 || unresponsive.length > 0;
     throw new OperatorError("transport", "no control plane service is responding", {
-      hint: "start it (`ringwall dev`), or check --context and --prefix",
+      lines: isRunning ? [...lines, ...serviceProblems(services, unresponsive)] : [],
+      hint: isRunning
+        ? "see `ringwall doctor`"
+        : "start it (`ringwall dev`), or check --context and --prefix",
     });
   }
+  await showStatus(session, found).catch((error: unknown) => {
+    if (lines.length === 0 || !(error instanceof OperatorError) || error.code !== "transport")
+      throw error;
+    throw new OperatorError("transport", error.message, { lines, hint: "see `ringwall doctor`" });
+  });
+}
+
+async function showStatus(session: Session, found: Survey): Promise<void> {
+  const { out } = session;
+  const { services } = found;
+  const operator = await session.operator();
   const tree = await readHeadSummary(operator);
   const sequence = tree.head?.inputs?.configSequence ?? 0n;
   const [agents, { kept, kubernetes, routes }, convergence, degraded, notEnforcing, unconfirmed] =
@@ -81,6 +104,7 @@ async function status(session: Session): Promise<void> {
   const document = {
     environment: tree.environment,
     services: services.map(serviceJson),
+    ...serversJson(found),
     head:
       tree.head === undefined
         ? null
@@ -119,7 +143,7 @@ async function status(session: Session): Promise<void> {
   };
   const waits = pendingCommitText(tree.waiting);
   const counted = `${countedNoun(convergence.hasGuests)}s`;
-  out.result(document, () => formatStatus(session, services, document, waits, counted));
+  out.result(document, () => formatStatus(session, found, document, waits, counted));
 }
 
 /**
@@ -219,7 +243,7 @@ interface StatusDocument extends UnconfirmedPeers, RouteStatus {
 
 function formatStatus(
   session: Session,
-  services: readonly ServiceStatusResponse[],
+  found: Survey,
   {
     environment,
     head,
@@ -249,9 +273,9 @@ function formatStatus(
       { title: "SLOTS", cell: (row) => `${row.slots.length}`, align: "right" },
       { title: "", cell: (row) => row.reason, flexible: true },
     ],
-    services,
+    found.services,
   );
-  const lines: string[] = [];
+  const lines = serverLines(out, found).map((line) => "servers".padEnd(TITLE_WIDTH) + line);
   lines.push(
     head === null
       ? `configuration  ${heldReason === "" ? "no commit yet" : paint.red(`held: ${heldReason}`)}`

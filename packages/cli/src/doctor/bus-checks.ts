@@ -1,16 +1,21 @@
 import { messageOf } from "@ringwall/basics";
-import { type Bus, diffTopology, isDenied, syncWarning } from "@ringwall/bus/client";
+import {
+  type Bus,
+  diffTopology,
+  type Inspection,
+  isClustered,
+  isStreamNotFound,
+  syncWarning,
+} from "@ringwall/bus/client";
 import { STREAMS } from "@ringwall/streams";
-import type { StoreStatus } from "@ringwall/wire";
+import { hasQuorum, type StoreStatus } from "@ringwall/wire";
 import { type Check, fail, ok, warn } from "./check.ts";
-import { replicaChecks } from "./replica-checks.ts";
 import { roomChecks } from "./room-checks.ts";
+import { checkLocalClock } from "./server-checks.ts";
 import { checkServerVersion } from "./server-version.ts";
 
 const MIN_PAYLOAD_BYTES = 1024 * 1024;
 const SLOW_MS = 50;
-const SKEW_WARN_MS = 500;
-const SKEW_FAIL_MS = 5000;
 
 /** The ways to see NATS's monitoring endpoint: directly, or through the services. */
 export interface Monitoring {
@@ -23,31 +28,35 @@ export async function busChecks(
   bus: Bus,
   monitoring: Monitoring,
   isTunnelled: boolean,
+  inspection: Inspection | undefined,
 ): Promise<readonly Check[]> {
   return [
     checkServerVersion(bus.nc.info?.version ?? "unknown", bus.nc.getServer()),
     checkMaxPayload(bus),
     await checkLatency(bus, isTunnelled),
     await checkDurability(monitoring),
-    ...(await storeChecks(bus, monitoring)),
+    ...(await storeChecks(bus, monitoring, inspection)),
   ];
 }
 
-/** Runs the JetStream checks, which need the admin role. Other roles get a single warning. */
-async function storeChecks(bus: Bus, monitoring: Monitoring): Promise<readonly Check[]> {
-  try {
-    await bus.jsm.getAccountInfo();
-  } catch (error) {
-    if (isDenied(error)) {
-      const found = "not checked: your role may not read the clock, storage and streams";
-      return [warn("store", found, "ask an admin to run ringwall doctor")];
-    }
+/** Runs the JetStream checks. Only the admin role has an `inspection`; others get a single warning. */
+async function storeChecks(
+  bus: Bus,
+  monitoring: Monitoring,
+  inspection: Inspection | undefined,
+): Promise<readonly Check[]> {
+  if (inspection === undefined) {
+    const found = "not checked: your role may not read the clock, storage and streams";
+    return [warn("store", found, "ask an admin to run ringwall doctor")];
+  }
+  const { report, localSkewMs } = inspection;
+  if (report.servers.length > 1 && !hasQuorum(report)) {
+    return [checkLocalClock(localSkewMs), warn("store", "not checked without a quorum", "")];
   }
   return [
-    await checkClockSkew(bus),
+    checkLocalClock(localSkewMs),
     ...(await roomChecks(bus, monitoring.url, monitoring.reports)),
     ...(await checkStreams(bus)),
-    ...(await replicaChecks(bus)),
   ];
 }
 
@@ -69,38 +78,6 @@ async function checkLatency(bus: Bus, isTunnelled: boolean): Promise<Check> {
         "run the services closer to NATS: each change crosses it five times",
       )
     : ok("distance to NATS", found);
-}
-
-/** Estimates clock skew from the timestamp in a JetStream response, taken at mid round trip. */
-async function checkClockSkew(bus: Bus): Promise<Check> {
-  const subject = "clock";
-  try {
-    const askedMs = Date.now();
-    const answer = await bus.nc.request(
-      `$JS.API.STREAM.INFO.${bus.names.stream("CONFIG")}`,
-      undefined,
-      { timeout: 3000 },
-    );
-    const answeredMs = Date.now();
-    const serverMs = Date.parse(readTimestamp(answer.json()) ?? "");
-    if (Number.isNaN(serverMs)) return ok(subject, "the NATS server does not report its time");
-    const skewMs = Math.abs(serverMs - (askedMs + answeredMs) / 2);
-    const found = `${Math.round(skewMs)} ms from the NATS server's clock`;
-    if (skewMs < SKEW_WARN_MS) return ok(subject, found);
-    const todo = "synchronise both clocks with NTP: reported rollout times are off by this amount";
-    return skewMs < SKEW_FAIL_MS ? warn(subject, found, todo) : fail(subject, found, todo);
-  } catch (error) {
-    return warn(
-      subject,
-      messageOf(error),
-      "this host's clock could not be compared with the NATS server's",
-    );
-  }
-}
-
-function readTimestamp(answer: unknown): string | undefined {
-  const known = typeof answer === "object" && answer !== null && "ts" in answer;
-  return known && typeof answer.ts === "string" ? answer.ts : undefined;
 }
 
 async function checkDurability({ url, reports }: Monitoring): Promise<Check> {
@@ -127,7 +104,8 @@ async function checkStreams(bus: Bus): Promise<readonly Check[]> {
       change.kind === "update" ? [`${change.stream} ${change.setting}`] : [],
     );
     if (missing.length > 0) {
-      return [fail(subject, `missing: ${missing.join(", ")}`, "ringwall topology apply")];
+      const todo = `ringwall topology apply${replicas === 1 ? "" : ` --replicas ${replicas}`}`;
+      return [fail(subject, `missing: ${missing.join(", ")}`, todo)];
     }
     const copies = replicas === 1 ? "1 replica" : `${replicas} replicas`;
     return [
@@ -136,7 +114,8 @@ async function checkStreams(bus: Bus): Promise<readonly Check[]> {
         : warn(subject, different.join(", "), `ringwall topology diff --replicas ${replicas}`),
     ];
   } catch (error) {
-    return [fail(subject, messageOf(error), "`ringwall status` shows whether NATS is reachable")];
+    const found = `could not be checked: ${messageOf(error)}`;
+    return [fail(subject, found, "`ringwall status` shows whether NATS is reachable")];
   }
 }
 
@@ -145,7 +124,8 @@ async function replicasOf(bus: Bus): Promise<number> {
   try {
     const info = await bus.jsm.streams.info(bus.names.stream("CONFIG"));
     return info.config.num_replicas;
-  } catch {
-    return 1;
+  } catch (error) {
+    if (!isStreamNotFound(error)) throw error;
+    return isClustered(bus.nc) ? 3 : 1;
   }
 }

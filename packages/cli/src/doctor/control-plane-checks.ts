@@ -1,5 +1,7 @@
 import { messageOf, OperatorError } from "@ringwall/basics";
+import type { ServiceSurvey } from "@ringwall/bus/client";
 import {
+  adviceForHold,
   convergenceOf,
   count,
   countStates,
@@ -7,11 +9,11 @@ import {
   readLiveTree,
 } from "@ringwall/client";
 import { SERVICE_NAMES } from "@ringwall/keys";
-import type { ConvergenceResponse, ServiceStatusResponse } from "@ringwall/wire";
+import type { ConvergenceResponse, ServerReport, ServiceStatusResponse } from "@ringwall/wire";
 import type { BusOperator } from "../connection/bus-operator.ts";
 import { copiedLines, listCopiedHosts } from "../copied-hosts.ts";
 import { countedNoun } from "../output/counted-noun.ts";
-import { NEEDED_SERVICES } from "../service-problems.ts";
+import { NEEDED_SERVICES, UNRESPONSIVE } from "../service-problems.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 import { checkClusterPolicies } from "./cluster-policy-checks.ts";
 import { enforcementChecks } from "./enforcement-checks.ts";
@@ -22,38 +24,37 @@ import { routeChecks } from "./route-checks.ts";
 const FLOW_KEEPER = "flow-keeper";
 const DISCOVERY_MS = 700;
 
+const OVERLOADED = "see whether its machine is overloaded or its process is stopped";
 const SUSPENDED = "a restored commit waits for you, and no other can use --confirm-within";
 const DECIDE = "run `ringwall confirm`, or `ringwall confirm --reject`";
 
-/**
- * Checks the control plane's services, versions, configuration and agents. `wanted` is the expected
- * environment.
- */
+/** Checks the control plane's services, versions, configuration and agents. */
 export async function controlPlaneChecks(
   operator: BusOperator,
-  services: readonly ServiceStatusResponse[],
-  version: string,
-  wanted: string | undefined,
+  survey: ServiceSurvey,
+  servers: ServerReport | undefined,
+  expected: { readonly version: string; readonly environment: string | undefined },
 ): Promise<readonly Check[]> {
+  const { services } = survey;
   // With one NATS server, a second instance does not help the control plane to survive a failure.
   const isClustered = operator.bus.nc.info?.cluster !== undefined;
   const missing = NEEDED_SERVICES.filter((name) =>
     services.every(({ service }) => service !== name),
   );
   const checks = [
-    ...NEEDED_SERVICES.map((name) => checkService(name, services, isClustered)),
-    checkFlowKeeper(services, isClustered),
-    checkEnvironments(services, wanted),
+    ...NEEDED_SERVICES.map((name) => checkService(name, survey, isClustered)),
+    checkFlowKeeper(survey, isClustered),
+    checkEnvironments(services, expected.environment),
     ...services.flatMap(checkMissingPods),
     ...services.flatMap(checkJournals),
   ];
-  checks.push(await checkVersions(operator, version));
+  checks.push(await checkVersions(operator, expected.version));
   if (missing.length > 0) return checks;
   try {
     const convergence = await convergenceOf(operator);
     const counted = `${countedNoun(convergence.hasGuests)}s`;
     checks.push(
-      ...(await checkConfiguration(operator, convergence, counted)),
+      ...(await checkConfiguration(operator, convergence, counted, servers)),
       ...(await checkAgents(operator, counted)),
       ...enforcementChecks(await listNotEnforcing(operator)),
     );
@@ -70,12 +71,13 @@ export async function controlPlaneChecks(
 
 function checkService(
   name: string,
-  services: readonly ServiceStatusResponse[],
+  { services, unresponsive }: ServiceSurvey,
   isClustered: boolean,
 ): Check {
   const instances = services.filter((each) => each.service === name);
   const unready = instances.filter(({ ready }) => !ready);
   const [first] = unready;
+  if (unresponsive.includes(name)) return fail(name, UNRESPONSIVE, OVERLOADED);
   if (instances.length === 0) return fail(name, "no instance answers", `start the ${name}`);
   if (first !== undefined && unready.length === instances.length) {
     return fail(name, first.reason, "see the service's /readyz endpoint and its log");
@@ -92,9 +94,10 @@ function checkService(
     : ok(name, count(instances.length, "instance"));
 }
 
-function checkFlowKeeper(services: readonly ServiceStatusResponse[], isClustered: boolean): Check {
-  return services.some((each) => each.service === FLOW_KEEPER)
-    ? checkService(FLOW_KEEPER, services, isClustered)
+function checkFlowKeeper(survey: ServiceSurvey, isClustered: boolean): Check {
+  if (survey.unresponsive.includes(FLOW_KEEPER)) return warn(FLOW_KEEPER, UNRESPONSIVE, OVERLOADED);
+  return survey.services.some((each) => each.service === FLOW_KEEPER)
+    ? checkService(FLOW_KEEPER, survey, isClustered)
     : warn(FLOW_KEEPER, "no instance answers", "start the flow-keeper to record flows");
 }
 
@@ -159,11 +162,14 @@ async function checkConfiguration(
   operator: BusOperator,
   { heldReason, converged, acked, agents: wanted }: ConvergenceResponse,
   counted: string,
+  servers: ServerReport | undefined,
 ): Promise<readonly Check[]> {
   const { head, files, waiting } = await readLiveTree(operator);
   const subject = head?.inputs ? `commit ${head.inputs.configSequence}` : "configuration";
   if (heldReason !== "") {
-    const todo = "restore the stream that is missing, or ringwall accept-state --expect-commits N";
+    const todo =
+      adviceForHold(servers) ??
+      "restore the stream that is missing, or ringwall accept-state --expect-commits N";
     return [fail(subject, `held: ${heldReason}`, todo)];
   }
   if (head === undefined) return [ok(subject, "no commit yet; next: ringwall apply -f FOLDER")];

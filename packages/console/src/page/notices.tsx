@@ -19,6 +19,7 @@ export function Notices() {
   return (
     <section class="notices" aria-label="Problems" aria-live="polite">
       <ConnectionNotice now={now} />
+      {now.state === "live" && now.serverProblems.length > 0 ? <ServersNotice now={now} /> : null}
       {now.held === "" ? null : <HeldNotice now={now} />}
       {now.state === "live" && (now.downServices?.length ?? 0) > 0 ? (
         <ServiceDownNotice now={now} />
@@ -71,11 +72,26 @@ function AsOf({ unixMs }: { readonly unixMs: number }) {
   );
 }
 
+function ServersNotice({ now }: { readonly now: LinkAnswer }) {
+  return (
+    <Banner tone="bad" title="The servers need attention">
+      {now.serverProblems.join("; ")}. For the repair: <Command command="doctor" />
+    </Banner>
+  );
+}
+
 function HeldNotice({ now }: { readonly now: LinkAnswer }) {
   return (
     <Banner tone="bad" title="The control plane is held">
-      {now.held}. Nothing new is sent, and hosts keep their policy. To recover, restore the missing
-      stream or accept the current state: <Command command={now.acceptCommand} />
+      {now.held}. Nothing new is sent, and hosts keep their policy. To recover,{" "}
+      {now.holdAdvice === "" ? (
+        <>
+          restore the missing stream or accept the current state:{" "}
+          <Command command={now.acceptCommand} />
+        </>
+      ) : (
+        `${now.holdAdvice}.`
+      )}
     </Banner>
   );
 }

@@ -24,6 +24,7 @@ export interface LatestRollout {
 /** Kinds of issue, most severe first. */
 export const ISSUE_KINDS = [
   "held",
+  "server",
   "pods-held",
   "degraded",
   "not-enforcing",

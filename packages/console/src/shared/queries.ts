@@ -21,6 +21,10 @@ export interface LinkAnswer {
   readonly heardUnixMs: number;
   /** Services with no responding instance. Undefined if unknown. */
   readonly downServices: readonly string[] | undefined;
+  /** Sentences about faulty NATS servers and the quorum. Empty if none is known. */
+  readonly serverProblems: readonly string[];
+  /** What to do instead of `acceptCommand` while a server is faulty; otherwise empty. */
+  readonly holdAdvice: string;
   /** Why the control plane is held. Empty if it is not held or that is unknown. */
   readonly held: string;
   /** CLI arguments, without `ringwall`, that accept a held control plane's current state. */

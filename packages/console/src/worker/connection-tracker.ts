@@ -44,6 +44,6 @@ export class ConnectionTracker {
   }
 
   stamp(live: LiveFleet): string {
-    return `${this.name} ${this.command} ${this.user} ${this.role} ${live.downServices} ${live.held} ${live.acceptCommand} ${live.configuration.stamp}`;
+    return `${this.name} ${this.command} ${this.user} ${this.role} ${live.downServices} ${live.serverProblems} ${live.held} ${live.acceptCommand} ${live.configuration.stamp}`;
   }
 }

@@ -1,8 +1,10 @@
 import { equals } from "@bufbuild/protobuf";
 import {
+  adviceForHold,
   commitsNewestFirst,
   convergenceOf,
   type LiveConfiguration,
+  latestServerReport,
   listServices,
   type Operator,
   unwrapResponse,
@@ -16,6 +18,7 @@ import {
   type GetLeasesResponse,
   type RefusedRow,
   type ServiceStatusResponse,
+  serverProblemLines,
   toHex,
 } from "@ringwall/wire";
 import { CachedValue, problemOf } from "./cached-value.ts";
@@ -85,6 +88,17 @@ export class LiveFleet {
     const answering = this.services.value;
     if (answering === undefined) return undefined;
     return SERVICES.filter((name) => (this.#missedPolls.get(name) ?? 0) >= MAX_MISSED_POLLS);
+  }
+
+  /** Sentences about faulty NATS servers and the quorum. */
+  get serverProblems(): readonly string[] {
+    const report = latestServerReport(this.services.value ?? []);
+    return report === undefined ? [] : serverProblemLines(report);
+  }
+
+  /** What to do about a hold while a server is faulty; otherwise empty. */
+  get holdAdvice(): string {
+    return adviceForHold(latestServerReport(this.services.value ?? [])) ?? "";
   }
 
   /**

@@ -66,6 +66,17 @@ export const KEEPER_METRICS: readonly MetricDescription[] = [
   counter("ringwall_alert_deliveries_total", "Attempts to deliver an alert to a sink", {
     result: ["delivered", "failed"],
   }),
+  gauge("ringwall_server_problem", "1 while a server of the NATS cluster has this fault", {
+    server: ["NAME"],
+    kind: ["down", "no-store", "behind", "different", "clock"],
+  }),
+  gauge(
+    "ringwall_quorum",
+    "1 for the state of the NATS cluster's quorum, as this instance sees it",
+    {
+      state: ["ok", "at-risk", "lost", "unknown"],
+    },
+  ),
   gauge("ringwall_alert_sinks_failing", "Alert sinks that notifications do not reach"),
   counter("ringwall_api_failures_total", "API requests to the version-keeper that failed", {
     operation: [

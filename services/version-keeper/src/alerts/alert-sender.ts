@@ -18,6 +18,7 @@ import { AlertStore } from "./alert-store.ts";
 import { FleetObserver } from "./fleet-observer.ts";
 import { encodeNotification } from "./notification.ts";
 import { type ObserverDeps, observe } from "./observe.ts";
+import { QuorumAlert } from "./quorum-alert.ts";
 import { ALERTS_SIGNAL, SinkDispatcher } from "./sink-dispatcher.ts";
 import type { Webhooks } from "./webhooks.ts";
 
@@ -48,6 +49,7 @@ export class AlertSender {
   /** Holds the fleet observer's readers. */
   readonly #readers: Context;
   readonly #store: AlertStore;
+  readonly #quorum: QuorumAlert;
   /** The sinks of the last tree that this instance read while it was not held. */
   #sinks: readonly AlertSinkSpec[] | undefined;
   /** Empty unless some of the sinks are not used. */
@@ -60,6 +62,7 @@ export class AlertSender {
     this.#tasks = new Context(outbox, moment, "alerts");
     this.#readers = new Context(outbox, moment, "alert-readers");
     this.#store = new AlertStore(deps.context);
+    this.#quorum = new QuorumAlert(deps);
   }
 
   /** Makes the metrics exist from startup. */
@@ -73,7 +76,11 @@ export class AlertSender {
 
   /** Routes a message. Returns true if it belongs to the sender. */
   handleMessage(message: Message): boolean {
-    return this.#tasks.handleMessage(message) || this.#readers.handleMessage(message);
+    return (
+      this.#tasks.handleMessage(message) ||
+      this.#readers.handleMessage(message) ||
+      this.#quorum.handleMessage(message)
+    );
   }
 
   /** Call after each step, with whether this instance owns the job. */
@@ -86,6 +93,7 @@ export class AlertSender {
       this.#sinks = sinks;
       this.#tasks.signal(ALERTS_SIGNAL);
     }
+    this.#quorum.update(sinks ?? NO_SINKS);
     if (isOwner && held.isKnown && this.#active === undefined) {
       this.#start();
     } else if (!isOwner && this.#active !== undefined) {

@@ -1,7 +1,7 @@
 import { readLast, type Task } from "@ringwall/actor";
 import { EXPIRY_KINDS, type Expiry, type InfrastructureHealth, isExpiring } from "@ringwall/bus";
 import { type ConfigLog, readLeaseFreeze, readRouteProblems } from "@ringwall/streams";
-import { AgentState, type AlertEvent, StatusReason } from "@ringwall/wire";
+import { AgentState, type AlertEvent, type ServerReport, StatusReason } from "@ringwall/wire";
 import type { KeeperLogs } from "../context.ts";
 import type { HoldMonitor } from "../held/hold-monitor.ts";
 import type { Observation } from "./alert-evaluator.ts";
@@ -24,7 +24,7 @@ export function* observe(deps: ObserverDeps, fleet: FleetObserver): Task<Observa
   const routesRecord = yield* readLast("OWNERS", names.routeProblems);
   const routes = routesRecord && readRouteProblems(routesRecord);
   const agents = yield* fleet.connectedAgents();
-  const { storeProblems = [], expiries = [] } = deps.infrastructure?.() ?? {};
+  const { storeProblems = [], expiries = [], servers } = deps.infrastructure?.() ?? {};
   const freezes = (freezeRecord && readLeaseFreeze(freezeRecord))?.frozen ?? [];
   const silent = Math.max(0, ...freezes.map(({ held }) => held));
   const frozen = `${silent} workloads stopped sending heartbeats, and their expiry is frozen; see ringwall leases show`;
@@ -42,6 +42,8 @@ export function* observe(deps: ObserverDeps, fleet: FleetObserver): Task<Observa
       ["mass-expiry", single("leases", freezes.length === 0 ? "" : frozen)],
       ["store-nearly-full", single("store", storeProblems.join("; "))],
       ["certificate-expiring", expiring(expiries, moment().wallMs)],
+      // Without a report, a firing alert is neither repeated nor resolved.
+      ...(servers ? [["server-unhealthy", serverSubjects(servers)] as const] : []),
       ["route-empty", byService(routes?.empty, "no endpoint; calls are rejected")],
       [
         "route-panicking",
@@ -70,6 +72,15 @@ function byService(services: readonly string[] | undefined, detail: string): Sub
 function heldAgents(agents: readonly AgentSummary[]): string {
   const held = agents.filter(({ state }) => state === AgentState.HELD).length;
   return held === 0 ? "" : `agents whose policy is newer than the store: ${held}`;
+}
+
+/** Returns the faulty servers, and then the state of the quorum. */
+export function serverSubjects({ problems, quorum, summary }: ServerReport): Subjects {
+  const subjects = new Map(
+    problems.map(({ server, kind, detail }) => [`${kind}:${server}`, detail]),
+  );
+  const isQuorumNews = quorum === "lost" || (subjects.size > 0 && quorum !== "ok");
+  return isQuorumNews ? subjects.set("quorum", summary) : subjects;
 }
 
 function expiring(expiries: readonly Expiry[], nowMs: number): Subjects {

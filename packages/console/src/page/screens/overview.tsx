@@ -254,6 +254,7 @@ function Progress({ arrival: { progress }, isReading }: ProgressProps) {
 
 const KIND_NAMES: Readonly<Record<Issue["kind"], readonly [name: string, tone: string]>> = {
   held: ["Control plane held", "bad"],
+  server: ["Server unhealthy", "bad"],
   "pods-held": ["Pods not updated", "bad"],
   degraded: ["DEGRADED", "bad"],
   "not-enforcing": ["Not enforcing", "bad"],

@@ -19,6 +19,8 @@ export function linkAnswer(
     role: link.role,
     heardUnixMs: live.heardUnixMs,
     downServices: fleetView.isOld ? [] : live.downServices,
+    serverProblems: live.serverProblems,
+    holdAdvice: live.holdAdvice,
     held: live.held,
     acceptCommand: live.acceptCommand,
     environment: tree?.environment ?? "",

@@ -46,6 +46,7 @@ export function overviewAnswer(live: LiveFleet, fleetView: FleetView): OverviewA
   const isHeld = live.held !== "";
   const needs = [
     ...heldIssues(live),
+    ...live.serverProblems.map((caption) => createIssue("server", "NATS", caption, "doctor")),
     ...(fleetView.areStatesKnown ? agentIssues(agents) : []).filter(
       ({ kind }) => !isHeld || kind !== "agent-held",
     ),
@@ -115,7 +116,14 @@ function progressOf(answer: ConvergenceResponse): LatestRollout["progress"] {
 function heldIssues(live: LiveFleet): Issue[] {
   const caption = live.held;
   if (caption === "") return [];
-  return [createIssue("held", "control plane", caption, live.acceptCommand)];
+  return [
+    createIssue(
+      "held",
+      "control plane",
+      caption,
+      live.holdAdvice === "" ? live.acceptCommand : "doctor",
+    ),
+  ];
 }
 
 function agentIssues(members: readonly Agent[]): Issue[] {

@@ -22,7 +22,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/status.proto.
  */
 export const file_ringwall_v1_status: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9zdGF0dXMucHJvdG8SC3Jpbmd3YWxsLnYxIqEHCg5Xb3JrbG9hZFN0YXR1cxIQCgh3b3JrbG9hZBgBIAEoCRImCgVzdGF0ZRgCIAEoDjIXLnJpbmd3YWxsLnYxLkFnZW50U3RhdGUSDgoGZGV0YWlsGAMgASgJEg0KBWVwb2NoGAQgASgEEhQKDGhlYWRfdmVyc2lvbhgFIAEoBBIVCg1hY2tlZF92ZXJzaW9uGAYgASgEEhQKDGFja2VkX2RpZ2VzdBgHIAEoDBIjCgZpbnB1dHMYCCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFgoOcGFya2VkX2RpZ2VzdHMYCSADKAwSFAoMc2Vlbl91bml4X21zGAogASgEEg8KB2dhdGV3YXkYCyABKAkSDwoHc2Vzc2lvbhgMIAEoBBIVCg1hZ2VudF92ZXJzaW9uGA0gASgJEjUKBWZhY3RzGA4gAygLMiYucmluZ3dhbGwudjEuV29ya2xvYWRTdGF0dXMuRmFjdHNFbnRyeRITCgtkcmlmdF9jb3VudBgPIAEoBBIqCgRtb2RlGBAgASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEhUKDWFja2VkX3VuaXhfbXMYESABKAQSEAoIZmxvd3NfaWQYEiABKAQSGgoSZmxvd3NfdW50aWxfdW5peF9zGBMgASgEEhQKDHNjaGVtYV9sZXZlbBgUIAEoDRIMCgRob3N0GBUgASgJEikKBnJlYXNvbhgWIAEoDjIZLnJpbmd3YWxsLnYxLlN0YXR1c1JlYXNvbhINCgVjYXVzZRgXIAEoCRIpCgpndWVzdF9nYXBzGBggAygLMhUucmluZ3dhbGwudjEuR3Vlc3RHYXASLQoOZm9yZWlnbl9ndWVzdHMYGSADKAsyFS5yaW5nd2FsbC52MS5HdWVzdEdhcBIUCgxob3N0X3Nlc3Npb24YGiABKAQSGgoSc2hhcmVzX2Zsb3dzX3VudGlsGBsgASgIEiAKGGd1ZXN0X2Zsb3dzX3VudGlsX3VuaXhfcxgcIAEoBBIUCgxub3RfZW5mb3JjZWQYHSABKAgSKgoIcHJvYmxlbXMYHiADKA4yGC5yaW5nd2FsbC52MS5Qcm9ibGVtS2luZBIuCgxzb3VyY2VfZHJvcHMYHyADKAsyGC5yaW5nd2FsbC52MS5Tb3VyY2VEcm9wcxosCgpGYWN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEihwEKClN0YXR1c1BhZ2USDwoHZ2F0ZXdheRgBIAEoCRIUCgxzZWVuX3VuaXhfbXMYAiABKAQSLgoJd29ya2xvYWRzGAMgAygLMhsucmluZ3dhbGwudjEuV29ya2xvYWRTdGF0dXMSDwoHcmVtb3ZlZBgEIAMoCRIRCglsb2dfc3RhcnQYBSABKAQifgoRTGlzdFN0YXR1c1JlcXVlc3QSDQoFYWZ0ZXIYASABKAkSDQoFbGltaXQYAiABKA0SCwoDaWRzGAMgAygJEicKBnN0YXRlcxgEIAMoDjIXLnJpbmd3YWxsLnYxLkFnZW50U3RhdGUSFQoNbm90X2VuZm9yY2luZxgFIAEoCCKhAQoSTGlzdFN0YXR1c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISLgoJd29ya2xvYWRzGAIgAygLMhsucmluZ3dhbGwudjEuV29ya2xvYWRTdGF0dXMSDAoEbW9yZRgDIAEoCBInCgZjb3VudHMYBCADKAsyFy5yaW5nd2FsbC52MS5TdGF0ZUNvdW50IkcKClN0YXRlQ291bnQSJgoFc3RhdGUYASABKA4yFy5yaW5nd2FsbC52MS5BZ2VudFN0YXRlEhEKCXdvcmtsb2FkcxgCIAEoDSJDChBHZXRQb2xpY3lSZXF1ZXN0EhAKCHdvcmtsb2FkGAEgASgJEg8KB3ZlcnNpb24YAiABKAQSDAoEcGFydBgDIAEoDSLHAQoRR2V0UG9saWN5UmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIrCgZwb2xpY3kYAiABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFBvbGljeRINCgVlcG9jaBgDIAEoBBIOCgZkaWdlc3QYBCABKAwSIwoGaW5wdXRzGAUgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEg0KBWNvdW50GAYgASgNEgwKBGRhdGEYByABKAwiNQoSTGlzdEhpc3RvcnlSZXF1ZXN0EhAKCHdvcmtsb2FkGAEgASgJEg0KBWxpbWl0GAIgASgNImcKE0xpc3RIaXN0b3J5UmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIqCgdlbnRyaWVzGAIgAygLMhkucmluZ3dhbGwudjEuSGlzdG9yeUVudHJ5Iq4BCgxIaXN0b3J5RW50cnkSDQoFZXBvY2gYASABKAQSFAoMZnJvbV92ZXJzaW9uGAIgASgEEg8KB3ZlcnNpb24YAyABKAQSDgoGZGlnZXN0GAQgASgMEiMKBmlucHV0cxgFIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIUCgx0aW1lX3VuaXhfbXMYBiABKAQSDwoHY2hhbmdlcxgHIAMoCRIMCgRub3RlGAggASgJIi0KEkNvbnZlcmdlbmNlUmVxdWVzdBIXCg9jb25maWdfc2VxdWVuY2UYASABKAQi5QEKE0NvbnZlcmdlbmNlUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZW5kZXJlZBgCIAEoCBIRCgljb252ZXJnZWQYAyABKAgSDgoGYWdlbnRzGAQgASgNEg0KBWFja2VkGAUgASgNEioKB21pc3NpbmcYBiADKAsyGS5yaW5nd2FsbC52MS5NaXNzaW5nQWdlbnQSEwoLaGVsZF9yZWFzb24YByABKAkSDwoHb2ZmbGluZRgIIAEoDRISCgpoYXNfZ3Vlc3RzGAkgASgIIkAKDE1pc3NpbmdBZ2VudBIQCgh3b3JrbG9hZBgBIAEoCRIOCgZyZWFzb24YAiABKAkSDgoGZGV0YWlsGAMgASgJIjIKFFdhdGNoVmVyc2lvbnNSZXF1ZXN0Eg0KBWluYm94GAEgASgJEgsKA2lkcxgCIAMoCSIWChRTZXJ2aWNlU3RhdHVzUmVxdWVzdCKEBAoVU2VydmljZVN0YXR1c1Jlc3BvbnNlEhAKCGluc3RhbmNlGAEgASgJEg8KB3NlcnZpY2UYAiABKAkSDQoFcmVhZHkYAyABKAgSDgoGcmVhc29uGAQgASgJEg0KBXNsb3RzGAUgAygJEhMKC2Vudmlyb25tZW50GAYgASgJEiMKBmlucHV0cxgHIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIoCgZhbGVydHMYCCABKAsyGC5yaW5nd2FsbC52MS5BbGVydFN0YXR1cxI0CgxtaXNzaW5nX3BvZHMYCSABKAsyHi5yaW5nd2FsbC52MS5NaXNzaW5nUG9kc1N0YXR1cxInCgVzdG9yZRgKIAEoCzIYLnJpbmd3YWxsLnYxLlN0b3JlU3RhdHVzEhkKEW1hcmtzX3F1YXJhbnRpbmVzGAsgASgIEjIKDnJlbmRlcl9zdW1tYXJ5GAwgASgLMhoucmluZ3dhbGwudjEuUmVuZGVyU3VtbWFyeRI5ChBoZWxkX3F1YXJhbnRpbmVzGA0gAygLMh8ucmluZ3dhbGwudjEuRW5mb3JjZWRRdWFyYW50aW5lEhgKEGxvc3RfcXVhcmFudGluZXMYDiADKAkSFwoPam91cm5hbF9wcm9ibGVtGA8gASgJEhoKEnJlYWRzX3Bhc3RlZF9mb3JtcxgQIAEoCCKXAgoNUmVuZGVyU3VtbWFyeRIwCg1rZXB0X2VuZm9yY2VkGAEgAygLMhkucmluZ3dhbGwudjEuS2VwdEVuZm9yY2VkEhcKD2ZvbGxvd3NfY2x1c3RlchgCIAEoCBIbChNjbHVzdGVyX2hvbGRfcmVhc29uGAMgASgJEioKBnJvdXRlcxgEIAEoCzIaLnJpbmd3YWxsLnYxLlJvdXRlUHJvYmxlbXMSNwoRZW5kcG9pbnRfcHJvYmxlbXMYBSADKAsyHC5yaW5nd2FsbC52MS5FbmRwb2ludFByb2JsZW0SHgoWZW5kcG9pbnRfcHJvYmxlbV9jb3VudBgGIAEoDRIZChF3ZWlnaHRlZF9zZXJ2aWNlcxgHIAMoCSIxCg1Sb3V0ZVByb2JsZW1zEg0KBWVtcHR5GAEgAygJEhEKCXBhbmlja2luZxgCIAMoCSI0Cg9FbmRwb2ludFByb2JsZW0SEAoId29ya2xvYWQYASABKAkSDwoHbWVzc2FnZRgCIAEoCSI3CgxLZXB0RW5mb3JjZWQSEAoId29ya2xvYWQYASABKAkSFQoNZGVjbGFyZWRfbW9kZRgCIAEoCSI3CgtTdG9yZVN0YXR1cxIUCgxzeW5jX3dhcm5pbmcYASABKAkSEgoKdXNlZF9yYXRpbxgCIAEoASJFChFNaXNzaW5nUG9kc1N0YXR1cxINCgVjb3VudBgBIAEoDRIRCgl3b3JrbG9hZHMYAiADKAkSDgoGcmVhc29uGAMgASgJKtUBCgpBZ2VudFN0YXRlEhsKF0FHRU5UX1NUQVRFX1VOU1BFQ0lGSUVEEAASFgoSQUdFTlRfU1RBVEVfU1lOQ0VEEAESFwoTQUdFTlRfU1RBVEVfUEVORElORxACEhgKFEFHRU5UX1NUQVRFX0RFR1JBREVEEAMSFAoQQUdFTlRfU1RBVEVfSEVMRBAEEhcKE0FHRU5UX1NUQVRFX1VOS05PV04QBRIXChNBR0VOVF9TVEFURV9SRU1PVkVEEAYSFwoTQUdFTlRfU1RBVEVfT0ZGTElORRAHKsEDCgxTdGF0dXNSZWFzb24SHQoZU1RBVFVTX1JFQVNPTl9VTlNQRUNJRklFRBAAEhcKE1NUQVRVU19SRUFTT05fT1RIRVIQARIfChtTVEFUVVNfUkVBU09OX0FHRU5UX1RPT19PTEQQAhIYChRTVEFUVVNfUkVBU09OX1BBUktFRBADEh4KGlNUQVRVU19SRUFTT05fTk9UX0VORk9SQ0VEEAQSGwoXU1RBVFVTX1JFQVNPTl9EVVBMSUNBVEUQBRIjCh9TVEFUVVNfUkVBU09OX05BTUVTX05PVF9MRUFSTkVEEAYSIQodU1RBVFVTX1JFQVNPTl9CUklER0VTX05PVF9DVVQQBxInCiNTVEFUVVNfUkVBU09OX0NPTk5FQ1RJT05TX05PVF9FTkRFRBAIEigKJFNUQVRVU19SRUFTT05fQUREUkVTU0VTX05PVF9SRVBPUlRFRBAJEiMKH1NUQVRVU19SRUFTT05fU09DS0VUU19OT1RfTU9WRUQQChIjCh9TVEFUVVNfUkVBU09OX0dVRVNUU19OT1RfUk9VVEVEEAsSHAoYU1RBVFVTX1JFQVNPTl9OT1RfUk9VVEVEEAxiBnByb3RvMw", [file_ringwall_v1_alerts, file_ringwall_v1_config, file_ringwall_v1_inputs, file_ringwall_v1_policy, file_ringwall_v1_session]);
+  fileDesc("ChhyaW5nd2FsbC92MS9zdGF0dXMucHJvdG8SC3Jpbmd3YWxsLnYxIqEHCg5Xb3JrbG9hZFN0YXR1cxIQCgh3b3JrbG9hZBgBIAEoCRImCgVzdGF0ZRgCIAEoDjIXLnJpbmd3YWxsLnYxLkFnZW50U3RhdGUSDgoGZGV0YWlsGAMgASgJEg0KBWVwb2NoGAQgASgEEhQKDGhlYWRfdmVyc2lvbhgFIAEoBBIVCg1hY2tlZF92ZXJzaW9uGAYgASgEEhQKDGFja2VkX2RpZ2VzdBgHIAEoDBIjCgZpbnB1dHMYCCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFgoOcGFya2VkX2RpZ2VzdHMYCSADKAwSFAoMc2Vlbl91bml4X21zGAogASgEEg8KB2dhdGV3YXkYCyABKAkSDwoHc2Vzc2lvbhgMIAEoBBIVCg1hZ2VudF92ZXJzaW9uGA0gASgJEjUKBWZhY3RzGA4gAygLMiYucmluZ3dhbGwudjEuV29ya2xvYWRTdGF0dXMuRmFjdHNFbnRyeRITCgtkcmlmdF9jb3VudBgPIAEoBBIqCgRtb2RlGBAgASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEhUKDWFja2VkX3VuaXhfbXMYESABKAQSEAoIZmxvd3NfaWQYEiABKAQSGgoSZmxvd3NfdW50aWxfdW5peF9zGBMgASgEEhQKDHNjaGVtYV9sZXZlbBgUIAEoDRIMCgRob3N0GBUgASgJEikKBnJlYXNvbhgWIAEoDjIZLnJpbmd3YWxsLnYxLlN0YXR1c1JlYXNvbhINCgVjYXVzZRgXIAEoCRIpCgpndWVzdF9nYXBzGBggAygLMhUucmluZ3dhbGwudjEuR3Vlc3RHYXASLQoOZm9yZWlnbl9ndWVzdHMYGSADKAsyFS5yaW5nd2FsbC52MS5HdWVzdEdhcBIUCgxob3N0X3Nlc3Npb24YGiABKAQSGgoSc2hhcmVzX2Zsb3dzX3VudGlsGBsgASgIEiAKGGd1ZXN0X2Zsb3dzX3VudGlsX3VuaXhfcxgcIAEoBBIUCgxub3RfZW5mb3JjZWQYHSABKAgSKgoIcHJvYmxlbXMYHiADKA4yGC5yaW5nd2FsbC52MS5Qcm9ibGVtS2luZBIuCgxzb3VyY2VfZHJvcHMYHyADKAsyGC5yaW5nd2FsbC52MS5Tb3VyY2VEcm9wcxosCgpGYWN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEihwEKClN0YXR1c1BhZ2USDwoHZ2F0ZXdheRgBIAEoCRIUCgxzZWVuX3VuaXhfbXMYAiABKAQSLgoJd29ya2xvYWRzGAMgAygLMhsucmluZ3dhbGwudjEuV29ya2xvYWRTdGF0dXMSDwoHcmVtb3ZlZBgEIAMoCRIRCglsb2dfc3RhcnQYBSABKAQifgoRTGlzdFN0YXR1c1JlcXVlc3QSDQoFYWZ0ZXIYASABKAkSDQoFbGltaXQYAiABKA0SCwoDaWRzGAMgAygJEicKBnN0YXRlcxgEIAMoDjIXLnJpbmd3YWxsLnYxLkFnZW50U3RhdGUSFQoNbm90X2VuZm9yY2luZxgFIAEoCCKhAQoSTGlzdFN0YXR1c1Jlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISLgoJd29ya2xvYWRzGAIgAygLMhsucmluZ3dhbGwudjEuV29ya2xvYWRTdGF0dXMSDAoEbW9yZRgDIAEoCBInCgZjb3VudHMYBCADKAsyFy5yaW5nd2FsbC52MS5TdGF0ZUNvdW50IkcKClN0YXRlQ291bnQSJgoFc3RhdGUYASABKA4yFy5yaW5nd2FsbC52MS5BZ2VudFN0YXRlEhEKCXdvcmtsb2FkcxgCIAEoDSJDChBHZXRQb2xpY3lSZXF1ZXN0EhAKCHdvcmtsb2FkGAEgASgJEg8KB3ZlcnNpb24YAiABKAQSDAoEcGFydBgDIAEoDSLHAQoRR2V0UG9saWN5UmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIrCgZwb2xpY3kYAiABKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFBvbGljeRINCgVlcG9jaBgDIAEoBBIOCgZkaWdlc3QYBCABKAwSIwoGaW5wdXRzGAUgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEg0KBWNvdW50GAYgASgNEgwKBGRhdGEYByABKAwiNQoSTGlzdEhpc3RvcnlSZXF1ZXN0EhAKCHdvcmtsb2FkGAEgASgJEg0KBWxpbWl0GAIgASgNImcKE0xpc3RIaXN0b3J5UmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIqCgdlbnRyaWVzGAIgAygLMhkucmluZ3dhbGwudjEuSGlzdG9yeUVudHJ5Iq4BCgxIaXN0b3J5RW50cnkSDQoFZXBvY2gYASABKAQSFAoMZnJvbV92ZXJzaW9uGAIgASgEEg8KB3ZlcnNpb24YAyABKAQSDgoGZGlnZXN0GAQgASgMEiMKBmlucHV0cxgFIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIUCgx0aW1lX3VuaXhfbXMYBiABKAQSDwoHY2hhbmdlcxgHIAMoCRIMCgRub3RlGAggASgJIi0KEkNvbnZlcmdlbmNlUmVxdWVzdBIXCg9jb25maWdfc2VxdWVuY2UYASABKAQi5QEKE0NvbnZlcmdlbmNlUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIQCghyZW5kZXJlZBgCIAEoCBIRCgljb252ZXJnZWQYAyABKAgSDgoGYWdlbnRzGAQgASgNEg0KBWFja2VkGAUgASgNEioKB21pc3NpbmcYBiADKAsyGS5yaW5nd2FsbC52MS5NaXNzaW5nQWdlbnQSEwoLaGVsZF9yZWFzb24YByABKAkSDwoHb2ZmbGluZRgIIAEoDRISCgpoYXNfZ3Vlc3RzGAkgASgIIkAKDE1pc3NpbmdBZ2VudBIQCgh3b3JrbG9hZBgBIAEoCRIOCgZyZWFzb24YAiABKAkSDgoGZGV0YWlsGAMgASgJIjIKFFdhdGNoVmVyc2lvbnNSZXF1ZXN0Eg0KBWluYm94GAEgASgJEgsKA2lkcxgCIAMoCSIWChRTZXJ2aWNlU3RhdHVzUmVxdWVzdCLUBAoVU2VydmljZVN0YXR1c1Jlc3BvbnNlEhAKCGluc3RhbmNlGAEgASgJEg8KB3NlcnZpY2UYAiABKAkSDQoFcmVhZHkYAyABKAgSDgoGcmVhc29uGAQgASgJEg0KBXNsb3RzGAUgAygJEhMKC2Vudmlyb25tZW50GAYgASgJEiMKBmlucHV0cxgHIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxIoCgZhbGVydHMYCCABKAsyGC5yaW5nd2FsbC52MS5BbGVydFN0YXR1cxI0CgxtaXNzaW5nX3BvZHMYCSABKAsyHi5yaW5nd2FsbC52MS5NaXNzaW5nUG9kc1N0YXR1cxInCgVzdG9yZRgKIAEoCzIYLnJpbmd3YWxsLnYxLlN0b3JlU3RhdHVzEhkKEW1hcmtzX3F1YXJhbnRpbmVzGAsgASgIEjIKDnJlbmRlcl9zdW1tYXJ5GAwgASgLMhoucmluZ3dhbGwudjEuUmVuZGVyU3VtbWFyeRI5ChBoZWxkX3F1YXJhbnRpbmVzGA0gAygLMh8ucmluZ3dhbGwudjEuRW5mb3JjZWRRdWFyYW50aW5lEhgKEGxvc3RfcXVhcmFudGluZXMYDiADKAkSFwoPam91cm5hbF9wcm9ibGVtGA8gASgJEhoKEnJlYWRzX3Bhc3RlZF9mb3JtcxgQIAEoCBIqCgdzZXJ2ZXJzGBQgASgLMhkucmluZ3dhbGwudjEuU2VydmVyUmVwb3J0EhQKDHRpbWVfdW5peF9tcxgVIAEoBBIMCgRob3N0GBYgASgJIpEBCgxTZXJ2ZXJSZXBvcnQSDwoHc2VydmVycxgBIAMoCRIsCghwcm9ibGVtcxgCIAMoCzIaLnJpbmd3YWxsLnYxLlNlcnZlclByb2JsZW0SDgoGcXVvcnVtGAMgASgJEg8KB3N1bW1hcnkYBCABKAkSEQoJdW5jaGVja2VkGAUgAygJEg4KBmFnZV9tcxgGIAEoDSJNCg1TZXJ2ZXJQcm9ibGVtEg4KBnNlcnZlchgBIAEoCRIMCgRraW5kGAIgASgJEg4KBmRldGFpbBgDIAEoCRIOCgZyZXBhaXIYBCABKAkilwIKDVJlbmRlclN1bW1hcnkSMAoNa2VwdF9lbmZvcmNlZBgBIAMoCzIZLnJpbmd3YWxsLnYxLktlcHRFbmZvcmNlZBIXCg9mb2xsb3dzX2NsdXN0ZXIYAiABKAgSGwoTY2x1c3Rlcl9ob2xkX3JlYXNvbhgDIAEoCRIqCgZyb3V0ZXMYBCABKAsyGi5yaW5nd2FsbC52MS5Sb3V0ZVByb2JsZW1zEjcKEWVuZHBvaW50X3Byb2JsZW1zGAUgAygLMhwucmluZ3dhbGwudjEuRW5kcG9pbnRQcm9ibGVtEh4KFmVuZHBvaW50X3Byb2JsZW1fY291bnQYBiABKA0SGQoRd2VpZ2h0ZWRfc2VydmljZXMYByADKAkiMQoNUm91dGVQcm9ibGVtcxINCgVlbXB0eRgBIAMoCRIRCglwYW5pY2tpbmcYAiADKAkiNAoPRW5kcG9pbnRQcm9ibGVtEhAKCHdvcmtsb2FkGAEgASgJEg8KB21lc3NhZ2UYAiABKAkiNwoMS2VwdEVuZm9yY2VkEhAKCHdvcmtsb2FkGAEgASgJEhUKDWRlY2xhcmVkX21vZGUYAiABKAkiNwoLU3RvcmVTdGF0dXMSFAoMc3luY193YXJuaW5nGAEgASgJEhIKCnVzZWRfcmF0aW8YAiABKAEiRQoRTWlzc2luZ1BvZHNTdGF0dXMSDQoFY291bnQYASABKA0SEQoJd29ya2xvYWRzGAIgAygJEg4KBnJlYXNvbhgDIAEoCSrVAQoKQWdlbnRTdGF0ZRIbChdBR0VOVF9TVEFURV9VTlNQRUNJRklFRBAAEhYKEkFHRU5UX1NUQVRFX1NZTkNFRBABEhcKE0FHRU5UX1NUQVRFX1BFTkRJTkcQAhIYChRBR0VOVF9TVEFURV9ERUdSQURFRBADEhQKEEFHRU5UX1NUQVRFX0hFTEQQBBIXChNBR0VOVF9TVEFURV9VTktOT1dOEAUSFwoTQUdFTlRfU1RBVEVfUkVNT1ZFRBAGEhcKE0FHRU5UX1NUQVRFX09GRkxJTkUQByrBAwoMU3RhdHVzUmVhc29uEh0KGVNUQVRVU19SRUFTT05fVU5TUEVDSUZJRUQQABIXChNTVEFUVVNfUkVBU09OX09USEVSEAESHwobU1RBVFVTX1JFQVNPTl9BR0VOVF9UT09fT0xEEAISGAoUU1RBVFVTX1JFQVNPTl9QQVJLRUQQAxIeChpTVEFUVVNfUkVBU09OX05PVF9FTkZPUkNFRBAEEhsKF1NUQVRVU19SRUFTT05fRFVQTElDQVRFEAUSIwofU1RBVFVTX1JFQVNPTl9OQU1FU19OT1RfTEVBUk5FRBAGEiEKHVNUQVRVU19SRUFTT05fQlJJREdFU19OT1RfQ1VUEAcSJwojU1RBVFVTX1JFQVNPTl9DT05ORUNUSU9OU19OT1RfRU5ERUQQCBIoCiRTVEFUVVNfUkVBU09OX0FERFJFU1NFU19OT1RfUkVQT1JURUQQCRIjCh9TVEFUVVNfUkVBU09OX1NPQ0tFVFNfTk9UX01PVkVEEAoSIwofU1RBVFVTX1JFQVNPTl9HVUVTVFNfTk9UX1JPVVRFRBALEhwKGFNUQVRVU19SRUFTT05fTk9UX1JPVVRFRBAMYgZwcm90bzM", [file_ringwall_v1_alerts, file_ringwall_v1_config, file_ringwall_v1_inputs, file_ringwall_v1_policy, file_ringwall_v1_session]);
 
 /**
  * One workload's delivery state.
@@ -949,6 +949,27 @@ export type ServiceStatusResponse = Message<"ringwall.v1.ServiceStatusResponse">
    * @generated from field: bool reads_pasted_forms = 16;
    */
   readsPastedForms: boolean;
+
+  /**
+   * Set only by a version-keeper on a NATS cluster, once it has checked the servers.
+   *
+   * @generated from field: ringwall.v1.ServerReport servers = 20;
+   */
+  servers?: ServerReport | undefined;
+
+  /**
+   * The instance's clock when it answered.
+   *
+   * @generated from field: uint64 time_unix_ms = 21;
+   */
+  timeUnixMs: bigint;
+
+  /**
+   * The name of the instance's machine or pod.
+   *
+   * @generated from field: string host = 22;
+   */
+  host: string;
 };
 
 /**
@@ -957,6 +978,104 @@ export type ServiceStatusResponse = Message<"ringwall.v1.ServiceStatusResponse">
  */
 export const ServiceStatusResponseSchema: GenMessage<ServiceStatusResponse> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_status, 15);
+
+/**
+ * The health of the NATS servers, as one client sees it.
+ *
+ * @generated from message ringwall.v1.ServerReport
+ */
+export type ServerReport = Message<"ringwall.v1.ServerReport"> & {
+  /**
+   * The servers that hold a replica, in byte order.
+   *
+   * @generated from field: repeated string servers = 1;
+   */
+  servers: string[];
+
+  /**
+   * What is wrong, by server.
+   *
+   * @generated from field: repeated ringwall.v1.ServerProblem problems = 2;
+   */
+  problems: ServerProblem[];
+
+  /**
+   * "ok", "at-risk" (one more failure would stop changes), "lost" or "unknown".
+   *
+   * @generated from field: string quorum = 3;
+   */
+  quorum: string;
+
+  /**
+   * A sentence about the quorum.
+   *
+   * @generated from field: string summary = 4;
+   */
+  summary: string;
+
+  /**
+   * Why a part of the check was left out.
+   *
+   * @generated from field: repeated string unchecked = 5;
+   */
+  unchecked: string[];
+
+  /**
+   * Time since the check.
+   *
+   * @generated from field: uint32 age_ms = 6;
+   */
+  ageMs: number;
+};
+
+/**
+ * Describes the message ringwall.v1.ServerReport.
+ * Use `create(ServerReportSchema)` to create a new message.
+ */
+export const ServerReportSchema: GenMessage<ServerReport> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_status, 16);
+
+/**
+ * A fault of one server.
+ *
+ * @generated from message ringwall.v1.ServerProblem
+ */
+export type ServerProblem = Message<"ringwall.v1.ServerProblem"> & {
+  /**
+   * The NATS server's name. For the clock of a service, the name of its machine or pod.
+   *
+   * @generated from field: string server = 1;
+   */
+  server: string;
+
+  /**
+   * "down", "no-store", "behind", "different" or "clock".
+   *
+   * @generated from field: string kind = 2;
+   */
+  kind: string;
+
+  /**
+   * A sentence that names the server and the fault.
+   *
+   * @generated from field: string detail = 3;
+   */
+  detail: string;
+
+  /**
+   * What to do.
+   *
+   * @generated from field: string repair = 4;
+   */
+  repair: string;
+};
+
+/**
+ * Describes the message ringwall.v1.ServerProblem.
+ * Use `create(ServerProblemSchema)` to create a new message.
+ */
+export const ServerProblemSchema: GenMessage<ServerProblem> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_status, 17);
 
 /**
  * What a renderer knows about the fleet, so that clients need not read every workload and file.
@@ -1019,7 +1138,7 @@ export type RenderSummary = Message<"ringwall.v1.RenderSummary"> & {
  * Use `create(RenderSummarySchema)` to create a new message.
  */
 export const RenderSummarySchema: GenMessage<RenderSummary> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 16);
+  messageDesc(file_ringwall_v1_status, 18);
 
 /**
  * The called services whose route is in a bad state for some caller. Also the value of the OWNERS key
@@ -1048,7 +1167,7 @@ export type RouteProblems = Message<"ringwall.v1.RouteProblems"> & {
  * Use `create(RouteProblemsSchema)` to create a new message.
  */
 export const RouteProblemsSchema: GenMessage<RouteProblems> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 17);
+  messageDesc(file_ringwall_v1_status, 19);
 
 /**
  * A problem of a workload's services or annotations.
@@ -1076,7 +1195,7 @@ export type EndpointProblem = Message<"ringwall.v1.EndpointProblem"> & {
  * Use `create(EndpointProblemSchema)` to create a new message.
  */
 export const EndpointProblemSchema: GenMessage<EndpointProblem> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 18);
+  messageDesc(file_ringwall_v1_status, 20);
 
 /**
  * A workload that stays enforced because no commit has weakened its mode.
@@ -1104,7 +1223,7 @@ export type KeptEnforced = Message<"ringwall.v1.KeptEnforced"> & {
  * Use `create(KeptEnforcedSchema)` to create a new message.
  */
 export const KeptEnforcedSchema: GenMessage<KeptEnforced> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 19);
+  messageDesc(file_ringwall_v1_status, 21);
 
 /**
  * What an instance has read from the NATS server's monitoring endpoint.
@@ -1132,7 +1251,7 @@ export type StoreStatus = Message<"ringwall.v1.StoreStatus"> & {
  * Use `create(StoreStatusSchema)` to create a new message.
  */
 export const StoreStatusSchema: GenMessage<StoreStatus> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 20);
+  messageDesc(file_ringwall_v1_status, 22);
 
 /**
  * Pods that stay registered although the cluster does not list them.
@@ -1167,7 +1286,7 @@ export type MissingPodsStatus = Message<"ringwall.v1.MissingPodsStatus"> & {
  * Use `create(MissingPodsStatusSchema)` to create a new message.
  */
 export const MissingPodsStatusSchema: GenMessage<MissingPodsStatus> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 21);
+  messageDesc(file_ringwall_v1_status, 23);
 
 /**
  * State of a workload's agent as its gateway sees it.

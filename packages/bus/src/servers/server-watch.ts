@@ -1,0 +1,111 @@
+import type { Telemetry } from "@ringwall/telemetry";
+import { type ServerReport, serverProblemLines } from "@ringwall/wire";
+import type { Bus } from "../connect.ts";
+import { type Inspection, inspectServers } from "./inspect.ts";
+import { PROBLEM_KINDS } from "./verdict.ts";
+
+const HEALTHY_INTERVAL_MS = 30_000;
+const UNHEALTHY_INTERVAL_MS = 5000;
+const READ_COMMITS_INTERVAL_MS = 3600_000;
+const QUORUM_STATES = ["ok", "at-risk", "lost", "unknown"];
+
+/**
+ * Keeps a report on the servers of a NATS cluster, for the service's status, alerts and metrics. Checks
+ * twice a minute, and at once when a server joins or leaves. Does nothing on a single server.
+ */
+export class ServerWatch {
+  readonly #bus: Bus;
+  readonly #telemetry: Pick<Telemetry, "metrics" | "log">;
+  readonly #stopped: AbortSignal;
+  /** Every server that has had a series, which must return to 0 after it is replaced. */
+  readonly #named = new Set<string>();
+  #latest: { readonly report: ServerReport; readonly atMs: number } | undefined;
+  #commits: { readonly result: Inspection["commits"]; readonly atMs: number } | undefined;
+  #announced = "";
+  #dueMs = 0;
+  #isChecking = false;
+
+  constructor(bus: Bus, telemetry: Pick<Telemetry, "metrics" | "log">, stopped: AbortSignal) {
+    this.#bus = bus;
+    this.#telemetry = telemetry;
+    this.#stopped = stopped;
+  }
+
+  /** Undefined before the first check has ended. */
+  get report(): ServerReport | undefined {
+    const latest = this.#latest;
+    return (
+      latest && {
+        ...latest.report,
+        ageMs: Math.min(Math.round(performance.now() - latest.atMs), 2 ** 31),
+      }
+    );
+  }
+
+  /** Starts a check if one is due. Call it frequently. */
+  poll(): void {
+    const { info } = this.#bus.nc;
+    // The client has no `info` while it is disconnected. The check then finds the quorum unknown.
+    if (this.#isChecking || (info === undefined ? this.#latest === undefined : !info.cluster))
+      return;
+    const announced = info?.connect_urls?.toSorted().join() ?? "";
+    if (announced === this.#announced && performance.now() < this.#dueMs) return;
+    this.#announced = announced;
+    this.#isChecking = true;
+    this.#dueMs = performance.now() + HEALTHY_INTERVAL_MS;
+    void this.#check()
+      // Clients ignore a report that has grown old.
+      .catch(() => undefined)
+      .finally(() => {
+        this.#isChecking = false;
+      });
+  }
+
+  async #check(): Promise<void> {
+    const isRecent = performance.now() - (this.#commits?.atMs ?? 0) < READ_COMMITS_INTERVAL_MS;
+    const known = isRecent ? this.#commits?.result : undefined;
+    const { report, commits } = await inspectServers(this.#bus, {
+      commits: known,
+      signal: this.#stopped,
+    });
+    const atMs = performance.now();
+    const isHealthy = serverProblemLines(report).length === 0;
+    // Damage often comes with a crash, so the commits are read again after every fault.
+    if (!isHealthy || commits?.unread.length !== 0) this.#commits = undefined;
+    else if (known === undefined) this.#commits = { result: commits, atMs };
+    this.#dueMs = atMs + (isHealthy ? HEALTHY_INTERVAL_MS : UNHEALTHY_INTERVAL_MS);
+    this.#logChanges(report);
+    this.#latest = { report, atMs };
+    this.#updateGauges(report);
+  }
+
+  #logChanges({ problems, quorum, summary }: ServerReport): void {
+    const { log } = this.#telemetry;
+    const before = this.#latest?.report;
+    for (const { server, kind, detail } of problems) {
+      if (!before?.problems.some((each) => each.server === server && each.kind === kind))
+        log.warn({ server }, detail);
+    }
+    if (before !== undefined && quorum !== before.quorum)
+      log[quorum === "ok" ? "info" : "warn"]({}, summary);
+  }
+
+  #updateGauges({ servers, problems, quorum }: ServerReport): void {
+    const { metrics } = this.#telemetry;
+    for (const server of [...servers, ...problems.map((each) => each.server)])
+      this.#named.add(server);
+    for (const server of this.#named) {
+      for (const kind of PROBLEM_KINDS) {
+        const value = Number(problems.some((each) => each.server === server && each.kind === kind));
+        metrics.gauge({ name: "ringwall_server_problem", value, labels: { server, kind } });
+      }
+    }
+    for (const state of QUORUM_STATES) {
+      metrics.gauge({
+        name: "ringwall_quorum",
+        value: Number(state === quorum),
+        labels: { state },
+      });
+    }
+  }
+}

@@ -1,0 +1,108 @@
+import { Context, type Message, pause, type Task } from "@ringwall/actor";
+import type { AlertSinkSpec } from "@ringwall/policy";
+import { hasQuorum, type ServerReport } from "@ringwall/wire";
+import { MAX_POLL_INTERVAL_MS } from "./alert-evaluator.ts";
+import { MAX_SINKS } from "./alert-queue.ts";
+import { encodeDestination } from "./destination.ts";
+import { encodeNotification } from "./notification.ts";
+import { type ObserverDeps, serverSubjects } from "./observe.ts";
+import { resultOf, type Webhooks } from "./webhooks.ts";
+
+const EVENT = "quorum-lost";
+const MAX_ROUND_INTERVAL_MS = 60_000;
+const RESOLVE_ATTEMPTS = 10;
+
+/**
+ * Sends `quorum-lost` from memory. Without a quorum no instance can own the sender's job or store a
+ * notification, so each instance that sees the loss sends an alert of its own.
+ */
+export class QuorumAlert {
+  readonly #deps: ObserverDeps & { readonly webhooks: Webhooks };
+  readonly #tasks: Context;
+  #isRunning = false;
+  #polledMs = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: ObserverDeps & { readonly webhooks: Webhooks }) {
+    this.#deps = deps;
+    this.#tasks = new Context(deps.context.outbox, deps.context.moment, "quorum-alert");
+  }
+
+  /** Routes a message. Returns true if it belongs to this alert. */
+  handleMessage(message: Message): boolean {
+    return this.#tasks.handleMessage(message);
+  }
+
+  /** Call after each step, with the last known sinks. */
+  update(sinks: readonly AlertSinkSpec[]): void {
+    const { monotonicMs } = this.#deps.context.moment();
+    if (
+      this.#isRunning ||
+      sinks.length === 0 ||
+      monotonicMs - this.#polledMs < MAX_POLL_INTERVAL_MS
+    )
+      return;
+    this.#polledMs = monotonicMs;
+    if (this.#report()?.quorum !== "lost") return;
+    this.#isRunning = true;
+    const subscribed = sinks
+      .slice(0, MAX_SINKS)
+      .filter(({ events = [] }) => events.length === 0 || events.includes(EVENT));
+    this.#tasks.start(this.#run(subscribed), () => {
+      this.#isRunning = false;
+    });
+  }
+
+  #report(): ServerReport | undefined {
+    return this.#deps.infrastructure?.().servers;
+  }
+
+  *#run(sinks: readonly AlertSinkSpec[]): Task<void> {
+    const { options, environment, moment } = this.#deps.context;
+    const intervalMs = Math.min(options.alertDelayMs, MAX_ROUND_INTERVAL_MS);
+    yield* pause(options.alertDelayMs);
+    let report = this.#report();
+    if (report?.quorum !== "lost") return;
+    const startedMs = Math.trunc(moment().wallMs);
+    const alert = { environment, event: EVENT, startedMs, nowMs: startedMs } as const;
+    const firing = encodeNotification({
+      ...alert,
+      status: "firing",
+      number: 1,
+      subjects: serverSubjects(report),
+    });
+    let pending = sinks;
+    for (; report === undefined || !hasQuorum(report); report = this.#report()) {
+      const failed = yield* this.#post(pending, firing.body);
+      // Alertmanager expires an alert that is not repeated.
+      pending = sinks.filter((sink) => failed.includes(sink) || sink.format === "alertmanager");
+      yield* pause(intervalMs);
+    }
+    const nowMs = Math.trunc(moment().wallMs);
+    const resolved = encodeNotification({
+      ...alert,
+      nowMs,
+      status: "resolved",
+      number: 2,
+      subjects: new Map(),
+    });
+    pending = yield* this.#post(sinks, resolved.body);
+    for (let attempts = 1; pending.length > 0 && attempts < RESOLVE_ATTEMPTS; attempts += 1) {
+      yield* pause(intervalMs);
+      pending = yield* this.#post(pending, resolved.body);
+    }
+  }
+
+  /** Returns the sinks that should get the body again. */
+  *#post(sinks: readonly AlertSinkSpec[], body: string): Task<AlertSinkSpec[]> {
+    const { out } = this.#tasks;
+    const failed: AlertSinkSpec[] = [];
+    for (const sink of sinks) {
+      const result = yield* resultOf(this.#deps.webhooks.post(encodeDestination(sink), body));
+      out.count("ringwall_alert_deliveries_total", { result: result.ok ? "delivered" : "failed" });
+      if (result.ok) continue;
+      out.log("warn", `alert delivery failed: ${result.reason}`, { sink: sink.name });
+      if (!result.isFinal) failed.push(sink);
+    }
+    return failed;
+  }
+}

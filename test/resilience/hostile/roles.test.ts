@@ -22,6 +22,7 @@ const PUBLISHERS: Readonly<Record<string, readonly RoleName[]>> = {
     Object.keys(LEAST_ROLE).map((name) => [`rw.api.${name}`, callersOf(name)] as const),
   ),
   // The registrar needs this for its Kubernetes adapter.
+  "rw.api.service.status": ["version-keeper", ...callersOf("service.status")],
   "rw.api.workload.list": ["registrar", ...callersOf("workload.list")],
   "rw.internal.agent.join": ["agent-gateway", "admin"],
   "rw.internal.pod.review": ["registrar", "admin"],

@@ -1,14 +1,6 @@
-import {
-  accountsOf,
-  accountToken,
-  type ConnectionFlags,
-  createUser,
-  type Root,
-  transportSettings,
-  withAuthority,
-} from "@ringwall/keys";
-import { connectBus } from "./connect.ts";
+import { accountsOf, accountToken, type ConnectionFlags, type Root } from "@ringwall/keys";
 import { BusError } from "./errors.ts";
+import { connectAsSystem } from "./system-login.ts";
 
 const UPDATE = "$SYS.REQ.CLAIMS.UPDATE";
 const REQUEST_TIMEOUT_MS = 5000;
@@ -35,16 +27,8 @@ export async function pushAccounts(
   nowMs: number,
   flags: ConnectionFlags = {},
 ): Promise<number> {
-  const { system, authority, operator } = root;
-  const user = createUser(system.key.publicKey, system.key, { name: "keys", nowMs });
-  const login = withAuthority({ ...user, authority: authority.certificate }, flags);
-  const bus = await connectBus({
-    ...transportSettings(flags),
-    url,
-    name: "ringwall-keys",
-    keys: () => login,
-    failFast: true,
-  });
+  const { system, operator } = root;
+  const bus = await connectAsSystem(url, root, nowMs, flags);
   try {
     const ping = await bus.nc.request("$SYS.REQ.SERVER.PING", undefined, {
       timeout: REQUEST_TIMEOUT_MS,

@@ -11,6 +11,11 @@ const DISK_MEGABYTES = 32;
 const CLOCK = new URL("./stepped-clock.mjs", import.meta.url).href;
 const OFFSET_FILE = "clock-offset";
 
+/** Returns a command that executes the rest of its arguments under another host name. */
+function withHostname(name: string): string[] {
+  return ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', name];
+}
+
 /** One server of an installation: its NATS and control plane, with a network and a disk of its own. */
 export class ServerMachine {
   readonly address: string;
@@ -41,7 +46,7 @@ export class ServerMachine {
     });
     this.controlPlane = new Daemon({
       ...place,
-      command: [NODE, MAIN, "serve", "--instance", host.name],
+      command: [...withHostname(this.address), NODE, MAIN, "serve", "--instance", host.name],
       logFile: join(directory, "control-plane.log"),
       environment: {
         ...variables,

@@ -4,10 +4,11 @@ import { ThreeServers } from "../../../support/chaos/three-servers.ts";
 import { Witness } from "../../../support/chaos/witness.ts";
 import { SEED } from "../../../support/seed.ts";
 import { CliWriter } from "./cli-writer.ts";
+import { doctorNames, doctorPasses } from "./doctor.ts";
 import { FAULTS, type Fault, type FaultName } from "./faults.ts";
 import { hasQuarantine, Prober } from "./prober.ts";
 
-const TIMEOUT_MS = 30 * 60_000;
+const TIMEOUT_MS = 45 * 60_000;
 const SUSPECT = "host-1";
 // Object.keys forgets the type of the keys.
 const ALL = Object.keys(FAULTS) as FaultName[];
@@ -54,12 +55,14 @@ async function survive(names: readonly FaultName[]): Promise<void> {
       report(
         `${server.address} ${name}: quarantined after ${committed} s, on all hosts after ${seconds()} s`,
       );
+      await doctorNames(site, server);
 
       await fault.end(server, others);
       await site.ready();
       prober.mayRelease = true;
       await writer.commit(["quarantine", SUSPECT, "--release"]);
       await prober.everyHost(`${name}: the release`, (record) => !hasQuarantine(record));
+      await doctorPasses(site);
     }
     await writer.stop();
     await prober.everyHost("the last commit", ({ policy }) =>

@@ -432,6 +432,9 @@ describe("a second repo", () => {
     expect(await plane.must(["lint", "repo", search.root, "--estate", estate])).toContain(
       "1 document:",
     );
+    search.write("hosts.csv", "name,address,team\nfind-1,10.1.0.9,search\n");
+    await plane.must(["import", "csv", join(search.root, "hosts.csv"), ...search.options]);
+    expect([...search.layer("prod").keys()]).toEqual([documentPath("inventory", "find-1")]);
   });
 
   it("takes a document over in two steps, and never by changing it", async () => {

@@ -88,7 +88,7 @@ export async function addDocuments(
       tree: orderedTree(new Map([...tree, ...files])),
     }),
   );
-  const findings = admitTree(readTree(treeFiles(rendered.layers)));
+  const findings = admitTree(readTree([...treeFiles(rendered.layers), ...repo.otherFiles]));
   checkNewFiles({ ...repo, rendered, findings }, repo.rendered.layers);
   await stopIfInterrupted(session.interrupted);
   if (files.size > 0)

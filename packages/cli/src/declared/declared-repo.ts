@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { type FindingLine, OperatorError } from "@ringwall/basics";
-import type { TestedTree } from "@ringwall/client";
+import type { Operator, TestedTree } from "@ringwall/client";
 import {
   type Content,
   type LiveTrees,
@@ -51,6 +51,8 @@ export interface DeclaredRepo extends RepoLocation {
   /** The parsed policy documents. Empty unless the profile is `ringwall`. */
   readonly policy: PolicyTree;
   readonly documents: ParsedTree;
+  /** The files of other repos that `policy` and `documents` include. */
+  readonly otherFiles: readonly TreeFile[];
   /** The documents' findings, with the severity that they have in new files. */
   readonly findings: readonly Finding[];
   /** Non-fatal validation findings. */
@@ -128,13 +130,12 @@ export async function readDeclaredRepo(
   let documents = policy.effective();
   let findings = admitTree(documents);
   const needsOthers = others === "all" || findings.some(({ rule }) => UNKNOWN_NAMES.has(rule));
-  if (others !== undefined && needsOthers) {
-    const files = await readOtherReposFiles(
-      await session.operator(),
-      target.gateway,
-      rendered.layers,
-    );
-    for (const { layer, path, text } of files) policy.put(layer, path, text);
+  let otherFiles: readonly TreeFile[] = [];
+  const operator =
+    others !== undefined && needsOthers ? await connectIfConfigured(session) : undefined;
+  if (operator !== undefined) {
+    otherFiles = await readOtherReposFiles(operator, target.gateway, rendered.layers);
+    for (const { layer, path, text } of otherFiles) policy.put(layer, path, text);
     documents = policy.effective();
     // Findings in other repos' files are for their owners.
     findings = admitTree(documents).filter(({ file }) => !file || rendered.sources.has(file));
@@ -149,12 +150,21 @@ export async function readDeclaredRepo(
     rendered,
     policy,
     documents,
+    otherFiles,
     findings,
     warnings: [
       ...(await overlayWarnings(root, target.gateway)),
       ...locateFindings(downgraded, rendered, folder),
     ],
   };
+}
+
+/** Without a control plane, an unknown name is reported as the repo's own error. */
+function connectIfConfigured(session: Session): Promise<Operator | undefined> {
+  return session.operator().catch((error: unknown) => {
+    if (error instanceof OperatorError && error.code === "usage") return undefined;
+    throw error;
+  });
 }
 
 /**

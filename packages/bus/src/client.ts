@@ -17,6 +17,7 @@ export { BALLAST_PART_BYTES, fetchBallast } from "./reserve/ballast.ts";
 export { readReserveState } from "./reserve/reserve-state.ts";
 export { MAX_CLOCK_SKEW_MS } from "./servers/clocks.ts";
 export { type Inspection, inspectServers } from "./servers/inspect.ts";
+export { readPeers, removePeer } from "./servers/peers.ts";
 export {
   awaitSlowServices,
   type ServiceSurvey,
@@ -30,4 +31,5 @@ export {
   type StoreUsage,
 } from "./store-usage.ts";
 export { syncWarning } from "./sync-warning.ts";
+export { connectAsSystem } from "./system-login.ts";
 export { watch } from "./watch.ts";

@@ -66,6 +66,22 @@ export function portOf({ port }: Address, name: PortName): number {
   return port + PORT_OFFSETS[name];
 }
 
+/** Returns the `host:port` at which the other servers reach a server. */
+export function routeAddress(address: Address): string {
+  return hostPort(address.host, portOf(address, "route"));
+}
+
+/** The inverse of `routeAddress`. Throws OperatorError `usage`. */
+export function parseRouteAddress(text: string): Address {
+  return parseAddress(text.replace(/\d+$/, (port) => String(Number(port) - PORT_OFFSETS.route)));
+}
+
+/** Returns the name of a server and of its folder: the host, plus the port if a peer shares it. */
+export function serverName({ host, port }: Address, peers: readonly Address[]): string {
+  const name = host.replaceAll(":", "_");
+  return peers.some((peer) => peer.host === host) ? `${name}-${port}` : name;
+}
+
 /** Formats addresses as comma-separated NATS URLs. */
 export function natsUrl(addresses: readonly Address[]): string {
   return addresses.map(({ host, port }) => `nats://${hostPort(host, port)}`).join(",");

@@ -1,9 +1,15 @@
-export { natsUrl, parseAddress, parseCluster, portOf } from "./address.ts";
+export { natsUrl, parseAddress, parseCluster, portOf, serverName } from "./address.ts";
 export { readConsoleSetup } from "./console-setup.ts";
 export { folderOf, type Installation, requireEmpty, writeInstallation } from "./installation.ts";
 export { readControlAccount } from "./migrate/control-account.ts";
 export { listUnmigratedStreams, migrateStore, StoreConflict } from "./migrate/migrate-store.ts";
 export { accountDirectory, listDirectory, listStreams } from "./migrate/store-layout.ts";
+export {
+  type Programs,
+  planReplacement,
+  type Replacement,
+  writeReplacement,
+} from "./replacement.ts";
 export { NATS_COPY, needsNatsCopy, type Server } from "./server-folder.ts";
 export { serviceProgram } from "./service-access.ts";
 export {

@@ -72,20 +72,25 @@ async function writeFiles(installation: Installation): Promise<void> {
   });
   for (const server of servers) {
     const folder = folderOf(installation, server);
-    if (isCluster) {
-      await mkdir(join(folder, "keys"), { recursive: true, mode: 0o700 });
-      for (const name of SERVER_KEYS) {
-        await cp(join(keys, name), join(folder, "keys", name), { recursive: true });
-      }
-    }
+    if (isCluster) await copyServerKeys(keys, folder);
     if (server.console !== undefined) {
       await writeConsoleSecrets(folder, server.console, { keys, root, prefix, url });
     }
-    if (origin !== undefined && server.keptConsole !== undefined) {
-      for (const name of [CONSOLE_KEYS, CONSOLE_FOLDER]) await copyFrom(origin, name, folder);
-    }
+    if (origin !== undefined && server.keptConsole !== undefined) await copyConsole(origin, folder);
     await writeServerFolder(folder, server);
   }
+}
+
+/** Copies the key folders that a cluster's server gets into its folder, over those that it has. */
+export async function copyServerKeys(keys: string, folder: string): Promise<void> {
+  await mkdir(join(folder, "keys"), { recursive: true, mode: 0o700 });
+  for (const name of SERVER_KEYS)
+    await cp(join(keys, name), join(folder, "keys", name), { recursive: true });
+}
+
+/** Copies the keys and secrets of another server's console. */
+export async function copyConsole(origin: SingleServer, folder: string): Promise<void> {
+  for (const name of [CONSOLE_KEYS, CONSOLE_FOLDER]) await copyFrom(origin, name, folder);
 }
 
 /** Follows links, such as one to offline root keys, so that no later write changes the original. */
@@ -93,7 +98,8 @@ function copyFrom({ directory }: SingleServer, name: string, target: string): Pr
   return cp(join(directory, name), join(target, name), { recursive: true, dereference: true });
 }
 
-function writeError(directory: string, error: unknown): unknown {
+/** Turns a failed system call into an OperatorError. Returns any other error as it is. */
+export function writeError(directory: string, error: unknown): unknown {
   const code = systemCode(error);
   if (code === undefined) return error;
   const isDenied = code === "EACCES" || code === "EPERM";

@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { INSTALLATION_ROOT } from "@ringwall/installation";
 import { formatServerConfig } from "@ringwall/keys";
 import { type Address, hostPort } from "@ringwall/text-formats";
-import { loopbackOf, natsUrl, type PortName, portOf } from "./address.ts";
+import { loopbackOf, natsUrl, type PortName, portOf, routeAddress } from "./address.ts";
 import type { ConsoleSetup } from "./console-setup.ts";
 import { isVisibleToServices, type ServiceProgram } from "./service-access.ts";
 import { CONSOLE_ENVIRONMENT_FILE, ENVIRONMENT_FILE, formatUnits, SYSTEM_STORE } from "./units.ts";
@@ -81,8 +81,11 @@ function natsConfig({ name, address, peers, systemd }: Server): string {
   // nats-server listens on IPv4 and IPv6 when it is given 0.0.0.0.
   const listen = (port: PortName) =>
     hostPort(loopbackOf(address) ?? "0.0.0.0", portOf(address, port));
-  const route = (server: Address) => hostPort(server.host, portOf(server, "route"));
-  const cluster = { listen: listen("route"), advertise: route(address), peers: peers.map(route) };
+  const cluster = {
+    listen: listen("route"),
+    advertise: routeAddress(address),
+    peers: peers.map(routeAddress),
+  };
   return formatServerConfig({
     name,
     listen: listen("client"),

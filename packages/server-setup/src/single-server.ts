@@ -6,7 +6,7 @@ import { contextFile, readContextFiles } from "@ringwall/keys";
 import { natsUrl, parseAddress } from "./address.ts";
 import { CONSOLE_ENVIRONMENT_FILE, CONSOLE_FOLDER, ENVIRONMENT_FILE } from "./units.ts";
 
-/** The installation whose keys and options a new cluster takes over. */
+/** The server whose options a new cluster, or the server that replaces it, takes over. */
 export interface SingleServer {
   readonly directory: string;
   /** The URL that its hosts have stored. */
@@ -29,17 +29,31 @@ const GENERATED_FILES = ["bin", "data", CONSOLE_FOLDER];
 
 /** Reads the directory of a single server. Throws OperatorError `usage`, or KeysError. */
 export async function readSingleServer(directory: string): Promise<SingleServer> {
-  const read = (name: string) =>
-    readFile(join(directory, name), "utf8").catch((error: unknown) => {
-      throw new OperatorError(
-        "usage",
-        `cannot read ${join(directory, name)} (${systemCode(error)})`,
-        { hint: "--from takes the directory that `server init --url` wrote" },
-      );
+  const settings = await readServerSettings(directory);
+  if (/^cluster\b/m.test(await readSetupFile(directory, "nats.conf"))) {
+    throw new OperatorError("usage", `${directory} belongs to a cluster already`, {
+      hint: "to replace one of its servers, run `ringwall server replace`",
     });
+  }
+  return settings;
+}
+
+function readSetupFile(directory: string, name: string): Promise<string> {
+  return readFile(join(directory, name), "utf8").catch((error: unknown) => {
+    throw new OperatorError(
+      "usage",
+      `cannot read ${join(directory, name)} (${systemCode(error)})`,
+      {
+        hint: "name a directory that `server init` wrote",
+      },
+    );
+  });
+}
+
+/** Reads the options in any server's folder. Throws OperatorError `usage`, or KeysError. */
+export async function readServerSettings(directory: string): Promise<SingleServer> {
+  const read = (name: string) => readSetupFile(directory, name);
   const text = await read(ENVIRONMENT_FILE);
-  if (/^cluster\b/m.test(await read("nats.conf")))
-    throw new OperatorError("usage", `${directory} belongs to a cluster already`);
   const { RINGWALL_PREFIX: prefix = "rw", RINGWALL_ENVIRONMENT: environment } = parseEnv(text);
   const hasConsole = (await readdir(directory)).includes(CONSOLE_ENVIRONMENT_FILE);
   const consoleText = hasConsole ? await read(CONSOLE_ENVIRONMENT_FILE) : undefined;

@@ -8,6 +8,8 @@ const CONSOLE = "ringwall-console";
 
 /** The NATS store of a server that systemd runs. */
 export const SYSTEM_STORE = `/var/lib/${NATS}`;
+/** Name of the unit file that every server with systemd has. */
+export const NATS_UNIT_FILE = `${NATS}.service`;
 /** Name of the file with the control plane's variables. */
 export const ENVIRONMENT_FILE = "control-plane.env";
 /** The shared console's variables, its keys, and its client secret and certificate. */
@@ -52,7 +54,7 @@ UMask=0077`;
 /** Returns the systemd units of one server, by file name. */
 export function formatUnits(paths: UnitPaths): Record<string, string> {
   return {
-    [`${NATS}.service`]: natsUnit(paths),
+    [NATS_UNIT_FILE]: natsUnit(paths),
     [`${CONTROL_PLANE}.service`]: controlPlaneUnit(paths),
     ...(paths.console && { [`${CONSOLE}.service`]: consoleUnit(paths.directory, paths.console) }),
   };

@@ -67,5 +67,19 @@ describe.skipIf(missingPrerequisites(LAN_PROGRAMS).length > 0)(
       await admin.run(documented("drill=accept", { ...VARIABLES, COMMITS }));
       await admin.waitFor("ringwall get workloads | grep '2 synced'");
     });
+
+    it("docs/setup/install.md: a lost server is replaced at a new address", async () => {
+      const D = "10.0.0.4";
+      const [first, , lost] = servers as [Machine, Machine, Machine];
+      const stop = "systemctl disable --now ringwall-control-plane ringwall-nats";
+      await admin.waitFor("ringwall doctor");
+      await lost.run(stop);
+      await admin.waitFor(`ringwall doctor | grep '${SERVERS.C} is down'`);
+      await addServer(admin, await startInstalled(stack, "D"), D);
+      const output = await admin.run(documented("install=cluster-replace", { A: SERVERS.C, D }));
+      expect(output).toContain("3 of 3 servers are current");
+      await first.run(stop);
+      await admin.waitFor("ringwall token create --id web-2");
+    });
   },
 );

@@ -13,13 +13,14 @@ export interface DoctorCheck {
   readonly todo: string;
 }
 
-/** Three servers on loopback addresses, from the folders of `server init --cluster`. D is a spare address. */
+/** Three servers on loopback addresses, from the folders of `server init --cluster`. D and E are spare. */
 export class LoopbackCluster implements AsyncDisposable {
   readonly hosts = {
     A: loopbackAddress(),
     B: loopbackAddress(),
     C: loopbackAddress(),
     D: loopbackAddress(),
+    E: loopbackAddress(),
   };
   readonly shell = new ServerShell(
     Object.fromEntries(Object.entries(this.hosts).map(([name, host]) => [name, `${host}:${PORT}`])),
@@ -33,7 +34,11 @@ export class LoopbackCluster implements AsyncDisposable {
   }
 
   startNats(host: string): void {
-    this.#start(host, "nats", 'PATH="$PWD/bin:$PATH" nats-server --config nats.conf --pid nats.pid');
+    this.#start(
+      host,
+      "nats",
+      'PATH="$PWD/bin:$PATH" nats-server --config nats.conf --pid nats.pid',
+    );
   }
 
   /** `variables` are shell words such as `NAME=value`. */

@@ -18,7 +18,7 @@ const LEADERLESS_SILENT_MS = 20_000;
 const MAX_STREAMS_NAMED = 2;
 
 const REPAIRS = {
-  down: "start its nats-server, or check its network; if it is lost, replace it",
+  down: "start its nats-server, or check its network; if it is lost, run `ringwall server replace`",
   "no-store": "free disk space on it, then restart its nats-server",
   behind: "wait for it to catch up; if it does not, see its nats-server's log",
   different:

@@ -20,6 +20,7 @@ import {
   requireEmpty,
   requireHostsUrl,
   SYSTEM_STORE,
+  serverName,
   serviceProgram,
   writeInstallation,
 } from "@ringwall/server-setup";
@@ -30,6 +31,8 @@ import { requireRoot } from "../input/root-keys.ts";
 import { nextSteps } from "../output/server-next-steps.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { sharedOptions } from "./console-options.ts";
+import { readSeconds } from "./options.ts";
+import { type ReplaceOptions, replaceServer } from "./server-replace.ts";
 
 interface InitOptions extends SharedOptions {
   readonly url?: string;
@@ -40,8 +43,9 @@ interface InitOptions extends SharedOptions {
 }
 
 const CLUSTER_DIRECTORY = "ringwall-cluster";
+const REPLACE_WAIT_SECONDS = 1800;
 
-/** `ringwall server init`. */
+/** `ringwall server init|replace`. */
 export function serverCommand(context: CommandContext): Command {
   const server = new Command();
   const initCommand = server
@@ -64,6 +68,29 @@ export function serverCommand(context: CommandContext): Command {
       withSession(context, command, (session) => withKeyErrors(() => init(session, options))),
     );
   for (const option of sharedOptions()) initCommand.addOption(option);
+  server
+    .command("replace")
+    .summary("replace or reinstall one server of a cluster")
+    .description(
+      "Writes the new server's folder, and waits until you have started it. Then removes the old " +
+        "server from the cluster, and waits until the new one has every replica. Needs the root " +
+        "keys, and the other two servers. You can run it again at any point.",
+    )
+    .argument("<old>", "the server to replace, as HOST[:PORT]")
+    .argument("[new]", "the new server's address (default: the same)")
+    .option("--dir <directory>", "where `server init --cluster` wrote", CLUSTER_DIRECTORY)
+    .option("--prepare", "stop after writing the folder")
+    .option(
+      "--wait <seconds>",
+      "exit with 7 if the new server is not current by then",
+      readSeconds,
+      REPLACE_WAIT_SECONDS,
+    )
+    .action((former: string, next: string | undefined, options: ReplaceOptions, command: Command) =>
+      withSession(context, command, (session) =>
+        withKeyErrors(() => replaceServer(session, former, next, options)),
+      ),
+    );
   return server;
 }
 
@@ -175,10 +202,4 @@ async function checkNames(prefix: string, environment: string | undefined): Prom
   } catch (error) {
     throw new OperatorError("usage", messageOf(error));
   }
-}
-
-/** Returns the name of a server and of its folder: the host, plus the port if a peer shares it. */
-function serverName({ host, port }: Address, peers: readonly Address[]): string {
-  const name = host.replaceAll(":", "_");
-  return peers.some((peer) => peer.host === host) ? `${name}-${port}` : name;
 }

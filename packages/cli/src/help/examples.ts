@@ -42,6 +42,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   verify: ["--repo . --env prod"],
   suggest: ["'role=api env=prod' --group-by role"],
   "server init": ["--url ringwall.example.com"],
+  "server replace": ["a.example.com d.example.com"],
   serve: ["--keys keys --env prod"],
   "agent join": ["--workload web-1 -f join.txt"],
   "agent revoke": ["web-1 --wait"],

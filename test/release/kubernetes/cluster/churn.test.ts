@@ -1,15 +1,16 @@
 // Repeat a run with RINGWALL_TEST_SEED. The suite cluster-ha runs this file on the ha profile.
 import { join } from "node:path";
 import { SeededRandom } from "@ringwall/testkit";
-import { afterAll, beforeAll, describe, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { ROOT } from "../../../support/plane/paths.ts";
 import { SEED } from "../../../support/seed.ts";
 import { Applications, NAMESPACES } from "./churn/applications.ts";
 import { awaitRecovery, comparePackets } from "./churn/checks.ts";
 import { drawRound } from "./churn/steps.ts";
-import { list, removeNamespaces } from "./harness/kubectl.ts";
+import { kubectl, list, removeNamespaces } from "./harness/kubectl.ts";
 import { CONTROLS_MACHINES } from "./harness/machines.ts";
-import { applyDocuments, ringwall } from "./harness/ringwall.ts";
+import { applyDocuments, doctor, ringwall } from "./harness/ringwall.ts";
+import { retry, runDocumented } from "./harness/shell.ts";
 import { createShop } from "./harness/shop.ts";
 
 const STEP_MS = 900_000;
@@ -51,4 +52,18 @@ mode: enforced
       hasFailed = false;
     });
   }
+
+  if (process.env.RINGWALL_TEST_PROFILE !== "ha") return;
+  it("replace a NATS server's volume", { timeout: STEP_MS }, async () => {
+    if (hasFailed) throw new Error("an earlier step has failed");
+    const volume = () =>
+      kubectl("get", "pvc", "-n", "ringwall", "data-nats-0", "-o", "jsonpath={.spec.volumeName}");
+    const former = await volume();
+    vi.stubEnv("POD", "nats-0");
+    await runDocumented("replace-server");
+    await awaitRecovery();
+    expect(await volume()).not.toBe(former);
+    await retry(async () => expect((await doctor()).quorum).toBe("ok: 3 of 3 servers are current"));
+    await comparePackets(applications);
+  });
 });

@@ -1,10 +1,11 @@
 import { once } from "node:events";
-import { globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { SmallDisk } from "../../support/chaos/small-disk.ts";
 import { LoopbackCluster } from "./loopback-cluster.ts";
 
 const WAIT = { timeout: 100_000, interval: 1000 };
@@ -114,5 +115,19 @@ describe("the health of three servers", { timeout: 400_000 }, () => {
     const wrong = /the clock of \S+ \(instance fast\) is 1\d\d s ahead/;
     await expect.poll(() => findings(), WAIT).toMatch(wrong);
     await expect.poll(check, WAIT).toMatch(wrong);
+  });
+
+  it.runIf(process.getuid?.() === 0)("names a server whose disk is full", async () => {
+    const disk = await SmallDisk.mount(64);
+    if (typeof disk === "string") throw new Error(disk);
+    onTestFinished(() => cluster.kill(C).then(() => disk.unmount()));
+    await cluster.kill(C);
+    rmSync(join(cluster.directory, C, "data"), { recursive: true });
+    symlinkSync(disk.directory, join(cluster.directory, C, "data"));
+    cluster.startNats(C);
+    await cluster.healthy();
+    await disk.fill();
+    const writeAndCheck = () => commit(`full-${Date.now()}`).then(() => findings());
+    await expect.poll(writeAndCheck, WAIT).toContain(`${C} has disabled its store`);
   });
 });

@@ -64,7 +64,10 @@ interface ApiResponse extends Partial<StreamInfo> {
 
 interface ReplicasResponse {
   readonly server: { readonly name: string; readonly time: string };
-  readonly data?: { readonly stream_detail?: readonly { name: string; state: StreamState }[] };
+  /** Null with an error, which a server returns once it has disabled JetStream. */
+  readonly data?: {
+    readonly stream_detail?: readonly { name: string; state: StreamState }[];
+  } | null;
 }
 
 /** Asks the streams' leaders, and then every server. Throws if the role may not read streams. */
@@ -175,7 +178,10 @@ async function askServers(bus: Bus, members: readonly string[]): Promise<Sample[
               { lastSequence: state.last_seq, messages: state.messages },
             ]),
           );
-        return [server.name, { clock: clockOffset(Date.parse(server.time), answer), streams }];
+        return [
+          server.name,
+          { clock: clockOffset(Date.parse(server.time), answer), streams: streams ?? undefined },
+        ];
       }),
     )
   );

@@ -13,6 +13,8 @@ export const HEADER = {
   keys: "Rw-Keys",
   /** Keys that the workload's host has rotated out. */
   retiredKeys: "Rw-Retired-Keys",
+  /** Keys that the workload had when it was revoked. */
+  revokedKeys: "Rw-Revoked-Keys",
   /** The host of a REGISTRY record's workload. Present only on a guest's record. */
   host: "Rw-Host",
   /** A guest's addresses, separated by commas. */

@@ -90,8 +90,9 @@ export class Registrar implements Reducer {
       lost: (detail) => this.#lost(detail),
     });
     this.#slots = new Slots({ names, instance, service: "registrar", slots: SLOT_NAMES });
+    const list = new RevocationList(context, env.journals);
     this.#writes = ALL_PARTITIONS.map((partition) =>
-      writeOperations(context, partition, registry.indexes.addresses, (job) =>
+      writeOperations(context, partition, registry, list, (job) =>
         this.#writers[partition]?.submit(job),
       ),
     );
@@ -141,7 +142,6 @@ export class Registrar implements Reducer {
     const answers = (slot: string) =>
       slot === LEASE_SLOT || this.#writes[partitionOfSlot(slot)]?.isOpen === true;
     this.#readiness = new Readiness(context, this.#slots, answers);
-    const list = new RevocationList(context, env.journals);
     const workloads = new WorkloadJournal(context, env.journals);
     const uses = new TokenUses(context, env.journals);
     const expire = (id: string) => this.#leases.expire(id);

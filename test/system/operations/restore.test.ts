@@ -1,9 +1,9 @@
 import { mkdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { connectBus, joinHost } from "@ringwall/bus/client";
+import { api, connectBus, joinHost } from "@ringwall/bus/client";
 import { KeyPair, parseJoinToken } from "@ringwall/keys";
 import { eventually } from "@ringwall/testkit";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED, ROLES, rules, settle, WORKLOADS } from "../../support/plane/estate.ts";
 
@@ -143,6 +143,10 @@ describe("a restore after a revocation", { timeout: 240_000 }, () => {
     expect(await script()).toContain(WEB_1);
     expect(await script()).not.toContain(WEB_2);
     await expect(joinHost({ text, workloads: ["new-1"] })).rejects.toThrow("token-revoked");
+    const bus = await connectBus({ ...plane.nats.access, name: "reader" });
+    onTestFinished(() => bus.close());
+    const { workloads } = await api(bus).call("workload.list", { filter: { ids: ["web-2"] } });
+    expect(workloads).toMatchObject([{ keys: [], revokedKeys: [expect.any(String)] }]);
   });
 
   it("lists hosts that may regain access and needs consent if the journal is lost too", async () => {

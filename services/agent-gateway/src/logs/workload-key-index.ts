@@ -1,12 +1,14 @@
 import type { StoredRecord } from "@ringwall/actor";
 import { copyString, HEADER, isRemoval } from "@ringwall/streams";
 import { GuestIndex } from "./guest-index.ts";
+import { RevokedKeys } from "./revoked-keys.ts";
 
 /**
  * An index of registered workloads and their authorized keys, built from REGISTRY headers alone.
  */
 export class WorkloadKeyIndex {
   readonly guests = new GuestIndex();
+  readonly revoked = new RevokedKeys();
   readonly #keys = new Map<string, string>();
   readonly #retired = new Map<string, string>();
   readonly #hostNetwork = new Set<string>();
@@ -29,10 +31,11 @@ export class WorkloadKeyIndex {
       this.#hostNetwork.add(copyString(id));
     }
     const hasGuestChange = this.guests.apply(id, record);
+    const hasRevocation = this.revoked.apply(id, record.headers[HEADER.revokedKeys]);
     if (isRemoval(record)) return this.#keys.delete(id);
     const keys = record.headers[HEADER.keys] ?? "";
     if (this.#keys.get(id) === keys)
-      return hasGuestChange || wasOnHostNetwork !== this.isOnHostNetwork(id);
+      return hasGuestChange || hasRevocation || wasOnHostNetwork !== this.isOnHostNetwork(id);
     this.#keys.set(copyString(id), copyString(keys));
     return true;
   }
@@ -44,13 +47,14 @@ export class WorkloadKeyIndex {
   }
 
   /**
-   * Returns `key` if it may act for the workload, which any key may while the workload is
-   * unregistered, and none while it is a guest. Otherwise returns undefined. Prefers the registry's
-   * copy of the string, because a substring of a subject would keep the whole subject in memory.
+   * Returns `key` if it may act for the workload, which any key but a revoked one may while the
+   * workload is unregistered, and none while it is a guest. Otherwise returns undefined. Prefers the
+   * registry's copy of the string, because a substring of a subject would keep the whole subject in
+   * memory.
    */
   authorizeKey(workload: string, key: string): string | undefined {
     const keys = this.#keys.get(workload);
-    if (keys === undefined) return key;
+    if (keys === undefined) return this.revoked.has(key) ? undefined : key;
     if (this.guests.get(workload) !== undefined) return undefined;
     if (keys.includes(",")) return keys.split(",").find((known) => known === key);
     return keys !== "" && keys === key ? keys : undefined;
@@ -85,5 +89,6 @@ export class WorkloadKeyIndex {
     this.#retired.clear();
     this.#hostNetwork.clear();
     this.guests.clear();
+    this.revoked.clear();
   }
 }

@@ -97,6 +97,44 @@ describe("a key that the registry revokes", () => {
   });
 });
 
+describe("a key that a record lists as revoked", () => {
+  const revoke = (bench: Bench, workload: string) =>
+    bench.feed({ ...registered("rw", workload), headers: { [HEADER.revokedKeys]: STRANGER } });
+  function opens(bench: Bench, workload: string): boolean {
+    bench.effects = [];
+    helloUnder(bench, STRANGER, workload);
+    return counted(bench, "ringwall_sessions_opened_total") === 1;
+  }
+
+  it("loses its sessions for unregistered ids, and can open no more", () => {
+    const bench = withHead();
+    expect(opens(bench, "made-up-1")).toBe(true);
+    bench.hello("honest");
+    revoke(bench, "web-2");
+    expect(counted(bench, "ringwall_revoked_sessions_total")).toBe(1);
+    expect(bench.status("honest")).toMatchObject({ state: AgentState.PENDING });
+    expect(opens(bench, "made-up-2")).toBe(false);
+    expect(counted(bench, "ringwall_foreign_keys_total")).toBe(1);
+  });
+
+  it("still acts for another workload whose record authorizes it", () => {
+    const bench = withHead();
+    bench.feed({ ...registered("rw", "web-1"), headers: { [HEADER.keys]: STRANGER } });
+    revoke(bench, "web-2");
+    expect(opens(bench, "web-1")).toBe(true);
+  });
+
+  it("is forgotten with the last record that lists it", () => {
+    const bench = withHead();
+    for (const id of ["web-2", "web-3"]) revoke(bench, id);
+    const opened = ["web-2", "web-3"].map((id) => {
+      bench.feed({ ...registered("rw", id), payload: new Uint8Array(), headers: purgeHeaders() });
+      return opens(bench, "made-up");
+    });
+    expect(opened).toEqual([false, true]);
+  });
+});
+
 describe("a retired key", () => {
   it("increments the retired-key counter that reveals cloned hosts, and is sent nothing", () => {
     const bench = synced();

@@ -36,11 +36,22 @@ export class LogChanges {
     const { logs, table, guests, listings, index } = this.#deps;
     index.touchWithGuests(workload);
     this.#reviewSession(workload);
+    if (logs.registry.revoked.isListedBy(workload)) this.#endRevokedSessions();
     listings.review(workload);
     const session = table.get(workload);
     if (session !== undefined) guests.reviewHost(session);
     const host = logs.registry.guests.get(workload)?.host;
     guests.reviewGuest(workload, host === undefined ? undefined : table.get(host));
+  }
+
+  /** Ends the sessions that revoked keys have opened for unregistered ids. */
+  #endRevokedSessions(): void {
+    const { logs, table } = this.#deps;
+    const { registry } = logs;
+    const revoked = table.sessions.filter(
+      ({ agent }) => registry.revoked.has(agent.key) && !registry.has(agent.workload),
+    );
+    for (const { agent } of revoked) this.onRegistryChange(agent.workload);
   }
 
   #reviewSession(workload: string): void {

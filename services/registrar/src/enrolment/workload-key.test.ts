@@ -7,7 +7,13 @@ import {
 import { describe, expect, it } from "vitest";
 import type { WriteDecision } from "../reports/report.ts";
 import { writeContext } from "../testing/write-context.ts";
-import { enrolKey, retireReplacedKeys } from "./workload-key.ts";
+import {
+  enrolKey,
+  REVOKED_KEPT,
+  retireReplacedKeys,
+  revokeKeys,
+  withoutReadmittedKeys,
+} from "./workload-key.ts";
 
 const CONTEXT = writeContext();
 
@@ -57,5 +63,29 @@ describe("a host's key", () => {
   it("is kept among the last four retired keys after it is replaced", () => {
     const record = hostWith(["E", "F"], ["A", "B", "C", "D"]);
     expect(retireReplacedKeys("F", record).retiredKeys).toEqual(["B", "C", "D", "E"]);
+  });
+});
+
+describe("revoking a host", () => {
+  it("lists its keys and its retired ones, and changes nothing when repeated", () => {
+    const revoked = revokeKeys(hostWith(["B", "C"], ["A"]));
+    expect(revoked).toMatchObject({ keys: [], revokedKeys: ["A", "B", "C"] });
+    expect(revokeKeys(revoked, ["B", "C", "A"])).toEqual(revoked);
+  });
+
+  it("adds the journal's keys, which a restore or an older release left out", () => {
+    expect(revokeKeys(hostWith(["A"]), ["B"]).revokedKeys).toEqual(["B", "A"]);
+  });
+
+  it("keeps only the newest keys of a host that joins again and again", () => {
+    const keys = Array.from({ length: 3 * REVOKED_KEPT }, (_, index) => `K${index}`);
+    let record = hostWith([]);
+    for (const key of keys) record = revokeKeys({ ...record, keys: [key] }, ["K0"]);
+    expect(record.revokedKeys).toEqual(keys.slice(-REVOKED_KEPT));
+  });
+
+  it("no longer lists a key that an operator admits again", () => {
+    const revoked = revokeKeys(hostWith(["B"], ["A"]));
+    expect(withoutReadmittedKeys({ ...revoked, keys: ["B"] }).revokedKeys).toEqual(["A"]);
   });
 });

@@ -22,6 +22,9 @@ import { validateWorkloadId } from "../reports/report-check.ts";
  */
 export const RETIRED_KEPT = 4;
 
+/** Number of revoked keys to remember. One revocation ends up to two keys and the retired ones. */
+export const REVOKED_KEPT = 2 * (2 + RETIRED_KEPT);
+
 /**
  * Returns the workload's record after enrolling a key. Taking over an existing id requires a token
  * for exactly that id, or a node verified by Kubernetes whose record is in the token's namespace.
@@ -138,8 +141,33 @@ export function isRevoked({ leased, keys, presence }: WorkloadRecord): boolean {
 
 /**
  * Returns the record with its agent revoked: it has no keys, and is expired so that it is not a
- * peer.
+ * peer. `journalled` are keys of earlier revocations, which the record may have lost in a restore.
  */
-export function revokeKeys(record: WorkloadRecord): WorkloadRecord {
-  return { ...record, keys: [], presence: Presence.EXPIRED, leased: true };
+export function revokeKeys(
+  record: WorkloadRecord,
+  journalled: readonly string[] = [],
+): WorkloadRecord {
+  const { keys, retiredKeys } = record;
+  const revoked = { ...record, keys: [], presence: Presence.EXPIRED, leased: true };
+  // Repeating a revocation must not reorder the keys, which would write another record.
+  const ended = keys.length === 0 ? [] : [...retiredKeys, ...keys];
+  return withRevokedKeys(revoked, journalled, ended);
+}
+
+/** Returns the record with more revoked keys. The oldest ones are dropped first. */
+export function withRevokedKeys(
+  record: WorkloadRecord,
+  older: readonly string[],
+  newer: readonly string[] = [],
+): WorkloadRecord {
+  const all = [...older, ...record.revokedKeys, ...newer];
+  const unique = all.filter((key, index) => all.lastIndexOf(key) === index);
+  return { ...record, revokedKeys: unique.slice(-REVOKED_KEPT) };
+}
+
+/** Returns the record without the revoked keys that an operator has admitted again. */
+export function withoutReadmittedKeys(record: WorkloadRecord): WorkloadRecord {
+  const { keys, revokedKeys } = record;
+  if (!revokedKeys.some((key) => keys.includes(key))) return record;
+  return { ...record, revokedKeys: revokedKeys.filter((key) => !keys.includes(key)) };
 }

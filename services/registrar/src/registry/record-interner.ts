@@ -56,6 +56,7 @@ export class RecordInterner {
       addresses: compact(record.addresses),
       keys: compact(record.keys),
       retiredKeys: compact(record.retiredKeys),
+      revokedKeys: compact(record.revokedKeys),
       subnets: compact(record.subnets),
       guestNetworks: compact(record.guestNetworks),
     };

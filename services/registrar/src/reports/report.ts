@@ -182,6 +182,7 @@ function applyInventory(
     keys: keysAfter(fromAgent ? [] : request.keys, existing),
     subnets: existing?.subnets ?? [],
     retiredKeys: existing?.retiredKeys ?? [],
+    revokedKeys: existing?.revokedKeys ?? [],
     host: existing?.host ?? "",
     instance: existing?.instance ?? "",
     guestNetworks: existing?.guestNetworks ?? [],

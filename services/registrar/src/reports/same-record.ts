@@ -41,6 +41,7 @@ export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
     isSameList(a.keys, b.keys, Object.is) &&
     isSameList(a.subnets, b.subnets, Object.is) &&
     isSameList(a.retiredKeys, b.retiredKeys, Object.is) &&
+    isSameList(a.revokedKeys, b.revokedKeys, Object.is) &&
     isSameList(a.guestNetworks, b.guestNetworks, Object.is) &&
     isSameMap(a.attributes, b.attributes) &&
     isSameLabels(a.labels, b.labels) &&

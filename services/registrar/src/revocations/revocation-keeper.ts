@@ -173,7 +173,7 @@ export class RevocationKeeper {
    * revision, and a workload that gets other keys in the meantime has joined again and is left alone.
    */
   *#repair(workload: string, repairs: Repair[]): Task<void> {
-    const { context, registry } = this.#deps;
+    const { context, registry, list } = this.#deps;
     const keysOf = (record: WorkloadRecord | undefined) => record?.keys.join();
     let keys = keysOf(registry.get(workload)?.record);
     while (this.#pending.get(workload) === repairs) {
@@ -187,7 +187,8 @@ export class RevocationKeeper {
         if (stored) this.#journal(stored.record, false);
       } else {
         const revision = BigInt(stored.sequence);
-        const marks = [{ workload, revision, ...markOf(repair, stored.record) }];
+        const revokedKeys = list.keysOf(workload);
+        const marks = [{ workload, revision, revokedKeys, ...markOf(repair, stored.record) }];
         const place = { partition: partitionOf(workload) };
         yield* attempt(callService(context.names, "workload.presence", { marks }, place));
         yield* pause(RETRY_MS);

@@ -1,6 +1,6 @@
 import { Journal, type JournalFile, type JournalFolder } from "@ringwall/bus";
 import type { RegistrarContext } from "../context.ts";
-import { isRevoked } from "../enrolment/workload-key.ts";
+import { isRevoked, REVOKED_KEPT } from "../enrolment/workload-key.ts";
 import type { RegistryChange } from "../registry/registry.ts";
 import type { StoredWorkload } from "../registry/stored-workload.ts";
 import { COMPLETE_UNTIL_FILE, type JournalEntry, REVOCATIONS } from "./revocation-format.ts";
@@ -65,6 +65,11 @@ export class RevocationList {
 
   hasKey(workload: string, key: string): boolean {
     return this.#workloads.get(workload)?.keys.has(key) === true;
+  }
+
+  /** Returns the last keys that were revoked for a workload, oldest first. */
+  keysOf(workload: string): string[] {
+    return [...(this.#workloads.get(workload)?.keys ?? [])].slice(-REVOKED_KEPT);
   }
 
   hasToken(key: string): boolean {

@@ -19,6 +19,9 @@ export interface EvaluatedJobs {
 
 const NOTHING = new Uint8Array();
 
+/** The encoded size of one revoked key. They do not count, so that a full record can be revoked. */
+const REVOKED_KEY_BYTES = 59;
+
 /**
  * Applies a workload's jobs in order for as long as they can share one record. Stops at a report
  * that would change the result of an earlier report, because a report is acknowledged only if its
@@ -51,7 +54,8 @@ export function evaluateJobs(
     record === undefined || record === before.record
       ? NOTHING
       : toBinary(WorkloadRecordSchema, record);
-  if (payload.length <= REPORT_LIMITS.recordBytes) return { record, payload, results };
+  const exempt = (record?.revokedKeys.length ?? 0) * REVOKED_KEY_BYTES;
+  if (payload.length - exempt <= REPORT_LIMITS.recordBytes) return { record, payload, results };
   // A single job may be the cause, so retry with only the first.
   if (results.length > 1) return evaluateJobs(before, jobs.slice(0, 1), judging);
   const tooLarge = `record of ${record?.id} has ${payload.length} bytes, at most ${REPORT_LIMITS.recordBytes} are allowed; declare fewer services or less metadata`;

@@ -18,6 +18,7 @@ export type JobOutcome =
       readonly problems: readonly RowProblem[];
       /** Addresses that the workload has now. */
       readonly addresses?: readonly string[];
+      readonly revokedKeys?: readonly string[];
     }
   | Refusal;
 
@@ -51,8 +52,8 @@ export function completeJobs(
     const result = results[index];
     if (result?.kind === "next") {
       const { changed, problems, record } = result;
-      const addresses = record?.addresses ?? [];
-      job.settle({ kind: "done", revision, changed, problems, addresses });
+      const { addresses = [], revokedKeys = [] } = record ?? {};
+      job.settle({ kind: "done", revision, changed, problems, addresses, revokedKeys });
     } else if (result !== undefined) {
       job.settle(result);
     }

@@ -14,7 +14,14 @@ import {
   WorkloadRecordSchema,
   WorkloadSource,
 } from "@ringwall/wire";
-import { enrolKey, isRevoked, retireReplacedKeys, revokeKeys } from "../enrolment/workload-key.ts";
+import {
+  enrolKey,
+  isRevoked,
+  retireReplacedKeys,
+  revokeKeys,
+  withoutReadmittedKeys,
+  withRevokedKeys,
+} from "../enrolment/workload-key.ts";
 import {
   assignHost,
   evaluateHostedReport,
@@ -54,7 +61,7 @@ export type Operation =
   | { readonly kind: "report"; readonly request: ReportWorkloadRequest }
   | { readonly kind: "admit"; readonly request: AdmitWorkloadRequest }
   | { readonly kind: "enrol"; readonly request: EnrolWorkloadRequest }
-  | { readonly kind: "revoke" }
+  | { readonly kind: "revoke"; readonly journalled?: readonly string[] }
   | { readonly kind: "deregister"; readonly podOnly?: boolean }
   | { readonly kind: "node"; readonly report: NodeReport }
   | { readonly kind: "node-deleted" }
@@ -96,7 +103,7 @@ export function applyOperation(
   const labelled = hasNodeReport
     ? result.record
     : labelNode(result.record, current.record?.labels ?? {});
-  const record = followHost(labelled, context.hosts);
+  const record = withoutReadmittedKeys(followHost(labelled, context.hosts));
   const fault = guestFault(record);
   if (fault !== undefined) return refused("too_large", fault);
   if (record === result.record) return result;
@@ -112,7 +119,7 @@ function decide(current: Current, operation: Operation, context: WriteContext): 
     case "enrol":
       return toResult(current, enrol(operation.request, current.record, context));
     case "revoke":
-      return revoke(current, context);
+      return revoke(current, context, operation.journalled);
     case "deregister": {
       const isKept = operation.podOnly && current.record !== undefined && !isPod(current.record);
       return next(current, isKept ? current.record : undefined);
@@ -144,10 +151,10 @@ function decide(current: Current, operation: Operation, context: WriteContext): 
 function applyMark(current: Current, mark: PresenceMark, context: ReportContext): Result {
   if (mark.revision !== BigInt(current.sequence)) return next(current, current.record);
   if (mark.remove) return next(current, undefined);
-  const { keys, retiredKeys } = mark;
+  const { keys, retiredKeys, revokedKeys } = mark;
   return amend(current, context, (record) => {
-    if (keys.length > 0) return { ...record, keys, retiredKeys };
-    return mark.revoke ? revokeKeys(record) : withPresence(record, mark);
+    if (keys.length > 0) return withRevokedKeys({ ...record, keys, retiredKeys }, revokedKeys);
+    return mark.revoke ? revokeKeys(record, revokedKeys) : withPresence(record, mark);
   });
 }
 
@@ -162,9 +169,9 @@ function enrol(
   return evaluateNode(request.node, decision.record, context.hosts);
 }
 
-function revoke(current: Current, context: ReportContext): Result {
+function revoke(current: Current, context: ReportContext, journalled?: readonly string[]): Result {
   const { id, host = "" } = current.record ?? {};
-  if (host === "") return amend(current, context, revokeKeys);
+  if (host === "") return amend(current, context, (record) => revokeKeys(record, journalled));
   const how = `quarantine ${id}, or revoke ${host}`;
   return refused("conflict", `${id} is a guest of ${host} and has no agent to revoke; ${how}`);
 }

@@ -10,6 +10,9 @@ import {
 } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import type { InvertedIndex } from "../registry/inverted-index.ts";
+import type { Registry } from "../registry/registry.ts";
+import type { RevocationList } from "../revocations/revocation-list.ts";
+import { separateSharedKeys } from "../revocations/shared-keys.ts";
 import type { Job, JobOutcome } from "./job.ts";
 import type { Operation } from "./operation.ts";
 
@@ -22,10 +25,12 @@ const OTHERS_NAMED = 5;
 export function writeOperations(
   context: RegistrarContext,
   partition: number,
-  addresses: InvertedIndex,
+  registry: Registry,
+  revoked: RevocationList,
   submit: (job: Omit<Job, "sinceMs">) => void,
 ): Operations {
   const { names, tasks } = context;
+  const { addresses } = registry.indexes;
   const operations = new Operations({ names, context: tasks, partition });
   const write = (
     { trace }: Delivery,
@@ -89,7 +94,10 @@ export function writeOperations(
     ),
   );
   operations.addDirect("agent.revoke", ({ id }, reply, delivery) =>
-    write(delivery, id, { kind: "revoke" }, (settlement) => reply(answer(settlement))),
+    write(delivery, id, { kind: "revoke", journalled: revoked.keysOf(id) }, (settlement) => {
+      const keys = settlement.kind === "done" ? (settlement.revokedKeys ?? []) : [];
+      reply({ ...answer(settlement), ...separateSharedKeys(registry, id, keys) });
+    }),
   );
   operations.addDirect("workload.enforced", ({ workloads, enforced, at }, reply, delivery) => {
     const operation = { kind: "enforced", enforced, ...(at && { at }) } as const;

@@ -23,7 +23,7 @@ export function recordOf(
   subject: string,
   trace: string | undefined,
 ) {
-  const headers = record === undefined ? REMOVAL : headersOf(record);
+  const headers = record === undefined ? REMOVAL : withRevokedKeys(headersOf(record), record);
   return { subject, payload, headers, ...(trace === undefined ? {} : { trace }) };
 }
 
@@ -46,6 +46,11 @@ function headersOf(record: WorkloadRecord): Headers {
   return instance === ""
     ? keyHeaders(record)
     : { ...keyHeaders(record), [HEADER.guestInstance]: instance };
+}
+
+function withRevokedKeys(headers: Headers, { revokedKeys }: WorkloadRecord): Headers {
+  if (revokedKeys.length === 0) return headers;
+  return { ...headers, [HEADER.revokedKeys]: revokedKeys.join(",") };
 }
 
 function keyHeaders({ keys, retiredKeys }: WorkloadRecord): Headers {

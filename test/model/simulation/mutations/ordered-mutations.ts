@@ -23,7 +23,7 @@ export const ORDERED: readonly Mutation[] = [
     patches: [
       {
         file: "registrar/src/writes/operation.ts",
-        find: "return amend(current, context, revokeKeys);",
+        find: "return amend(current, context, (record) => revokeKeys(record, journalled));",
         replace:
           "return amend(current, context, (record) => ({ ...revokeKeys(record), addresses: [] }));",
       },

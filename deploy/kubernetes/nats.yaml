@@ -54,7 +54,8 @@ data:
     }
 
     # Keeps the account updates from `ringwall keys apply` across restarts.
-    resolver { type: full, dir: "/data/accounts" }
+    # A server that missed one asks the others at this interval.
+    resolver { type: full, dir: "/data/accounts", interval: "1s" }
     include "keys/accounts.conf"
 
     # A server that is told to stop first lets its clients move to the others.
@@ -140,7 +141,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: nats }
       annotations:
-        checksum/config: e0b060666c591c0c4c912957f603e98e3f1a5cccc70a6a0c43aa820f3ec22a84
+        checksum/config: 1a080e1ba67452f1991001042d7a0bb9b4ca9b2d36237d5691955ad3ecf55a66
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60

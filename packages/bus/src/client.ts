@@ -12,7 +12,7 @@ export { startFailover } from "./failover.ts";
 export type { Outage } from "./failover-policy.ts";
 export { joinHost } from "./join.ts";
 export { fetchMonitorPage, field } from "./monitor-page.ts";
-export { pushAccounts } from "./push-accounts.ts";
+export { type AccountPush, pushAccounts } from "./push-accounts.ts";
 export { BALLAST_PART_BYTES, fetchBallast } from "./reserve/ballast.ts";
 export { readReserveState } from "./reserve/reserve-state.ts";
 export { MAX_CLOCK_SKEW_MS } from "./servers/clocks.ts";

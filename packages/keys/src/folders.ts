@@ -9,10 +9,11 @@ import { KeysError } from "./errors.ts";
 import { credentialsFile, SERVER_NAME } from "./login.ts";
 import type { KeyPair } from "./nkey.ts";
 import type { AccountName, RoleName } from "./roles.ts";
-import { createRoot, type Plane, type Root, serverAccounts, signerOf, withPlane } from "./root.ts";
+import { createRoot, type Plane, type Root, signerOf, withPlane } from "./root.ts";
 import { formatRoot, parseRoot } from "./root-file.ts";
 import { readRouteHosts, writeRouteCertificate } from "./route-certificate.ts";
 import { writeSecret } from "./secret-file.ts";
+import { nextIssueTime, preloadedAccounts, serverAccounts } from "./server-accounts.ts";
 import { writeSigners } from "./signers.ts";
 
 type Accounts = Readonly<Partial<Record<AccountName, RoleName>>>;
@@ -117,15 +118,38 @@ export async function writeKeys(
   const names = [SERVER_NAME, ...new Set(["localhost", "127.0.0.1", "::1", ...hostsOf(url)])];
   const validity = { nowMs, days: CERTIFICATE_DAYS };
   const { certificate, key } = createServerCertificate(root.authority, names, validity);
-  const accountsFile = join(folder, ACCOUNTS_FILE);
-  const accounts = serverAccounts(root, nowMs, await readIfExists(accountsFile));
   await Promise.all([
-    writeSecret(accountsFile, accounts),
+    writeAccounts(directory, root, nowMs),
     writeSecret(join(folder, "server.pem"), certificate),
     writeSecret(join(folder, "server.key"), key),
   ]);
   const hosts = routeHosts ?? (await readRouteHosts(folder));
   if (hosts !== undefined) await writeRouteCertificate(folder, root.authority, hosts, validity);
+}
+
+/** Writes the accounts into the servers' folder, and returns their issue time. */
+export async function writeAccounts(directory: string, root: Root, nowMs: number): Promise<number> {
+  const file = join(directory, SERVER_FOLDER, ACCOUNTS_FILE);
+  const previous = await readIfExists(file);
+  const issuedMs = nextIssueTime(nowMs, previous);
+  await writeSecret(file, serverAccounts(root, issuedMs, previous));
+  return issuedMs;
+}
+
+/**
+ * Replaces the accounts in one server's copy of the keys directory. Returns false, and changes
+ * nothing, if that copy is not from these root keys.
+ */
+export async function replaceAccounts(
+  directory: string,
+  root: Root,
+  issuedMs: number,
+): Promise<boolean> {
+  const file = join(directory, SERVER_FOLDER, ACCOUNTS_FILE);
+  const previous = (await readIfExists(file)) ?? "";
+  if (!preloadedAccounts(previous).has(root.system.key.publicKey)) return false;
+  await writeSecret(file, serverAccounts(root, issuedMs, previous));
+  return true;
 }
 
 interface ClientOptions {

@@ -29,12 +29,16 @@ export { type Credentials, formatCredentials, logIn, parseCredentials } from "./
 export { DEFAULT_NATS_URL } from "./default-url.ts";
 export { KeysError, type KeysErrorCode } from "./errors.ts";
 export {
+  ACCOUNTS_FILE,
   type InitOptions,
   initKeys,
   isKeysDirectory,
   readRoot,
+  replaceAccounts,
+  SERVER_FOLDER,
   SERVICE_NAMES,
   type ServiceName,
+  writeAccounts,
   writeKeys,
 } from "./folders.ts";
 export { formatJoinToken, type JoinToken, parseJoinToken } from "./join-token.ts";
@@ -63,6 +67,7 @@ export { withPendingKey } from "./pending-key.ts";
 export { createPerson, PERSON_ROLES, type PersonRole, withRevokedUser } from "./people.ts";
 export { type IssuedPerson, listPeople, recordPerson } from "./people-list.ts";
 export { type Refusal, RequestAuthenticator, type Sender } from "./request-authenticator.ts";
+export { MAX_REVOKED_HOST_KEYS, withRevokedHostKeys } from "./revoked-hosts.ts";
 export {
   ACCOUNT_LOOKUP,
   type AccountName,
@@ -71,8 +76,17 @@ export {
   type RoleName,
   roles,
 } from "./roles.ts";
-export { accountsOf, createRoot, type Plane, type Root, signerOf, withPlane } from "./root.ts";
+export {
+  accountsOf,
+  createRoot,
+  type Plane,
+  planeOf,
+  type Root,
+  signerOf,
+  withPlane,
+} from "./root.ts";
 export { withRotatedKey } from "./rotate.ts";
+export { missingRevocations } from "./server-accounts.ts";
 export { formatServerConfig, type ServerConfig } from "./server-config.ts";
 export { AgentSigners, readSigners, type SignedRole } from "./signers.ts";
 export { type Claims, readToken } from "./token.ts";

@@ -1,8 +1,7 @@
 import { createUser } from "./account.ts";
 import { type AuthorScope, SCOPED_AUTHOR, scopeTags } from "./author-scope.ts";
 import type { Credentials } from "./credentials.ts";
-import { KeysError } from "./errors.ts";
-import { type Root, signerOf } from "./root.ts";
+import { planeOf, type Root, signerOf } from "./root.ts";
 
 /** The roles for people, from least to most privileged. Each includes the previous one's rights. */
 export const PERSON_ROLES = [
@@ -31,13 +30,7 @@ export function createPerson(
     readonly endsMs: number;
   },
 ): Credentials {
-  const account = root.planes.get(prefix)?.control;
-  if (account === undefined) {
-    throw new KeysError(
-      "invalid-folder",
-      `the root keys were not created for the subject prefix "${prefix}"`,
-    );
-  }
+  const account = planeOf(root, prefix).control;
   const { role, scope, ...parts } = person;
   const { publicKey } = account.key;
   if (scope === undefined) return createUser(publicKey, signerOf(account, role), parts);
@@ -51,13 +44,7 @@ export function createPerson(
  * the updated account JWT.
  */
 export function withRevokedUser(root: Root, prefix: string, user: string, nowMs: number): Root {
-  const plane = root.planes.get(prefix);
-  if (plane === undefined) {
-    throw new KeysError(
-      "invalid-folder",
-      `the root keys were not created for the subject prefix "${prefix}"`,
-    );
-  }
+  const plane = planeOf(root, prefix);
   const { control } = plane;
   const revoked = { ...control.revoked, [user]: nowMs };
   const planes = new Map(root.planes).set(prefix, { ...plane, control: { ...control, revoked } });

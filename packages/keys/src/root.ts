@@ -1,9 +1,8 @@
-import { type Account, accountToken, operatorToken, type RoleSigner } from "./account.ts";
+import type { Account, RoleSigner } from "./account.ts";
 import type { CertificateWithKey } from "./certificate.ts";
 import { KeysError } from "./errors.ts";
 import { KeyPair } from "./nkey.ts";
 import { type AccountName, type Role, type RoleName, roles } from "./roles.ts";
-import { readToken } from "./token.ts";
 
 /** The accounts of one control plane. */
 export type Plane = Readonly<Record<AccountName, Account>>;
@@ -54,6 +53,18 @@ export function withPlane(root: Root, prefix: string): Root {
   return { ...root, planes };
 }
 
+/** Returns a control plane's accounts. Throws KeysError `invalid-folder` if the root has none. */
+export function planeOf(root: Root, prefix: string): Plane {
+  const plane = root.planes.get(prefix);
+  if (plane === undefined) {
+    throw new KeysError(
+      "invalid-folder",
+      `the root keys were not created for the subject prefix "${prefix}"`,
+    );
+  }
+  return plane;
+}
+
 /**
  * Returns the key that signs a role's new users. Throws KeysError `invalid-folder` if there is
  * none.
@@ -70,38 +81,6 @@ export function signerOf(account: Account, role: RoleName): KeyPair {
 export function accountsOf(root: Root): readonly Account[] {
   const planes = [...root.planes.values()].flatMap(({ control, agents }) => [control, agents]);
   return [root.system, ...planes];
-}
-
-/**
- * Returns the part of a server's configuration that lists the trusted operator and accounts. The
- * operator token in `previous`, the text being replaced, is kept: nats-server refuses a whole
- * reload, new certificates included, if that token differs
- * (https://github.com/nats-io/nats-operator/issues/240).
- */
-export function serverAccounts(root: Root, nowMs: number, previous = ""): string {
-  const accounts = accountsOf(root).map(
-    (account) =>
-      `  ${account.key.publicKey}: "${accountToken(root.operator, account, root.system.key.publicKey, nowMs)}"`,
-  );
-  return [
-    `operator: "${stableOperatorToken(root, nowMs, previous)}"`,
-    `system_account: ${root.system.key.publicKey}`,
-    "resolver_preload {",
-    ...accounts,
-    "}",
-    "",
-  ].join("\n");
-}
-
-function stableOperatorToken({ operator, system }: Root, nowMs: number, previous: string): string {
-  const token = /^operator: "(.+)"$/m.exec(previous)?.[1] ?? "";
-  try {
-    // Signatures are deterministic, so a token of these keys is reproduced exactly.
-    if (operatorToken(operator, system, readToken(token, nowMs).iat * 1000) === token) return token;
-  } catch (error) {
-    if (!(error instanceof KeysError)) throw error;
-  }
-  return operatorToken(operator, system, nowMs);
 }
 
 function createAccount(name: string, storageBytes: number): Account {

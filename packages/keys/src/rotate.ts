@@ -1,8 +1,7 @@
 import type { Account, RoleSigner } from "./account.ts";
-import { KeysError } from "./errors.ts";
 import { KeyPair } from "./nkey.ts";
 import type { RoleName } from "./roles.ts";
-import { type Root, signerOf } from "./root.ts";
+import { planeOf, type Root, signerOf } from "./root.ts";
 import type { SignedRole } from "./signers.ts";
 
 /**
@@ -21,13 +20,7 @@ const HOSTS: ReadonlySet<string> = new Set<SignedRole>(["agent", "join"]);
  * control plane or role.
  */
 export function withRotatedKey(root: Root, prefix: string, role: RoleName, atOnce: boolean): Root {
-  const plane = root.planes.get(prefix);
-  if (plane === undefined) {
-    throw new KeysError(
-      "invalid-folder",
-      `the root keys were not created for the subject prefix "${prefix}"`,
-    );
-  }
+  const plane = planeOf(root, prefix);
   const home = plane.agents.signers.some((signer) => signer.role === role) ? "agents" : "control";
   signerOf(plane[home], role);
   const changed = { ...plane, [home]: rotateSigner(plane[home], role, atOnce) };

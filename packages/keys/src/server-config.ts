@@ -38,6 +38,8 @@ function quote(value: string): string {
 export function formatServerConfig(config: ServerConfig): string {
   const { name, listen, monitor, storeDir, keysDir, includeDir = keysDir, cluster } = config;
   const advertise = config.advertise ? `client_advertise: ${quote(config.advertise)}\n` : "";
+  const sync = cluster ? "# A server that missed one asks the others at this interval.\n" : "";
+  const interval = cluster ? ', interval: "1s"' : "";
   return `server_name: ${quote(name)}
 listen: ${quote(listen)}
 ${advertise}${monitor === undefined ? "" : `http: ${quote(monitor)}\n`}max_payload: 1MB
@@ -63,7 +65,7 @@ tls {
 }
 ${cluster === undefined ? "" : formatCluster(cluster, keysDir)}
 # Keeps the account updates from \`ringwall keys apply\` across restarts.
-resolver { type: full, dir: ${quote(`${storeDir}/accounts`)} }
+${sync}resolver { type: full, dir: ${quote(`${storeDir}/accounts`)}${interval} }
 include ${quote(`${includeDir}/accounts.conf`)}
 `;
 }

@@ -73,6 +73,15 @@ export function readToken(token: string, nowMs: number): Claims {
   return claims;
 }
 
+/** Returns the claims of a JWT of any size from a trusted source, or undefined if it is malformed. */
+export function readUnverifiedClaims(token: string): Claims | undefined {
+  try {
+    return parse(token.split(".")[1] ?? "");
+  } catch {
+    return undefined;
+  }
+}
+
 function parse(payload: string): Claims {
   const value = Object(json(payload));
   const { sub, iss, iat, exp, name = "", nats } = value;

@@ -24,7 +24,7 @@ const GENERATED_VARIABLE =
   /^RINGWALL_(KEYS|NATS_URL|NATS_MONITOR_URL|HTTP_HOST|HTTP_PORT|REPLICAS|PREFIX|ENVIRONMENT)=.*\n?/gm;
 /** Comments, and the lines that are expected to differ in a cluster. */
 const REPLACED_LINE =
-  /^(#|(server_name|listen|http):|RINGWALL_(NATS_URL|NATS_MONITOR_URL|REPLICAS)=)/;
+  /^(#|(server_name|listen|http):|resolver \{ type: full, dir: "[^"]*" \}$|RINGWALL_(NATS_URL|NATS_MONITOR_URL|REPLICAS)=)/;
 const GENERATED_FILES = ["bin", "data", CONSOLE_FOLDER];
 
 /** Reads the directory of a single server. Throws OperatorError `usage`, or KeysError. */

@@ -1,6 +1,7 @@
 import { failure, messageOf, OperatorError, success } from "@ringwall/basics";
 import { isClustered, readExpiries } from "@ringwall/bus/client";
 import { latestServerReport } from "@ringwall/client";
+import { accountOf } from "@ringwall/keys";
 import { Command } from "commander";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { parseClusterUrl } from "../connection/cluster-url.ts";
@@ -17,6 +18,7 @@ import {
   kubernetesChecks,
 } from "../doctor/kubernetes-checks.ts";
 import { nodeCheck } from "../doctor/node-check.ts";
+import { revocationChecks } from "../doctor/revocation-check.ts";
 import { serverChecks } from "../doctor/server-checks.ts";
 import { EXIT_CODES, ExitStatus } from "../errors.ts";
 import { foldLine } from "../output/fold-line.ts";
@@ -101,6 +103,7 @@ async function remoteChecks({
     const checks = [
       ...(await busChecks(bus, { url, reports }, address !== undefined, inspection)),
       ...serverChecks(servers, hasCluster),
+      ...(await revocationChecks(bus, accountOf(findContext(globals).keys()), globals.context)),
       ...(survey.ok
         ? await controlPlaneChecks(operator, survey.value, servers, expected)
         : [fail("services", survey.reason, "run `ringwall status` for details")]),

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { pushAccounts } from "@ringwall/bus/client";
+import { count } from "@ringwall/client";
 import {
   contextFile,
   initKeys,
@@ -11,7 +11,7 @@ import {
   writeKeys,
 } from "@ringwall/keys";
 import { Argument, Command, Option } from "commander";
-import { withNatsUrl } from "../connection/open-tunnel.ts";
+import { distributeAccounts } from "../connection/distribute-accounts.ts";
 import { withKeyErrors } from "../input/key-errors.ts";
 import { requireRoot } from "../input/root-keys.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -49,8 +49,9 @@ export function keysCommand(context: CommandContext): Command {
     .command("apply")
     .summary("push account changes to the running NATS servers")
     .description(
-      "Pushes the accounts to the running servers. New roles take effect, and revoked users " +
-        "are disconnected.",
+      "Pushes the accounts to the running servers, and writes them into the servers' folders. New " +
+        "roles take effect, and revoked users are disconnected. Exits with 7 if a server does not " +
+        "confirm them.",
     )
     .addArgument(directory())
     .action((path: string, _options: unknown, command: Command) =>
@@ -108,10 +109,10 @@ async function init(
 async function apply(session: Session, directory: string): Promise<void> {
   const url = resolveNatsUrl(session, directory);
   const root = await requireRoot(directory);
-  const accounts = await withNatsUrl(url, (server) =>
-    pushAccounts(server, root, Date.now(), session.globals),
-  );
-  session.out.result({ accounts }, () => [`the servers at ${url} have ${accounts} accounts`]);
+  const { accounts, confirmed } = await distributeAccounts(session, { directory, root, url });
+  session.out.result({ accounts, servers: confirmed }, () => [
+    `${count(confirmed.length, "server")} confirmed ${accounts} accounts`,
+  ]);
 }
 
 async function rotateRole(

@@ -1,7 +1,6 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { OperatorError } from "@ringwall/basics";
-import { pushAccounts } from "@ringwall/bus/client";
 import { count, timeText } from "@ringwall/client";
 import { findDefaultKeys } from "@ringwall/installation";
 import {
@@ -21,7 +20,7 @@ import {
   writeLogin,
 } from "@ringwall/keys";
 import { Command, Option } from "commander";
-import { withNatsUrl } from "../connection/open-tunnel.ts";
+import { distributeAccounts } from "../connection/distribute-accounts.ts";
 import { readAuthorScope, type ScopeOptions } from "../input/author-scope.ts";
 import { withKeyErrors } from "../input/key-errors.ts";
 import { notKeysDirectory, requireRoot } from "../input/root-keys.ts";
@@ -84,6 +83,10 @@ export function operatorCommand(context: CommandContext): Command {
   operator
     .command("revoke")
     .summary("revoke the credentials of a person or a service immediately")
+    .description(
+      "Revokes a key on every NATS server, and in the servers' folders. Needs the root keys. Exits " +
+        "with 7 if a server does not confirm it.",
+    )
     .argument("<key>", "public key, from `ringwall operator list`")
     .addOption(keys())
     .action((key: string, options: KeysOption, command: Command) =>
@@ -161,8 +164,8 @@ async function revoke(session: Session, key: string, keys: string): Promise<void
   const root = withRevokedUser(await requireRoot(keys), session.globals.prefix, key, nowMs);
   const url = session.globals.natsUrl ?? readContext(contextFile(join(keys, "admin"))).url;
   await writeKeys(keys, root, { url, nowMs });
-  await withNatsUrl(url, (server) => pushAccounts(server, root, nowMs, session.globals));
-  session.out.result({ key, revoked: true }, () => [`${key} is revoked`]);
+  const { confirmed } = await distributeAccounts(session, { directory: keys, root, url });
+  session.out.result({ key, revoked: true, servers: confirmed }, () => [`${key} is revoked`]);
 }
 
 async function list({ out, globals }: Session, keys: string): Promise<void> {

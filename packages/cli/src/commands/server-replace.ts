@@ -6,7 +6,6 @@ import {
   type Bus,
   connectAsSystem,
   inspectServers,
-  pushAccounts,
   readPeers,
   removePeer,
 } from "@ringwall/bus/client";
@@ -23,6 +22,7 @@ import {
 } from "@ringwall/server-setup";
 import { hasQuorum, type ServerReport, serverProblemLines } from "@ringwall/wire";
 import { connectOperator } from "../connection/bus-operator.ts";
+import { distributeAccounts } from "../connection/distribute-accounts.ts";
 import { stopIfInterrupted } from "../connection/interruption.ts";
 import { requireRoot } from "../input/root-keys.ts";
 import type { Session } from "../session.ts";
@@ -65,7 +65,8 @@ export async function replaceServer(
     findPrograms(session, plan),
   );
   // The new server's services may have keys that the running servers do not know yet.
-  await pushAccounts(url, root, Date.now(), globals);
+  const required = plan.survivors.map(({ name }) => name);
+  await distributeAccounts(session, { directory: join(directory, "keys"), root, url, required });
   for (const omission of omissions) out.warn(`not copied to the new server: ${omission}`);
   const copy = [
     `Copy this folder to ${SERVER_DIRECTORY} on ${plan.next.name}, and start it:`,

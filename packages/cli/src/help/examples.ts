@@ -45,7 +45,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "server replace": ["a.example.com d.example.com"],
   serve: ["--keys keys --env prod"],
   "agent join": ["--workload web-1 -f join.txt"],
-  "agent revoke": ["web-1 --wait"],
+  "agent revoke": ["web-1 --wait", "web-1 --keys keys"],
   "agent run": ["--workload web-1 --backend nftables"],
   "agent status": [""],
   "agent counters": [""],

@@ -162,6 +162,8 @@ const HELP_EXAMPLES = Object.entries(EXAMPLES)
     (text) => LOOKS.test(text) || /^ringwall (?:delete|flows|label|lint|plan|render) /.test(text),
   );
 
+const EXPORT = "ringwall get workloads --export estate.json";
+
 const blocks = commandBlocks();
 let checkout: ScratchCheckout;
 
@@ -197,7 +199,8 @@ describe("the commands in the documentation", { timeout: 240_000 }, () => {
   it.each(namedCommands().filter((command) => LOOKS.test(command)))(
     "succeed when quoted inline: %s",
     async (named) => {
-      const text = PLACEHOLDERS.reduce((all, [word, value]) => all.replace(word, value), named);
+      const command = PLACEHOLDERS.reduce((all, [word, value]) => all.replace(word, value), named);
+      const text = command.includes("estate.json") ? `${EXPORT}; ${command}` : command;
       const { code, said } = await checkout.run({ page: "README.md", text });
       expect(code, said).toBe(0);
     },
@@ -205,8 +208,7 @@ describe("the commands in the documentation", { timeout: 240_000 }, () => {
 
   it("in docs/policies/ci.md check a change without a control plane", async () => {
     const page = "examples/shop/README.md";
-    const text = "ringwall get workloads --export estate.json";
-    expect(await checkout.run({ page, text })).toMatchObject({ code: 0 });
+    expect(await checkout.run({ page, text: EXPORT })).toMatchObject({ code: 0 });
     await checkout.stop();
     const jobs = [...readPage("docs/policies/ci.md").matchAll(/ringwall .* --estate [^`\n]*/g)];
     expect(jobs).toHaveLength(2);

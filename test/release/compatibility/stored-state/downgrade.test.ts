@@ -20,9 +20,11 @@ const WEB_ADDRESS = "192.0.2.31";
 const POLL = { timeout: 120_000, interval: 250 };
 
 async function reportAll(release: Release) {
+  const { commits } = await release.read<StateReport>("history");
   const { workloads } = await release.read<StateReport>("get", "workloads");
   return {
-    commits: (await release.read<StateReport>("history")).commits,
+    // The previous release stores a commit's Git revision, but does not list it.
+    commits: commits.map((commit) => ({ ...commit, revision: undefined })),
     workloads: workloads.map(({ id, mode, labels }) => ({ id, mode, labels })),
     database: (
       await release.read<StateReport["workloads"][number]>("history", "db-1")

@@ -1,11 +1,8 @@
-/**
- * A node's policy holds the decision for new pods as markers: inbound rules without peers, whose ids
- * carry the data. Earlier releases store and verify them as rules that match nothing. Authored ids
- * are UUIDs, so no ruleset can forge a marker. See docs/adr/0017-markers-in-node-policies.md.
- */
-import type { ResolvedRule, WorkloadPolicy } from "@ringwall/wire";
+/** A node's policy holds the decision for new pods, in markers. */
+import type { WorkloadPolicy } from "@ringwall/wire";
+import { MARKER_PREFIXES, markersOf } from "./markers.ts";
 
-const PREFIX = "new-pods:";
+const PREFIX = MARKER_PREFIXES.pods;
 const ENFORCED = `${PREFIX}enforced`;
 const OPEN = `${PREFIX}open:`;
 
@@ -22,15 +19,9 @@ export function markerIds({ enforcesPods, openNamespaces }: NewPodDecision): str
   return [...(enforcesPods ? [ENFORCED] : []), ...[...openNamespaces].map((name) => OPEN + name)];
 }
 
-/** True for an entry of `inboundRules` that is part of the decision. */
-export function isMarker({ ruleId, peerCidrs }: ResolvedRule): boolean {
-  return peerCidrs.length === 0 && ruleId.startsWith(PREFIX);
-}
-
 /** Returns the decision in a node's policy. Without one, no namespace is open. */
 export function readNewPodDecision(policy: WorkloadPolicy | undefined): NewPodDecision {
-  const markers = policy?.inboundRules.filter(isMarker) ?? [];
-  const ids = markers.map(({ ruleId }) => ruleId.split("/")[0] ?? "");
+  const ids = markersOf(policy, PREFIX);
   const open = ids.filter((id) => id.startsWith(OPEN)).map((id) => id.slice(OPEN.length));
   return { enforcesPods: ids.includes(ENFORCED), openNamespaces: new Set(open) };
 }

@@ -1,7 +1,12 @@
 import { BlockList } from "node:net";
 import { addressBits, isIpv6, normalizeCidr, parseIp } from "@ringwall/addresses";
 import type { BoundGuest, BoundGuests } from "@ringwall/flow-recorder";
-import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
+import {
+  type BodyDigest,
+  type ContainerName,
+  EnforcementMode,
+  type PublishedPort,
+} from "@ringwall/wire";
 import type { HostInventory } from "../inventory.ts";
 import type { Guest, GuestBody, GuestList } from "./guest.ts";
 import { type FoundTable, type GuestBinding, type GuestTable, holderOf } from "./guest-backend.ts";
@@ -19,6 +24,12 @@ export interface LocalGuest extends BoundGuest {
   readonly namespace?: string;
   /** What the guests file says that the guest serves. */
   readonly serving?: Required<Pick<HostInventory, "services" | "annotations">>;
+  /** Set if the guest stands for the containers of this name. */
+  readonly container?: ContainerName;
+  /** Those of `addresses` that no other machine sees, according to the container engine. */
+  readonly localAddresses?: readonly string[];
+  /** The host's ports that lead to the guest, according to the container engine. */
+  readonly publishedPorts?: readonly PublishedPort[];
 }
 
 /** Everything from which a host's guest table follows. */

@@ -1,5 +1,5 @@
 import { toNftComment } from "@ringwall/nftables";
-import type { BodyDigest, SourceDrops } from "@ringwall/wire";
+import type { BodyDigest, ContainerNetwork, PublishedPort, SourceDrops } from "@ringwall/wire";
 import type { DriftReport } from "../backend/backend.ts";
 import type { AddressGaps } from "./gaps/address-gap.ts";
 import type { GuestBody } from "./guest.ts";
@@ -12,6 +12,8 @@ export interface GuestBinding {
   readonly instance?: string;
   /** Until its policy arrives, a guest is closed in both directions, or open if it is exempt. */
   readonly rules: GuestBody | "open" | "closed";
+  /** `Container.run`, if an engine has listed the address. One run never gets a second bridge port. */
+  readonly run?: string;
 }
 
 /** Everything that decides the rules for a host's guests. */
@@ -24,6 +26,17 @@ export interface GuestTable {
   readonly networks: readonly string[];
   /** If true, an address in `networks` without a binding is closed in both directions. */
   readonly closesUnbound: boolean;
+  /** Absent unless the agent follows a container engine. */
+  readonly engine?: EngineLayout;
+}
+
+/** What a guest table needs to know of the host's container engines. */
+export interface EngineLayout {
+  /** The ports that lead to the containers of admitted projects, whose own rules alone decide them. */
+  readonly publishedPorts: readonly PublishedPort[];
+  readonly networks: readonly ContainerNetwork[];
+  /** If true, an engine's bridge that `networks` lacks is closed, because it may hold any container. */
+  readonly closesNewBridges: boolean;
 }
 
 /** The rules in the kernel, which a previous agent may have left. */

@@ -10,7 +10,7 @@ import {
   RuleTier,
 } from "@ringwall/wire";
 import { canonical, type PolicyInput } from "../canonical.ts";
-import { isMarker } from "../new-pod-decision.ts";
+import { isMarker } from "../markers.ts";
 import { matchOf } from "../ordered-rule.ts";
 import { compareRules, type DecisionRule } from "./decide.ts";
 

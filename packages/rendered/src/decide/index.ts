@@ -1,4 +1,9 @@
 // Rule evaluation. Nothing here imports a Node.js module, so the console can load it.
+export {
+  type AdmittedProjects,
+  projectMarkerIds,
+  readAdmittedProjects,
+} from "../admitted-projects.ts";
 export { markerIds, type NewPodDecision, readNewPodDecision } from "../new-pod-decision.ts";
 export { actionName, directionName, matchOf, tierName } from "../ordered-rule.ts";
 export { type QuarantineRole, quarantineRole, withQuarantineRole } from "../quarantine-role.ts";

@@ -59,7 +59,10 @@ export class RecordInterner {
       revokedKeys: compact(record.revokedKeys),
       subnets: compact(record.subnets),
       guestNetworks: compact(record.guestNetworks),
+      localAddresses: compact(record.localAddresses),
+      publishedPorts: compact(record.publishedPorts),
     };
+    if (record.container !== undefined) copy.container = record.container;
     if (record.enforcedAt !== undefined) copy.enforcedAt = record.enforcedAt;
     if (record.silence !== undefined) copy.silence = record.silence;
     if (record.check !== undefined) copy.check = record.check;

@@ -189,6 +189,8 @@ function applyInventory(
     node: existing?.node ?? "",
     hostNetwork: false,
     clusterPorts: [],
+    localAddresses: [],
+    publishedPorts: [],
     nodeRole: existing?.nodeRole ?? NodeRole.UNSPECIFIED,
   };
   // Spreading this into the literal would make the engine add every later field one by one.

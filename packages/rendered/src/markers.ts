@@ -1,0 +1,22 @@
+/**
+ * A host's policy holds decisions about its future guests as markers: inbound rules without peers,
+ * whose ids carry the data. Earlier releases store and verify them as rules that match nothing.
+ * Authored ids are UUIDs, so no ruleset can forge a marker. See
+ * docs/adr/0017-markers-in-node-policies.md.
+ */
+import type { ResolvedRule, WorkloadPolicy } from "@ringwall/wire";
+
+export const MARKER_PREFIXES = { pods: "new-pods:", containers: "containers:" } as const;
+
+const PREFIXES = Object.values(MARKER_PREFIXES);
+
+/** True for an entry of `inboundRules` that is a marker. */
+export function isMarker({ ruleId, peerCidrs }: ResolvedRule): boolean {
+  return peerCidrs.length === 0 && PREFIXES.some((prefix) => ruleId.startsWith(prefix));
+}
+
+/** Returns the ids of a policy's markers with this prefix, without their protocol suffix. */
+export function markersOf(policy: WorkloadPolicy | undefined, prefix: string): string[] {
+  const ids = policy?.inboundRules.filter(isMarker).map(({ ruleId }) => ruleId.split("/")[0] ?? "");
+  return ids?.filter((id) => id.startsWith(prefix)) ?? [];
+}

@@ -17,6 +17,14 @@ export {
   requestBytes,
   type WatchName,
 } from "./calls.ts";
+export {
+  type ContainerNoteView,
+  containerNotes,
+  containerNoteView,
+  isSameContainerNotes,
+  MAX_GUEST_ADDRESSES,
+  shortenContainerNotes,
+} from "./container-notes.ts";
 export { type Encoded, encoded, encodedField } from "./encoded.ts";
 export * from "./gen/ringwall/v1/alerts_pb.ts";
 export * from "./gen/ringwall/v1/audit_pb.ts";

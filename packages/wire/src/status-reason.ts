@@ -20,11 +20,15 @@ const PREFIXES: ReadonlyMap<StatusReason, string> = new Map([
   [StatusReason.SOCKETS_NOT_MOVED, "sockets not moved:"],
   [StatusReason.GUESTS_NOT_ROUTED, "guests not routed:"],
   [StatusReason.NOT_ROUTED, "not routed:"],
+  [StatusReason.CONTAINERS_NOT_FOLLOWED, "containers not followed:"],
+  [StatusReason.CONTAINERS_WAITING, "containers waiting:"],
 ]);
 
 /** The reason that each problem of an agent is shown as, most serious first. */
 export const PROBLEM_REASONS: ReadonlyMap<ProblemKind, StatusReason> = new Map([
   [ProblemKind.BRIDGES_NOT_CUT, StatusReason.BRIDGES_NOT_CUT],
+  [ProblemKind.CONTAINERS_NOT_FOLLOWED, StatusReason.CONTAINERS_NOT_FOLLOWED],
+  [ProblemKind.CONTAINERS_WAITING, StatusReason.CONTAINERS_WAITING],
   [ProblemKind.UNSPECIFIED, StatusReason.OTHER],
   [ProblemKind.CONNECTIONS_NOT_ENDED, StatusReason.CONNECTIONS_NOT_ENDED],
   [ProblemKind.ADDRESSES_NOT_REPORTED, StatusReason.ADDRESSES_NOT_REPORTED],

@@ -330,6 +330,7 @@ export class AgentInbox {
         reconciler.recordOutcome(session, sync.handleHeartbeat(body.value, moment, patienceMs));
         status.setDriftCount(body.value.driftCount);
         status.setFlowPosition(body.value);
+        status.setContainerNotes(body.value.containerNotes);
         const guests = this.#deps.guests.of(session)?.members.values() ?? [];
         showNameProblem([session, ...guests], body.value.nameProblem);
         showHostProblems(session, body.value.problems);

@@ -10,8 +10,8 @@ const DROPS_BYTES = 160;
  */
 export function fitGaps(rows: WorkloadStatus[]): WorkloadStatus[] {
   const sized = rows
-    .filter((row) => row.guestGaps.length + row.foreignGuests.length + row.sourceDrops.length > 0)
     .map((row) => ({ row, size: sizeOf(row) }))
+    .filter(({ size }) => size > 0)
     .sort((a, b) => a.size - b.size);
   let room = GAP_BYTES;
   for (const { row, size } of sized) {
@@ -19,6 +19,7 @@ export function fitGaps(rows: WorkloadStatus[]): WorkloadStatus[] {
     if (room >= 0) continue;
     row.guestGaps = shortenGuestGaps(row.guestGaps).map((gap) => ({ ...gap, workload: "" }));
     row.foreignGuests = [];
+    row.containerNotes = row.containerNotes.map((note) => ({ ...note, names: [] }));
     row.sourceDrops = row.sourceDrops
       .slice(0, 1)
       .map((drops) => ({ ...drops, workload: "", link: "", address: "" }));
@@ -26,6 +27,7 @@ export function fitGaps(rows: WorkloadStatus[]): WorkloadStatus[] {
   return rows;
 }
 
-function sizeOf({ guestGaps, foreignGuests, sourceDrops }: WorkloadStatus): number {
-  return guestGapSize([...guestGaps, ...foreignGuests]) + sourceDrops.length * DROPS_BYTES;
+function sizeOf({ guestGaps, foreignGuests, sourceDrops, containerNotes }: WorkloadStatus): number {
+  const notes = containerNotes.reduce((sum, { names }) => sum + names.join().length, 0);
+  return guestGapSize([...guestGaps, ...foreignGuests]) + sourceDrops.length * DROPS_BYTES + notes;
 }

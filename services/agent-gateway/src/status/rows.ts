@@ -66,6 +66,7 @@ export function statusOf(member: Member, gateway: string, heads: HeadLookup): Wo
     guestGaps: [...status.guestGaps],
     foreignGuests: status.foreignGuests,
     sourceDrops: [...status.sourceDrops],
+    containerNotes: [...status.containerNotes],
     notEnforced: !status.isEnforceable,
     problems: status.problems,
     hostSession: BigInt(link?.agent.session ?? 0),

@@ -1,8 +1,10 @@
 import {
   AgentState,
+  type ContainerNote,
   encodeReason,
   type GuestGap,
   type Heartbeat,
+  isSameContainerNotes,
   isSameGuestGaps,
   isSameSourceDrops,
   leavesPolicyIncomplete,
@@ -11,6 +13,7 @@ import {
   type ReasonFields,
   type SourceDrops,
   StatusReason,
+  shortenContainerNotes,
 } from "@ringwall/wire";
 
 /** States that say less about a guest than the fact that it is not enforced. */
@@ -32,6 +35,7 @@ export interface GuestCoverage {
 const COVERED: GuestCoverage = { cause: "", isEnforceable: true, gaps: [] };
 
 const NO_DROPS: readonly SourceDrops[] = [];
+const NO_NOTES: readonly ContainerNote[] = [];
 const NO_PROBLEMS: ReadonlyMap<ProblemKind, string> = new Map();
 
 /** The part of STATUS that lists a member. */
@@ -51,6 +55,7 @@ export class SessionStatus {
   #duplicate: string | undefined;
   #coverage = COVERED;
   #sourceDrops = NO_DROPS;
+  #containerNotes = NO_NOTES;
   /** The cause of each problem that the agent reports for this member. */
   #problems = NO_PROBLEMS;
   /** The guests of other hosts that a host lists, by id. */
@@ -146,6 +151,18 @@ export class SessionStatus {
   setSourceDrops(next = NO_DROPS): void {
     if (isSameSourceDrops(this.#sourceDrops, next)) return;
     this.#sourceDrops = next;
+    this.touch();
+  }
+
+  get containerNotes(): readonly ContainerNote[] {
+    return this.#containerNotes;
+  }
+
+  /** Takes an agent's notes, of any size. */
+  setContainerNotes(reported: readonly ContainerNote[]): void {
+    const next = shortenContainerNotes(reported);
+    if (isSameContainerNotes(this.#containerNotes, next)) return;
+    this.#containerNotes = next;
     this.touch();
   }
 

@@ -1,3 +1,5 @@
+import { MAX_GUEST_ADDRESSES } from "@ringwall/wire";
+
 /**
  * Limits on one report, in addition to the product-wide `LIMITS`. A report that exceeds one is
  * refused entirely.
@@ -10,7 +12,7 @@ export const REPORT_LIMITS = {
   /** Addresses of one workload. */
   addresses: 1_024,
   /** Addresses of a guest, and pod CIDRs of a node. The record's headers repeat both. */
-  guestAddresses: 64,
+  guestAddresses: MAX_GUEST_ADDRESSES,
   guestNetworks: 16,
   /** Services times service addresses. More rows than this could never fit in a record. */
   rows: 32_768,

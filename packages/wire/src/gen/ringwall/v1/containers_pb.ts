@@ -4,17 +4,17 @@
 
 // Docker and Podman containers.
 
-import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
-import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
+import type { GenEnum, GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
+import { enumDesc, fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Protocol } from "./policy_pb.ts";
 import { file_ringwall_v1_policy } from "./policy_pb.ts";
-import type { Message } from "@bufbuild/protobuf";
+import type { Message, UnknownEnum } from "@bufbuild/protobuf";
 
 /**
  * Describes the file ringwall/v1/containers.proto.
  */
 export const file_ringwall_v1_containers: GenFile = /*@__PURE__*/
-  fileDesc("ChxyaW5nd2FsbC92MS9jb250YWluZXJzLnByb3RvEgtyaW5nd2FsbC52MSIxCg1Db250YWluZXJOYW1lEg8KB3Byb2plY3QYASABKAkSDwoHc2VydmljZRgCIAEoCSKCAQoNUHVibGlzaGVkUG9ydBInCghwcm90b2NvbBgBIAEoDjIVLnJpbmd3YWxsLnYxLlByb3RvY29sEhQKDGhvc3RfYWRkcmVzcxgCIAEoCRIRCglob3N0X3BvcnQYAyABKA0SDAoEcG9ydBgEIAEoDRIRCglhZGRyZXNzZXMYBSADKAkilQEKDUNvbnRhaW5lckxpc3QSKgoKY29udGFpbmVycxgBIAMoCzIWLnJpbmd3YWxsLnYxLkNvbnRhaW5lchIvCghuZXR3b3JrcxgCIAMoCzIdLnJpbmd3YWxsLnYxLkNvbnRhaW5lck5ldHdvcmsSDwoHcHJvYmxlbRgDIAEoCRIWCg5yb290bGVzc191c2VycxgEIAMoCSKyAgoJQ29udGFpbmVyEg0KBXRpdGxlGAEgASgJEgsKA3J1bhgCIAEoCRIoCgRuYW1lGAMgASgLMhoucmluZ3dhbGwudjEuQ29udGFpbmVyTmFtZRIRCglhZGRyZXNzZXMYBCADKAkSMwoPcHVibGlzaGVkX3BvcnRzGAUgAygLMhoucmluZ3dhbGwudjEuUHVibGlzaGVkUG9ydBIQCghzZXJ2aWNlcxgGIAMoCRI8Cgthbm5vdGF0aW9ucxgHIAMoCzInLnJpbmd3YWxsLnYxLkNvbnRhaW5lci5Bbm5vdGF0aW9uc0VudHJ5EhMKC3VucHJvdGVjdGVkGAggASgJGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKDAQoQQ29udGFpbmVyTmV0d29yaxINCgV0aXRsZRgBIAEoCRIOCgZicmlkZ2UYAiABKAkSDwoHc3VibmV0cxgDIAMoCRIVCg1sb2NhbF9zdWJuZXRzGAQgAygJEhIKCmlzX2RlZmF1bHQYBSABKAgSFAoMaGFzX3Jlc29sdmVyGAYgASgIYgZwcm90bzM", [file_ringwall_v1_policy]);
+  fileDesc("ChxyaW5nd2FsbC92MS9jb250YWluZXJzLnByb3RvEgtyaW5nd2FsbC52MSIxCg1Db250YWluZXJOYW1lEg8KB3Byb2plY3QYASABKAkSDwoHc2VydmljZRgCIAEoCSKCAQoNUHVibGlzaGVkUG9ydBInCghwcm90b2NvbBgBIAEoDjIVLnJpbmd3YWxsLnYxLlByb3RvY29sEhQKDGhvc3RfYWRkcmVzcxgCIAEoCRIRCglob3N0X3BvcnQYAyABKA0SDAoEcG9ydBgEIAEoDRIRCglhZGRyZXNzZXMYBSADKAkilQEKDUNvbnRhaW5lckxpc3QSKgoKY29udGFpbmVycxgBIAMoCzIWLnJpbmd3YWxsLnYxLkNvbnRhaW5lchIvCghuZXR3b3JrcxgCIAMoCzIdLnJpbmd3YWxsLnYxLkNvbnRhaW5lck5ldHdvcmsSDwoHcHJvYmxlbRgDIAEoCRIWCg5yb290bGVzc191c2VycxgEIAMoCSKyAgoJQ29udGFpbmVyEg0KBXRpdGxlGAEgASgJEgsKA3J1bhgCIAEoCRIoCgRuYW1lGAMgASgLMhoucmluZ3dhbGwudjEuQ29udGFpbmVyTmFtZRIRCglhZGRyZXNzZXMYBCADKAkSMwoPcHVibGlzaGVkX3BvcnRzGAUgAygLMhoucmluZ3dhbGwudjEuUHVibGlzaGVkUG9ydBIQCghzZXJ2aWNlcxgGIAMoCRI8Cgthbm5vdGF0aW9ucxgHIAMoCzInLnJpbmd3YWxsLnYxLkNvbnRhaW5lci5Bbm5vdGF0aW9uc0VudHJ5EhMKC3VucHJvdGVjdGVkGAggASgJGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKDAQoQQ29udGFpbmVyTmV0d29yaxINCgV0aXRsZRgBIAEoCRIOCgZicmlkZ2UYAiABKAkSDwoHc3VibmV0cxgDIAMoCRIVCg1sb2NhbF9zdWJuZXRzGAQgAygJEhIKCmlzX2RlZmF1bHQYBSABKAgSFAoMaGFzX3Jlc29sdmVyGAYgASgIIlsKDUNvbnRhaW5lck5vdGUSLAoEa2luZBgBIAEoDjIeLnJpbmd3YWxsLnYxLkNvbnRhaW5lck5vdGVLaW5kEg0KBW5hbWVzGAIgAygJEg0KBWNvdW50GAMgASgNKvQBChFDb250YWluZXJOb3RlS2luZBIjCh9DT05UQUlORVJfTk9URV9LSU5EX1VOU1BFQ0lGSUVEEAASJAogQ09OVEFJTkVSX05PVEVfS0lORF9OT1RfQURNSVRURUQQARIjCh9DT05UQUlORVJfTk9URV9LSU5EX1VOUFJPVEVDVEVEEAISIAocQ09OVEFJTkVSX05PVEVfS0lORF9ST09UTEVTUxADEiEKHUNPTlRBSU5FUl9OT1RFX0tJTkRfSVBWNl9QT1JUEAQSKgomQ09OVEFJTkVSX05PVEVfS0lORF9VTkxJU1RFRF9ORUlHSEJPVVIQBWIGcHJvdG8z", [file_ringwall_v1_policy]);
 
 /**
  * What a container is called by its labels. On one host, all containers of one name form one guest.
@@ -260,4 +260,99 @@ export type ContainerNetwork = Message<"ringwall.v1.ContainerNetwork"> & {
  */
 export const ContainerNetworkSchema: GenMessage<ContainerNetwork> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_containers, 4);
+
+/**
+ * The containers of one host to which one kind of note applies.
+ *
+ * @generated from message ringwall.v1.ContainerNote
+ */
+export type ContainerNote = Message<"ringwall.v1.ContainerNote"> & {
+  /**
+   * What applies to them.
+   *
+   * @generated from field: ringwall.v1.ContainerNoteKind kind = 1;
+   */
+  kind: ContainerNoteKind;
+
+  /**
+   * The first five, for people; at most 80 characters each.
+   *
+   * @generated from field: repeated string names = 2;
+   */
+  names: string[];
+
+  /**
+   * How many there are in all.
+   *
+   * @generated from field: uint32 count = 3;
+   */
+  count: number;
+};
+
+/**
+ * Describes the message ringwall.v1.ContainerNote.
+ * Use `create(ContainerNoteSchema)` to create a new message.
+ */
+export const ContainerNoteSchema: GenMessage<ContainerNote> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_containers, 5);
+
+/**
+ * What an operator should know about some of a host's containers.
+ *
+ * @generated from enum ringwall.v1.ContainerNoteKind
+ */
+export const ContainerNoteKind = {
+  /**
+   * @generated from enum value: CONTAINER_NOTE_KIND_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * The host's policy does not admit their projects, so they have no rules.
+   *
+   * @generated from enum value: CONTAINER_NOTE_KIND_NOT_ADMITTED = 1;
+   */
+  NOT_ADMITTED: 1,
+
+  /**
+   * Some or all of their packets skip the guests' rules.
+   *
+   * @generated from enum value: CONTAINER_NOTE_KIND_UNPROTECTED = 2;
+   */
+  UNPROTECTED: 2,
+
+  /**
+   * The names are of users who run rootless containers.
+   *
+   * @generated from enum value: CONTAINER_NOTE_KIND_ROOTLESS = 3;
+   */
+  ROOTLESS: 3,
+
+  /**
+   * They publish a port over IPv6 but have no IPv6 address, so it is unreachable once they are enforced.
+   *
+   * @generated from enum value: CONTAINER_NOTE_KIND_IPV6_PORT = 4;
+   */
+  IPV6_PORT: 4,
+
+  /**
+   * They share a private bridge with a guest of the guests file, which does not list them.
+   *
+   * @generated from enum value: CONTAINER_NOTE_KIND_UNLISTED_NEIGHBOUR = 5;
+   */
+  UNLISTED_NEIGHBOUR: 5,
+} as const;
+
+/**
+ * What an operator should know about some of a host's containers.
+ *
+ * @generated from enum ringwall.v1.ContainerNoteKind
+ */
+export type ContainerNoteKind = (typeof ContainerNoteKind)[keyof typeof ContainerNoteKind] | UnknownEnum;
+
+/**
+ * Describes the enum ringwall.v1.ContainerNoteKind.
+ */
+export const ContainerNoteKindSchema: GenEnum<ContainerNoteKind> = /*@__PURE__*/
+  enumDesc(file_ringwall_v1_containers, 0);
 

@@ -149,6 +149,22 @@ kernelSuite("the gaps of guests", () => {
     expect(await masquerades(await bind([GUEST6], { rules: "open", instance: "uid" }))).toEqual({});
   });
 
+  it("follows named verdict maps, as Docker's nftables back end writes them", async () => {
+    const backend = await bind([GUEST, NEIGHBOUR], { rules: "open" });
+    await host.nft(`table ip engine {
+      chain leaving { oifname != "v-a" masquerade; }
+      chain entering { fib saddr type local masquerade; }
+      map from-bridge { type ifname : verdict; elements = { "v-a" comment "a" : jump leaving }; }
+      map to-bridge { type ifname : verdict; elements = { "v-b" : jump entering }; }
+      map unused { type ifname : verdict; }
+      chain post {
+        type nat hook postrouting priority 100
+        iifname vmap @unused; iifname vmap @from-bridge; oifname vmap @to-bridge
+      }
+    }`);
+    expect([await masquerades(backend), await passesAsHost()]).toEqual([{ [GUEST]: [] }, true]);
+  });
+
   it("reads NAT rules beside a large set while another program keeps changing nftables", async () => {
     const backend = await bind([GUEST, NEIGHBOUR], { rules: "open" });
     const table = `table ip firewall {

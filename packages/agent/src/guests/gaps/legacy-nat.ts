@@ -7,7 +7,7 @@ import {
   type NatMatch,
   type NatRule,
 } from "./nat-rules.ts";
-import { NAT_TARGETS } from "./nft-nat.ts";
+import { assumedTranslation, HARMLESS_TARGETS, NAT_TARGETS } from "./nft-nat.ts";
 
 /** An option, with its negation and its first value. */
 const OPTION = /(! )?(-[\w-]+)(?: ("(?:\\.|[^"\\])*"|[^\s!-]\S*))?/g;
@@ -19,19 +19,25 @@ export function parseLegacyHook(family: Family, saved: string): NatHook {
     if (!lines.has(chain)) lines.set(chain, []);
     lines.get(chain)?.push(rule);
   }
+  const chains = new Set(Array.from(saved.matchAll(/^:(\S+) /gm), ([, chain]) => chain));
   const cache = new Map<string, readonly NatRule[]>();
   const rulesOf = async (chain: string) => {
-    const rules = cache.get(chain) ?? (lines.get(chain) ?? []).flatMap(parseRule);
+    const rules =
+      cache.get(chain) ?? (lines.get(chain) ?? []).flatMap((line) => parseRule(line, chains));
     cache.set(chain, rules);
     return rules;
   };
   return { family, chain: "POSTROUTING", rulesOf };
 }
 
-function parseRule(line: string): NatRule[] {
+function parseRule(line: string, chains: ReadonlySet<unknown>): NatRule[] {
   const matches: NatMatch[] = [];
   for (const [, negation, option = "", value = ""] of line.matchAll(OPTION)) {
-    if (option === "-j") return [{ matches, action: parseTarget(value) }];
+    if (option === "-j") {
+      const action = parseTarget(value);
+      const isKnown = action.kind !== "jump" || chains.has(value) || HARMLESS_TARGETS.has(value);
+      return [isKnown ? { matches, action } : assumedTranslation(matches)];
+    }
     if (option === "-g") return [{ matches, action: { kind: "goto", chain: value } }];
     if (option === "-m" || option === "--comment") continue;
     matches.push(parseMatch(option, value, negation !== undefined));
@@ -39,7 +45,7 @@ function parseRule(line: string): NatRule[] {
   return [];
 }
 
-/** Any other target, such as LOG, acts like a jump to an empty chain. */
+/** A harmless target, such as LOG, acts like a jump to an empty chain. */
 function parseTarget(target: string): NatAction {
   if (NAT_TARGETS.has(target)) return { kind: "translate" };
   if (target === "ACCEPT") return { kind: "accept" };

@@ -6,6 +6,10 @@ import { readNftHooks } from "./nft-nat.ts";
 it.each([
   ["a target without a name", [{ xt: null }], "", []],
   ["a target that it cannot load", [], "XT target MASQUERADE not found", []],
+  ["a target that is not known", [{ xt: { type: "target", name: "FULLCONENAT" } }], "", []],
+  ["a statement that it prints as text", ["fullcone"], "", []],
+  ["a map without its verdicts", [{ vmap: { key: {}, data: { set: ["docker0"] } } }], "", []],
+  ["a target that only logs", [{ xt: { type: "target", name: "LOG" } }], "", undefined],
   ["a rule that only counts", [], "", undefined],
 ])("reads how an old nft lists %s", async (_, target, warning, exempt) => {
   const chain = {

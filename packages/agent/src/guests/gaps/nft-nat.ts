@@ -17,6 +17,21 @@ const UNKNOWN: NatMatch = { field: "unknown" };
 /** The iptables targets that rewrite a source address. */
 export const NAT_TARGETS: ReadonlySet<unknown> = new Set(["MASQUERADE", "SNAT", "NETMAP"]);
 
+/** The iptables targets that are known to leave it alone. */
+export const HARMLESS_TARGETS: ReadonlySet<unknown> = new Set(
+  "AUDIT CLASSIFY CONNMARK LOG MARK NFLOG SET TCPMSS TRACE".split(" "),
+);
+
+/** The nft statements that are known to leave it alone. */
+const HARMLESS_STATEMENTS = new Set(
+  "continue counter drop limit log mangle match meter quota reject set".split(" "),
+);
+
+/** Stands for a rule whose effect is not known. */
+export function assumedTranslation(matches: readonly NatMatch[]): NatRule {
+  return { matches: [...matches, UNKNOWN], action: { kind: "translate" } };
+}
+
 /**
  * Lists the NAT chains at the postrouting hook, except that of the host's own routes. A chain's rules are
  * read once a guest reaches it.
@@ -28,14 +43,22 @@ export async function readNftHooks(nft: readonly string[], run: RunListing): Pro
     .filter(({ family, table }) => `${family} ${table}` !== TABLE)
     .map(({ family, table, name }) => {
       const cache = new Map<string, readonly NatRule[]>();
+      const withMapEntries = (expr: unknown) =>
+        inlineNamedMap(expr, async (map) => {
+          const command = `list map ${checkNames([String(family), String(table), map])}`;
+          return (await list(nft, run, "map", command, [])).items[0]?.elem;
+        });
       const rulesOf = async (chain: string) => {
         if (!cache.has(chain)) {
-          const command = listChainCommand([String(family), String(table), chain]);
-          const { items, warnings } = await list(nft, run, "rule", command);
-          cache.set(
-            chain,
-            items.flatMap(({ expr }) => parseNftRule(withLostTarget(expr, warnings))),
+          const command = terseListCommand(
+            checkNames([String(family), String(table), chain]),
+            "chain",
           );
+          const { items, warnings } = await list(nft, run, "rule", command);
+          const rules: NatRule[] = [];
+          for (const { expr } of items)
+            rules.push(...parseNftRule(await withMapEntries(withLostTarget(expr, warnings))));
+          cache.set(chain, rules);
         }
         return cache.get(chain) ?? [];
       };
@@ -43,15 +66,21 @@ export async function readNftHooks(nft: readonly string[], run: RunListing): Pro
     });
 }
 
-function listChainCommand(names: readonly string[]): string {
+function checkNames(names: readonly string[]): string {
   // nft parses its arguments as commands, and another program has chosen these names.
   const odd = names.find((word) => !/^[\w./-]+$/.test(word));
   if (odd !== undefined) throw new Error(`nft cannot list ${JSON.stringify(odd)}`);
-  return terseListCommand(names.join(" "), "chain");
+  return names.join(" ");
 }
 
-async function list(nft: readonly string[], run: RunListing, key: string, command: string) {
-  const { ok, output, errorText } = await run(nft, ["--json", "--terse", command]);
+async function list(
+  nft: readonly string[],
+  run: RunListing,
+  key: string,
+  command: string,
+  flags: readonly string[] = ["--terse"],
+) {
+  const { ok, output, errorText } = await run(nft, ["--json", ...flags, command]);
   if (!ok) throw new Error(errorText);
   const items = arrayOf(objectOf(JSON.parse(lastListing(output))).nftables)
     .map((item) => objectOf(item)[key])
@@ -67,15 +96,32 @@ function withLostTarget(expr: unknown, warnings: string): unknown {
   return isLost ? [...statements, { xt: null }] : statements;
 }
 
+/** Replaces the name of a verdict map with its entries. Docker's nftables back end has such maps. */
+async function inlineNamedMap(
+  expr: unknown,
+  entriesOf: (map: string) => Promise<unknown>,
+): Promise<unknown> {
+  const statements = arrayOf(expr);
+  const { key, data } = objectOf(objectOf(statements.at(-1)).vmap);
+  if (typeof data !== "string" || !data.startsWith("@")) return expr;
+  const set = arrayOf(await entriesOf(data.slice(1)));
+  return [...statements.slice(0, -1), { vmap: { key, data: { set } } }];
+}
+
 /** Converts a rule's statements. A verdict map gives one rule for each entry. */
 function parseNftRule(expr: unknown): NatRule[] {
   const statements = arrayOf(expr).map(objectOf);
-  const last = statements.pop() ?? {};
+  const last = statements.pop();
+  if (last === undefined) return [];
   const matches = statements.flatMap(parseCondition);
   if ("vmap" in last) {
     const { key, data } = objectOf(last.vmap);
-    return arrayOf(objectOf(data).set).flatMap((entry) => {
-      const [right, verdict] = arrayOf(entry);
+    const { set } = objectOf(data);
+    if (!Array.isArray(set)) return [assumedTranslation(matches)];
+    return set.flatMap((entry) => {
+      // An entry with a comment or a counter is wrapped. Some versions of nft omit the verdict.
+      const [element, verdict] = arrayOf(entry);
+      const right = objectOf(objectOf(element).elem).val ?? element;
       return parseNftRule([...statements, { match: { op: "==", left: key, right } }, verdict]);
     });
   }
@@ -83,7 +129,14 @@ function parseNftRule(expr: unknown): NatRule[] {
   const entersBridge = matches.some((match) => match.field === "output" && !match.isNegated);
   if (entersBridge && statements.some(({ xt }) => objectOf(xt).name === "addrtype")) return [];
   const action = parseAction(last);
-  return action === undefined ? [] : [{ matches, action }];
+  if (action !== undefined) return [{ matches, action }];
+  return isHarmless(last) ? [] : [assumedTranslation(matches)];
+}
+
+function isHarmless(statement: Json): boolean {
+  const { type, name } = objectOf(statement.xt);
+  const [kind = ""] = Object.keys(statement);
+  return HARMLESS_STATEMENTS.has(kind) || type === "match" || HARMLESS_TARGETS.has(name);
 }
 
 function parseAction(statement: Json): NatAction | undefined {

@@ -243,6 +243,9 @@ importers:
       '@ringwall/console-server':
         specifier: workspace:*
         version: link:../console-server
+      '@ringwall/container-follower':
+        specifier: workspace:*
+        version: link:../container-follower
       '@ringwall/declared':
         specifier: workspace:*
         version: link:../declared
@@ -461,6 +464,28 @@ importers:
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
+
+  packages/container-follower:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
+      '@ringwall/endpointmeta':
+        specifier: workspace:*
+        version: link:../endpointmeta
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
+    devDependencies:
+      '@ringwall/testkit':
+        specifier: workspace:*
+        version: link:../testkit
 
   packages/declared:
     dependencies:

@@ -77,6 +77,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "text-formats",
     "wire",
   ],
+  "container-follower": ["addresses", "endpointmeta", "wire"],
   installation: [],
   devenv: [
     "addresses",
@@ -98,6 +99,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "addresses",
     "backup",
     "console-server",
+    "container-follower",
     "host-import",
     "server-setup",
     "agent",

@@ -24,6 +24,7 @@ const SYSTEM_FILES = [
     "ringwall-rules.service",
     "ringwall-hosts.path",
     "ringwall-hosts.service",
+    "ringwall-containers.service",
   ].map(
     (unit) =>
       [`deploy/systemd/${unit}`, `systemd/${unit}`, `/usr/lib/systemd/system/${unit}`] as const,

@@ -2,6 +2,7 @@
 export const ENTRY_POINTS = {
   ringwall: "packages/cli/src/main.ts",
   agent: "services/agent/src/main.ts",
+  "container-follower": "packages/container-follower/src/main.ts",
   "control-plane": "services/control-plane/src/main.ts",
   registrar: "services/registrar/src/main.ts",
   renderer: "services/renderer/src/main.ts",

@@ -1,5 +1,6 @@
 import { Command } from "commander";
 import type { CommandContext } from "../session.ts";
+import { agentContainersCommand } from "./agent/containers.ts";
 import { agentCountersCommand } from "./agent/counters.ts";
 import { agentDownCommand } from "./agent/down.ts";
 import { agentDrainCommand } from "./agent/drain.ts";
@@ -21,6 +22,7 @@ export function agentCommand(context: CommandContext): Command {
     .addCommand(agentJoinCommand(context))
     .addCommand(agentRevokeCommand(context))
     .addCommand(agentRunCommand(context))
+    .addCommand(agentContainersCommand(context))
     .addCommand(agentStatusCommand(context))
     .addCommand(agentCountersCommand(context))
     .addCommand(agentRoutesCommand(context))

@@ -11,6 +11,7 @@ import {
 import { systemCode } from "@ringwall/basics";
 import type { Variables } from "./agent-settings.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
+import { containerChecks } from "./container-checks.ts";
 import { guestSourceChecks } from "./guest-checks.ts";
 import { versionCheck } from "./host-versions.ts";
 import { addressCheck, conntrackCheck } from "./network-checks.ts";
@@ -66,6 +67,7 @@ export async function hostChecks(environment: Variables): Promise<readonly Check
           await checkNetlink(),
           conntrackCheck(conntrackUsage()),
           addressCheck(environment),
+          ...(hasAgent(environment) ? containerChecks(environment) : []),
           ...guestSourceChecks(environment),
           ...(await policyChecks(environment, stateDir)),
         ]

@@ -47,6 +47,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "agent join": ["--workload web-1 -f join.txt"],
   "agent revoke": ["web-1 --wait", "web-1 --keys keys"],
   "agent run": ["--workload web-1 --backend nftables"],
+  "agent containers": [""],
   "agent status": [""],
   "agent counters": [""],
   "agent routes": ["--hosts"],

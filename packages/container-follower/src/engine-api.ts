@@ -1,0 +1,81 @@
+/**
+ * The parts of the Docker Engine API that the follower reads. Podman serves them too. Both are written
+ * in Go, which sends an empty list or map as null. https://docs.docker.com/reference/api/engine/
+ */
+
+export type Labels = Readonly<Record<string, string>>;
+
+/** Which engine answers on a socket. */
+export type EngineKind =
+  | { readonly name: "docker"; readonly apiMinor: number }
+  | { readonly name: "podman" };
+
+/** One line of `GET /events`. */
+export interface EngineEvent {
+  readonly Action?: string;
+  readonly Actor?: { readonly ID?: string; readonly Attributes?: Labels | null };
+}
+
+/** One entry of `GET /containers/json`. */
+export interface ContainerSummary {
+  readonly Id: string;
+  readonly State: string;
+  readonly NetworkSettings?: unknown;
+}
+
+/** A container's attachment to one network. */
+export interface Attachment {
+  readonly NetworkID?: string;
+  readonly EndpointID?: string;
+  readonly MacAddress?: string;
+  readonly IPAddress?: string;
+  readonly GlobalIPv6Address?: string;
+}
+
+/** A host port that leads to a container's port. */
+export interface PortBinding {
+  readonly HostIp?: string;
+  readonly HostPort?: string;
+}
+
+/** The answer to `GET /containers/ID/json`. */
+export interface ContainerDetails {
+  readonly Id: string;
+  readonly Name: string;
+  /** The image's id; empty for a Podman container that runs from a directory. */
+  readonly Image: string;
+  readonly State: { readonly Status: string; readonly StartedAt: string };
+  readonly Config: { readonly Labels?: Labels | null };
+  readonly HostConfig: { readonly NetworkMode?: string };
+  readonly NetworkSettings: {
+    readonly Networks?: Readonly<Record<string, Attachment>> | null;
+    /** By port and protocol, such as `80/tcp`. */
+    readonly Ports?: Readonly<Record<string, readonly PortBinding[] | null>> | null;
+  };
+}
+
+/** The answer to `GET /images/ID/json`. */
+export interface ImageDetails {
+  readonly Config?: { readonly Labels?: Labels | null } | null;
+}
+
+/** One entry of Docker's `GET /networks`. */
+export interface DockerNetwork {
+  readonly Id: string;
+  readonly Name: string;
+  readonly Driver: string;
+  readonly Internal?: boolean;
+  readonly IPAM?: { readonly Config?: readonly { readonly Subnet?: string }[] | null };
+  readonly Options?: Labels | null;
+}
+
+/** One entry of Podman's `GET /libpod/networks/json`. Its Docker API does not name the bridge. */
+export interface PodmanNetwork {
+  readonly id: string;
+  readonly name: string;
+  readonly driver: string;
+  readonly network_interface?: string;
+  readonly subnets?: readonly { readonly subnet: string }[] | null;
+  readonly dns_enabled?: boolean;
+  readonly options?: Labels | null;
+}

@@ -1,0 +1,101 @@
+/** Merges the lists of all engines, and keeps the result in a file for the agent. */
+import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { create, toJsonString } from "@bufbuild/protobuf";
+import { deferred, messageOf } from "@ringwall/basics";
+import { type ContainerList, ContainerListSchema } from "@ringwall/wire";
+import { CONTAINER_LIST_INTERVAL_MS } from "@ringwall/wire/node";
+import { EngineFollower } from "./engine-follower.ts";
+import { findContainerProcesses } from "./processes.ts";
+import type { FollowerSettings } from "./settings.ts";
+
+/** Leaves room for a write that waits for an engine's answer. */
+const REFRESH_MS = CONTAINER_LIST_INTERVAL_MS - 5_000;
+
+/**
+ * Follows the engines until `stop`, and then removes the list.
+ * @throws if the list cannot be written. An old list must not stay as if it were current.
+ */
+export async function follow(
+  settings: FollowerSettings,
+  log: (line: string) => void,
+  stop: AbortSignal,
+): Promise<void> {
+  const { sockets, listPath } = settings;
+  const ended = deferred<void>();
+  stop.addEventListener("abort", () => ended.resolve());
+  let { rootlessUsers } = findContainerProcesses();
+  let written = "";
+  let logged: string | undefined;
+
+  const publish = (): void => {
+    if (engines.some(({ state }) => state.is === "listing")) return;
+    const list = mergeLists(engines, settings, rootlessUsers);
+    const text = toJsonString(ContainerListSchema, list);
+    if (text === written) return;
+    try {
+      writeList(listPath, text);
+    } catch (error) {
+      ended.reject(new Error(`cannot write ${listPath}: ${messageOf(error)}`));
+      return;
+    }
+    written = text;
+    const followed = engines.filter(({ state }) => state.is === "current");
+    const summary = list.problem || `following ${followed.map(({ socket }) => socket).join(", ")}`;
+    if (summary !== logged) log(summary);
+    logged = summary;
+  };
+
+  const engines = sockets.map(
+    (socket, index) => new EngineFollower(socket, sockets.slice(0, index), publish),
+  );
+  const refresh = setInterval(() => {
+    ({ rootlessUsers } = findContainerProcesses());
+    written = "";
+    publish();
+    for (const engine of engines) engine.verify();
+  }, REFRESH_MS);
+  const done = new AbortController();
+  const runs = engines.map((engine) => engine.run(done.signal));
+  try {
+    await Promise.race([ended.promise, ...runs]);
+  } finally {
+    clearInterval(refresh);
+    done.abort();
+    await Promise.allSettled(runs);
+    if (logged !== undefined) rmSync(listPath, { force: true });
+  }
+}
+
+function mergeLists(
+  engines: readonly EngineFollower[],
+  { sockets, needsAll }: FollowerSettings,
+  rootlessUsers: string[],
+): ContainerList {
+  const problems = engines.flatMap(({ socket, state }) => {
+    if (state.is === "outdated") return [`${socket}: ${state.problem}`];
+    return state.is === "absent" && needsAll ? [`${socket}: no such socket`] : [];
+  });
+  if (!needsAll && engines.every(({ state }) => state.is === "absent")) {
+    problems.push(`no engine listens on ${sockets.join(" or ")}`);
+  }
+  return create(ContainerListSchema, {
+    containers: engines.flatMap(({ listing }) => listing.containers),
+    networks: engines.flatMap(({ listing }) => listing.networks),
+    problem: problems.join("; "),
+    rootlessUsers,
+  });
+}
+
+/** Synchronous, so that no event is seen between the check of the engines' states and the rename. */
+function writeList(path: string, text: string): void {
+  // The agent runs as another user.
+  const umask = process.umask(0o022);
+  try {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(`${path}.tmp`, `${text}\n`);
+    renameSync(`${path}.tmp`, path);
+  } finally {
+    process.umask(umask);
+  }
+}

@@ -1,0 +1,2 @@
+export { findContainerProcesses } from "./processes.ts";
+export { readSettings } from "./settings.ts";

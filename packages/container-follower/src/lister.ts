@@ -1,0 +1,102 @@
+import type { Container, ContainerNetwork } from "@ringwall/wire";
+import { describeContainers, type InspectedContainer } from "./containers.ts";
+import type {
+  ContainerDetails,
+  ContainerSummary,
+  DockerNetwork,
+  EngineKind,
+  ImageDetails,
+  Labels,
+  PodmanNetwork,
+} from "./engine-api.ts";
+import type { EngineConnection } from "./engine-connection.ts";
+import { hasRelevantLabels } from "./labels.ts";
+import { type EngineNetwork, readDockerNetwork, readPodmanNetwork } from "./networks.ts";
+
+/** What one engine runs. */
+export interface Listing {
+  readonly containers: readonly Container[];
+  readonly networks: readonly ContainerNetwork[];
+}
+
+interface CacheEntry extends InspectedContainer {
+  /** The parts of the container's summary that change when it restarts or joins a network. */
+  readonly summary: string;
+}
+
+/** The states in which a container has processes and a network. */
+const ALIVE: ReadonlySet<string> = new Set(["running", "paused", "stopping"]);
+
+/** Lists an engine's containers and networks. It inspects only the containers that have changed. */
+export class Lister {
+  readonly #connection: EngineConnection;
+  readonly #kind: EngineKind;
+  #cache = new Map<string, CacheEntry>();
+
+  constructor(connection: EngineConnection, kind: EngineKind) {
+    this.#connection = connection;
+    this.#kind = kind;
+  }
+
+  /**
+   * `changed` has the ids that events have named. Docker sends some events before it updates its
+   * summaries, but an inspection waits for the container's lock, and so for the whole change.
+   */
+  async list(changed: ReadonlySet<string>): Promise<Listing> {
+    // Without `all`, Podman leaves out containers that are paused or stopping.
+    const path = `/containers/json${this.#kind.name === "podman" ? "?all=true" : ""}`;
+    const cache = new Map<string, CacheEntry>();
+    for (const entry of await this.#connection.list<ContainerSummary>(path)) {
+      if (!ALIVE.has(entry.State)) continue;
+      const summary = JSON.stringify(entry.NetworkSettings ?? null);
+      const known = this.#cache.get(entry.Id);
+      const isCurrent = known?.summary === summary && !changed.has(entry.Id);
+      const inspected = isCurrent ? known : await this.#inspect(entry.Id, known);
+      if (inspected !== undefined) cache.set(entry.Id, { ...inspected, summary });
+    }
+    this.#cache = cache;
+    // Networks come second, so that those of every listed container are among them.
+    const networks = await this.#listNetworks();
+    return {
+      containers: describeContainers([...cache.values()], networks),
+      networks: networks
+        .flatMap(({ bridge }) => bridge ?? [])
+        .sort((one, other) => (one.bridge < other.bridge ? -1 : 1)),
+    };
+  }
+
+  async #inspect(id: string, known?: CacheEntry): Promise<InspectedContainer | undefined> {
+    const details = await this.#connection.find<ContainerDetails>(`/containers/${id}/json`);
+    if (details === undefined || !ALIVE.has(details.State.Status)) return undefined;
+    // The answer also holds the container's variables, which are often secrets. They are not kept.
+    const { Id, Name, Image, State, Config, HostConfig, NetworkSettings } = details;
+    return {
+      details: {
+        Id,
+        Name,
+        Image,
+        State: { Status: State.Status, StartedAt: State.StartedAt },
+        Config: { Labels: Config.Labels ?? {} },
+        HostConfig: { NetworkMode: HostConfig.NetworkMode ?? "" },
+        NetworkSettings,
+      },
+      imageLabels: known?.imageLabels ?? (await this.#findImageLabels(details)),
+    };
+  }
+
+  async #findImageLabels({ Image, Config }: ContainerDetails): Promise<Labels | undefined> {
+    if (/^(sha256:)?$/.test(Image) || !hasRelevantLabels(Config.Labels ?? {})) return {};
+    const image = await this.#connection.find<ImageDetails>(`/images/${Image}/json`);
+    return image && (image.Config?.Labels ?? {});
+  }
+
+  async #listNetworks(): Promise<EngineNetwork[]> {
+    const kind = this.#kind;
+    if (kind.name === "podman") {
+      const networks = await this.#connection.list<PodmanNetwork>("/v4.0.0/libpod/networks/json");
+      return networks.map(readPodmanNetwork);
+    }
+    const networks = await this.#connection.list<DockerNetwork>("/networks");
+    return networks.map((network) => readDockerNetwork(network, kind.apiMinor));
+  }
+}

@@ -25,6 +25,14 @@ const DOCKER_TOOLS = [
   "iptables",
   ...(existsSync("/usr/bin/dockerd") ? [] : ["docker.io"]),
 ];
+/** The tests use Compose 2 if the machine has it. Debian 12 has only Compose 1. */
+const COMPOSE_AND_PODMAN = [
+  "docker-compose",
+  "podman",
+  "podman-compose",
+  "netavark",
+  "aardvark-dns",
+];
 const NETWORK_TOOLS = ["nftables", "iproute2", "conntrack", "iputils-ping"];
 
 const WITH_DOCKER = "bash scripts/ci/with-docker.sh";
@@ -113,6 +121,7 @@ export const SUITES = [
     packages: [
       ...NETWORK_TOOLS,
       ...DOCKER_TOOLS,
+      ...COMPOSE_AND_PODMAN,
       "curl",
       "keepalived",
       "dnsmasq-base",

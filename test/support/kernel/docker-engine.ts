@@ -1,60 +1,63 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
+import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
+import { type ContainerEngine, imageScript } from "./container-engine.ts";
+import { EngineSandbox } from "./engine-sandbox.ts";
 import type { Machine } from "./machine.ts";
 
 type DockerHost = Pick<Machine, "host" | "sh">;
 
 const START_MS = 60_000;
 
+const COMPOSE_PLUGIN = [`${homedir()}/.docker`, "/usr/local/lib/docker", "/usr/libexec/docker"]
+  .map((folder) => `${folder}/cli-plugins/docker-compose`)
+  .find((path) => existsSync(path));
+
+/** Debian 12 has only Compose 1, which is a program of its own. */
+const OLD_COMPOSE_AS_PLUGIN = `#!/bin/sh
+[ "$1" = compose ] || exec echo '{"SchemaVersion":"0.1.0","Vendor":"Debian"}'
+shift
+exec docker-compose "$@"
+`;
+
 /** A Docker engine in a machine's network namespace. It shares no socket or file with another engine. */
-export class DockerEngine implements AsyncDisposable {
+export class DockerEngine implements ContainerEngine {
+  readonly socket: string;
   readonly #machine: DockerHost;
   readonly #directory: string;
-  readonly #child: ChildProcess;
-  readonly #ended: Promise<unknown>;
-  #log = "";
+  readonly #wrapper: readonly string[];
+  #sandbox: EngineSandbox | undefined;
+  #ended: Promise<unknown> | undefined;
 
   private constructor(machine: DockerHost, directory: string, wrapper: readonly string[]) {
+    this.socket = join(directory, "socket");
     this.#machine = machine;
     this.#directory = directory;
-    // With its own /run, dockerd starts its own containerd. The PID namespace ends all of them together.
-    const script = `mount -t tmpfs tmpfs /run; cd ${directory}
-      exec dockerd --config-file daemon.json --data-root $PWD/data --storage-driver vfs \
-        --exec-opt native.cgroupdriver=cgroupfs --host unix://$PWD/socket`;
-    // Unlike `ip netns exec`, nsenter keeps /sys, where the cgroups are mounted.
-    const isolate = ["unshare", "--pid", "--kill-child", "--mount-proc", "sh", "-ec", script];
-    this.#child = spawn(
-      "nsenter",
-      [`--net=/run/netns/${machine.host.netns}`, ...wrapper, ...isolate],
-      {
-        stdio: ["ignore", "ignore", "pipe"],
-      },
-    );
-    this.#child.stderr?.on("data", (part) => {
-      this.#log += part;
-    });
-    this.#ended = once(this.#child, "close");
+    this.#wrapper = wrapper;
   }
 
-  /** Starts an engine with the image `busybox`, made from this machine's program. `wrapper` runs dockerd. */
-  static async start(machine: DockerHost, wrapper: readonly string[] = []): Promise<DockerEngine> {
+  /**
+   * Starts an engine with the image `busybox`, made from this machine's program. `wrapper` runs dockerd,
+   * and `settings` is its daemon.json.
+   */
+  static async start(
+    machine: DockerHost,
+    wrapper: readonly string[] = [],
+    settings: object = {},
+  ): Promise<DockerEngine> {
     const directory = await mkdtemp(join(tmpdir(), "docker-"));
-    await writeFile(join(directory, "daemon.json"), "{}");
+    await writeFile(join(directory, "daemon.json"), JSON.stringify(settings));
+    await mkdir(join(directory, "cli-plugins"));
+    const plugin = join(directory, "cli-plugins/docker-compose");
+    if (COMPOSE_PLUGIN === undefined)
+      await writeFile(plugin, OLD_COMPOSE_AS_PLUGIN, { mode: 0o755 });
+    else await symlink(COMPOSE_PLUGIN, plugin);
     const engine = new DockerEngine(machine, directory, wrapper);
     try {
-      const ask = () =>
-        engine.sh("docker ps --quiet").catch(() => `down: ${engine.#log.slice(-500)}`);
-      await eventually("dockerd answers", ask, (text) => text === "", START_MS);
-      await engine.sh(`mkdir -p ${directory}/image/bin; cd ${directory}/image
-        cp "$(command -v busybox)" bin/
-        for name in httpd wget; do ln -s busybox bin/$name; done
-        for library in $(ldd bin/busybox | grep -o '/[^ ]*'); do cp --parents -L $library .; done
-        echo served > index.html
-        tar -c . | docker import - busybox`);
+      await engine.resume();
+      await engine.sh(imageScript("busybox", `${directory}/image`, ["busybox"]));
       return engine;
     } catch (error) {
       await engine[Symbol.asyncDispose]();
@@ -62,23 +65,46 @@ export class DockerEngine implements AsyncDisposable {
     }
   }
 
-  /** Runs a shell script on the machine, in which `docker` uses this engine. */
   sh(script: string): Promise<string> {
     return this.#machine.sh(`unset DOCKER_CONTEXT
-      export DOCKER_HOST=unix://${this.#directory}/socket DOCKER_CONFIG=${this.#directory}\n${script}`);
+      export DOCKER_HOST=unix://${this.socket} DOCKER_CONFIG=${this.#directory}\n${script}`);
   }
 
   /** Returns the path of a container's network namespace. */
   async networkNamespace(container: string): Promise<string> {
     const pid = await this.sh(`docker inspect -f '{{.State.Pid}}' ${container}`);
-    return `/proc/${this.#child.pid}/root/proc/${pid.trim()}/ns/net`;
+    return `${this.#sandbox?.root}/proc/${pid.trim()}/ns/net`;
+  }
+
+  async stop(): Promise<void> {
+    await this.#sandbox?.sh("kill $(cat /run/docker.pid)");
+    await this.#ended;
+  }
+
+  async cutPower(): Promise<void> {
+    await this.#sandbox?.[Symbol.asyncDispose]();
+    await this.#ended;
+    this.#sandbox = undefined;
+  }
+
+  async resume(): Promise<void> {
+    // With its own /run, dockerd starts its own containerd.
+    this.#sandbox ??= await EngineSandbox.open(this.#machine.host.netns, this.#wrapper);
+    const sandbox = this.#sandbox;
+    this.#ended = sandbox.startDaemon(`cd ${this.#directory}
+      exec dockerd --config-file daemon.json --data-root $PWD/data --storage-driver vfs \
+        --exec-opt native.cgroupdriver=cgroupfs --host unix://${this.socket}`);
+    const ask = () =>
+      this.sh(`test -S ${this.socket}; docker ps >/dev/null`).catch(
+        () => `down: ${sandbox.log.slice(-500)}`,
+      );
+    await eventually("dockerd answers", ask, (text) => text === "", START_MS);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     // Removing the containers removes their cgroups, which would outlast the namespaces.
     await this.sh("docker rm --force $(docker ps --all --quiet)").catch(() => undefined);
-    this.#child.kill("SIGKILL");
-    await this.#ended;
+    await this.cutPower();
     await rm(this.#directory, { recursive: true, force: true, maxRetries: 5 });
   }
 }

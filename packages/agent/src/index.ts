@@ -8,6 +8,7 @@ export {
   FleetNetworkFile,
   FlowJournal,
   GuestFlowRecorder,
+  GuestFlowTable,
   KernelFlowTable,
   parsePrefixes,
   removeFlowTables,
@@ -22,6 +23,7 @@ export {
   parseAlwaysAccept,
   parseAlwaysSend,
 } from "@ringwall/nftables";
+export { readAdmittedProjects } from "@ringwall/rendered";
 export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";
 export type * from "./backend/backend.ts";
 export { BACKENDS, type BackendDeps, createBackend } from "./backend/create-backend.ts";
@@ -35,6 +37,15 @@ export {
 export { type BootState, boot } from "./boot.ts";
 export { BootGate, type BootGateOptions, turnOffBootGate } from "./boot-gate/boot-gate.ts";
 export {
+  CONTAINER_LIST_MAX_AGE_MS,
+  CONTAINER_LIST_TOO_OLD,
+  containerListPath,
+  readContainerList,
+} from "./containers/container-list.ts";
+export { noteContainers } from "./containers/container-notes.ts";
+export { Containers, type ContainersDeps } from "./containers/containers.ts";
+export { describeWaiting } from "./containers/waiting-containers.ts";
+export {
   answerDrain,
   DRAIN_REQUEST_FILES,
   readDrainAnswer,
@@ -44,6 +55,7 @@ export {
 export { HealthChecker } from "./endpoint/health-checker.ts";
 export { type FleetWorkload, parseFleetFile } from "./fleet-file.ts";
 export {
+  type ContainerPlan,
   type LocalGuest,
   NRI_SOCKET,
 } from "./guests/bindings.ts";

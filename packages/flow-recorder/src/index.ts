@@ -5,6 +5,7 @@ export { createFlowSource, removeFlowTables } from "./flow-source.ts";
 export type { BoundGuest, BoundGuests } from "./guests/bound-guests.ts";
 export { GuestFlowRecorder, type GuestFlowRecorderDeps } from "./guests/guest-flow-recorder.ts";
 export { createGuestFlowSource } from "./guests/guest-flow-source.ts";
+export { GuestFlowTable } from "./guests/guest-flow-table.ts";
 export { FlowJournal } from "./journal/flow-journal.ts";
 export { parsePrefixes } from "./parse-prefixes.ts";
 export type { RecordingLoop, RecordingStatus } from "./recording-loop.ts";

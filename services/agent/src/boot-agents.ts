@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { release } from "node:os";
 import { join, resolve } from "node:path";
 import {
+  type AgentDriver,
   type AgentRuntime,
   canReadNetlink,
   createBackend,
@@ -11,6 +12,7 @@ import {
   FleetNetworkFile,
   formatAlwaysAccept,
   GuestFileStore,
+  type HostedGuests,
   MemoryGuestBackend,
   nftChecker,
   parsePrefixes,
@@ -20,6 +22,7 @@ import type { NameLearner } from "@ringwall/domain-names";
 import type { Telemetry } from "@ringwall/telemetry";
 import { type NotEnforcingCause, notEnforcingCause, ProblemKind } from "@ringwall/wire";
 import { readBackendOptions } from "./backend-options.ts";
+import type { ContainerHost } from "./container-host.ts";
 import type { Guests } from "./guests.ts";
 import type { InventoryReporter } from "./inventory-reporter.ts";
 import type { NatsExemption } from "./nats-exemption.ts";
@@ -30,7 +33,12 @@ import type { WorkloadConfig } from "./workloads.ts";
 export interface BootDeps {
   readonly own: AgentOptions;
   readonly runtime: AgentRuntime;
+  /** Undefined on a host that takes guests only once it admits containers. */
   readonly guests: Guests | undefined;
+  /** Undefined unless the backend is nftables. */
+  readonly containers:
+    | { readonly host: ContainerHost; readonly startGuests: () => Promise<Guests> }
+    | undefined;
   readonly names: NameLearner | undefined;
   readonly nats: NatsExemption;
   readonly inventory: InventoryReporter;
@@ -47,7 +55,8 @@ export async function bootAgents(
   workloads: readonly WorkloadConfig[],
   deps: BootDeps,
 ): Promise<void> {
-  const { own, guests, names, nats, runtime, log } = deps;
+  const { own, containers, names, nats, runtime, log } = deps;
+  let { guests } = deps;
   const parts = {
     ...(await readBackendOptions(own, workloads)),
     checker: nftChecker(own.nft),
@@ -69,10 +78,12 @@ export async function bootAgents(
       return nats.fact;
     },
   };
-  guests?.addFactsTo(facts, () => {
+  const sendFacts = (): void => {
     if (!deps.isConnected()) return;
     for (const { workload } of workloads) runtime.get(workload)?.reconnected();
-  });
+  };
+  guests?.addFactsTo(facts, sendFacts);
+  containers?.host.addFactsTo(facts, sendFacts);
   const flowOptions = {
     alwaysAccept,
     alwaysSend,
@@ -103,32 +114,35 @@ export async function bootAgents(
           : sampleFlows === undefined
             ? "no kernel"
             : { sample: sampleFlows };
+      const host = async (enforcer: TableEnforcer): Promise<HostedGuests> => {
+        const source = hasMemoryGuests
+          ? undefined
+          : { ...(await createGuestFlowSource(recording)), ...pace };
+        const guestStore = new GuestFileStore(workload, stateDir, fallback);
+        return { enforcer, store: guestStore, flows: { enforcer, source } };
+      };
       const enforcer = hasMemoryGuests
         ? new TableEnforcer({ backend: new MemoryGuestBackend(), source: "registry" })
         : guests?.enforcer;
-      const source =
-        enforcer === undefined || hasMemoryGuests
-          ? undefined
-          : { ...(await createGuestFlowSource(recording)), ...pace };
-      const hosted = enforcer && {
-        guests: {
-          enforcer,
-          store: new GuestFileStore(workload, stateDir, fallback),
-          flows: { enforcer, source },
-        },
-      };
       const agent = await runtime.add({
         workload,
         store,
         backend,
         facts,
         flows,
-        ...hosted,
+        onPolicy: (record) => containers?.host.followPolicy(record.policy),
+        ...(enforcer && { guests: await host(enforcer) }),
       });
       names?.watch(() => agent.reportNameProblem(names.problem, names.omitted));
       agent.reportNameProblem(names?.problem, names?.omitted);
-      guests?.reportTo((guest, inventory) => agent.reportGuest(guest, inventory));
-      if (guests !== undefined) reportRouteProblems(guests.enforcer, agent);
+      if (guests !== undefined) reportGuests(guests, agent);
+      await containers?.host.attach(agent, guests, async () => {
+        guests = await containers.startGuests();
+        guests.addFactsTo(facts, sendFacts);
+        await agent.takeGuests(await host(guests.enforcer));
+        reportGuests(guests, agent);
+        return guests;
+      });
       if (agent.status.version === 0n) {
         // Without a stored policy, fail now if the backend is unusable, instead of at the first
         // push. With one, the agent retries until it is installed.
@@ -140,10 +154,10 @@ export async function bootAgents(
   );
 }
 
-function reportRouteProblems(
-  enforcer: TableEnforcer,
-  agent: { reportProblem(kind: ProblemKind, cause: string | undefined): void },
-): void {
+/** Reports the guests' inventories, and the problems with their routes. */
+function reportGuests(guests: Guests, agent: AgentDriver): void {
+  const { enforcer } = guests;
+  guests.reportTo((guest, inventory) => agent.reportGuest(guest, inventory));
   let reported: string | undefined;
   const report = () => {
     if (enforcer.routeProblem === reported) return;

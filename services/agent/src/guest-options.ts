@@ -9,6 +9,8 @@ const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 export interface GuestOptions {
   readonly source:
     | { readonly kind: "file"; readonly path: string; readonly stateDir: string }
+    /** Only the containers of admitted projects, which a guests file can have beside it too. */
+    | { readonly kind: "containers" }
     | { readonly kind: "registry" }
     | { readonly kind: "nri"; readonly socket: string; readonly mayFallBack: boolean };
   readonly networks: readonly string[];
@@ -19,15 +21,25 @@ export interface GuestOptions {
 }
 
 /**
- * Reads the options for guests. Returns undefined if the agent takes none. Throws AgentError
+ * Reads the options for guests. Returns undefined if the agent can take none. Throws AgentError
  * `option-invalid`.
  */
 export function readGuestOptions(values: AgentOptions): GuestOptions | undefined {
   const { guests, pods, nriSocket } = values;
   if (guests === "" && pods === "off") {
-    if (values.anySource !== "") throw invalid("--any-source needs --guests or --pods");
-    if (values.guestNetworks === "" && values.closeUnknown === "auto") return undefined;
-    throw invalid("--guest-networks and --close-unknown need --guests or --pods");
+    if (values.guestNetworks !== "" || values.closeUnknown !== "auto")
+      throw invalid("--guest-networks and --close-unknown need --guests or --pods");
+    if (values.backend !== "nftables") {
+      if (values.anySource !== "") throw invalid("--any-source needs --backend nftables");
+      return undefined;
+    }
+    return {
+      source: { kind: "containers" },
+      networks: [],
+      exemptNamespaces: new Set(),
+      alwaysCloses: false,
+      anySource: parseAnySource(values.anySource, false),
+    };
   }
   const flag = guests === "" ? "--pods" : "--guests";
   if (guests !== "" && pods !== "off") throw invalid("give only one of --guests and --pods");
@@ -49,6 +61,11 @@ export function readGuestOptions(values: AgentOptions): GuestOptions | undefined
     alwaysCloses: values.closeUnknown === "always",
     anySource: parseAnySource(values.anySource, pods !== "off"),
   };
+}
+
+/** True for the options of a Kubernetes node. */
+export function takesPods({ source }: GuestOptions): boolean {
+  return source.kind === "nri" || source.kind === "registry";
 }
 
 function invalid(message: string): AgentError {

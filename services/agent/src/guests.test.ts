@@ -431,6 +431,7 @@ it.each([
   [["--guests", "g", "--pods", "auto"], "give only one of --guests and --pods"],
   [["--pods", "auto", "--estate", "e"], "--pods cannot be combined with --estate"],
   [["--close-unknown", "always"], "need --guests or --pods"],
+  [["--any-source", "vpn-*", "--backend", "file"], "--any-source needs --backend nftables"],
   [["--pods", "nri", "--exempt-namespaces", "a;b"], '"a;b" is not the name of a namespace'],
   [["--pods", "nri", "--guest-networks", "10.0.0.0/33"], "is not a CIDR prefix"],
 ])("refuses the options %j", (args, message) => {

@@ -3,6 +3,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import {
   type AgentLog,
+  type ContainerPlan,
+  type Containers,
   GuestsFileCopy,
   isEnforcing,
   type LocalGuest,
@@ -16,7 +18,7 @@ import {
   type SourceDropsView,
   sourceDropsView,
 } from "@ringwall/wire";
-import type { GuestOptions } from "./guest-options.ts";
+import { type GuestOptions, takesPods } from "./guest-options.ts";
 import { GuestReporter, type Placement } from "./guest-reporter.ts";
 import { watchGuestsFile } from "./guests-file-watcher.ts";
 import { NriPlugin } from "./nri/nri-plugin.ts";
@@ -30,12 +32,14 @@ const MAX_LIST_FACT = 60;
 export interface GuestsDeps
   extends Pick<TableEnforcerOptions, "backend" | "found" | "clock" | "countDrops"> {
   readonly log: AgentLog;
+  /** Absent if the agent follows no container engine. */
+  readonly containers?: Containers | undefined;
 }
 
 /** The guests' part of the agent's `/status`. */
 export interface GuestsView {
   /** Where the addresses come from. */
-  readonly source: "file" | "nri" | "registry";
+  readonly source: "file" | "containers" | "nri" | "registry";
   /** The number of addresses with a policy, and of those that are open or closed without one. */
   readonly addresses: Readonly<Record<"bound" | "open" | "closed", number>>;
   /** The prefixes in which an unknown address is closed. */
@@ -57,8 +61,14 @@ export class Guests {
   readonly #log: AgentLog;
   readonly #found: GuestsDeps["found"];
   readonly #stopped = new AbortController();
+  readonly #containers: Containers | undefined;
   /** The guests in the file. Undefined until a valid file has been read. */
+  #inFile: readonly LocalGuest[] | undefined;
+  #plan: ContainerPlan | undefined;
+  /** The guests in the file and those of the containers. Undefined while `#inFile` is. */
   #listed: readonly Placement[] | undefined;
+  /** Never reset, because a change of this fact costs a new session. */
+  #haveContainersServed = false;
   #reported: ReadonlyMap<string, Placement> = new Map();
   /** The lists that `#reported` follows from. A change of rules alone keeps both. */
   #reportedLists: readonly [readonly Placement[], readonly string[]] | undefined;
@@ -77,6 +87,7 @@ export class Guests {
     this.#options = options;
     this.#log = deps.log;
     this.#found = deps.found;
+    this.#containers = deps.containers;
     this.enforcer = new TableEnforcer({
       ...deps,
       source: source.kind === "registry" || lacksNri ? "registry" : "local",
@@ -84,12 +95,14 @@ export class Guests {
       alwaysCloses,
       // An agent that falls back on the registry could not open the pods of the control plane.
       bootsOpenNetworks: source.kind === "nri" && source.mayFallBack && !alwaysCloses,
-      listsStopped: source.kind === "file",
+      listsStopped: !this.takesPods,
+      needsContainers: source.kind === "containers",
       followsDecision: source.kind === "nri" && !alwaysCloses,
     });
     this.enforcer.watch(() => {
       this.#reportAddresses();
-      if (source.kind !== "file") this.#checkNetworks();
+      if (this.takesPods) this.#checkNetworks();
+      this.#containers?.followRegistry(this.enforcer.installed?.inputs);
     });
   }
 
@@ -100,13 +113,19 @@ export class Guests {
   async start(): Promise<void> {
     const { source, exemptNamespaces } = this.#options;
     const { enforcer } = this;
-    if (source.kind === "file") {
+    this.#containers?.confirmWith(this.#found);
+    this.#containers?.watch(() => this.#feed(false));
+    if (source.kind === "containers") {
+      this.#inFile = [];
+      this.#feed(true);
+    } else if (source.kind === "file") {
       const listener = {
         loaded: (guests: readonly LocalGuest[]) => this.#onFileLoaded(guests),
         reported: (problem: string | undefined) => enforcer.setSourceProblem(problem ?? ""),
       };
       const copy = new GuestsFileCopy(source.stateDir, this.#found);
       await watchGuestsFile(source.path, copy, listener, this.#stopped.signal);
+      this.#feed(false);
     } else if (source.kind === "nri") {
       this.#plugin = new NriPlugin({ ...source, enforcer, exemptNamespaces, log: this.#log });
       const timeout = delay(FIRST_ATTEMPT_MS, undefined, { ref: false });
@@ -119,6 +138,16 @@ export class Guests {
     this.#reporter?.stop();
     this.#reporter = new GuestReporter(report);
     this.#reportAddresses();
+  }
+
+  /** True on a Kubernetes node. */
+  get takesPods(): boolean {
+    return takesPods(this.#options);
+  }
+
+  /** The addresses in the guests file. */
+  get fileAddresses(): ReadonlySet<string> {
+    return new Set(this.#inFile?.flatMap(({ addresses }) => addresses));
   }
 
   get source(): GuestsView["source"] {
@@ -137,7 +166,8 @@ export class Guests {
       if (networks === "") delete facts.guest_networks;
       else facts.guest_networks = networks;
       // The gateway then asks for frequent heartbeats, so that callers soon avoid a dead host's guests.
-      if (this.#listed?.some(({ serving }) => serving)) facts.guests_serve = "yes";
+      const serves = this.#haveContainersServed || this.#inFile?.some(({ serving }) => serving);
+      if (serves) facts.guests_serve = "yes";
       else delete facts.guests_serve;
       const { learningBridges } = this.enforcer.status();
       if (learningBridges === undefined) delete facts.learning_bridges;
@@ -194,9 +224,20 @@ export class Guests {
   }
 
   #onFileLoaded(guests: readonly LocalGuest[]): void {
-    this.enforcer.replace(guests);
     this.#log("info", "guests file loaded", { guests: guests.length });
-    this.#listed = guests;
+    this.#inFile = guests;
+    this.#feed(true);
+  }
+
+  /** Hands the guests of the file and the containers to the enforcer, if either have changed. */
+  #feed(isFileNew: boolean): void {
+    const inFile = this.#inFile;
+    const plan = this.#containers?.plan(inFile ?? [], this.#options);
+    if (this.#stopped.signal.aborted || (!isFileNew && isDeepStrictEqual(plan, this.#plan))) return;
+    this.#plan = plan;
+    this.enforcer.replace(inFile, plan);
+    this.#listed = inFile && [...inFile, ...(plan?.guests ?? [])];
+    this.#haveContainersServed ||= plan?.guests.some(({ serving }) => serving) === true;
     this.#updateFacts?.();
     this.#reportAddresses();
   }
@@ -212,20 +253,18 @@ export class Guests {
     if (this.#reportedLists?.[0] === running && this.#reportedLists[1] === unbound) return;
     this.#reportedLists = [running, unbound];
     const before = this.#reported;
-    const stopped = (workload: string): Placement => ({
-      workload,
-      addresses: [],
-      instance: before.get(workload)?.instance ?? "",
-    });
+    const stopped = (workload: string): Placement => {
+      const container = this.#plan?.names.get(workload);
+      const instance = before.get(workload)?.instance ?? "";
+      return { workload, addresses: [], instance, ...(container && { container }) };
+    };
     const next = new Map<string, Placement>(running.map((each) => [each.workload, each]));
     for (const guest of unbound) next.set(guest, next.get(guest) ?? stopped(guest));
     this.#reported = next;
     for (const guest of new Set([...before.keys(), ...next.keys()])) {
       const placement = next.get(guest) ?? stopped(guest);
-      const { addresses, instance, serving } = placement;
       const last = before.get(guest);
-      const hasMoved = addresses.join() !== last?.addresses.join() || instance !== last.instance;
-      if (hasMoved || !isDeepStrictEqual(serving, last.serving)) this.#reporter.set(placement);
+      if (!last || !isSamePlacement(placement, last)) this.#reporter.set(placement);
     }
   }
 
@@ -239,6 +278,18 @@ export class Guests {
     }
     this.#lacksNetworks = lacksNetworks;
   }
+}
+
+function isSamePlacement(a: Partial<LocalGuest>, b: Partial<LocalGuest>): boolean {
+  const fields = [
+    "addresses",
+    "instance",
+    "serving",
+    "container",
+    "localAddresses",
+    "publishedPorts",
+  ] as const;
+  return fields.every((field) => isDeepStrictEqual(a[field], b[field]));
 }
 
 function shorten(list: string): string {

@@ -1,13 +1,15 @@
 import { createServer, type Server } from "node:http";
 import type { SessionStatus } from "@ringwall/agent";
 import type { NameLearner } from "@ringwall/domain-names";
+import type { ContainerHost } from "./container-host.ts";
 import type { Guests } from "./guests.ts";
 
 /** The data behind the agent's HTTP endpoints. */
 export interface AgentView {
   statuses(): readonly SessionStatus[];
-  /** Undefined if the agent takes no guests. */
-  readonly guests?: Guests | undefined;
+  /** Returns undefined while the agent takes no guests. */
+  readonly guests?: () => Guests | undefined;
+  readonly containers?: ContainerHost | undefined;
   /** The port has no authentication, so it must never show learned names. */
   readonly names?: Pick<NameLearner, "problem"> | undefined;
   metricsPage(): Promise<string>;
@@ -33,15 +35,20 @@ export async function startAgentHealth(
       case "/readyz": {
         const closed = view.statuses().filter(({ phase }) => phase !== "open");
         const lines = closed.map(({ workload }) => `${workload} has no session`);
-        const outdated = view.guests?.enforcer.outdatedReason;
+        const outdated = view.guests?.()?.enforcer.outdatedReason;
         if (outdated) lines.push(`guests: ${outdated}`);
+        const unfollowed = view.containers?.problem;
+        if (unfollowed) lines.push(`containers: ${unfollowed}`);
         send(lines.length === 0 ? 200 : 503, `${lines.join("\n") || "ok"}\n`);
         break;
       }
       case "/status": {
-        const guests = view.guests?.view();
+        const guests = view.guests?.()?.view();
+        const containers = view.containers?.view();
         const nameProblem = view.names?.problem;
-        const statuses = view.statuses().map((status) => ({ ...status, guests, nameProblem }));
+        const statuses = view
+          .statuses()
+          .map((status) => ({ ...status, guests, containers, nameProblem }));
         send(200, `${JSON.stringify(statuses, numbersAsText)}\n`, "application/json");
         break;
       }

@@ -19,7 +19,7 @@ interface NodeState {
 export function nodeAttributes(state: NodeState): Record<string, string> {
   const { canRejoin, bootId, guests, status } = state;
   const attributes: Record<string, string> = canRejoin ? { [NODE_ATTRIBUTE.rejoins]: "true" } : {};
-  if (guests === undefined || guests.source === "file") return attributes;
+  if (guests === undefined || !guests.takesPods) return attributes;
   attributes[NODE_ATTRIBUTE.pods] = guests.source;
   if (guests.checksSources) attributes[NODE_ATTRIBUTE.checksSources] = "true";
   const reason = whyUnprotected(guests, status);

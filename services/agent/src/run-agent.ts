@@ -3,6 +3,7 @@ import { systemClock } from "@ringwall/actor";
 import {
   AgentRuntime,
   type AgentRuntimeOptions,
+  containerListPath,
   inspectNodeNetwork,
   lockRuleset,
   lockStateDirectory,
@@ -30,9 +31,10 @@ import {
 } from "./boot-gate.ts";
 import { restoreBootScript } from "./boot-script.ts";
 import { Connections } from "./connections.ts";
+import { ContainerHost } from "./container-host.ts";
 import { readDnsOptions } from "./dns-options.ts";
 import { DomainNames } from "./domain-names.ts";
-import { type GuestOptions, readGuestOptions } from "./guest-options.ts";
+import { type GuestOptions, readGuestOptions, takesPods } from "./guest-options.ts";
 import { Guests } from "./guests.ts";
 import { retireGuests } from "./guests-retirement.ts";
 import { startAgentHealth } from "./health.ts";
@@ -64,6 +66,7 @@ export class AgentProcess {
   readonly #runtime: AgentRuntime;
   readonly #observers: Required<Pick<AgentRuntimeOptions, "log" | "count">>;
   #guests: Guests | undefined;
+  #containers: ContainerHost | undefined;
   #guestBackend: NftablesGuestBackend | undefined;
   #domainNames: DomainNames | undefined;
   #bootGate: ReturnType<typeof runBootGate> | undefined;
@@ -142,6 +145,7 @@ export class AgentProcess {
     for (const timer of this.#timers) clearInterval(timer);
     this.#inventory.stop();
     await this.#bootGate?.stopped;
+    await this.#containers?.stop();
     await this.#runtime.stop();
     await this.#guests?.stop();
     this.#guestBackend?.close();
@@ -172,8 +176,16 @@ export class AgentProcess {
       this.#domainNames = new DomainNames(dnsOptions, own.nft, this.#telemetry, directory);
       await this.#domainNames.listen();
     }
-    if (guestOptions !== undefined) await this.#startGuests(guestOptions);
-    else if (own.backend === "nftables") await retireGuests(own, this.#observers.log);
+    if (guestOptions !== undefined) {
+      this.#containers = await ContainerHost.start({
+        host: workloads[0]?.workload ?? "",
+        stateDir: own.stateDir,
+        path: takesPods(guestOptions) ? undefined : containerListPath(processEnvironment),
+        log: this.#observers.log,
+        clock: systemClock,
+      });
+      if (guestOptions.source.kind !== "containers") await this.#startGuests(guestOptions);
+    }
     for (const config of own.backend === "nftables" ? workloads : []) {
       await restoreBootScript(config, own.nft, this.#observers.log);
     }
@@ -184,6 +196,11 @@ export class AgentProcess {
       isNode,
       runtime: this.#runtime,
       guests: this.#guests,
+      containers: this.#containers &&
+        guestOptions && {
+          host: this.#containers,
+          startGuests: () => this.#startGuests(guestOptions),
+        },
       nats: this.#nats,
       inventory: this.#inventory,
       log: this.#telemetry.log,
@@ -191,6 +208,8 @@ export class AgentProcess {
       names: this.#domainNames?.learner,
       isConnected: () => this.#connections.isOpen,
     });
+    if (guestOptions?.source.kind === "containers")
+      await retireGuests(own, this.#containers?.followed, this.#observers.log);
     const checkHost = () => {
       this.#connections.checkSources();
       void this.#inventory.refresh();
@@ -199,7 +218,8 @@ export class AgentProcess {
     if (httpPort !== undefined) {
       this.#server = await startAgentHealth(httpHost, httpPort, {
         statuses: () => this.#runtime.statuses(),
-        guests: this.#guests,
+        guests: () => this.#guests,
+        containers: this.#containers,
         names: this.#domainNames?.learner,
         metricsPage: () => this.#telemetry.metrics.page(),
       });
@@ -315,7 +335,7 @@ export class AgentProcess {
     }
   }
 
-  async #startGuests(options: GuestOptions): Promise<void> {
+  async #startGuests(options: GuestOptions): Promise<Guests> {
     const { stateDir, nft, logPerSecond } = this.#options.own;
     const backend = new NftablesGuestBackend({
       directory: stateDir,
@@ -334,6 +354,7 @@ export class AgentProcess {
       log: this.#observers.log,
       backend,
       found,
+      containers: this.#containers?.followed,
       clock: systemClock,
       countDrops: (kind, by) => {
         const labels = { kind: sourceDropKindName(kind) };
@@ -342,5 +363,6 @@ export class AgentProcess {
       },
     });
     await this.#guests.start();
+    return this.#guests;
   }
 }

@@ -127,7 +127,8 @@ export class NftablesBackend implements EnforcementBackend {
       this.#driver.check(compileRuleset(NO_RULES, options.compile)),
     );
     this.#names = new NamesPublisher(options);
-    const identify = () => identifyHost(options.compile.hasGuests);
+    const hasContainers = (): boolean => [...(options.guestAddresses?.() ?? [])].length > 0;
+    const identify = () => identifyHost(options.compile.hasGuests || hasContainers());
     this.#udp = new SocketMover(options.conntrack ?? ["conntrack"], "udp", identify);
     this.#tcp = new SocketMover(options.conntrack ?? ["conntrack"], "tcp", identify);
     this.#boot = new DerivedFile(join(directory, BOOT_FILE));

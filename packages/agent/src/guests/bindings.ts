@@ -1,15 +1,23 @@
 import { BlockList } from "node:net";
 import { addressBits, isIpv6, normalizeCidr, parseIp } from "@ringwall/addresses";
 import type { BoundGuest, BoundGuests } from "@ringwall/flow-recorder";
+import type { AdmittedProjects } from "@ringwall/rendered";
 import {
   type BodyDigest,
   type ContainerName,
   EnforcementMode,
+  type GuestGap,
   type PublishedPort,
 } from "@ringwall/wire";
 import type { HostInventory } from "../inventory.ts";
 import type { Guest, GuestBody, GuestList } from "./guest.ts";
-import { type FoundTable, type GuestBinding, type GuestTable, holderOf } from "./guest-backend.ts";
+import {
+  type EngineLayout,
+  type FoundTable,
+  type GuestBinding,
+  type GuestTable,
+  holderOf,
+} from "./guest-backend.ts";
 
 /** The default socket on which containerd and CRI-O tell plugins about starting pods. */
 export const NRI_SOCKET = "/var/run/nri/nri.sock";
@@ -20,6 +28,8 @@ export interface LocalGuest extends BoundGuest {
   readonly key: string;
   /** If true, the guest is open until its policy arrives. */
   readonly isExempt: boolean;
+  /** What applies until its policy arrives. Default: what applies to the host's other guests. */
+  readonly withoutPolicy?: "open" | "closed";
   /** A pod's namespace. Absent for other guests. */
   readonly namespace?: string;
   /** What the guests file says that the guest serves. */
@@ -30,6 +40,25 @@ export interface LocalGuest extends BoundGuest {
   readonly localAddresses?: readonly string[];
   /** The host's ports that lead to the guest, according to the container engine. */
   readonly publishedPorts?: readonly PublishedPort[];
+}
+
+/** What the containers add to a guest table. */
+export interface ContainerPlan {
+  readonly projects: AdmittedProjects;
+  /** One for each name of an admitted project that has a running container. */
+  readonly guests: readonly LocalGuest[];
+  /** The names of all guests of admitted projects, running or not, by workload id. */
+  readonly names: ReadonlyMap<string, ContainerName>;
+  /** `Container.run`, by address. */
+  readonly runs: ReadonlyMap<string, string>;
+  /** The addresses that are open or closed, whatever policies the host has. */
+  readonly fixed: ReadonlyMap<string, GuestBinding>;
+  /** The addresses that are closed, because the registry still has them for another guest. */
+  readonly reused: readonly string[];
+  /** The prefixes in which an address without a binding is closed. */
+  readonly closedNetworks: readonly string[];
+  readonly engine: EngineLayout;
+  readonly gaps: readonly GuestGap[];
 }
 
 /** Everything from which a host's guest table follows. */
@@ -53,6 +82,8 @@ export interface BindingInputs {
   readonly restored: Pick<WeakSet<Guest>, "has">;
   /** Addresses in the found table, with their holders, whose policies were lost. Default: none. */
   readonly lost?: ReadonlyMap<string, string>;
+  /** Present while the host admits containers. Their guests are among `running`. */
+  readonly containers?: ContainerPlan | undefined;
 }
 
 /** A guest table, and what it means for each guest. */
@@ -92,7 +123,7 @@ export function listedBody(list: GuestList, guest: LocalGuest): GuestBody | unde
 
 /** Decides which rules apply to each address. */
 export function bindGuests(inputs: BindingInputs): Bindings {
-  const { list, previous, refused } = inputs;
+  const { list, previous, refused, containers } = inputs;
   const running = (inputs.running ?? registeredGuests(inputs)).map((guest) => ({
     ...guest,
     addresses: [...new Set(guest.addresses.flatMap((address) => canonicalAddress(address) ?? []))],
@@ -114,6 +145,7 @@ export function bindGuests(inputs: BindingInputs): Bindings {
     const body = bodies.get(guest.key);
     const startsOpen = guest.isExempt || inputs.open?.has(guest.key);
     if (body === undefined && list.closedForeign?.has(guest.workload)) return "closed";
+    if (body === undefined && guest.withoutPolicy) return guest.withoutPolicy;
     if (body === undefined) return closesUnbound && !startsOpen ? "closed" : "open";
     if (!refused.has(body.digest)) return body;
     return isEnforced(body) ? "closed" : "open";
@@ -124,9 +156,12 @@ export function bindGuests(inputs: BindingInputs): Bindings {
     for (const address of guest.addresses) {
       const rival = bindings.get(address);
       hasSharedAddress ||= rival !== undefined;
-      bindings.set(address, rival === undefined ? binding : resolveConflict(rival, binding));
+      const run = containers?.runs.get(address);
+      const chosen = rival === undefined ? binding : resolveConflict(rival, binding);
+      bindings.set(address, run === undefined ? chosen : { ...chosen, run });
     }
   }
+  for (const [address, binding] of containers?.fixed ?? []) bindings.set(address, binding);
   const lost = stillLost(inputs);
   // A local source names every running guest, so `closesUnbound` covers those without a policy.
   if (inputs.running === undefined) {
@@ -146,9 +181,16 @@ export function bindGuests(inputs: BindingInputs): Bindings {
   const networks =
     inputs.networks.length > 0 ? inputs.networks : trustedNetworks(list, bindings.keys());
   const unbound = [...list.guests.keys()].filter((workload) => !bound.has(workload)).sort();
-  const named = new Set(running.map(({ workload }) => workload));
+  const named = new Set([
+    ...running.map(({ workload }) => workload),
+    ...(containers?.names.keys() ?? []),
+  ]);
+  const subnets = containers?.engine.networks.flatMap((network) => network.subnets) ?? [];
   return {
-    bound: { guests: running.filter(({ addresses }) => addresses.length > 0), networks },
+    bound: {
+      guests: running.filter(({ addresses }) => addresses.length > 0),
+      networks: subnets.length === 0 ? networks : [...new Set([...networks, ...subnets])],
+    },
     running,
     hasSharedAddress,
     table: {
@@ -156,6 +198,11 @@ export function bindGuests(inputs: BindingInputs): Bindings {
       bodies: loaded.filter(({ digest }) => !refused.has(digest)),
       networks,
       closesUnbound,
+      ...(containers && { engine: containers.engine }),
+      ...(containers?.engine.closesNewBridges && {
+        networks: [...(closesUnbound ? networks : []), ...containers.closedNetworks],
+        closesUnbound: true,
+      }),
     },
     bodies,
     unbound,
@@ -257,6 +304,11 @@ function resolveConflict(first: GuestBinding, second: GuestBinding): GuestBindin
 function trustedNetworks({ networks }: GuestList, bound: Iterable<string>): readonly string[] {
   if (networks.length === 0) return networks;
   const addresses = [...bound];
+  return addresses.length === 0 || addresses.some(prefixMatcher(networks)) ? networks : [];
+}
+
+/** Returns a function that tells whether an address is in one of `networks`. Invalid ones are ignored. */
+export function prefixMatcher(networks: readonly string[]): (address: string) => boolean {
   const familyOf = (text: string) => (isIpv6(text) ? "ipv6" : "ipv4");
   const inside = new BlockList();
   for (const network of networks) {
@@ -265,6 +317,5 @@ function trustedNetworks({ networks }: GuestList, bound: Iterable<string>): read
       inside.addSubnet(address, Number(length), familyOf(address));
     }
   }
-  const isUsed = addresses.some((address) => inside.check(address, familyOf(address)));
-  return isUsed || addresses.length === 0 ? networks : [];
+  return (address) => inside.check(address, familyOf(address));
 }

@@ -17,6 +17,8 @@ export interface TableEnforcerOptions {
   readonly followsDecision?: boolean;
   /** True if the local source lists stopped guests too, so that a missing one is reported. */
   readonly listsStopped?: boolean;
+  /** True if the kernel gets a table only while the source has containers. Default: false. */
+  readonly needsContainers?: boolean;
   /** True if the boot rules leave the guest networks open. Default: false. */
   readonly bootsOpenNetworks?: boolean;
   /** Limits the waits for policies that the store has lost, and for those of new pods. */

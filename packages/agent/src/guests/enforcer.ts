@@ -3,7 +3,7 @@ import type { BoundGuests } from "@ringwall/flow-recorder";
 import type { BodyDigest } from "@ringwall/wire";
 import type { HostFault } from "../host-fault.ts";
 import { Semaphore } from "../runtime/semaphore.ts";
-import type { Bindings, LocalGuest } from "./bindings.ts";
+import type { Bindings, ContainerPlan, LocalGuest } from "./bindings.ts";
 import { bootTableOf } from "./boot/boot-table.ts";
 import type { TableEnforcerOptions } from "./enforcer-options.ts";
 import { ForeignNetworks } from "./foreign-networks.ts";
@@ -11,8 +11,8 @@ import { GapMonitor } from "./gaps/gap-monitor.ts";
 import type { GuestCheck, GuestEnforcer, GuestList, GuestStatus, HostState } from "./guest.ts";
 import { isSameStatus } from "./guest.ts";
 import { GuestBinder, type GuestProgress, type SourcedBindings } from "./guest-binder.ts";
-import { type GuestSource, mayBeRunning, runningGuests } from "./guest-source.ts";
-import { describeLostPolicies, findLostRunning } from "./lost-policies.ts";
+import { type GuestSource, localSource, mayBeRunning, runningGuests } from "./guest-source.ts";
+import { describeLostRunning } from "./lost-policies.ts";
 import { OpenPods } from "./open-pods.ts";
 import { LOST_POLICIES_WAIT_MS, StartupWait } from "./startup-wait.ts";
 
@@ -66,8 +66,7 @@ export class TableEnforcer implements GuestEnforcer {
     this.#options = options;
     this.#foreign = new ForeignNetworks(options.backend);
     this.#gaps = new GapMonitor({ ...options, changed: () => this.#publishLater() });
-    this.#source =
-      options.source === "local" ? { kind: "local", guests: undefined } : { kind: "registry" };
+    this.#source = options.source === "local" ? localSource(undefined) : { kind: "registry" };
     const { clock, found, followsDecision } = options;
     const changed = () => this.#reviewOpenPods();
     this.#openPods = followsDecision ? new OpenPods({ clock, found, changed }) : undefined;
@@ -141,6 +140,11 @@ export class TableEnforcer implements GuestEnforcer {
     return this.#source.kind;
   }
 
+  /** The bindings in the kernel, with their inputs. Undefined until this enforcer has installed any. */
+  get installed(): SourcedBindings | undefined {
+    return this.#binder.installed;
+  }
+
   /** The table in the kernel. Undefined until this enforcer has installed one. */
   get table(): Bindings["table"] | undefined {
     return this.#binder.installed?.table;
@@ -157,8 +161,8 @@ export class TableEnforcer implements GuestEnforcer {
   }
 
   /** Sets all guests that run on this host. The registry's addresses no longer count. */
-  replace(guests: readonly LocalGuest[]): void {
-    this.#setSource({ kind: "local", guests: new Map(guests.map((each) => [each.key, each])) });
+  replace(guests: readonly LocalGuest[] | undefined, containers?: ContainerPlan): void {
+    this.#setSource(localSource(guests, containers));
   }
 
   /** Adds a guest that is starting. A former holder of one of its addresses has stopped. */
@@ -318,7 +322,10 @@ export class TableEnforcer implements GuestEnforcer {
       }
       for (;;) {
         const next = this.#binder.bind(list, this.#source);
-        const refused = await this.#options.backend.install(next.table);
+        const { backend, needsContainers } = this.#options;
+        const isUnused = needsContainers && next.table.engine === undefined;
+        if (isUnused) await backend.remove();
+        const refused = isUnused ? NO_REFUSALS : await backend.install(next.table);
         if (refused.size === 0) {
           await this.#commit(list, next);
           return NO_REFUSALS;
@@ -378,13 +385,9 @@ export class TableEnforcer implements GuestEnforcer {
     const unbound = this.#binder.installed?.unbound ?? [...this.#list.guests.keys()].sort();
     const isListed = this.#options.listsStopped && this.#waitingReason() === "";
     const unlisted = isListed ? (this.#binder.installed?.unlisted ?? NONE) : NONE;
-    const lost = findLostRunning(this.#list, this.#source);
-    const problems = [
-      lost.length > 0 && describeLostPolicies(lost),
-      this.outdatedReason,
-      this.#bootError,
-    ];
-    const status = this.#gaps.report(unbound, unlisted, problems.filter(Boolean).join("; "));
+    const lost = describeLostRunning(this.#list, this.#source);
+    const problem = [lost, this.outdatedReason, this.#bootError].filter(Boolean).join("; ");
+    const status = this.#gaps.report(unbound, unlisted, problem, this.installed?.inputs.containers);
     const isSame = status === this.#status || isSameStatus(status, this.#status);
     const { routeProblem } = this.#options.backend;
     const hasNews = !isSame || routeProblem !== this.#routeProblem;

@@ -66,7 +66,9 @@ export class GuestBinder {
 
   bind(list: GuestList, source: GuestSource): SourcedBindings {
     const { networks = [], alwaysCloses = false, found } = this.#options;
-    const running = source.kind === "local" ? [...(source.guests?.values() ?? [])] : undefined;
+    const local = source.kind === "local" ? source : undefined;
+    const containers = local?.containers;
+    const running = local && [...(local.guests?.values() ?? containers?.guests ?? [])];
     const enforcesPods = running !== undefined && this.#openPods?.decision.enforcesPods === true;
     const next = rebind(this.#installed, {
       // Copied, because the next list is compared with this one, and a caller may reuse its own.
@@ -76,6 +78,7 @@ export class GuestBinder {
         closedForeign: new Set(list.closedForeign),
       },
       running,
+      containers,
       previous: this.#installed?.source.kind === "local" ? this.#installed.bodies : new Map(),
       refused: new Set(this.#refused),
       networks,
@@ -135,5 +138,5 @@ export class GuestBinder {
 }
 
 function lacksPolicy(list: GuestList, running: readonly LocalGuest[]): boolean {
-  return running.some((each) => !each.isExempt && !listedBody(list, each));
+  return running.some((each) => !each.isExempt && !each.withoutPolicy && !listedBody(list, each));
 }

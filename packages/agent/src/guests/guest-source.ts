@@ -1,12 +1,25 @@
-import type { LocalGuest } from "./bindings.ts";
+import type { ContainerPlan, LocalGuest } from "./bindings.ts";
 
 /**
  * Where the guests' addresses come from. `guests` is undefined until the local source has listed
- * them. Each change makes a new object.
+ * them, and then includes those of `containers`. Each change makes a new object.
  */
 export type GuestSource =
   | { readonly kind: "registry" }
-  | { readonly kind: "local"; readonly guests: ReadonlyMap<string, LocalGuest> | undefined };
+  | {
+      readonly kind: "local";
+      readonly guests: ReadonlyMap<string, LocalGuest> | undefined;
+      readonly containers?: ContainerPlan | undefined;
+    };
+
+/** Returns a local source. `guests` is undefined while only the containers are known. */
+export function localSource(
+  guests: readonly LocalGuest[] | undefined,
+  containers?: ContainerPlan,
+): GuestSource {
+  const all = guests && [...guests, ...(containers?.guests ?? [])];
+  return { kind: "local", guests: all && new Map(all.map((each) => [each.key, each])), containers };
+}
 
 /** Returns the guests that a local source has listed, by key. */
 export function runningGuests(

@@ -29,6 +29,8 @@ export interface Guest {
   readonly instance: string;
   /** The registered addresses. Never restored from disk, because addresses are reused. */
   readonly addresses: readonly string[];
+  /** True if a gateway has withdrawn the guest, which is kept until it stops running. */
+  readonly isDeparted?: boolean;
 }
 
 /** All guests that a host has a policy for. */

@@ -13,8 +13,13 @@ export function describeLostPolicies(workloads: readonly string[]): string {
   );
 }
 
-/** Returns the guests that may be running although the store has lost their policies. */
-export function findLostRunning(list: GuestList, source: GuestSource): readonly string[] {
+/** Names the guests that may be running although the store has lost their policies. Empty if none. */
+export function describeLostRunning(list: GuestList, source: GuestSource): string {
+  const lost = findLostRunning(list, source);
+  return lost.length === 0 ? "" : describeLostPolicies(lost);
+}
+
+function findLostRunning(list: GuestList, source: GuestSource): readonly string[] {
   if (!list.isLost && !list.lost?.length) return [];
   const running = runningGuests(source);
   if (running === undefined) return list.lost ?? [];

@@ -34,6 +34,7 @@ function hasSameSetting(before: DerivedBindings, now: BindingInputs): boolean {
       ? was.running === undefined
       : isSameList(was.running, now.running) && now.previous === before.bodies) &&
     was.found === now.found &&
+    was.containers === now.containers &&
     was.restored === now.restored &&
     was.alwaysCloses === now.alwaysCloses &&
     was.list.hasEnforced === now.list.hasEnforced &&
@@ -67,7 +68,7 @@ function guestsWithNewRules(
 
 function exchangeBodies(
   before: Bindings,
-  { list }: BindingInputs,
+  { list, containers }: BindingInputs,
   changed: ReadonlyMap<string, Guest>,
 ): Bindings {
   if (changed.size === 0) return before;
@@ -78,7 +79,10 @@ function exchangeBodies(
     if (guest?.instance !== instance || !bodies.has(key)) continue;
     bodies.set(key, guest.body);
     const binding = { workload, instance, rules: guest.body };
-    for (const address of addresses) bindings.set(address, binding);
+    for (const address of addresses.filter((each) => !containers?.fixed.has(each))) {
+      const run = containers?.runs.get(address);
+      bindings.set(address, run === undefined ? binding : { ...binding, run });
+    }
   }
   const table = { ...before.table, bindings, bodies: loadedBodies(list, bodies) };
   return { ...before, bodies, table };
@@ -92,7 +96,8 @@ function bindAgain({ table: was }: Bindings, inputs: BindingInputs): Bindings {
     const isSame =
       known?.rules === binding.rules &&
       known.workload === binding.workload &&
-      known.instance === binding.instance;
+      known.instance === binding.instance &&
+      known.run === binding.run;
     bindings.set(address, isSame ? known : binding);
   }
   const { networks } = isSameList(was.networks, next.table.networks) ? was : next.table;

@@ -9,10 +9,11 @@ import {
   SampleRecorder,
   type SampleSource,
 } from "@ringwall/flow-recorder";
-import type { InventoryReport, ProblemKind } from "@ringwall/wire";
+import type { ContainerNote, InventoryReport, ProblemKind } from "@ringwall/wire";
 import { applyPolicy } from "../apply.ts";
 import type { EnforcementBackend } from "../backend/backend.ts";
 import { type BootState, boot } from "../boot.ts";
+import type { PolicyRecord } from "../record.ts";
 import {
   type AgentEffect,
   type AgentEnv,
@@ -25,7 +26,6 @@ import {
 import type { Contact } from "../session/link.ts";
 import type { SessionStatus } from "../session/phase.ts";
 import { AgentSession } from "../session/session.ts";
-import type { StoredGuests } from "../store/guest-store.ts";
 import type { PolicyStore } from "../store/policy-store.ts";
 import type { AgentLog } from "./agent-log.ts";
 import { GuestDriver, type GuestLink, type HostedGuests } from "./guest-driver.ts";
@@ -50,13 +50,15 @@ export interface AgentDeps {
   readonly flows?: FlowSource | SampleSource | "no kernel";
   /** Present if the agent enforces policies for guests. */
   readonly guests?: HostedGuests;
+  /** Receives the stored policy, and each installed one. Problems that it reports go into the acknowledgement. */
+  readonly onPolicy?: ((record: PolicyRecord) => void) | undefined;
 }
 
 /** Runs one agent: performs its session's effects on the bus, the backend and the store. */
 export class AgentDriver {
   readonly #deps: AgentDeps;
   readonly #session: AgentSession;
-  readonly #guests: GuestDriver | undefined;
+  #guests: GuestDriver | undefined;
   readonly #timers = new Map<string, () => void>();
   /** A mutex, because calls to a backend must not overlap. */
   readonly #hostMutex = new Semaphore(1);
@@ -69,11 +71,9 @@ export class AgentDriver {
   /** Undefined until the first report, which clears the list of a previous run. */
   #reportedRefused: string | undefined;
 
-  private constructor(deps: AgentDeps, state: BootState, stored: StoredGuests | undefined) {
+  private constructor(deps: AgentDeps, state: BootState) {
     this.#deps = deps;
-    this.#session = new AgentSession(deps.env, state, stored);
-    this.#guests =
-      deps.guests && new GuestDriver(deps.guests, this.#session, (message) => this.#step(message));
+    this.#session = new AgentSession(deps.env, state);
   }
 
   /**
@@ -88,22 +88,33 @@ export class AgentDriver {
         fault,
       });
     }
-    const stored = await deps.guests?.store.load();
-    for (const fault of stored?.faults ?? []) {
-      deps.log("error", "error while restoring the stored guests", {
-        workload: deps.env.workload,
-        fault,
-      });
-    }
-    const driver = new AgentDriver(deps, state, stored);
+    const { record, latest = record } = state;
+    if (latest !== undefined) deps.onPolicy?.(latest);
+    const driver = new AgentDriver(deps, state);
     driver.#reportBackendProblems();
     driver.#startDriftDetection(state.outcome.kind === "applied" ? DRIFT_MS : RETRY_MS);
     // The countdown must not wait for a connection: the stored policy may be what prevents one.
     if (state.rollback !== undefined) driver.#step({ kind: "timer", id: TIMERS.rollback });
-    await driver.#guests?.restore(deps.clock);
+    if (deps.guests !== undefined) await driver.takeGuests(deps.guests);
     if (deps.flows !== undefined) driver.#startFlowRecorder(deps.flows);
-    driver.#startGuestFlowRecorder();
     return driver;
+  }
+
+  /** Installs the stored guests, and takes guests from now on. Call it at most once. */
+  async takeGuests(guests: HostedGuests): Promise<void> {
+    const { env, clock, log, count } = this.#deps;
+    const { workload } = env;
+    const stored = await guests.store.load();
+    for (const fault of stored.faults)
+      log("error", "error while restoring the stored guests", { workload, fault });
+    if (this.#stopped) return;
+    this.#session.takeGuests(stored);
+    const link = new GuestDriver(guests, this.#session, (message) => this.#step(message));
+    this.#guests = link;
+    await link.restore(clock);
+    if (guests.flows === undefined || this.#stopped) return;
+    const deps = { ...guests.flows, workload, clock, log, count, link };
+    this.#guestRecorder = new GuestFlowRecorder(deps);
   }
 
   /** The session's status, for display. */
@@ -185,6 +196,10 @@ export class AgentDriver {
     this.#step({ kind: "problems", causes: new Map([[kind, cause]]) });
   }
 
+  reportContainerNotes(notes: readonly ContainerNote[]): void {
+    this.#step({ kind: "container-notes", notes });
+  }
+
   /** Ends the session. The policy stays installed. */
   async stop(): Promise<void> {
     this.#step({ kind: "stop" });
@@ -229,24 +244,10 @@ export class AgentDriver {
     else this.#recorder = new FlowRecorder({ ...deps, source: flows });
   }
 
-  #startGuestFlowRecorder(): void {
-    const { env, clock, log, count, guests } = this.#deps;
-    const link = this.#guests;
-    if (link === undefined || guests?.flows === undefined) return;
-    this.#guestRecorder = new GuestFlowRecorder({
-      ...guests.flows,
-      workload: env.workload,
-      clock,
-      log,
-      count,
-      link,
-    });
-  }
-
   #step(message: AgentMessage): void {
     if (this.#stopped) return;
     const effects = this.#session.step(message, this.#moment());
-    this.#deps.guests?.enforcer.followHost?.(this.#session.hostState);
+    this.#guests?.followHost();
     for (const effect of effects) this.#perform(effect);
     this.#reportRefused();
   }
@@ -302,6 +303,8 @@ export class AgentDriver {
           .run(() => semaphore.run(() => applyPolicy(backend, store, effect)))
           .then((outcome) => {
             this.#reportBackendProblems();
+            const isInstalled = outcome.kind === "applied" || outcome.kind === "unstored";
+            if (isInstalled) this.#deps.onPolicy?.(effect.record);
             this.#step({ kind: "applied", outcome });
           });
         break;

@@ -8,7 +8,7 @@ import type { AgentSubjects } from "../session/contract.ts";
 import type { Contact } from "../session/link.ts";
 import type { SessionStatus } from "../session/phase.ts";
 import type { PolicyStore } from "../store/policy-store.ts";
-import { AgentDriver } from "./agent-driver.ts";
+import { type AgentDeps, AgentDriver } from "./agent-driver.ts";
 import type { AgentLog } from "./agent-log.ts";
 import type { HostedGuests } from "./guest-driver.ts";
 import { Semaphore } from "./semaphore.ts";
@@ -33,7 +33,7 @@ export interface AgentRuntimeOptions {
 }
 
 /** A workload whose agent runs in this process. */
-export interface RuntimeWorkload {
+export interface RuntimeWorkload extends Pick<AgentDeps, "onPolicy"> {
   readonly workload: string;
   readonly store: PolicyStore;
   readonly backend: EnforcementBackend;
@@ -92,6 +92,7 @@ export class AgentRuntime {
       count: this.#options.count ?? (() => undefined),
       semaphore: this.#semaphore,
       driftMs: this.#options.driftMs,
+      onPolicy: hosted.onPolicy,
       ...(this.#options.span === undefined ? {} : { span: this.#options.span }),
       ...(hosted.flows === undefined ? {} : { flows: hosted.flows }),
       ...(hosted.guests === undefined ? {} : { guests: hosted.guests }),

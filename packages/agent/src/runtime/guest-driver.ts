@@ -83,6 +83,11 @@ export class GuestDriver implements GuestLink {
     });
   }
 
+  /** Tells the enforcer the current state of the host. */
+  followHost(): void {
+    this.#enforcer.followHost?.(this.#session.hostState);
+  }
+
   perform(effect: GuestEffect): void {
     if (effect.kind === "check-guests") {
       const checked = this.#enforcer.check(effect.retriesRefused);

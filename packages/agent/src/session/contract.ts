@@ -1,7 +1,7 @@
 import type { Effect, Message } from "@ringwall/actor";
 import type { FlowWatermark } from "@ringwall/flow-recorder";
 import type { Canonical } from "@ringwall/rendered";
-import type { FlowPage, InventoryReport, Up, WorkloadPolicy } from "@ringwall/wire";
+import type { ContainerNote, FlowPage, InventoryReport, Up, WorkloadPolicy } from "@ringwall/wire";
 import type { ApplyOutcome, ApplyRequest } from "../apply.ts";
 import type { CounterReading, ProblemCauses } from "../backend/backend.ts";
 import type { GuestCheck, GuestStatus } from "../guests/guest.ts";
@@ -41,6 +41,8 @@ export type AgentMessage =
       readonly cause: string | undefined;
       readonly omitted?: readonly string[] | undefined;
     }
+  /** The notes about the host's containers have changed. */
+  | { readonly kind: "container-notes"; readonly notes: readonly ContainerNote[] }
   /** The result of a successful `check-drift` effect. */
   | { readonly kind: "drift"; readonly repaired: number; readonly detail: string }
   /** The result of a `check-drift` effect that failed. */
@@ -55,7 +57,7 @@ export type AgentMessage =
 
 /** The messages about a host's guests. A session without guests ignores them. */
 export type GuestMessage =
-  /** Installs the stored guests. Send it once, before `start`. */
+  /** Installs the stored guests. Send it once, when the session has taken guests. */
   | { readonly kind: "restore-guests" }
   /** The result of an `install-guests` effect. */
   | { readonly kind: "guests-installed"; readonly outcome: GuestInstallOutcome }

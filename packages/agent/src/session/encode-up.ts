@@ -4,6 +4,7 @@ import { SCHEMA_LEVEL } from "@ringwall/rendered";
 import {
   type AckStatus,
   type BodyDigest,
+  type ContainerNote,
   CountersSchema,
   type Down,
   type EnforcementMode,
@@ -153,6 +154,7 @@ export function encodeHeartbeat(
   flows: FlowWatermark,
   names?: NameProblem,
   problems: Problem[] = [],
+  containerNotes: ContainerNote[] = [],
 ): Uint8Array {
   const heartbeat = create(HeartbeatSchema, {
     epoch: record?.epoch ?? 0n,
@@ -164,6 +166,7 @@ export function encodeHeartbeat(
     flowsUntilUnixS: BigInt(flows.untilS),
     nameProblem: names && { ...names, cause: truncateDetail(names.cause) },
     problems,
+    containerNotes,
   });
   return toBinary(
     UpSchema,

@@ -112,6 +112,8 @@ export class GuestMember implements ApplyTarget {
       case "restore-guests":
         this.#link.setTimer(GUEST_TIMERS.drift, this.queue.nextCheckDelayMs);
         this.queue.requestUpdate();
+        // A gateway learns only from a Hello that the agent takes guests.
+        if (this.#link.phase.kind !== "closed") this.#link.dial();
         break;
       case "guests-installed":
         if (message.outcome.kind === "installed") this.#status = message.outcome.status;
@@ -232,6 +234,7 @@ export class GuestMember implements ApplyTarget {
     this.#reports.resendIfDifferent(registered);
     const ids = new Set(registered.map(({ workload }) => workload));
     this.#reports.forgetStoppedPods(ids);
+    this.#reports.resendContainers(ids);
     if (this.#link.session !== undefined) this.#reports.warnOfUnregistered(ids);
   }
 

@@ -55,6 +55,14 @@ export class GuestReports {
     this.#send(different.map(({ workload }) => workload));
   }
 
+  /** Sends the reports that should have registered their guests again, because they may have been lost. */
+  resendContainers(registered: ReadonlySet<string>): void {
+    const missing = [...this.#reports].filter(
+      ([guest, { container }]) => container !== undefined && !registered.has(guest),
+    );
+    this.#send(missing.map(([guest]) => guest));
+  }
+
   /** Handles a guest that the registry no longer assigns to this host. */
   onGone(guest: string): void {
     this.#forgetIfEmpty(guest);
@@ -66,8 +74,8 @@ export class GuestReports {
   warnOfUnregistered(registered: ReadonlySet<string>): void {
     const before = this.#unregistered;
     this.#unregistered = new Set();
-    for (const [guest, { instance, addresses }] of this.#reports) {
-      if (instance !== "" || addresses.length === 0 || registered.has(guest)) continue;
+    for (const [guest, { instance, addresses, container }] of this.#reports) {
+      if (container || instance !== "" || addresses.length === 0 || registered.has(guest)) continue;
       this.#unregistered.add(guest);
       if (before.has(guest)) continue;
       const fix = `if it runs here, run \`ringwall workload admit ${guest} --host HOST\` with this host`;

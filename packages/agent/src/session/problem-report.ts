@@ -1,10 +1,13 @@
 import { create } from "@bufbuild/protobuf";
 import {
+  type ContainerNote,
+  isSameContainerNotes,
   type NameProblem,
   NameProblemSchema,
   type Problem,
   ProblemKind,
   ProblemSchema,
+  shortenContainerNotes,
   type WorkloadPolicy,
 } from "@ringwall/wire";
 import type { ProblemCauses } from "../backend/backend.ts";
@@ -24,6 +27,7 @@ export class ProblemReport {
   readonly #link: Link;
   readonly #causes = new Map<ProblemKind, string>();
   #names: NameProblem | undefined;
+  #notes: ContainerNote[] = [];
   /** The values that `#names` was last reported for. */
   #inputs: readonly unknown[] = [];
 
@@ -44,6 +48,17 @@ export class ProblemReport {
       .map(([kind, cause]) => create(ProblemSchema, { kind, cause: truncateDetail(cause) }));
   }
 
+  /** The notes about containers, which do not make the host DEGRADED. */
+  get containerNotes(): ContainerNote[] {
+    return this.#notes;
+  }
+
+  setContainerNotes(notes: readonly ContainerNote[]): void {
+    const next = shortenContainerNotes(notes);
+    if (!isSameContainerNotes(this.#notes, next)) this.#link.scheduleEarlyHeartbeat();
+    this.#notes = next;
+  }
+
   /** Sets or clears the given kinds of problem, and leaves the others. */
   set(causes: ProblemCauses): void {
     for (const [kind, cause] of causes) {
@@ -56,7 +71,7 @@ export class ProblemReport {
 
   /** Repeats the problems in a new session, whose Hello may be older than they are. */
   onOpened(): void {
-    if (this.#causes.size > 0) this.#link.scheduleEarlyHeartbeat();
+    if (this.#causes.size + this.#notes.length > 0) this.#link.scheduleEarlyHeartbeat();
   }
 
   /** Takes the policies in force, and schedules a heartbeat if the gateway may lack the result. */

@@ -48,7 +48,7 @@ export class AgentSession {
   readonly #workload: string;
   readonly #link: Link;
   readonly #host: HostMember;
-  readonly #guests: GuestMember | undefined;
+  #guests: GuestMember | undefined;
   readonly #problems: ProblemReport;
   #inventory: InventoryReport | undefined;
   /**
@@ -63,7 +63,12 @@ export class AgentSession {
     this.#link = new Link(env, this.#createListener());
     this.#problems = new ProblemReport(env.workload, this.#link);
     this.#host = new HostMember(env.workload, this.#link, boot, this.#problems);
-    this.#guests = guests && new GuestMember(env.workload, this.#link, guests);
+    if (guests !== undefined) this.takeGuests(guests);
+  }
+
+  /** Takes guests from now on. The next message must be `restore-guests`. */
+  takeGuests(stored: StoredGuests): void {
+    this.#guests = new GuestMember(this.#workload, this.#link, stored);
   }
 
   /** The session's status, for display. */
@@ -155,6 +160,9 @@ export class AgentSession {
         this.#problems.set(new Map([[ProblemKind.NAMES_NOT_LEARNED, message.cause]]));
         this.#problems.omitted = message.omitted ?? [];
         break;
+      case "container-notes":
+        this.#problems.setContainerNotes(message.notes);
+        break;
       case "drift":
         host.queue.onChecked(message);
         break;
@@ -219,6 +227,7 @@ export class AgentSession {
           this.#flows,
           this.#problems.names,
           this.#problems.ofHost,
+          this.#problems.containerNotes,
         );
       },
       clearQueues: () => {

@@ -7,7 +7,7 @@ import {
   isLinkGap,
 } from "@ringwall/wire";
 import type { AgentLog } from "../../runtime/agent-log.ts";
-import { isEnforced } from "../bindings.ts";
+import { type ContainerPlan, isEnforced } from "../bindings.ts";
 import type { GuestStatus } from "../guest.ts";
 import type { GuestBackend, GuestBinding, GuestTable } from "../guest-backend.ts";
 import { type CountDrops, DropReport } from "../sources/drop-report.ts";
@@ -88,16 +88,21 @@ export class GapMonitor {
   }
 
   /** Returns the status. `outdated` says why the table is out of date, if it is. */
-  report(unbound: readonly string[], unlisted: readonly string[], outdated: string): GuestStatus {
+  report(
+    unbound: readonly string[],
+    unlisted: readonly string[],
+    outdated: string,
+    containers?: ContainerPlan,
+  ): GuestStatus {
     const problem = outdated || this.#searchError || this.#bypass;
     const { entries: drops } = this.#drops;
     const { wantsFleetAddresses } = this.#deps.backend;
     const learningBridges = this.#deps.backend.learningBridges?.join() ?? "";
     const found = [this.#bindings, this.#links, this.#masquerades, drops, wantsFleetAddresses];
-    const inputs = [unbound, unlisted, problem, learningBridges, ...found];
+    const inputs = [unbound, unlisted, problem, learningBridges, containers, ...found];
     if (!this.#reported?.inputs.every((input, at) => input === inputs[at])) {
       const status = {
-        ...this.#buildStatus(unbound, unlisted, problem),
+        ...this.#buildStatus(unbound, unlisted, problem, containers),
         ...(drops.length > 0 && { drops }),
         ...(wantsFleetAddresses && { wantsFleetAddresses }),
         ...(learningBridges !== "" && { learningBridges }),
@@ -111,9 +116,14 @@ export class GapMonitor {
     unbound: readonly string[],
     unlisted: readonly string[],
     problem: string,
+    containers: ContainerPlan | undefined,
   ): GuestStatus {
-    const bindings = this.#bindings ?? new Map();
+    const bindings = new Map(this.#bindings);
+    // A container that is not admitted is no guest.
+    for (const [address, { workload }] of containers?.fixed ?? [])
+      if (!containers?.names.has(workload)) bindings.delete(address);
     const gaps = [
+      ...(containers?.gaps ?? []),
       ...unlisted.map((workload) => createGuestGap({ workload, kind: GuestGapKind.UNLISTED })),
       ...toGuestGaps(this.#links, bindings),
       ...toGuestGaps(this.#masquerades, bindings),

@@ -1,0 +1,236 @@
+/** Turns a list of containers into guests, and decides what applies to all other addresses. */
+import { create } from "@bufbuild/protobuf";
+import { groupBy } from "@ringwall/basics";
+import type { AdmittedProjects } from "@ringwall/rendered";
+import {
+  type Container,
+  type ContainerList,
+  type ContainerName,
+  ContainerNameSchema,
+  type ContainerNetwork,
+  createGuestGap,
+  type GuestGap,
+  GuestGapKind,
+  MAX_GUEST_ADDRESSES,
+} from "@ringwall/wire";
+import { containerGuestId } from "@ringwall/wire/node";
+import { type ContainerPlan, type LocalGuest, prefixMatcher } from "../guests/bindings.ts";
+import type { GuestBinding } from "../guests/guest-backend.ts";
+
+/** Bounds the memory of a host whose services keep getting new names. */
+const MAX_KNOWN_GUESTS = 2000;
+
+/** A guest that has had containers on this host. */
+export interface KnownGuest extends Pick<ContainerName, "project" | "service"> {
+  /** True if one of them was on an engine's default network. */
+  readonly usedDefaultNetwork: boolean;
+  /** The addresses that the registry last had for it, and that its peers' rules allow. */
+  readonly registered: readonly string[];
+}
+
+export interface ContainerInputs {
+  readonly host: string;
+  readonly projects: AdmittedProjects;
+  readonly list: ContainerList;
+  /** Why `list` may be out of date; empty if it is current. */
+  readonly problem: string;
+  readonly known: ReadonlyMap<string, KnownGuest>;
+  /** The guest of the guests file that has each address. */
+  readonly listed: ReadonlyMap<string, string>;
+  /** The networks in which the operator wants unknown addresses closed. */
+  readonly guestNetworks: readonly string[];
+  readonly alwaysCloses: boolean;
+}
+
+/**
+ * Returns the name under which a table records a container's addresses. It does not depend on the
+ * admission, because an address that changes its holder loses its connections.
+ */
+export function holderOfContainer(host: string, { name, title }: Container): string {
+  return name ? containerGuestId(host, name) : `container:${title.replaceAll("/", "")}`;
+}
+
+/** Returns `known` with the guests that have containers in `list`. */
+export function rememberGuests({
+  host,
+  projects,
+  list,
+  known,
+}: Pick<ContainerInputs, "host" | "projects" | "list" | "known">): ReadonlyMap<string, KnownGuest> {
+  const isDefault = prefixMatcher(subnetsOf(list.networks.filter((each) => each.isDefault)));
+  const next = new Map(known);
+  for (const { name, addresses } of list.containers) {
+    if (name === undefined || !projects.has(name.project)) continue;
+    const id = containerGuestId(host, name);
+    const { usedDefaultNetwork = false, registered = [] } = next.get(id) ?? {};
+    next.delete(id);
+    next.set(id, {
+      project: name.project,
+      service: name.service,
+      usedDefaultNetwork: usedDefaultNetwork || addresses.some(isDefault),
+      registered,
+    });
+  }
+  return new Map([...next].slice(-MAX_KNOWN_GUESTS));
+}
+
+export function planContainers(inputs: ContainerInputs): ContainerPlan {
+  const { host, projects, list, problem, listed } = inputs;
+  const known = [...inputs.known].filter(([, { project }]) => projects.has(project));
+  const closes = [...projects.values()].some(({ isEnforced }) => isEnforced);
+  const isInGuestNetwork = prefixMatcher(inputs.guestNetworks);
+  const runs = new Map<string, string>();
+  const fixed = new Map<string, GuestBinding>();
+  const fix = (address: string, workload: string, rules: "open" | "closed"): void => {
+    fixed.set(address, { workload, rules, run: runs.get(address) ?? "" });
+  };
+  const holders = new Map<string, string>();
+  const guests: LocalGuest[] = [];
+  const gaps: GuestGap[] = [];
+  // Containers that share a network namespace have one address, and an admitted one decides its rules.
+  const rank = ({ name }: Container): number => Number(!name || !projects.has(name.project));
+  const ordered = [...list.containers].sort((a, b) => rank(a) - rank(b));
+  for (const [id, all] of groupBy(ordered, (each) => holderOfContainer(host, each))) {
+    const isFree = (address: string): boolean =>
+      !listed.has(address) && !(all.some(rank) && holders.has(address));
+    const containers = all.map((container) => ({
+      ...container,
+      addresses: container.addresses.filter(isFree),
+    }));
+    for (const { addresses, run } of containers) for (const each of addresses) runs.set(each, run);
+    const name = all[0]?.name;
+    const project = name && projects.get(name.project);
+    const { fitting, excess } = fitContainers(containers, inputs.known.get(id));
+    const ruleless = project === undefined ? containers : excess;
+    for (const address of ruleless.flatMap(({ addresses }) => addresses)) {
+      if (project?.isEnforced) fix(address, id, "closed");
+      // Following an engine must not open what `--guest-networks` closes.
+      else if (!isInGuestNetwork(address)) fix(address, id, "open");
+      if (fixed.has(address)) holders.set(address, id);
+    }
+    if (name === undefined || project === undefined) continue;
+    const guest = toGuest(id, name, fitting, list.networks);
+    const isClosed = project.isEnforced || inputs.alwaysCloses;
+    const isOpen = !isClosed && !guest.addresses.some(isInGuestNetwork);
+    guests.push({
+      ...guest,
+      ...(isClosed && { withoutPolicy: "closed" }),
+      ...(isOpen && { withoutPolicy: "open" }),
+    });
+    for (const address of guest.addresses) holders.set(address, id);
+    gaps.push(...findGaps(id, all, excess, listed, project.isEnforced));
+  }
+  // Until the control plane has rendered the change, peers allow the former holder's access.
+  const reused = (closes ? known : []).flatMap(([id, { registered }]) =>
+    registered.filter((address) => (holders.get(address) ?? id) !== id),
+  );
+  for (const address of reused) fix(address, holders.get(address) ?? "", "closed");
+  for (const [workload] of problem === "" ? [] : known)
+    gaps.push(createGuestGap({ workload, kind: GuestGapKind.NOT_FOLLOWED, detail: problem }));
+  const closesDefault = problem !== "" || known.some(([, guest]) => mayUseDefault(guest, projects));
+  const closed = list.networks.filter(({ isDefault }) => closes && (closesDefault || !isDefault));
+  return {
+    projects,
+    guests,
+    names: new Map(
+      known.map(([id, { project, service }]) => [
+        id,
+        create(ContainerNameSchema, { project, service }),
+      ]),
+    ),
+    runs,
+    fixed,
+    reused,
+    closedNetworks: subnetsOf(closed),
+    engine: {
+      publishedPorts: guests.flatMap(({ publishedPorts = [] }) => publishedPorts),
+      networks: list.networks,
+      closesNewBridges: closes,
+    },
+    gaps,
+  };
+}
+
+/** Compose gives a project a network of its own, but `docker run` joins the default one. */
+function mayUseDefault(guest: KnownGuest, projects: AdmittedProjects): boolean {
+  const isEnforced = projects.get(guest.project)?.isEnforced === true;
+  return isEnforced && (guest.usedDefaultNetwork || guest.service === "");
+}
+
+/** Splits a guest's containers at the limit of addresses. Those that are registered keep their place. */
+function fitContainers(
+  containers: readonly Container[],
+  known: KnownGuest | undefined,
+): Record<"fitting" | "excess", Container[]> {
+  const isNew = ({ addresses }: Container): number =>
+    Number(!addresses.some((address) => known?.registered.includes(address)));
+  const byTitle = (a: Container, b: Container): number => a.title.localeCompare(b.title, "en");
+  const fitting: Container[] = [];
+  const excess: Container[] = [];
+  let room = MAX_GUEST_ADDRESSES;
+  for (const container of [...containers].sort((a, b) => isNew(a) - isNew(b) || byTitle(a, b))) {
+    const fits = container.addresses.length <= room;
+    if (fits) room -= container.addresses.length;
+    (fits ? fitting : excess).push(container);
+  }
+  return { fitting: fitting.sort(byTitle), excess };
+}
+
+function toGuest(
+  workload: string,
+  container: ContainerName,
+  containers: readonly Container[],
+  networks: readonly ContainerNetwork[],
+): LocalGuest {
+  const addresses = [...new Set(containers.flatMap((each) => each.addresses))];
+  const isLocal = prefixMatcher(networks.flatMap(({ localSubnets }) => localSubnets));
+  // Replicas have the same labels, except while they are being replaced.
+  const { services = [], annotations = {} } = containers[0] ?? {};
+  return {
+    // The guests file may name the same workload.
+    key: `container/${workload}`,
+    workload,
+    instance: "",
+    isExempt: false,
+    container,
+    addresses,
+    localAddresses: addresses.filter(isLocal),
+    publishedPorts: containers
+      .flatMap(({ publishedPorts }) => publishedPorts)
+      .filter((port) => port.addresses.every((address) => addresses.includes(address))),
+    ...(services.length > 0 && { serving: { services, annotations } }),
+  };
+}
+
+function findGaps(
+  workload: string,
+  containers: readonly Container[],
+  excess: readonly Container[],
+  listed: ContainerInputs["listed"],
+  isEnforced: boolean,
+): GuestGap[] {
+  const gaps: GuestGap[] = [];
+  const add = (kind: GuestGapKind, detail: string): void => {
+    gaps.push(createGuestGap({ workload, kind, detail }));
+  };
+  const bypass = containers.find(({ unprotected }) => unprotected !== "");
+  if (bypass !== undefined) {
+    const cause = `the container ${bypass.title} is unprotected (${bypass.unprotected})`;
+    add(GuestGapKind.BYPASS, `${cause}; use only bridge networks`);
+  }
+  const taken = containers.flatMap(({ addresses }) => addresses).find((each) => listed.has(each));
+  if (taken !== undefined) {
+    const cause = `its container at ${taken} has the rules of ${listed.get(taken)}`;
+    add(GuestGapKind.UNLISTED, `${cause}; remove that address from the guests file`);
+  }
+  if (excess.length > 0) {
+    const state = isEnforced ? "closed" : "without rules";
+    const cause = `a guest can have ${MAX_GUEST_ADDRESSES} addresses, which leaves ${excess.length} of its containers ${state}`;
+    add(GuestGapKind.TOO_MANY_ADDRESSES, `${cause}; use fewer replicas or networks`);
+  }
+  return gaps;
+}
+
+function subnetsOf(networks: readonly ContainerNetwork[]): string[] {
+  return networks.flatMap(({ subnets }) => subnets);
+}

@@ -1,0 +1,31 @@
+import { isDeepStrictEqual } from "node:util";
+import type { AdmittedProjects } from "@ringwall/rendered";
+import type { DerivedBindings } from "../guests/rebind.ts";
+
+const MAX_NAMES_SHOWN = 3;
+
+/**
+ * Says what the kernel's table still lacks for the containers of `projects`. Returns undefined once
+ * every running one has its policy.
+ */
+export function describeWaiting(
+  projects: AdmittedProjects,
+  installed: DerivedBindings | undefined,
+): string | undefined {
+  const plan = installed?.inputs.containers;
+  if (installed === undefined || plan === undefined || !isDeepStrictEqual(plan.projects, projects))
+    return "the rules for this host's containers are not installed yet";
+  const { guests } = installed.inputs.list;
+  const waiting = plan.guests.flatMap(({ workload }) => {
+    const held = guests.get(workload);
+    return held === undefined || held.isDeparted ? workload : [];
+  });
+  if (waiting.length > 0) return `no policy has arrived for ${listed(waiting)}`;
+  if (plan.reused.length === 0) return undefined;
+  return `closed until the control plane knows its new holder: ${listed(plan.reused)}`;
+}
+
+function listed(names: readonly string[]): string {
+  const more = names.length - MAX_NAMES_SHOWN;
+  return names.slice(0, MAX_NAMES_SHOWN).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}

@@ -10,6 +10,8 @@ export interface CompileOptions {
   readonly agent?: AgentTraffic;
   /** True if the agent enforces guests. The policy then leaves traffic to them and through Services alone. */
   readonly hasGuests?: boolean;
+  /** True if the policy admits containers. The compiler sets it, together with `hasGuests`. */
+  readonly hasContainers?: boolean;
   /** True on a Kubernetes node, where a quarantine spares the way to NATS inside tunnels. */
   readonly isNode?: boolean;
   /** The canonical addresses that the host reports, if it was told which. Default: all of its own. */

@@ -1,11 +1,12 @@
 import { create } from "@bufbuild/protobuf";
 import { type Chain, type DynamicSet, fullScript, inexpressible } from "@ringwall/nftables";
-import { bodyDigest, type Canonical, canonical } from "@ringwall/rendered";
+import { bodyDigest, type Canonical, canonical, readAdmittedProjects } from "@ringwall/rendered";
 import {
   EnforcementMode,
   memoize,
   RuleAction,
   RuleDirection,
+  RuleTier,
   type WorkloadPolicy,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
@@ -14,7 +15,7 @@ import { hostQuarantineChains } from "../quarantine/host-chains.ts";
 import { sparingTunnelledNats } from "../quarantine/tunnels.ts";
 import type { CompileOptions } from "./compile-options.ts";
 import { DNS_CLIENT_SETS } from "./dns-clients.ts";
-import { INBOUND_FLOW_SETS, inputChains } from "./input-chains.ts";
+import { INBOUND_FLOW_SETS, type InputLayout, inputChains } from "./input-chains.ts";
 import { interfaceChains } from "./interface-chains.ts";
 import { describeExcess, MAX_PATTERNS, NO_DEMAND, nameParts, patternsOf } from "./name-demand.ts";
 import { OUTBOUND_FLOW_SETS, outputChains } from "./output-chains.ts";
@@ -36,6 +37,13 @@ const ALL_FLOW_SETS = [...INBOUND_FLOW_SETS, ...OUTBOUND_FLOW_SETS];
 const routeCompilerOf = memoize((options: CompileOptions) =>
   memoize((routes: WorkloadPolicy["outboundRoutes"]) => compileRoutes(routes, options)),
 );
+const withContainers = memoize(
+  (options: CompileOptions): CompileOptions => ({
+    ...options,
+    hasGuests: true,
+    hasContainers: true,
+  }),
+);
 const fixedChainCache = memoize((_: CompileOptions) => new Map<string, readonly Chain[]>());
 
 /**
@@ -46,9 +54,10 @@ const fixedChainCache = memoize((_: CompileOptions) => new Map<string, readonly 
  */
 export function compileRuleset(
   policy: Canonical<WorkloadPolicy>,
-  options: CompileOptions,
+  given: CompileOptions,
   former?: PreviousCompilation,
 ): Ruleset {
+  const options = readAdmittedProjects(policy).size > 0 ? withContainers(given) : given;
   const rules = policyRules(policy);
   const patterns = patternsOf(rules);
   if (patterns.length > MAX_PATTERNS)
@@ -58,6 +67,9 @@ export function compileRuleset(
     hasOutbound: rules.some((rule) => rule.direction === RuleDirection.OUTBOUND),
     hasDenyOrPass: rules.some((rule) => rule.action !== RuleAction.ALLOW),
     hasInterfaces: rules.some((rule) => rule.hasInterfaces),
+    hasAdminTier: rules.some(
+      ({ direction, tier }) => direction === RuleDirection.INBOUND && tier === RuleTier.ADMIN,
+    ),
   };
   const compiled = compileRuleChains(rules, layout, former);
   const routes = routeCompilerOf(options)(policy.outboundRoutes);
@@ -113,14 +125,14 @@ function dynamicSets(
 /** Returns the chains around the policy's rules. They depend only on the arguments. */
 function fixedChains(
   mode: EnforcementMode,
-  { hasOutbound, hasInterfaces }: Layout,
+  layout: Layout & InputLayout,
   options: CompileOptions,
 ): readonly Chain[] {
   const known = fixedChainCache(options);
-  const key = `${mode} ${hasOutbound} ${hasInterfaces}`;
+  const key = `${mode} ${JSON.stringify(layout)}`;
   const chains = known.get(key) ?? [
-    ...inputChains(mode, options, hasInterfaces),
-    ...(hasOutbound ? outputChains(mode, options) : []),
+    ...inputChains(mode, options, layout),
+    ...(layout.hasOutbound ? outputChains(mode, options) : []),
   ];
   known.set(key, chains);
   return chains;

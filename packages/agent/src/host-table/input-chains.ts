@@ -13,8 +13,10 @@ import {
   dialledAlwaysAcceptRules,
   EVALUATED_CONNECTION_RULES,
   FAMILIES,
+  joinRule,
   L4,
   LABEL_HANDSHAKE,
+  LEFT_TO_GUEST,
   MID_STREAM,
   REDIRECTED_HERE,
   regularChain,
@@ -22,9 +24,10 @@ import {
   SKIP_KNOWN_DIRECTION,
   serverMatches,
   TO_CLIENT_PORT,
+  TO_RESOLVER,
   trafficOf,
 } from "@ringwall/nftables";
-import type { EnforcementMode } from "@ringwall/wire";
+import { type EnforcementMode, RuleTier } from "@ringwall/wire";
 import type { CompileOptions } from "./compile-options.ts";
 import {
   declareDeniedSets,
@@ -35,7 +38,9 @@ import {
   recordRules,
   WITH_PORTS,
 } from "./denial-rules.ts";
+import { loadGuardRules } from "./load-guard.ts";
 import { REVERSED_OUTBOUND } from "./reversed-chains.ts";
+import { tierChain } from "./rule-chains.ts";
 import {
   CUT_SETS,
   DENIED_SETS,
@@ -44,6 +49,16 @@ import {
   PATHS,
   type PacketPath,
 } from "./ruleset.ts";
+
+/** The kinds of inbound rules that a policy has. */
+export interface InputLayout {
+  readonly hasInterfaces: boolean;
+  readonly hasDenyOrPass: boolean;
+  readonly hasAdminTier: boolean;
+}
+
+/** Chain that applies only the admin tier, to a call that a container's own rules decide. */
+const TO_CONTAINER_CHAIN = "published_container";
 
 /** Chain that accepts a locally redirected connection if its caller dialled an always-accept port. */
 const REDIRECTED_CHAIN = "redirected";
@@ -73,9 +88,10 @@ export const INBOUND_FLOW_SETS: readonly DynamicSet[] = [
 export function inputChains(
   mode: EnforcementMode,
   options: CompileOptions,
-  hasInterfaces: boolean,
+  layout: InputLayout,
 ): readonly Chain[] {
-  const { alwaysAccept = [], hasGuests, logPerSecond } = options;
+  const { alwaysAccept = [], hasGuests, hasContainers = false, logPerSecond } = options;
+  const { hasInterfaces } = layout;
   const log = logRules("not allowed", logPerSecond);
   const last = modeRule(mode, MODE_COMMENTS, SET_EVALUATED_LABEL);
   const denial = [
@@ -86,7 +102,11 @@ export function inputChains(
   ];
   const publishedDenial = [...recordPublishedRules(), ...log, last];
   const dialledAlwaysAccept = dialledAlwaysAcceptRules(alwaysAccept);
-  const dialledRules = [...dialledAlwaysAccept, jump(PATHS.published.rules)];
+  const dialledRules = [
+    ...dialledAlwaysAccept,
+    ...(hasContainers ? [toContainer("")] : []),
+    jump(PATHS.published.rules),
+  ];
   const redirected = `${REDIRECTED_HERE} jump ${REDIRECTED_CHAIN} comment "redirected"`;
   const [loopback = "", ...baseline] = baselineRules(alwaysAccept);
   const input: Chain = {
@@ -102,6 +122,9 @@ export function inputChains(
         ),
       ),
       ...baseline,
+      ...(hasContainers
+        ? [`${TO_RESOLVER.match} counter accept comment "baseline: resolver"`]
+        : []),
       redirected,
       `${TO_OWN_CLIENT} jump ${OWN_CLIENT_CHAIN} comment "reversed"`,
       jump(PATHS.input.rules),
@@ -111,13 +134,14 @@ export function inputChains(
   return [
     regularChain(PATHS.input.denied, denial),
     regularChain(PATHS.published.denied, publishedDenial),
+    ...(hasContainers ? [toContainerChain(layout)] : []),
     // Tiers match the dialled port themselves, and always-accept ports must precede their denials.
     regularChain(REDIRECTED_CHAIN, dialledAlwaysAccept),
     ownClientChain(options),
     ...(hasGuests ? deferServiceCalls(input, AFTER_IPVS) : [input]),
     { ...ADDRESSED_CHAIN, rules: [...ADDRESSED_CHAIN.rules, LABEL_HANDSHAKE] },
     regularChain("published", [...EVALUATED_CONNECTION_RULES, ...dialledRules, ...publishedDenial]),
-    ...forwardChains(hasInterfaces),
+    ...forwardChains(hasInterfaces, hasContainers),
   ];
 }
 
@@ -130,6 +154,18 @@ function cutRules(match: string, path: PacketPath, hasInterfaces: boolean): stri
   return hasInterfaces ? [`${match} ${jump(path.rules)}`, drop] : [drop];
 }
 
+function toContainer(match: string): string {
+  return joinRule(match, `${LEFT_TO_GUEST.match} goto ${TO_CONTAINER_CHAIN} comment "container"`);
+}
+
+function toContainerChain({ hasAdminTier, hasDenyOrPass }: InputLayout): Chain {
+  const guard = hasDenyOrPass ? loadGuardRules(`goto ${PATHS.published.denied}`) : [];
+  return regularChain(TO_CONTAINER_CHAIN, [
+    ...(hasAdminTier ? [...guard, jump(tierChain(PATHS.published, RuleTier.ADMIN))] : []),
+    'counter accept comment "container"',
+  ]);
+}
+
 function ownClientChain({ alwaysSend = DNS }: CompileOptions): Chain {
   const exempt = alwaysSend.flatMap((entry) => serverMatches(trafficOf(entry), "always send"));
   return regularChain(OWN_CLIENT_CHAIN, [
@@ -140,18 +176,17 @@ function ownClientChain({ alwaysSend = DNS }: CompileOptions): Chain {
 }
 
 /** Builds the chains for ports that the host publishes for containers or other machines. */
-function forwardChains(hasInterfaces: boolean): Chain[] {
+function forwardChains(hasInterfaces: boolean, hasContainers: boolean): Chain[] {
   // A chain of its own, so that packets that the host only routes skip it.
   const cut = regularChain(
     "forward_cut",
     FAMILIES.flatMap((family) =>
-      WITH_PORTS.flatMap((protocol) =>
-        cutRules(
-          `meta l4proto ${protocol} ${family} saddr . meta l4proto . th sport . ${DIALLED_PORT} @${CUT_SETS[family]}`,
-          PATHS.published,
-          hasInterfaces,
-        ),
-      ),
+      WITH_PORTS.flatMap((protocol) => {
+        const match = `meta l4proto ${protocol} ${family} saddr . meta l4proto . th sport . ${DIALLED_PORT} @${CUT_SETS[family]}`;
+        // The set has all flows that the host's rules deny, but only the admin tier may cut these.
+        const spared = hasContainers ? [toContainer(match)] : [];
+        return [...spared, ...cutRules(match, PATHS.published, hasInterfaces)];
+      }),
     ),
   );
   const rules = [

@@ -16,13 +16,15 @@ import {
   FAMILIES,
   joinRule,
   L4,
+  LEFT_TO_GUEST,
   regularChain,
+  TO_RESOLVER,
   TO_SERVICE,
   trafficOf,
   WAS_EVALUATED,
 } from "@ringwall/nftables";
 import { quarantineRole } from "@ringwall/rendered";
-import { memoize, RuleAction, RuleDirection } from "@ringwall/wire";
+import { memoize, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { type AcceptingPath, acceptingChains } from "./accepting-chains.ts";
 import type { CompileOptions } from "./compile-options.ts";
 import {
@@ -80,8 +82,14 @@ function buildChains(all: readonly CompiledRule[], options: CompileOptions): Cha
     EXEMPT_CHAIN,
     DENIED_CHAIN,
     ...[DIALLED, REDIRECTED, REVERSED].flatMap((kind) => kindChains(kind, rules, options)),
-    ...baseChains(options),
+    ...baseChains(options, options.hasContainers ? containerSkips(rules) : []),
   ];
+}
+
+/** Returns the rules that accept connections to which the host's rules with interfaces do not apply. */
+function containerSkips(rules: readonly CompiledRule[]): string[] {
+  const bindsAdmin = rules.some(({ rule }) => rule.hasInterfaces && rule.tier === RuleTier.ADMIN);
+  return [TO_RESOLVER, ...(bindsAdmin ? [] : [LEFT_TO_GUEST])].map(({ match }) => accept(match));
 }
 
 /** Returns the chains that evaluate one kind of connection. The last one has the kind's name. */
@@ -156,11 +164,12 @@ function kindChains(
  * Returns the chains that find the packets of inbound connections. The server's packets are checked in
  * postrouting, because `oifname` in the output hook does not follow a later change of the route.
  */
-function baseChains({ hasGuests = false }: CompileOptions): Chain[] {
+function baseChains({ hasGuests = false }: CompileOptions, skips: readonly string[]): Chain[] {
   const [original, reply] = ["ct direction original", "ct direction reply"];
   const forGuests = (...rules: readonly string[]) => (hasGuests ? rules : []);
   const input = baseChain("interfaces_input", { hook: "input", priority: "filter + 5" }, [
     accept('iif "lo"'),
+    ...skips,
     ...forGuests(accept(TO_SERVICE.match)),
     ...FROM_SERVER_PORTS.map((ports) => goto(`${reply} ${ports}`, REVERSED.name)),
     goto(`${original} ct status dnat`, REDIRECTED.name),
@@ -172,6 +181,7 @@ function baseChains({ hasGuests = false }: CompileOptions): Chain[] {
     [goto(`${TO_SERVICE.match} iif != "lo" ${original}`, REDIRECTED.name)],
   );
   const forward = baseChain("interfaces_forward", { hook: "forward", priority: "filter + 5" }, [
+    ...skips,
     goto(`${original} ${ADDRESSED_HERE}`, DIALLED.name),
   ]);
   // A server can go on sending from an IPv6 address that has gone with its tunnel.
@@ -181,6 +191,7 @@ function baseChains({ hasGuests = false }: CompileOptions): Chain[] {
     { hook: "postrouting", priority: "filter + 5" },
     [
       accept('oif "lo"'),
+      ...skips,
       // Only the label shows that a Service's backend is this host.
       ...forGuests(
         goto(`${TO_SERVICE.match} ${BOUND.match} ${reply}`, REDIRECTED.name),

@@ -153,13 +153,18 @@ export interface PathBuilder {
   jump(rule: PolicyRule, chain: string): void;
 }
 
+/** Returns the name of a tier's chain, which exists only if the tier has rules. */
+export function tierChain(path: PacketPath, tier: RuleTier): string {
+  return `${path.rules}_${tierName(tier)}`;
+}
+
 /**
  * A path with one chain per tier. A deny rule goes to a chain that ends in a verdict. A pass rule is
  * a `return`, so it must be in the tier's own chain: in a section it would leave only that section.
  */
 export function tieredPath(path: PacketPath, guard: readonly string[]): PathBuilder {
   const tiers = new Map<RuleTier, Sections>();
-  const nameOf = (tier: RuleTier) => `${path.rules}_${tierName(tier)}`;
+  const nameOf = (tier: RuleTier) => tierChain(path, tier);
   const sectionsOf = (tier: RuleTier) => {
     const sections = tiers.get(tier) ?? new Sections(nameOf(tier));
     tiers.set(tier, sections);

@@ -13,6 +13,8 @@
  * - `callerSettled`, `calleeSettled`: the guests' outbound or inbound rules need not see the connection again.
  * - `bound`: at some time, only a rule with interfaces allowed the connection.
  * - `sourceByRoute`: the kernel chose the connection's source address for a route's virtual address.
+ * - `leftToGuest`: the connection dialled a published port that only a container's rules decide.
+ * - `toResolver`: a container opened the connection to the resolver on its own bridge.
  */
 const LABELS = {
   evaluated: 127,
@@ -30,6 +32,8 @@ const LABELS = {
   calleeSettled: 115,
   bound: 114,
   sourceByRoute: 113,
+  leftToGuest: 112,
+  toResolver: 111,
 } as const;
 
 /** A conntrack label, as an nft match and as the statement that sets it. */
@@ -65,6 +69,12 @@ export const BOUND_TO_INTERFACE = label(LABELS.bound);
 
 /** The label of a routed connection whose source address may be replaced after DNAT. */
 export const SOURCE_BY_ROUTE = label(LABELS.sourceByRoute);
+
+/** The label of a call that skips the host's rules after the admin tier. The guests' table sets it. */
+export const LEFT_TO_GUEST = label(LABELS.leftToGuest);
+
+/** The label of a container's call to its engine's resolver. The guests' table sets it. */
+export const TO_RESOLVER = label(LABELS.toResolver);
 
 /** The labels that record what a guest's rules say about the replies of a reversed connection. */
 export const REPLY_LABELS = {

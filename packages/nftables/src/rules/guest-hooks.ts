@@ -29,6 +29,8 @@ export const GUEST_HOOKS = {
   hairpin: { hook: "postrouting", priority: 99 },
   /** Before the host's own inbound rules and flow recording. */
   services: { hook: "input", priority: -50 },
+  container_input: { hook: "input", priority: -50 },
+  container_forward: { hook: "forward", priority: -50 },
   /** After IPVS (99), which takes packets for a virtual address out of this hook. */
   to_host: { hook: "input", priority: 101 },
   /** After destination NAT (-100), and before the host's own outbound rules and flow recording. */

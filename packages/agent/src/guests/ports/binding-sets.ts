@@ -13,7 +13,7 @@ import {
   SetElements,
 } from "@ringwall/nftables";
 import { SET_KINDS } from "../../host-table/rule-chains.ts";
-import type { Bindings } from "../table/bindings.ts";
+import { type Bindings, RUN_DIGITS } from "../table/bindings.ts";
 import type { Claim, Placement } from "./placements.ts";
 
 /** Everything from which the binding of ports follows. Ports are given by their index. */
@@ -42,10 +42,15 @@ export const PORT_SETS = {
 } as const;
 export const OWN_SETS = { ip: "own4", ip6: "own6" } as const;
 export const PLACED_SETS = { ip: "placed4", ip6: "placed6" } as const;
+/** The placed addresses of containers, whose frames may go only to their holders' ports. */
+export const PINNED_SETS = { ip: "pinned4", ip6: "pinned6" } as const;
 export const CLAIM_SETS = { ip: "claims4", ip6: "claims6" } as const;
 
 /** The virtual MAC addresses of VRRP, which rightly move between guests (RFC 9568 §7.3). */
 const VRRP_MAC = /^00:00:5e:00:0[12]:/;
+
+/** The comment of a container's placement. */
+const WITH_RUN = new RegExp(`^(.+)@([0-9a-f]{${RUN_DIGITS}})$`);
 
 const claimSet = (name: string, key: string): DynamicSet => ({
   name,
@@ -76,6 +81,17 @@ export function portAddressSets({ placed, others }: PortBinding): AddressSet[] {
   });
 }
 
+/** Returns `PINNED_SETS`. */
+export function pinnedSets({ placements }: PortBinding): AddressSet[] {
+  const pinned = new Set(placements.flatMap(({ address, run }) => (run ? address : [])));
+  return FAMILIES.map((family) => ({
+    name: PINNED_SETS[family],
+    type: family === "ip" ? "ipv4_addr" : "ipv6_addr",
+    interval: false,
+    elements: SetElements.of([...pinned].filter((address) => familyOf(address) === family)),
+  }));
+}
+
 /** Returns each address with the ports of its holder. A guest may send any of them through any port. */
 export function ownPorts(
   bindings: Bindings,
@@ -88,7 +104,7 @@ export function ownPorts(
   });
 }
 
-/** A granted claim has its holder as a comment, so that the next process can take it over. */
+/** A granted claim has its holder and run as a comment, so that the next process can take it over. */
 export function portBindingSets(bindings: Bindings, binding: PortBinding): BindingSet[] {
   const { placements, strict, transit, indexes } = binding;
   const set = (name: string, key: string, entries: readonly (readonly [string, string])[]) => ({
@@ -105,7 +121,10 @@ export function portBindingSets(bindings: Bindings, binding: PortBinding): Bindi
   const stations = placements.filter(({ mac }) => mac !== "" && !VRRP_MAC.test(mac));
   const exempt = placements.filter(({ address }) => bindings.get(address)?.mayUseAnySource);
   const holders = new Map(
-    placements.map((each) => [`${each.port} . ${each.address}`, each.holder]),
+    placements.map(({ port, address, holder, run }) => [
+      `${port} . ${address}`,
+      run ? `${holder}@${run}` : holder,
+    ]),
   );
   const own = ownPorts(bindings, placements);
   return [
@@ -137,9 +156,11 @@ export async function readPlacements(
   const own = await readSets(lister, Object.values(OWN_SETS), indexes);
   const stations = own.length === 0 ? [] : await readSets(lister, [PORT_SETS.ownMacs], indexes);
   const macs = new Map(stations.map(({ key: [port, mac] }) => [port, mac]));
-  return own.flatMap(({ key: [port, address = ""], comment: holder }) =>
-    holder ? { port: Number(port), mac: macs.get(port) ?? "", address, holder } : [],
-  );
+  return own.flatMap(({ key: [port, address = ""], comment }) => {
+    const [, holder = comment, run] = WITH_RUN.exec(comment ?? "") ?? [];
+    const mac = macs.get(port) ?? "";
+    return holder ? { port: Number(port), mac, address, holder, ...(run && { run }) } : [];
+  });
 }
 
 /** Reads the claims of the last minute. */

@@ -14,11 +14,14 @@ export interface Claim {
 /** A claim that was granted. It makes the whole port the holder's. */
 export interface Placement extends Claim {
   readonly holder: string;
+  /** The run of the container that had the address at that time. */
+  readonly run?: string | undefined;
 }
 
 /**
  * The first port that claims a guest's address becomes that guest's, and stays so until the port or the
- * address is gone. A pod is asked before its first container starts, so it cannot lie.
+ * address is gone. A pod is asked before its first container starts, so it cannot lie. A container keeps
+ * even a port that is gone until the engine lists a new run, because a new port is another container.
  */
 export class Placements {
   #all: readonly Placement[];
@@ -39,16 +42,18 @@ export class Placements {
   /** Forgets the ports and the addresses that are gone. Without `links`, every port stays. */
   prune(bindings: Bindings, links: readonly Link[] | undefined): void {
     const ports = links && new Set(links.flatMap(({ index, master }) => (master ? index : [])));
-    for (const { address, holder, port } of this.#all) {
-      if (ports?.has(port) === false) this.#lostPorts.set(address, { holder, port });
+    for (const { address, holder, port, run } of this.#all) {
+      if (run === undefined && ports?.has(port) === false)
+        this.#lostPorts.set(address, { holder, port });
     }
     for (const [address, { holder }] of this.#lostPorts) {
       if (bindings.get(address)?.holder !== holder) this.#lostPorts.delete(address);
     }
-    this.#all = this.#all.filter(
-      ({ address, holder, port }) =>
-        bindings.get(address)?.holder === holder && ports?.has(port) !== false,
-    );
+    this.#all = this.#all.filter(({ address, holder, port, run }) => {
+      const binding = bindings.get(address);
+      if (binding?.holder !== holder || binding.run !== run) return false;
+      return run !== undefined || ports?.has(port) !== false;
+    });
   }
 
   /**
@@ -59,7 +64,9 @@ export class Placements {
     const idle = new Set(links?.flatMap(({ index, bridge }) => (bridge ? [] : index)));
     const holders = new Set(this.#all.map(({ holder }) => holder));
     return new Set([
-      ...this.#all.flatMap(({ address, port }) => (idle.has(port) ? [] : address)),
+      ...this.#all.flatMap(({ address, port, run }) =>
+        run === undefined && idle.has(port) ? [] : address,
+      ),
       ...[...bindings].flatMap(([address, { holder, isPod }]) =>
         isPod && holders.has(holder) ? address : [],
       ),
@@ -67,12 +74,12 @@ export class Placements {
   }
 
   /**
-   * Grants the claims for the addresses in `sought`, which has the holder of each. Returns the claims that
+   * Grants the claims for the addresses in `sought`, which has the binding of each. Returns the claims that
    * stay in doubt: their port claims several guests, or is in `shared`, and so may be an uplink.
    */
   grant(
     claims: readonly Claim[],
-    sought: ReadonlyMap<string, string>,
+    sought: ReadonlyMap<string, Pick<Placement, "holder" | "run">>,
     links: readonly Link[],
     shared: ReadonlySet<number>,
   ): Claim[] {
@@ -80,10 +87,10 @@ export class Placements {
     const owners = new Map(this.#all.map(({ port, holder }) => [port, holder]));
     let open = claims.flatMap((claim): Placement | [] => {
       const { address, port } = claim;
-      const holder = sought.get(address);
+      const { holder, run } = sought.get(address) ?? {};
       const isPossible = ports.has(port) && port >= (this.#lostPorts.get(address)?.port ?? 0);
       return holder && isPossible && (owners.get(port) ?? holder) === holder
-        ? { ...claim, holder }
+        ? { ...claim, holder, ...(run !== undefined && { run }) }
         : [];
     });
     for (;;) {

@@ -74,10 +74,8 @@ export class PortBinder {
     host: PortHost,
     shared: ReadonlySet<number>,
   ): void {
-    const holders = new Map<string, string>();
-    for (const address of this.#sought(guests, host).keys()) {
-      holders.set(address, guests.bindings.get(address)?.holder ?? "");
-    }
+    const sought = this.#sought(guests, host);
+    const holders = new Map([...guests.bindings].filter(([address]) => sought.has(address)));
     this.#doubtful = this.#placements.grant(claims, holders, host.links ?? [], shared);
   }
 
@@ -108,7 +106,7 @@ export class PortBinder {
     return { targets: [...sought.values()].flatMap(({ targets }) => targets), gaps };
   }
 
-  /** A listed guest without a policy may still be on another host, and answer through the uplink. */
+  /** A guest from a file without a policy may still be on another host, and answer through the uplink. */
   #sought(
     { bindings, isEnforcing }: PortGuests,
     { links, routes }: PortHost,
@@ -117,8 +115,8 @@ export class PortBinder {
     if (!isEnforcing || links === undefined) return sought;
     const placed = this.#placements.placed(bindings, links);
     const find = whereabouts(links, routes);
-    for (const [address, { isPod, isWaiting }] of bindings) {
-      if (placed.has(address) || (isWaiting && !isPod)) continue;
+    for (const [address, { isPod, isWaiting, run }] of bindings) {
+      if (placed.has(address) || (isWaiting && !isPod && run === undefined)) continue;
       const where = find(address);
       if (where.candidates.length > 0) sought.set(address, where);
     }

@@ -19,7 +19,15 @@ import { DROP_COUNTERS } from "../sources/drop-counters.ts";
 import type { Bindings } from "../table/bindings.ts";
 import { GROUP_FRAME, type ListedAddress, listedAddresses, TO_HOST_MARK } from "../table/marks.ts";
 import { BOUND_SETS, bindingChains, SOURCE_RULES } from "./binding-chains.ts";
-import { CLAIMS, type PortBinding, portAddressSets, portBindingSets } from "./binding-sets.ts";
+import {
+  CLAIMS,
+  OWN_SETS,
+  PINNED_SETS,
+  type PortBinding,
+  pinnedSets,
+  portAddressSets,
+  portBindingSets,
+} from "./binding-sets.ts";
 import { PORT_KINDS } from "./ip-tool.ts";
 
 export const PORT_TABLE = "bridge ringwall_ports";
@@ -77,6 +85,7 @@ export function compilePortTable(bindings: Bindings, binding?: PortBinding): Por
   const closed = listed.filter(({ isClosed }) => isClosed);
   // Pods have no unlisted addresses, so their frames are spared the hooks that close those.
   const closesUnlisted = listed.length > 0 || binding === undefined;
+  const pinned = binding && listed.some(({ run }) => run) ? pinnedSets(binding) : [];
   const learnedSets = [
     ...COMMON_SETS,
     ...listed.flatMap((each) => [
@@ -97,13 +106,13 @@ export function compilePortTable(bindings: Bindings, binding?: PortBinding): Por
     listed,
     learnedSets,
     bindsPorts: binding !== undefined,
-    addressSets: [...bound, ...(binding ? portAddressSets(binding) : [])],
+    addressSets: [...bound, ...(binding ? portAddressSets(binding) : []), ...pinned],
     dynamicSets: [...learnedSets, ...(binding ? [...CLAIMS, ...DROP_COUNTERS] : [])],
     bindingSets: binding ? portBindingSets(bindings, binding) : [],
     chains: [
       ...(binding ? bindingChains(bindings, binding) : []),
       ...(closesUnlisted
-        ? [...learningChains(listed), unlistedSource(), ...inboundChains(closed)]
+        ? [...learningChains(listed), unlistedSource(), ...inboundChains(closed, pinned.length > 0)]
         : []),
       regularChain("from_port", [
         ...(binding ? SOURCE_RULES : []),
@@ -162,7 +171,12 @@ function outboundRules(closed: readonly ListedAddress[]): string[] {
   ];
 }
 
-function inboundChains(closed: readonly ListedAddress[]): Chain[] {
+function inboundChains(closed: readonly ListedAddress[], hasPinned: boolean): Chain[] {
+  // A container that reuses an address may get its MAC address too, and so datagrams without any ARP.
+  const pinned = (hasPinned ? FAMILIES : []).map(
+    (family) =>
+      `${family} daddr @${PINNED_SETS[family]} oif . ${family} daddr != @${OWN_SETS[family]} counter drop comment "another container"`,
+  );
   const onPort = (each: ListedAddress, rule: string) =>
     `oif @${portsOf(each)} ${rule} comment "${each.holder}"`;
   return [
@@ -187,10 +201,12 @@ function inboundChains(closed: readonly ListedAddress[]): Chain[] {
     ]),
     // After br_netfilter (-1), so that other programs' forward rules never see the mark.
     baseChain("forward", { hook: "forward", priority: 200 }, [
+      ...pinned,
       `oif @${IDENTIFIED_PORTS} goto to_port comment "guest port"`,
     ]),
     // Routed packets pass this hook too, but none of them has a link-local source.
     baseChain("output", { hook: "output", priority: 200 }, [
+      ...pinned,
       'ip6 saddr fe80::/10 accept comment "the host itself"',
       `${RECEIVER} @stations goto to_port comment "guest"`,
     ]),

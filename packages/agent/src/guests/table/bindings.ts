@@ -12,10 +12,15 @@ import {
   isJsonObject,
 } from "@ringwall/nftables";
 
+/** The length of `CompiledBinding.run`. */
+export const RUN_DIGITS = 16;
+
 /** What the kernel holds for one address: the chain for each direction, and who has the address. */
 export interface CompiledBinding extends Readonly<Record<Direction, string>> {
   /** The result of `holderOf`. A restarted agent reads it to detect a reused address. */
   readonly holder: string;
+  /** A hash of `GuestBinding.run`, in hexadecimal. */
+  readonly run?: string;
   /** True for a pod, whose addresses are all known. */
   readonly isPod: boolean;
   /** True if the chains drop what no rule allows. */
@@ -31,13 +36,13 @@ export interface CompiledBinding extends Readonly<Record<Direction, string>> {
 /** Compiled bindings by canonical address. */
 export type Bindings = ReadonlyMap<string, CompiledBinding>;
 
-/** True if both have the same addresses, each with the same holder and chains. */
+/** True if both have the same addresses, each with the same holder, run and chains. */
 export function isSameBindings(from: Bindings | undefined, to: Bindings): boolean {
   if (from === to) return true;
   if (from?.size !== to.size) return false;
-  for (const [address, { holder, outbound, inbound, routes }] of to) {
+  for (const [address, { holder, run, outbound, inbound, routes }] of to) {
     const former = from.get(address);
-    if (former?.holder !== holder || former.routes !== routes) return false;
+    if (former?.holder !== holder || former.run !== run || former.routes !== routes) return false;
     if (former.outbound !== outbound || former.inbound !== inbound) return false;
   }
   return true;

@@ -1,3 +1,5 @@
+import { hash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { formatIp, maskIp, parseIp, parseLength } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import type { AddressSet, Chain, Table } from "@ringwall/nftables";
@@ -21,13 +23,17 @@ import {
   type CompiledBinding,
   checkAddress,
   isSameBindings,
+  RUN_DIGITS,
 } from "./bindings.ts";
 import { type BodyChains, chainsKey, compileBody } from "./body-chains.ts";
 import { guestRules } from "./body-rules.ts";
+import { containerParts } from "./container-parts.ts";
 import { RENEWAL_SETS } from "./dhcp.ts";
+import { engineBridges } from "./engine-bridges.ts";
 import { fixedChains, type Perimeter, waitingChain } from "./fixed-chains.ts";
 import { guestDemand } from "./guest-names.ts";
 import { markMap } from "./marks.ts";
+import type { ProxiedPort } from "./published-ports.ts";
 import { assignSharedRules, NO_SHARED_RULES, type SharedRules } from "./shared-rules.ts";
 import { assignSets, NO_SETS, type SetMoves, type SharedSets } from "./shared-sets.ts";
 
@@ -47,7 +53,11 @@ type BoundChains = BodyChains & Pick<CompiledBinding, "routes">;
 
 /** What compilation needs to know about the host. */
 export interface TableOptions
-  extends Omit<Perimeter, "isEnforcing" | "closedNetworks" | "sources"> {
+  extends Omit<Perimeter, "isEnforcing" | "closedNetworks" | "sources" | "bridges"> {
+  /** The ports that Docker publishes for guests from a file. Default: none. */
+  readonly proxiedPorts?: readonly ProxiedPort[] | undefined;
+  /** The result of `readLookalikeLinks`. Default: none. */
+  readonly lookalikeLinks?: readonly string[] | undefined;
   /** Default: no tunnels, no other routing tables and no exempt guests. */
   readonly sources?: SourceSettings | undefined;
   /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
@@ -129,7 +139,9 @@ export function compileTable(
       sources,
       isEnforcing: isEnforcing(source),
       closedNetworks: closedNetworks(source),
+      bridges: engineBridges(source.engine, closedNetworks(source), options.lookalikeLinks ?? []),
     };
+    const containers = containerParts(source, bindings, perimeter.bridges, options, before);
     const quarantine = guestQuarantine(source, options.natsPorts);
     const named = nameParts(names.patterns, before?.named);
     const table = {
@@ -144,6 +156,7 @@ export function compileTable(
       addressSets: [
         ...[...sets.byKey.values()].flatMap(({ parts }) => parts),
         ...quarantine.addressSets,
+        ...containers.addressSets,
         ...tunnelSets(sources),
         ...LOAD_GUARD_SETS,
       ],
@@ -159,11 +172,15 @@ export function compileTable(
         ...bindingSets(bindings),
         markMap(bindings),
       ],
-      ...packetPaths(bindings, reachableSets(source, sets, quarantine.addressSets)),
+      ...packetPaths(
+        bindings,
+        reachableSets(source, sets, [...quarantine.addressSets, ...containers.addressSets]),
+      ),
       chains: [
         ...fixedChains(perimeter, bindings, options.logPerSecond),
         ...[...sharedRules.byKey.values()].map(({ chain }) => chain),
         ...distinctChains([...chainsOf.values()]),
+        ...containers.chains,
         ...quarantine.chains,
         ...named.chains,
         ...routeChains,
@@ -185,9 +202,9 @@ function packetPaths(
 function reachableSets(
   source: GuestTable,
   sets: SharedSets,
-  quarantineSets: readonly AddressSet[],
+  fixedSets: readonly AddressSet[],
 ): ReadonlySet<string> {
-  const names = new Set(quarantineSets.map(({ name }) => name));
+  const names = new Set(fixedSets.map(({ name }) => name));
   for (const body of bodiesOf({ ...source, bodies: [] })) {
     for (const { setKey } of guestRules(body).values()) {
       for (const { name } of sets.byKey.get(setKey)?.parts ?? []) names.add(name);
@@ -196,22 +213,26 @@ function reachableSets(
   return names;
 }
 
-/** True if both tables have the same guests at the same addresses, and close the same networks. */
+/** True if both tables have the same guests at the same addresses, and the same networks and ports. */
 export function isSameNetwork(from: GuestTable, to: GuestTable): boolean {
   if (from.bindings.size !== to.bindings.size) return false;
-  for (const [address, { workload, instance }] of to.bindings) {
+  for (const [address, { workload, instance, run }] of to.bindings) {
     const former = from.bindings.get(address);
     if (former?.workload !== workload || former.instance !== instance) return false;
+    if (former.run !== run) return false;
   }
   return (
     isEnforcing(from) === isEnforcing(to) &&
-    closedNetworks(from).join() === closedNetworks(to).join()
+    closedNetworks(from).join() === closedNetworks(to).join() &&
+    isDeepStrictEqual(from.engine, to.engine)
   );
 }
 
 /** True if the table denies traffic of any guest. */
-export function isEnforcing({ closesUnbound, bindings }: GuestTable): boolean {
-  return closesUnbound || [...bindings.values()].some(isClosed);
+export function isEnforcing({ closesUnbound, engine, bindings }: GuestTable): boolean {
+  return (
+    closesUnbound || engine?.closesNewBridges === true || [...bindings.values()].some(isClosed)
+  );
 }
 
 /** A pod whose policy was lost is bound under its holder's name, which includes its instance. */
@@ -265,6 +286,7 @@ function compileBindings(
     const checked = before?.has(address) ? address : checkAddress(address);
     compiled.set(checked, {
       holder: holderOf(binding),
+      ...(binding.run !== undefined && { run: hash("sha256", binding.run).slice(0, RUN_DIGITS) }),
       isPod: isPod(binding),
       isClosed: isClosed(binding),
       mayUseAnySource: mayUseAnySource(anySource, binding),

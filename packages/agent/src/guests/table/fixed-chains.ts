@@ -16,6 +16,7 @@ import {
   LABEL_HANDSHAKE,
   regularChain,
   TO_GUEST,
+  TO_RESOLVER,
   TO_SERVICE,
   UNTRACKED_DNS_ANSWERS,
 } from "@ringwall/nftables";
@@ -27,6 +28,12 @@ import type { SourceSettings } from "../sources/source-settings.ts";
 import { tunnelChains, tunnelRules } from "../sources/tunnel-guard.ts";
 import { type Bindings, boundMatch, GUEST_SETS, mapName } from "./bindings.ts";
 import { FROM_DHCP_CLIENT, RENEWAL_CHAIN } from "./dhcp.ts";
+import {
+  bridgeChains,
+  type EngineBridges,
+  newBridgeRules,
+  UNLISTED_CHAIN,
+} from "./engine-bridges.ts";
 import { ANY_SOURCE_MARK, MARK_MAP, MARKED_GROUP_FRAME, TO_HOST_MARK } from "./marks.ts";
 import {
   checkRepliesRule,
@@ -49,6 +56,7 @@ export interface Perimeter extends RemoteLinks {
   /** Present if kube-proxy uses IPVS. Every other local address then belongs to a Service. */
   readonly ipvs?: { readonly ownAddresses: readonly string[] } | undefined;
   readonly sources: SourceSettings;
+  readonly bridges: EngineBridges;
 }
 
 /** The field that holds the guest's own address. */
@@ -99,7 +107,7 @@ export function fixedChains(
   bindings: Bindings,
   logPerSecond: number | undefined,
 ): Chain[] {
-  const { sources } = perimeter;
+  const { sources, bridges } = perimeter;
   return [
     ...(perimeter.isEnforcing ? sourceChains(perimeter, bindings) : []),
     regularChain("unfiltered", ['accept comment "no policy yet"']),
@@ -107,26 +115,32 @@ export function fixedChains(
     REVERSED_CHAIN,
     ...DIRECTIONS.flatMap((direction) => [
       regularChain(`exempt_${direction}`, exemptRules(direction, perimeter)),
-      ...deniedChains(direction, logPerSecond),
+      ...deniedChains(direction, bridges, logPerSecond),
       regularChain(waitingChain(direction, "closed"), [
         PASS_REPLY,
         jumpToExempt(direction),
         ...logRules(`guest ${direction} without a policy`, logPerSecond),
         'counter drop comment "no policy"',
       ]),
+      ...bridgeChains(direction, bridges, waitingChain(direction, "closed")),
       regularChain(`unbound_${direction}`, unboundRules(direction, perimeter)),
-      ...(direction === "outbound" ? [regularChain("dhcp_client", lookupRules(direction))] : []),
-      checkReplyChain(direction, lookupRules(direction)),
+      ...(direction === "outbound"
+        ? [regularChain("dhcp_client", lookupRules(direction, bridges))]
+        : []),
+      checkReplyChain(direction, lookupRules(direction, bridges)),
       ...settleChains(direction, perimeter, guestMatches("daddr", perimeter)),
       guestChain(
         direction,
-        dispatchRules(direction, direction === "outbound" ? tunnelRules(sources, direction) : [], [
-          settleRule(direction),
-        ]),
+        dispatchRules(
+          direction,
+          bridges,
+          direction === "outbound" ? tunnelRules(sources, direction) : [],
+          [settleRule(direction)],
+        ),
       ),
     ]),
     ...(perimeter.ipvs ? [guestChain("services", serviceRules(perimeter.ipvs.ownAddresses))] : []),
-    guestChain("to_host", dispatchRules("outbound", tunnelRules(sources, "to_host"), [])),
+    guestChain("to_host", dispatchRules("outbound", bridges, tunnelRules(sources, "to_host"), [])),
     guestChain("from_host", fromHostRules(perimeter)),
     guestChain(SOURCES_CHAIN, perimeter.isEnforcing ? sourceRules(perimeter, bindings) : []),
   ];
@@ -157,6 +171,7 @@ function sourceChains(perimeter: Perimeter, bindings: Bindings): Chain[] {
 
 function dispatchRules(
   direction: Direction,
+  bridges: EngineBridges,
   tunnels: readonly string[],
   settle: readonly string[],
 ): string[] {
@@ -171,12 +186,13 @@ function dispatchRules(
     checkRepliesRule(direction),
     'ct state established,related ct direction reply accept comment "reply"',
     established,
-    ...lookupRules(direction),
+    ...lookupRules(direction, bridges),
   ];
 }
 
-function lookupRules(direction: Direction): string[] {
+function lookupRules(direction: Direction, bridges: EngineBridges): string[] {
   return [
+    ...newBridgeRules(direction, bridges),
     ...FAMILIES.map(
       (family) =>
         `${family} ${GUEST_FIELD[direction]} vmap @${mapName(direction, family)} comment "guests"`,
@@ -208,11 +224,18 @@ function essentialRules(direction: Direction): string[] {
   return GUEST_ESSENTIAL[direction].map(({ match, why }) => `${match} accept comment "${why}"`);
 }
 
-function deniedChains(direction: Direction, logPerSecond: number | undefined): Chain[] {
+function deniedChains(
+  direction: Direction,
+  { resolvers }: EngineBridges,
+  logPerSecond: number | undefined,
+): Chain[] {
+  // A guest without a policy may be quarantined, so `closed_outbound` has no such rule.
+  const sparesResolver = direction === "outbound" && resolvers.length > 0;
   const comments = direction === "inbound" ? MODE_COMMENTS : OUTBOUND_MODE_COMMENTS;
   return [...MODE_NAMES.keys()].map((mode) =>
     regularChain(deniedChain(direction, mode), [
       mode === EnforcementMode.ENFORCED ? PASS_DENIED_REPLY : PASS_REPLY,
+      ...(sparesResolver ? [`${TO_RESOLVER.match} accept comment "resolver"`] : []),
       ...logRules(`guest ${direction} not allowed`, logPerSecond),
       modeRule(mode, comments, GUEST_LABELS[direction].set),
     ]),
@@ -233,7 +256,11 @@ function unboundRules(direction: Direction, perimeter: Perimeter): string[] {
     `${MARKED_GROUP_FRAME} meta mark vmap @${MARK_MAP} comment "guest port"`,
     close(MARKED_GROUP_FRAME),
   ];
-  return [...matches.map(close), ...(direction === "inbound" ? marked : [])];
+  if (direction === "outbound") return matches.map(close);
+  const unlisted = perimeter.bridges.closed.map(
+    (name) => `oifname "${name}" goto ${UNLISTED_CHAIN} comment "unbound guest"`,
+  );
+  return [...unlisted, ...matches.map(close), ...marked];
 }
 
 /** Labels calls to Services. A node port is dialled at one of `ownAddresses`, so it gets no label. */
@@ -271,6 +298,10 @@ function sourceRules(perimeter: Perimeter, bindings: Bindings): string[] {
       ? [`meta mark ${ANY_SOURCE_MARK} meta mark set 0 accept comment "any source"`]
       : []),
     ...perimeter.guestBridges.map((name) => `iifname "${name}"`).map(check("guest bridge")),
+    // An engine's bridge may have no route, or may not have existed when the routes were read.
+    ...perimeter.bridges.closed
+      .filter((name) => !perimeter.guestBridges.includes(name))
+      .map((name) => `iifname "${name}" ip6 saddr fe80::/10 goto link_local comment "link-local"`),
     'meta iifkind "bridge" accept comment "shared bridge"',
     ...guestMatches("saddr", perimeter).map(check("guest address")),
     ...perimeter.uplinks.map((name) => `iifname "${name}" accept comment "uplink"`),

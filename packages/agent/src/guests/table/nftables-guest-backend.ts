@@ -1,7 +1,6 @@
 import { join } from "node:path";
 import type { NameLearner } from "@ringwall/domain-names";
 import {
-  FAMILIES,
   GUEST_TABLE,
   type NftResponse,
   NO_DRIFT,
@@ -29,7 +28,7 @@ import { findHairpinProblem } from "../routes/hairpin.ts";
 import type { FleetAddresses } from "../sources/fleet-addresses.ts";
 import { SourceChecks } from "../sources/source-checks.ts";
 import { NO_SOURCE_SETTINGS } from "../sources/source-settings.ts";
-import { GUEST_SETS, mapName, readChain, readHolder } from "./bindings.ts";
+import { GUEST_SETS, readHolder } from "./bindings.ts";
 import { shapeOf } from "./body-chains.ts";
 import {
   bodiesOf,
@@ -40,8 +39,9 @@ import {
   isSameNetwork,
   type TableOptions,
 } from "./compile-table.ts";
-import { SOURCES_CHAIN, waitingChain } from "./fixed-chains.ts";
+import { ContainerSurvey } from "./container-survey.ts";
 import { FormerConnections } from "./former-connections.ts";
+import { describeFoundTable } from "./found-table.ts";
 import {
   bridgeFilters,
   findForeignNetworks,
@@ -105,6 +105,7 @@ export class NftablesGuestBackend implements GuestBackend {
   readonly #releases: PendingReleases<GuestTable>;
   readonly #ip: readonly string[];
   readonly #masquerades: MasqueradeFinder;
+  readonly #containers: ContainerSurvey;
   readonly #classifier = new RefusalClassifier(() => this.#check([]));
   /** Undefined until the first install has read the table that an earlier agent left. */
   #connections: FormerConnections | undefined;
@@ -125,7 +126,9 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#router = new GuestRouter({ conntrack, run: (script) => this.#driver.run(script) });
     const commandOf = (program: string) => [...nft.slice(0, -1), program];
     this.#ip = options.ip ?? commandOf("ip");
-    this.#masquerades = new MasqueradeFinder({ nft, conntrack, commandOf, warn, read: this.#read });
+    const host = { nft, commandOf, warn, read: this.#read };
+    this.#masquerades = new MasqueradeFinder({ ...host, conntrack });
+    this.#containers = new ContainerSurvey({ ...host, ip: this.#ip, directory: options.directory });
     const localAddresses = () => interfaceAddresses(options.listInterfaces);
     this.#releases = new PendingReleases({ conntrack, localAddresses });
     const awaitsLink = () => this.#awaitsLink;
@@ -219,10 +222,11 @@ export class NftablesGuestBackend implements GuestBackend {
   async persist(table: GuestTable | undefined, verifies: boolean): Promise<void> {
     // The addresses of Services and the routes to other hosts change too often, and open nothing.
     const { uplinks = [], guestBridges = [], logPerSecond, sources } = this.#table?.options ?? {};
+    const { proxiedPorts, lookalikeLinks } = this.#table?.options ?? {};
     const routed = { ...NO_SOURCE_SETTINGS, sideRoutes: sources?.sideRoutes ?? [] };
     await this.#boot.write(
       table,
-      { uplinks, guestBridges, logPerSecond, sources: routed },
+      { uplinks, guestBridges, logPerSecond, proxiedPorts, lookalikeLinks, sources: routed },
       verifies,
     );
   }
@@ -246,24 +250,7 @@ export class NftablesGuestBackend implements GuestBackend {
     const live = await this.#driver.lister.listFull();
     if (live === undefined) return undefined;
     this.#router.inherit(live);
-    const elements = (names: string[]) => names.flatMap((name) => live.members.get(name) ?? []);
-    const holders = new Map(elements(Object.values(GUEST_SETS)).flatMap(readHolder));
-    const maps = FAMILIES.map((family) => mapName("inbound", family));
-    const openHolders = new Set<string>();
-    for (const [address, chain] of elements(maps).flatMap(readChain)) {
-      const holder = holders.get(address);
-      if (holder === undefined || chain !== waitingChain("inbound", "open")) continue;
-      openHolders.add(holder);
-      holders.delete(address);
-    }
-    const checksSources = live.rules.some(
-      ({ chain, comment }) => chain === SOURCES_CHAIN && comment !== "",
-    );
-    return {
-      isEnforcing: checksSources && !live.isDormant,
-      holders,
-      ...(openHolders.size > 0 && { openHolders }),
-    };
+    return describeFoundTable(live);
   }
 
   async findBypass(): Promise<string> {
@@ -293,7 +280,7 @@ export class NftablesGuestBackend implements GuestBackend {
     for (const [address, detail] of this.#ports.gaps) {
       if (!gaps.has(address)) gaps.set(address, { kind: GuestGapKind.OTHER_ADDRESSES, detail });
     }
-    return gaps;
+    return new Map([...(await this.#containers.proxies.findGaps(source, network)), ...gaps]);
   }
 
   /** Leaves out pods: Kubernetes forbids NAT between them, and nearly always has it towards the outside. */
@@ -321,7 +308,7 @@ export class NftablesGuestBackend implements GuestBackend {
   }
 
   watch(changed: () => void): () => void {
-    const stops = [this.#driver.watch(changed), this.#ports.watch(changed)];
+    const stops = [this.#driver, this.#ports, this.#containers].map((each) => each.watch(changed));
     return () => {
       for (const stop of stops) stop();
     };
@@ -333,6 +320,8 @@ export class NftablesGuestBackend implements GuestBackend {
     await this.#driver.remove();
     await this.#ports.remove();
     await this.#sources.remove();
+    this.#containers.close();
+    await this.#containers.proxies.remove();
     await this.#boot.remove();
   }
 
@@ -340,6 +329,7 @@ export class NftablesGuestBackend implements GuestBackend {
   close(): void {
     this.#driver.close();
     this.#ports.close();
+    this.#containers.close();
   }
 
   async #tableOptions(source: GuestTable, isThorough = false): Promise<TableOptions> {
@@ -347,7 +337,8 @@ export class NftablesGuestBackend implements GuestBackend {
     const ipvs = await readIpvsHost(this.#read, this.#options.listInterfaces);
     const { logPerSecond, ownNamespace } = this.#options;
     const sources = await this.#sources.settings(source, links.gatewayLinks, isThorough);
-    return { ...links, ipvs, sources, logPerSecond, ownNamespace };
+    const containers = await this.#containers.follow(source, isThorough);
+    return { ...links, ...containers, ipvs, sources, logPerSecond, ownNamespace };
   }
 
   #endReleased(next: GuestTable, previous?: GuestTable): Promise<void> {

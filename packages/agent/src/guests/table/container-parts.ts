@@ -1,0 +1,54 @@
+/** The sets and base chains that the guests' table has only on a host with containers. */
+import { baseChain, GUEST_HOOKS, regularChain, type Table } from "@ringwall/nftables";
+import { logRules } from "../../host-table/denial-rules.ts";
+import type { GuestTable } from "../guest-backend.ts";
+import type { Bindings } from "./bindings.ts";
+import { type EngineBridges, resolverRules } from "./engine-bridges.ts";
+import {
+  enginePorts,
+  type ProxiedPort,
+  PUBLISHED_SETS,
+  proxyMatches,
+  publishedChain,
+  publishedSets,
+} from "./published-ports.ts";
+
+interface ContainerPartOptions {
+  readonly proxiedPorts?: readonly ProxiedPort[] | undefined;
+  readonly logPerSecond?: number | undefined;
+}
+
+/** Once a table has these parts, its successors keep them, so that they empty in a safe order. */
+export function containerParts(
+  { engine }: GuestTable,
+  bindings: Bindings,
+  bridges: EngineBridges,
+  { proxiedPorts = [], logPerSecond }: ContainerPartOptions,
+  before: Table | undefined,
+): Pick<Table, "addressSets" | "chains"> {
+  const hadParts = before?.addressSets.some(({ name }) => name === PUBLISHED_SETS.ip) === true;
+  const listed = enginePorts(engine);
+  const isEnforced = ({ address }: ProxiedPort) => bindings.get(address)?.isClosed === true;
+  const published = listed.filter(isEnforced);
+  const proxied = [...published, ...proxiedPorts.filter(isEnforced)];
+  if (!hadParts && listed.length + proxied.length + bridges.resolvers.length === 0)
+    return { addressSets: [], chains: [] };
+  return {
+    addressSets: publishedSets(published),
+    chains: [
+      publishedChain(published),
+      regularChain("proxied", [
+        ...logRules("call to docker-proxy", logPerSecond),
+        'counter drop comment "docker-proxy"',
+      ]),
+      // A call that DNAT leads to a container never comes here. docker-proxy takes all others, and
+      // connects again as the host, which no guest's rules deny.
+      baseChain("container_input", GUEST_HOOKS.container_input, [
+        'iif "lo" accept comment "the host itself"',
+        'ct direction reply accept comment "reply"',
+        ...resolverRules(bridges),
+        ...proxyMatches(proxied).map((match) => `${match} goto proxied comment "published"`),
+      ]),
+    ],
+  };
+}

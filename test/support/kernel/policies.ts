@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { type Canonical, canonical } from "@ringwall/rendered";
+import { type Canonical, canonical, projectMarkerIds } from "@ringwall/rendered";
 import {
   EnforcementMode,
   Protocol,
@@ -63,6 +63,13 @@ export function policyOf(
 /** Builds a policy in enforced mode. */
 export function enforced(rules: readonly RuleText[], routes: readonly RouteText[] = []) {
   return policyOf(EnforcementMode.ENFORCED, rules, routes);
+}
+
+/** Adds the marker by which a host's policy admits an enforced project. */
+export function admitting(policy: WorkloadPolicy): Canonical<WorkloadPolicy> {
+  const ids = projectMarkerIds(new Map([["shop", { isEnforced: true }]]));
+  const markers = enforced(ids.map((id) => ({ id: `${id}/tcp`, to: "tcp", from: [] })));
+  return canonical({ ...policy, inboundRules: [...policy.inboundRules, ...markers.inboundRules] });
 }
 
 function rangeOf(text: string): { start: number; end: number } {

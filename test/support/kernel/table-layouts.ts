@@ -1,7 +1,9 @@
 /** Every kind of table that the agent loads. */
+import { create } from "@bufbuild/protobuf";
 import { nameSetName } from "@ringwall/domain-names";
 import { parseAlwaysAccept, type Table } from "@ringwall/nftables";
 import { peerSet } from "@ringwall/rendered";
+import { ContainerNetworkSchema, Protocol, PublishedPortSchema } from "@ringwall/wire";
 import { compilePortTable } from "../../../packages/agent/src/guests/ports/port-table.ts";
 import {
   compileTable,
@@ -19,9 +21,9 @@ import {
   buildTable,
   withChain,
 } from "../../../packages/flow-recorder/src/tables/recording-layout.ts";
-import { ADDRESSES, type GuestRules, peersOf, tableOf } from "./guest-lab.ts";
+import { ADDRESSES, type GuestRules, NETWORKS, peersOf, tableOf } from "./guest-lab.ts";
 import { withOrdered } from "./ordered-policies.ts";
-import { enforced, type RouteText } from "./policies.ts";
+import { admitting, enforced, type RouteText } from "./policies.ts";
 import { quarantined } from "./quarantine-policies.ts";
 
 interface Layout {
@@ -81,9 +83,29 @@ const ON_IPVS_NODE: TableOptions = {
   },
 };
 
+const ENGINE = {
+  publishedPorts: ["0.0.0.0", "::", ...ADDRESSES.node].map((hostAddress) =>
+    create(PublishedPortSchema, {
+      protocol: Protocol.TCP,
+      hostAddress,
+      hostPort: 8080,
+      port: 80,
+      addresses: [...ADDRESSES.bridged1],
+    }),
+  ),
+  networks: [
+    create(ContainerNetworkSchema, { bridge: "podman1", subnets: NETWORKS, hasResolver: true }),
+  ],
+  closesNewBridges: true,
+};
+
 /** Compiles a table of guests. */
-export function guestTable(guests: GuestRules, options: TableOptions): Table {
-  const compiled = compileTable(tableOf(guests), options);
+export function guestTable(
+  guests: GuestRules,
+  options: TableOptions,
+  engine?: typeof ENGINE,
+): Table {
+  const compiled = compileTable({ ...tableOf(guests), ...(engine && { engine }) }, options);
   if (!compiled.ok) throw new Error([...compiled.refused.values()].join());
   return compiled.table;
 }
@@ -135,6 +157,19 @@ export const LAYOUTS: readonly Layout[] = [
     name: "guests with domains",
     build: (peers) => guestTable({ routed1: named(peers) }, ON_IPVS_NODE),
     dynamic: LEARNED,
+  },
+  {
+    name: "a host with containers",
+    build: (peers) => compileRuleset(admitting(named(peers)), {}),
+  },
+  {
+    name: "containers",
+    build: (peers) =>
+      guestTable(
+        { bridged1: ordered(peers) },
+        { ...ON_IPVS_NODE, lookalikeLinks: ["br-ex"] },
+        ENGINE,
+      ),
   },
   {
     name: "a quarantined host",
@@ -190,6 +225,31 @@ export const LAYOUTS: readonly Layout[] = [
       });
     },
     dynamic: ["claims4", "1 . 02:00:00:00:00:01 . 10.0.0.1"],
+  },
+  {
+    name: "bridge ports that are bound to containers",
+    build: (peers) => {
+      const [holder, run, addresses] = ["shop_web_hv-1", "0123456789abcdef", ADDRESSES.bridged1];
+      const guest = { holder, run, inbound: "", outbound: "", isPod: false, isClosed: true };
+      return compilePortTable(new Map(addresses.map((each) => [each, guest])), {
+        placements: addresses.map((address) => ({
+          port: 9999,
+          mac: "02:00:00:00:00:01",
+          address,
+          holder,
+          run,
+        })),
+        placed: new Set(addresses),
+        others: peerSet(peers),
+        strict: [],
+        transit: [],
+        indexes: new Map(),
+      });
+    },
+  },
+  {
+    name: "inbound flows with containers",
+    build: (peers) => buildTable(INBOUND_LAYOUT.withContainers ?? INBOUND_LAYOUT, peers, []),
   },
   {
     name: "inbound flows",

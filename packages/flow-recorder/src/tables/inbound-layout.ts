@@ -8,8 +8,10 @@ import {
   deferServiceCalls,
   ESSENTIAL_TRAFFIC,
   L4,
+  LEFT_TO_GUEST,
   REDIRECTED_HERE,
   regularChain,
+  TO_RESOLVER,
 } from "@ringwall/nftables";
 import {
   COUNT_LOST,
@@ -180,7 +182,7 @@ const SOCKET_RULES = [0, 1].map(
   (value) => `socket transparent ${value} update @${OPEN_UDP_SET} { meta l4proto . th dport }`,
 );
 
-export const INBOUND_LAYOUT: RecordingLayout = {
+const PLAIN: RecordingLayout = {
   ...recordingLayout(
     FLOW_TABLE,
     [...declareSets(), ...portSets()],
@@ -190,10 +192,27 @@ export const INBOUND_LAYOUT: RecordingLayout = {
   upgradesFrom: [{ hash: "72830455", rules: 66, hooks: 4 }],
 };
 
-/** The layout on a host with guests. A call to a Service counts only if it ends at the host. */
-export const INBOUND_LAYOUT_WITH_GUESTS: RecordingLayout = extendLayout(
-  INBOUND_LAYOUT,
-  INBOUND_LAYOUT.chains.flatMap((chain) =>
+/** On a host with guests, a call to a Service counts only if it ends at the host. */
+const WITH_GUESTS: RecordingLayout = extendLayout(
+  PLAIN,
+  PLAIN.chains.flatMap((chain) =>
     chain.name === "input" ? deferServiceCalls(chain, AFTER_IPVS - 1) : chain,
   ),
 );
+
+/** The labels of the calls that the host's rules do not decide, by the chain that would record them. */
+const EXEMPT_LABELS = new Map([
+  ["begun", TO_RESOLVER],
+  ["forward", LEFT_TO_GUEST],
+]);
+
+const withContainers: RecordingLayout = extendLayout(
+  WITH_GUESTS,
+  WITH_GUESTS.chains.map((chain) => {
+    const label = EXEMPT_LABELS.get(chain.name);
+    return label ? { ...chain, rules: [`${label.match} accept`, ...chain.rules] } : chain;
+  }),
+);
+
+export const INBOUND_LAYOUT: RecordingLayout = { ...PLAIN, withContainers };
+export const INBOUND_LAYOUT_WITH_GUESTS: RecordingLayout = { ...WITH_GUESTS, withContainers };

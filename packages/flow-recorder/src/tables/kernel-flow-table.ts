@@ -1,5 +1,5 @@
 import type { LiveTable } from "@ringwall/nftables";
-import { FIRST_EPHEMERAL_PORT, L4, readFlows } from "@ringwall/nftables";
+import { FIRST_EPHEMERAL_PORT, L4, readConnections, readFlows } from "@ringwall/nftables";
 import type { OpenFlow } from "../journal/flow-journal.ts";
 import { INBOUND_LAYOUT, INBOUND_LAYOUT_WITH_GUESTS } from "./inbound-layout.ts";
 import { balancedUdpPorts, listeningPorts } from "./listening-ports.ts";
@@ -24,7 +24,11 @@ export class KernelFlowTable extends RecordingTable {
    * sent the first tracked packet, so listening ports are used to determine its direction.
    */
   override async listOpenFlows(): Promise<readonly OpenFlow[]> {
-    const text = await this.openConnections();
+    const all = await this.openConnections();
+    const isExempt = this.options.exemptCalls?.();
+    const text = isExempt
+      ? all.replace(/^.+$/gm, (line) => (readConnections(line).some(isExempt) ? "" : line))
+      : all;
     const shorten = createSourceAggregator(this.exact());
     const found = new Map<string, OpenFlow>();
     const listening = await listeningPorts(this.options.readProc);

@@ -78,6 +78,8 @@ export interface RecordingLayout {
   readonly upgradesFrom?: readonly { hash: string; rules: number; hooks: number }[];
   /** The layout to upgrade to once the agent learns names, which only single addresses can have. */
   readonly withNames?: RecordingLayout;
+  /** The layout to upgrade to once the agent follows a container engine. */
+  readonly withContainers?: RecordingLayout;
 }
 
 export function recordingLayout(

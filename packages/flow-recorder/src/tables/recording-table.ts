@@ -2,6 +2,7 @@ import { networkInterfaces } from "node:os";
 import { interfaceAddresses } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import {
+  type Connection,
   type LiveTable,
   listFlows,
   matchesModel,
@@ -54,6 +55,11 @@ export interface KernelFlowTableOptions {
   readonly readProc?: ReadProc;
   /** True if the agent enforces guests. Calls that IPVS forwards are then not the host's flows. */
   readonly hasGuests?: boolean;
+  /**
+   * While the agent follows a container engine, returns a test for the calls that the host's rules do not
+   * decide. Those are not the host's flows.
+   */
+  readonly exemptCalls?: () => ((call: Connection) => boolean) | undefined;
   /** Names the destinations of outbound flows. Default: flows have no names. */
   readonly names?: FlowNames | undefined;
 }
@@ -77,6 +83,8 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
   protected guestPrefixes: readonly string[] = [];
   /** True once the table has, or is about to get, the layout for names. */
   protected hasNames = false;
+  /** True once the table has, or is about to get, the layout for containers. */
+  #hasContainers = false;
   readonly #plainLayout: RecordingLayout;
   /** Differences that are not repaired yet. */
   #drift: readonly string[] = [];
@@ -88,7 +96,10 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
   }
 
   get #layout(): RecordingLayout {
-    return (this.hasNames && this.#plainLayout.withNames) || this.#plainLayout;
+    const { withNames, withContainers } = this.#plainLayout;
+    return (
+      (this.hasNames && withNames) || (this.#hasContainers && withContainers) || this.#plainLayout
+    );
   }
 
   /** Returns the open TCP and UDP connections of the kind that the table records. */
@@ -106,6 +117,7 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
   async read(nowS: () => number): Promise<ReadResult<Reading>> {
     const { driver } = this;
     this.hasNames ||= this.options.names?.isActive === true;
+    this.#hasContainers ||= this.options.exemptCalls?.() !== undefined;
     const isKept = this.#drift.length === 0 && (await this.#update(nowS));
     const sinceS = isKept ? 0 : await this.recreate(nowS);
     const repaired = this.#drift;
@@ -159,12 +171,16 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
     const { installed } = driver;
     if (!installed?.chains.some(({ name }) => name.startsWith(SINCE_CHAIN)))
       return this.#takeOver(nowS);
-    if (installed.dynamicSets.length < this.#model().dynamicSets.length) {
-      // The upgrade for names would overwrite an external change.
+    const next = this.#model();
+    const lacksRules =
+      this.#layout === this.#plainLayout.withContainers &&
+      !installed.chains.some(({ name }) => name.includes(`_${this.#layout.hash}_`));
+    if (lacksRules || installed.dynamicSets.length < next.dynamicSets.length) {
+      // The upgrade would overwrite an external change.
       this.#drift = await driver.differences(await driver.lister.listFull());
       return this.#drift.length === 0 && this.#takeOver(nowS);
     }
-    const table = { ...this.#model(), chains: installed.chains };
+    const table = { ...next, chains: installed.chains };
     const update = planUpdate(installed, table);
     if (update?.transactions.length === 0) return true;
     // New addresses would overwrite an external change to the old ones.
@@ -187,6 +203,7 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
     // The sets for names stay, because they may hold flows.
     this.hasNames ||=
       this.#plainLayout.withNames?.sets.every(({ name }) => before.members.has(name)) === true;
+    this.#hasContainers ||= hashOf(before) === this.#plainLayout.withContainers?.hash;
     const isUpgrade = isUpgradable(this.#layout, before);
     if (!isUpgrade && !this.#isCurrent(before)) return false;
     const table = isUpgrade

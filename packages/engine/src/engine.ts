@@ -153,6 +153,8 @@ export class Engine {
       yield* state.applyConfiguration(configuration, comparison);
     }
     yield* state.fleet.applyQuarantines(WORKLOADS_PER_STEP);
+    yield* state.fleet.applySites(WORKLOADS_PER_STEP);
+    state.rulesetStore.defineRoutable(state.sites.hasRoutable);
     const rerouted = yield* state.routes.applyEdits(CALLERS_PER_STEP);
     yield* this.#classify(rerouted);
     this.#width = yield* this.#updateSets();
@@ -210,7 +212,7 @@ export class Engine {
 
   /** Brings peer sets and routes up to date, and marks the classes that use them as dirty. */
   *#updateSets(): Generator<void, ChangeWidth> {
-    const { buckets, classes, decisions, peers } = this.#state;
+    const { buckets, classes, decisions, peers, sites } = this.#state;
     let workloads = 0;
     for (const source of yield* peers.update()) {
       workloads = Math.max(workloads, classes.peersChanged(source));
@@ -218,6 +220,7 @@ export class Engine {
     for (const list of decisions.update()) {
       workloads = Math.max(workloads, classes.routesChanged(list));
     }
+    for (const site of sites.changed) classes.siteChanged(site);
     const bytes = Math.max(peers.sets.largestChange(), buckets.sets.largestChange());
     return { bytes, workloads };
   }

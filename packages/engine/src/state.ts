@@ -12,6 +12,7 @@ import {
 import { LabelIndex } from "./labels/label-index.ts";
 import { PeerSets } from "./peers/peer-sets.ts";
 import { PeerSources } from "./peers/peer-sources.ts";
+import { SitePeers } from "./peers/site-peers.ts";
 import { EndpointBuckets } from "./routes/buckets.ts";
 import { ClusterCallers } from "./routes/cluster-callers.ts";
 import { RouteDecisions } from "./routes/decisions.ts";
@@ -25,6 +26,7 @@ import { Fleet } from "./workloads/fleet.ts";
 import { Inventory } from "./workloads/inventory.ts";
 import { Quarantines } from "./workloads/quarantines.ts";
 import { Roles } from "./workloads/roles.ts";
+import { Sites } from "./workloads/sites.ts";
 
 /** Maximum number of classes, label sets and selectors that are freed without yielding. */
 const SWEPT_PER_STEP = 500;
@@ -44,6 +46,7 @@ export class EngineState {
   readonly inventory = new Inventory(this.labels);
   readonly clusterCallers = new ClusterCallers(this.labels);
   readonly quarantines = new Quarantines();
+  readonly sites = new Sites(this.texts);
   readonly sources = new PeerSources(this.labels, this.texts);
   readonly buckets: EndpointBuckets = new EndpointBuckets(this);
   readonly names = new VirtualNames();
@@ -52,6 +55,7 @@ export class EngineState {
   readonly roles: Roles = new Roles(this);
   readonly fleet: Fleet = new Fleet(this);
   readonly peers: PeerSets = new PeerSets(this);
+  readonly sitePeers: SitePeers = new SitePeers(this);
   readonly rulesetStore = new RulesetStore(this.labels, this.sources);
   readonly lists = new RuleLists(this.labels, this.rulesetStore);
   readonly classes: PolicyClasses = new PolicyClasses(this);
@@ -63,6 +67,7 @@ export class EngineState {
     this.rulesetStore,
     this.peers,
     this.buckets,
+    this.sites,
     this.inventory,
     this.clusterCallers,
     this.labels,
@@ -110,7 +115,11 @@ export class EngineState {
       put: ({ name, entries }) => this.rulesetStore.defineService(name, entries),
       remove: (name) => this.rulesetStore.defineService(name, undefined),
     });
-    const touch = (source: number, text: number) => this.peers.touch(source, text);
+    const touch = (source: number, text: number) => {
+      this.peers.touch(source, text);
+      // A site's set can gain or lose the prefix while the common one stays as it is.
+      this.sites.touchAll();
+    };
     const defineGroup = (name: string, cidrs: readonly string[]) => {
       this.sources.defineGroup(name, cidrs, touch);
       this.rulesetStore.defineGroup(name, cidrs);
@@ -130,6 +139,7 @@ export class EngineState {
   /** Discards the state retained from before the last flush, and frees unreferenced objects. */
   *collectGarbage(): Generator<void, void> {
     this.peers.sets.discardPrevious();
+    this.sitePeers.discardPrevious();
     this.buckets.sets.discardPrevious();
     const gone = this.classes.sweep();
     for (const policyClass of gone) this.bodies.drop(policyClass);

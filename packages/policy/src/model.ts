@@ -3,6 +3,7 @@
  * objects here (AND over keys, OR over values); `packages/labels` interns them.
  */
 import type { ServicePortMapping } from "@ringwall/endpointmeta";
+import type { PublishedPort } from "@ringwall/wire";
 
 /** Authored selector. `@ringwall/labels` describes its keys. Empty matches nothing. */
 export type SelectorSpec = Readonly<Record<string, readonly string[]>>;
@@ -266,6 +267,23 @@ export interface RowSpec {
   readonly ambiguousPorts?: readonly number[];
 }
 
+/** A port of a host that leads to one of its guests. */
+export type PublishedPortSpec = Readonly<
+  Pick<PublishedPort, "protocol" | "hostAddress" | "hostPort" | "port">
+> & { readonly addresses: readonly string[] };
+
+/** The addresses of a guest from which no other machine gets a packet. */
+export interface LocalSpec {
+  /** Some of the guest's `addresses`; at least one. */
+  readonly addresses: readonly string[];
+  /**
+   * True for a guest from a file, which other machines may still call through a route that Ringwall
+   * cannot see. A container is called at its `publishedPorts`.
+   */
+  readonly mayBeRouted: boolean;
+  readonly publishedPorts: readonly PublishedPortSpec[];
+}
+
 /** One workload as the registry knows it, for rendering. */
 export interface WorkloadSpec {
   readonly id: string;
@@ -275,6 +293,8 @@ export interface WorkloadSpec {
   readonly addresses: readonly string[];
   /** Those of `addresses` that belong to a bridge for the host's own containers or VMs. */
   readonly bridgeAddresses?: readonly string[];
+  /** Set for a guest with addresses that its host masquerades. */
+  readonly local?: LocalSpec;
   /** The id of the workload that this one runs on, if it is a guest. */
   readonly host?: string;
   readonly rows: readonly RowSpec[];

@@ -54,7 +54,15 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
     ...(record.host !== "" && { host: record.host }),
     ...(bridgeAddresses.length > 0 && { bridgeAddresses }),
     ...(record.rows.length > 0 && healthOf(record)),
+    ...(record.localAddresses.length > 0 && localOf(record)),
   };
+}
+
+function localOf(record: WorkloadRecord): Pick<WorkloadSpec, "local"> {
+  const { host, container, localAddresses, publishedPorts } = record;
+  const addresses = record.addresses.filter((address) => localAddresses.includes(address));
+  if (host === "" || addresses.length === 0) return {};
+  return { local: { addresses, mayBeRouted: container === undefined, publishedPorts } };
 }
 
 function healthOf(record: WorkloadRecord): Pick<WorkloadSpec, "mayReturn" | "silence" | "passing"> {

@@ -18,6 +18,7 @@ export function checkChurn(seed: number): void {
   const workloads = chance.pick([50, 200, 400, 1_500] as const);
   const writer = new HistoryGenerator(derivedSeed(seed, "churning history"), {
     quarantines: seed % 3 === 0,
+    local: seed % 2 === 0,
     workloads,
     ordered: seed % 4 !== 0,
   });

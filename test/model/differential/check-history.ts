@@ -46,6 +46,7 @@ export function checkHistory(seed: number): void {
     ordered: seed % 4 !== 0,
     quarantines: seed % 3 === 0,
     pods: seed % 5 < 2,
+    local: seed % 7 < 3,
   });
   const chance = new SeededRandom(derivedSeed(seed, "expansion"));
   const history = writer.begin();

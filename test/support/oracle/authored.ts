@@ -7,6 +7,7 @@ import type {
   RulesetSpec,
   WorkloadSpec,
 } from "@ringwall/policy";
+import { peerText } from "./addresses.ts";
 import { type Effective, selects } from "./inventory.ts";
 
 /** A workload with its effective labels, mode and outbounds. */
@@ -64,17 +65,35 @@ export function closes(ruleset: RulesetSpec, direction: Direction): boolean {
   return ruleset.tier === undefined && listOf(ruleset, direction) !== undefined;
 }
 
-/** Returns the addresses of the workloads that a rule's peer selects, as they were reported. */
+/** Returns the local addresses of the guests of the host on which a workload runs, or that it is. */
+export function localAround({ id, host = id }: WorkloadSpec, members: readonly Member[]): string[] {
+  return members.flatMap(({ workload }) =>
+    workload.host === host ? (workload.local?.addresses ?? []) : [],
+  );
+}
+
+/**
+ * Returns the addresses of the workloads that a peer selects in a rule of `owner`, as they were
+ * reported. Without an owner, the rule is on a host that has no local addresses.
+ */
 export function selectedAddresses(
   { workloads }: PeerSpec,
-  action: Authored["action"],
+  { action, direction }: Pick<Authored, "action" | "direction">,
   members: readonly Member[],
+  owner: WorkloadSpec | undefined,
 ): string[] {
   if (workloads === undefined) return [];
+  const taken = owner === undefined ? [] : localAround(owner, members).map(peerText);
+  const counts = ({ host, local }: WorkloadSpec, address: string) => {
+    const isLocal = local?.addresses.includes(address);
+    if (isLocal && host === (owner?.host ?? owner?.id)) return true;
+    if (taken.length > 0 && taken.includes(peerText(address))) return false;
+    return !isLocal || (local?.mayBeRouted && (action !== "allow" || direction === "outbound"));
+  };
   return members
     .filter(({ workload }) => action !== "allow" || workload.presence !== "expired")
     .filter(({ labels }) => selects(workloads, labels))
-    .flatMap(({ workload }) => workload.addresses);
+    .flatMap(({ workload }) => workload.addresses.filter((each) => counts(workload, each)));
 }
 
 /** Returns the prefixes that a peer names directly or through a group, before `except`. */

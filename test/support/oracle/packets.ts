@@ -79,7 +79,7 @@ export class PacketOracle {
     const rules = own.flatMap((each) => each.rules).filter((rule) => rule.direction === direction);
     for (const tier of TIERS) {
       const [first] = rules
-        .filter((rule) => rule.tier === tier && this.#matches(rule, packet))
+        .filter((rule) => rule.tier === tier && this.#matches(rule, packet, workload))
         .filter((rule) => admitsInterface(rule, arrival))
         .sort(
           (a, b) =>
@@ -96,11 +96,12 @@ export class PacketOracle {
     return { allowed: direction === "outbound", rule: undefined };
   }
 
-  #matches({ direction, action, peers, entries }: Authored, packet: Packet): boolean {
+  #matches(rule: Authored, packet: Packet, owner: WorkloadSpec): boolean {
+    const { direction, peers, entries } = rule;
     const address = direction === "inbound" ? packet.source : packet.destination;
     const isIn = (prefixes: readonly string[]) => prefixes.some((each) => covers(each, address));
     const hasAddress = (peer: PeerSpec) =>
-      isIn(selectedAddresses(peer, action, this.#members)) ||
+      isIn(selectedAddresses(peer, rule, this.#members, owner)) ||
       (isIn(namedPrefixes(peer, this.#configuration)) && !isIn(peer.except ?? []));
     const hasName = ({ domain }: PeerSpec) =>
       domain !== undefined && (packet.names ?? []).some((name) => domainCovers(domain, name));

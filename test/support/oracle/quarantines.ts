@@ -22,7 +22,11 @@ export function quarantinedOf(
     .flatMap(({ cidr }) => cidr?.split("/")[0] ?? []);
   const reported = workloads
     .filter(({ id }) => ids.includes(id))
-    .flatMap((workload) => withoutBridges(workload).addresses);
+    .flatMap((workload) =>
+      withoutBridges(workload).addresses.filter(
+        (each) => !workload.local?.addresses.includes(each),
+      ),
+    );
   return { ids, addresses: [...recorded, ...reported].map(bareAddressText) };
 }
 

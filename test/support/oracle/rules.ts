@@ -1,4 +1,4 @@
-import type { Configuration, EntrySpec } from "@ringwall/policy";
+import type { Configuration, EntrySpec, WorkloadSpec } from "@ringwall/policy";
 import { type Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { peerText, prefixesExcept } from "./addresses.ts";
 import {
@@ -54,14 +54,29 @@ export function rulesOf(
   configuration: Configuration,
   members: readonly Member[],
 ): (member: Member) => OracleRule[] {
+  const common = rulesOnHost(configuration, members, undefined);
+  const hosts = new Map<string | undefined, typeof common>();
+  for (const { workload } of members) {
+    if (workload.local !== undefined && !hosts.has(workload.host))
+      hosts.set(workload.host, rulesOnHost(configuration, members, workload));
+  }
+  return (member) => (hosts.get(member.workload.host ?? member.workload.id) ?? common)(member);
+}
+
+/** Renders the rules of the workloads that share a host with `owner`. */
+function rulesOnHost(
+  configuration: Configuration,
+  members: readonly Member[],
+  owner: WorkloadSpec | undefined,
+): (member: Member) => OracleRule[] {
   const peerLists = new Map<string, readonly string[]>();
   const rulesets = configuration.rulesets
     .filter(({ enabled }) => enabled !== false)
     .map((ruleset) => ({
       ruleset,
       rules: authoredOf(ruleset, configuration).flatMap((rule) => {
-        const text = JSON.stringify([rule.action, rule.peers]);
-        const peerCidrs = peerLists.get(text) ?? peersOf(rule, configuration, members);
+        const text = JSON.stringify([rule.action, rule.direction, rule.peers]);
+        const peerCidrs = peerLists.get(text) ?? peersOf(rule, configuration, members, owner);
         peerLists.set(text, peerCidrs);
         return render(rule, peerCidrs);
       }),
@@ -125,15 +140,16 @@ function render(rule: Authored, peerCidrs: readonly string[]): OracleRule[] {
 }
 
 function peersOf(
-  { peers, action }: Authored,
+  rule: Authored,
   configuration: Configuration,
   members: readonly Member[],
+  owner: WorkloadSpec | undefined,
 ): readonly string[] {
-  const texts = peers.flatMap((peer) => [
+  const texts = rule.peers.flatMap((peer) => [
     ...namedPrefixes(peer, configuration).flatMap((cidr) =>
       prefixesExcept(cidr, peer.except ?? []),
     ),
-    ...selectedAddresses(peer, action, members).map(peerText),
+    ...selectedAddresses(peer, rule, members, owner).map(peerText),
   ]);
   const bytes = Array.from(new Set(texts), (text) => Buffer.from(text));
   return bytes.sort(Buffer.compare).map(String);

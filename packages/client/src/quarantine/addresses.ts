@@ -2,7 +2,14 @@
 
 import { addressBits } from "@ringwall/addresses";
 import { groupBy, OperatorError } from "@ringwall/basics";
-import { Isolation, isAddress, isCidr, type Quarantine, type WorkloadSpec } from "@ringwall/policy";
+import {
+  Isolation,
+  isAddress,
+  isCidr,
+  type Quarantine,
+  visibleAddresses,
+  type WorkloadSpec,
+} from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import type { FleetSnapshot } from "../fleet.ts";
 import { formatIdList } from "../id-list.ts";
@@ -22,7 +29,8 @@ export interface SharedAddress {
 /**
  * Returns a function that lists the host prefixes to record for a workload. A container bridge's
  * address is left out only if a host outside `quarantined` has the same one, so a compromised host
- * cannot hide its real address by marking it.
+ * cannot hide its real address by marking it. A guest's local addresses are left out too, because other
+ * hosts have guests there. The quarantine's selector denies them on the guest's own host.
  */
 export function addressRecorder(
   { workloads }: Fleet,
@@ -33,9 +41,9 @@ export function addressRecorder(
       quarantined.has(id) ? [] : bridgeAddresses,
     ),
   );
-  return ({ addresses, bridgeAddresses = [] }) =>
-    addresses
-      .filter((address) => !(common.has(address) && bridgeAddresses.includes(address)))
+  return (spec) =>
+    visibleAddresses(spec)
+      .filter((address) => !(common.has(address) && spec.bridgeAddresses?.includes(address)))
       .map(normalizeCidr);
 }
 

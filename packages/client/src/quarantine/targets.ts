@@ -8,6 +8,7 @@ import {
   isCidr,
   LIMITS,
   type Quarantine,
+  visibleAddresses,
   type WorkloadSpec,
 } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
@@ -84,13 +85,17 @@ function readAllowed(
       const prefix = readPrefix(text);
       prefixes.push(prefix);
       for (const { workload } of fleet.workloads) {
-        const isInside = workload.addresses.some((address) => containsCidr(prefix, address));
+        const isInside = visibleAddresses(workload).some((address) =>
+          containsCidr(prefix, address),
+        );
         if (isInside && !quarantined.has(workload.id)) ids.push(workload.id);
       }
     } else if (isWorkloadId(text) || text.includes("=")) {
       for (const { workload } of selectWorkloads(fleet, text)) {
         if (quarantined.has(workload.id)) throw badAllow(text, `${workload.id} is quarantined`);
         const addresses = callingAddresses(workload);
+        if (addresses.length === 0 && workload.local !== undefined)
+          throw badAllow(text, `${workload.id} is masqueraded; allow its host ${workload.host}`);
         if (addresses.length === 0) throw badAllow(text, `${workload.id} has no address`);
         ids.push(workload.id);
         prefixes.push(...addresses.map(normalizeCidr));
@@ -105,9 +110,9 @@ function readAllowed(
   return { allowedPrefixes: sortedSet(prefixes), allowedWorkloads };
 }
 
-/** Leaves out the addresses of container bridges, which the quarantined host may have too. */
-function callingAddresses({ addresses, bridgeAddresses = [] }: WorkloadSpec): string[] {
-  return addresses.filter((address) => !bridgeAddresses.includes(address));
+/** Leaves out local addresses and those of container bridges, which other hosts may have too. */
+function callingAddresses(spec: WorkloadSpec): string[] {
+  return visibleAddresses(spec).filter((address) => !spec.bridgeAddresses?.includes(address));
 }
 
 function readPrefix(text: string): string {

@@ -3,6 +3,7 @@ import { holdReasonOf, resemblesForensicsRule } from "@ringwall/policy";
 import { WireWriter } from "@ringwall/rendered";
 import type { ContentObject, QuarantinePart } from "../body-source.ts";
 import type { PeerSets } from "../peers/peer-sets.ts";
+import type { SitePeers } from "../peers/site-peers.ts";
 import type { EndpointBuckets } from "../routes/buckets.ts";
 import { renderedRuleId } from "../rules/ruleset.ts";
 import { Interner } from "../store/interner.ts";
@@ -24,6 +25,7 @@ interface BodiesDeps {
   readonly buckets: EndpointBuckets;
   readonly classes: PolicyClasses;
   readonly peers: PeerSets;
+  readonly sitePeers: SitePeers;
 }
 
 /**
@@ -48,6 +50,7 @@ export class Bodies {
   /** Renders a class. Returns true if its head changed. */
   render(policyClass: PolicyClass): boolean {
     const before = policyClass.head;
+    this.#deps.sitePeers.update(policyClass);
     const head = this.#headOf(policyClass);
     policyClass.renderedIn = this.#flush;
     policyClass.head = head;
@@ -84,29 +87,35 @@ export class Bodies {
   }
 
   /** Returns the part of a class's body that concerns quarantines. */
-  quarantinePart({ list, mode }: PolicyClass): QuarantinePart {
+  quarantinePart({ list, mode, site }: PolicyClass): QuarantinePart {
     const rules = list.rules.filter(
       ({ isQuarantine, ordering, protocol }) =>
         isQuarantine || (ordering !== undefined && resemblesForensicsRule(ordering, protocol)),
     );
     return {
-      objects: this.unlimitedObjects({ list: { rules }, mode, routes: { decisions: [] } }),
+      objects: this.unlimitedObjects({ list: { rules }, mode, site, routes: { decisions: [] } }),
       ruleIds: rules.filter(({ isQuarantine }) => isQuarantine).map(renderedRuleId),
     };
+  }
+
+  #setsOf({ site }: BodyParts): BodySets {
+    if (site === undefined) return this.#sets;
+    return { peers: this.#deps.sitePeers.viewOf(site), endpoints: this.#sets.endpoints };
   }
 
   /** Writes the bytes that the digest of a class's body is computed from. */
   #writeHashed(policyClass: BodyParts): void {
     this.#writer.reset();
     this.#writer.byte(BODY_TYPE);
-    writeManifest(policyClass, "now", this.#sets, this.#writer);
+    writeManifest(policyClass, "now", this.#setsOf(policyClass), this.#writer);
   }
 
   #objects(digest: string, policyClass: BodyParts, moment: FlushPhase): readonly ContentObject[] {
-    const { peers, endpoints } = this.#sets;
+    const sets = this.#setsOf(policyClass);
+    const { peers, endpoints } = sets;
     const encode = () => {
       this.#writer.reset();
-      writeManifest(policyClass, moment, this.#sets, this.#writer);
+      writeManifest(policyClass, moment, sets, this.#writer);
       return this.#writer.copy();
     };
     const objects: ContentObject[] = [{ digest, encode }];
@@ -125,7 +134,8 @@ export class Bodies {
       if (manifest !== undefined) found.set(digest, manifest.encode());
     }
     const wanted = new Set(digests);
-    for (const sets of [this.#sets.peers, this.#sets.endpoints]) {
+    const { buckets, peers, sitePeers } = this.#deps;
+    for (const { sets } of [peers, sitePeers, buckets]) {
       for (const { digest, encode } of sets.find(wanted)) found.set(digest, encode());
     }
     return found;
@@ -152,10 +162,11 @@ export class Bodies {
       const [manifest] = this.quarantinePart(policyClass).objects;
       return this.#heads.hold(`${manifest?.digest} ${reason}`, (id) => new InternedHead(id, head));
     }
-    const tooMany = countRefusal(policyClass, this.#sets);
+    const sets = this.#setsOf(policyClass);
+    const tooMany = countRefusal(policyClass, sets);
     if (tooMany !== undefined) return this.#holdRefused(tooMany, policyClass);
     this.#writeHashed(policyClass);
-    const tooLarge = sizeRefusal(policyClass, this.#sets, this.#writer.length);
+    const tooLarge = sizeRefusal(policyClass, sets, this.#writer.length);
     if (tooLarge !== undefined) return this.#holdRefused(tooLarge, policyClass);
     const digest = hash("sha256", this.#writer.view(), "hex");
     return this.#heads.hold(

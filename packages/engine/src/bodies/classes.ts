@@ -1,4 +1,5 @@
 import type { ModeName } from "@ringwall/policy";
+import type { SitePeers } from "../peers/site-peers.ts";
 import type { RouteDecisions, RouteList } from "../routes/decisions.ts";
 import type { RouteStore } from "../routes/route-store.ts";
 import type { RuleList, RuleLists } from "../rules/rule-lists.ts";
@@ -11,6 +12,7 @@ import { Membership, NO_LIST } from "../store/membership.ts";
 import { SequenceInterner } from "../store/sequence-interner.ts";
 import type { Fleet } from "../workloads/fleet.ts";
 import type { Roles } from "../workloads/roles.ts";
+import type { Site } from "../workloads/sites.ts";
 import { MODES } from "./modes.ts";
 import type { PolicyClass } from "./policy-class.ts";
 
@@ -21,6 +23,7 @@ interface PolicyClassesDeps {
   readonly lists: RuleLists;
   readonly roles: Roles;
   readonly routes: RouteStore;
+  readonly sitePeers: SitePeers;
 }
 
 /** The policy classes and the workloads that are in each. */
@@ -32,10 +35,11 @@ export class PolicyClasses {
   /** Reverse index from rulesets to the classes that use them. */
   readonly #byRuleset = new Links();
   readonly #byRoutes = new Links();
+  readonly #bySite = new Links();
   /** Classes that need rendering. `#emptied` holds those that lost their last workload. */
   readonly #dirty = new DirtySet();
   readonly #emptied = new DirtySet();
-  readonly #key = new Int32Array(3);
+  readonly #key = new Int32Array(4);
   /** The classes that were already counted as users of one changed set. */
   readonly #counted = new MarkSet();
 
@@ -64,7 +68,12 @@ export class PolicyClasses {
     const after =
       set === NO_LIST
         ? undefined
-        : this.#intern(lists.of(set), roles.modeOf(workload), routes.listOf(workload));
+        : this.#intern(
+            lists.of(set),
+            roles.modeOf(workload),
+            routes.listOf(workload),
+            roles.siteOf(workload),
+          );
     if (before === after) return false;
     this.#members.move(workload, after?.index ?? NO_LIST);
     if (before !== undefined) {
@@ -121,6 +130,11 @@ export class PolicyClasses {
     return this.#markAll(this.#byRoutes, list);
   }
 
+  /** Marks every class of a site as dirty. */
+  siteChanged({ index }: Site): void {
+    this.#markAll(this.#bySite, index);
+  }
+
   /** Returns and clears the set of dirty classes. */
   takeDirty(): readonly number[] {
     return this.#dirty.take();
@@ -147,11 +161,12 @@ export class PolicyClasses {
     return workloads;
   }
 
-  #intern(list: RuleList, mode: ModeName, routes: RouteList): PolicyClass {
+  #intern(list: RuleList, mode: ModeName, routes: RouteList, site: Site | undefined): PolicyClass {
     this.#key[0] = list.index;
     this.#key[1] = MODES[mode];
     this.#key[2] = routes.index;
-    const index = this.#keys.intern(this.#key);
+    this.#key[3] = site?.index ?? 0;
+    const index = this.#keys.intern(this.#key, site === undefined ? 3 : 4);
     const known = this.#classes[index];
     if (!this.#keys.created && known !== undefined) return known;
     const policyClass = {
@@ -159,6 +174,7 @@ export class PolicyClasses {
       list,
       mode,
       routes,
+      site,
       head: undefined,
       renderedIn: 0,
       names: undefined,
@@ -168,6 +184,8 @@ export class PolicyClasses {
     this.#deps.decisions.keepList(routes);
     for (const ruleset of list.rulesets) this.#byRuleset.link(ruleset.index, index);
     if (routes.decisions.length > 0) this.#byRoutes.link(routes.index, index);
+    if (site !== undefined) this.#bySite.link(site.index, index);
+    this.#deps.sitePeers.count(policyClass, 1);
     return policyClass;
   }
 
@@ -175,6 +193,8 @@ export class PolicyClasses {
     const { index, list, routes } = policyClass;
     this.#byRuleset.dropRight(index);
     this.#byRoutes.dropRight(index);
+    if (policyClass.site !== undefined) this.#bySite.dropRight(index);
+    this.#deps.sitePeers.count(policyClass, -1);
     this.#deps.lists.release(list);
     this.#deps.decisions.releaseList(routes);
     this.#classes[index] = undefined;

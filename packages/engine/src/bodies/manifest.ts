@@ -20,6 +20,7 @@ export interface BodyParts {
   readonly list: Pick<PolicyClass["list"], "rules">;
   readonly mode: PolicyClass["mode"];
   readonly routes: Pick<PolicyClass["routes"], "decisions">;
+  readonly site: PolicyClass["site"];
 }
 
 /** Writes the BodyManifest of a class as it is now or was before the present flush. */

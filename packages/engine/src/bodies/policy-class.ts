@@ -2,6 +2,7 @@ import type { ModeName } from "@ringwall/policy";
 import type { Head } from "../body-source.ts";
 import type { RouteList } from "../routes/decisions.ts";
 import type { RuleList } from "../rules/rule-lists.ts";
+import type { Site } from "../workloads/sites.ts";
 
 /** Workloads that share one body: same rules, same mode, same routes. */
 export interface PolicyClass {
@@ -9,6 +10,8 @@ export interface PolicyClass {
   readonly list: RuleList;
   readonly mode: ModeName;
   readonly routes: RouteList;
+  /** Set for the workloads of a host with local addresses. */
+  readonly site: Site | undefined;
   /** Undefined until the class is first rendered. */
   head: InternedHead | undefined;
   /** Number of the flush that last rendered the class. */

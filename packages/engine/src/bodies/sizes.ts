@@ -8,6 +8,7 @@ import {
   writeClusterService,
   writeOrdering,
 } from "@ringwall/rendered";
+import type { PeerView } from "../peers/site-peers.ts";
 import type { Decision, RouteContent } from "../routes/decisions.ts";
 import { type CompiledRule, renderedRuleId } from "../rules/ruleset.ts";
 import type { StringSets } from "../store/string-sets.ts";
@@ -18,7 +19,7 @@ const scratch = new WireWriter();
 
 /** The peer and endpoint sets that manifests refer to. */
 export interface BodySets {
-  readonly peers: StringSets;
+  readonly peers: PeerView;
   readonly endpoints: StringSets;
 }
 
@@ -47,7 +48,7 @@ export function countRefusal({ list }: PolicyClass, { peers }: BodySets): Refusa
 }
 
 /** Returns the size of the first oversized peer set in the ruleset whose name sorts first. */
-function firstTooLarge({ rulesets }: PolicyClass["list"], peers: StringSets): number {
+function firstTooLarge({ rulesets }: PolicyClass["list"], peers: PeerView): number {
   let first: { readonly name: string; readonly size: number } | undefined;
   for (const { rules, spec } of rulesets) {
     for (const { source, isQuarantine } of rules) {

@@ -10,10 +10,11 @@ import { StringSets } from "../store/string-sets.ts";
 import { YieldBudget } from "../store/yield-budget.ts";
 import type { Fleet } from "../workloads/fleet.ts";
 import type { Roles } from "../workloads/roles.ts";
+import type { Sites } from "../workloads/sites.ts";
 import type { PeerSources } from "./peer-sources.ts";
 
 /** Domain-separation byte that precedes a PeerSet when it is hashed. */
-const PEER_SET_TYPE = 1;
+export const PEER_SET_TYPE = 1;
 /**
  * A set is rebuilt when its touched addresses exceed both this number and a quarter of its size.
  */
@@ -24,6 +25,7 @@ interface PeerSetsDeps {
   readonly fleet: Fleet;
   readonly labels: LabelIndex;
   readonly roles: Roles;
+  readonly sites: Sites;
   readonly sources: PeerSources;
   readonly texts: StringInterner;
   readonly writer: WireWriter;
@@ -103,6 +105,20 @@ export class PeerSets {
     return changed;
   }
 
+  /** True if a source includes `text` on a site, where that address belongs to `holders` alone. */
+  includes(source: number, text: number, holders: ReadonlySet<number>): boolean {
+    const { sources } = this.#deps;
+    const withExpired = sources.includesExpired(source);
+    for (let at = sources.termCount(source) - 1; at >= 0; at--) {
+      const selector = sources.selectorAt(source, at);
+      if (selector < 0 && sources.prefixesAt(source, at).has(text)) return true;
+      for (const workload of selector < 0 ? [] : holders) {
+        if (this.#selects(selector, workload, withExpired)) return true;
+      }
+    }
+    return false;
+  }
+
   /** Rebuilds a source's set from scratch. Returns true if it changed. */
   *#rebuild(source: number): Generator<void, boolean> {
     this.#isStale.put(source, 0);
@@ -133,26 +149,34 @@ export class PeerSets {
 
   /** True if a source includes `text`, as an authored prefix or a selected workload's address. */
   #contains(source: number, text: number): boolean {
-    const { fleet, labels, roles, sources } = this.#deps;
+    const { fleet, sites, sources } = this.#deps;
     const withExpired = sources.includesExpired(source);
+    const withRoutable = sources.includesRoutable(source);
     for (let at = sources.termCount(source) - 1; at >= 0; at--) {
       const selector = sources.selectorAt(source, at);
       if (selector < 0 && sources.prefixesAt(source, at).has(text)) return true;
       for (let holder = fleet.holderCount(text) - 1; selector >= 0 && holder >= 0; holder--) {
         const workload = fleet.holderAt(text, holder);
-        if (!withExpired && fleet.isExpired(workload)) continue;
-        const set = roles.sets.of(workload);
-        if (set >= 0 && labels.matches(selector, set)) return true;
+        if (sites.hides(workload, text, withRoutable)) continue;
+        if (this.#selects(selector, workload, withExpired)) return true;
       }
     }
     return false;
   }
 
+  #selects(selector: number, workload: number, withExpired: boolean): boolean {
+    const { fleet, labels, roles } = this.#deps;
+    if (!withExpired && fleet.isExpired(workload)) return false;
+    const set = roles.sets.of(workload);
+    return set >= 0 && labels.matches(selector, set);
+  }
+
   /** Returns all addresses and prefixes of a source, unsorted. */
   #collect(source: number): ScratchBuffer {
-    const { fleet, labels, roles, sources } = this.#deps;
+    const { fleet, labels, roles, sites, sources } = this.#deps;
     this.#seen.clear();
     this.#found.clear();
+    const withRoutable = sources.includesRoutable(source);
     const withExpired = sources.includesExpired(source);
     for (let term = sources.termCount(source) - 1; term >= 0; term--) {
       const selector = sources.selectorAt(source, term);
@@ -166,7 +190,8 @@ export class PeerSets {
           const workload = roles.sets.at(set, member);
           if (!withExpired && fleet.isExpired(workload)) continue;
           for (let address = fleet.addressCount(workload) - 1; address >= 0; address--) {
-            this.#addFound(fleet.addressAt(workload, address));
+            const text = fleet.addressAt(workload, address);
+            if (!sites.hides(workload, text, withRoutable)) this.#addFound(text);
           }
         }
       }

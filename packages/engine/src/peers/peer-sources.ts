@@ -12,8 +12,15 @@ const GROUP = 1;
 const PREFIX = 2;
 const KINDS = 3;
 
-/** Precedes the terms of a source whose selectors also select expired workloads. */
-const WITH_EXPIRED = -1;
+/**
+ * What a source's selectors match besides the live addresses that other hosts see.
+ * - `routable`: the local addresses of guests that other hosts may route to.
+ * - `expired`: those, and the addresses of expired workloads.
+ */
+export type Reach = "plain" | "routable" | "expired";
+
+/** These negative terms precede the others in a source that is not plain. */
+const REACH_TERMS = { routable: -2, expired: -1 } as const;
 
 type Kind = typeof SELECTOR | typeof GROUP | typeof PREFIX;
 
@@ -47,14 +54,12 @@ export class PeerSources {
     return this.#terms.size;
   }
 
-  /**
-   * Interns a list of peers, takes a reference to the source and returns its id. With `withExpired`,
-   * its selectors also select expired workloads.
-   */
-  hold(peers: readonly PeerSpec[], withExpired: boolean): number {
+  /** Interns a list of peers, takes a reference to the source and returns its id. */
+  hold(peers: readonly PeerSpec[], reach: Reach): number {
     const terms = this.#held;
     terms.clear();
-    if (withExpired && peers.some((peer) => peer.workloads !== undefined)) terms.push(WITH_EXPIRED);
+    if (reach !== "plain" && peers.some((peer) => peer.workloads !== undefined))
+      terms.push(REACH_TERMS[reach]);
     for (const { workloads, addressGroup, cidr } of peers) {
       if (workloads !== undefined) this.#add(SELECTOR, this.#labels.holdSelector(workloads));
       if (addressGroup !== undefined) this.#add(GROUP, this.#texts.hold(addressGroup));
@@ -67,7 +72,7 @@ export class PeerSources {
     for (let at = 0; at < length; at++) {
       const term = terms.items[at] ?? 0;
       if (!isNew) this.#releaseTerm(term);
-      else if (term !== WITH_EXPIRED && term % KINDS !== PREFIX) this.#byTerm.link(term, source);
+      else if (term >= 0 && term % KINDS !== PREFIX) this.#byTerm.link(term, source);
     }
     this.#references.retain(source);
     return source;
@@ -135,7 +140,12 @@ export class PeerSources {
 
   /** True if a source's selectors also select expired workloads. */
   includesExpired(source: number): boolean {
-    return this.#terms.length(source) > 0 && this.#terms.at(source, 0) === WITH_EXPIRED;
+    return this.#terms.length(source) > 0 && this.#terms.at(source, 0) === REACH_TERMS.expired;
+  }
+
+  /** True if a source's selectors also match the local addresses that other hosts may route to. */
+  includesRoutable(source: number): boolean {
+    return this.#terms.length(source) > 0 && this.#terms.at(source, 0) < 0;
   }
 
   /** Number of terms of a source. */
@@ -152,7 +162,7 @@ export class PeerSources {
   /** Returns the string ids of a term's prefixes: the prefix itself, or those of its group. */
   prefixesAt(source: number, index: number): ReadonlySet<number> {
     const term = this.#terms.at(source, index);
-    if (term === WITH_EXPIRED) return NOTHING;
+    if (term < 0) return NOTHING;
     const text = Math.floor(term / KINDS);
     if (term % KINDS === PREFIX) return new Set([text]);
     return this.#groups.get(text) ?? NOTHING;
@@ -177,7 +187,7 @@ export class PeerSources {
   }
 
   #releaseTerm(term: number): void {
-    if (term === WITH_EXPIRED) return;
+    if (term < 0) return;
     const kind = term % KINDS;
     const id = (term - kind) / KINDS;
     if (kind === SELECTOR) this.#labels.releaseSelector(id);

@@ -45,6 +45,7 @@ export class RulesetStore {
       addressGroups: this.#groups,
       sources,
       ports: new Map(),
+      hasRoutable: false,
     };
   }
 
@@ -122,6 +123,16 @@ export class RulesetStore {
     if (cidrs.length === 0) this.#groups.delete(name);
     else this.#groups.set(name, cidrs);
     for (const user of [...this.#groupUsers.of(name)]) this.put(user);
+  }
+
+  /** Sets `CompileDeps.hasRoutable`. If it changes, recompiles the rulesets with outbound rules. */
+  defineRoutable(hasRoutable: boolean): void {
+    if (hasRoutable === this.#plans.hasRoutable) return;
+    this.#plans.hasRoutable = hasRoutable;
+    const users = this.#rulesets.flatMap((each) =>
+      each?.spec.outbound && this.#byName.find(each.spec.name) === each.index ? each.spec : [],
+    );
+    for (const user of users) this.put(user);
   }
 
   /** Returns the scopes of the rulesets added, removed or changed since the last call. */

@@ -15,7 +15,7 @@ import {
   RuleAction,
   RuleDirection,
 } from "@ringwall/wire";
-import type { PeerSources } from "../peers/peer-sources.ts";
+import type { PeerSources, Reach } from "../peers/peer-sources.ts";
 
 const NO_NAMES: readonly string[] = [];
 const NO_TYPES: IcmpTypes = { icmpTypes: [], icmpv6Types: [] };
@@ -64,6 +64,8 @@ export interface Ruleset extends CompiledRules {
 export interface CompileDeps extends CompileContext {
   readonly sources: PeerSources;
   readonly ports: Map<string, readonly EntryPorts[]>;
+  /** False while no guest may be routed to at a local address. Both directions then share sources. */
+  hasRoutable: boolean;
 }
 
 /** Returns a rule's id in the rendered policy. */
@@ -79,13 +81,13 @@ export function compileRules(spec: RulesetSpec, deps: CompileDeps): CompiledRule
     (rule) => rule.direction === RuleDirection.INBOUND && rule.tier > CLOSED_IN.tier,
   );
   return {
-    rules: own.map((rule) => compileRule(rule, spec, deps.sources)),
+    rules: own.map((rule) => compileRule(rule, spec, deps)),
     closesInbound: own.length < all.length,
-    closedIn: followsClosedIn ? compileRule(CLOSED_IN, spec, deps.sources) : undefined,
+    closedIn: followsClosedIn ? compileRule(CLOSED_IN, spec, deps) : undefined,
   };
 }
 
-function compileRule(rule: PolicyRule, spec: RulesetSpec, sources: PeerSources): CompiledRule {
+function compileRule(rule: PolicyRule, spec: RulesetSpec, deps: CompileDeps): CompiledRule {
   const {
     authoredId,
     protocol,
@@ -106,11 +108,16 @@ function compileRule(rule: PolicyRule, spec: RulesetSpec, sources: PeerSources):
       ? { direction, action, tier, order, interfaces, domains, ...types }
       : undefined,
     isQuarantine: rule.origin !== undefined && isQuarantineRule(spec, rule.origin.rule),
-    // Expiry or revocation must not lift a denial.
-    source: sources.hold(rule.peers, action !== RuleAction.ALLOW),
+    source: deps.sources.hold(rule.peers, reachOf(rule, deps)),
     writtenWith: "",
     encoded: undefined,
   };
+}
+
+function reachOf({ action, direction }: PolicyRule, { hasRoutable }: CompileDeps): Reach {
+  // Neither expiry, revocation nor masquerading may lift a denial.
+  if (action !== RuleAction.ALLOW) return "expired";
+  return hasRoutable && direction === RuleDirection.OUTBOUND ? "routable" : "plain";
 }
 
 /**

@@ -14,6 +14,10 @@ export class SetMultimap<Key, Member> {
     return this.#sets.get(key) ?? EMPTY_SET;
   }
 
+  keys(): Iterable<Key> {
+    return this.#sets.keys();
+  }
+
   add(key: Key, member: Member): void {
     const members = this.#sets.get(key);
     if (members === undefined) {

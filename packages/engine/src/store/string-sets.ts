@@ -70,6 +70,11 @@ export class StringSets {
     return largest;
   }
 
+  /** Returns a set's members in byte order. */
+  members(set: number): readonly number[] {
+    return this.#lists.toArray(set);
+  }
+
   /** True if a text is in a set. */
   has(set: number, text: number): boolean {
     return this.#find(set, text) >= 0;

@@ -1,4 +1,4 @@
-import { isHostedPod, type WorkloadSpec } from "@ringwall/policy";
+import { isHostedPod, siteOf, type WorkloadSpec } from "@ringwall/policy";
 import type { EndpointBuckets } from "../routes/buckets.ts";
 import type { ClusterCallers } from "../routes/cluster-callers.ts";
 import { Column } from "../store/column.ts";
@@ -12,6 +12,7 @@ import { YieldBudget } from "../store/yield-budget.ts";
 import type { Inventory } from "./inventory.ts";
 import type { Quarantines } from "./quarantines.ts";
 import type { Roles } from "./roles.ts";
+import type { Sites } from "./sites.ts";
 
 /** Maximum length of a workload id. */
 const ID_LENGTH = 64;
@@ -22,6 +23,7 @@ interface FleetDeps {
   readonly inventory: Inventory;
   readonly quarantines: Quarantines;
   readonly roles: Roles;
+  readonly sites: Sites;
   readonly texts: StringInterner;
   /** Called when addresses join or leave a label set. */
   addressesMoved(set: number, texts: readonly number[]): void;
@@ -167,6 +169,20 @@ export class Fleet {
     }
   }
 
+  /** Re-evaluates the workloads of the hosts that start or stop having local addresses. */
+  *applySites(perStep: number): Generator<void, void> {
+    const { roles, sites } = this.#deps;
+    const toggled = sites.takeToggled();
+    const pause = new YieldBudget(perStep);
+    // A scan spares every fleet an index of guests by host.
+    for (let workload = 0; toggled.size > 0 && workload < this.#ids.bound; workload++) {
+      const spec = this.#presentSpec(workload);
+      if (spec === undefined || !toggled.has(siteOf(spec))) continue;
+      roles.assign(workload, spec);
+      if (pause.isDue(1)) yield;
+    }
+  }
+
   #presentSpec(workload: number): WorkloadSpec | undefined {
     return this.#departed.has(workload) ? undefined : itemAt(this.#specs, workload);
   }
@@ -179,7 +195,7 @@ export class Fleet {
 
   /** Applies one workload's change, and marks the peer sets and buckets that it may affect. */
   #applyChange(workload: number, former?: WorkloadSpec, spec?: WorkloadSpec): void {
-    const { quarantines, roles } = this.#deps;
+    const { quarantines, roles, sites } = this.#deps;
     const before = roles.sets.of(workload);
     if (spec === undefined) roles.remove(workload);
     else roles.assign(workload, spec);
@@ -188,6 +204,7 @@ export class Fleet {
     if (former !== undefined) quarantines.track(workload, former, "delete");
     if (spec !== undefined) quarantines.track(workload, spec, "add");
     this.#withdraw(workload, former, before);
+    sites.put(workload, spec);
     this.#publish(workload, spec, after);
   }
 
@@ -229,6 +246,7 @@ function isSameToOthers(former?: WorkloadSpec, spec?: WorkloadSpec): boolean {
     deepEqual(former?.addresses, spec?.addresses) &&
     former?.host === spec?.host &&
     deepEqual(former?.bridgeAddresses, spec?.bridgeAddresses) &&
+    deepEqual(former?.local, spec?.local) &&
     deepEqual(former?.rows, spec?.rows)
   );
 }

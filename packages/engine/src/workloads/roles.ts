@@ -6,12 +6,14 @@ import type { RouteStore } from "../routes/route-store.ts";
 import { Column } from "../store/column.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
 import type { Inventory } from "./inventory.ts";
+import type { Site, Sites } from "./sites.ts";
 
 interface RolesDeps {
   readonly clusterCallers: ClusterCallers;
   readonly inventory: Inventory;
   readonly labels: LabelIndex;
   readonly routes: RouteStore;
+  readonly sites: Sites;
 }
 
 /** A workload that stays enforced although the inventory declares another mode, or none. */
@@ -29,6 +31,7 @@ export class Roles {
   /** Each workload's base label set, plus 1. Selector units are matched against it. */
   readonly #bases = new Column();
   readonly #modes: (ModeName | undefined)[] = [];
+  readonly #sites = new Map<number, Site>();
   /** Workloads added, removed or given a new role since `takeTouched`. */
   #touched: number[] = [];
   /** Label sets that lost their last workload since `takeVacated`. */
@@ -36,6 +39,10 @@ export class Roles {
 
   constructor(deps: RolesDeps) {
     this.#deps = deps;
+  }
+
+  siteOf(workload: number): Site | undefined {
+    return this.#sites.size === 0 ? undefined : this.#sites.get(workload);
   }
 
   modeOf(workload: number): ModeName {
@@ -52,7 +59,7 @@ export class Roles {
   /** Computes and stores a workload's role. */
   assign(workload: number, spec: WorkloadSpec): void {
     const { id, labels, enforced } = spec;
-    const { clusterCallers, inventory, labels: index, routes } = this.#deps;
+    const { clusterCallers, inventory, labels: index, routes, sites } = this.#deps;
     const own = inventory.ownOf(id);
     const base = index.holdSet(own?.labels === undefined ? labels : { ...labels, ...own.labels });
     const overlay = inventory.overlay(base, own);
@@ -64,8 +71,12 @@ export class Roles {
     index.keepSet(set);
     const declared = mergeOutbounds(spec.outbounds, overlay.outbounds);
     const outbounds = mergeOutbounds(declared, clusterCallers.outboundsOf(spec, set));
+    const site = sites.of(spec);
+    const hasMoved = site !== this.siteOf(workload);
+    if (site !== undefined) this.#sites.set(workload, site);
+    else if (hasMoved) this.#sites.delete(workload);
     const called = routes.enter(workload, set, outbounds, spec);
-    if (called || set !== this.sets.of(workload) || mode !== this.#modes[workload]) {
+    if (called || hasMoved || set !== this.sets.of(workload) || mode !== this.#modes[workload]) {
       this.#touched.push(workload);
     }
     this.#move(workload, base, set);
@@ -76,6 +87,7 @@ export class Roles {
   remove(workload: number): void {
     this.#deps.routes.leave(workload);
     this.keptEnforced.delete(workload);
+    this.#sites.delete(workload);
     this.#move(workload, NO_LIST, NO_LIST);
     this.#modes[workload] = undefined;
     this.#touched.push(workload);

@@ -1,4 +1,5 @@
 import { packetCidr } from "@ringwall/addresses";
+import { visibleAddresses } from "../locality.ts";
 import type { Configuration, RowSpec, WorkloadSpec } from "../model.ts";
 import { findQuarantines, hasStandardRulesets, type Quarantine } from "./rulesets.ts";
 
@@ -20,7 +21,7 @@ export class Isolation {
 
   /** Ids of the quarantined workloads. */
   readonly workloads: ReadonlySet<string>;
-  /** The denied addresses, as host prefixes: the recorded ones, and those reported since. */
+  /** The addresses that all hosts deny, as host prefixes: the recorded ones, and those reported since. */
   readonly addresses: ReadonlySet<string>;
 
   constructor(
@@ -31,7 +32,8 @@ export class Isolation {
     this.addresses = new Set(
       quarantines.flatMap(({ workload, addresses }) => {
         const spec = specOf(workload);
-        return [...addresses, ...(spec ? this.peerAddresses(spec) : [])].map(packetCidr);
+        const reported = spec && visibleAddresses({ ...spec, addresses: this.peerAddresses(spec) });
+        return [...addresses, ...(reported ?? [])].map(packetCidr);
       }),
     );
   }

@@ -7,6 +7,7 @@ import {
 } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { asPod, randomClusterRoute, randomClusterServices } from "./cluster-forms.ts";
+import { asLocalGuest } from "./local-forms.ts";
 import { ORDERED_FORMS } from "./ordered-forms.ts";
 import { SeededRandom } from "./seeded-random.ts";
 import {
@@ -41,6 +42,7 @@ export class HistoryGenerator {
   readonly #forms: typeof PLAIN_FORMS;
   readonly #hasQuarantines: boolean;
   readonly #hasPods: boolean;
+  readonly #hasLocal: boolean;
   readonly #route: typeof randomRoute;
   readonly #workloads = new Map<string, WorkloadSpec>();
   #configuration: Configuration = {
@@ -56,12 +58,14 @@ export class HistoryGenerator {
    * outbound rules, every protocol, `except`, selector operators, domains and interfaces. With
    * `quarantines`, workloads are quarantined and released, and have hosts and container bridges.
    * With `pods`, routes take over the ClusterIPs of Services, and match callers by their labels.
+   * With `local`, guests have local addresses and published ports.
    */
   constructor(
     seed: number,
-    { workloads = 8, ordered = false, quarantines = false, pods = false } = {},
+    { workloads = 8, ordered = false, quarantines = false, pods = false, local = false } = {},
   ) {
     this.#hasPods = pods;
+    this.#hasLocal = local;
     this.#route = pods ? randomClusterRoute : randomRoute;
     this.#hasQuarantines = quarantines;
     this.#forms = ordered ? ORDERED_FORMS : PLAIN_FORMS;
@@ -143,7 +147,11 @@ export class HistoryGenerator {
 
   #put(spec: WorkloadSpec): SourceChange {
     const own = this.#hasPods ? asPod(spec, this.#chance) : spec;
-    const workload = this.#hasQuarantines ? this.#place(own) : own;
+    const placed = this.#hasQuarantines ? this.#place(own) : own;
+    const [first, ...rest] = this.#pool.ids;
+    const workload = this.#hasLocal
+      ? asLocalGuest(placed, [first, ...rest.slice(0, 2)], this.#chance)
+      : placed;
     this.#workloads.set(workload.id, workload);
     return { kind: "workload", workload };
   }

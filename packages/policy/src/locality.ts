@@ -1,0 +1,40 @@
+/**
+ * A host and its guests form a site. A guest's local address has a meaning only on its site, where it
+ * stands for that guest alone. See docs/adr/0044-masqueraded-addresses-are-local.md.
+ */
+import type { WorkloadSpec } from "./model.ts";
+
+/** Returns the id of the host on which a workload's policy is enforced. */
+export function siteOf({ id, host }: Pick<WorkloadSpec, "id" | "host">): string {
+  return host ?? id;
+}
+
+export function isLocalAddress({ local }: WorkloadSpec, address: string): boolean {
+  return local?.addresses.includes(address) === true;
+}
+
+/** Returns the addresses from which other machines can get a workload's packets. */
+export function visibleAddresses(spec: WorkloadSpec): readonly string[] {
+  const { addresses, local } = spec;
+  return local ? addresses.filter((address) => !isLocalAddress(spec, address)) : addresses;
+}
+
+/**
+ * Returns a function that lists the addresses at which selectors match a workload in the policies of
+ * a site. `admits` is true for an inbound allow rule. `workloads` must include the site's guests.
+ */
+export function addressesOnSite(
+  site: string,
+  workloads: readonly WorkloadSpec[],
+): (spec: WorkloadSpec, admits: boolean) => readonly string[] {
+  const own = new Set(
+    workloads.flatMap((spec) => (spec.local && siteOf(spec) === site ? spec.local.addresses : [])),
+  );
+  return (spec, admits) => {
+    const isHere = siteOf(spec) === site;
+    return spec.addresses.filter((address) => {
+      if (!isLocalAddress(spec, address)) return !own.has(address);
+      return isHere || (spec.local?.mayBeRouted === true && !admits && !own.has(address));
+    });
+  };
+}

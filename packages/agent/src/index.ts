@@ -61,6 +61,7 @@ export {
 } from "./guests/bindings.ts";
 export { TableEnforcer } from "./guests/enforcer.ts";
 export type { TableEnforcerOptions } from "./guests/enforcer-options.ts";
+export type { Locality } from "./guests/gaps/local-addresses.ts";
 export type { GuestProgress } from "./guests/guest-binder.ts";
 export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";

@@ -1,8 +1,6 @@
-import { HealthChecker, inventoryReport, type LocalGuest } from "@ringwall/agent";
+import { HealthChecker, inventoryReport } from "@ringwall/agent";
 import type { InventoryReport } from "@ringwall/wire";
-
-/** Where a guest runs, and what it serves. */
-export type Placement = Pick<LocalGuest, "workload" | "addresses" | "instance" | "serving">;
+import { type FindLocalities, GuestLocator, type Placement } from "./guest-locator.ts";
 
 /** A guest that serves. */
 interface Server {
@@ -16,13 +14,35 @@ interface Server {
 export class GuestReporter {
   readonly #report: (guest: string, inventory: InventoryReport) => void;
   readonly #servers = new Map<string, Server>();
+  readonly #locator: GuestLocator | undefined;
 
-  constructor(report: (guest: string, inventory: InventoryReport) => void) {
+  constructor(
+    report: (guest: string, inventory: InventoryReport) => void,
+    findLocalities?: FindLocalities,
+  ) {
     this.#report = report;
+    this.#locator = findLocalities && new GuestLocator(findLocalities, (each) => this.#take(each));
   }
 
   /** Takes a guest that has changed. A new check is reported once it has a first result. */
   set(placement: Placement): void {
+    if (this.#locator === undefined) this.#take(placement);
+    else this.#locator.set(placement);
+  }
+
+  /** Checks again which addresses are local. */
+  recheck(): void {
+    this.#locator?.recheck();
+  }
+
+  /** Ends the health checks and searches. */
+  stop(): void {
+    this.#locator?.stop();
+    for (const { checker } of this.#servers.values()) checker.reset();
+    this.#servers.clear();
+  }
+
+  #take(placement: Placement): void {
     const { workload, addresses, serving } = placement;
     if (serving === undefined) {
       this.#servers.get(workload)?.checker.reset();
@@ -43,22 +63,22 @@ export class GuestReporter {
     });
   }
 
-  /** Ends the health checks. */
-  stop(): void {
-    for (const { checker } of this.#servers.values()) checker.reset();
-    this.#servers.clear();
-  }
-
   #sendChecked(server: Server): void {
     const { placement, checker, isChecked } = server;
     if (isChecked && this.#servers.get(placement.workload) === server)
       this.#send(placement, checker);
   }
 
-  #send({ workload, addresses, instance, serving }: Placement, checker?: HealthChecker): void {
+  #send(placement: Placement, checker?: HealthChecker): void {
+    const { workload, addresses, instance, serving, container } = placement;
+    const { localAddresses = [], undecidedAddresses = [], publishedPorts = [] } = placement;
     this.#report(workload, {
       ...inventoryReport({ addresses, ...serving, check: checker?.result }),
       instance,
+      ...(container && { container }),
+      localAddresses: [...localAddresses],
+      undecidedAddresses: [...undecidedAddresses],
+      publishedPorts: [...publishedPorts],
     });
   }
 }

@@ -18,8 +18,9 @@ import {
   type SourceDropsView,
   sourceDropsView,
 } from "@ringwall/wire";
+import type { Placement } from "./guest-locator.ts";
 import { type GuestOptions, takesPods } from "./guest-options.ts";
-import { GuestReporter, type Placement } from "./guest-reporter.ts";
+import { GuestReporter } from "./guest-reporter.ts";
 import { watchGuestsFile } from "./guests-file-watcher.ts";
 import { NriPlugin } from "./nri/nri-plugin.ts";
 
@@ -60,6 +61,7 @@ export class Guests {
   readonly #options: GuestOptions;
   readonly #log: AgentLog;
   readonly #found: GuestsDeps["found"];
+  readonly #backend: GuestsDeps["backend"];
   readonly #stopped = new AbortController();
   readonly #containers: Containers | undefined;
   /** The guests in the file. Undefined until a valid file has been read. */
@@ -88,6 +90,7 @@ export class Guests {
     this.#log = deps.log;
     this.#found = deps.found;
     this.#containers = deps.containers;
+    this.#backend = deps.backend;
     this.enforcer = new TableEnforcer({
       ...deps,
       source: source.kind === "registry" || lacksNri ? "registry" : "local",
@@ -99,8 +102,12 @@ export class Guests {
       needsContainers: source.kind === "containers",
       followsDecision: source.kind === "nri" && !alwaysCloses,
     });
+    let gaps = this.enforcer.status().gaps;
     this.enforcer.watch(() => {
       this.#reportAddresses();
+      // A guest's link or masquerading has appeared or gone.
+      if (gaps !== this.enforcer.status().gaps) this.#reporter?.recheck();
+      gaps = this.enforcer.status().gaps;
       if (this.takesPods) this.#checkNetworks();
       this.#containers?.followRegistry(this.enforcer.installed?.inputs);
     });
@@ -136,7 +143,9 @@ export class Guests {
   /** Calls `report` with the inventory of each guest in the file or the runtime, now and when it changes. */
   reportTo(report: (guest: string, inventory: InventoryReport) => void): void {
     this.#reporter?.stop();
-    this.#reporter = new GuestReporter(report);
+    const isFile = this.#options.source.kind === "file";
+    const findLocalities = isFile ? this.#backend.findLocalities?.bind(this.#backend) : undefined;
+    this.#reporter = new GuestReporter(report, findLocalities);
     this.#reportAddresses();
   }
 

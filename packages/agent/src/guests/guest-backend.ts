@@ -2,6 +2,7 @@ import { toNftComment } from "@ringwall/nftables";
 import type { BodyDigest, ContainerNetwork, PublishedPort, SourceDrops } from "@ringwall/wire";
 import type { DriftReport } from "../backend/backend.ts";
 import type { AddressGaps } from "./gaps/address-gap.ts";
+import type { Locality } from "./gaps/local-addresses.ts";
 import type { GuestBody } from "./guest.ts";
 import type { FleetAddresses } from "./sources/fleet-addresses.ts";
 
@@ -80,6 +81,8 @@ export interface GuestBackend {
   findGaps?(): Promise<AddressGaps>;
   /** Returns the bound addresses that the host may masquerade. It may overlap other calls, and never rejects. */
   findMasquerades?(): Promise<AddressGaps>;
+  /** Says for each address, bound or not, whether other machines see it. It may overlap other calls, and never rejects. */
+  findLocalities?(addresses: readonly string[]): Promise<ReadonlyMap<string, Locality>>;
   /** Returns those of `networks` of which the host routes a part to another machine. Never rejects. */
   findForeignNetworks?(networks: readonly string[]): Promise<readonly string[]>;
   /** Takes the addresses of the other workloads, for the next install. */

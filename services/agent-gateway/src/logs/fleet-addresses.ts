@@ -151,7 +151,9 @@ export class FleetAddresses {
 function entryOf(record: WorkloadRecord): Entry | undefined {
   const { instance, hostNetwork, presence, addresses, guestNetworks, nodeRole } = record;
   if (instance !== "" || hostNetwork) return undefined;
-  const own = presence === Presence.EXPIRED ? [] : addresses;
+  // Any host may use another one's local addresses. A guest's own host binds them to that guest.
+  const unique = addresses.filter((address) => !record.localAddresses.includes(address));
+  const own = presence === Presence.EXPIRED ? [] : unique;
   const isNode = nodeRole === NodeRole.NODE || NODE_ATTRIBUTE.pods in record.attributes;
   return { all: [...own, ...guestNetworks], nodes: isNode ? own : [] };
 }

@@ -118,7 +118,10 @@ export function assignHost(
     return refused("conflict", `${id} is a node or has guests, so it can't be a guest`);
   }
   // The new host has not vouched for what another agent reported.
-  const reported = record.source === WorkloadSource.AGENT ? { addresses: [], rows: [] } : {};
+  const reported =
+    record.source === WorkloadSource.AGENT
+      ? { addresses: [], rows: [], localAddresses: [], publishedPorts: [] }
+      : {};
   return { kind: "record", record: { ...record, ...reported, host }, problems: [] };
 }
 

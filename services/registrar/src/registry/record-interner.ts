@@ -100,6 +100,6 @@ export class RecordInterner {
 }
 
 /** Returns an equal list without the spare capacity of an array that has grown. */
-function compact(list: readonly string[]): string[] {
+function compact<Item>(list: readonly Item[]): Item[] {
   return list.length === 0 ? EMPTY : list.slice();
 }

@@ -14,6 +14,8 @@ export const REPORT_LIMITS = {
   /** Addresses of a guest, and pod CIDRs of a node. The record's headers repeat both. */
   guestAddresses: MAX_GUEST_ADDRESSES,
   guestNetworks: 16,
+  /** Published ports that a guest's record keeps. Further ones are left out, without a refusal. */
+  publishedPorts: 256,
   /** Services times service addresses. More rows than this could never fit in a record. */
   rows: 32_768,
   /** The number of descriptive attributes, and the size of each key and value. */

@@ -16,6 +16,7 @@ import type { ParsedServices } from "./parse-result.ts";
 import { readAddresses } from "./report-addresses.ts";
 import { validateReport } from "./report-check.ts";
 import { readHealth } from "./report-health.ts";
+import { readLocality } from "./report-locality.ts";
 import { readServices } from "./report-rows.ts";
 import type { Scopes } from "./scopes.ts";
 
@@ -196,6 +197,8 @@ function applyInventory(
   // Spreading this into the literal would make the engine add every later field one by one.
   Object.assign(record, enforcedMark(existing, context));
   Object.assign(record, readHealth(request, services, addresses.values));
+  if (fromAgent && existing?.host)
+    Object.assign(record, readLocality(request, existing, addresses.values));
   if (leased && existing?.silence !== undefined) record.silence = existing.silence;
   if (fromAgent && request.confirmId !== undefined) record.confirmId = request.confirmId;
   return { record, problems: [...services.problems, ...addresses.problems] };

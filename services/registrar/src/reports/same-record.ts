@@ -4,6 +4,7 @@ import {
   ClusterPortSchema,
   type EndpointRow,
   EndpointRowSchema,
+  PublishedPortSchema,
   type WorkloadRecord,
 } from "@ringwall/wire";
 
@@ -43,6 +44,8 @@ export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
     isSameList(a.retiredKeys, b.retiredKeys, Object.is) &&
     isSameList(a.revokedKeys, b.revokedKeys, Object.is) &&
     isSameList(a.guestNetworks, b.guestNetworks, Object.is) &&
+    isSameList(a.localAddresses, b.localAddresses, Object.is) &&
+    isSameList(a.publishedPorts, b.publishedPorts, (x, y) => equals(PublishedPortSchema, x, y)) &&
     isSameMap(a.attributes, b.attributes) &&
     isSameLabels(a.labels, b.labels) &&
     isSameList(a.rows, b.rows, isSameRow) &&

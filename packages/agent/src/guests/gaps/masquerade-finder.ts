@@ -1,9 +1,11 @@
 import { messageOf } from "@ringwall/basics";
 import { type Family, familyOf, listFlows } from "@ringwall/nftables";
 import { GuestGapKind } from "@ringwall/wire";
+import type { Link } from "../ports/ip-tool.ts";
 import { type ReadHostFile, readRouteTable } from "../table/host-links.ts";
 import type { AddressGap, AddressGaps } from "./address-gap.ts";
 import { parseLegacyHook } from "./legacy-nat.ts";
+import { findLocality, type Locality } from "./local-addresses.ts";
 import { findTranslation, type NatHook } from "./nat-rules.ts";
 import { readNftHooks } from "./nft-nat.ts";
 import { createTimedRunner, ListingTimeout, type RunListing } from "./timed-runner.ts";
@@ -49,19 +51,39 @@ export class MasqueradeFinder {
   /** Never rejects. If the rules cannot be read, every address counts as masqueraded. */
   async find(bound: readonly string[]): Promise<AddressGaps> {
     const addresses = bound.filter((each) => !each.startsWith("fe80:"));
-    if (addresses.length > 0 && performance.now() >= this.#pausedUntilMs) {
-      const run = createTimedRunner();
-      const search = () => this.#search(addresses, run);
-      try {
-        // Try twice, because another program may delete a chain between two listings.
-        const gaps = (await search().catch(rethrowTimeout)) ?? (await search());
-        this.#lastError = "";
-        return gaps;
-      } catch (thrown) {
-        this.#noteFailure(thrown);
-      }
+    if (addresses.length === 0) return new Map();
+    const gaps = await this.#attempt((run) => this.#search(addresses, run));
+    return gaps ?? new Map(addresses.map((address) => [address, ASSUMED]));
+  }
+
+  /** Never rejects. If the rules or links cannot be read, every address is undecided. */
+  async findLocalities(
+    addresses: readonly string[],
+    listLinks: () => Promise<readonly Link[]>,
+  ): Promise<ReadonlyMap<string, Locality>> {
+    const found = await this.#attempt(async (run) => {
+      const routes = await readRouteTable(this.#options.read);
+      const host = { routes, links: await listLinks(), ...(await this.#readHooks(addresses, run)) };
+      const localities = new Map<string, Locality>();
+      for (const address of addresses) localities.set(address, await findLocality(address, host));
+      return localities;
+    });
+    return found ?? new Map(addresses.map((address) => [address, "undecided"]));
+  }
+
+  /** Returns undefined if the search fails, or searches are paused. */
+  async #attempt<Found>(search: (run: RunListing) => Promise<Found>): Promise<Found | undefined> {
+    if (performance.now() < this.#pausedUntilMs) return undefined;
+    const run = createTimedRunner();
+    try {
+      // Try twice, because another program may delete a chain between two listings.
+      const found = (await search(run).catch(rethrowTimeout)) ?? (await search(run));
+      this.#lastError = "";
+      return found;
+    } catch (thrown) {
+      this.#noteFailure(thrown);
+      return undefined;
     }
-    return new Map(addresses.map((address) => [address, ASSUMED]));
   }
 
   #noteFailure(thrown: unknown): void {
@@ -77,13 +99,7 @@ export class MasqueradeFinder {
   async #search(addresses: readonly string[], run: RunListing): Promise<AddressGaps> {
     const gaps = new Map<string, AddressGap>();
     const routes = await readRouteTable(this.#options.read);
-    const hooks = await readNftHooks(this.#options.nft, run);
-    let isComplete = true;
-    for (const family of new Set(addresses.map(familyOf))) {
-      const legacy = await this.#readLegacy(family, run);
-      if (legacy === "unreadable") isComplete = false;
-      else hooks.push(...legacy);
-    }
+    const { hooks, isComplete } = await this.#readHooks(addresses, run);
     const add = (address: string, all: readonly string[]) => {
       const exempt = all.filter((prefix) => !NOT_UNICAST.test(prefix));
       gaps.set(address, { kind: GuestGapKind.MASQUERADED, detail: DETAIL, exempt });
@@ -97,6 +113,20 @@ export class MasqueradeFinder {
     await this.#observe(isComplete ? [] : addresses.filter((address) => !gaps.has(address)));
     for (const address of this.#observed) add(address, []);
     return gaps;
+  }
+
+  async #readHooks(
+    addresses: readonly string[],
+    run: RunListing,
+  ): Promise<{ hooks: readonly NatHook[]; isComplete: boolean }> {
+    const hooks = await readNftHooks(this.#options.nft, run);
+    let isComplete = true;
+    for (const family of new Set(addresses.map(familyOf))) {
+      const legacy = await this.#readLegacy(family, run);
+      if (legacy === "unreadable") isComplete = false;
+      else hooks.push(...legacy);
+    }
+    return { hooks, isComplete };
   }
 
   /** Legacy rules need root and CAP_NET_RAW, which the agent's systemd unit does not grant. */

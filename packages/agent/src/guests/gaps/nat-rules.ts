@@ -21,6 +21,8 @@ export type NatAction =
 export interface NatRule {
   readonly matches: readonly NatMatch[];
   readonly action: NatAction;
+  /** Set if the real action is not known. */
+  readonly isAssumed?: true;
 }
 
 /** A chain at the postrouting hook. */
@@ -40,7 +42,7 @@ export interface NatSource {
 }
 
 /** The kernel allows no deeper jumps in nftables. */
-const MAX_DEPTH = 16;
+export const MAX_DEPTH = 16;
 
 /**
  * Returns the destination prefixes that no rule translates, or undefined if the source is never
@@ -117,7 +119,7 @@ function withLength(value: string): string {
 }
 
 /** Returns undefined if the answer depends on the connection. */
-function evaluate(
+export function evaluate(
   match: NatMatch,
   { address, device, isOnUplink }: NatSource,
 ): boolean | undefined {

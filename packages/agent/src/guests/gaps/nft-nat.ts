@@ -29,7 +29,7 @@ const HARMLESS_STATEMENTS = new Set(
 
 /** Stands for a rule whose effect is not known. */
 export function assumedTranslation(matches: readonly NatMatch[]): NatRule {
-  return { matches: [...matches, UNKNOWN], action: { kind: "translate" } };
+  return { matches: [...matches, UNKNOWN], action: { kind: "translate" }, isAssumed: true };
 }
 
 /**

@@ -17,6 +17,7 @@ import { BootFiles } from "../boot/boot-files.ts";
 import { BOOT_CHAIN } from "../boot/boot-layout.ts";
 import type { AddressGap, AddressGaps } from "../gaps/address-gap.ts";
 import { DETACHED, findLinkGaps } from "../gaps/link-gaps.ts";
+import type { Locality } from "../gaps/local-addresses.ts";
 import { MasqueradeFinder } from "../gaps/masquerade-finder.ts";
 import type { GuestBody } from "../guest.ts";
 import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
@@ -287,6 +288,10 @@ export class NftablesGuestBackend implements GuestBackend {
   findMasquerades(): Promise<AddressGaps> {
     const others = [...(this.#table?.bindings ?? [])].filter(([, { isPod }]) => !isPod);
     return this.#masquerades.find(others.map(([address]) => address));
+  }
+
+  findLocalities(addresses: readonly string[]): Promise<ReadonlyMap<string, Locality>> {
+    return this.#masquerades.findLocalities(addresses, () => listLinks(this.#ip));
   }
 
   findForeignNetworks(networks: readonly string[]): Promise<readonly string[]> {

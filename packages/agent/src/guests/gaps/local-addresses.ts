@@ -1,0 +1,85 @@
+/**
+ * Decides which addresses no other machine sees. Other hosts forget such an address, so it counts as
+ * local only beyond doubt. `findTranslation` errs the other way, because it only causes a warning.
+ */
+import { familyOf } from "@ringwall/nftables";
+import type { Link } from "../ports/ip-tool.ts";
+import { contains, prefixOf, type RouteTable } from "../table/host-links.ts";
+import { evaluate, MAX_DEPTH, type NatHook, type NatMatch } from "./nat-rules.ts";
+
+/**
+ * - `local`: the host masquerades all of its unicast packets that leave the host.
+ * - `visible`: other machines may see the address.
+ * - `undecided`: the host has no route to it yet, or its rules cannot be read.
+ */
+export type Locality = "local" | "visible" | "undecided";
+
+/** What decides the locality of a host's guests. */
+export interface HostNat {
+  readonly hooks: readonly NatHook[];
+  readonly routes: RouteTable;
+  readonly links: readonly Link[];
+}
+
+/** The fate of a packet in a chain. With `escapes`, it may be accepted untranslated. */
+type Outcome = "translated" | "escapes" | "returns";
+
+const GUEST_LINKS: ReadonlySet<string> = new Set(["veth", "tun", "netkit"]);
+const NOT_UNICAST = ["224.0.0.0/3", "ff00::/8"].map(prefixOf);
+
+export async function findLocality(address: string, host: HostNat): Promise<Locality> {
+  const route = host.routes.lookUp(address);
+  if (route === undefined) return "undecided";
+  const { device, hasGateway, isHostRoute } = route;
+  if (hasGateway || !isPrivate(device, isHostRoute, host)) return "visible";
+  const staysHere = (prefix: string) => {
+    const other = host.routes.lookUp(prefix);
+    // A prefix that merely begins with a host route is not covered by it.
+    const isOnLink = other?.device === device && !other.hasGateway && !other.isHostRoute;
+    return isOnLink || NOT_UNICAST.some((each) => contains(each, prefixOf(prefix)));
+  };
+  const test = (match: NatMatch) =>
+    match.field === "destination" &&
+    match.values.every((value) => !value.includes("-") && staysHere(value))
+      ? match.isNegated
+      : evaluate(match, { address, device, isOnUplink: false });
+  for (const hook of host.hooks) {
+    if (hook.family !== "inet" && hook.family !== familyOf(address)) continue;
+    if ((await follow(hook, hook.chain, test, 0)) === "translated") return "local";
+  }
+  return "visible";
+}
+
+/** True if the link's only way out is the host. A bridge with a NIC or a tunnel spans machines. */
+function isPrivate(device: string, isHostRoute: boolean, { routes, links }: HostNat): boolean {
+  const kind = links.find(({ name }) => name === device)?.kind ?? "";
+  if (routes.uplinks.includes(device)) return false;
+  if (kind !== "bridge") return isHostRoute && GUEST_LINKS.has(kind);
+  return links
+    .filter(({ master }) => master === device)
+    .every((port) => port.kind === "dummy" || (GUEST_LINKS.has(port.kind) && !port.hasLocalPeer));
+}
+
+/** `test` returns undefined for a condition that only some packets meet. */
+async function follow(
+  hook: NatHook,
+  chain: string,
+  test: (match: NatMatch) => boolean | undefined,
+  depth: number,
+): Promise<Outcome> {
+  if (depth > MAX_DEPTH) return "escapes";
+  let mayHaveReturned = false;
+  for (const { matches, action, isAssumed } of await hook.rulesOf(chain)) {
+    const results = matches.map(test);
+    if (results.includes(false)) continue;
+    const isCertain = !results.includes(undefined);
+    if (action.kind === "accept" || isAssumed) return "escapes";
+    let outcome: Outcome = action.kind === "translate" ? "translated" : "returns";
+    if ("chain" in action) outcome = await follow(hook, action.chain, test, depth + 1);
+    if (outcome === "escapes") return outcome;
+    if (outcome === "returns" && action.kind === "jump") continue;
+    mayHaveReturned ||= outcome === "returns";
+    if (isCertain) return mayHaveReturned ? "returns" : "translated";
+  }
+  return "returns";
+}

@@ -97,6 +97,8 @@ After=${NATS}.service
 Type=exec
 EnvironmentFile=${escapeSpecifiers(`${directory}/${ENVIRONMENT_FILE}`)}
 ${privateCopy(CONTROL_PLANE, directory, keys)}
+# systemd does not fix the owner of journals that root has copied into an existing directory.
+ExecStartPre=+/usr/bin/env chown -RP --reference=%S/${CONTROL_PLANE}/. %S/${CONTROL_PLANE}/.
 ExecStart=${quote(node)} ${ALL_IN_ONE_NODE_OPTIONS.join(" ")} ${quote(script)}
 Restart=always
 RestartSec=2

@@ -74,6 +74,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "install=plain-start": INSTALL,
   "drill=backup": RESTORE,
   "drill=restore": RESTORE,
+  "drill=journals": PACKAGES,
   "drill=restore-tar": RESTORE,
   "drill=cluster-restore": RESTORE,
   "drill=grow-init": RESTORE,

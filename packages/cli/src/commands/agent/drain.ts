@@ -2,6 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { countConnections, readDrainAnswer, requestDrain } from "@ringwall/agent";
 import { OperatorError } from "@ringwall/basics";
 import { count } from "@ringwall/client";
+import { prepareStateDirectory } from "@ringwall/installation";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { waitOption } from "../options.ts";
@@ -38,6 +39,7 @@ export function agentDrainCommand(context: CommandContext): Command {
 
 async function drain(session: Session, { stateDir, undo, wait }: DrainOptions): Promise<void> {
   const draining = undo !== true;
+  await prepareStateDirectory(stateDir);
   const id = await requestDrain(stateDir, draining).catch((error: unknown) => {
     throw fileError(`${stateDir} can't be written`, error);
   });

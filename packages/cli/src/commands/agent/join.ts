@@ -3,6 +3,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { OperatorError } from "@ringwall/basics";
 import { BusError, joinHost } from "@ringwall/bus/client";
+import { AGENT_STATE_DIRECTORY, prepareStateDirectory } from "@ringwall/installation";
 import { KeysError, parseJoinToken, withPendingKey, writeLogin } from "@ringwall/keys";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command, Option } from "commander";
@@ -35,7 +36,7 @@ export function agentJoinCommand(context: CommandContext): Command {
     )
     .addOption(
       new Option("--state-dir <dir>", "where the agent keeps its state")
-        .default("/var/lib/ringwall")
+        .default(AGENT_STATE_DIRECTORY)
         .env("RINGWALL_STATE_DIR"),
     )
     .option("-f, --file <file>", "file with the join line")
@@ -58,6 +59,7 @@ async function joinThisHost(session: Session, options: JoinCommandOptions): Prom
   const folder = join(options.stateDir, "keys");
   try {
     const text = parseJoinToken(await readJoinLine(session, options.file));
+    await prepareStateDirectory(options.stateDir);
     const log = { info: noteLogger(session), warn: noteLogger(session) };
     const signal = session.interrupted;
     const request = { text, workloads: [workload], flags: session.globals, log, signal };

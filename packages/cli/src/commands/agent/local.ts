@@ -11,6 +11,7 @@ import {
   type StoredState,
 } from "@ringwall/agent";
 import { AgentError, messageOf, OperatorError, systemCode } from "@ringwall/basics";
+import { AGENT_STATE_DIRECTORY } from "@ringwall/installation";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { type Command, Option } from "commander";
 
@@ -23,7 +24,7 @@ export interface LocalOptions {
 
 export function stateDirOption(): Option {
   return new Option("--state-dir <dir>", "directory of the stored policies")
-    .default("/var/lib/ringwall")
+    .default(AGENT_STATE_DIRECTORY)
     .env("RINGWALL_STATE_DIR");
 }
 

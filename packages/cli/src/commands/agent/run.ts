@@ -1,5 +1,5 @@
 import { OperatorError } from "@ringwall/basics";
-import { findProgram } from "@ringwall/installation";
+import { AGENT_STATE_DIRECTORY, findProgram, prepareStateDirectory } from "@ringwall/installation";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { forwardedArguments } from "../forwarded-arguments.ts";
@@ -27,6 +27,8 @@ async function run(session: Session, options: readonly string[]): Promise<void> 
   const program = findProgram("agent");
   if (!options.includes("--help")) {
     session.out.note("the agent runs until Ctrl-C; `ringwall agent status` shows what is in force");
+    if (!options.some((option) => option.startsWith("--state-dir")))
+      await prepareStateDirectory(context.environment.RINGWALL_STATE_DIR ?? AGENT_STATE_DIRECTORY);
   }
   // A child, not execProgram(): a failed agent must give the exit codes of the CLI.
   const args = [program, ...forwardedArguments(globals), ...options];

@@ -9,7 +9,9 @@ import {
   nftChecker,
 } from "@ringwall/agent";
 import { systemCode } from "@ringwall/basics";
+import { AGENT_STATE_DIRECTORY } from "@ringwall/installation";
 import type { Variables } from "./agent-settings.ts";
+import { agentUnitChecks } from "./agent-unit-checks.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 import { containerChecks } from "./container-checks.ts";
 import { guestSourceChecks } from "./guest-checks.ts";
@@ -17,7 +19,6 @@ import { versionCheck } from "./host-versions.ts";
 import { addressCheck, conntrackCheck } from "./network-checks.ts";
 import { policyChecks } from "./policy-checks.ts";
 
-const STATE_DIRECTORY = "/var/lib/ringwall";
 const WORLD_WRITABLE = 0o002;
 
 /** A test ruleset with every kind of nft statement that a compiled policy uses. */
@@ -50,12 +51,12 @@ const PROBE = `table inet ringwall_doctor {
 
 /** True if an agent has run on this host. */
 export function hasAgent(environment: Variables): boolean {
-  return existsSync(environment.RINGWALL_STATE_DIR || STATE_DIRECTORY);
+  return existsSync(environment.RINGWALL_STATE_DIR || AGENT_STATE_DIRECTORY);
 }
 
 /** Checks that this host can run an enforcing agent. */
 export async function hostChecks(environment: Variables): Promise<readonly Check[]> {
-  const stateDir = environment.RINGWALL_STATE_DIR || STATE_DIRECTORY;
+  const stateDir = environment.RINGWALL_STATE_DIR || AGENT_STATE_DIRECTORY;
   return [
     ...(platform() === "linux"
       ? [
@@ -67,6 +68,7 @@ export async function hostChecks(environment: Variables): Promise<readonly Check
           await checkNetlink(),
           conntrackCheck(conntrackUsage()),
           addressCheck(environment),
+          ...agentUnitChecks(),
           ...(hasAgent(environment) ? containerChecks(environment) : []),
           ...guestSourceChecks(environment),
           ...(await policyChecks(environment, stateDir)),

@@ -1,5 +1,5 @@
 import { execFile, execFileSync } from "node:child_process";
-import { cpSync, writeFileSync } from "node:fs";
+import { cpSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { OLDEST_SUPPORTED } from "../../packages/cli/src/doctor/host-versions.ts";
@@ -23,7 +23,8 @@ export async function packDebian(
   execFileSync("cp", ["--archive", tree.folder, folder]);
   cpSync(join(root, "deploy/debian/scripts"), join(folder, "DEBIAN"), { recursive: true });
   execFileSync("chmod", ["-R", "755", join(folder, "DEBIAN")]);
-  writeFileSync(join(folder, "DEBIAN/conffiles"), `${CONFIGURATION}\n`);
+  // postinst writes the configuration if it is missing.
+  rmSync(join(folder, CONFIGURATION));
   writeFileSync(join(folder, "DEBIAN/control"), control(tree));
   const file = join(out, `ringwall-agent_${tree.version}-${REVISION}_${architecture().debian}.deb`);
   const options = ["--root-owner-group", "-Zzstd", "-z3"];

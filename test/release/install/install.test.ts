@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { OLDEST_SUPPORTED } from "../../../packages/cli/src/doctor/host-versions.ts";
@@ -8,7 +7,7 @@ import { testGuests } from "./guests.ts";
 import type { Machine } from "./machine.ts";
 import { missingPrerequisites } from "./prerequisites.ts";
 import { testRoutes } from "./routes.ts";
-import { DENIED_PORT, documented, releaseFile, Site } from "./site.ts";
+import { buildPreviousPackage, DENIED_PORT, documented, releaseFile, Site } from "./site.ts";
 
 const NODE = "/opt/ringwall/node/bin/node";
 const AGENT_PID = "systemctl show --value -p MainPID ringwall-agent";
@@ -192,7 +191,8 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
   });
 
   it("the .deb upgrades the one without a runtime, whose agent then joins from agent.env", async () => {
-    await host.run(readFileSync(join(import.meta.dirname, "previous-package.sh"), "utf8"));
+    await buildPreviousPackage(host, "deb");
+    await host.run("dpkg --install old.deb");
     await site.handOverToken();
     await host.run(`
       sed -i "s/change-me/web-1/; s#^RINGWALL_JOIN=.*#RINGWALL_JOIN=$(cat web-1.token)#" /etc/ringwall/agent.env

@@ -20,6 +20,8 @@ create() {
   chroot "$root" sh -eu <<'COPY'
 rm -f /usr/bin/node /usr/bin/nodejs /usr/local/bin/node /usr/local/bin/ringwall \
   /usr/sbin/nats-server /usr/local/bin/nats-server
+# Container images forbid packages to start services.
+rm -f /usr/sbin/policy-rc.d
 # Boot nothing but the journal and the units that a test installs.
 rm -rf /etc/systemd/system/* /lib/systemd/system/*.target.wants /lib/systemd/system-generators
 mkdir /lib/systemd/system/sysinit.target.wants

@@ -21,8 +21,8 @@ export function testRoutes(site: () => Site): void {
     await server.run("ringwall workload admit web-1 --namespace shop");
     await host.run(`ip route replace default via ${SERVER}
       systemd-run --unit api ${NODE} --eval 'http.createServer((_, r) => r.end("hello")).listen(9090)'
-      echo '${ANNOTATIONS}' | install -m644 /dev/stdin /etc/api.annotations
-      printf 'RINGWALL_SERVICES=shop/api\\nRINGWALL_ANNOTATIONS=/etc/api.annotations\\n' >>/etc/ringwall/agent.env
+      echo '${ANNOTATIONS}' | install -m644 /dev/stdin /etc/ringwall/api.annotations
+      sed -i 's#^RINGWALL_SERVICES=$#&shop/api#; s#^RINGWALL_ANNOTATIONS=$#&/etc/ringwall/api.annotations#' /etc/ringwall/agent.env
       systemctl restart ringwall-agent`);
     await server.waitFor(`ringwall get endpoints shop/api --json | grep '"checked": *true'`);
     await server.waitFor("ringwall get endpoints shop/api | grep healthy");

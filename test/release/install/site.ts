@@ -33,6 +33,13 @@ export function releaseFile(pattern: string): string {
   return file;
 }
 
+/** Builds /root/old.deb or /root/old.rpm, which has the scripts and units of a released package. */
+export async function buildPreviousPackage(machine: Machine, format: "deb" | "rpm"): Promise<void> {
+  for (const file of ["previous-package.sh", "1df6aba3-package.tar.gz"])
+    machine.upload(join(import.meta.dirname, file));
+  await machine.run(`sh previous-package.sh ${format}`);
+}
+
 /** The server and the host `web-1` of docs/setup/install.md. */
 export class Site implements AsyncDisposable {
   readonly server: Machine;

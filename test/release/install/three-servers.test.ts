@@ -74,7 +74,7 @@ describe.skipIf(missingPrerequisites(LAN_PROGRAMS).length > 0)(
       const stop = "systemctl disable --now ringwall-control-plane ringwall-nats";
       await admin.waitFor("ringwall doctor");
       await lost.run(stop);
-      await admin.waitFor(`ringwall doctor | grep '${SERVERS.C} is down'`);
+      await admin.waitFor(`(ringwall doctor || true) | grep '${SERVERS.C} is down'`);
       await addServer(admin, await startInstalled(stack, "D"), D);
       const output = await admin.run(documented("install=cluster-replace", { A: SERVERS.C, D }));
       expect(output).toContain("3 of 3 servers are current");

@@ -1,4 +1,4 @@
-/** Checks that the packaged agent runs, and that its sandbox lets it read the files in its settings. */
+/** Checks that the packaged agent and follower run, and that the agent can read the files in its settings. */
 import { type SpawnSyncReturns, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -13,6 +13,7 @@ import {
 import { AGENT_SETTINGS, readPackagedSettings, type Variables } from "./agent-settings.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
 
+const FOLLOWER_UNIT = "ringwall-containers";
 const AGENT = "agent";
 const FILES = "agent's files";
 
@@ -38,18 +39,23 @@ const SANDBOX = [
 const PATH_VARIABLE = /^RINGWALL_(ANNOTATIONS|GUESTS|ESTATE|KEYS|NATS_(CREDS|CA|CERT|KEY))$/;
 const LIST_OR_PATH_VARIABLE = /^RINGWALL_ALWAYS_(ACCEPT|SEND)$/;
 
-/** Returns no check on a machine that does not use the agent's unit. */
+/** Returns no check on a machine that does not use their units. */
 export function agentUnitChecks(): Check[] {
-  let unit: UnitProperties | undefined;
   try {
-    unit = readUnitProperties(AGENT_UNIT);
+    const [agent, follower] = [AGENT_UNIT, FOLLOWER_UNIT].map(readUnitProperties);
+    return [
+      ...(agent ? checkAgent(agent) : []),
+      ...(follower && isInUse(follower) ? [checkUnitRuns("follower", follower)] : []),
+    ];
   } catch (error) {
     return [warn(AGENT, messageOf(error), "run doctor as root")];
   }
-  if (unit === undefined) return [];
+}
+
+function checkAgent(unit: UnitProperties): Check[] {
   const hasJoined = existsSync(join(AGENT_STATE_DIRECTORY, "keys/agents.creds"));
-  const isUsed = hasJoined || isEnabled(unit) || unit.ActiveState !== "inactive";
-  const state = isUsed ? [checkUnitRuns(AGENT, unit, Number(process.hrtime.bigint() / 1000n))] : [];
+  const isUsed = hasJoined || isInUse(unit);
+  const state = isUsed ? [checkUnitRuns(AGENT, unit)] : [];
   const settings = readPackagedSettings();
   if (settings !== undefined)
     return [...state, ...checkFiles(unit, namedFiles(settings, hasJoined))];
@@ -57,12 +63,20 @@ export function agentUnitChecks(): Check[] {
   return [...state, warn(FILES, `${AGENT_SETTINGS} can't be read`, "run doctor as root")];
 }
 
+function isInUse(unit: UnitProperties): boolean {
+  return isEnabled(unit) || unit.ActiveState !== "inactive";
+}
+
 function isEnabled({ UnitFileState = "" }: UnitProperties): boolean {
   return UnitFileState.startsWith("enabled");
 }
 
 /** Checks that a service runs, and keeps running. `nowUs` is the time of the monotonic clock. */
-export function checkUnitRuns(subject: string, unit: UnitProperties, nowUs: number): Check {
+export function checkUnitRuns(
+  subject: string,
+  unit: UnitProperties,
+  nowUs: number = Number(process.hrtime.bigint() / 1000n),
+): Check {
   const name = unit.Id?.replace(/\.service$/, "");
   const readLog = `read \`journalctl -u ${name}\``;
   if (unit.SubState === "auto-restart") return fail(subject, `${name} keeps restarting`, readLog);

@@ -91,7 +91,8 @@ export {
 export { createResolverReader, parseResolvers, type ResolverSources } from "./names/resolvers.ts";
 export type { PolicyRecord } from "./record.ts";
 export { AddressMonitor } from "./runtime/address-monitor.ts";
-export { type AgentDeps, AgentDriver } from "./runtime/agent-driver.ts";
+export type { AgentDeps } from "./runtime/agent-deps.ts";
+export { AgentDriver } from "./runtime/agent-driver.ts";
 export type { AgentLog } from "./runtime/agent-log.ts";
 export {
   AgentRuntime,

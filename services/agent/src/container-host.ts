@@ -10,7 +10,9 @@ import {
 import { messageOf } from "@ringwall/basics";
 import {
   type ContainerNote,
+  ContainerNoteKind,
   type ContainerNoteView,
+  containerNotes,
   containerNoteView,
   ProblemKind,
   type WorkloadPolicy,
@@ -100,6 +102,11 @@ export class ContainerHost {
     await this.#starting;
   }
 
+  /** Reports the notes again, because unlisted neighbours come and go without an event. */
+  refresh(): void {
+    this.#agent?.reportContainerNotes(this.#notes);
+  }
+
   view(): ContainersView {
     return {
       followed: this.followed?.problem === "",
@@ -123,9 +130,11 @@ export class ContainerHost {
 
   get #notes(): ContainerNote[] {
     const { followed } = this;
-    if (followed === undefined || followed.problem !== "") return [];
+    const neighbours = this.#guests?.unlistedNeighbours ?? [];
+    const unlisted = containerNotes(ContainerNoteKind.UNLISTED_NEIGHBOUR, neighbours);
+    if (followed === undefined || followed.problem !== "") return unlisted;
     const listed = this.#guests?.fileAddresses ?? new Set();
-    return noteContainers(followed.list, followed.projects, listed);
+    return [...noteContainers(followed.list, followed.projects, listed), ...unlisted];
   }
 
   #follow(guests: Guests): void {

@@ -89,6 +89,7 @@ export class Guests {
     this.#options = options;
     this.#log = deps.log;
     this.#found = deps.found;
+    this.#backend = deps.backend;
     this.#containers = deps.containers;
     this.#backend = deps.backend;
     this.enforcer = new TableEnforcer({
@@ -152,6 +153,11 @@ export class Guests {
   /** True on a Kubernetes node. */
   get takesPods(): boolean {
     return takesPods(this.#options);
+  }
+
+  /** The open containers and VMs that share a private bridge with a guest of the file. */
+  get unlistedNeighbours(): readonly string[] {
+    return this.#backend.unlistedNeighbours ?? [];
   }
 
   /** The addresses in the guests file. */

@@ -212,6 +212,7 @@ export class AgentProcess {
       await retireGuests(own, this.#containers?.followed, this.#observers.log);
     const checkHost = () => {
       this.#connections.checkSources();
+      this.#containers?.refresh();
       void this.#inventory.refresh();
     };
     watchHost(own, this.#telemetry, checkHost, this.#shutdown.signal);

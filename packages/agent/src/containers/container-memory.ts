@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { create, toJsonString } from "@bufbuild/protobuf";
 import { systemCode } from "@ringwall/basics";
-import { frame, removeFile, replaceFile, unframe } from "@ringwall/files";
+import { bootId, frame, removeFile, replaceFile, unframe } from "@ringwall/files";
 import type { AdmittedProjects } from "@ringwall/rendered";
 import { type ContainerList, ContainerListSchema } from "@ringwall/wire";
 import { type FoundTable, holderOf } from "../guests/guest-backend.ts";
@@ -26,6 +26,8 @@ export interface ContainerMemory {
 interface StoredMemory extends Pick<ContainerMemory, "policyVersion"> {
   readonly projects: [string, { readonly isEnforced: boolean }][];
   readonly list: string;
+  /** The kernel's boot id. */
+  readonly boot: string;
   readonly known: [string, KnownGuest][];
 }
 
@@ -45,7 +47,7 @@ export class ContainerMemoryFile {
     this.#path = join(stateDir, FILE);
   }
 
-  /** Returns undefined if there is no file. Rejects if it is damaged. */
+  /** Returns undefined if there is no file, and no containers from before a reboot. Rejects if it is damaged. */
   async load(): Promise<ContainerMemory | undefined> {
     const bytes = await readFile(this.#path).catch((thrown: unknown) => {
       if (systemCode(thrown) !== "ENOENT") throw thrown;
@@ -55,10 +57,11 @@ export class ContainerMemoryFile {
     if (!payload.ok) throw new Error(`${this.#path} can't be used: ${payload.reason}`);
     // The checksum shows that `save` wrote this text.
     const stored: StoredMemory = JSON.parse(Buffer.from(payload.value).toString("utf8"));
+    const list = parseContainerList(stored.list);
     return {
       projects: new Map(stored.projects),
       policyVersion: stored.policyVersion,
-      list: parseContainerList(stored.list),
+      list: stored.boot === (await bootId()) ? list : { ...list, containers: [] },
       known: new Map(stored.known),
     };
   }
@@ -69,6 +72,7 @@ export class ContainerMemoryFile {
       projects: [...projects],
       policyVersion,
       list: toJsonString(ContainerListSchema, list),
+      boot: await bootId(),
       known: [...known],
     };
     const text = JSON.stringify(stored);
@@ -86,7 +90,7 @@ export class ContainerMemoryFile {
 
 /**
  * Returns a remembered list with only the containers that the kernel's table still binds. Other
- * addresses may have changed hands. The boot rules bind no container, so none outlasts a reboot.
+ * addresses may have changed hands.
  */
 export function confirmedByKernel(
   list: ContainerList,

@@ -12,6 +12,7 @@ import type { GuestCheck, GuestEnforcer, GuestList, GuestStatus, HostState } fro
 import { isSameStatus } from "./guest.ts";
 import { GuestBinder, type GuestProgress, type SourcedBindings } from "./guest-binder.ts";
 import { type GuestSource, localSource, mayBeRunning, runningGuests } from "./guest-source.ts";
+import { installTable } from "./install-table.ts";
 import { describeLostRunning } from "./lost-policies.ts";
 import { OpenPods } from "./open-pods.ts";
 import { LOST_POLICIES_WAIT_MS, StartupWait } from "./startup-wait.ts";
@@ -322,10 +323,7 @@ export class TableEnforcer implements GuestEnforcer {
       }
       for (;;) {
         const next = this.#binder.bind(list, this.#source);
-        const { backend, needsContainers } = this.#options;
-        const isUnused = needsContainers && next.table.engine === undefined;
-        if (isUnused) await backend.remove();
-        const refused = isUnused ? NO_REFUSALS : await backend.install(next.table);
+        const refused = await installTable(this.#options, next.table);
         if (refused.size === 0) {
           await this.#commit(list, next);
           return NO_REFUSALS;

@@ -91,6 +91,8 @@ export interface GuestBackend {
   readonly wantsFleetAddresses?: boolean;
   /** The bridges with bound ports that still learn MAC addresses from link-local frames. */
   readonly learningBridges?: readonly string[];
+  /** The open containers and VMs that share a private bridge with a listed guest, as of `findGaps`. */
+  readonly unlistedNeighbours?: readonly string[];
   /** Returns what the source checks have dropped lately. */
   findDrops?(): Promise<readonly SourceDrops[]>;
   /** Lets routes take over ClusterIPs for this long from now. Never rejects. */

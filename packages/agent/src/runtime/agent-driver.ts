@@ -1,4 +1,4 @@
-import type { Clock, SpanEffect, StepClock } from "@ringwall/actor";
+import type { StepClock } from "@ringwall/actor";
 import { AgentError, messageOf } from "@ringwall/basics";
 import {
   FlowRecorder,
@@ -13,10 +13,8 @@ import type { ContainerNote, InventoryReport, ProblemKind } from "@ringwall/wire
 import { applyPolicy } from "../apply.ts";
 import type { EnforcementBackend } from "../backend/backend.ts";
 import { type BootState, boot } from "../boot.ts";
-import type { PolicyRecord } from "../record.ts";
 import {
   type AgentEffect,
-  type AgentEnv,
   type AgentMessage,
   DRIFT_MS,
   GUEST_TIMERS,
@@ -26,33 +24,10 @@ import {
 import type { Contact } from "../session/link.ts";
 import type { SessionStatus } from "../session/phase.ts";
 import { AgentSession } from "../session/session.ts";
-import type { PolicyStore } from "../store/policy-store.ts";
-import type { AgentLog } from "./agent-log.ts";
+import type { AgentDeps } from "./agent-deps.ts";
 import { GuestDriver, type GuestLink, type HostedGuests } from "./guest-driver.ts";
 import { Semaphore } from "./semaphore.ts";
 import type { AgentTransport } from "./transport.ts";
-
-/** The dependencies of one agent. */
-export interface AgentDeps {
-  readonly env: AgentEnv;
-  readonly store: PolicyStore;
-  readonly backend: EnforcementBackend;
-  readonly clock: Clock;
-  readonly log: AgentLog;
-  readonly count: (name: string, by: number, labels: Readonly<Record<string, string>>) => void;
-  /** Receives finished spans. If absent, spans are discarded. */
-  readonly span?: (span: SpanEffect) => void;
-  /** The longest time between drift checks, if shorter than `DRIFT_MS`. */
-  readonly driftMs?: number | undefined;
-  /** A semaphore shared by all agents in the process, which limits concurrent boots and applies. */
-  readonly semaphore: Semaphore;
-  /** The source of observed flows. If absent, flows are not recorded. */
-  readonly flows?: FlowSource | SampleSource | "no kernel";
-  /** Present if the agent enforces policies for guests. */
-  readonly guests?: HostedGuests;
-  /** Receives the stored policy, and each installed one. Problems that it reports go into the acknowledgement. */
-  readonly onPolicy?: ((record: PolicyRecord) => void) | undefined;
-}
 
 /** Runs one agent: performs its session's effects on the bus, the backend and the store. */
 export class AgentDriver {

@@ -20,6 +20,19 @@ const OTHER = body(443, ["10.0.0.9/32"]);
 const gone = (...workloads: string[]) => create(GuestPushSchema, { gone: workloads });
 
 describe("an agent with guests", () => {
+  it("repeats the report of a container that has not registered its guest", async () => {
+    const node = await GuestBench.with({});
+    const sent = () => node.ups.filter(({ guest }) => guest === "a").length;
+    const report = { addresses: ["10.244.0.2"], container: { project: "shop" } };
+    node.agent?.reportGuest("a", create(InventoryReportSchema, report));
+    const before = sent();
+    for (let seconds = 0; seconds < 30; seconds += 10) {
+      await node.send({ body: { case: "guests", value: {} } });
+      await node.advance(10_000);
+    }
+    expect(sent()).toBe(before + 1);
+  });
+
   it("installs a push with one call, answers once and claims the guests", async () => {
     const node = await GuestBench.with({ a: WIDE, b: OTHER });
     expect(node.enforcer.calls.map((list) => list.guests.size)).toEqual([0, 2]);

@@ -58,7 +58,8 @@ export class GuestReports {
   /** Sends the reports that should have registered their guests again, because they may have been lost. */
   resendContainers(registered: ReadonlySet<string>): void {
     const missing = [...this.#reports].filter(
-      ([guest, { container }]) => container !== undefined && !registered.has(guest),
+      ([guest, { container, addresses }]) =>
+        container !== undefined && addresses.length > 0 && !registered.has(guest),
     );
     this.#send(missing.map(([guest]) => guest));
   }

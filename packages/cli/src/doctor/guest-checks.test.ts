@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import {
   AgentState,
+  ContainerNoteKind,
   GuestGapKind,
   WorkloadRecordSchema,
   WorkloadStatusSchema,
@@ -85,4 +86,22 @@ it("doctor says why each guest counts as masqueraded", () => {
   const checks = guestChecks(statuses, []);
   expect(lines(checks)).toEqual(["warn masqueraded guests: a, c", "warn masqueraded guests: b"]);
   expect(checks[1]?.todo).toContain("unreadable");
+});
+
+it("doctor names the containers that no rules protect, on connected hosts", () => {
+  const host = (workload: string, kind: ContainerNoteKind, state: AgentState = AgentState.SYNCED) =>
+    create(WorkloadStatusSchema, {
+      workload,
+      state,
+      containerNotes: [{ kind, names: ["a"], count: 3 }],
+    });
+  const statuses = [
+    ...["h1", "h2", "h3", "h4"].map((id) => host(id, ContainerNoteKind.NOT_ADMITTED)),
+    host("h5", ContainerNoteKind.IPV6_PORT),
+    host("h6", ContainerNoteKind.ROOTLESS, AgentState.OFFLINE),
+  ];
+  expect(lines(guestChecks(statuses, []))).toEqual([
+    "warn not admitted: h1: a and 2 more; h2: a and 2 more; h3: a and 2 more; and on 1 more host",
+    "warn IPv6 ports: h5: a and 2 more",
+  ]);
 });

@@ -8,6 +8,7 @@ import {
   type WorkloadRecord,
   type WorkloadStatus,
 } from "@ringwall/wire";
+import { noteNames, noteText } from "../output/container-notes.ts";
 import { agentSetting, type Variables } from "./agent-settings.ts";
 import { type Check, fail, listed, MAX_LISTED, ok, warn } from "./check.ts";
 import { sourceChecks } from "./source-checks.ts";
@@ -88,8 +89,25 @@ export function guestChecks(
     ...degradedGuestChecks(statuses),
     ...strandedGuestChecks(statuses),
     ...masqueradeChecks(statuses),
+    ...containerNoteChecks(statuses),
     ...sourceChecks(statuses),
   ];
+}
+
+/** One warning for each kind of note that the connected hosts have about their containers. */
+function containerNoteChecks(statuses: readonly WorkloadStatus[]): readonly Check[] {
+  const notes = statuses
+    .filter(({ state }) => state !== AgentState.OFFLINE)
+    .flatMap(({ workload, containerNotes }) => containerNotes.map((note) => ({ workload, note })));
+  return [...groupBy(notes, ({ note }) => note.kind)].map(([kind, hosts]) => {
+    const shown = hosts
+      .slice(0, MAX_LISTED)
+      .map((each) => `${each.workload}: ${noteNames(each.note)}`);
+    const more = hosts.length - shown.length;
+    const found = [...shown, ...(more > 0 ? [`and on ${count(more, "more host")}`] : [])];
+    const { subject, todo } = noteText(kind);
+    return warn(subject, found.join("; "), todo);
+  });
 }
 
 /** A guest whose registered host is offline has no current status, so its new host's row names it. */

@@ -56,7 +56,10 @@ function uncheckedHosts(statuses: readonly WorkloadStatus[]): Check[] {
   const withGuests = new Set(statuses.map(({ host }) => host));
   const checking = new Set(enforced.map(({ host }) => host));
   const hosts = statuses
-    .filter(({ facts }) => facts.guests === "file" && facts.close_unknown !== "always")
+    .filter(
+      ({ facts }) =>
+        ["file", "containers"].includes(facts.guests ?? "") && facts.close_unknown !== "always",
+    )
     .map(({ workload }) => workload)
     .filter((id) => withGuests.has(id) && !checking.has(id));
   if (enforced.length === 0 || hosts.length === 0) return [];

@@ -141,7 +141,7 @@ export class PortBinder {
 }
 
 /** Returns the bridges, such as `docker0` and `virbr0`, whose only way out is the host. */
-function hostOnlyBridges(links: readonly Link[], routes: RouteTable): Set<string> {
+export function hostOnlyBridges(links: readonly Link[], routes: RouteTable): Set<string> {
   const bridges = new Set(routes.addressed.filter((name) => !routes.uplinks.includes(name)));
   for (const { master = "", kind, hasLocalPeer } of links) {
     if (hasLocalPeer || ![...PORT_KINDS, "dummy"].includes(kind)) bridges.delete(master);

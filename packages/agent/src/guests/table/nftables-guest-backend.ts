@@ -19,6 +19,7 @@ import type { AddressGap, AddressGaps } from "../gaps/address-gap.ts";
 import { DETACHED, findLinkGaps } from "../gaps/link-gaps.ts";
 import type { Locality } from "../gaps/local-addresses.ts";
 import { MasqueradeFinder } from "../gaps/masquerade-finder.ts";
+import { findUnlistedNeighbours } from "../gaps/unlisted-neighbours.ts";
 import type { GuestBody } from "../guest.ts";
 import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
 import { isClosingStandIn } from "../guest-record.ts";
@@ -96,6 +97,7 @@ const NONE_REFUSED: ReadonlyMap<BodyDigest, string> = new Map();
 
 /** Enforces the policies of guests in the tables `inet ringwall_guests` and `bridge ringwall_ports`. */
 export class NftablesGuestBackend implements GuestBackend {
+  unlistedNeighbours: readonly string[] = [];
   readonly #options: NftablesGuestBackendOptions;
   readonly #read: ReadHostFile;
   readonly #driver: PolicyDriver<CompiledTable>;
@@ -262,14 +264,18 @@ export class NftablesGuestBackend implements GuestBackend {
   }
 
   async findGaps(): Promise<AddressGaps> {
-    const { bindings, source } = this.#table ?? {};
+    const table = this.#table;
+    const { bindings, source } = table ?? {};
     this.#router.hairpinProblem = undefined;
-    if (!bindings?.size || source === undefined) return new Map();
+    if (!bindings?.size) this.unlistedNeighbours = [];
+    if (!table || !bindings?.size || source === undefined) return new Map();
     // In this order, a link that is created in between has no route yet.
     const routes = await this.#sources.readRoutes();
     const links = await listLinks(this.#ip).catch(() => undefined);
     if (links === undefined) return new Map([...bindings.keys()].map((each) => [each, NO_IP]));
     const network = { routes, links: new Map(links.map((link) => [link.name, link])) };
+    const bridged = { links, routes, placements: this.#ports.placements, ip: this.#ip };
+    this.unlistedNeighbours = await findUnlistedNeighbours(table, bridged);
     const portOf = (address: string) => this.#ports.portOf(address);
     this.#router.hairpinProblem = findHairpinProblem(source, network, portOf);
     const gaps = await findLinkGaps(bindings, {

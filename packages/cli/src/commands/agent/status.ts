@@ -3,15 +3,18 @@ import { OperatorError } from "@ringwall/basics";
 import { count, modeName, NOT_ENFORCING_FIX, NOT_ENFORCING_REASONS } from "@ringwall/client";
 import { bodyRules, hasOrderedRules, rulesInOrder } from "@ringwall/rendered";
 import {
+  containerNoteView,
   type NotEnforcingCause,
   RuleAction,
   RuleDirection,
   type WorkloadPolicy,
 } from "@ringwall/wire";
 import { Command } from "commander";
+import { noteNames, noteText } from "../../output/container-notes.ts";
 import { foldLine } from "../../output/fold-line.ts";
 import type { Out } from "../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
+import { type ContainerStatus, readContainerStatus } from "./container-status.ts";
 import {
   addLocalOptions,
   isOnlyInFile,
@@ -45,6 +48,11 @@ async function status({ out, context }: Session, options: LocalOptions): Promise
     record !== undefined && found !== undefined && (await backend.leavesBridgesOpen(record.policy));
   // A state directory that cannot be read is among the faults.
   const drain = await readDrainState(options.stateDir).catch(() => undefined);
+  const containers = await readContainerStatus(
+    context.environment,
+    options.stateDir,
+    record?.policy,
+  );
   const document = {
     workload: record?.workload ?? options.workload,
     stored: record === undefined ? null : describe(record),
@@ -56,8 +64,28 @@ async function status({ out, context }: Session, options: LocalOptions): Promise
     refused,
     faults,
     ...(nameProblem !== "" && { nameProblem }),
+    ...(containers && {
+      containers: { ...containers, notes: containers.notes.map(containerNoteView) },
+    }),
   };
-  out.result(document, () => statusLines(out, document, record));
+  out.result(document, () => [
+    ...statusLines(out, document, record),
+    ...(containers ? containerLines(out, containers) : []),
+  ]);
+}
+
+function containerLines(
+  { paint, columns }: Out,
+  { projects, problem, notes }: ContainerStatus,
+): string[] {
+  const texts = [
+    ...(problem === "" ? [] : [`${paint.red("not followed:")} ${problem}`]),
+    ...notes.map((note) => `${paint.yellow(`${noteText(note.kind).subject}:`)} ${noteNames(note)}`),
+  ];
+  return [
+    `projects  ${projects.join(", ") || "none admitted"}`,
+    ...texts.map((text) => " ".repeat(10) + text),
+  ].flatMap((line) => foldLine(line, columns, 10));
 }
 
 /** Asks the running agent only if the policy has domains, because a hung agent delays the answer. */

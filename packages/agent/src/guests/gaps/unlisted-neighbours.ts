@@ -1,0 +1,46 @@
+/** Finds the containers and VMs that share a private bridge with a guest of the guests file. */
+import { isGuestPort, type Link, listWithIp } from "../ports/ip-tool.ts";
+import type { Placement } from "../ports/placements.ts";
+import { hostOnlyBridges } from "../ports/port-binder.ts";
+import type { CompiledTable } from "../table/compile-table.ts";
+import type { RouteTable } from "../table/host-links.ts";
+
+interface BridgeHost {
+  readonly links: readonly Link[];
+  readonly routes: RouteTable;
+  /** Empty unless the table enforces. */
+  readonly placements: readonly Placement[];
+  /** The command that runs `ip`. */
+  readonly ip: readonly string[];
+}
+
+/** Names each neighbour by its address if the host knows that, or else by its port. Never rejects. */
+export async function findUnlistedNeighbours(
+  { bindings, options }: CompiledTable,
+  { links, routes, placements, ip }: BridgeHost,
+): Promise<readonly string[]> {
+  const inFile = placements.filter(({ address, run }) => !run && !bindings.get(address)?.isPod);
+  if (inFile.length === 0) return [];
+  const bridges = hostOnlyBridges(links, routes);
+  // A guest network closes unlisted addresses.
+  for (const name of options.guestBridges) bridges.delete(name);
+  const masters = new Map(links.map(({ index, master }) => [index, master]));
+  const shared = new Set(inFile.map(({ port }) => masters.get(port)));
+  const placed = new Set(placements.map(({ port }) => port));
+  const ports = links
+    .filter(isGuestPort)
+    .filter(
+      ({ bridge = "", index }) => bridges.has(bridge) && shared.has(bridge) && !placed.has(index),
+    );
+  if (ports.length === 0) return [];
+  const stations = await listWithIp([...ip.slice(0, -1), "bridge"], "fdb show").catch(() => []);
+  const neighbours = await listWithIp(ip, "-4 neighbour show").catch(() => []);
+  // A listed guest has no port until its policy has arrived.
+  const mayBeListed = [...bindings.values()].some(({ isWaiting, run }) => isWaiting && !run);
+  return ports.flatMap(({ name, bridge }) => {
+    const macs = stations.filter(({ ifname }) => ifname === name).map(({ mac }) => mac);
+    const address = neighbours.find(({ lladdr }) => lladdr && macs.includes(lladdr))?.dst;
+    if (typeof address !== "string") return mayBeListed ? [] : `${name} on ${bridge}`;
+    return bindings.has(address) ? [] : `${address} on ${bridge}`;
+  });
+}

@@ -1,0 +1,13 @@
+import type { BodyDigest } from "@ringwall/wire";
+import type { TableEnforcerOptions } from "./enforcer-options.ts";
+import type { GuestTable } from "./guest-backend.ts";
+
+/** Like `GuestBackend.install`, but a host that needs a table only for containers keeps none without. */
+export async function installTable(
+  { backend, needsContainers }: TableEnforcerOptions,
+  table: GuestTable,
+): Promise<ReadonlyMap<BodyDigest, string>> {
+  if (!needsContainers || table.engine !== undefined) return backend.install(table);
+  await backend.remove();
+  return new Map();
+}

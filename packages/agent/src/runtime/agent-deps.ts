@@ -1,0 +1,31 @@
+import type { Clock, SpanEffect } from "@ringwall/actor";
+import type { FlowSource, SampleSource } from "@ringwall/flow-recorder";
+import type { EnforcementBackend } from "../backend/backend.ts";
+import type { PolicyRecord } from "../record.ts";
+import type { AgentEnv } from "../session/contract.ts";
+import type { PolicyStore } from "../store/policy-store.ts";
+import type { AgentLog } from "./agent-log.ts";
+import type { HostedGuests } from "./guest-driver.ts";
+import type { Semaphore } from "./semaphore.ts";
+
+/** The dependencies of one agent. */
+export interface AgentDeps {
+  readonly env: AgentEnv;
+  readonly store: PolicyStore;
+  readonly backend: EnforcementBackend;
+  readonly clock: Clock;
+  readonly log: AgentLog;
+  readonly count: (name: string, by: number, labels: Readonly<Record<string, string>>) => void;
+  /** Receives finished spans. If absent, spans are discarded. */
+  readonly span?: (span: SpanEffect) => void;
+  /** The longest time between drift checks, if shorter than `DRIFT_MS`. */
+  readonly driftMs?: number | undefined;
+  /** A semaphore shared by all agents in the process, which limits concurrent boots and applies. */
+  readonly semaphore: Semaphore;
+  /** The source of observed flows. If absent, flows are not recorded. */
+  readonly flows?: FlowSource | SampleSource | "no kernel";
+  /** Present if the agent enforces policies for guests. */
+  readonly guests?: HostedGuests;
+  /** Receives the stored policy, and each installed one. Problems that it reports go into the acknowledgement. */
+  readonly onPolicy?: ((record: PolicyRecord) => void) | undefined;
+}

@@ -401,6 +401,7 @@ class Service<Own extends object> implements RunningService {
           slots: [...slots],
           environment: options.environment,
           readsPastedForms: true,
+          knowsContainers: true,
           servers: this.#servers?.report,
           timeUnixMs: BigInt(Date.now()),
           host: hostname(),

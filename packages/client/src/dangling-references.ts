@@ -109,6 +109,9 @@ export function unmatchedSelectors(
   for (const spec of configuration.inventory) {
     look(pathOf({ kind: "Inventory", spec }), "selector", spec.selector);
   }
+  for (const spec of configuration.containers ?? []) {
+    look(pathOf({ kind: "Containers", spec }), "hosts", spec.hosts);
+  }
   return ends;
 }
 
@@ -128,7 +131,11 @@ function findUnservedReferences(
   const serving = servingTags(estate.workloads);
   const served = new Set(serving.map((tags) => tags[SERVICE_TAG]));
   // After a dry run, the fleet lacks the outbounds that the same documents add.
-  const callers = [...estate.workloads, ...configuration.inventory];
+  const callers = [
+    ...estate.workloads,
+    ...configuration.inventory,
+    ...(configuration.containers ?? []),
+  ];
   const called = new Set(callers.flatMap(({ outbounds = [] }) => outbounds));
   const isNamed = (tags: Tags, names: ReadonlySet<string | undefined>) =>
     tags[SERVICE_TAG] === WILDCARD || names.has(tags[SERVICE_TAG]);

@@ -1,5 +1,5 @@
 import { detailOf, hostOf, sharedNodeOf } from "@ringwall/analysis";
-import { type EffectiveWorkload, presenceName } from "@ringwall/policy";
+import { documentPath, type EffectiveWorkload } from "@ringwall/policy";
 import {
   type GuestGapView,
   guestGapView,
@@ -14,7 +14,7 @@ import {
 } from "@ringwall/wire";
 import type { FleetSnapshot } from "./fleet.ts";
 import { modeName, stateName } from "./status.ts";
-import { effectiveFile, inventoryPath } from "./tree.ts";
+import { effectiveFile } from "./tree.ts";
 
 /** A workload as `get workloads` shows it: registry record, effective labels and agent status. */
 export interface WorkloadView {
@@ -62,8 +62,8 @@ export function originText(
   if (origin === undefined || origin.kind === "default") return "default";
   if (origin.kind === "registry") return source;
   if (origin.kind === "kept") return "an earlier commit; no later commit relaxed the mode";
-  const layer = effectiveFile(estate.tree, inventoryPath(origin.unit))?.layer ?? "core";
-  return `inventory ${origin.unit} (${layer})`;
+  const path = documentPath(origin.kind === "containers" ? "Containers" : "Inventory", origin.unit);
+  return `${origin.kind} ${origin.unit} (${effectiveFile(estate.tree, path)?.layer ?? "core"})`;
 }
 
 /** Returns the display name of a workload record's source. */
@@ -82,8 +82,20 @@ export function sourceName(source: WorkloadSource): string {
   }
 }
 
-function keptThough({ modeOrigin, declaredMode }: EffectiveWorkload): string {
-  return modeOrigin.kind === "kept" ? keptReason(declaredMode) : "";
+/** Agents cannot set their own labels, so those of their records came from `workload admit`. */
+function labelSource(record: WorkloadRecord | undefined, source: string): string {
+  if (record?.container !== undefined) return "container";
+  return record?.source === WorkloadSource.AGENT ? "operator" : source;
+}
+
+function withdrawnDetail(...given: Parameters<typeof detailOf>): string {
+  const detail = "no Containers document admits it, so no rule allows its calls";
+  return [detail, detailOf(...given)].filter((part) => part !== "").join("; ");
+}
+
+function keptThough({ modeOrigin, declaredMode, isWithdrawn }: EffectiveWorkload): string {
+  if (modeOrigin.kind !== "kept") return "";
+  return isWithdrawn ? "no Containers document admits it" : keptReason(declaredMode);
 }
 
 /** Describes what the inventory says about a workload that stays enforced. */
@@ -145,12 +157,7 @@ export function workloadViews(
       labels: Object.entries(effective.labels).map(([key, value]) => ({
         key,
         value,
-        // Agents cannot set their own labels, so these came from `workload admit`.
-        source: originText(
-          estate,
-          effective.labelOrigins[key],
-          record?.source === WorkloadSource.AGENT ? "operator" : source,
-        ),
+        source: originText(estate, effective.labelOrigins[key], labelSource(record, source)),
       })),
       mode: (node ?? effective).mode,
       modeSource: node
@@ -162,7 +169,9 @@ export function workloadViews(
       state: status === undefined ? "OFFLINE" : stateName(status.state),
       detail: lacksKey(record)
         ? `${isRevoked(record) ? "revoked" : "has not joined"}; rejoin it with \`ringwall token create --id ${id}\``
-        : detailOf(record, status),
+        : effective.isWithdrawn
+          ? withdrawnDetail(record, status)
+          : detailOf(record, status),
       ...notEnforcingField(byId.get(hostOf(record)) ?? status),
       ...(status?.guestGaps.length ? { gaps: status.guestGaps.map(guestGapView) } : {}),
       ...(status?.sourceDrops.length
@@ -171,7 +180,7 @@ export function workloadViews(
       addresses: effective.workload.addresses,
       services: (record?.rows ?? []).map((row) => row.service),
       outbounds: effective.outbounds,
-      presence: record === undefined ? "live" : presenceName(record.presence),
+      presence: effective.workload.presence,
       source,
       namespace: record?.namespace ?? "",
       attributes: record?.attributes ?? {},

@@ -6,6 +6,7 @@ import {
   findLockedOutWorkloads,
   isClusterRuleset,
   modeChange,
+  setsLabelsOrModes,
   type WorkloadSpec,
 } from "@ringwall/policy";
 import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
@@ -18,11 +19,9 @@ import type { Operator } from "./operator.ts";
 /** The effect of a commit that changes no mode. */
 export const NO_EFFECT: ModeEffect = { weakened: [], kept: [], closed: [] };
 
-const INVENTORY = /^policy\/inventory\//;
-
 /**
  * Previews a change's effect on modes, by evaluating the inventory before and after it against the
- * registry's current labels. Only changes to inventory documents affect modes.
+ * registry's current labels. Only Inventory and Containers documents affect modes.
  */
 export async function modeEffect(
   operator: Operator,
@@ -32,9 +31,9 @@ export async function modeEffect(
   return computeModeEffect(await readBeforeAfter(operator, { puts, removals }));
 }
 
-/** True if a change writes or removes an inventory document, and so may affect modes. */
+/** True if a change writes or removes an Inventory or Containers document, and so may affect modes. */
 export function touchesInventory({ puts, removals }: Pick<Change, "puts" | "removals">): boolean {
-  return [...puts, ...removals].some(({ path }) => INVENTORY.test(path));
+  return [...puts, ...removals].some(({ path }) => setsLabelsOrModes(path));
 }
 
 /** Like `modeEffect`, for before and after configurations that are already loaded. */

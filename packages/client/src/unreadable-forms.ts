@@ -18,12 +18,14 @@ const KINDS: ReadonlySet<DocumentKind | undefined> = new Set<DocumentKind>([
 
 /**
  * Throws OperatorError `refused` if a document has a netmask, an address range or `6000:6010`, and
- * a service may be too old for it. Such a service would stop at the commit, and render no later one.
+ * a service may be too old for it, or for a Containers document. Such a service would stop at the
+ * commit, and render no later one.
  */
 export async function refuseUnreadableForms(
   operator: Operator,
   puts: readonly Put[],
 ): Promise<void> {
+  await refuseUnknownContainers(operator, puts);
   const found = findPastedForm(puts);
   if (found === undefined) return;
   const services = await listServicesWithRenderer(operator);
@@ -37,6 +39,22 @@ export async function refuseUnreadableForms(
   throw new OperatorError("refused", `${reason}; nothing was written`, {
     lines: [found.path],
     hint: `${old ? "finish the upgrade" : "start a renderer"}, or use forms such as 10.0.0.0/16 and 6000-6010`,
+  });
+}
+
+/** Every service must know containers: an older registrar would drop them from their records. */
+async function refuseUnknownContainers(operator: Operator, puts: readonly Put[]): Promise<void> {
+  const found = puts.find(({ path }) => readPath(path)?.kind === "Containers");
+  if (found === undefined) return;
+  const services = await listServicesWithRenderer(operator);
+  const old = services?.find(({ knowsContainers }) => !knowsContainers);
+  if (services !== undefined && old === undefined) return;
+  const reason = old
+    ? `${old.service} ${old.instance} is too old for Containers documents`
+    : "no renderer has confirmed that it can read Containers documents";
+  throw new OperatorError("refused", `${reason}; nothing was written`, {
+    lines: [`${found.layer}/${found.path}`],
+    hint: old ? "finish the upgrade" : "start a renderer",
   });
 }
 

@@ -14,6 +14,7 @@ export function compareConfigurations(older: Configuration, newer: Configuration
   const addressGroups = diffLists(older.addressGroups, newer.addressGroups);
   const routes = diffLists(older.routes, newer.routes);
   const inventory = diffLists(older.inventory, newer.inventory);
+  const containers = diffLists(older.containers ?? [], newer.containers ?? []);
   const clusterServices = diffLists(older.clusterServices ?? [], newer.clusterServices ?? []);
   const pick = (side: "removed" | "added"): Configuration => ({
     rulesets: rulesets[side],
@@ -21,6 +22,7 @@ export function compareConfigurations(older: Configuration, newer: Configuration
     addressGroups: addressGroups[side],
     routes: routes[side],
     inventory: inventory[side],
+    containers: containers[side],
     clusterServices: clusterServices[side],
   });
   return { before: pick("removed"), after: pick("added") };

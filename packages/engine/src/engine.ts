@@ -149,6 +149,7 @@ export class Engine {
     yield* this.#applyWorkloads(workloads);
     // Free the change list early. On the first flush it holds the whole fleet.
     workloads.length = 0;
+    yield* state.fleet.applyContainers(WORKLOADS_PER_STEP);
     if (configuration !== undefined && comparison !== undefined) {
       yield* state.applyConfiguration(configuration, comparison);
     }

@@ -22,6 +22,7 @@ import { RuleLists } from "./rules/rule-lists.ts";
 import { RulesetStore } from "./rules/ruleset-store.ts";
 import { StringInterner } from "./store/string-interner.ts";
 import { YieldBudget } from "./store/yield-budget.ts";
+import { Containers } from "./workloads/containers.ts";
 import { Fleet } from "./workloads/fleet.ts";
 import { Inventory } from "./workloads/inventory.ts";
 import { Quarantines } from "./workloads/quarantines.ts";
@@ -52,11 +53,12 @@ export class EngineState {
   readonly names = new VirtualNames();
   readonly decisions: RouteDecisions = new RouteDecisions(this);
   readonly routes: RouteStore = new RouteStore(this);
+  readonly rulesetStore = new RulesetStore(this.labels, this.sources);
+  readonly containers = new Containers(this.rulesetStore);
   readonly roles: Roles = new Roles(this);
   readonly fleet: Fleet = new Fleet(this);
   readonly peers: PeerSets = new PeerSets(this);
   readonly sitePeers: SitePeers = new SitePeers(this);
-  readonly rulesetStore = new RulesetStore(this.labels, this.sources);
   readonly lists = new RuleLists(this.labels, this.rulesetStore);
   readonly classes: PolicyClasses = new PolicyClasses(this);
   readonly bodies: Bodies = new Bodies(this);
@@ -99,6 +101,8 @@ export class EngineState {
   ): Generator<void, void> {
     if (before.routes.length + after.routes.length > 0)
       this.clusterCallers.configure(configuration.routes);
+    if ([before, after].some((each) => each.inventory.length > 0 || each.containers?.length))
+      this.containers.configure(configuration);
     return applyUnitDiff(before.inventory, after.inventory, this.inventory);
   }
 

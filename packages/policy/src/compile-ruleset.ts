@@ -7,7 +7,7 @@ import {
 } from "@ringwall/rendered/decide";
 import { Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { type AuthoredRule, authoredRules } from "./authored-rules.ts";
-import { MARKER_RULESET } from "./cluster/marker-ruleset.ts";
+import { isMarkerRuleset } from "./cluster/marker-ruleset.ts";
 import { type EntryPorts, entriesKey, portsOfEntries } from "./entry-ports.ts";
 import { peerPrefixes } from "./except.ts";
 import type { ActionName, EntrySpec, PeerSpec, RuleSpec, RulesetSpec, TierName } from "./model.ts";
@@ -85,7 +85,7 @@ export function compileRuleset(spec: RulesetSpec, context: CompileContext): Poli
   const compiled: PolicyRule[] = [];
   for (const authored of authoredRules(spec))
     compiled.push(...compileRule(spec, authored, context));
-  if (spec.name === MARKER_RULESET) return compiled;
+  if (isMarkerRuleset(spec)) return compiled;
   if (spec.tier === undefined && spec.rules !== undefined) compiled.push(CLOSED_IN);
   if (spec.tier === undefined && spec.outbound !== undefined) compiled.push(CLOSED_OUT);
   return compiled;

@@ -72,6 +72,9 @@ export type FindingRule =
   | "workload-duplicate"
   | "mode"
   | "service-key"
+  // Containers.
+  | "project"
+  | "namespace"
   // Alert sinks.
   | "url"
   | "format"

@@ -19,7 +19,7 @@ export {
   NODE_LABEL_PREFIX,
   OVERFLOW_LABEL,
 } from "./cluster/labels.ts";
-export { withNewPodDecision } from "./cluster/marker-ruleset.ts";
+export { projectsRuleset, withNewPodDecision } from "./cluster/marker-ruleset.ts";
 export {
   clusterHoldReason,
   followsCluster,
@@ -57,6 +57,17 @@ export {
   joinPolicyRules,
   type PolicyRule,
 } from "./compile-ruleset.ts";
+export {
+  type Grants,
+  grantedLabels,
+  grantsOnHost,
+  mayHostContainers,
+  NO_GRANTS,
+  sortedContainers,
+  withinGrants,
+} from "./containers/grants.ts";
+export { containerLabels, isContainerLabel, PROJECT_LABEL } from "./containers/labels.ts";
+export { ProjectDecider } from "./containers/project-decider.ts";
 export { diffLists } from "./diff-lists.ts";
 export {
   type AssembledConfiguration,
@@ -110,6 +121,7 @@ export {
   effectiveMode,
   effectiveWorkload,
   effectiveWorkloads,
+  hostLookup,
   type InventoryIndex,
   indexInventory,
   type Origin,
@@ -138,7 +150,12 @@ export {
   documentText,
   type Restriction,
 } from "./permissions/document-versions.ts";
-export { findOperatorOnly, isInventoryPath, mayBeGuardrail } from "./permissions/operator-only.ts";
+export {
+  findOperatorOnly,
+  isInventoryPath,
+  mayBeGuardrail,
+  setsLabelsOrModes,
+} from "./permissions/operator-only.ts";
 export { readVersions } from "./permissions/read-versions.ts";
 export {
   ALL_PORTS,

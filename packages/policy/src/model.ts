@@ -183,6 +183,29 @@ export interface InventorySpec {
   readonly outbounds?: readonly string[];
 }
 
+/**
+ * Admits the Docker or Podman containers of one project on some hosts. On each host, each service
+ * becomes a guest with the labels `compose/project` and `compose/service`.
+ */
+export interface ContainersSpec {
+  /** If several documents admit a project on a host, the first name wins for each label and the namespace. */
+  readonly name: string;
+  /** A note for people, such as a ticket number. It has no effect. */
+  readonly description?: string;
+  /** The Compose project, or the value of the container label `ringwall.io/guest`. */
+  readonly project: string;
+  /** Selects the hosts that may run the project. Each of them can claim any of its services. */
+  readonly hosts: SelectorSpec;
+  /** Further labels for all its guests. */
+  readonly labels?: Readonly<Record<string, string>>;
+  /** The mode of its guests. Among these documents and inventory selectors, the strictest mode wins. */
+  readonly mode?: ModeName;
+  /** The namespace in which its containers may serve. Without one, they serve nothing. */
+  readonly namespace?: string;
+  /** Services that its guests call through routes, as `namespace/service`. */
+  readonly outbounds?: readonly string[];
+}
+
 /** The source or destination of a test. Set exactly one key. */
 export interface PartySpec {
   readonly workloads?: SelectorSpec;
@@ -240,6 +263,7 @@ export interface Configuration {
   readonly addressGroups: readonly AddressGroupSpec[];
   readonly routes: readonly TrafficRouteSpec[];
   readonly inventory: readonly InventorySpec[];
+  readonly containers?: readonly ContainersSpec[];
   /** They take effect through `withClusterPolicies`. */
   readonly kubernetesPolicies?: readonly KubernetesPoliciesSpec[];
   /** The Services that routes with `clusterIP` name. `withClusterPolicies` adds them. */
@@ -297,6 +321,8 @@ export interface WorkloadSpec {
   readonly local?: LocalSpec;
   /** The id of the workload that this one runs on, if it is a guest. */
   readonly host?: string;
+  /** Set if the guest stands for containers. `namespace` is the one that its rows were accepted for. */
+  readonly container?: { readonly project: string; readonly namespace: string };
   readonly rows: readonly RowSpec[];
   readonly outbounds: readonly string[];
   readonly presence: "live" | "stale" | "draining" | "expired";

@@ -9,6 +9,7 @@ import {
   Silence,
   type WorkloadRecord,
 } from "@ringwall/wire";
+import { containerLabels } from "./containers/labels.ts";
 import { Interner } from "./interner.ts";
 import type { RowSpec, WorkloadSpec } from "./model.ts";
 
@@ -42,9 +43,10 @@ export function presenceName(presence: Presence): WorkloadSpec["presence"] {
 /** Converts a stored workload record to the form used for rendering and analysis. */
 export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
   const bridgeAddresses = readBridgeAddresses(record.attributes);
+  const { container, namespace } = record;
   return {
     id: record.id,
-    labels: shared(stringMaps, record.labels),
+    labels: shared(stringMaps, container ? containerLabels(container) : record.labels),
     // The copy drops the spare capacity of a decoded array.
     addresses: record.addresses.slice(),
     rows: rowSpecs(record),
@@ -52,6 +54,7 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
     presence: presenceName(record.presence),
     enforced: record.enforced,
     ...(record.host !== "" && { host: record.host }),
+    ...(container && { container: { project: container.project, namespace } }),
     ...(bridgeAddresses.length > 0 && { bridgeAddresses }),
     ...(record.rows.length > 0 && healthOf(record)),
     ...(record.localAddresses.length > 0 && localOf(record)),

@@ -44,4 +44,4 @@ export {
 export { knownDifference, setDifference } from "./set-difference.ts";
 export { endpointSet, peerSet } from "./sets.ts";
 export { varintBytes, WireWriter } from "./wire-writer.ts";
-export { withRules } from "./with-rules.ts";
+export { withProjectMarkers, withRules } from "./with-rules.ts";

@@ -11,7 +11,17 @@ import {
 } from "@ringwall/wire";
 import { canonical } from "./canonical.ts";
 import type { BodyRule } from "./decide/body-rules.ts";
+import { isMarker, MARKER_PREFIXES } from "./markers.ts";
 import { peerSet } from "./sets.ts";
+
+/** Adds the markers of container projects from `source` to a policy that has none. */
+export function withProjectMarkers(policy: WorkloadPolicy, source: WorkloadPolicy): WorkloadPolicy {
+  const markers = source.inboundRules.filter(
+    (rule) => isMarker(rule) && rule.ruleId.startsWith(MARKER_PREFIXES.containers),
+  );
+  if (markers.length === 0) return policy;
+  return canonical({ ...policy, inboundRules: [...policy.inboundRules, ...markers] });
+}
 
 /** Replaces a policy's rules. A rule stays in `inboundRules` as long as that list can express it. */
 export function withRules(policy: WorkloadPolicy, rules: readonly BodyRule[]): WorkloadPolicy {

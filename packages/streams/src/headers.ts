@@ -21,6 +21,8 @@ export const HEADER = {
   guestAddresses: "Rw-Guest-Addresses",
   /** Tells apart guests that reuse an id. */
   guestInstance: "Rw-Guest-Instance",
+  /** The project of a guest that stands for containers. */
+  guestProject: "Rw-Guest-Project",
   /** The prefixes from which a host's guests get their addresses, separated by commas. */
   guestNetworks: "Rw-Guest-Networks",
   /** Present on the record of a pod that is on its node's network, and so needs no agent. */

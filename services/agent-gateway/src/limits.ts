@@ -75,6 +75,10 @@ export const OFFLINE_RETENTION_MS = 24 * 3600 * 1000;
 /** Maximum number of guests that are remembered from a host's list, beyond the number of its own. */
 export const FOREIGN_GUESTS_PER_HOST = 1000;
 
+/** Maximum number and total size of the reports about containers that are kept for one host. */
+export const CONTAINER_REPORTS_PER_HOST = 1024;
+export const CONTAINER_REPORT_BYTES = 2 * 1024 * 1024;
+
 /** Maximum number of gaps that are kept of those that a host reports for one guest. */
 export const GAPS_PER_GUEST = 8;
 

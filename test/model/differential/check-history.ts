@@ -47,6 +47,7 @@ export function checkHistory(seed: number): void {
     quarantines: seed % 3 === 0,
     pods: seed % 5 < 2,
     local: seed % 7 < 3,
+    containers: seed % 11 < 5,
   });
   const chance = new SeededRandom(derivedSeed(seed, "expansion"));
   const history = writer.begin();
@@ -82,6 +83,7 @@ function shareUnits(history: SourceChange[]): void {
       addressGroups: share(addressGroups),
       routes: share(routes),
       inventory: share(inventory),
+      containers: share(change.configuration.containers ?? []),
     };
     history[index] = { ...change, configuration };
   });
@@ -152,6 +154,7 @@ function restated({ configuration, workloads }: SourceState, chance: SeededRando
         addressGroups: chance.shuffled(copy.addressGroups),
         routes: chance.shuffled(copy.routes),
         inventory: chance.shuffled(copy.inventory),
+        containers: chance.shuffled(copy.containers ?? []),
         clusterServices: chance.shuffled(copy.clusterServices ?? []),
       },
     },

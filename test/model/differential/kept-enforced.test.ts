@@ -7,7 +7,10 @@ import { expect, it } from "vitest";
 it("the engine's list of workloads that stay enforced equals a full scan after every change", () => {
   let kept = 0;
   for (let seed = 1; seed <= 20; seed += 1) {
-    const history = new HistoryGenerator(seed, { quarantines: seed % 2 === 0 });
+    const history = new HistoryGenerator(seed, {
+      quarantines: seed % 2 === 0,
+      containers: seed % 3 === 0,
+    });
     const engine = new Engine();
     const workloads = new Map<string, WorkloadSpec>();
     let configuration: Configuration | undefined;

@@ -10,7 +10,8 @@ import {
   selectedAddresses,
   TIERS,
 } from "./authored.ts";
-import { byBytes, effective, selects } from "./inventory.ts";
+import { membersOf } from "./containers.ts";
+import { byBytes, selects } from "./inventory.ts";
 import { domainCovers, interfaceCovers } from "./names.ts";
 import { nameOf, nameOfNumber, portsOf, typesOf } from "./protocols.ts";
 
@@ -50,10 +51,7 @@ export class PacketOracle {
 
   constructor(configuration: Configuration, workloads: Iterable<WorkloadSpec>) {
     this.#configuration = configuration;
-    this.#members = Array.from(workloads, (workload) => ({
-      workload,
-      ...effective(workload, configuration),
-    }));
+    this.#members = membersOf(configuration, workloads);
     this.#rulesets = configuration.rulesets
       .filter(({ enabled }) => enabled !== false)
       .map((ruleset) => ({ ruleset, rules: authoredOf(ruleset, configuration) }));

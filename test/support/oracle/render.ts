@@ -7,7 +7,7 @@ import {
   EnforcementMode,
   PeerSetSchema,
 } from "@ringwall/wire";
-import { effective } from "./inventory.ts";
+import { membersOf } from "./containers.ts";
 import { type ExceededLimit, refusalOf } from "./limits.ts";
 import { quarantinedOf, withoutBridges } from "./quarantines.ts";
 import { type OracleRoute, routesOf, skippedRows } from "./routes.ts";
@@ -59,10 +59,7 @@ export function renderByDefinition(
   configuration: Configuration,
   workloads: Iterable<WorkloadSpec>,
 ): OracleResult {
-  const members = Array.from(workloads, (workload) => ({
-    workload,
-    ...effective(workload, configuration),
-  }));
+  const members = membersOf(configuration, workloads);
   const quarantined = quarantinedOf(
     configuration,
     members.map(({ workload }) => workload),

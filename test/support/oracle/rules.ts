@@ -10,6 +10,7 @@ import {
   namedPrefixes,
   selectedAddresses,
 } from "./authored.ts";
+import { markersOf } from "./containers.ts";
 import { byBytes, selects } from "./inventory.ts";
 import { domainText } from "./names.ts";
 import { enumValueOf, nameOf, type Ports, portsOf, typesOf } from "./protocols.ts";
@@ -81,7 +82,7 @@ function rulesOnHost(
         return render(rule, peerCidrs);
       }),
     }));
-  return ({ labels }) => {
+  return ({ labels, workload }) => {
     const own = rulesets.filter(({ ruleset }) => selects(ruleset.scope, labels));
     const rules = own.flatMap((each) => each.rules);
     const isClosed = (direction: Direction) =>
@@ -91,8 +92,14 @@ function rulesOnHost(
     );
     if (isClosed("inbound") && hasInboundBaseline) rules.push(...closing("closed-in", "inbound"));
     if (isClosed("outbound")) rules.push(...closing("closed-out", "outbound"));
+    for (const id of markersOf(workload, configuration, members)) rules.push(...marker(id));
     return rules.sort((a, b) => byBytes(a.id, b.id));
   };
+}
+
+function marker(id: string): OracleRule[] {
+  const rule = { id, order: 0, peers: [], entries: [{ protocol: "tcp" }] };
+  return render({ ...rule, direction: "inbound", action: "allow", tier: "ordinary" }, []);
 }
 
 function closing(id: string, direction: Direction): OracleRule[] {

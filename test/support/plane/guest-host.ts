@@ -13,7 +13,7 @@ import { MemoryBackend } from "@ringwall/agent/testing";
 import { type Bus, connectBus } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
-import type { WorkloadPolicy } from "@ringwall/wire";
+import type { InventoryReport, WorkloadPolicy } from "@ringwall/wire";
 import type { GuestFlowSource } from "../../../packages/flow-recorder/src/guests/guest-flow-source.ts";
 
 const CURRENT_AGENT = {
@@ -30,6 +30,7 @@ interface StartOptions {
   readonly release?: typeof CURRENT_AGENT;
   /** Default: the guests' flows are not recorded. */
   readonly flowSource?: GuestFlowSource;
+  readonly facts?: Readonly<Record<string, string>>;
 }
 
 interface MemoryGuests {
@@ -48,6 +49,8 @@ export class GuestHost implements AsyncDisposable {
   readonly #directory: string;
   /** The address of each guest that runs here. */
   readonly #running = new Map<string, string>();
+  /** What is reported about a guest besides its address. */
+  readonly #details = new Map<string, Partial<InventoryReport>>();
   #process:
     | { runtime: AgentRuntime; agent: AgentDriver; guests: MemoryGuests; bus?: Bus }
     | undefined;
@@ -59,7 +62,11 @@ export class GuestHost implements AsyncDisposable {
   }
 
   /** Restores the stored policies, without connecting. */
-  async start({ release = CURRENT_AGENT, flowSource }: StartOptions = {}): Promise<void> {
+  async start({
+    release = CURRENT_AGENT,
+    flowSource,
+    facts = {},
+  }: StartOptions = {}): Promise<void> {
     await this[Symbol.asyncDispose]();
     const runtime = new release.AgentRuntime({
       agentVersion: "test",
@@ -75,6 +82,7 @@ export class GuestHost implements AsyncDisposable {
     const store = new release.FileStore(this.id, this.#directory);
     const agent = await runtime.add({
       workload: this.id,
+      facts,
       store,
       backend: new release.MemoryBackend(),
       guests: { ...guests, ...(flowSource && { flows: { source: flowSource, enforcer } }) },
@@ -90,7 +98,12 @@ export class GuestHost implements AsyncDisposable {
   }
 
   /** Starts a guest with this address, or stops it without one, as a `--guests` file would. */
-  async setGuest(workload: string, address?: string): Promise<void> {
+  async setGuest(
+    workload: string,
+    address?: string,
+    details?: Partial<InventoryReport>,
+  ): Promise<void> {
+    if (details !== undefined) this.#details.set(workload, details);
     if (address === undefined) this.#running.delete(workload);
     else this.#running.set(workload, address);
     await this.#bind([workload]);
@@ -146,7 +159,8 @@ export class GuestHost implements AsyncDisposable {
     );
     for (const workload of changed) {
       const address = this.#running.get(workload);
-      agent.reportGuest(workload, inventoryReport({ addresses: address ? [address] : [] }));
+      const report = inventoryReport({ addresses: address ? [address] : [] });
+      agent.reportGuest(workload, Object.assign(report, this.#details.get(workload)));
     }
     await guests.enforcer.settled();
   }

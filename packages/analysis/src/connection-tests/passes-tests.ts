@@ -1,6 +1,11 @@
 import { packetCidr } from "@ringwall/addresses";
 import { type Configuration, containsCidr, type WorkloadSpec } from "@ringwall/policy";
-import { effectiveLabels, labelFilter, rulesetFilter } from "../connections/selector-filters.ts";
+import {
+  effectiveLabels,
+  filterFleet,
+  labelFilter,
+  rulesetFilter,
+} from "../connections/selector-filters.ts";
 import { failedTests } from "./failed-tests.ts";
 
 /** Each prefix is compared with every address, so more of them cost more than a full evaluation. */
@@ -42,7 +47,7 @@ export function surelyPassesTests(
   return (
     failedTests(
       { ...configuration, rulesets },
-      workloads.filter((_, at) => isKept[at]),
+      filterFleet(workloads, (at) => isKept[at] === true),
     ).length === 0
   );
 }

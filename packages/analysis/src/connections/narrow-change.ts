@@ -1,5 +1,5 @@
 import { authoredRules, type Configuration, diffLists, type WorkloadSpec } from "@ringwall/policy";
-import { effectiveLabels, labelFilter, rulesetFilter } from "./selector-filters.ts";
+import { effectiveLabels, filterFleet, labelFilter, rulesetFilter } from "./selector-filters.ts";
 
 type Change = [before: Configuration, after: Configuration, workloads: readonly WorkloadSpec[]];
 
@@ -10,7 +10,7 @@ type Change = [before: Configuration, after: Configuration, workloads: readonly 
  */
 export function narrowChange(...change: Change): Change {
   const [before, after, workloads] = change;
-  const definitions = ["inventory", "services", "addressGroups"] as const;
+  const definitions = ["inventory", "containers", "services", "addressGroups"] as const;
   if (definitions.some((list) => before[list] !== after[list])) return change;
   const { removed, added } = diffLists(before.rulesets, after.rulesets);
   const labels = effectiveLabels(after, workloads);
@@ -24,6 +24,6 @@ export function narrowChange(...change: Change): Change {
   return [
     { ...before, rulesets: older },
     { ...after, rulesets: newer },
-    workloads.filter((_, at) => isSubject(labels[at]) || isPeer(labels[at])),
+    filterFleet(workloads, (at) => isSubject(labels[at]) || isPeer(labels[at])),
   ];
 }

@@ -35,6 +35,16 @@ export function effectiveLabels(
   return workloadRoles({ ...configuration, inventory }, workloads).map(({ labels }) => labels);
 }
 
+/** Filters a fleet, but keeps the hosts of the remaining containers, whose labels depend on them. */
+export function filterFleet(
+  workloads: readonly WorkloadSpec[],
+  isKept: (at: number) => boolean,
+): WorkloadSpec[] {
+  const guests = workloads.filter(({ container }, at) => container !== undefined && isKept(at));
+  const hosts = new Set(guests.map(({ host }) => host));
+  return workloads.filter(({ id }, at) => hosts.has(id) || isKept(at));
+}
+
 /** Returns a test that is true for all labels that one of the selectors matches. */
 export function labelFilter(selectors: readonly SelectorSpec[]): (labels?: Labels) => boolean {
   const byKeys = groupBy(selectors.map(listingTerms), (terms) =>

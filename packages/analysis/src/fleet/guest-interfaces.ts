@@ -13,6 +13,7 @@ export function guestInterfaceFindings(
   const guests = effectiveWorkloads(
     configuration,
     workloads.filter(({ host }) => host !== undefined),
+    workloads,
   );
   const findings = configuration.rulesets.flatMap(({ enabled, scope, rules = [] }, index) =>
     rules.flatMap((rule, position): Finding[] => {

@@ -48,7 +48,11 @@ function withOtherAddresses(
 ): ConnectionVerdict {
   const { configuration, fleet } = question;
   const { outbound, addresses: sources, allowed } = verdict;
-  const [sender] = effectiveWorkloads(configuration, fleet.find(outbound?.workload ?? ""));
+  const [sender] = effectiveWorkloads(
+    configuration,
+    fleet.find(outbound?.workload ?? ""),
+    fleet.workloads,
+  );
   if (outbound === undefined || sender === undefined || outbound.allowed !== allowed)
     return verdict;
   const all = splitAllAddresses(configuration, sender);

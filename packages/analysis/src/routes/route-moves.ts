@@ -77,7 +77,9 @@ export function routeEffect(
 ): RouteEffect {
   const hasCallers =
     [before, after].some(hasClusterRoutes) ||
-    [...workloads, ...after.inventory].some(({ outbounds }) => outbounds?.length);
+    [...workloads, ...after.inventory, ...(after.containers ?? [])].some(
+      ({ outbounds }) => outbounds?.length,
+    );
   if (!hasCallers) return { moves: [], routeWarnings: [] };
   const newer = new RouteModel(after, workloads);
   const calls = listCalls(new RouteModel(before, workloads), newer);

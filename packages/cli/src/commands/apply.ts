@@ -63,8 +63,8 @@ const FOLLOW_UP_RULES = new Set(["service-unknown", "address-group-unknown", "in
 export function applyCommand(context: CommandContext): Command {
   const command = new Command()
     .description(
-      "Commits Ruleset, Service, AddressGroup, TrafficRoute, Inventory, KubernetesPolicies and AlertSink " +
-        "documents in one step.\nA directory is a declared repo (targets/ and gateways/) or any " +
+      "Commits Ruleset, Service, AddressGroup, TrafficRoute, Inventory, Containers, KubernetesPolicies and " +
+        "AlertSink documents in one step.\nA directory is a declared repo (targets/ and gateways/) or any " +
         "folder of YAML or JSON files; - is stdin.\nWith --file, nothing is deleted. All findings are " +
         "shown at once, with file, line and path.\nWith --repo, the live configuration is made " +
         "to match the repo: once the plan passes its safety gates, documents that the repo no " +

@@ -47,6 +47,7 @@ const LIST_COMMANDS: Readonly<Record<string, string>> = {
   "address-group": "get address-groups",
   "traffic-route": "get traffic-routes",
   inventory: "get inventory",
+  containers: "get containers",
   "connection-tests": "test",
 };
 

@@ -117,8 +117,8 @@ function checkRemovals(
   const lines = foreign.map((key) => {
     const origin = labelOrigins[key];
     if (!Object.hasOwn(labels, key) || origin === undefined) return `${key} is not set`;
-    return origin.kind === "inventory"
-      ? `${key}=${labels[key]} comes from inventory document ${origin.unit}`
+    return "unit" in origin
+      ? `${key}=${labels[key]} comes from ${origin.kind} document ${origin.unit}`
       : `${key}=${labels[key]} was set when the workload was registered`;
   });
   throw new OperatorError(

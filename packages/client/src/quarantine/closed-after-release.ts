@@ -15,7 +15,7 @@ export function closedAfterRelease(
   const lifted = new Set(quarantines.flatMap(({ rulesets }) => rulesets));
   const released = quarantines.map(({ workload }) => workload);
   return findLockedOutWorkloads(
-    { ...configuration, inventory: [] },
+    { ...configuration, inventory: [], containers: [] },
     { ...configuration, rulesets: configuration.rulesets.filter((each) => !lifted.has(each)) },
     workloads.map(({ workload }) => ({ ...workload, enforced: !released.includes(workload.id) })),
   );

@@ -10,6 +10,7 @@ import { Links } from "../store/links.ts";
 import { MarkSet } from "../store/mark-set.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
 import { SequenceInterner } from "../store/sequence-interner.ts";
+import type { Containers } from "../workloads/containers.ts";
 import type { Fleet } from "../workloads/fleet.ts";
 import type { Roles } from "../workloads/roles.ts";
 import type { Site } from "../workloads/sites.ts";
@@ -18,6 +19,7 @@ import type { PolicyClass } from "./policy-class.ts";
 
 interface PolicyClassesDeps {
   readonly rulesetStore: RulesetStore;
+  readonly containers: Containers;
   readonly decisions: RouteDecisions;
   readonly fleet: Fleet;
   readonly lists: RuleLists;
@@ -62,14 +64,15 @@ export class PolicyClasses {
 
   /** Assigns a workload to its class. Returns true if the class changed. */
   assign(workload: number): boolean {
-    const { lists, roles, routes } = this.#deps;
+    const { containers, fleet, lists, roles, routes } = this.#deps;
     const before = this.of(workload);
     const set = roles.sets.of(workload);
+    const markers = containers.markersOf(fleet.name(workload));
     const after =
       set === NO_LIST
         ? undefined
         : this.#intern(
-            lists.of(set),
+            lists.of(set, markers),
             roles.modeOf(workload),
             routes.listOf(workload),
             roles.siteOf(workload),

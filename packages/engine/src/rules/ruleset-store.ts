@@ -53,6 +53,10 @@ export class RulesetStore {
     return this.#rulesets[index];
   }
 
+  find(name: string): Ruleset | undefined {
+    return itemAt(this.#rulesets, this.#byName.find(name));
+  }
+
   /** Number of rulesets with this scope. */
   countOfScope(selector: number): number {
     return this.#byScope.count(selector);
@@ -90,7 +94,7 @@ export class RulesetStore {
 
   /** Removes a ruleset, if present. */
   remove(name: string): void {
-    const ruleset = itemAt(this.#rulesets, this.#byName.find(name));
+    const ruleset = this.find(name);
     if (ruleset === undefined) return;
     const { index, scope, spec } = ruleset;
     this.#byName.remove(name, index);

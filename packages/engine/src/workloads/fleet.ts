@@ -1,4 +1,10 @@
-import { isHostedPod, siteOf, type WorkloadSpec } from "@ringwall/policy";
+import {
+  isHostedPod,
+  mayHostContainers,
+  siteOf,
+  type WorkloadSpec,
+  withinGrants,
+} from "@ringwall/policy";
 import type { EndpointBuckets } from "../routes/buckets.ts";
 import type { ClusterCallers } from "../routes/cluster-callers.ts";
 import { Column } from "../store/column.ts";
@@ -9,6 +15,7 @@ import { itemAt } from "../store/item-at.ts";
 import { StringIndex } from "../store/string-index.ts";
 import type { StringInterner } from "../store/string-interner.ts";
 import { YieldBudget } from "../store/yield-budget.ts";
+import type { Containers } from "./containers.ts";
 import type { Inventory } from "./inventory.ts";
 import type { Quarantines } from "./quarantines.ts";
 import type { Roles } from "./roles.ts";
@@ -20,6 +27,7 @@ const ID_LENGTH = 64;
 interface FleetDeps {
   readonly buckets: EndpointBuckets;
   readonly clusterCallers: ClusterCallers;
+  readonly containers: Containers;
   readonly inventory: Inventory;
   readonly quarantines: Quarantines;
   readonly roles: Roles;
@@ -91,7 +99,9 @@ export class Fleet {
   }
 
   /** Adds or replaces a workload. */
-  put(spec: WorkloadSpec): void {
+  put(registered: WorkloadSpec): void {
+    const { containers } = this.#deps;
+    const spec = withinGrants(registered, containers.grantsOf(registered));
     let workload = this.#byName.find(spec.id);
     const isReturning = workload >= 0 && this.#departed.delete(workload);
     const former = isReturning ? undefined : itemAt(this.#specs, workload);
@@ -100,6 +110,7 @@ export class Fleet {
       this.#byName.add(spec.id, workload);
     }
     this.#specs[workload] = spec;
+    containers.register(former, registered);
     this.#applyChange(workload, former, spec);
   }
 
@@ -109,6 +120,7 @@ export class Fleet {
     const former = itemAt(this.#specs, workload);
     if (former === undefined || this.#departed.has(workload)) return;
     this.#departed.add(workload);
+    this.#deps.containers.register(former, undefined);
     this.#applyChange(workload, former, undefined);
   }
 
@@ -144,6 +156,30 @@ export class Fleet {
       const spec = itemAt(this.#specs, workload);
       if (spec !== undefined) this.#applyChange(workload, spec, spec);
     }
+  }
+
+  /** Re-evaluates the container guests and the markers of the hosts that a change may affect. */
+  *applyContainers(perStep: number): Generator<void, void> {
+    const { containers, roles } = this.#deps;
+    const bound = containers.takeAllTouched() ? this.#ids.bound : 0;
+    for (let workload = 0; workload < bound; workload++)
+      containers.touch(this.#presentSpec(workload));
+    const pause = new YieldBudget(perStep);
+    for (const id of containers.takeTouched()) {
+      const [host, guests] = [this.find(id), containers.guestsOf(id)];
+      if (pause.isDue(1 + guests.length)) yield;
+      const spec = this.#presentSpec(host);
+      const isHost = spec !== undefined && mayHostContainers(spec);
+      if (containers.updateGrants(id, isHost ? roles.labelsOf(host) : undefined)) {
+        for (const guest of guests) this.put(guest);
+      }
+      const enforced = guests
+        .filter((guest) => isHost && roles.modeOf(this.find(guest.id)) === "enforced")
+        .flatMap(({ container }) => container?.project ?? []);
+      if (containers.updateMarkers(id, new Set(enforced)) && spec !== undefined) roles.touch(host);
+    }
+    // The guests above have touched their hosts again.
+    containers.takeTouched();
   }
 
   /** Re-evaluates the workloads that a quarantine starts or stops cutting off. */
@@ -195,7 +231,9 @@ export class Fleet {
 
   /** Applies one workload's change, and marks the peer sets and buckets that it may affect. */
   #applyChange(workload: number, former?: WorkloadSpec, spec?: WorkloadSpec): void {
-    const { quarantines, roles, sites } = this.#deps;
+    const { containers, quarantines, roles, sites } = this.#deps;
+    containers.touch(former);
+    containers.touch(spec);
     const before = roles.sets.of(workload);
     if (spec === undefined) roles.remove(workload);
     else roles.assign(workload, spec);

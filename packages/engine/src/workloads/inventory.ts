@@ -10,9 +10,11 @@ interface Overlay {
   readonly set: number | undefined;
   readonly mode: ModeName | undefined;
   readonly outbounds: readonly string[];
+  /** The selector units that match. */
+  readonly units: readonly InventorySpec[];
 }
 
-const NO_OVERLAY: Overlay = { set: undefined, mode: undefined, outbounds: [] };
+const NO_OVERLAY: Overlay = { set: undefined, mode: undefined, outbounds: [], units: [] };
 
 /** Indexes inventory units by the workloads they apply to, and tracks what an edit affects. */
 export class Inventory {
@@ -118,6 +120,7 @@ export class Inventory {
       set,
       mode: effectiveMode({ enforced: false }, own, units).declaredMode,
       outbounds: applicable.flatMap(({ outbounds = [] }) => outbounds),
+      units,
     };
   }
 

@@ -1,15 +1,17 @@
 import { compareBytes } from "@ringwall/byte-order";
-import type { ModeName, WorkloadSpec } from "@ringwall/policy";
+import { effectiveMode, grantedLabels, type ModeName, type WorkloadSpec } from "@ringwall/policy";
 import type { LabelIndex } from "../labels/label-index.ts";
 import type { ClusterCallers } from "../routes/cluster-callers.ts";
 import type { RouteStore } from "../routes/route-store.ts";
 import { Column } from "../store/column.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
+import type { Containers } from "./containers.ts";
 import type { Inventory } from "./inventory.ts";
 import type { Site, Sites } from "./sites.ts";
 
 interface RolesDeps {
   readonly clusterCallers: ClusterCallers;
+  readonly containers: Containers;
   readonly inventory: Inventory;
   readonly labels: LabelIndex;
   readonly routes: RouteStore;
@@ -56,20 +58,37 @@ export class Roles {
     return this.#bases.at(workload) - 1;
   }
 
+  /** Returns a workload's effective labels. */
+  labelsOf(workload: number): WorkloadSpec["labels"] {
+    return this.#deps.labels.labels(this.sets.of(workload));
+  }
+
+  /** Has a workload put into its class again. */
+  touch(workload: number): void {
+    this.#touched.push(workload);
+  }
+
   /** Computes and stores a workload's role. */
   assign(workload: number, spec: WorkloadSpec): void {
-    const { id, labels, enforced } = spec;
-    const { clusterCallers, inventory, labels: index, routes, sites } = this.#deps;
+    const { id, enforced } = spec;
+    const { clusterCallers, containers, inventory, labels: index, routes, sites } = this.#deps;
     const own = inventory.ownOf(id);
+    const grants = containers.grantsOf(spec);
+    const labels = grantedLabels(spec.labels, grants);
     const base = index.holdSet(own?.labels === undefined ? labels : { ...labels, ...own.labels });
     const overlay = inventory.overlay(base, own);
     const set = overlay.set ?? base;
-    const mode = enforced ? "enforced" : (overlay.mode ?? "visibility");
-    const isKept = enforced && overlay.mode !== "enforced";
-    if (isKept) this.keptEnforced.set(workload, { id, declaredMode: overlay.mode });
+    const declaredMode =
+      grants.length === 0
+        ? overlay.mode
+        : effectiveMode(spec, own, overlay.units, grants).declaredMode;
+    const mode = enforced ? "enforced" : (declaredMode ?? "visibility");
+    const isKept = enforced && declaredMode !== "enforced";
+    if (isKept) this.keptEnforced.set(workload, { id, declaredMode });
     else this.keptEnforced.delete(workload);
     index.keepSet(set);
-    const declared = mergeOutbounds(spec.outbounds, overlay.outbounds);
+    let declared = mergeOutbounds(spec.outbounds, overlay.outbounds);
+    for (const grant of grants) declared = mergeOutbounds(declared, grant.outbounds ?? []);
     const outbounds = mergeOutbounds(declared, clusterCallers.outboundsOf(spec, set));
     const site = sites.of(spec);
     const hasMoved = site !== this.siteOf(workload);

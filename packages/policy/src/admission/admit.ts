@@ -6,6 +6,7 @@ import type { Configuration } from "../model.ts";
 import type { AddFinding } from "./add-finding.ts";
 import { checkAlertSinks } from "./alert-sinks.ts";
 import { checkConnectionTests } from "./connection-tests.ts";
+import { checkContainers } from "./containers.ts";
 import { findEmptyLists } from "./empty-lists.ts";
 import { checkEntries } from "./entries.ts";
 import { checkName, checkSelector } from "./grammar.ts";
@@ -78,6 +79,9 @@ export function checkDocuments(
     checkRoute(route, `routes[${index}]`, note);
   });
   checkInventory(inventory, note);
+  configuration.containers?.forEach((spec, index) => {
+    checkContainers(spec, `containers[${index}]`, note);
+  });
   kubernetesPolicies.forEach(({ name, scope }, index) => {
     checkName(name, `kubernetesPolicies[${index}].name`, note);
     checkSelector(scope, `kubernetesPolicies[${index}].scope`, note);
@@ -118,7 +122,7 @@ interface Named {
 function checkDuplicates(list: string, specs: readonly Named[], note: AddFinding): void {
   const first = new Map<string, number>();
   specs.forEach(({ namespace = "", name }, index) => {
-    const key = `${namespace}/${name}`;
+    const key = list === "routes" ? `${namespace}/${name}` : name;
     const before = first.get(key);
     if (before === undefined) {
       first.set(key, index);

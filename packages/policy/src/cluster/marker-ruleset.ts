@@ -1,9 +1,31 @@
-import { markerIds, type NewPodDecision } from "@ringwall/rendered/decide";
-import type { Configuration, RulesetSpec } from "../model.ts";
+import { hash } from "node:crypto";
+import {
+  type AdmittedProjects,
+  markerIds,
+  type NewPodDecision,
+  projectMarkerIds,
+} from "@ringwall/rendered/decide";
+import type { Configuration, RuleSpec, RulesetSpec } from "../model.ts";
 import { NODE_LABEL } from "./labels.ts";
 
 /** No authored ruleset and no ruleset of a cluster starts with a colon. */
-export const MARKER_RULESET = ":new-pods";
+const MARKER_RULESET = ":new-pods";
+const PROJECTS_RULESET = ":containers";
+
+/** True for a ruleset that holds only markers, and so closes nothing. */
+export function isMarkerRuleset({ name }: RulesetSpec): boolean {
+  return name === MARKER_RULESET || name.startsWith(PROJECTS_RULESET);
+}
+
+/**
+ * Returns the ruleset with the markers of a host's container projects. Its name follows from its
+ * content. Its scope is empty, because the engine assigns it to hosts one by one.
+ */
+export function projectsRuleset(projects: AdmittedProjects): RulesetSpec {
+  const ids = projectMarkerIds(projects).sort();
+  const name = `${PROJECTS_RULESET} ${hash("sha256", ids.join(), "hex")}`;
+  return { name, scope: {}, rules: markerRules(ids) };
+}
 
 /**
  * Adds the ruleset that puts a decision into every node's policy. It changes no verdict. If
@@ -26,6 +48,9 @@ export function withNewPodDecision(
 }
 
 function markerRuleset(ids: readonly string[]): RulesetSpec {
-  const rules = ids.map((id) => ({ id, peers: [], entries: [{ protocol: "tcp" }] }));
-  return { name: MARKER_RULESET, scope: { [NODE_LABEL]: ["true"] }, rules };
+  return { name: MARKER_RULESET, scope: { [NODE_LABEL]: ["true"] }, rules: markerRules(ids) };
+}
+
+function markerRules(ids: readonly string[]): RuleSpec[] {
+  return ids.map((id) => ({ id, peers: [], entries: [{ protocol: "tcp" }] }));
 }

@@ -2,6 +2,7 @@ import type {
   AddressGroupSpec,
   AlertSinkSpec,
   ConnectionTestsSpec,
+  ContainersSpec,
   InventorySpec,
   KubernetesPoliciesSpec,
   RulesetSpec,
@@ -16,6 +17,7 @@ export interface DocumentSpecs {
   readonly AddressGroup: AddressGroupSpec;
   readonly TrafficRoute: TrafficRouteSpec;
   readonly Inventory: InventorySpec;
+  readonly Containers: ContainersSpec;
   readonly KubernetesPolicies: KubernetesPoliciesSpec;
   readonly AlertSink: AlertSinkSpec;
   readonly ConnectionTests: ConnectionTestsSpec;
@@ -36,6 +38,7 @@ export const DOCUMENT_TYPES: Readonly<Record<DocumentKind, string>> = {
   AddressGroup: "address-group",
   TrafficRoute: "traffic-route",
   Inventory: "inventory",
+  Containers: "containers",
   KubernetesPolicies: "kubernetes-policies",
   AlertSink: "alert-sink",
   ConnectionTests: "connection-tests",

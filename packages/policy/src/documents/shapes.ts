@@ -256,6 +256,16 @@ const SHAPES: { readonly [Kind in DocumentKind]: Shape<DocumentSpecs[Kind]> } = 
     mode,
     outbounds: listOrText(text),
   },
+  Containers: {
+    name: requiredKey(word("name")),
+    description,
+    project: requiredKey(word("project")),
+    hosts: requiredKey(selector),
+    labels,
+    mode,
+    namespace: word("namespace"),
+    outbounds: listOrText(text),
+  },
   KubernetesPolicies: {
     name: requiredKey(word("name")),
     description,

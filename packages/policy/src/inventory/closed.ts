@@ -19,7 +19,8 @@ type Source = EffectiveWorkload | string;
 type AddressGroups = ReadonlyMap<string, readonly string[]>;
 
 /**
- * Returns the workloads that a change starts to enforce although no rule allows any source in. An
+ * Returns the workloads that a change starts to enforce, or leaves enforced without their Containers
+ * document, although no rule allows any source in. An
  * allowed prefix counts as denied only if one earlier prefix contains all of it. A rule with
  * interfaces lets sources into a host, but not into a guest.
  */
@@ -31,7 +32,9 @@ export function findLockedOutWorkloads(
   const former = effectiveWorkloads(before, workloads);
   const fleet = effectiveWorkloads(after, workloads);
   const enforced = fleet.filter(
-    ({ mode }, index) => mode === "enforced" && former[index]?.mode !== "enforced",
+    ({ mode, isWithdrawn }, index) =>
+      mode === "enforced" &&
+      (former[index]?.mode !== "enforced" || (isWithdrawn && !former[index]?.isWithdrawn)),
   );
   if (enforced.length === 0) return [];
   const compiler = rulesetCompiler(after);
@@ -72,7 +75,7 @@ function someAllowedSources(
     // Count peers without addresses too: a newly admitted workload reports its own shortly.
     const sources = rule.peers.flatMap((peer): readonly Source[] => [
       ...peerPrefixes(peer, groups),
-      ...fleet.filter(({ labels }) => matches(peer.workloads, labels)),
+      ...fleet.filter(({ labels, isWithdrawn }) => !isWithdrawn && matches(peer.workloads, labels)),
     ]);
     for (const source of sources) {
       const hasSource = (other: PolicyRule) => includes(other, source, groups);

@@ -1,7 +1,18 @@
+import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
 import { matches } from "@ringwall/labels";
 import { callerInbounds, clusterOutbounds, clusterRoutesOf } from "@ringwall/routes";
 import { isHostedPod } from "../cluster/services.ts";
+import {
+  type Grants,
+  grantedLabels,
+  grantsOnHost,
+  isWithdrawn,
+  mayHostContainers,
+  NO_GRANTS,
+  sortedContainers,
+  withinGrants,
+} from "../containers/grants.ts";
 import type { Configuration, InventorySpec, ModeName, WorkloadSpec } from "../model.ts";
 
 type Labels = Readonly<Record<string, string>>;
@@ -10,6 +21,7 @@ type Labels = Readonly<Record<string, string>>;
 export type Origin =
   | { readonly kind: "registry" }
   | { readonly kind: "inventory"; readonly unit: string }
+  | { readonly kind: "containers"; readonly unit: string }
   /** No unit sets a mode: visibility. */
   | { readonly kind: "default" }
   /** The workload stays enforced, whatever units say, because no commit has weakened it. */
@@ -17,8 +29,11 @@ export type Origin =
 
 /** A workload with inventory units applied. */
 export interface EffectiveWorkload {
+  /** For a container guest, only what its grants cover. */
   readonly workload: WorkloadSpec;
-  /** Source labels, overlaid by inventory units; keys in byte order. */
+  /** Set for a container guest that no document admits on its host. */
+  readonly isWithdrawn?: true;
+  /** Source labels, overlaid by grants and inventory units; keys in byte order. */
   readonly labels: Labels;
   /** Where each of those labels comes from. */
   readonly labelOrigins: Readonly<Record<string, Origin>>;
@@ -43,23 +58,55 @@ export interface InventoryIndex {
   readonly selecting: readonly InventorySpec[];
   /** The routes that add outbounds to pods. */
   readonly clusterRoutes?: Configuration["routes"];
+  /** The Containers documents of each project. */
+  readonly containers: ReadonlyMap<string, Grants>;
+  readonly findHost: HostLookup;
 }
 
-/** Indexes inventory units. If two units name the same workload, the lowest name wins. */
-export function indexInventory(configuration: Configuration): InventoryIndex {
+/** Returns the registered workload with an id. */
+export type HostLookup = (id: string) => WorkloadSpec | undefined;
+
+/** Returns a lookup of a fleet's hosts. A fleet without containers never pays for its index. */
+export function hostLookup(fleet: readonly WorkloadSpec[]): HostLookup {
+  let hosts: ReadonlyMap<string, WorkloadSpec> | undefined;
+  return (id) => {
+    hosts ??= new Map(fleet.filter(mayHostContainers).map((spec) => [spec.id, spec]));
+    return hosts.get(id);
+  };
+}
+
+/**
+ * Indexes inventory units. If two units name the same workload, the lowest name wins. A container
+ * guest has a grant only if `findHost` knows its host.
+ */
+export function indexInventory(
+  configuration: Configuration,
+  findHost: HostLookup = () => undefined,
+): InventoryIndex {
   const sorted = [...configuration.inventory].sort((a, b) => compareBytes(a.name, b.name));
   const own = new Map<string, InventorySpec>();
   for (const unit of sorted) {
     if (unit.workload !== undefined && !own.has(unit.workload)) own.set(unit.workload, unit);
   }
   const selecting = sorted.filter((unit) => unit.workload === undefined);
-  return { own, selecting, clusterRoutes: clusterRoutesOf(configuration.routes) };
+  const clusterRoutes = clusterRoutesOf(configuration.routes);
+  const containers = groupBy(sortedContainers(configuration), ({ project }) => project);
+  return { own, selecting, clusterRoutes, containers, findHost };
+}
+
+function grantsOf(index: InventoryIndex, { container, host = "" }: WorkloadSpec): Grants {
+  const documents = container && index.containers.get(container.project);
+  const spec = documents && index.findHost(host);
+  if (documents === undefined || spec === undefined || !mayHostContainers(spec)) return NO_GRANTS;
+  const { own, base, units } = unitsOf(index, spec);
+  return grantsOnHost(documents, overlaidLabels(base, own, units));
 }
 
 /** The inventory units that apply to one workload. `own` is the unit that names its id. */
 interface ApplicableUnits {
   readonly own: InventorySpec | undefined;
-  /** Source labels overlaid by those of the own unit. */
+  readonly grants: Grants;
+  /** Source labels and those of the grants, overlaid by those of the own unit. */
   readonly base: Labels;
   /** Selector units that match `base`, in byte order of their names. */
   readonly units: readonly InventorySpec[];
@@ -70,13 +117,13 @@ interface ApplicableUnits {
  * labels overlaid by its own unit, so a label set by one selector unit never makes another one
  * match.
  */
-export function unitsOf(
-  { own: owned, selecting }: InventoryIndex,
-  workload: WorkloadSpec,
-): ApplicableUnits {
-  const own = owned.get(workload.id);
-  const base = own?.labels === undefined ? workload.labels : { ...workload.labels, ...own.labels };
-  return { own, base, units: selecting.filter((unit) => matches(unit.selector, base)) };
+export function unitsOf(index: InventoryIndex, workload: WorkloadSpec): ApplicableUnits {
+  const own = index.own.get(workload.id);
+  const grants = grantsOf(index, workload);
+  const labels = grantedLabels(workload.labels, grants);
+  const base = own?.labels === undefined ? labels : { ...labels, ...own.labels };
+  const units = index.selecting.filter((unit) => matches(unit.selector, base));
+  return { own, grants, base, units };
 }
 
 /**
@@ -87,9 +134,12 @@ export function effectiveWorkload(
   index: InventoryIndex,
   workload: WorkloadSpec,
 ): EffectiveWorkload {
-  const { own, base, units } = unitsOf(index, workload);
+  const { own, grants, base, units } = unitsOf(index, workload);
   const applicable = own === undefined ? units : [own, ...units];
   const origins: [string, Origin][] = Object.keys(workload.labels).map((key) => [key, REGISTRY]);
+  for (const { name: unit, labels: set = {} } of grants.toReversed()) {
+    for (const key of Object.keys(set)) origins.push([key, { kind: "containers", unit }]);
+  }
   for (const { name: unit, labels: set = {} } of applicable.toReversed()) {
     for (const key of Object.keys(set)) origins.push([key, { kind: "inventory", unit }]);
   }
@@ -100,29 +150,32 @@ export function effectiveWorkload(
       ? clusterOutbounds(clusterRoutes, callerInbounds(labels, workload.rows))
       : NOTHING;
   return {
-    workload,
+    workload: withinGrants(workload, grants),
+    ...(isWithdrawn(workload, grants) && { isWithdrawn: true }),
     labels,
     labelOrigins: sortByKey(Object.fromEntries(origins)),
-    ...effectiveMode(workload, own, units),
+    ...effectiveMode(workload, own, units, grants),
     outbounds: sortedUnion([
       workload.outbounds,
       routed,
-      ...applicable.map((unit) => unit.outbounds ?? []),
+      ...[...applicable, ...grants].map((unit) => unit.outbounds ?? []),
     ]),
   };
 }
 
-/** Applies inventory units to every workload, preserving order. */
+/** Applies inventory units to every workload, preserving order. `fleet` must have their hosts. */
 export function effectiveWorkloads(
   configuration: Configuration,
   workloads: Iterable<WorkloadSpec>,
+  fleet?: readonly WorkloadSpec[],
 ): EffectiveWorkload[] {
-  const index = indexInventory(configuration);
-  return Array.from(workloads, (workload) => effectiveWorkload(index, workload));
+  const all = [...workloads];
+  const index = indexInventory(configuration, hostLookup(fleet ?? all));
+  return all.map((workload) => effectiveWorkload(index, workload));
 }
 
 /** The effective mode and labels of a workload. */
-export type WorkloadRole = Pick<EffectiveWorkload, "mode" | "labels">;
+export type WorkloadRole = Pick<EffectiveWorkload, "mode" | "labels" | "isWithdrawn">;
 
 /**
  * Returns each workload's mode and labels, preserving order. Like `effectiveWorkloads`, but without
@@ -132,11 +185,13 @@ export function workloadRoles(
   configuration: Configuration,
   workloads: Iterable<WorkloadSpec>,
 ): WorkloadRole[] {
-  const index = indexInventory(configuration);
-  return Array.from(workloads, (workload) => {
-    const { own, base, units } = unitsOf(index, workload);
-    const { mode } = effectiveMode(workload, own, units);
-    return { mode, labels: overlaidLabels(base, own, units) };
+  const all = [...workloads];
+  const index = indexInventory(configuration, hostLookup(all));
+  return all.map((workload) => {
+    const { own, grants, base, units } = unitsOf(index, workload);
+    const { mode } = effectiveMode(workload, own, units, grants);
+    const labels = overlaidLabels(base, own, units);
+    return isWithdrawn(workload, grants) ? { mode, labels, isWithdrawn: true } : { mode, labels };
   });
 }
 
@@ -156,13 +211,14 @@ export function overlaidLabels(
       );
 }
 
-/** Computes a workload's mode from its own unit and the matching selector units. */
+/** Computes a workload's mode from its own unit, the matching selector units and its grants. */
 export function effectiveMode(
   workload: Pick<WorkloadSpec, "enforced">,
   own: InventorySpec | undefined,
   units: readonly InventorySpec[],
+  grants: Grants = NO_GRANTS,
 ): Pick<EffectiveWorkload, "mode" | "modeOrigin" | "declaredMode"> {
-  const applicable = own?.mode === undefined ? units : [own];
+  const applicable = own?.mode === undefined ? [...units, ...grants] : [own];
   let mode: ModeName | undefined;
   let modeOrigin: Origin = { kind: "default" };
   for (const unit of applicable) {
@@ -171,7 +227,7 @@ export function effectiveMode(
       (mode === undefined || STRICTNESS[unit.mode] > STRICTNESS[mode])
     ) {
       mode = unit.mode;
-      modeOrigin = { kind: "inventory", unit: unit.name };
+      modeOrigin = { kind: "project" in unit ? "containers" : "inventory", unit: unit.name };
     }
   }
   if (workload.enforced && mode !== "enforced") {

@@ -1,5 +1,11 @@
 import type { Configuration, InventorySpec, ModeName, WorkloadSpec } from "../model.ts";
-import { effectiveMode, type InventoryIndex, indexInventory, unitsOf } from "./effective.ts";
+import {
+  effectiveMode,
+  hostLookup,
+  type InventoryIndex,
+  indexInventory,
+  unitsOf,
+} from "./effective.ts";
 
 /** The effect of an inventory change on enforced workloads. Ids keep their input order. */
 export interface ModeChange {
@@ -17,23 +23,24 @@ export interface ModeChange {
  * is weakened if the change writes a weaker mode into its own unit, or if units declared it
  * enforced and a unit written by the change declares a weaker mode instead. Leaving enforcement
  * must be explicit: deleting a unit, removing its mode, making it stop matching, or uncovering a
- * weaker unit that already applied never weakens.
+ * weaker unit that already applied never weakens. A Containers document counts as a selector unit.
+ * `fleet` must have the workloads' hosts.
  */
 export function modeChange(
   before: Configuration,
   after: Configuration,
   workloads: Iterable<WorkloadSpec>,
+  fleet?: readonly WorkloadSpec[],
 ): ModeChange {
-  if (
-    before.inventory === after.inventory ||
-    JSON.stringify(before.inventory) === JSON.stringify(after.inventory)
-  ) {
+  if (isSame(before.inventory, after.inventory) && isSame(before.containers, after.containers)) {
     return { weakened: [], kept: [] };
   }
   const weakened: string[] = [];
   const kept: string[] = [];
-  const [then, now] = [indexInventory(before), indexInventory(after)];
-  for (const workload of workloads) {
+  const all = [...workloads];
+  const findHost = hostLookup(fleet ?? all);
+  const [then, now] = [indexInventory(before, findHost), indexInventory(after, findHost)];
+  for (const workload of all) {
     const former = declaredModes(then, workload);
     if (!workload.enforced && former.mode !== "enforced") continue;
     const next = declaredModes(now, workload);
@@ -49,6 +56,10 @@ export function modeChange(
   return { weakened, kept };
 }
 
+function isSame(a: readonly object[] = [], b: readonly object[] = []): boolean {
+  return a === b || JSON.stringify(a) === JSON.stringify(b);
+}
+
 interface DeclaredModes {
   /** The mode that the applicable units declare together. */
   readonly mode: ModeName | undefined;
@@ -59,12 +70,15 @@ interface DeclaredModes {
 }
 
 function declaredModes(index: InventoryIndex, workload: WorkloadSpec): DeclaredModes {
-  const { own, units } = unitsOf(index, workload);
+  const { own, units, grants } = unitsOf(index, workload);
   const applicable = own === undefined ? units : [own, ...units];
   return {
-    mode: effectiveMode(workload, own, units).declaredMode,
+    mode: effectiveMode(workload, own, units, grants).declaredMode,
     own: own?.mode === undefined ? undefined : own.name,
-    weaker: applicable.filter(isWeaker).map(({ name }) => name),
+    weaker: [
+      ...applicable.filter(isWeaker).map(({ name }) => name),
+      ...grants.filter(isWeaker).map(({ name }) => `containers/${name}`),
+    ],
   };
 }
 

@@ -1,5 +1,5 @@
 /**
- * Only operators may change inventories and guardrails. Guardrails are tiered rulesets, which include
+ * Only operators may change labels, modes and guardrails. Guardrails are tiered rulesets, which include
  * those of quarantines, and the services and address groups that they name. KubernetesPolicies
  * documents count too: they open pods and bring in tiered rulesets. Documents are protected by path,
  * in both layers, so an overlay cannot hide one.
@@ -25,6 +25,12 @@ export function isInventoryPath(path: string): boolean {
   return readPath(path)?.kind === "Inventory";
 }
 
+/** True for the path of a document that decides workloads' labels and modes. */
+export function setsLabelsOrModes(path: string): boolean {
+  const kind = readPath(path)?.kind;
+  return kind === "Inventory" || kind === "Containers";
+}
+
 /** True if the kind of document at this path can be a guardrail. */
 export function mayBeGuardrail(path: string): boolean {
   return GUARDRAIL_KINDS.has(readPath(path)?.kind);
@@ -46,7 +52,7 @@ function describeKind(path: string): string | undefined {
   const document = readPath(path);
   if (document?.kind === "KubernetesPolicies")
     return `the KubernetesPolicies document ${document.name}`;
-  return isInventoryPath(path) ? `${documentText(path)}, which sets labels or modes` : undefined;
+  return setsLabelsOrModes(path) ? `${documentText(path)}, which sets labels or modes` : undefined;
 }
 
 /** Describes each guardrail, by path. Disabled rulesets count too, and so does a lost one. */

@@ -1,5 +1,6 @@
 // Rule evaluation. Nothing here imports a Node.js module, so the console can load it.
 export {
+  type AdmittedProject,
   type AdmittedProjects,
   projectMarkerIds,
   readAdmittedProjects,

@@ -7,6 +7,12 @@ import {
 } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { asPod, randomClusterRoute, randomClusterServices } from "./cluster-forms.ts";
+import {
+  asContainer,
+  CONTAINERS_NAMES,
+  forContainers,
+  randomContainers,
+} from "./container-forms.ts";
 import { asLocalGuest } from "./local-forms.ts";
 import { ORDERED_FORMS } from "./ordered-forms.ts";
 import { SeededRandom } from "./seeded-random.ts";
@@ -43,6 +49,7 @@ export class HistoryGenerator {
   readonly #hasQuarantines: boolean;
   readonly #hasPods: boolean;
   readonly #hasLocal: boolean;
+  readonly #hasContainers: boolean;
   readonly #route: typeof randomRoute;
   readonly #workloads = new Map<string, WorkloadSpec>();
   #configuration: Configuration = {
@@ -59,16 +66,28 @@ export class HistoryGenerator {
    * `quarantines`, workloads are quarantined and released, and have hosts and container bridges.
    * With `pods`, routes take over the ClusterIPs of Services, and match callers by their labels.
    * With `local`, guests have local addresses and published ports.
+   * With `containers`, documents admit projects on hosts, and workloads become their guests.
    */
   constructor(
     seed: number,
-    { workloads = 8, ordered = false, quarantines = false, pods = false, local = false } = {},
+    {
+      workloads = 8,
+      ordered = false,
+      quarantines = false,
+      pods = false,
+      local = false,
+      containers = false,
+    } = {},
   ) {
     this.#hasPods = pods;
+    this.#hasContainers = containers;
     this.#hasLocal = local;
     this.#route = pods ? randomClusterRoute : randomRoute;
     this.#hasQuarantines = quarantines;
-    this.#forms = ordered ? ORDERED_FORMS : PLAIN_FORMS;
+    const forms = ordered ? ORDERED_FORMS : PLAIN_FORMS;
+    this.#forms = containers
+      ? { ...forms, unit: (name, chance) => forContainers(forms.unit(name, chance), chance) }
+      : forms;
     this.#chance = new SeededRandom(seed);
     this.#pool = poolOf(workloads);
   }
@@ -90,6 +109,9 @@ export class HistoryGenerator {
       addressGroups: chance.some(GROUP_NAMES, 2).map((name) => randomGroup(name, chance)),
       routes: chance.some(ROUTE_NAMES, 3).map((name) => this.#route(name, chance)),
       ...(this.#hasPods && { clusterServices: randomClusterServices(chance) }),
+      ...(this.#hasContainers && {
+        containers: CONTAINERS_NAMES.map((name) => randomContainers(name, chance)),
+      }),
       inventory: chance.some(UNIT_NAMES, 3).map((name) => this.#forms.unit(name, chance)),
     };
     if (this.#hasQuarantines) this.#configuration = this.#editQuarantine();
@@ -145,7 +167,8 @@ export class HistoryGenerator {
     };
   }
 
-  #put(spec: WorkloadSpec): SourceChange {
+  #put(drawn: WorkloadSpec): SourceChange {
+    const spec = this.#hasContainers ? asContainer(drawn, this.#chance) : drawn;
     const own = this.#hasPods ? asPod(spec, this.#chance) : spec;
     const placed = this.#hasQuarantines ? this.#place(own) : own;
     const [first, ...rest] = this.#pool.ids;
@@ -194,6 +217,10 @@ export class HistoryGenerator {
     const lists: Lists = { ...this.#configuration };
     if (this.#hasPods && chance.happens(0.3)) {
       return { ...lists, clusterServices: randomClusterServices(chance) };
+    }
+    if (this.#hasContainers && chance.happens(0.4)) {
+      const containers = edited(lists.containers ?? [], CONTAINERS_NAMES, chance, randomContainers);
+      return { ...lists, containers };
     }
     switch (chance.below(6)) {
       case 0:

@@ -7,6 +7,9 @@ export const CONTAINER_LIST_PATH = "/run/ringwall-containers/containers.json";
 /** The follower writes the list at least this often, so that the agent can tell that it still runs. */
 export const CONTAINER_LIST_INTERVAL_MS = 30_000;
 
+/** Maximum number of guests that stand for the containers of one host. */
+export const CONTAINER_GUESTS_PER_HOST = 256;
+
 const ID_MAX = 64;
 const DIGEST_DIGITS = 16;
 const PLAIN = /^[a-z0-9-]+$/;

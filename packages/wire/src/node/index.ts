@@ -1,4 +1,9 @@
-export { CONTAINER_LIST_INTERVAL_MS, CONTAINER_LIST_PATH, containerGuestId } from "./containers.ts";
+export {
+  CONTAINER_GUESTS_PER_HOST,
+  CONTAINER_LIST_INTERVAL_MS,
+  CONTAINER_LIST_PATH,
+  containerGuestId,
+} from "./containers.ts";
 export { type CredentialsFile, parseCredentialsFile } from "./credentials-file.ts";
 export { PARTITIONS, partitionOf } from "./partition.ts";
 export {

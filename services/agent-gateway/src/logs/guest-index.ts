@@ -6,6 +6,8 @@ export interface GuestRecord {
   readonly host: string;
   /** Tells apart guests that reuse an id. Empty unless the guest is a pod. */
   readonly instance: string;
+  /** Empty unless the guest stands for containers. */
+  readonly project: string;
   /** Separated by commas. */
   readonly addresses: string;
   /** Sequence of the first record that this gateway has read for this instance. */
@@ -23,6 +25,7 @@ const NO_GUESTS: ReadonlySet<string> = new Set();
 export class GuestIndex {
   readonly #records = new Map<string, GuestRecord>();
   readonly #byHost = new Map<string, Set<string>>();
+  readonly #containersByHost = new Map<string, Set<string>>();
   readonly #networks = new Map<string, string>();
   readonly #instancesWithoutHost = new Map<string, string>();
   #isCaughtUp = false;
@@ -47,6 +50,11 @@ export class GuestIndex {
     return this.#byHost.get(host) ?? NO_GUESTS;
   }
 
+  /** Returns those of a host's guests that stand for containers. */
+  containersOf(host: string): ReadonlySet<string> {
+    return this.#containersByHost.get(host) ?? NO_GUESTS;
+  }
+
   /** Returns the prefixes from which a host's guests get their addresses, separated by commas. */
   networksOf(host: string): string {
     return this.#networks.get(host) ?? "";
@@ -65,12 +73,15 @@ export class GuestIndex {
     else this.#instancesWithoutHost.set(copyString(id), copyString(instance));
     if (host === "") return this.#delete(id) || hasNewNetworks;
     const addresses = headers[HEADER.guestAddresses] ?? "";
-    const isSameInstance = before?.host === host && before.instance === instance;
+    const project = headers[HEADER.guestProject] ?? "";
+    const isSameInstance =
+      before?.host === host && before.instance === instance && before.project === project;
     if (isSameInstance && before.addresses === addresses) return hasNewNetworks;
     const placedUnixMs = isPlacement ? record.timeUnixMs : 0;
     const after = {
       host: copyString(host),
       instance: copyString(instance),
+      project: copyString(project),
       addresses: copyString(addresses),
       sinceRevision: isSameInstance ? before.sinceRevision : record.sequence,
       placedUnixMs: isSameInstance ? before.placedUnixMs : placedUnixMs,
@@ -78,13 +89,15 @@ export class GuestIndex {
     this.#delete(id);
     const guest = copyString(id);
     this.#records.set(guest, after);
-    this.#byHost.set(after.host, (this.#byHost.get(host) ?? new Set<string>()).add(guest));
+    for (const index of project === "" ? [this.#byHost] : [this.#byHost, this.#containersByHost])
+      index.set(after.host, (index.get(host) ?? new Set<string>()).add(guest));
     return true;
   }
 
   clear(): void {
     this.#records.clear();
     this.#byHost.clear();
+    this.#containersByHost.clear();
     this.#networks.clear();
     this.#instancesWithoutHost.clear();
     this.#isCaughtUp = false;
@@ -100,9 +113,10 @@ export class GuestIndex {
   #delete(id: string): boolean {
     const record = this.#records.get(id);
     if (record === undefined) return false;
-    const siblings = this.#byHost.get(record.host);
-    siblings?.delete(id);
-    if (siblings?.size === 0) this.#byHost.delete(record.host);
+    for (const index of [this.#byHost, this.#containersByHost]) {
+      const siblings = index.get(record.host);
+      if (siblings?.delete(id) && siblings.size === 0) index.delete(record.host);
+    }
     return this.#records.delete(id);
   }
 }

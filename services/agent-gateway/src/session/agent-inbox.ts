@@ -260,7 +260,8 @@ export class AgentInbox {
 
   /** Handles a message about a guest, if the registry assigns that guest to the sender. */
   #handleGuestUp(session: Session, { guest: workload, body }: Up): void {
-    const { context, logs, guests, flows, listings } = this.#deps;
+    const { context, logs, guests, flows, listings, containers } = this.#deps;
+    if (body.case === "inventory" && containers.handleReport(session, workload, body.value)) return;
     const host = session.agent.workload;
     const hosted = guests.of(session);
     const guest = hosted?.members.get(workload);

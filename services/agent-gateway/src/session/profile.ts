@@ -8,7 +8,7 @@ export interface Profile {
   readonly version: string;
   /** True for the agent of a node that can join again by itself. */
   readonly rejoins: boolean;
-  /** Host facts, for display only. If they exceed `FACTS_LIMIT`, only the backend is kept. */
+  /** Host facts, for display only. If they exceed `FACTS_LIMIT`, only `backend` and `containers` are kept. */
   readonly facts: Readonly<Record<string, string>>;
   /** The quarantines that the agent's policy had rules for. */
   readonly quarantines: readonly EnforcedQuarantine[];
@@ -29,7 +29,7 @@ export function profileOf(hello: Hello): Profile {
     .filter(({ ruleId, prefix }) => ruleId.length <= TEXT_LIMIT && prefix.length <= TEXT_LIMIT)
     .slice(0, QUARANTINES_LIMIT)
     .map(({ $typeName, ruleId, prefix }) => ({ $typeName, ruleId, prefix }));
-  const facts = JSON.stringify(said).length > FACTS_LIMIT ? backendOf(said) : said;
+  const facts = JSON.stringify(said).length > FACTS_LIMIT ? essentialFacts(said) : said;
   const rejoins = inventory?.attributes[NODE_ATTRIBUTE.rejoins] === "true";
   const profile = { schemaLevel, version: agentVersion.slice(0, 64), rejoins, facts, quarantines };
   const text = JSON.stringify(profile);
@@ -39,6 +39,9 @@ export function profileOf(hello: Hello): Profile {
 }
 
 /** A long list of exempt ports must not hide that an agent is not enforcing. */
-function backendOf({ backend }: Profile["facts"]): Profile["facts"] {
-  return backend === undefined ? {} : { backend: backend.slice(0, 64) };
+function essentialFacts({ backend, containers }: Profile["facts"]): Profile["facts"] {
+  return {
+    ...(backend !== undefined && { backend: backend.slice(0, 64) }),
+    ...(containers !== undefined && { containers: containers.slice(0, 64) }),
+  };
 }

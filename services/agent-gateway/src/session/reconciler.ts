@@ -40,6 +40,8 @@ interface ReconcilerDeps {
   readonly traces: ChangeTraces;
   readonly conflicts: VersionConflicts;
   readonly enforcementReporter: EnforcementReporter;
+  /** Called with the body of a host's head, each time that it is found fit for the host. */
+  readonly headLoaded: (session: Session, body: Body, isSynced: boolean) => void;
 }
 
 /** A head that may be pushed now. `as` is "snapshot" if the push must not build on earlier ones. */
@@ -145,12 +147,16 @@ export class Reconciler {
         }
         status.setState(decision.state, decision.detail, decision.reason);
         return undefined;
-      case "synced":
+      case "synced": {
         traces.unassign(member);
         this.#showHead(member, AgentState.SYNCED, status.reportProblem);
         // Keep the body cached: it is the base of the next delta, and STATUS shows its mode.
-        if (bodies.get(sync.sent.digest) === undefined) this.#await(member, sync.sent.digest);
+        const body = bodies.get(sync.sent.digest);
+        if (body === undefined) this.#await(member, sync.sent.digest);
+        else if (member.link === undefined)
+          this.#deps.headLoaded(member, body, sync.pending.length === 0);
         return undefined;
+      }
       case "contradiction": {
         const earlier = conflicts.resolve(member);
         const reason = earlier?.ok === false ? earlier.reason : "";
@@ -235,6 +241,7 @@ export class Reconciler {
     }
     const body = bodies.get(head.digest);
     if (body !== undefined && !this.#mayReceive(member, body)) return undefined;
+    if (body !== undefined && member.link === undefined) this.#deps.headLoaded(member, body, false);
     this.#showHead(member, pendingState(sync), sync.lastError);
     const window = member.link === undefined ? WINDOW : 1;
     if (body === undefined) {

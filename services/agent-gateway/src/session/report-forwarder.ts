@@ -16,11 +16,18 @@ const RETRY_CAP_MS = 15_000;
 /** Error codes of transient failures, which are retried. */
 const TRANSIENT_CODES = new Set(["unavailable", "held", "conflict"]);
 
-interface Report {
-  readonly member: Member;
+/** The workload that a report is about: a member, or a container guest that is not registered yet. */
+export type Reporter = Pick<Member, "agent" | "link">;
+
+type Report = {
   readonly inventory: InventoryReport;
+  /** Set for a report about containers: the namespace in which the host's policy lets them serve. */
+  readonly namespace: string | undefined;
   attempts: number;
-}
+} & (
+  | { readonly member: Member; readonly registered?: undefined }
+  | { readonly member: Reporter; readonly registered: (refusal: string) => void }
+);
 
 /** The registrar's answer. An empty `code` means that the report was stored. */
 interface Answer {
@@ -66,15 +73,27 @@ export class ReportForwarder {
   }
 
   /** Queues an agent's report, replacing any earlier one that is still unanswered. */
-  add(member: Member, inventory: InventoryReport): void {
+  add(member: Member, inventory: InventoryReport, namespace?: string): void {
     const { workload } = member.agent;
     if (this.#registry.has(workload)) {
       this.#unknown.delete(member);
-      this.#latest.set(workload, { member, inventory, attempts: 0 });
+      this.#latest.set(workload, { member, inventory, namespace, attempts: 0 });
       this.#send(workload);
     } else {
       this.#buffer(member, inventory);
     }
+  }
+
+  /** Queues a report that creates a container guest. `registered` gets the refusal, or "". */
+  register(
+    member: Reporter,
+    inventory: InventoryReport,
+    namespace: string,
+    registered: (refusal: string) => void,
+  ): void {
+    const { workload } = member.agent;
+    this.#latest.set(workload, { member, inventory, namespace, registered, attempts: 0 });
+    this.#send(workload);
   }
 
   /**
@@ -89,7 +108,7 @@ export class ReportForwarder {
   }
 
   /** Discards the report of a member that is no longer served. */
-  forget(member: Member): void {
+  forget(member: Reporter): void {
     const { workload } = member.agent;
     if (this.#latest.get(workload)?.member === member) this.#latest.delete(workload);
   }
@@ -118,7 +137,7 @@ export class ReportForwarder {
     else this.#send(workload);
   }
 
-  *#request({ member, inventory }: Report): Task<Answer> {
+  *#request({ member, inventory, namespace, registered }: Report): Task<Answer> {
     const { names } = this.#context;
     const { workload, partition } = member.agent;
     const { addresses, services, annotations, outbounds, attributes, draining } = inventory;
@@ -138,8 +157,9 @@ export class ReportForwarder {
       instance: inventory.instance,
       source: WorkloadSource.AGENT,
       speaker: member.agent.key,
-      // Only a join or an operator may create a workload. An agent's report never does.
-      existingOnly: true,
+      // An agent's report creates no workload but the guest of an admitted container project.
+      existingOnly: registered === undefined,
+      ...(namespace !== undefined && { container: inventory.container, namespace }),
       host: member.link?.agent.workload ?? "",
     };
     const answer = yield* attempt(callService(names, "workload.report", report, { partition }));
@@ -154,8 +174,7 @@ export class ReportForwarder {
   }
 
   #handleAnswer(report: Report, { code, problem, revision }: Answer): void {
-    const { member } = report;
-    const { workload } = member.agent;
+    const { workload } = report.member.agent;
     const { outbox, tasks } = this.#context;
     if (TRANSIENT_CODES.has(code)) {
       outbox.count("ringwall_reports_total", { result: "retried" });
@@ -164,6 +183,11 @@ export class ReportForwarder {
     }
     outbox.count("ringwall_reports_total", { result: code === "" ? "stored" : "refused" });
     this.#latest.delete(workload);
+    if (report.registered !== undefined) {
+      report.registered(code === "" ? "" : problem || code);
+      return;
+    }
+    const { member } = report;
     if (code === "not_found") this.#buffer(member, report.inventory);
     // An unregistered workload already has its own state in STATUS.
     const isReported = problem !== "" && code !== "not_found";

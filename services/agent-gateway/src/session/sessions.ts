@@ -2,6 +2,7 @@ import type { PolicyCaches } from "../content/policy-caches.ts";
 import type { GatewayContext } from "../context.ts";
 import type { OtherGateways } from "../gateways/other-gateways.ts";
 import { ClusterConfirmer } from "../guests/cluster-confirmer.ts";
+import { ContainerGuests } from "../guests/container-guests.ts";
 import { Gatherer } from "../guests/gatherer.ts";
 import { GuestListings } from "../guests/guest-listings.ts";
 import { GuestPusher } from "../guests/guest-pusher.ts";
@@ -74,6 +75,7 @@ export function createSessions(
         reports.forget(member);
         member.status.touch();
       }
+      containers.forget(session);
     },
     unlisted: (session) => {
       guests.forget(session);
@@ -106,9 +108,10 @@ export function createSessions(
   const sessionQueue = new ReconcileQueue<Session>(context.tasks, SESSIONS_PER_STEP, (session) => {
     if (session.presence.isOpen) reconciler.reconcile(session);
   });
-  const hostQueue = new ReconcileQueue<HostedGuests>(context.tasks, HOSTS_PER_STEP, (hosted) =>
-    pusher.serve(hosted),
-  );
+  const hostQueue = new ReconcileQueue<HostedGuests>(context.tasks, HOSTS_PER_STEP, (hosted) => {
+    pusher.serve(hosted);
+    containers.review(hosted.link);
+  });
   const reevaluate = (member: Member): void => {
     if (member.link === undefined) sessionQueue.add(member);
     else guests.markDirty(member);
@@ -128,6 +131,7 @@ export function createSessions(
     settled: reevaluate,
     awaitsConfirmation,
   });
+  const containers: ContainerGuests = new ContainerGuests({ context, logs, guests, reports });
   const traces = new ChangeTraces(context.outbox, context.moment);
   const downs = new DownSender(context, logs);
   const reconciler: Reconciler = new Reconciler({
@@ -140,6 +144,7 @@ export function createSessions(
     transfers: new ChunkedSender(context, downs),
     conflicts: new VersionConflicts(context, logs, reevaluate),
     enforcementReporter: new EnforcementReporter(context),
+    headLoaded: (session, body, isSynced) => containers.handleHead(session, body, isSynced),
   });
   const gatherer = new Gatherer(context, logs, queue.addGuestsOf);
   const pusher: GuestPusher = new GuestPusher({
@@ -157,6 +162,7 @@ export function createSessions(
     table,
     guests,
     listings,
+    containers,
     queue,
     reports,
     flows,

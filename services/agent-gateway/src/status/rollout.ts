@@ -92,6 +92,15 @@ export class Rollout {
     return this.#sequence === 0n ? undefined : changes.of(this.#sequence);
   }
 
+  /** True for a container guest that was registered after the commit had changed its host's policy. */
+  #isAdmittedSince(workload: string): boolean {
+    const guest = this.#logs.registry.guests.get(workload);
+    if (guest === undefined || guest.project === "") return false;
+    const storedUnixMs = this.#logs.config.storedAt(Number(this.#sequence)) ?? Number.NaN;
+    const changes = this.#changesIn(this.#states.partition(guest.host));
+    return guest.placedUnixMs >= storedUnixMs && changes?.has(guest.host) === true;
+  }
+
   /** Returns undefined if the commit does not affect the workload. */
   #reasonOf(workload: string, delivery: DeliveryState): string | undefined {
     const partition = this.#states.partition(workload);
@@ -102,7 +111,8 @@ export class Rollout {
     if (!head?.digest || this.#logs.registry.isOnHostNetwork(workload)) return undefined;
     const changes = this.#changesIn(partition);
     const version = changes === undefined ? head.version : changes.get(workload);
-    if (version === undefined) return undefined;
+    if (version === undefined)
+      return this.#isAdmittedSince(workload) ? missingReason(delivery, 1) : undefined;
     // A version above the head is from a log that was lost, and says nothing about this commit.
     return missingReason(delivery, delivery.ackedVersion > head.version ? 0 : version);
   }

@@ -9,7 +9,7 @@ import {
   isSameSourceDrops,
   leavesPolicyIncomplete,
   PROBLEM_REASONS,
-  type ProblemKind,
+  ProblemKind,
   type ReasonFields,
   type SourceDrops,
   StatusReason,
@@ -58,6 +58,8 @@ export class SessionStatus {
   #containerNotes = NO_NOTES;
   /** The cause of each problem that the agent reports for this member. */
   #problems = NO_PROBLEMS;
+  /** Why the gateway cannot deliver policies for the containers that a host's policy admits. */
+  #containerProblem: string | undefined;
   /** The guests of other hosts that a host lists, by id. */
   #foreignGuests: Map<string, GuestGap> | undefined;
   /** True if the policy that the host has for a guest belongs to an earlier instance. */
@@ -96,7 +98,7 @@ export class SessionStatus {
     if (this.#showsDuplicate) return encodeReason(StatusReason.DUPLICATE, this.#duplicate ?? "");
     if (!this.#showsProblem) return own;
     for (const [kind, reason] of PROBLEM_REASONS) {
-      const problem = this.#problems.get(kind);
+      const problem = this.#allProblems.get(kind);
       if (problem !== undefined) return encodeReason(reason, problem);
     }
     return own;
@@ -108,11 +110,17 @@ export class SessionStatus {
   }
 
   get #showsProblem(): boolean {
-    return this.#problems.size > 0 && this.enforcesLatestPolicy;
+    return this.#allProblems.size > 0 && this.enforcesLatestPolicy;
+  }
+
+  get #allProblems(): ReadonlyMap<ProblemKind, string> {
+    const found = this.#containerProblem;
+    if (found === undefined) return this.#problems;
+    return new Map(this.#problems).set(ProblemKind.CONTAINERS_NOT_FOLLOWED, found);
   }
 
   get problems(): ProblemKind[] {
-    return [...this.#problems.keys()];
+    return [...this.#allProblems.keys()];
   }
 
   /** False if the acknowledged policy is not wholly in force, so that no rollout may count it. */
@@ -206,6 +214,12 @@ export class SessionStatus {
     if (cause === undefined) problems.delete(kind);
     else problems.set(kind, cause);
     this.#problems = problems;
+    this.touch();
+  }
+
+  setContainerProblem(cause: string | undefined): void {
+    if (this.#containerProblem === cause) return;
+    this.#containerProblem = cause;
     this.touch();
   }
 

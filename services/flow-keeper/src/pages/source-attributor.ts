@@ -32,7 +32,7 @@ export class SourceAttributor {
   ) {
     this.#registry = estate;
     this.#configuration = configuration;
-    this.#inventory = indexInventory(configuration);
+    this.#inventory = indexInventory(configuration, (id) => estate.get(id));
     this.#previousUntilS = Number(before?.page?.untilUnixS ?? 0n);
     const data = before && flowDataOf(before, direction);
     for (const [at, { source, prefixLength }] of data?.flows.entries() ?? []) {

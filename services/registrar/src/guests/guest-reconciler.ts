@@ -4,6 +4,7 @@ import type { WorkloadRecord } from "@ringwall/wire";
 import { InvertedIndex } from "../registry/inverted-index.ts";
 import type { Registry, RegistryChange } from "../registry/registry.ts";
 import type { Job } from "../writes/job.ts";
+import { isObsolete, surplusGuests } from "./container-rules.ts";
 import type { HostDirectory } from "./host-directory.ts";
 import { reconcile } from "./node-rules.ts";
 import { isProvisional } from "./pod-addresses.ts";
@@ -21,7 +22,7 @@ interface ReconcilerDeps {
 
 /**
  * Rewrites guests when their host's record changes, such as the pods of a node that joins after
- * they were reported. Each instance does so for the partitions that it writes. No periodic pass
+ * they were reported, and removes obsolete container guests. Each instance does so for the partitions that it writes. No periodic pass
  * covers the fleet, so a change of any input of `reconcile` must lead to a check here.
  */
 export class GuestReconciler {
@@ -48,6 +49,9 @@ export class GuestReconciler {
     // A pod loses a provisional address as soon as that gets a second holder.
     for (const address of is?.addresses ?? []) {
       for (const pod of this.#provisional.of(address)) this.#check(pod);
+    }
+    if (was === undefined && is?.container !== undefined) {
+      for (const guest of surplusGuests(is.host, this.#deps.hosts)) this.#check(guest);
     }
     if (isSameHost(was, is)) return;
     for (const guest of this.#deps.registry.indexes.hosts.of(id)) this.#check(guest);
@@ -89,9 +93,8 @@ export class GuestReconciler {
   #check(id: string): void {
     const { registry, hosts, isServing, submit } = this.#deps;
     const record = registry.get(id)?.record;
-    if (record === undefined || this.#inFlight.has(id) || reconcile(record, hosts) === record) {
-      return;
-    }
+    if (record === undefined || this.#inFlight.has(id)) return;
+    if (reconcile(record, hosts) === record && !isObsolete(record, hosts)) return;
     const partition = partitionOf(id);
     if (!isServing(partition)) return;
     this.#inFlight.add(id);

@@ -15,6 +15,7 @@ import {
   type WriteDecision,
 } from "../reports/report.ts";
 import { validateWorkloadId } from "../reports/report-check.ts";
+import { containerRecord, refuseContainerEdit } from "./container-rules.ts";
 import type { HostDirectory } from "./host-directory.ts";
 import { evaluatePodAddresses, keepProvisional } from "./pod-addresses.ts";
 
@@ -35,6 +36,11 @@ export function evaluateHostedReport(
 ): WriteDecision {
   if (isPod(request)) return evaluatePod(request, existing, context);
   const fromAgent = request.source === WorkloadSource.AGENT;
+  if (fromAgent && request.container !== undefined) {
+    const guest = containerRecord(request, request.container, existing, context);
+    return guest.kind === "refused" ? guest : evaluateHostsReport(request, guest.record, context);
+  }
+  if (!fromAgent && existing?.container !== undefined) return refuseContainerEdit(existing);
   if (fromAgent && existing !== undefined && existing.host !== "") {
     return evaluateHostsReport(request, existing, context);
   }
@@ -88,9 +94,11 @@ function evaluateHostsReport(
   }
   if (isPod(guest)) return evaluatePodAddresses(request, guest, host, context);
   const decision = evaluateReport(request, { ...guest, subnets: host.subnets }, context);
-  return decision.kind === "refused"
-    ? decision
-    : { ...decision, record: { ...decision.record, subnets: guest.subnets } };
+  if (decision.kind === "refused") return decision;
+  const { subnets, container } = guest;
+  // Only documents give a container outbounds, whatever its annotations ask for.
+  const granted = container && { container, outbounds: [] };
+  return { ...decision, record: { ...decision.record, subnets, ...granted } };
 }
 
 /** Makes a workload the guest of `host`, as an operator asks. An empty `host` keeps its host. */
@@ -125,7 +133,7 @@ export function assignHost(
   return { kind: "record", record: { ...record, ...reported, host }, problems: [] };
 }
 
-/** True if an operator named this workload as the host of another. */
+/** True if a workload has guests other than pods. */
 export function hasAdmittedGuests(id: string, hosts: HostDirectory): boolean {
   return hosts.dependents(id).some((each) => !isPod(each));
 }

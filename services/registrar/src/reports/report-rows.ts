@@ -141,7 +141,7 @@ function mayServe(
 function notAllowed(service: string, namespace: string, scopes: Scopes): RowProblem {
   const message =
     namespace === ""
-      ? `${service} may not be served: the workload has no namespace; admit or enrol it with one`
+      ? `${service} may not be served: the workload has no namespace; admit or enrol it with one, or set one in its Containers document`
       : `${service} may not be served from namespace ${namespace}; allowed: ${scopes.describeServices(namespace)}`;
   return create(RowProblemSchema, { code: "service_not_allowed", service, message, refused: true });
 }

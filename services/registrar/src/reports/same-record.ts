@@ -29,6 +29,8 @@ export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
     a.leased === b.leased &&
     a.host === b.host &&
     a.instance === b.instance &&
+    a.container?.project === b.container?.project &&
+    a.container?.service === b.container?.service &&
     a.node === b.node &&
     a.nodeRole === b.nodeRole &&
     a.hostNetwork === b.hostNetwork &&

@@ -23,6 +23,11 @@ import {
   withRevokedKeys,
 } from "../enrolment/workload-key.ts";
 import {
+  isObsolete,
+  refuseContainerEdit,
+  refuseContainerRemoval,
+} from "../guests/container-rules.ts";
+import {
   assignHost,
   evaluateHostedReport,
   followHost,
@@ -113,6 +118,11 @@ export function applyOperation(
 function decide(current: Current, operation: Operation, context: WriteContext): Result {
   switch (operation.kind) {
     case "report":
+      if (operation.request.isWithdrawn) {
+        const { host } = operation.request;
+        const refusal = current.record && refuseContainerRemoval(current.record, host);
+        return refusal ?? next(current, undefined);
+      }
       return toResult(current, applyReport(operation.request, current.record, context));
     case "admit":
       return admit(operation.request, current, context);
@@ -136,6 +146,8 @@ function decide(current: Current, operation: Operation, context: WriteContext): 
         next(current, undefined)
       );
     case "reconcile":
+      if (current.record && isObsolete(current.record, context.hosts))
+        return next(current, undefined);
       return amend(current, context, (record) => reconcile(record, context.hosts));
     case "enforced":
       return operation.enforced
@@ -206,6 +218,7 @@ function admit(request: AdmitWorkloadRequest, current: Current, context: WriteCo
     const why = "its labels come from Kubernetes; change them there";
     return refused("conflict", `workload ${request.id} can't be admitted: ${why}`);
   }
+  if (existing?.container !== undefined) return refuseContainerEdit(existing);
   const others = Object.entries(kept).filter(([key, value]) => labels[key] !== value);
   if (others.length > 0) {
     const has = others.map(([key, value]) => `${key}=${value}`).join(" ");

@@ -4,8 +4,9 @@ import { isPod } from "../guests/guest-rules.ts";
 
 /**
  * How likely a removed workload is to return under its id.
- * - `host`: any workload but a pod, so also a node, a VM or a container.
- * - `numbered-pod`: a pod such as `db-0`, whose name a StatefulSet or an operator uses again.
+ * - `host`: any workload but a pod, so also a node or a VM.
+ * - `numbered-pod`: a pod such as `db-0`, whose name a StatefulSet or an operator uses again. A
+ *   container guest counts as one, so that a host that invents names cannot displace hosts' marks.
  * - `pod`: any other pod.
  */
 export type RemovedKind = "pod" | "numbered-pod" | "host";
@@ -25,6 +26,7 @@ const GENERATED_TWICE = new RegExp(`-(?:${RANDOM}{8,10}|\\d{8})-${RANDOM}{5}$`);
 const MIN_SERIES = 16;
 
 export function removedKind(record: WorkloadRecord): RemovedKind {
+  if (record.container !== undefined) return "numbered-pod";
   return isPod(record) ? podKind(podName(record)) : "host";
 }
 

@@ -29,13 +29,14 @@ export function recordOf(
 
 /** Copies keys and guests' fields into headers, because gateways read only a record's headers. */
 function headersOf(record: WorkloadRecord): Headers {
-  const { host, addresses, instance, guestNetworks } = record;
+  const { host, addresses, instance, guestNetworks, container } = record;
   if (host !== "") {
     return {
       ...TYPE,
       [HEADER.host]: host,
       ...(addresses.length === 0 ? {} : { [HEADER.guestAddresses]: addresses.join(",") }),
       ...(instance === "" ? {} : { [HEADER.guestInstance]: instance }),
+      ...(container && { [HEADER.guestProject]: container.project }),
     };
   }
   if (record.hostNetwork && record.keys.length === 0) return { ...TYPE, [HEADER.hostNetwork]: "1" };

@@ -72,7 +72,8 @@ export class EarlyMarks {
   }
 
   #willBeEnforced(workload: WorkloadSpec): boolean {
-    if (this.#rendered === undefined) return false;
+    // A container's mode also depends on its host, which may have changed since the render.
+    if (this.#rendered === undefined || workload.container !== undefined) return false;
     const { configuration } = this.#rendered;
     const index = this.#indexes.get(configuration.inventory) ?? indexInventory(configuration);
     this.#indexes.set(configuration.inventory, index);

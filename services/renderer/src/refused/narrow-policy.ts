@@ -1,4 +1,10 @@
-import { hasOrderedRules, marshal, rulesInOrder, withRules } from "@ringwall/rendered";
+import {
+  hasOrderedRules,
+  marshal,
+  rulesInOrder,
+  withProjectMarkers,
+  withRules,
+} from "@ringwall/rendered";
 import { RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import { addDenials, SizeBudget } from "./add-denials.ts";
 import { MemberSets } from "./member-sets.ts";
@@ -9,7 +15,8 @@ const DIRECTIONS = [RuleDirection.INBOUND, RuleDirection.OUTBOUND];
 /**
  * Removes from `last` whatever `wanted` does not allow: rules, ports, peers and route endpoints.
  * Then adds the denials of `wanted` that fit within the limits. The mode stays, and the result allows
- * no connection that `last` denies.
+ * no connection that `last` denies. The container projects are those of `wanted`, because a host
+ * would open the containers of a project that it lacks.
  */
 export function narrowPolicy(last: WorkloadPolicy, wanted: WorkloadPolicy): WorkloadPolicy {
   const members = new MemberSets();
@@ -18,10 +25,11 @@ export function narrowPolicy(last: WorkloadPolicy, wanted: WorkloadPolicy): Work
     narrowRules(rulesInOrder(last, direction), wantedRules[at] ?? [], members),
   );
   const routed = { ...last, outboundRoutes: narrowRoutes(last, wanted, members) };
-  const narrowed = withRules(routed, rules);
+  const narrowed = withProjectMarkers(withRules(routed, rules), wanted);
   if (!hasOrderedRules(wanted)) return narrowed;
   const budget = new SizeBudget(rules, marshal(narrowed).length);
-  return withRules(routed, addDenials(rules, wantedRules.flat(), budget));
+  const denying = withRules(routed, addDenials(rules, wantedRules.flat(), budget));
+  return withProjectMarkers(denying, wanted);
 }
 
 function narrowRoutes(

@@ -1,7 +1,7 @@
 import type { Delivery, Sender } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { matches } from "@ringwall/keys";
-import { isInventoryPath } from "@ringwall/policy";
+import { setsLabelsOrModes } from "@ringwall/policy";
 import type { Names, TreeChange } from "@ringwall/streams";
 
 /** Returns the signer of a request. Throws ApiFailure `unsigned` if it has no signature. */
@@ -24,7 +24,7 @@ export function checkInventoryPermission(
   weakens: readonly string[],
 ): void {
   const { name, role } = sender;
-  const touched = paths.find(isInventoryPath) ?? weakens[0];
+  const touched = paths.find(setsLabelsOrModes) ?? weakens[0];
   if (touched !== undefined && !hasOperatorRole(names, sender)) {
     const message = `${name} is ${role} and may not change labels and modes, as this does to ${touched}; let an operator apply it`;
     throw new ApiFailure("denied", message);

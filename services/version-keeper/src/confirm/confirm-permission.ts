@@ -1,6 +1,6 @@
 import type { Sender, Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import { isInventoryPath } from "@ringwall/policy";
+import { setsLabelsOrModes } from "@ringwall/policy";
 import type { CommitEntry } from "@ringwall/streams";
 import { changedPaths, hasOperatorRole } from "../api/permissions.ts";
 import type { PermissionDeps } from "../config/document-versions.ts";
@@ -35,7 +35,7 @@ function* forbiddenChange(
   commit: CommitEntry,
 ): Task<string | undefined> {
   if (hasOperatorRole(deps.context.names, sender)) return undefined;
-  if (commit.weakens > 0 || changedPaths(commit.change).some(isInventoryPath))
+  if (commit.weakens > 0 || changedPaths(commit.change).some(setsLabelsOrModes))
     return "labels or modes";
   if (yield* changesGuardrail(deps, commit)) return "a tiered ruleset or what it uses";
   return yield* changeOutOfScope(deps, sender, commit);

@@ -7,18 +7,19 @@ import type { RegisteredWorkload } from "../fleet.ts";
 /**
  * Returns the hosts that rolling back `commit` takes out of enforced mode: the restored inventory
  * does not enforce them, and no earlier commit had. The list is truncated to what fits in one
- * commit.
+ * commit. `all` must have the hosts of `fleet`.
  */
 export function releasedHosts(
   present: Configuration,
   restored: Configuration,
   fleet: readonly RegisteredWorkload[],
   { generation, sequence }: CommitEntry,
+  all = fleet,
 ): readonly string[] {
   const commit = { generation, configSequence: BigInt(sequence) };
   const wasEnforced = ({ enforced, enforcedAt }: RegisteredWorkload) =>
     enforced && isLaterCommit(commit, enforcedAt);
-  const ids = changedModes(present, restored, fleet, wasEnforced);
+  const ids = changedModes(present, restored, fleet, wasEnforced, all);
   let bytes = 0;
   return ids.filter((id) => {
     bytes += id.length + 2;
@@ -41,6 +42,7 @@ export function checkRestorable(
   const lost = effectiveWorkloads(
     before,
     fleet.filter(({ id }) => named.has(id)),
+    fleet,
   )
     .filter(({ declaredMode }) => declaredMode !== "enforced")
     .filter(({ workload }) => workload.enforced)
@@ -62,8 +64,9 @@ function changedModes(
   to: Configuration,
   fleet: readonly RegisteredWorkload[],
   stays: (member: RegisteredWorkload) => boolean,
+  all = fleet,
 ): string[] {
-  const { weakened, kept } = modeChange(from, to, fleet);
+  const { weakened, kept } = modeChange(from, to, fleet, all);
   const changed = new Set([...weakened, ...kept]);
   return fleet.filter((each) => changed.has(each.id) && !stays(each)).map(({ id }) => id);
 }

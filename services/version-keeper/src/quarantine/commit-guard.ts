@@ -17,6 +17,7 @@ import {
   QUARANTINE_LABEL,
   quarantineKey,
   type StoredQuarantine,
+  setsLabelsOrModes,
   type WorkloadSpec,
 } from "@ringwall/policy";
 import { keyOf, type TreeChange } from "@ringwall/streams";
@@ -49,7 +50,7 @@ export function* guardQuarantines(
   after: Configuration,
 ): Task<CommitResponse | undefined> {
   const paths = changedPaths(change);
-  const changesModes = paths.some(isInventoryPath) || request.weakens.length > 0;
+  const changesModes = paths.some(setsLabelsOrModes) || request.weakens.length > 0;
   if (!paths.some(isQuarantineRuleset) && !(changesModes && findQuarantines(after).length > 0)) {
     return undefined;
   }
@@ -88,7 +89,7 @@ function stateOf(configuration: Configuration, members: readonly WorkloadSpec[])
   const quarantines = new Map(findQuarantines(configuration).map((each) => [each.workload, each]));
   const { own } = indexInventory(configuration);
   const quarantined = members.filter(({ id }) => quarantines.has(id));
-  const unenforced = effectiveWorkloads(configuration, quarantined)
+  const unenforced = effectiveWorkloads(configuration, quarantined, members)
     .filter(({ mode }) => mode !== "enforced")
     .map(({ workload }) => workload.id);
   return {

@@ -2,9 +2,9 @@ import { type Task, yieldToMailbox } from "@ringwall/actor";
 import type { Admission, HeadTree } from "@ringwall/config-tree";
 import {
   type Configuration,
-  isInventoryPath,
   PolicyTree,
   quarantineKeyOfPath,
+  setsLabelsOrModes,
 } from "@ringwall/policy";
 import { layerName } from "@ringwall/streams";
 import type { BlobStore } from "../config/blob-store.ts";
@@ -38,7 +38,7 @@ export function* readHeadDocuments(deps: QuarantineDeps): Task<Configuration> {
   if (result.kind === "admitted") return result.configuration;
   const tree = new PolicyTree();
   for (const file of files.filter(
-    ({ path }) => isQuarantineRuleset(path) || isInventoryPath(path),
+    ({ path }) => isQuarantineRuleset(path) || setsLabelsOrModes(path),
   )) {
     const reading = yield* blobs.read(file.sha256);
     if (reading.ok) tree.put(layerName(file), file.path, new TextDecoder().decode(reading.bytes));

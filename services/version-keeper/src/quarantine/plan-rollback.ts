@@ -192,9 +192,12 @@ function* keepEnforced({ commit, present, members, draft }: Rollback): Task<stri
       .filter((id) => now.get(id)?.labels?.[QUARANTINE_LABEL] !== undefined),
   );
   const registered = members.filter(({ id }) => quarantined.has(id));
-  const released = new Set(releasedHosts(present, restored, registered, commit));
+  const released = new Set(releasedHosts(present, restored, registered, commit, members));
   const modes = new Map(
-    effectiveWorkloads(restored, registered).map(({ workload, mode }) => [workload.id, mode]),
+    effectiveWorkloads(restored, registered, members).map(({ workload, mode }) => [
+      workload.id,
+      mode,
+    ]),
   );
   const ids = [...quarantined].filter((id) =>
     modes.has(id)

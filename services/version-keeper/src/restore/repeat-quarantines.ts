@@ -36,9 +36,13 @@ export function* repeatQuarantines(
   const added = lost.filter(({ workload }) => !written.has(quarantineKey(workload)));
   if (added.length === 0) return valid;
   const ids = new Set(added.map(({ workload }) => workload));
-  const members = (yield* deps.fleet.members()).filter(({ id }) => ids.has(id));
+  const fleet = yield* deps.fleet.members();
+  const members = fleet.filter(({ id }) => ids.has(id));
   const modes = new Map(
-    effectiveWorkloads(configuration, members).map(({ workload, mode }) => [workload.id, mode]),
+    effectiveWorkloads(configuration, members, fleet).map(({ workload, mode }) => [
+      workload.id,
+      mode,
+    ]),
   );
   // A workload that the restored registry lacks must be enforced as soon as it is registered again.
   const { own } = indexInventory(configuration);

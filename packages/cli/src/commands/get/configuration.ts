@@ -10,6 +10,7 @@ import { formatSelector } from "@ringwall/labels";
 import type {
   AddressGroupSpec,
   Configuration,
+  ContainersSpec,
   InventorySpec,
   RulesetSpec,
   SelectorSpec,
@@ -37,6 +38,8 @@ interface Listing<Spec> {
   readonly name: string;
   /** The subcommand, if it differs from `name`. */
   readonly command?: string;
+  /** What one entry is called, unless that is `name` without its last letter. */
+  readonly noun?: string;
   readonly summary: string;
   readonly pick: (configuration: Configuration) => readonly Spec[];
   readonly key: (spec: Spec) => string;
@@ -148,6 +151,7 @@ const ROUTES: Listing<TrafficRouteSpec> = {
 
 const INVENTORY: Listing<InventorySpec> = {
   name: "inventory",
+  noun: "unit",
   summary: "inventory documents with labels and modes",
   pick: (configuration) => configuration.inventory,
   key: (spec) => spec.name,
@@ -164,7 +168,23 @@ const INVENTORY: Listing<InventorySpec> = {
   ],
 };
 
-/** `ringwall get rulesets|services|address-groups|traffic-routes|inventory`. */
+const CONTAINERS: Listing<ContainersSpec> = {
+  name: "containers",
+  noun: "document",
+  summary: "Containers documents with projects and hosts",
+  pick: (configuration) => configuration.containers ?? [],
+  key: (spec) => spec.name,
+  path: (key) => `policy/containers/${key}/containers.yaml`,
+  columns: [
+    { title: "NAME", cell: (spec) => spec.name },
+    { title: "PROJECT", cell: (spec) => spec.project },
+    { title: "HOSTS", cell: (spec) => selector(spec.hosts), flexible: true },
+    { title: "LABELS", cell: (spec) => labelText(spec.labels ?? {}), flexible: true },
+    { title: "MODE", cell: (spec) => spec.mode ?? "-" },
+  ],
+};
+
+/** `ringwall get rulesets|services|address-groups|traffic-routes|inventory|containers`. */
 export function getConfigurationCommands(context: CommandContext): Command[] {
   return [
     listingCommand(context, RULESETS),
@@ -172,6 +192,7 @@ export function getConfigurationCommands(context: CommandContext): Command[] {
     listingCommand(context, GROUPS),
     listingCommand(context, ROUTES),
     listingCommand(context, INVENTORY),
+    listingCommand(context, CONTAINERS),
   ];
 }
 
@@ -220,9 +241,7 @@ async function list<Spec extends DocumentSpec>(
     ...(listing.details?.(out, chosen, layer) ??
       out.table([...listing.columns, { title: "LAYER", cell: layer }], chosen)),
     ...(descriptions.length === 0 ? [] : ["", ...descriptions, ""]),
-    out.paint.dim(
-      count(chosen.length, listing.name === "inventory" ? "unit" : listing.name.slice(0, -1)),
-    ),
+    out.paint.dim(count(chosen.length, listing.noun ?? listing.name.slice(0, -1))),
   ]);
 }
 

@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Machine } from "./machine.ts";
 import { missingPrerequisites } from "./prerequisites.ts";
@@ -99,6 +100,31 @@ describe.skipIf(missingPrerequisites().length > 0)("the packaged units", () => {
       code: 0,
       output: expect.stringContaining("✓ agent's files it can read"),
     });
+  });
+
+  it("the follower reads an engine from its sandbox, and the running agent reads each new list", async () => {
+    const startEngine = (container: string) =>
+      `systemd-run --unit engine /opt/ringwall/node/bin/node /root/stand-in-engine.mjs ${container}`;
+    const status = "curl -sS http://127.0.0.1:9300/status";
+    host.upload(join(import.meta.dirname, "stand-in-engine.mjs"));
+    await host.run(`printf 'RINGWALL_HTTP_HOST=127.0.0.1\\nRINGWALL_HTTP_PORT=9300\\n' >>${SETTINGS}
+      systemctl restart ringwall-agent; ${startEngine("shop-web-1")}`);
+    await host.waitFor(`${status} | grep '"followed":false'`);
+    await host.run("systemctl enable --now ringwall-containers");
+    await host.waitFor(`${status} | grep shop-web-1`);
+    const follower = "systemctl show --value ringwall-containers -p";
+    const privileges = await host.run(`cat /proc/$(${follower} MainPID)/status`);
+    expect(privileges).toMatch(/^CapEff:\t0+$/m);
+    expect(privileges).toMatch(/^Seccomp:\t2$/m);
+    expect(await host.run(`${follower} NRestarts`)).toBe("0\n");
+    expect((await doctor()).output).toContain("✓ follower ringwall-containers is running");
+
+    // systemd deletes the list's directory, and the next follower gets a new one.
+    await host.run("systemctl stop ringwall-containers engine");
+    await host.waitFor(`${status} | grep '"followed":false'`);
+    expect((await doctor()).output).toContain("✗ follower ringwall-containers is not running");
+    await host.run(`${startEngine("shop-web-2")}; systemctl start ringwall-containers`);
+    await host.waitFor(`${status} | grep shop-web-2`);
   });
 
   it.each(CLOUD_INITS)(

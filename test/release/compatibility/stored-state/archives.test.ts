@@ -1,6 +1,7 @@
 import { cp, mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { partitionOf } from "@ringwall/streams";
 import { startNats } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 import { runCommand } from "../../../support/cli/command.ts";
@@ -14,12 +15,15 @@ import {
   reportRoutes,
   reportRules,
   reportState,
+  TAKEOVERS_FIXTURE,
   unpackFixture,
 } from "./fixture.ts";
+import { REVOKED_HOST } from "./history.ts";
 import { KEEP_HISTORY, openFixture } from "./open-fixture.ts";
 
 /** Fixtures, each with a backup of it. */
 const ARCHIVES = [
+  [TAKEOVERS_FIXTURE, join(FIXTURES, TAKEOVERS_FIXTURE, BACKUP_FILE)],
   [ROUTES_FIXTURE, join(FIXTURES, ROUTES_FIXTURE, BACKUP_FILE)],
   ["format-2-journals", join(FIXTURES, "format-2-journals", BACKUP_FILE)],
   ["format-2", join(import.meta.dirname, "archives", "format-1.backup")],
@@ -55,6 +59,10 @@ it.each(ARCHIVES)(
     if (callers === undefined) return;
     expect(await reportRules({ read })).toMatchObject({ rulesets, quarantines });
     expect(await reportRoutes({ read })).toMatchObject({ endpoints, callers });
+    if (fixture !== TAKEOVERS_FIXTURE) return;
+    const { id, key } = REVOKED_HOST;
+    const again = await plane.operator.call("agent.revoke", { id }, { partition: partitionOf(id) });
+    expect(again.keys).toEqual([key]);
   },
   600_000,
 );

@@ -24,6 +24,9 @@ export const DELETED_FIXTURE = "format-2-deleted";
 /** The fixture of 0.6.2. It has routes, health, version floors and a backup archive. */
 export const ROUTES_FIXTURE = "format-2-routes";
 
+/** The fixture of 0.7.0. It also has takeover ids, request ids and a revoked host's key. */
+export const TAKEOVERS_FIXTURE = "format-2-takeovers";
+
 /** What a release reports about its state. */
 export interface StateReport {
   readonly commits: readonly object[];

@@ -4,6 +4,12 @@ import type { Release } from "./release.ts";
 
 const DEADLINE_MS = 180_000;
 
+/** A host that is revoked before its agent ever runs, and the public key that it was admitted with. */
+export const REVOKED_HOST = {
+  id: "retired-1",
+  key: "UDMQLZVTUA5TBY3IVSETAVSKE6AUDSTWW3KAW6KDT4WJ5T2R2PR73665",
+} as const;
+
 function apply(name: string): string[] {
   return ["apply", "-f", join(import.meta.dirname, "changes", `${name}.yaml`), "-m", name];
 }
@@ -38,4 +44,7 @@ export async function writeHistory(release: Release, confirms: boolean): Promise
   await enforce("batch", 2, "5m");
   await commit("quarantine", "batch-1");
   if (confirms) await release.read("confirm");
+
+  await release.read("workload", "admit", REVOKED_HOST.id, "--key", REVOKED_HOST.key);
+  await release.read("agent", "revoke", REVOKED_HOST.id);
 }

@@ -19,6 +19,7 @@ import {
   reportRules,
   reportState,
   type StateReport,
+  TAKEOVERS_FIXTURE,
   UNCONFIRMED_FIXTURE,
   unpackFixture,
 } from "./fixture.ts";
@@ -36,6 +37,7 @@ const WITH_NAMES = [
   "format-2-marks",
   "format-2-journals",
   ROUTES_FIXTURE,
+  TAKEOVERS_FIXTURE,
 ];
 
 let stateDir: string;

@@ -5,6 +5,7 @@ export {
   countConnections,
   createFlowSource,
   createGuestFlowSource,
+  evaluateFlows,
   FleetNetworkFile,
   FlowJournal,
   GuestFlowRecorder,
@@ -62,6 +63,7 @@ export {
 export { TableEnforcer } from "./guests/enforcer.ts";
 export type { TableEnforcerOptions } from "./guests/enforcer-options.ts";
 export type { Locality } from "./guests/gaps/local-addresses.ts";
+export { parseListeners } from "./guests/gaps/docker-survey.ts";
 export type { GuestProgress } from "./guests/guest-binder.ts";
 export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";

@@ -12,6 +12,7 @@ import {
   type GuestGap,
   GuestGapKind,
   MAX_GUEST_ADDRESSES,
+  type PublishedPort,
 } from "@ringwall/wire";
 import { containerGuestId } from "@ringwall/wire/node";
 import { type ContainerPlan, type LocalGuest, prefixMatcher } from "../guests/bindings.ts";
@@ -87,6 +88,7 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
   const holders = new Map<string, string>();
   const guests: LocalGuest[] = [];
   const gaps: GuestGap[] = [];
+  const excessPorts: PublishedPort[] = [];
   // Containers that share a network namespace have one address, and an admitted one decides its rules.
   const rank = ({ name }: Container): number => Number(!name || !projects.has(name.project));
   const ordered = [...list.containers].sort((a, b) => rank(a) - rank(b));
@@ -109,6 +111,8 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
       if (fixed.has(address)) holders.set(address, id);
     }
     if (name === undefined || project === undefined) continue;
+    // Otherwise docker-proxy would reach the containers that are closed for lack of room.
+    excessPorts.push(...excess.flatMap(({ publishedPorts }) => publishedPorts));
     const guest = toGuest(id, name, fitting, list.networks);
     const isClosed = project.isEnforced || inputs.alwaysCloses;
     const isOpen = !isClosed && !guest.addresses.some(isInGuestNetwork);
@@ -143,7 +147,7 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
     reused,
     closedNetworks: subnetsOf(closed),
     engine: {
-      publishedPorts: guests.flatMap(({ publishedPorts = [] }) => publishedPorts),
+      publishedPorts: [...guests.flatMap(({ publishedPorts = [] }) => publishedPorts), ...excessPorts],
       networks: list.networks,
       closesNewBridges: closes,
     },

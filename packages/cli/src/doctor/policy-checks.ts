@@ -10,6 +10,7 @@ import { readNamesView } from "../commands/agent/running-agent.ts";
 import type { Variables } from "./agent-settings.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
 import { enforcementChecks } from "./enforcement-checks.ts";
+import { readResolverChecks } from "./resolver-check.ts";
 
 const NAMES = "domain names";
 
@@ -23,6 +24,7 @@ export async function policyChecks(environment: Variables, stateDir: string): Pr
   return [
     ...enforcementChecks(isInFile ? [{ id: "this host", cause: "file-backend" }] : []),
     ...interfaceChecks(interfaces),
+    ...(record ? await readResolverChecks(environment, record.policy) : []),
     ...(await nameChecks(environment, domains.length > 0)),
   ];
 }

@@ -62,8 +62,8 @@ export {
 } from "./guests/bindings.ts";
 export { TableEnforcer } from "./guests/enforcer.ts";
 export type { TableEnforcerOptions } from "./guests/enforcer-options.ts";
-export type { Locality } from "./guests/gaps/local-addresses.ts";
 export { parseListeners } from "./guests/gaps/docker-survey.ts";
+export type { Locality } from "./guests/gaps/local-addresses.ts";
 export type { GuestProgress } from "./guests/guest-binder.ts";
 export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";
@@ -72,6 +72,7 @@ export { isEnforcing } from "./guests/table/compile-table.ts";
 export { findExemptCalls } from "./guests/table/exempt-calls.ts";
 export { MemoryGuestBackend } from "./guests/table/memory-guest-backend.ts";
 export { NftablesGuestBackend } from "./guests/table/nftables-guest-backend.ts";
+export { isInPool, parseRoutedPool } from "./guests/table/routed-pool.ts";
 export { type AlwaysAccept, type CompileOptions, compileNftables } from "./host-table/compile.ts";
 export { namesFile, outboundName } from "./host-table/names-file.ts";
 export { type RouteShare, routeShares } from "./host-table/route-shares.ts";

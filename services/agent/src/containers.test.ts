@@ -109,7 +109,15 @@ async function start(state?: Parameters<typeof admit>[0], args: string[] = [], v
   };
   const log = () => {};
   const path = args.includes("--pods") ? undefined : listPath();
-  host = await ContainerHost.start({ host: "hv", stateDir, path, log, clock: { after } });
+  const { routedPool } = options;
+  host = await ContainerHost.start({
+    host: "hv",
+    stateDir,
+    path,
+    log,
+    routedPool,
+    clock: { after },
+  });
   host.addFactsTo(facts, () => {});
   admit(state, version);
   const startGuests = async () => {
@@ -191,6 +199,13 @@ describe("a host that admits no project", () => {
 });
 
 describe("an admitted project", () => {
+  it("has no local addresses in the pool of --routed", async () => {
+    await writeList([web, db]);
+    await start("admitted", ["--routed", "172.18.0.2/32"]);
+    const local = () => [WEB, DB].map((id) => reports.get(id)?.localAddresses);
+    await becomes(local, [[], ["172.18.0.3"]]);
+  });
+
   it("is closed and waiting from the moment of its admission until its policies are installed", async () => {
     await writeList([web, db, other]);
     await start();

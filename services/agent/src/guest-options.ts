@@ -1,4 +1,4 @@
-import { parseAnySource, parsePrefixes } from "@ringwall/agent";
+import { parseAnySource, parsePrefixes, parseRoutedPool } from "@ringwall/agent";
 import { AgentError } from "@ringwall/basics";
 import type { AgentOptions } from "./options.ts";
 
@@ -18,6 +18,8 @@ export interface GuestOptions {
   readonly alwaysCloses: boolean;
   /** The guests that skip the source checks. */
   readonly anySource: readonly string[];
+  /** The prefixes whose containers keep their addresses in calls to the fleet. */
+  readonly routedPool: readonly string[];
 }
 
 /**
@@ -26,6 +28,9 @@ export interface GuestOptions {
  */
 export function readGuestOptions(values: AgentOptions): GuestOptions | undefined {
   const { guests, pods, nriSocket } = values;
+  const routedPool = parseRoutedPool(values.routed);
+  if (routedPool.length > 0 && (pods !== "off" || values.backend !== "nftables"))
+    throw invalid("--routed needs --backend nftables, and cannot be combined with --pods");
   if (guests === "" && pods === "off") {
     if (values.guestNetworks !== "" || values.closeUnknown !== "auto")
       throw invalid("--guest-networks and --close-unknown need --guests or --pods");
@@ -39,6 +44,7 @@ export function readGuestOptions(values: AgentOptions): GuestOptions | undefined
       exemptNamespaces: new Set(),
       alwaysCloses: false,
       anySource: parseAnySource(values.anySource, false),
+      routedPool,
     };
   }
   const flag = guests === "" ? "--pods" : "--guests";
@@ -60,6 +66,7 @@ export function readGuestOptions(values: AgentOptions): GuestOptions | undefined
     exemptNamespaces: new Set(namespaces),
     alwaysCloses: values.closeUnknown === "always",
     anySource: parseAnySource(values.anySource, pods !== "off"),
+    routedPool,
   };
 }
 

@@ -29,6 +29,8 @@ const FIRST_ATTEMPT_MS = 3000;
 
 /** A gateway discards a host's facts if they are too long, so lists for display are cut to this. */
 const MAX_LIST_FACT = 60;
+/** For the same reason, `doctor` learns only this many prefixes of a routed pool. */
+const MAX_POOL_FACT = 2;
 
 export interface GuestsDeps
   extends Pick<TableEnforcerOptions, "backend" | "found" | "clock" | "countDrops"> {
@@ -190,7 +192,8 @@ export class Guests {
       return JSON.stringify(facts) !== before;
     };
     if (this.#options.alwaysCloses) facts.close_unknown = "always";
-    const { anySource } = this.#options;
+    const { anySource, routedPool } = this.#options;
+    if (routedPool.length > 0) facts.routed = routedPool.slice(0, MAX_POOL_FACT).join();
     if (anySource.length > 0) facts.any_source = shorten(anySource.join());
     update();
     this.#updateFacts = () => {

@@ -93,6 +93,10 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
     "",
     "CIDRs that only this host's guests use, comma-separated (default: the node's pod CIDRs)",
   ),
+  routed: text(
+    "",
+    "CIDRs unique to this host whose containers keep their addresses in calls to the fleet, comma-separated",
+  ),
   anySource: text(
     "",
     "guests that may send from other workloads' addresses, comma-separated; an id may end in *",

@@ -181,6 +181,7 @@ export class AgentProcess {
         host: workloads[0]?.workload ?? "",
         stateDir: own.stateDir,
         path: takesPods(guestOptions) ? undefined : containerListPath(processEnvironment),
+        routedPool: guestOptions.routedPool,
         log: this.#observers.log,
         clock: systemClock,
       });
@@ -343,6 +344,7 @@ export class AgentProcess {
       nft: [nft],
       logPerSecond,
       anySource: options.anySource,
+      routedPool: options.routedPool,
       names: this.#domainNames?.learner,
       ownNamespace: this.#options.processEnvironment.RINGWALL_POD_NAMESPACE,
       natsPorts: () => this.#nats.traffic.ports,

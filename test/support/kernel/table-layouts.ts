@@ -167,7 +167,11 @@ export const LAYOUTS: readonly Layout[] = [
     build: (peers) =>
       guestTable(
         { bridged1: ordered(peers) },
-        { ...ON_IPVS_NODE, lookalikeLinks: ["br-ex"] },
+        {
+          ...ON_IPVS_NODE,
+          lookalikeLinks: ["br-ex"],
+          routed: { pool: NETWORKS, fleet: peersOf("far") },
+        },
         ENGINE,
       ),
   },

@@ -1,8 +1,10 @@
+import { spawnSync } from "node:child_process";
 import { rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { ownPoolChecks } from "../../../packages/cli/src/doctor/routed-checks.ts";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { commandBlocks } from "../../support/docs/commands.ts";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
@@ -13,6 +15,7 @@ import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 100_000;
 const SQL = { protocol: "tcp", port: 5432 } as const;
+const POOL = "10.88.0.0/16";
 const [WEB, PLAIN, VM] = ["10.88.1.10", "172.17.0.2", "10.30.0.2"];
 const RULES = `kind: Ruleset
 name: hosts
@@ -53,6 +56,14 @@ kernelSuite("the guests guide", () => {
   const block = (name: string) =>
     commandBlocks().find((each) => each.name === name)?.text ?? "false";
 
+  /** Runs doctor's programs on a host. */
+  const readOn =
+    ({ host }: Machine) =>
+    (...command: string[]) => {
+      const run = spawnSync("ip", ["netns", "exec", host.netns, ...command], { encoding: "utf8" });
+      return run.status === 0 ? run.stdout : undefined;
+    };
+
   async function list(host: Machine, guests: object): Promise<void> {
     await writeFile(`${fileOf(host)}.new`, JSON.stringify(guests));
     await rename(`${fileOf(host)}.new`, fileOf(host));
@@ -66,6 +77,7 @@ kernelSuite("the guests guide", () => {
       host.address(),
       "--drift-interval-ms",
       "3000",
+      ...(host === one ? ["--routed", POOL] : []),
     ];
     const stateDir = join(host.directory, "state");
     agents.set(host, new AgentProcess(host.host, { stateDir, natsUrl: BUS_URLS.v4, args }));
@@ -126,10 +138,17 @@ kernelSuite("the guests guide", () => {
     );
   });
 
-  it("filters containers by their own labels on the network that it describes", async () => {
+  it("filters containers by their own labels in a routed pool", async () => {
     await succeed("workload admit web-1 --host hv-1 role=web");
     await list(one, { plain: "10.88.1.11", "web-1": WEB });
+    await docker.sh(`docker network create guests --subnet 10.88.1.0/24
+      docker run -d --name web-1 --network guests --ip ${WEB} busybox httpd -f -p 8080`);
+    const poolTodos = () =>
+      ownPoolChecks({ RINGWALL_ROUTED: POOL }, readOn(one)).map(({ todo }) => todo);
+    expect(poolTodos()).toEqual([expect.stringContaining(block("docker=network").trim())]);
     await docker.sh(block("docker=network"));
+    expect(poolTodos()).toEqual([""]);
+    expect((await ringwall("doctor")).replace(/\s+/g, " ")).toContain(block("docker=route").trim());
     await two.sh(block("docker=route"));
     await docker.sh(`docker network disconnect bridge plain
       docker network connect --ip 10.88.1.11 guests plain`);
@@ -146,6 +165,15 @@ kernelSuite("the guests guide", () => {
     await until(() => ringwall("doctor"), /^(?!.*(masqueraded|degraded)).*SYNCED/s);
   });
 
+  it("still masquerades the pool's calls to other machines", async () => {
+    await two.sh("ip address add 192.0.2.1/32 dev lo");
+    await one.sh(`ip route add 192.0.2.1 via ${two.address()}`);
+    await two.sh(`nft 'table ip outside { set sources { typeof ip saddr; flags dynamic; }
+      chain first { type filter hook prerouting priority -500; ip daddr 192.0.2.1 add @sources { ip saddr }; }; }'`);
+    await docker.sh("docker exec plain busybox ping -c 1 -W 1 192.0.2.1 || true");
+    expect(await two.sh("nft list set ip outside sources")).toContain(`{ ${one.address()} }`);
+  });
+
   it("drops and shows a container's packets from the address of its neighbour or of another host", async () => {
     await docker.sh(`docker rm -f plain
       docker run -d --name plain --network guests --ip 10.88.1.11 --cap-add NET_ADMIN busybox httpd -f`);
@@ -155,7 +183,9 @@ kernelSuite("the guests guide", () => {
     );
     await two.sh(`nft 'table ip seen { set sources { typeof ip saddr; flags dynamic; }
       chain first { type filter hook prerouting priority -500; icmp type echo-request add @sources { ip saddr }; }; }'`);
-    await one.sh(`ip route add 10.20.8.200 via ${two.address()}`);
+    // Masquerading would hide a forged source.
+    await one.sh(`ip route add 10.20.8.200 via ${two.address()}
+      iptables -t nat -I POSTROUTING -d 10.20.8.200 -j ACCEPT`);
     const sources = [WEB, "10.20.8.12", "10.88.1.77"];
     for (const source of sources) {
       await docker.sh(`docker exec plain busybox ip address add ${source}/32 dev lo

@@ -17,6 +17,7 @@ import {
 import { containerGuestId } from "@ringwall/wire/node";
 import { type ContainerPlan, type LocalGuest, prefixMatcher } from "../guests/bindings.ts";
 import type { GuestBinding } from "../guests/guest-backend.ts";
+import { isInPool } from "../guests/table/routed-pool.ts";
 
 /** Bounds the memory of a host whose services keep getting new names. */
 const MAX_KNOWN_GUESTS = 2000;
@@ -41,6 +42,8 @@ export interface ContainerInputs {
   /** The networks in which the operator wants unknown addresses closed. */
   readonly guestNetworks: readonly string[];
   readonly alwaysCloses: boolean;
+  /** The prefixes whose addresses other hosts see, although the engine masquerades them. Default: none. */
+  readonly routedPool?: readonly string[] | undefined;
 }
 
 /**
@@ -113,7 +116,7 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
     if (name === undefined || project === undefined) continue;
     // Otherwise docker-proxy would reach the containers that are closed for lack of room.
     excessPorts.push(...excess.flatMap(({ publishedPorts }) => publishedPorts));
-    const guest = toGuest(id, name, fitting, list.networks);
+    const guest = toGuest(id, name, fitting, list.networks, inputs.routedPool ?? []);
     const isClosed = project.isEnforced || inputs.alwaysCloses;
     const isOpen = !isClosed && !guest.addresses.some(isInGuestNetwork);
     guests.push({
@@ -147,7 +150,10 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
     reused,
     closedNetworks: subnetsOf(closed),
     engine: {
-      publishedPorts: [...guests.flatMap(({ publishedPorts = [] }) => publishedPorts), ...excessPorts],
+      publishedPorts: [
+        ...guests.flatMap(({ publishedPorts = [] }) => publishedPorts),
+        ...excessPorts,
+      ],
       networks: list.networks,
       closesNewBridges: closes,
     },
@@ -185,6 +191,7 @@ function toGuest(
   container: ContainerName,
   containers: readonly Container[],
   networks: readonly ContainerNetwork[],
+  routedPool: readonly string[],
 ): LocalGuest {
   const addresses = [...new Set(containers.flatMap((each) => each.addresses))];
   const isLocal = prefixMatcher(networks.flatMap(({ localSubnets }) => localSubnets));
@@ -198,7 +205,7 @@ function toGuest(
     isExempt: false,
     container,
     addresses,
-    localAddresses: addresses.filter(isLocal),
+    localAddresses: addresses.filter((each) => isLocal(each) && !isInPool(routedPool, each)),
     publishedPorts: containers
       .flatMap(({ publishedPorts }) => publishedPorts)
       .filter((port) => port.addresses.every((address) => addresses.includes(address))),

@@ -27,6 +27,8 @@ export interface ContainersDeps {
   readonly stateDir: string;
   /** Where the follower writes its list. */
   readonly path: string;
+  /** The prefixes of `--routed`. Default: none. */
+  readonly routedPool?: readonly string[];
   readonly log: AgentLog;
   readonly clock: Pick<Clock, "after">;
 }
@@ -131,7 +133,12 @@ export class Containers {
       inFile.flatMap(({ workload, addresses }) => addresses.map((each) => [each, workload])),
     );
     const [host, problem] = [this.#deps.host, this.#problem];
-    const settings = { listed, guestNetworks: networks, alwaysCloses };
+    const settings = {
+      listed,
+      guestNetworks: networks,
+      alwaysCloses,
+      routedPool: this.#deps.routedPool,
+    };
     return planContainers({ ...this.#memory, ...settings, host, problem });
   }
 

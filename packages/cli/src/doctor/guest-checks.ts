@@ -11,6 +11,7 @@ import {
 import { noteNames, noteText } from "../output/container-notes.ts";
 import { agentSetting, type Variables } from "./agent-settings.ts";
 import { type Check, fail, listed, MAX_LISTED, ok, warn } from "./check.ts";
+import { fleetPoolChecks } from "./routed-checks.ts";
 import { sourceChecks } from "./source-checks.ts";
 
 const WITHOUT_NRI = "a new pod is open until the registry has its address";
@@ -55,8 +56,9 @@ function checkPodSource(pods: string, socket: string): Check {
 /** Checks how the fleet's guests are enforced. Returns nothing for a fleet without guests. */
 export async function readGuestChecks(operator: Operator): Promise<readonly Check[]> {
   const statuses = await listStatus(operator);
-  const hasNri = statuses.some(({ facts }) => facts.guests === "nri");
-  return guestChecks(statuses, hasNri ? (await listWorkloads(operator)).workloads : []);
+  const needsRecords = statuses.some(({ facts }) => facts.guests === "nri" || facts.routed);
+  const records = needsRecords ? (await listWorkloads(operator)).workloads : [];
+  return [...guestChecks(statuses, records), ...fleetPoolChecks(statuses, records)];
 }
 
 /** Derives the checks of `readGuestChecks` from the fleet's statuses and registry records. */

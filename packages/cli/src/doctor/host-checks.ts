@@ -18,6 +18,7 @@ import { guestSourceChecks } from "./guest-checks.ts";
 import { versionCheck } from "./host-versions.ts";
 import { addressCheck, conntrackCheck } from "./network-checks.ts";
 import { policyChecks } from "./policy-checks.ts";
+import { ownPoolChecks } from "./routed-checks.ts";
 
 const WORLD_WRITABLE = 0o002;
 
@@ -71,6 +72,7 @@ export async function hostChecks(environment: Variables): Promise<readonly Check
           ...agentUnitChecks(),
           ...(hasAgent(environment) ? containerChecks(environment) : []),
           ...guestSourceChecks(environment),
+          ...ownPoolChecks(environment),
           ...(await policyChecks(environment, stateDir)),
         ]
       : [nonLinuxWarning()]),

@@ -3,7 +3,15 @@ import { spawnSync } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
 import { normalizeCidr } from "@ringwall/addresses";
-import { type AlwaysAccept, containerListPath, evaluateFlows, isContainerBridge, parseAlwaysAccept, parseListeners, readContainerList } from "@ringwall/agent";
+import {
+  type AlwaysAccept,
+  containerListPath,
+  evaluateFlows,
+  isContainerBridge,
+  parseAlwaysAccept,
+  parseListeners,
+  readContainerList,
+} from "@ringwall/agent";
 import { readAdmittedProjects } from "@ringwall/rendered";
 import { FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
 import { agentSetting, type Variables } from "./agent-settings.ts";
@@ -19,11 +27,16 @@ export interface BridgeResolver {
 }
 
 /** Checks this host's resolvers against its stored policy. */
-export async function readResolverChecks(environment: Variables, policy: WorkloadPolicy): Promise<Check[]> {
+export async function readResolverChecks(
+  environment: Variables,
+  policy: WorkloadPolicy,
+): Promise<Check[]> {
   const resolvers = findBridgeResolvers();
   if (resolvers.length === 0) return [];
   const name = "RINGWALL_CONTAINER_LIST";
-  const reading = await readContainerList(containerListPath({ [name]: agentSetting(environment, name) }));
+  const reading = await readContainerList(
+    containerListPath({ [name]: agentSetting(environment, name) }),
+  );
   const networks = reading.kind === "valid" ? reading.list.networks : [];
   const followed = networks.flatMap(({ bridge, hasResolver }) => (hasResolver ? bridge : []));
   // The agent does not start with a list that it cannot read.

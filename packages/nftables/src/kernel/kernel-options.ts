@@ -62,7 +62,7 @@ export const KERNEL_OPTIONS: readonly KernelOption[] = [
   },
   {
     name: "CONFIG_NFT_NAT",
-    line: /type nat hook|\bdnat ip6? to|\bmasquerade comment/,
+    line: /type nat hook|\b[ds]nat ip6? to|\bmasquerade comment/,
     probe: "type nat hook output priority 0",
     casualty: "routes",
     replace: (line) =>

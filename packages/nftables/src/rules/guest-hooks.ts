@@ -27,6 +27,8 @@ export const GUEST_HOOKS = {
   inbound: { hook: "postrouting", priority: 95 },
   /** After the guests' rules, and before other source NAT (100). */
   hairpin: { hook: "postrouting", priority: 99 },
+  /** Before an engine's masquerading (100). */
+  routed: { hook: "postrouting", priority: 99, type: "nat" },
   /** Before the host's own inbound rules and flow recording. */
   services: { hook: "input", priority: -50 },
   container_input: { hook: "input", priority: -50 },

@@ -3,6 +3,7 @@ import { type Family, familyOf, listFlows } from "@ringwall/nftables";
 import { GuestGapKind } from "@ringwall/wire";
 import type { Link } from "../ports/ip-tool.ts";
 import { type ReadHostFile, readRouteTable } from "../table/host-links.ts";
+import { isInPool } from "../table/routed-pool.ts";
 import type { AddressGap, AddressGaps } from "./address-gap.ts";
 import { parseLegacyHook } from "./legacy-nat.ts";
 import { findLocality, type Locality } from "./local-addresses.ts";
@@ -16,6 +17,8 @@ export interface MasqueradeFinderOptions {
   /** Returns the command that runs another program on the host. */
   readonly commandOf: (program: string) => readonly string[];
   readonly read: ReadHostFile;
+  /** The prefixes of `--routed`, which most NAT rules do not affect towards the fleet. Default: none. */
+  readonly pool?: readonly string[] | undefined;
   readonly warn?: ((message: string) => void) | undefined;
 }
 
@@ -65,7 +68,10 @@ export class MasqueradeFinder {
       const routes = await readRouteTable(this.#options.read);
       const host = { routes, links: await listLinks(), ...(await this.#readHooks(addresses, run)) };
       const localities = new Map<string, Locality>();
-      for (const address of addresses) localities.set(address, await findLocality(address, host));
+      for (const address of addresses) {
+        const hooks = this.#hooksFor(address, host.hooks);
+        localities.set(address, await findLocality(address, { ...host, hooks }));
+      }
       return localities;
     });
     return found ?? new Map(addresses.map((address) => [address, "undecided"]));
@@ -107,12 +113,25 @@ export class MasqueradeFinder {
     for (const address of addresses) {
       const device = routes.lookUp(address)?.device;
       const isOnUplink = routes.uplinks.includes(device ?? "");
-      const exempt = await findTranslation(hooks, { address, device, isOnUplink });
+      const exempt = await findTranslation(this.#hooksFor(address, hooks), {
+        address,
+        device,
+        isOnUplink,
+      });
       if (exempt !== undefined) add(address, exempt);
     }
-    await this.#observe(isComplete ? [] : addresses.filter((address) => !gaps.has(address)));
+    const unknown = addresses.filter((address) => !gaps.has(address) && !this.#isRouted(address));
+    await this.#observe(isComplete ? [] : unknown);
     for (const address of this.#observed) add(address, []);
     return gaps;
+  }
+
+  #isRouted(address: string): boolean {
+    return isInPool(this.#options.pool ?? [], address);
+  }
+
+  #hooksFor(address: string, hooks: readonly NatHook[]): readonly NatHook[] {
+    return this.#isRouted(address) ? hooks.filter(({ precedesRouted }) => precedesRouted) : hooks;
   }
 
   async #readHooks(

@@ -29,6 +29,8 @@ export interface NatRule {
 export interface NatHook {
   readonly family: string;
   readonly chain: string;
+  /** True if it can translate a connection before the chain for `--routed` has seen it. */
+  readonly precedesRouted?: boolean;
   /** Returns a chain of the same table. */
   rulesOf(chain: string): Promise<readonly NatRule[]>;
 }

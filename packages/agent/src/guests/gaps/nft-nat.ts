@@ -1,6 +1,13 @@
 /** Reads source NAT rules from nftables, including those that iptables-nft has written. */
-import { isJsonObject, lastListing, terseListCommand } from "@ringwall/nftables";
+import {
+  GUEST_HOOKS,
+  GUEST_TABLE,
+  isJsonObject,
+  lastListing,
+  terseListCommand,
+} from "@ringwall/nftables";
 import { TABLE } from "../../host-table/ruleset.ts";
+import { ROUTED_CHAIN } from "../table/routed-pool.ts";
 import {
   addressMatch,
   type NatAction,
@@ -33,7 +40,7 @@ export function assumedTranslation(matches: readonly NatMatch[]): NatRule {
 }
 
 /**
- * Lists the NAT chains at the postrouting hook, except that of the host's own routes. A chain's rules are
+ * Lists the NAT chains at the postrouting hook, except those of the host's routes and of `--routed`. A chain's rules are
  * read once a guest reaches it.
  */
 export async function readNftHooks(nft: readonly string[], run: RunListing): Promise<NatHook[]> {
@@ -41,7 +48,11 @@ export async function readNftHooks(nft: readonly string[], run: RunListing): Pro
   return chains
     .filter(({ type, hook }) => type === "nat" && hook === "postrouting")
     .filter(({ family, table }) => `${family} ${table}` !== TABLE)
-    .map(({ family, table, name }) => {
+    .filter(
+      ({ family, table, name }) => `${family} ${table}` !== GUEST_TABLE || name !== ROUTED_CHAIN,
+    )
+    .map(({ family, table, name, prio }) => {
+      const precedesRouted = !(Number(prio) > GUEST_HOOKS.routed.priority);
       const cache = new Map<string, readonly NatRule[]>();
       const withMapEntries = (expr: unknown) =>
         inlineNamedMap(expr, async (map) => {
@@ -62,7 +73,7 @@ export async function readNftHooks(nft: readonly string[], run: RunListing): Pro
         }
         return cache.get(chain) ?? [];
       };
-      return { family: String(family), chain: String(name), rulesOf };
+      return { family: String(family), chain: String(name), precedesRouted, rulesOf };
     });
 }
 

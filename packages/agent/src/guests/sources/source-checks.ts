@@ -41,6 +41,11 @@ export class SourceChecks {
     return this.#survey.hasBridge || this.#survey.tunnels.length > 0;
   }
 
+  /** The addresses of all workloads, as of the last call of `settings`. */
+  get fleet(): readonly string[] {
+    return this.#used?.all ?? [];
+  }
+
   /** True if a gateway has sent addresses since the last call of `settings`. */
   get hasNewAddresses(): boolean {
     return this.#sent !== undefined && this.#sent !== this.#used;

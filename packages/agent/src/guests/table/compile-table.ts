@@ -34,6 +34,7 @@ import { fixedChains, type Perimeter, waitingChain } from "./fixed-chains.ts";
 import { guestDemand } from "./guest-names.ts";
 import { markMap } from "./marks.ts";
 import type { ProxiedPort } from "./published-ports.ts";
+import { type RoutedPool, routedParts } from "./routed-pool.ts";
 import { assignSharedRules, NO_SHARED_RULES, type SharedRules } from "./shared-rules.ts";
 import { assignSets, NO_SETS, type SetMoves, type SharedSets } from "./shared-sets.ts";
 
@@ -56,6 +57,8 @@ export interface TableOptions
   extends Omit<Perimeter, "isEnforcing" | "closedNetworks" | "sources" | "bridges"> {
   /** The ports that Docker publishes for guests from a file. Default: none. */
   readonly proxiedPorts?: readonly ProxiedPort[] | undefined;
+  /** Absent without `--routed`. */
+  readonly routed?: RoutedPool | undefined;
   /** The result of `readLookalikeLinks`. Default: none. */
   readonly lookalikeLinks?: readonly string[] | undefined;
   /** Default: no tunnels, no other routing tables and no exempt guests. */
@@ -142,6 +145,7 @@ export function compileTable(
       bridges: engineBridges(source.engine, closedNetworks(source), options.lookalikeLinks ?? []),
     };
     const containers = containerParts(source, bindings, perimeter.bridges, options, before);
+    const routed = routedParts(options.routed);
     const quarantine = guestQuarantine(source, options.natsPorts);
     const named = nameParts(names.patterns, before?.named);
     const table = {
@@ -157,6 +161,7 @@ export function compileTable(
         ...[...sets.byKey.values()].flatMap(({ parts }) => parts),
         ...quarantine.addressSets,
         ...containers.addressSets,
+        ...routed.addressSets,
         ...tunnelSets(sources),
         ...LOAD_GUARD_SETS,
       ],
@@ -181,6 +186,7 @@ export function compileTable(
         ...[...sharedRules.byKey.values()].map(({ chain }) => chain),
         ...distinctChains([...chainsOf.values()]),
         ...containers.chains,
+        ...routed.chains,
         ...quarantine.chains,
         ...named.chains,
         ...routeChains,

@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import type { NameLearner } from "@ringwall/domain-names";
 import {
   GUEST_TABLE,
   type NftResponse,
@@ -30,6 +29,7 @@ import { findHairpinProblem } from "../routes/hairpin.ts";
 import type { FleetAddresses } from "../sources/fleet-addresses.ts";
 import { SourceChecks } from "../sources/source-checks.ts";
 import { NO_SOURCE_SETTINGS } from "../sources/source-settings.ts";
+import type { NftablesGuestBackendOptions } from "./backend-options.ts";
 import { GUEST_SETS, readHolder } from "./bindings.ts";
 import { shapeOf } from "./body-chains.ts";
 import {
@@ -51,35 +51,8 @@ import {
   readLinks,
   readLocalFile,
 } from "./host-links.ts";
-import { type ListInterfaces, readIpvsHost } from "./ipvs-host.ts";
+import { readIpvsHost } from "./ipvs-host.ts";
 import { planTable } from "./plan-table.ts";
-
-export interface NftablesGuestBackendOptions {
-  /** The agent's state directory, for the boot rules. Temporary scripts go into a directory below it. */
-  readonly directory: string;
-  /** Command that runs nft; default `["nft"]`. */
-  readonly nft?: readonly string[];
-  /** Command that runs conntrack; default `["conntrack"]`. */
-  readonly conntrack?: readonly string[];
-  /** Command that runs ip. Default: `ip`, with the same wrapper as nft. */
-  readonly ip?: readonly string[];
-  /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
-  readonly logPerSecond?: number;
-  /** Reads /proc and /sys. Default: those of this process's network namespace. */
-  readonly readHostFile?: ReadHostFile;
-  /** Lists the host's addresses. Default: those of this process's network namespace. */
-  readonly listInterfaces?: ListInterfaces;
-  /** Returns the TCP ports on which this agent reaches NATS. */
-  readonly natsPorts?: () => readonly number[];
-  /** The Kubernetes namespace in which Ringwall runs. */
-  readonly ownNamespace?: string | undefined;
-  /** Learns the addresses of domains. Without it, they keep the addresses that the kernel has. */
-  readonly names?: NameLearner | undefined;
-  /** The guests that skip the source checks, as the result of `parseAnySource`. Default: none. */
-  readonly anySource?: readonly string[];
-  /** Reports a problem that does not stop an install. */
-  readonly warn?: (message: string) => void;
-}
 
 /** A body that nft rejects. */
 interface RejectedBody {
@@ -130,7 +103,7 @@ export class NftablesGuestBackend implements GuestBackend {
     const commandOf = (program: string) => [...nft.slice(0, -1), program];
     this.#ip = options.ip ?? commandOf("ip");
     const host = { nft, commandOf, warn, read: this.#read };
-    this.#masquerades = new MasqueradeFinder({ ...host, conntrack });
+    this.#masquerades = new MasqueradeFinder({ ...host, conntrack, pool: options.routedPool });
     this.#containers = new ContainerSurvey({ ...host, ip: this.#ip, directory: options.directory });
     const localAddresses = () => interfaceAddresses(options.listInterfaces);
     this.#releases = new PendingReleases({ conntrack, localAddresses });
@@ -346,10 +319,11 @@ export class NftablesGuestBackend implements GuestBackend {
   async #tableOptions(source: GuestTable, isThorough = false): Promise<TableOptions> {
     const links = await readLinks(this.#read, closedNetworks(source));
     const ipvs = await readIpvsHost(this.#read, this.#options.listInterfaces);
-    const { logPerSecond, ownNamespace } = this.#options;
+    const { logPerSecond, ownNamespace, routedPool: pool = [] } = this.#options;
     const sources = await this.#sources.settings(source, links.gatewayLinks, isThorough);
     const containers = await this.#containers.follow(source, isThorough);
-    return { ...links, ...containers, ipvs, sources, logPerSecond, ownNamespace };
+    const routed = pool.length === 0 ? undefined : { pool, fleet: this.#sources.fleet };
+    return { ...links, ...containers, routed, ipvs, sources, logPerSecond, ownNamespace };
   }
 
   #endReleased(next: GuestTable, previous?: GuestTable): Promise<void> {

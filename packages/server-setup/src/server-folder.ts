@@ -5,6 +5,7 @@ import { formatServerConfig } from "@ringwall/keys";
 import { type Address, hostPort } from "@ringwall/text-formats";
 import { loopbackOf, natsUrl, type PortName, portOf, routeAddress } from "./address.ts";
 import type { ConsoleSetup } from "./console-setup.ts";
+import { formatWatchdog, WATCHDOG_FILE } from "./nats-watchdog.ts";
 import { isVisibleToServices, type ServiceProgram } from "./service-access.ts";
 import { CONSOLE_ENVIRONMENT_FILE, ENVIRONMENT_FILE, formatUnits, SYSTEM_STORE } from "./units.ts";
 
@@ -57,6 +58,11 @@ export async function writeServerFolder(folder: string, server: Server): Promise
     });
   const files = {
     "nats.conf": natsConfig(server),
+    [WATCHDOG_FILE]: formatWatchdog({
+      monitorHost: localHost(server.address),
+      monitorPort: portOf(server.address, "monitor"),
+      storeDir: storeDir(server),
+    }),
     [ENVIRONMENT_FILE]: variables(server) + (server.keptVariables ?? ""),
     ...((server.console ?? server.keptConsole) && {
       [CONSOLE_ENVIRONMENT_FILE]: consoleVariables(server) + (server.keptConsole?.variables ?? ""),
@@ -77,7 +83,12 @@ export async function writeServerFolder(folder: string, server: Server): Promise
   }
 }
 
-function natsConfig({ name, address, peers, systemd }: Server): string {
+function storeDir({ systemd }: Server): string {
+  return systemd === undefined ? "data" : SYSTEM_STORE;
+}
+
+function natsConfig(server: Server): string {
+  const { name, address, peers } = server;
   // nats-server listens on IPv4 and IPv6 when it is given 0.0.0.0.
   const listen = (port: PortName) =>
     hostPort(loopbackOf(address) ?? "0.0.0.0", portOf(address, port));
@@ -90,7 +101,7 @@ function natsConfig({ name, address, peers, systemd }: Server): string {
     name,
     listen: listen("client"),
     monitor: monitorAddress(address),
-    storeDir: systemd === undefined ? "data" : SYSTEM_STORE,
+    storeDir: storeDir(server),
     keysDir: "keys/nats",
     ...(peers.length > 0 && { cluster, advertise: hostPort(address.host, address.port) }),
   });

@@ -1,5 +1,6 @@
 import { ALL_IN_ONE_NODE_OPTIONS } from "@ringwall/installation";
 import { SERVICE_NAMES } from "@ringwall/keys";
+import { WATCHDOG_FILE } from "./nats-watchdog.ts";
 import type { ServiceProgram } from "./service-access.ts";
 
 const NATS = "ringwall-nats";
@@ -65,13 +66,17 @@ function natsUnit({ directory, natsServer }: UnitPaths): string {
 Description=NATS server of the Ringwall control plane
 Wants=network-online.target
 After=network-online.target
+# On a full disk, nats-server exits until there is room.
+StartLimitIntervalSec=0
 
 [Service]
 Type=exec
-${privateCopy(NATS, directory, ["nats.conf", "keys/nats"])}
-ExecStart=${quote(natsServer)} --config nats.conf
+${privateCopy(NATS, directory, ["nats.conf", WATCHDOG_FILE, "keys/nats"])}
+ExecStart=/usr/bin/env bash ${WATCHDOG_FILE} ${quote(natsServer)} --config nats.conf
 # nats-server exits with 0 on SIGINT; some versions exit with 1 on SIGTERM.
 KillSignal=SIGINT
+# The watchdog ignores SIGINT.
+KillMode=mixed
 Restart=always
 RestartSec=2
 StateDirectory=${NATS}

@@ -11,12 +11,15 @@ export interface DaemonOptions {
   readonly directory: string;
   readonly logFile: string;
   readonly environment?: NodeJS.ProcessEnv;
+  /** Starts the program again this long after it exits by itself, like systemd's `RestartSec`. */
+  readonly restartMs?: number;
 }
 
 /** A long-running program in a lab's network namespace. It ends with the lab at the latest. */
 export class Daemon {
   readonly #options: DaemonOptions;
   #child: ChildProcess | undefined;
+  #restart: NodeJS.Timeout | undefined;
 
   constructor(options: DaemonOptions) {
     this.#options = options;
@@ -34,7 +37,7 @@ export class Daemon {
   /** Starts the program unless it is running. */
   start(): void {
     if (this.#child !== undefined) return;
-    const { netns, command, directory, logFile, environment } = this.#options;
+    const { netns, command, directory, logFile, environment, restartMs } = this.#options;
     const [binary = "", ...args] = inNetns(netns, command);
     const log = openSync(logFile, "a");
     const env = { ...cleanEnvironment(), ...environment };
@@ -42,6 +45,7 @@ export class Daemon {
     closeSync(log);
     this.#child.once("exit", () => {
       this.#child = undefined;
+      if (restartMs !== undefined) this.#restart = setTimeout(() => this.start(), restartMs);
     });
   }
 
@@ -54,5 +58,6 @@ export class Daemon {
     const exited = this.#child && once(this.#child, "exit");
     this.signal("SIGKILL");
     await exited;
+    clearTimeout(this.#restart);
   }
 }

@@ -7,7 +7,8 @@ import { MAIN, NODE } from "../cli/command.ts";
 import { Daemon } from "./daemon.ts";
 import { SmallDisk } from "./small-disk.ts";
 
-const DISK_MEGABYTES = 32;
+const DISK_MEGABYTES = 64;
+const RESTART_MS = 2000;
 const CLOCK = new URL("./stepped-clock.mjs", import.meta.url).href;
 const OFFSET_FILE = "clock-offset";
 
@@ -41,7 +42,9 @@ export class ServerMachine {
     const place = { netns: host.netns, directory };
     this.nats = new Daemon({
       ...place,
-      command: [natsServerBinary(), "--config", "nats.conf"],
+      // As in the unit ringwall-nats.service.
+      command: ["bash", "nats-watchdog.sh", natsServerBinary(), "--config", "nats.conf"],
+      restartMs: RESTART_MS,
       logFile: join(directory, "nats.log"),
     });
     this.controlPlane = new Daemon({

@@ -217,6 +217,8 @@ describe("a server with systemd", { timeout: 60_000 }, () => {
       expect(unit).toMatch(/^DynamicUser=yes$/m);
       expect(unit).not.toMatch(/keys\/(root|admin)/);
     }
+    const nats = readFileSync(join(folder, "ringwall-nats.service"), "utf8");
+    expect(nats).toMatch(/--parents nats.conf nats-watchdog.sh .*bash nats-watchdog.sh /s);
     expect(statSync(folder).mode & 0o777).toBe(0o755);
     expect(readFileSync(join(folder, "nats.conf"), "utf8")).toContain('"/var/lib/ringwall-nats"');
   });

@@ -106,7 +106,13 @@ async function checkDisk(url: string): Promise<readonly Check[]> {
   if (typeof error === "string" && error.includes("no space left")) {
     const found =
       "the disk of NATS is or was full, so even quarantines and revocations are refused";
-    return [fail(subject, found, "free disk space, then restart nats-server")];
+    return [
+      fail(
+        subject,
+        found,
+        "free disk space; restart nats-server if that does not happen by itself",
+      ),
+    ];
   }
   const [folder, limit] = ["store_dir", "max_storage"].map((key) =>
     field(field(page, "config"), key),

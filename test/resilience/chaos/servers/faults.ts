@@ -51,12 +51,7 @@ export const FAULTS = {
       await disk.fill();
       await eventually("a failed write", () => /no space left/.test(nats.log.slice(logged)));
     },
-    // nats-server does not resume writing by itself.
-    async end({ disk, nats }) {
-      await disk.empty();
-      await nats.kill();
-      nats.start();
-    },
+    end: ({ disk }) => disk.empty(),
   },
   "lost disk": {
     begin: (server) => server.kill(),

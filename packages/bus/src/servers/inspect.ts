@@ -10,7 +10,7 @@ import type { Bus } from "../connect.ts";
 import { compareConfigReplicas } from "../damaged-replicas.ts";
 import { clockOffset, LOCAL_CLOCK, skewMs } from "./clocks.ts";
 import { type Answer, collect } from "./collect.ts";
-import { type Sample, takeSample } from "./sample.ts";
+import { hasDisabledStore, type Sample, takeSample } from "./sample.ts";
 import { clusterClock, type Evidence, evaluateServers, type InstanceClock } from "./verdict.ts";
 
 /** How long a fault must last to be reported. Covers a busy replica, and a planned change of leader. */
@@ -83,15 +83,21 @@ function isDoubtful(evidence: Evidence): boolean {
   const { streams, meta } = evidence.last;
   if (streams.size === 0 && meta === "led") return false;
   const report = evaluateServers(evidence);
-  return report.problems.length > 0 || !hasQuorum(report) || hasQuietReplica(evidence.last);
+  const { previous, last } = evidence;
+  // A disabled store stays disabled. One sample could be from a server that is shutting down.
+  const isCertain = (server: string) =>
+    previous !== last && [previous, last].every((sample) => hasDisabledStore(sample, server));
+  const suspects = [...report.problems.map(({ server }) => server), ...quietServers(last)];
+  return !hasQuorum(report) || !suspects.every(isCertain);
 }
 
-function hasQuietReplica({ streams, servers }: Sample): boolean {
-  return [...streams.values()].some((stream) =>
-    stream?.replicas.some(
+function quietServers({ streams, servers }: Sample): string[] {
+  return [...streams.values()]
+    .flatMap((stream) => stream?.replicas ?? [])
+    .filter(
       ({ server, silentMs }) => silentMs > DOUBTFUL_SILENCE_MS || servers?.has(server) === false,
-    ),
-  );
+    )
+    .map(({ server }) => server);
 }
 
 /**

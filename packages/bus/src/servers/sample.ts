@@ -98,6 +98,12 @@ export function membersOf(streams: Sample["streams"]): string[] {
   return [...new Set(names.flat())].sort();
 }
 
+/** True if the server has said that JetStream is disabled there. */
+export function hasDisabledStore({ servers }: Sample, server: string): boolean {
+  const own = servers?.get(server);
+  return own !== undefined && own.streams === undefined;
+}
+
 type TimedResponse = ApiResponse & { readonly askedMs: number; readonly answeredMs: number };
 
 async function ask({ nc }: Bus, verb: string): Promise<TimedResponse | undefined> {
@@ -156,9 +162,14 @@ function toReplica(
   };
 }
 
-async function askServers(bus: Bus, members: readonly string[]): Promise<Sample["servers"]> {
+/** Asks every server about itself. Without `withStreams` that is cheap, and lists no replicas. */
+export async function askServers(
+  bus: Bus,
+  members: readonly string[],
+  withStreams = true,
+): Promise<Sample["servers"]> {
   const answers = await collect(bus, REPLICA_LOOKUP, {
-    payload: JSON.stringify({ streams: true }),
+    payload: JSON.stringify({ streams: withStreams }),
     waitMs: WAIT_MS,
     decode: (message) => message.json<ReplicasResponse>(),
     isComplete: (values) =>

@@ -2,16 +2,19 @@ import type { Telemetry } from "@ringwall/telemetry";
 import { type ServerReport, serverProblemLines } from "@ringwall/wire";
 import type { Bus } from "../connect.ts";
 import { type Inspection, inspectServers } from "./inspect.ts";
+import { askServers } from "./sample.ts";
 import { PROBLEM_KINDS } from "./verdict.ts";
 
 const HEALTHY_INTERVAL_MS = 30_000;
 const UNHEALTHY_INTERVAL_MS = 5000;
+const PROBE_INTERVAL_MS = 2000;
 const READ_COMMITS_INTERVAL_MS = 3600_000;
 const QUORUM_STATES = ["ok", "at-risk", "lost", "unknown"];
 
 /**
  * Keeps a report on the servers of a NATS cluster, for the service's status, alerts and metrics. Checks
- * twice a minute, and at once when a server joins or leaves. Does nothing on a single server.
+ * twice a minute, and at once when a server joins, leaves, falls silent or disables its store. Does
+ * nothing on a single server.
  */
 export class ServerWatch {
   readonly #bus: Bus;
@@ -23,6 +26,7 @@ export class ServerWatch {
   #commits: { readonly result: Inspection["commits"]; readonly atMs: number } | undefined;
   #announced = "";
   #dueMs = 0;
+  #probeDueMs = Number.POSITIVE_INFINITY;
   #isChecking = false;
 
   constructor(bus: Bus, telemetry: Pick<Telemetry, "metrics" | "log">, stopped: AbortSignal) {
@@ -49,11 +53,13 @@ export class ServerWatch {
     if (this.#isChecking || (info === undefined ? this.#latest === undefined : !info.cluster))
       return;
     const announced = info?.connect_urls?.toSorted().join() ?? "";
-    if (announced === this.#announced && performance.now() < this.#dueMs) return;
+    const isDue = announced !== this.#announced || performance.now() >= this.#dueMs;
+    if (!isDue && performance.now() < this.#probeDueMs) return;
+    // A restart can be too short to count as a fault, and still bring damage.
+    if (announced !== this.#announced) this.#commits = undefined;
     this.#announced = announced;
     this.#isChecking = true;
-    this.#dueMs = performance.now() + HEALTHY_INTERVAL_MS;
-    void this.#check()
+    void (isDue ? this.#check() : this.#probe())
       // Clients ignore a report that has grown old.
       .catch(() => undefined)
       .finally(() => {
@@ -61,7 +67,18 @@ export class ServerWatch {
       });
   }
 
+  /** Between checks, sends one cheap request: only the system account is told about a full disk. */
+  async #probe(): Promise<void> {
+    const members = this.#latest?.report.servers ?? [];
+    this.#probeDueMs = Number.POSITIVE_INFINITY;
+    const answers = await askServers(this.#bus, members, false);
+    if (answers === undefined) return;
+    if (members.some((name) => answers.get(name)?.streams === undefined)) await this.#check();
+    else this.#probeDueMs = performance.now() + PROBE_INTERVAL_MS;
+  }
+
   async #check(): Promise<void> {
+    this.#dueMs = performance.now() + HEALTHY_INTERVAL_MS;
     const isRecent = performance.now() - (this.#commits?.atMs ?? 0) < READ_COMMITS_INTERVAL_MS;
     const known = isRecent ? this.#commits?.result : undefined;
     const { report, commits } = await inspectServers(this.#bus, {
@@ -74,6 +91,7 @@ export class ServerWatch {
     if (!isHealthy || commits?.unread.length !== 0) this.#commits = undefined;
     else if (known === undefined) this.#commits = { result: commits, atMs };
     this.#dueMs = atMs + (isHealthy ? HEALTHY_INTERVAL_MS : UNHEALTHY_INTERVAL_MS);
+    this.#probeDueMs = isHealthy ? atMs + PROBE_INTERVAL_MS : Number.POSITIVE_INFINITY;
     this.#logChanges(report);
     this.#latest = { report, atMs };
     this.#updateGauges(report);

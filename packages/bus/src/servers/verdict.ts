@@ -9,7 +9,13 @@ import {
 } from "@ringwall/wire";
 import type { ReplicaComparison } from "../damaged-replicas.ts";
 import { type ClockOffset, MAX_CLOCK_SKEW_MS, referenceClock, skewMs } from "./clocks.ts";
-import { membersOf, type Replica, type Sample, type StreamSample } from "./sample.ts";
+import {
+  hasDisabledStore,
+  membersOf,
+  type Replica,
+  type Sample,
+  type StreamSample,
+} from "./sample.ts";
 
 /** Followers answer a heartbeat every second, and start an election after 4 s without one. */
 const SILENT_MS = 4000;
@@ -19,7 +25,7 @@ const MAX_STREAMS_NAMED = 2;
 
 const REPAIRS = {
   down: "start its nats-server, or check its network; if it is lost, run `ringwall server replace`",
-  "no-store": "free disk space on it, then restart its nats-server",
+  "no-store": "free disk space on it; restart its nats-server if that does not happen by itself",
   behind: "wait for it to catch up; if it does not, see its nats-server's log",
   different:
     "stop NATS there, move its jetstream folder aside, and start it; do not restore or accept the state",
@@ -79,7 +85,7 @@ function problem(server: string, kind: ProblemKind, detail: string): ServerProbl
 function findFault(server: string, evidence: Evidence): ServerProblem | undefined {
   const { last, commits } = evidence;
   const own = last.servers?.get(server);
-  if (own !== undefined && own.streams === undefined) {
+  if (hasDisabledStore(last, server)) {
     return problem(
       server,
       "no-store",

@@ -10,6 +10,8 @@ export interface StoredRecord {
   readonly headers: Headers;
   /** The time at which the message was stored, in Unix milliseconds. */
   readonly timeUnixMs: number;
+  /** That time on this process's monotonic clock, found without its wall clock. Only readers set it. */
+  readonly storedAtMs?: number | undefined;
 }
 
 /** The sender of a request that requires a signature, as far as the signature proves it. */
@@ -69,6 +71,7 @@ export type Message =
       readonly tag: string;
       readonly createdUnixNs: bigint;
       readonly restoredUnixMs?: number;
+      readonly restoredSequence?: number;
       readonly firstSequence: number;
       readonly lastSequence: number;
       /** The stream's current size. */

@@ -35,7 +35,11 @@ export async function restoreStream(
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<StreamState> {
   const action = `restore of ${config.name}`;
-  const metadata = { ...config.metadata, [RESTORE_METADATA.created]: created };
+  const metadata = {
+    ...config.metadata,
+    [RESTORE_METADATA.created]: created,
+    [RESTORE_METADATA.sequence]: String(state.last_seq),
+  };
   const { deliver_subject: subject } = await callStreamApi(
     nc,
     `$JS.API.STREAM.RESTORE.${config.name}`,

@@ -27,6 +27,8 @@ const TOPOLOGY_FORMAT = "1";
 export const RESTORE_METADATA = {
   /** The original stream's creation time, which checkpoints refer to and NATS does not restore. */
   created: "ringwall.created",
+  /** The last sequence that the restore brought. */
+  sequence: "ringwall.restored-sequence",
   /** The checksum of the archive that the stream came from. */
   archive: "ringwall.archive",
   /** Present on OWNERS while a restore is unfinished. */

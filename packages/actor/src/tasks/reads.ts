@@ -42,6 +42,8 @@ export interface StreamState {
   readonly createdUnixNs: bigint;
   /** When the stream was restored from an archive. `createdUnixNs` is then its original's. */
   readonly restoredUnixMs?: number;
+  /** The last sequence that the restore brought. An older release did not record it. */
+  readonly restoredSequence?: number;
   readonly firstSequence: number;
   readonly lastSequence: number;
   /** The stream's current size. */

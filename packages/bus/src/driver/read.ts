@@ -1,6 +1,7 @@
 import { JetStreamApiError, type StoredMsg, type StreamInfo } from "@nats-io/jetstream";
 import { failure, type Outcome, type StoredRecord, type StreamState } from "@ringwall/actor";
 import { messageOf } from "@ringwall/basics";
+import { RESTORE_METADATA } from "@ringwall/streams";
 import type { Bus } from "../connect.ts";
 import { isDenied, isStreamNotFound } from "../errors.ts";
 import { creationTime } from "../restore-stream.ts";
@@ -36,9 +37,11 @@ export function readStreamInfo(bus: Bus, stream: string, tag: string): Promise<O
 /** Converts a STREAM.INFO answer to the state that actors see. */
 export function toStreamState(info: StreamInfo): StreamState {
   const created = creationTime(info);
+  const restored = info.config.metadata?.[RESTORE_METADATA.sequence];
   return {
     createdUnixNs: unixNs(created),
     ...(created !== info.created && { restoredUnixMs: Date.parse(info.created) }),
+    ...(restored !== undefined && { restoredSequence: Number(restored) }),
     // A stream that has never held a message reports 0.
     firstSequence: Math.max(1, info.state.first_seq),
     lastSequence: info.state.last_seq,

@@ -10,6 +10,7 @@ import { GapTracker } from "./gap-tracker.ts";
 import { fromWire } from "./headers.ts";
 import { hasMessageFrom, isReplicated, leaderInfo } from "./leader.ts";
 import { toStreamState } from "./read.ts";
+import { RecordClock } from "./record-clock.ts";
 import { RollbackDetector } from "./rollback-detector.ts";
 
 const HEARTBEAT_MS = 1000;
@@ -67,6 +68,7 @@ export class OrderedReader {
   /** The server of the current consumer. Messages can arrive before it is known. */
   #server: Promise<string> | undefined;
   #replicas = 1;
+  #clock: RecordClock | undefined;
   #delivered = 0;
   /**
    * The next sequence to read. Undefined until the first message, unless `from` is a number or
@@ -203,6 +205,8 @@ export class OrderedReader {
     this.#isReplicated = isReplicated(info);
     this.#replicas = info.config.num_replicas;
     const state = toStreamState(info);
+    const leader = { unixMs: Date.parse(info.ts), lastSequence: state.lastSequence };
+    this.#clock = new RecordClock(leader, performance.now());
     return { state, problem: await this.#detectRollback(state, wanted) };
   }
 
@@ -279,7 +283,9 @@ export class OrderedReader {
       payload: message.data.slice(),
       headers: fromWire(message.headers),
       timeUnixMs: place.unixMs,
+      storedAtMs: this.#clock?.storedAtMs(place.sequence, place.unixMs, this.#lastReceivedMs),
     };
+    if (place.pending === 0) this.#clock?.noteDrained(this.#lastReceivedMs);
     this.#delivered = place.sequence;
     this.#rollbackDetector.add({
       sequence: place.sequence,
@@ -334,6 +340,7 @@ export class OrderedReader {
         if (this.#bus.connected) this.#bus.nc.publish(respondTo);
       });
     } else if (last === this.#deliveryCount) {
+      this.#clock?.noteDrained(this.#lastReceivedMs);
       this.#handleDrained({ isIdle: true });
     }
   }
@@ -360,12 +367,15 @@ export class OrderedReader {
     const unixMs = typeof from === "object" ? from.sinceUnixMs : 0;
     this.#isConfirming = true;
     try {
+      const end = this.#origin?.lastSequence ?? 0;
       const isBehind =
-        sequence <= (this.#origin?.lastSequence ?? 0) &&
+        sequence <= end &&
         (await hasMessageFrom(this.#bus, this.#stream, filters, { sequence, unixMs }));
       if (this.#state !== state) return;
       if (!isBehind) {
-        this.#reportCaughtUp();
+        // A leader whose last record of CONFIG is damaged denies that it has one.
+        const lacksEnd = this.#effect.stream === "CONFIG" && (this.#next ?? 1) <= end;
+        if (!lacksEnd || (isIdle && !this.#avoidGap(end + 1))) this.#reportCaughtUp();
       } else if (isIdle && sequence === (this.#next ?? 1)) {
         // The replica makes no progress. The server may place the next consumer on another one.
         this.restart();

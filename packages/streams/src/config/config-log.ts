@@ -46,14 +46,17 @@ export interface CommitEntry {
 /** A commit that is rolled back unless it is confirmed in time. */
 export interface UnconfirmedCommit {
   readonly commit: CommitEntry;
-  readonly storedUnixMs: number;
-  /** Time allowed for the confirmation, counted from `storedUnixMs`. */
+  readonly stored: RecordPlace;
+  /** Time allowed for the confirmation, counted from the time of `stored`. */
   readonly withinMs: number;
   /** True if the deadline no longer applies, because a restore may have lost the confirmation. */
   readonly isSuspended: boolean;
-  /** When the commit, or the latest commit that kept its deadline after a restore, was stored. */
-  readonly pendingAtUnixMs: number;
+  /** The commit's record, or that of the latest commit that kept its deadline after a restore. */
+  readonly pendingAt: RecordPlace;
 }
+
+/** Where and when a record was stored. */
+type RecordPlace = Pick<StoredRecord, "sequence" | "timeUnixMs" | "storedAtMs">;
 
 /** How the wait for a commit's confirmation ended. */
 export interface Settlement {
@@ -292,7 +295,7 @@ export class ConfigLog {
     this.#head = entry;
     if (this.#retention === "commits") this.commits.push(entry);
     this.#commitsBySequence.set(sequence, { id: entry.id, storedUnixMs: stored.timeUnixMs });
-    this.#updateUnconfirmed(commit, entry, stored.timeUnixMs);
+    this.#updateUnconfirmed(commit, entry, stored);
     const generation = this.#generation;
     const place = create(CommitPlaceSchema, { generation, configSequence: BigInt(sequence) });
     for (const workload of commit.weakens) this.#weakened.set(workload, place);
@@ -305,7 +308,9 @@ export class ConfigLog {
     return this.commits[this.commits.findLastIndex((each) => each.id === id) - 1]?.id ?? "";
   }
 
-  #updateUnconfirmed(commit: ConfigCommit, entry: CommitEntry, storedUnixMs: number): void {
+  #updateUnconfirmed(commit: ConfigCommit, entry: CommitEntry, record: RecordPlace): void {
+    const { sequence, timeUnixMs, storedAtMs } = record;
+    const stored = { sequence, timeUnixMs, storedAtMs };
     const waiting = this.#unconfirmed;
     if (waiting !== undefined) {
       const isWaiting = (id: Uint8Array) => toHex(id) === waiting.commit.id;
@@ -317,16 +322,16 @@ export class ConfigLog {
       } else if (isWaiting(commit.suspends)) {
         this.#unconfirmed = { ...waiting, isSuspended: true };
       } else if (isWaiting(commit.keepsDeadline)) {
-        this.#unconfirmed = { ...waiting, pendingAtUnixMs: storedUnixMs };
+        this.#unconfirmed = { ...waiting, pendingAt: stored };
       }
     }
     if (commit.confirmWithinMs === 0n) return;
     this.#unconfirmed = {
       commit: entry,
-      storedUnixMs,
+      stored,
       withinMs: Number(commit.confirmWithinMs),
       isSuspended: false,
-      pendingAtUnixMs: storedUnixMs,
+      pendingAt: stored,
     };
   }
 

@@ -43,8 +43,6 @@ export class ConfigReader {
   #loading: number | undefined;
   #loadProblem: string | undefined;
   #caughtUp = false;
-  /** The last two ends of CONFIG that its leader reported, newest first, and when it was asked. */
-  #ends: readonly { readonly sequence: number; readonly monotonicMs: number }[] = [];
 
   constructor(deps: ConfigReaderDeps) {
     this.#deps = deps;
@@ -92,7 +90,6 @@ export class ConfigReader {
   #reset(): void {
     this.#caughtUp = false;
     this.#loadProblem = undefined;
-    this.#ends = [];
     this.#log = this.#newLog();
     if (this.#loading !== undefined) this.#deps.context.tasks.drop(this.#loading);
     this.#loading = undefined;
@@ -104,7 +101,6 @@ export class ConfigReader {
    */
   *catchUp(): Task<void> {
     const before = this.#log.lastSequence;
-    const { monotonicMs } = this.#deps.context.tasks.moment();
     const last = yield* readLast("CONFIG", this.#deps.context.names.configCommit);
     const wanted = last?.sequence ?? 0;
     // Compare with `before`: records that arrived during the query may be newer than its result.
@@ -112,14 +108,7 @@ export class ConfigReader {
       const message = `CONFIG ends at ${wanted}, this instance has read ${before}`;
       throw new EffectFailed("follow", "unavailable", message);
     }
-    const earlier = this.#ends.filter(({ sequence }) => sequence < wanted).slice(0, 1);
-    this.#ends = [{ sequence: wanted, monotonicMs }, ...earlier];
     yield* this.waitForSequence(wanted);
-  }
-
-  /** Returns a monotonic time at which CONFIG did not have a record yet, if one is known. */
-  absentAtMs(sequence: number): number | undefined {
-    return this.#ends.find((end) => end.sequence < sequence)?.monotonicMs;
   }
 
   /** Waits until the log has reached a sequence. Throws EffectFailed on timeout. */

@@ -1,6 +1,7 @@
 import type { StepClock, StoredRecord } from "@ringwall/actor";
 import type { StatusPage, WorkloadStatus } from "@ringwall/wire";
 import { readStatusPage } from "../records.ts";
+import { storedAtMs } from "../stored-at.ts";
 import { parseStatusKey } from "./status-key.ts";
 import {
   type AgentLink,
@@ -44,14 +45,15 @@ export class StatusView {
   readonly #logStarts = new Map<string, number>();
 
   /** Queues a record of STATUS. */
-  add({ subject, payload, timeUnixMs }: StoredRecord, { monotonicMs, wallMs }: StepClock): void {
+  add(record: StoredRecord, moment: StepClock): void {
+    const { subject, payload } = record;
     this.#queued.delete(subject);
     if (payload.length === 0 && !this.#pages.has(subject)) return;
     this.#queued.set(subject, {
       subject,
       ...parseStatusKey(subject),
       payload: new Uint8Array(payload),
-      writtenMs: monotonicMs - Math.max(0, wallMs - timeUnixMs),
+      writtenMs: storedAtMs(record, moment),
     });
   }
 

@@ -1,7 +1,6 @@
 import type { FollowEffect, Inbox, StoredRecord } from "@ringwall/actor";
 import { CLOCK_SKEW_MS, HEADER } from "@ringwall/streams";
-import { chance } from "./append.ts";
-import type { CoreHost } from "./core.ts";
+import { chance, type DriverHost } from "./append.ts";
 import type { SimStream } from "./stream.ts";
 import { subjectTest } from "./subject.ts";
 
@@ -20,7 +19,7 @@ const RETRY_MS = 500;
  * rolled back.
  */
 export class SimReader {
-  readonly #host: CoreHost;
+  readonly #host: DriverHost;
   readonly #effect: FollowEffect;
   readonly #stream: SimStream;
   readonly #inbox: Inbox;
@@ -52,7 +51,7 @@ export class SimReader {
   #isDisconnected = false;
 
   constructor(
-    host: CoreHost,
+    host: DriverHost,
     effect: FollowEffect,
     stream: SimStream,
     inbox: Inbox,
@@ -172,10 +171,12 @@ export class SimReader {
       this.#isRevived = false;
       this.#trail.push(record);
       if (this.#trail.length > 2 * TRAIL) this.#trail = this.#trail.slice(-TRAIL);
+      const ageMs = Math.max(0, this.#host.serverWallMs() - record.timeUnixMs);
+      const dated = { ...record, storedAtMs: this.#host.schedule.nowMs - ageMs };
       this.#inbox.deliver({
         kind: "record",
         reader: this.#effect.reader,
-        record: this.#effect.headersOnly === true ? withoutPayload(record) : record,
+        record: this.#effect.headersOnly === true ? withoutPayload(dated) : dated,
       });
       if (record.sequence >= this.#originLast) this.#catchUp();
     }

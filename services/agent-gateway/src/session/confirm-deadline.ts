@@ -1,4 +1,5 @@
 import type { StepClock } from "@ringwall/actor";
+import { storedAtMs } from "@ringwall/streams";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Member } from "./session.ts";
@@ -46,10 +47,9 @@ export class ConfirmDeadline {
     if (unconfirmed === undefined || !this.#delivers(member, unconfirmed.commit.sequence)) {
       return undefined;
     }
-    const { storedUnixMs, withinMs, isSuspended } = unconfirmed;
-    const { wallMs, monotonicMs } = this.#context.moment();
-    if (isSuspended) return monotonicMs;
-    return monotonicMs + Math.min(storedUnixMs + withinMs - wallMs, withinMs);
+    const { stored, withinMs, isSuspended } = unconfirmed;
+    const moment = this.#context.moment();
+    return isSuspended ? moment.monotonicMs : storedAtMs(stored, moment) + withinMs;
   }
 
   /**

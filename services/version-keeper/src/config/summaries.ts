@@ -24,7 +24,7 @@ export function commitInputs(log: ConfigLog, commit: CommitEntry): Inputs {
 export function confirmBy(log: ConfigLog, commit = log.head): bigint {
   const waiting = log.unconfirmed;
   return waiting !== undefined && waiting.commit === commit
-    ? BigInt(Math.trunc(waiting.storedUnixMs + waiting.withinMs))
+    ? BigInt(Math.trunc(waiting.stored.timeUnixMs + waiting.withinMs))
     : 0n;
 }
 

@@ -1,7 +1,7 @@
 import { EffectFailed, pause, type Task, waitForSignal } from "@ringwall/actor";
 import { DONE, failure, type Result } from "@ringwall/basics";
 import { ApiFailure } from "@ringwall/bus";
-import { CONFIG_SIGNAL, type UnconfirmedCommit } from "@ringwall/streams";
+import { CONFIG_SIGNAL, storedAtMs, type UnconfirmedCommit } from "@ringwall/streams";
 import type { CommitResponse } from "@ringwall/wire";
 import type { KeeperLogs } from "../context.ts";
 
@@ -67,19 +67,13 @@ export class RollbackTimer {
     }
   }
 
-  /**
-   * Returns the time until the commit's deadline. The wall clock is read only when the commit is
-   * first seen, which matters for an instance that starts after it was stored. It may be ahead of the
-   * server's, so the commit counts as no older than the last time at which CONFIG lacked it.
-   */
-  #remainingMs({ commit, storedUnixMs, withinMs }: UnconfirmedCommit): number {
-    const { wallMs, monotonicMs } = this.#context.moment();
+  /** Returns the time until the commit's deadline. */
+  #remainingMs({ commit, stored, withinMs }: UnconfirmedCommit): number {
+    const moment = this.#context.moment();
+    const { monotonicMs } = moment;
     if (this.#due?.id !== commit.id) {
-      const absentAtMs =
-        this.#context.config.absentAtMs(commit.sequence) ?? Number.NEGATIVE_INFINITY;
-      const ageMs = Math.min(wallMs - storedUnixMs, monotonicMs - absentAtMs);
-      const restMs = Math.min(Math.max(withinMs - ageMs, 0), withinMs);
-      this.#due = { id: commit.id, monotonicMs: monotonicMs + restMs };
+      const dueMs = Math.max(storedAtMs(stored, moment) + withinMs, monotonicMs);
+      this.#due = { id: commit.id, monotonicMs: dueMs };
     }
     return this.#due.monotonicMs - monotonicMs;
   }

@@ -14,7 +14,14 @@
  * Instances can know different things, so the less one knows, the longer it waits for another to
  * commit first. See docs/adr/0033-journals-outside-the-store.md.
  */
-import { EffectFailed, pause, streamState, type Task, waitForSignal } from "@ringwall/actor";
+import {
+  EffectFailed,
+  pause,
+  type StreamState,
+  streamState,
+  type Task,
+  waitForSignal,
+} from "@ringwall/actor";
 import { ApiFailure, type JournalFolder } from "@ringwall/bus";
 import type { HeadTree } from "@ringwall/config-tree";
 import { findQuarantines, type Quarantine } from "@ringwall/policy";
@@ -42,6 +49,16 @@ interface RecoveryDeps {
   readonly committer: Committer;
   readonly quarantines: QuarantineJournal;
   readonly folder: JournalFolder | undefined;
+}
+
+/** True if the commit came from a backup. Times decide only after a restore by an older release. */
+export function isRestored(
+  { pendingAt }: Pick<UnconfirmedCommit, "pendingAt">,
+  config: Pick<StreamState, "restoredSequence" | "restoredUnixMs">,
+): boolean {
+  const { restoredSequence, restoredUnixMs = 0 } = config;
+  if (restoredSequence === undefined) return restoredUnixMs > pendingAt.timeUnixMs;
+  return pendingAt.sequence <= restoredSequence;
 }
 
 /** Repeats lost quarantines, and decides about the deadline of a restored commit. */
@@ -194,8 +211,7 @@ export class Recovery {
     if (config.log.unconfirmed?.commit.id !== id || config.log.unconfirmed.isSuspended) return;
     const outcome = this.#confirmations.outcomeOf(id);
     const isConfirmed = outcome === "confirmed";
-    const restoredUnixMs = isConfirmed ? undefined : (yield* streamState("CONFIG")).restoredUnixMs;
-    if (isConfirmed || (restoredUnixMs ?? 0) > waiting.pendingAtUnixMs) {
+    if (isConfirmed || isRestored(waiting, yield* streamState("CONFIG"))) {
       const isKept = outcome === "unconfirmed";
       if (!isKept) this.#doubted = id;
       if (!isConfirmed) yield* pause(isKept ? UNCONFIRMED_DELAY_MS : UNKNOWN_DELAY_MS);

@@ -28,7 +28,6 @@ export class Performer {
   readonly #crashes = new Map<string, { left: number; readonly downMs: number }>();
   /** Incremented by `stopFaults` to cancel all scheduled callbacks. */
   #round = 0;
-  #hasSteppedClock = false;
 
   constructor(world: World) {
     this.#world = world;
@@ -114,15 +113,13 @@ export class Performer {
   }
 
   /**
-   * Ends all faults, with two exceptions. A disk that already holds a policy keeps failing, because
+   * Ends all faults, with three exceptions. Wrong clocks stay wrong. A disk that already holds a policy keeps failing, because
    * that must not stop a newer policy from being installed. And some kernels briefly run out of
    * memory while the last change arrives.
    */
   stopFaults(): void {
     const { bus, denied, members } = this.#world;
     this.#round += 1;
-    // A gateway whose clock stays ahead of the server's shows other gateways' guests as offline.
-    if (this.#hasSteppedClock) this.#stepClock(0, true);
     this.#noises = [];
     this.#crashes.clear();
     bus.setFaults({});
@@ -164,7 +161,6 @@ export class Performer {
 
   #stepClock(skewMs: number, isShared: boolean): void {
     const { bus } = this.#world;
-    this.#hasSteppedClock = true;
     bus.serverSkewMs = skewMs;
     for (const actor of isShared ? bus.actors.values() : []) actor.clockSkewMs = skewMs;
   }

@@ -200,7 +200,8 @@ class Keeper implements ServiceReducer {
     this.#operations = keeperOperations(context, parts);
     this.#quarantineNotice = new QuarantineNoticeWriter(context);
     const { webhooks, infrastructure } = env;
-    this.#alerts = webhooks && new AlertSender({ context, held, head, webhooks, infrastructure });
+    this.#alerts =
+      webhooks && new AlertSender({ context, held, head, webhooks, infrastructure, folder });
   }
 
   /** True once all records present at startup have been read. */

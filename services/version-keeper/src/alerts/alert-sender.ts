@@ -8,7 +8,7 @@ import {
   type Task,
   waitForSignal,
 } from "@ringwall/actor";
-import { ApiFailure, Operations } from "@ringwall/bus";
+import { ApiFailure, type JournalFolder, Operations } from "@ringwall/bus";
 import type { HeadTree } from "@ringwall/config-tree";
 import type { AlertSinkSpec } from "@ringwall/policy";
 import { type AlertStatus, AlertStatusSchema, type CallResponseInit } from "@ringwall/wire";
@@ -31,6 +31,7 @@ const NO_SINKS: readonly AlertSinkSpec[] = [];
 interface SenderDeps extends ObserverDeps {
   readonly head: HeadTree;
   readonly webhooks: Webhooks;
+  readonly folder?: JournalFolder | undefined;
 }
 
 /** The parts that exist only while this instance is the sender. */

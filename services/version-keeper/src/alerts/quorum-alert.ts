@@ -1,4 +1,5 @@
 import { Context, type Message, pause, type Task } from "@ringwall/actor";
+import { Journal, type JournalFolder, type JournalFormat } from "@ringwall/bus";
 import type { AlertSinkSpec } from "@ringwall/policy";
 import { hasQuorum, type ServerReport } from "@ringwall/wire";
 import { MAX_POLL_INTERVAL_MS } from "./alert-evaluator.ts";
@@ -12,18 +13,38 @@ const EVENT = "quorum-lost";
 const MAX_ROUND_INTERVAL_MS = 60_000;
 const RESOLVE_ATTEMPTS = 10;
 
+/** An alert that is not resolved yet. Its start identifies it. */
+interface OpenAlert {
+  readonly startedMs: number;
+}
+
+const FORMAT: JournalFormat<OpenAlert> = {
+  name: "alerts.jsonl",
+  isValue: ({ startedMs }) =>
+    !Number.isNaN(new Date(Number(startedMs)).getTime()) && typeof startedMs === "number",
+};
+
+interface QuorumAlertDeps extends Pick<ObserverDeps, "context" | "infrastructure"> {
+  readonly webhooks: Webhooks;
+  readonly folder?: JournalFolder | undefined;
+}
+
 /**
- * Sends `quorum-lost` from memory. Without a quorum no instance can own the sender's job or store a
- * notification, so each instance that sees the loss sends an alert of its own.
+ * Sends `quorum-lost`. Without a quorum no instance can own the sender's job or store a notification,
+ * so each instance that sees the loss sends an alert of its own. It notes that in a journal on its
+ * disk, to resolve the alert after a restart.
  */
 export class QuorumAlert {
-  readonly #deps: ObserverDeps & { readonly webhooks: Webhooks };
+  readonly #deps: QuorumAlertDeps;
+  readonly #journal: Journal<OpenAlert>;
   readonly #tasks: Context;
+  #isLoaded = false;
   #isRunning = false;
   #polledMs = Number.NEGATIVE_INFINITY;
 
-  constructor(deps: ObserverDeps & { readonly webhooks: Webhooks }) {
+  constructor(deps: QuorumAlertDeps) {
     this.#deps = deps;
+    this.#journal = new Journal(deps.context, deps.folder, FORMAT);
     this.#tasks = new Context(deps.context.outbox, deps.context.moment, "quorum-alert");
   }
 
@@ -35,6 +56,7 @@ export class QuorumAlert {
   /** Call after each step, with the last known sinks. */
   update(sinks: readonly AlertSinkSpec[]): void {
     const { monotonicMs } = this.#deps.context.moment();
+    this.#journal.save();
     if (
       this.#isRunning ||
       sinks.length === 0 ||
@@ -42,12 +64,17 @@ export class QuorumAlert {
     )
       return;
     this.#polledMs = monotonicMs;
-    if (this.#report()?.quorum !== "lost") return;
+    const report = this.#report();
+    if (report === undefined) return;
+    if (!this.#isLoaded) this.#journal.load();
+    this.#isLoaded = true;
+    const [open] = this.#journal.entries.values();
+    if (open === undefined && report.quorum !== "lost") return;
     this.#isRunning = true;
     const subscribed = sinks
       .slice(0, MAX_SINKS)
       .filter(({ events = [] }) => events.length === 0 || events.includes(EVENT));
-    this.#tasks.start(this.#run(subscribed), () => {
+    this.#tasks.start(this.#run(subscribed, open), () => {
       this.#isRunning = false;
     });
   }
@@ -56,13 +83,16 @@ export class QuorumAlert {
     return this.#deps.infrastructure?.().servers;
   }
 
-  *#run(sinks: readonly AlertSinkSpec[]): Task<void> {
+  /** Sends a new alert, or continues `open`, until the quorum is back. */
+  *#run(sinks: readonly AlertSinkSpec[], open: OpenAlert | undefined): Task<void> {
     const { options, environment, moment } = this.#deps.context;
     const intervalMs = Math.min(options.alertDelayMs, MAX_ROUND_INTERVAL_MS);
-    yield* pause(options.alertDelayMs);
+    if (open === undefined) yield* pause(options.alertDelayMs);
     let report = this.#report();
-    if (report?.quorum !== "lost") return;
-    const startedMs = Math.trunc(moment().wallMs);
+    if (report === undefined || (open === undefined && report.quorum !== "lost")) return;
+    const startedMs = open?.startedMs ?? Math.trunc(moment().wallMs);
+    this.#journal.set(String(startedMs), { startedMs });
+    this.#journal.save();
     const alert = { environment, event: EVENT, startedMs, nowMs: startedMs } as const;
     const firing = encodeNotification({
       ...alert,
@@ -90,6 +120,7 @@ export class QuorumAlert {
       yield* pause(intervalMs);
       pending = yield* this.#post(pending, resolved.body);
     }
+    this.#journal.set(String(startedMs), undefined);
   }
 
   /** Returns the sinks that should get the body again. */

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { toBinary } from "@bufbuild/protobuf";
 import { messageOf, OperatorError } from "@ringwall/basics";
 import {
   type Api,
@@ -12,12 +13,14 @@ import {
 } from "@ringwall/bus/client";
 import { ByteOperator, type CallOptions, listServices } from "@ringwall/client";
 import { isReadOnlyOperation, type Keys, readScope, readToken } from "@ringwall/keys";
-import type {
-  CallName,
-  CallRequestInit,
-  CallResponse,
-  WatchFrame,
-  WatchName,
+import {
+  CALLS,
+  type CallName,
+  type CallRequestInit,
+  type CallResponse,
+  readMessage,
+  type WatchFrame,
+  type WatchName,
 } from "@ringwall/wire";
 import type { Globals } from "../globals.ts";
 import type { Out } from "../output/out.ts";
@@ -148,6 +151,12 @@ export class BusOperator extends ByteOperator {
     request: Uint8Array,
     options: CallOptions = {},
   ): Promise<Uint8Array> {
+    // The repeater reads answers, so a call that the console proxies is decoded for it.
+    if (this.#repeater !== undefined && isCallName(verb)) {
+      const body = readMessage(CALLS[verb].request, request);
+      if (body !== undefined)
+        return toBinary(CALLS[verb].response, await this.call(verb, body, options));
+    }
     const deadlineMs = performance.now() + OWNER_TIMEOUT_MS;
     for (;;) {
       try {
@@ -215,6 +224,10 @@ export class BusOperator extends ByteOperator {
   override async [Symbol.asyncDispose](): Promise<void> {
     await this.bus.close();
   }
+}
+
+function isCallName(verb: string): verb is CallName {
+  return Object.hasOwn(CALLS, verb);
 }
 
 function isUndelivered(error: unknown): boolean {

@@ -5,8 +5,8 @@ import { type Bus, connectBus } from "@ringwall/bus/client";
 import { type Link, SocketOperator } from "@ringwall/client/socket";
 import { type ConsoleServer, serveConsole } from "@ringwall/console-server";
 import { createTestPerson, eventually, type NatsServer, startNats } from "@ringwall/test-server";
-import { ListStatusResponseSchema } from "@ringwall/wire";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { CALLS, ListStatusResponseSchema } from "@ringwall/wire";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { WebSocket as NodeSocket } from "ws";
 import { BusOperator } from "./bus-operator.ts";
 import { findContext } from "./context.ts";
@@ -46,6 +46,25 @@ afterAll(async () => {
   await operator[Symbol.asyncDispose]();
   await services.close();
   await nats.stop();
+});
+
+it("repeats a proxied call on a cluster until a service answers it", async () => {
+  const note = vi.fn();
+  await using repeating = new BusOperator(await connectBus({ ...nats.access, name: "repeats" }), {
+    note,
+    signal: new AbortController().signal,
+  });
+  const answer = repeating.ask("config.commits", new Uint8Array());
+  await eventually("a failed attempt", () => note.mock.calls.length > 0);
+  const expected = toBinary(
+    CALLS["config.commits"].response,
+    create(CALLS["config.commits"].response, { commits: [{ message: "first" }] }),
+  );
+  const subscription = services.nc.subscribe("rw.api.config.commits", {
+    callback: (_error, message) => void message.respond(expected),
+  });
+  expect(await answer).toEqual(expected);
+  subscription.unsubscribe();
 });
 
 interface Answer {

@@ -53,8 +53,9 @@ export class LoopbackCluster implements AsyncDisposable {
 
   /** Shuts a server's NATS down in good order, so that its next start trusts the store. */
   async stopNats(host: string): Promise<void> {
-    await this.must(`kill -INT "$(cat "${join(this.directory, host)}/nats.pid")"`);
-    await this.retry(`grep -q "Server Exiting" "${this.directory}/${host}-nats.log"`);
+    const pid = await this.must(`cat "${join(this.directory, host)}/nats.pid"`);
+    await this.must(`kill -INT ${pid}`);
+    await this.retry(`! kill -0 ${pid}`);
   }
 
   /** Runs a script and returns its stdout. Throws unless it exits with 0. */
@@ -99,9 +100,22 @@ export class LoopbackCluster implements AsyncDisposable {
     );
   }
 
+  /** Returns the names of the clients that are logged in to a server. */
+  async clients(host: string): Promise<string[]> {
+    const page = await (await fetch(`http://${host}:${PORT + 4000}/connz?auth=true`)).text();
+    const { connections }: { connections: { name?: string; account?: string }[] } =
+      JSON.parse(page);
+    return connections.flatMap(({ name, account }) => (account && name) || []);
+  }
+
+  /** Returns `HOST:PORT` of the health endpoints of a server's services. */
+  healthAddress(host: string): string {
+    return `${host}:${PORT + 5000}`;
+  }
+
   /** Returns the lines about the cluster from a server's `/metrics` page. */
   async metrics(host: string): Promise<string> {
-    const page = await (await fetch(`http://${host}:${PORT + 5000}/metrics`)).text();
+    const page = await (await fetch(`http://${this.healthAddress(host)}/metrics`)).text();
     return page.match(/^ringwall_(server_problem|quorum)\b.*/gm)?.join("\n") ?? "";
   }
 

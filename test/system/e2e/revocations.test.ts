@@ -1,8 +1,9 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { FileStore } from "@ringwall/agent";
 import { connectBus, joinHost, pushAccounts } from "@ringwall/bus";
 import { type Keys, keysIn, parseJoinToken, readRoot } from "@ringwall/keys";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { LoopbackCluster } from "./loopback-cluster.ts";
 
 const WAIT = { timeout: 100_000, interval: 250 };
@@ -62,6 +63,30 @@ describe("revocations on three servers", { timeout: 400_000 }, () => {
     expect(await logInEverywhere(host)).toEqual(everywhere("denied"));
     expect(await logInEverywhere(await joinAs("web-1"))).toEqual(everywhere("accepted"));
     expect(await logIn(A, host)).toBe("denied");
+  });
+
+  it("throws a running agent out of every server, and the agent keeps its policy", async () => {
+    const group = { kind: "AddressGroup", name: "partners", cidrs: ["10.200.0.0/24"] };
+    await cluster.must(`echo '${JSON.stringify(group)}' | ringwall apply -f -`);
+    const flags = "--workload web-9 --state-dir web-9 --addresses 10.78.0.9 --backend file";
+    const stop = shell.start(`RINGWALL_JOIN=$(ringwall token create --id web-9) \\
+      ringwall agent run ${flags} --nft no-nft >web-9.log 2>&1 &`);
+    onTestFinished(stop);
+    await cluster.retry("ringwall status | grep -q '1 SYNCED'");
+    const stored = () => new FileStore("web-9", join(shell.home, "web-9")).load();
+    const { record } = await stored();
+    expect(record).toBeDefined();
+    const agents = async () => {
+      const lists = await Promise.all([A, B, C].map((host) => cluster.clients(host)));
+      return lists.flat().filter((name) => /^rw-agent-(?!gateway)/.test(name));
+    };
+    expect(await agents()).not.toEqual([]);
+
+    await cluster.must(`ringwall agent revoke web-9 --keys ${KEYS}`);
+    const log = () => readFileSync(join(shell.home, "web-9.log"), "utf8");
+    await expect.poll(log, WAIT).toContain("NATS refuses the credentials");
+    await expect.poll(agents, WAIT).toEqual([]);
+    expect((await stored()).record?.digest).toBe(record?.digest);
   });
 
   it("revokes the host but fails if the keys are another installation's", async () => {

@@ -4,11 +4,17 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
+import type { Message } from "@ringwall/actor";
+import { connectBus } from "@ringwall/bus";
+import { keysIn } from "@ringwall/keys";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { Readers } from "../../../packages/bus/src/driver/readers.ts";
 import { SmallDisk } from "../../support/chaos/small-disk.ts";
 import { LoopbackCluster } from "./loopback-cluster.ts";
 
 const WAIT = { timeout: 100_000, interval: 1000 };
+const READERS = 12;
+const LAST_MARKER = "the-last-commit";
 const MARKER = "a-commit-that-gets-damaged";
 
 // The tests share one cluster and run in order.
@@ -16,9 +22,12 @@ describe("the health of three servers", { timeout: 400_000 }, () => {
   const cluster = new LoopbackCluster();
   const { A, B, C } = cluster.hosts;
   const alerts: string[] = [];
+  const unresolved = new Set<string>();
   const receiver = createServer(async (request, response) => {
-    const { event, status, text } = Object(await json(request));
+    const { alertId, event, status, text } = Object(await json(request));
     alerts.push(`${event} ${status} ${text}`);
+    if (status === "firing") unresolved.add(alertId);
+    else unresolved.delete(alertId);
     response.end();
   });
   const sinkHost = () => `127.0.0.1:${(receiver.address() as AddressInfo).port}`;
@@ -36,13 +45,60 @@ describe("the health of three servers", { timeout: 400_000 }, () => {
     writeFileSync(join(cluster.shell.home, "sink.yaml"), JSON.stringify(sink));
     return cluster.retry(`ringwall apply -f sink.yaml -m ${name}`);
   };
+  const startServices = (host: string) =>
+    cluster.startServices(host, `RINGWALL_ALERT_DELAY_MS=1000 RINGWALL_ALERT_HOSTS=${sinkHost()}`);
+  const damageOnC = (marker: string) => {
+    const [block = ""] = globSync(
+      join(cluster.directory, C, "data/jetstream/*/streams/rw-CONFIG/msgs/1.blk"),
+    );
+    const bytes = readFileSync(block);
+    const at = bytes.indexOf(marker);
+    bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
+    writeFileSync(block, bytes);
+  };
+  const emptyStoreOfC = async () => {
+    await cluster.kill(C);
+    rmSync(join(cluster.directory, C, "data"), { recursive: true });
+    cluster.startNats(C);
+    await cluster.healthy();
+  };
+  /** NATS places readers at random, so some of these start on the leader's own replica. */
+  async function expectReadersReachEndUnder(leader: string): Promise<void> {
+    const keys = keysIn(join(cluster.directory, "keys/admin"));
+    const bus = await connectBus({ url: `nats://${A}:14222`, keys, name: "test" });
+    onTestFinished(() => bus.close());
+    const moveLeader = async () => {
+      const { cluster: now } = await bus.streamInfo("rw-CONFIG");
+      if (now?.leader !== leader) await bus.nc.request("$JS.API.STREAM.LEADER.STEPDOWN.rw-CONFIG");
+      return now?.leader;
+    };
+    await expect.poll(moveLeader, { ...WAIT, timeout: 30_000 }).toBe(leader);
+    const delivered = new Map<string, number>();
+    const ends: (number | undefined)[] = [];
+    const deliver = (message: Message) => {
+      if (message.kind === "record") delivered.set(message.reader, message.record.sequence);
+      if (message.kind === "caught-up") ends.push(delivered.get(message.reader));
+    };
+    const readers = new Readers(bus, { full: false, deliver, whenRoom: (call) => call() }, "test");
+    onTestFinished(() => readers.close());
+    for (let at = 0; at < READERS; at += 1)
+      readers.follow({
+        kind: "follow",
+        reader: `${at}`,
+        stream: "CONFIG",
+        filters: [],
+        from: "all",
+      });
+    await expect.poll(() => ends.length, WAIT).toBe(READERS);
+    expect(new Set(ends)).toEqual(new Set([(await bus.streamInfo("rw-CONFIG")).state.last_seq]));
+    readers.close();
+  }
 
   beforeAll(async () => {
     await once(receiver.listen(0, "127.0.0.1"), "listening");
     await cluster.install();
     for (const host of [A, B, C]) cluster.startNats(host);
-    const settings = `RINGWALL_ALERT_DELAY_MS=1000 RINGWALL_ALERT_HOSTS=${sinkHost()}`;
-    for (const host of [A, B]) cluster.startServices(host, settings);
+    for (const host of [A, B]) startServices(host);
     await cluster.must("ringwall operator add monitor --role monitor");
     for (const name of ["first", MARKER, "third"]) await commit(name);
   }, 400_000);
@@ -81,16 +137,13 @@ describe("the health of three servers", { timeout: 400_000 }, () => {
       expect(checks).toContain(text);
     expect(checks).not.toMatch(/topology|accept-state --/);
     await expect.poll(() => alerts.join(), WAIT).toMatch(/quorum-lost firing .*the quorum is gone/);
+    // The next run of this instance must resolve the alert.
+    await cluster.kill(A, ["services"]);
+    startServices(A);
   });
 
   it("names the server whose copy of a commit is damaged", async () => {
-    const [block = ""] = globSync(
-      join(cluster.directory, C, "data/jetstream/*/streams/rw-CONFIG/msgs/1.blk"),
-    );
-    const bytes = readFileSync(block);
-    const at = bytes.indexOf(MARKER);
-    bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
-    writeFileSync(block, bytes);
+    damageOnC(MARKER);
     for (const host of [B, C]) cluster.startNats(host);
     const damaged = new RegExp(`commit 2 is damaged on ${C}|${C} differs from the other servers`);
     await expect.poll(() => findings(), WAIT).toMatch(damaged);
@@ -99,13 +152,28 @@ describe("the health of three servers", { timeout: 400_000 }, () => {
   });
 
   it("is green again once that server's store is emptied", async () => {
-    await cluster.kill(C);
-    rmSync(join(cluster.directory, C, "data"), { recursive: true });
-    cluster.startNats(C);
-    await cluster.healthy();
+    await emptyStoreOfC();
     await expect.poll(check, WAIT).toMatch(/^0 3 of 3/);
     for (const event of ["quorum-lost", "server-unhealthy"])
       await expect.poll(() => alerts.join(), WAIT).toContain(`${event} resolved`);
+    await expect.poll(() => [...unresolved], WAIT).toEqual([]);
+  });
+
+  it("names the server whose copy of the last commit is damaged, and loses nothing", async () => {
+    await commit(LAST_MARKER);
+    await cluster.healthy();
+    await cluster.stopNats(C);
+    damageOnC(LAST_MARKER);
+    cluster.startNats(C);
+    const damaged = new RegExp(`commit \\d+ is damaged on ${C}`);
+    await expect.poll(() => findings(), WAIT).toMatch(damaged);
+    await expect.poll(check, WAIT).toMatch(damaged);
+    await expectReadersReachEndUnder(C);
+    await emptyStoreOfC();
+    await commit("after-the-repair");
+    expect(await cluster.must("ringwall history")).toMatch(
+      new RegExp(`after-the-repair.*${LAST_MARKER}`, "s"),
+    );
   });
 
   it("names an instance whose clock is wrong", async () => {
@@ -129,5 +197,6 @@ describe("the health of three servers", { timeout: 400_000 }, () => {
     await disk.fill();
     const writeAndCheck = () => commit(`full-${Date.now()}`).then(() => findings());
     await expect.poll(writeAndCheck, WAIT).toContain(`${C} has disabled its store`);
+    await expect.poll(check, WAIT).toContain(`${C} has disabled its store`);
   });
 });

@@ -205,8 +205,8 @@ export class OrderedReader {
     this.#isReplicated = isReplicated(info);
     this.#replicas = info.config.num_replicas;
     const state = toStreamState(info);
-    const leader = { unixMs: Date.parse(info.ts), lastSequence: state.lastSequence };
-    this.#clock = new RecordClock(leader, performance.now());
+    const unixMs = info.ts === undefined ? Date.now() : Date.parse(info.ts);
+    this.#clock = new RecordClock({ unixMs, lastSequence: state.lastSequence }, performance.now());
     return { state, problem: await this.#detectRollback(state, wanted) };
   }
 

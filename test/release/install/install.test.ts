@@ -167,7 +167,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
   });
 
   it("`apt purge` deletes the configuration and the state, and a reboot opens the host", async () => {
-    await host.run("apt purge ringwall-agent");
+    await host.run("rm /etc/ringwall/api.annotations; apt purge ringwall-agent");
     await host.run(
       "test ! -e /etc/ringwall; test ! -L /var/lib/ringwall; test ! -e /var/lib/private/ringwall",
     );

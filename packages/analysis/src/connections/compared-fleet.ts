@@ -134,6 +134,7 @@ export class ComparedFleet {
         this.classes,
         profiles.list.map((profile) => profile[side]),
         expired,
+        new Set(profiles.list.flatMap(({ isWithdrawn }, at) => (isWithdrawn[side] ? at : []))),
       );
     const peers = peersOf("after");
     const isChanged = profiles.list.some((profile) => profile.isChanged);

@@ -12,17 +12,21 @@ export class PeerSets {
   readonly #profiles: ReadonlyMap<number, readonly number[]>;
   readonly #selected = new Map<number, BitSet>();
   readonly #expired: ReadonlyMap<number, readonly string[]>;
+  readonly #withdrawn: ReadonlySet<number>;
   readonly #inPrefix = new Map<string, BitSet>();
 
   /**
    * `labels` holds the labels of each profile, by profile index. `expired` holds the last addresses
-   * of expired workloads by profile; `classes` must know them as prefixes.
+   * of expired workloads by profile; `classes` must know them as prefixes. The workloads of the
+   * `withdrawn` profiles count as expired too.
    */
   constructor(
     classes: AddressClasses,
     labels: readonly Readonly<Record<string, string>>[],
     expired: ReadonlyMap<number, readonly string[]>,
+    withdrawn: ReadonlySet<number>,
   ) {
+    this.#withdrawn = withdrawn;
     this.#expired = expired;
     this.#classes = classes;
     this.#profiles = groupBy(labels.keys(), (at) => this.#index.holdSet(labels[at] ?? {}));
@@ -38,16 +42,20 @@ export class PeerSets {
     const id = this.#index.holdSelector(selector);
     const known = this.#selected.get(id);
     if (known !== undefined) return known;
-    const set = this.#classes.heldBy(this.#matching(id));
+    const set = this.#classes.heldBy(
+      this.#matching(id).filter((each) => !this.#withdrawn.has(each)),
+    );
     this.#selected.set(id, set);
     return set;
   }
 
   /** Last addresses of the expired workloads that the selector of a deny or pass rule matches. */
   expired(selector: SelectorSpec): BitSet {
-    if (this.#expired.size === 0) return EMPTY;
-    const routes = this.profiles(selector).flatMap((profile) => this.#expired.get(profile) ?? []);
-    return routes.reduce((set, route) => set | this.inPrefix(route), EMPTY);
+    if (this.#expired.size + this.#withdrawn.size === 0) return EMPTY;
+    const profiles = this.profiles(selector);
+    const withdrawn = this.#classes.heldBy(profiles.filter((each) => this.#withdrawn.has(each)));
+    const routes = profiles.flatMap((profile) => this.#expired.get(profile) ?? []);
+    return routes.reduce((set, route) => set | this.inPrefix(route), withdrawn);
   }
 
   /** Addresses in a prefix. */

@@ -7,6 +7,8 @@ type Labels = Readonly<Record<string, string>>;
 export interface Profile {
   readonly before: Labels;
   readonly after: Labels;
+  /** True on a side where no document admits these container guests, so that they count as expired. */
+  readonly isWithdrawn: { readonly before: boolean; readonly after: boolean };
   readonly isChanged: boolean;
   /** True for guests, if the rules tell them from hosts. */
   readonly isGuest: boolean;
@@ -34,7 +36,12 @@ export function profilesOf(
   const list: Profile[] = [];
   const of = after.map(({ labels, mode }, at) => {
     const [older, newer] = [pickLabels(before[at]?.labels ?? {}, keys), pickLabels(labels, keys)];
-    const [olderText, newerText] = [JSON.stringify(older), JSON.stringify(newer)];
+    const isWithdrawn = {
+      before: before[at]?.isWithdrawn === true,
+      after: after[at]?.isWithdrawn === true,
+    };
+    const olderText = `${JSON.stringify(older)}${isWithdrawn.before}`;
+    const newerText = `${JSON.stringify(newer)}${isWithdrawn.after}`;
     const modes = byEnforcement ? `${before[at]?.mode === "enforced"}${mode === "enforced"}` : "";
     const key = `${olderText}${newerText}${modes}${isGuest(at)}`;
     const known = positions.get(key);
@@ -43,6 +50,7 @@ export function profilesOf(
     list.push({
       before: older,
       after: newer,
+      isWithdrawn,
       isChanged: olderText !== newerText,
       isGuest: isGuest(at),
     });

@@ -84,7 +84,9 @@ function whyDenied({ source, outbound }: Evaluation, { end, report }: ReportedEn
   if (end === outbound) return `at the source, ${denyReason(report)}`;
   const isExpired = source.holders.some(({ workload }) => workload.presence === "expired");
   if (source.addresses.length === 0 || (isExpired && report.deniedBy?.rule === undefined)) {
-    return `${source.name} has no address that could be a peer`;
+    return source.holders.some(({ isWithdrawn }) => isWithdrawn)
+      ? `no Containers document admits ${source.name}, so it is no rule's peer`
+      : `${source.name} has no address that could be a peer`;
   }
   return `${outbound === undefined ? "" : "at the destination, "}${denyReason(report)}`;
 }

@@ -31,3 +31,17 @@ it("a netmask needs the answer of a renderer, but no current gateway", async () 
   );
   await check("10.0.0.0/255.0.0.0", { renderer: true, "agent-gateway": false });
 });
+
+it("a Containers document is refused while any older service runs", async () => {
+  const commit = (knowsContainers: boolean) => {
+    const statuses = [
+      create(ServiceStatusResponseSchema, { service: "renderer", knowsContainers: true }),
+      create(ServiceStatusResponseSchema, { service: "registrar", instance: "a", knowsContainers }),
+    ];
+    const operator = { callAll: () => Promise.resolve(statuses) } as unknown as Operator;
+    const path = "policy/containers/shop/containers.yaml";
+    return refuseUnreadableForms(operator, [{ layer: "core", path, bytes: bytesOf("") }]);
+  };
+  await expect(commit(false)).rejects.toThrow("registrar a is too old");
+  await commit(true);
+});

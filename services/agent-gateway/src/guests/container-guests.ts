@@ -14,6 +14,7 @@ import type { Body } from "../content/body.ts";
 import type { GatewayContext } from "../context.ts";
 import { CONTAINER_REPORT_BYTES, CONTAINER_REPORTS_PER_HOST } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
+import type { DownSender } from "../session/down-sender.ts";
 import type { Reporter, ReportForwarder } from "../session/report-forwarder.ts";
 import type { Guest, Session } from "../session/session.ts";
 import type { GuestTable } from "./guest-table.ts";
@@ -40,6 +41,8 @@ interface HostState {
   projects: AdmittedProjects | undefined;
   isSynced: boolean;
   readonly reports: Map<string, KeptReport>;
+  /** True if a report came while the host was not registered, and so was not kept. */
+  hasMissedReports: boolean;
   /** The last guest whose report had no room. */
   dropped: string;
   /** Monotonic time before which no removals are requested. */
@@ -49,6 +52,7 @@ interface HostState {
 interface ContainerGuestsDeps {
   readonly context: GatewayContext;
   readonly logs: Logs;
+  readonly downs: DownSender;
   readonly guests: GuestTable;
   readonly reports: ReportForwarder;
 }
@@ -69,24 +73,40 @@ export class ContainerGuests {
   /** Takes the body of a host's head. Heartbeats repeat this call, and so drive all retries. */
   handleHead(session: Session, body: Body, isSynced: boolean): void {
     const projects = projectsOf(body);
+    if (this.#hosts.get(session)?.hasMissedReports === true)
+      this.#deps.downs.requestReconnectAll(
+        [session],
+        "the gateway did not keep the agent's reports",
+      );
     if (projects.size + this.#members(session).size === 0 && !this.#hosts.has(session)) return;
     Object.assign(this.#stateOf(session), { projects, isSynced });
     this.review(session);
   }
 
   /** Takes a host's report about a guest. Returns false if it is not about containers. */
-  handleReport(session: Session, id: string, report: InventoryReport): boolean {
+  handleReport(session: Session, id: string, given: InventoryReport): boolean {
     const { context, logs } = this.#deps;
     const host = session.agent.workload;
     const former = this.#hosts.get(session)?.reports.get(id);
     if (former !== undefined) this.#drop(session, id, former);
-    if (report.container === undefined) return false;
-    if (!logs.registry.has(host) && logs.loading === "") return true;
-    if (id !== containerGuestId(host, report.container)) {
+    if (given.container === undefined) return false;
+    if (id !== containerGuestId(host, given.container)) {
       context.outbox.count("ringwall_foreign_guests_total");
       return true;
     }
     const state = this.#stateOf(session);
+    if (!logs.registry.has(host)) {
+      state.hasMissedReports = true;
+      return true;
+    }
+    // These fields describe a host or a pod.
+    const report = {
+      ...given,
+      attributes: {},
+      instance: "",
+      draining: false,
+      confirmId: undefined,
+    };
     const bytes = toBinary(InventoryReportSchema, report).length;
     const total = [...state.reports.values()].reduce((sum, each) => sum + each.bytes, bytes);
     if (state.reports.size < CONTAINER_REPORTS_PER_HOST && total <= CONTAINER_REPORT_BYTES) {
@@ -128,6 +148,8 @@ export class ContainerGuests {
       const wasRemoved = kept.sent !== undefined && "placement" in kept.sent.as;
       if (kept.report.addresses.length === 0 && (wasRemoved || room <= 1)) {
         this.#drop(session, id, kept);
+      } else if (project?.isWithdrawn && kept.report.addresses.length > 0) {
+        problems.push(`${id}: no Containers document admits its project any more`);
       } else if (mayRegister && room <= 0) {
         problems.push(
           `${id}: its host has ${CONTAINER_GUESTS_PER_HOST} container guests, which is the limit`,
@@ -147,6 +169,7 @@ export class ContainerGuests {
       projects: undefined,
       isSynced: false,
       reports: new Map(),
+      hasMissedReports: false,
       dropped: "",
       removeAtMs: 0,
     };
@@ -185,11 +208,13 @@ export class ContainerGuests {
   }
 
   #removeWithdrawn(session: Session, state: HostState, projects: AdmittedProjects): void {
-    const { context, logs } = this.#deps;
+    const { context, logs, guests } = this.#deps;
     const { monotonicMs } = context.moment();
     if (monotonicMs < state.removeAtMs || logs.held !== "") return;
+    // After a restore, only the host may know that a guest is enforced.
+    const isOpen = (id: string) => guests.of(session)?.members.get(id)?.sync.enforces === false;
     const ids = [...this.#members(session)].filter(
-      (id) => !projects.has(logs.registry.guests.get(id)?.project ?? ""),
+      (id) => !projects.has(logs.registry.guests.get(id)?.project ?? "") && isOpen(id),
     );
     if (ids.length > 0) state.removeAtMs = monotonicMs + RETRY_MS;
     for (const id of ids) context.tasks.start(this.#remove(id, session.agent.workload));

@@ -131,9 +131,15 @@ export function createSessions(
     settled: reevaluate,
     awaitsConfirmation,
   });
-  const containers: ContainerGuests = new ContainerGuests({ context, logs, guests, reports });
-  const traces = new ChangeTraces(context.outbox, context.moment);
   const downs = new DownSender(context, logs);
+  const containers: ContainerGuests = new ContainerGuests({
+    context,
+    logs,
+    downs,
+    guests,
+    reports,
+  });
+  const traces = new ChangeTraces(context.outbox, context.moment);
   const reconciler: Reconciler = new Reconciler({
     context,
     logs,

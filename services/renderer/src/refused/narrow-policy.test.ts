@@ -36,6 +36,12 @@ const policy = (inboundRules: Rule[], mode = EnforcementMode.ENFORCED) =>
 describe("narrowPolicy", () => {
   it.each<[string, Rule[], Rule[], Rule[]]>([
     ["removes peers and adds none", [rule("a", [A, B])], [rule("a", [B, C])], [rule("a", [B])]],
+    [
+      "keeps the markers of container projects current",
+      [rule("containers:admitted:shop/tcp", [])],
+      [rule("containers:enforced:shop/tcp", [])],
+      [rule("containers:enforced:shop/tcp", [])],
+    ],
     ["adds no rule", [], [rule("a", [A])], []],
     ["drops a deleted rule", [rule("a", [A], [22, 22])], [rule("b", [A], [80, 80])], []],
     [

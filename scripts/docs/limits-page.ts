@@ -4,6 +4,7 @@ import * as dns from "../../packages/domain-names/src/limits.ts";
 import { SELECTOR_LIMITS } from "../../packages/labels/src/index.ts";
 import { LIMITS } from "../../packages/policy/src/index.ts";
 import { YAML_LIMITS } from "../../packages/text-formats/src/index.ts";
+import { CONTAINER_GUESTS_PER_HOST } from "../../packages/wire/src/node/index.ts";
 import {
   MESSAGES_PER_SECOND,
   UNREGISTERED_LIMIT,
@@ -133,6 +134,7 @@ const WORKLOADS = section(
     ["Labels", count(LIMITS.labelsPerWorkload)],
     ["Addresses", count(REPORT_LIMITS.addresses)],
     ["Addresses of a guest", count(REPORT_LIMITS.guestAddresses)],
+    ["Container guests of a host", count(CONTAINER_GUESTS_PER_HOST)],
     ["Pod CIDRs of a node", count(REPORT_LIMITS.guestNetworks)],
     ["Services", count(REPORT_LIMITS.services)],
     ["Outbound services", count(REPORT_LIMITS.outbounds)],

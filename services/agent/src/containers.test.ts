@@ -81,7 +81,7 @@ async function writeList(containers: ContainerInit[] | string, more: object = {}
 
 const stopFollower = () => rm(dirname(listPath()), { recursive: true });
 
-function admit(state: "enforced" | "admitted" | undefined, version = 5n): void {
+function admit(state: "enforced" | "admitted" | "withdrawn" | undefined, version = 5n): void {
   const inboundRules = state ? [{ ruleId: `containers:${state}:shop/tcp` }] : [];
   host.followPolicy(create(WorkloadPolicySchema, { version, inboundRules }));
 }
@@ -307,6 +307,14 @@ describe("an admitted project", () => {
     await writeList([]);
     await binds({});
     expect(backend.table?.networks).toContain(DEFAULT);
+  });
+
+  it("says why a new service stays closed once the project's document is gone", async () => {
+    await enforce();
+    admit("withdrawn", 6n);
+    await writeList([web, container("new", ["172.18.0.5"])]);
+    await binds({ "172.18.0.2": WEB, "172.18.0.5": "closed" });
+    await becomes(waiting, expect.stringContaining("no document admits"));
   });
 
   it("loses its table when it is no longer admitted", async () => {

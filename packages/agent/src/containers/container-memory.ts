@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { create, toJsonString } from "@bufbuild/protobuf";
 import { systemCode } from "@ringwall/basics";
 import { bootId, frame, removeFile, replaceFile, unframe } from "@ringwall/files";
-import type { AdmittedProjects } from "@ringwall/rendered";
+import type { AdmittedProject, AdmittedProjects } from "@ringwall/rendered";
 import { type ContainerList, ContainerListSchema } from "@ringwall/wire";
 import { type FoundTable, holderOf } from "../guests/guest-backend.ts";
 import { parseContainerList } from "./container-list.ts";
@@ -24,7 +24,7 @@ export interface ContainerMemory {
 }
 
 interface StoredMemory extends Pick<ContainerMemory, "policyVersion"> {
-  readonly projects: [string, { readonly isEnforced: boolean }][];
+  readonly projects: [string, AdmittedProject][];
   readonly list: string;
   /** The kernel's boot id. */
   readonly boot: string;

@@ -16,11 +16,17 @@ export function describeWaiting(
   if (installed === undefined || plan === undefined || !isDeepStrictEqual(plan.projects, projects))
     return "the rules for this host's containers are not installed yet";
   const { guests } = installed.inputs.list;
-  const waiting = plan.guests.flatMap(({ workload }) => {
+  const waiting = plan.guests.filter(({ workload }) => {
     const held = guests.get(workload);
-    return held === undefined || held.isDeparted ? workload : [];
+    return held === undefined || held.isDeparted;
   });
-  if (waiting.length > 0) return `no policy has arrived for ${listed(waiting)}`;
+  const refused = waiting.find(
+    ({ container }) => projects.get(container?.project ?? "")?.isWithdrawn,
+  );
+  if (refused !== undefined)
+    return `${refused.workload} gets no policy, because no document admits its project any more`;
+  if (waiting.length > 0)
+    return `no policy has arrived for ${listed(waiting.map(({ workload }) => workload))}`;
   if (plan.reused.length === 0) return undefined;
   return `closed until the control plane knows its new holder: ${listed(plan.reused)}`;
 }

@@ -16,7 +16,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "get address-groups": ["corporate"],
   "get traffic-routes": ["shop/payments-canary"],
   "get inventory": ["baseline"],
-  "get containers": ["shop"],
+  "get containers": [""],
   "get policy": ["db-1"],
   status: ["--check"],
   history: ["db-1 -n 5"],

@@ -19,6 +19,8 @@ export const HEADER = {
   host: "Rw-Host",
   /** A guest's addresses, separated by commas. */
   guestAddresses: "Rw-Guest-Addresses",
+  /** Those of them that no other host admits: the local ones, or all of an expired guest. */
+  guestPrivateAddresses: "Rw-Guest-Private-Addresses",
   /** Tells apart guests that reuse an id. */
   guestInstance: "Rw-Guest-Instance",
   /** The project of a guest that stands for containers. */

@@ -1,3 +1,4 @@
+import { HEADER } from "@ringwall/streams";
 import { AgentState, EnforcementMode, GuestGapKind, StatusReason } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { GuestScene, HOST, sharePages, syncedGuests } from "../testing/guest-scene.ts";
@@ -28,6 +29,40 @@ function list(scene: GuestScene, host: string, ...addresses: string[]): void {
 
 const missing = ({ bench }: GuestScene) =>
   bench.convergence().missing.map(({ workload }) => workload);
+
+describe("guests of different hosts with one address", () => {
+  const addTwin = (scene: GuestScene, headers: Record<string, string> = {}) => {
+    scene.register("twin", { [HEADER.host]: OTHER, [HEADER.guestAddresses]: ADDRESS, ...headers });
+    scene.render(A, ["twin"]);
+    for (const host of [HOST, OTHER]) scene.settle(host);
+  };
+
+  it.each<[string, (scene: GuestScene) => void]>([
+    [
+      "moves to another address",
+      (scene) => addTwin(scene, { [HEADER.guestAddresses]: "10.0.0.8" }),
+    ],
+    ["is masqueraded", (scene) => addTwin(scene, { [HEADER.guestPrivateAddresses]: ADDRESS })],
+    ["is deregistered", (scene) => scene.deregister("twin")],
+  ])("are DEGRADED and named, and hold up no rollout, until one %s", (_, resolve) => {
+    const scene = gateway("gw1", HOST, OTHER);
+    addTwin(scene);
+    for (const [guest, host] of [
+      ["vm", OTHER],
+      ["twin", HOST],
+    ] as const) {
+      expect(scene.bench.status(guest)).toMatchObject({
+        state: DEGRADED,
+        cause: expect.stringContaining(`twin on ${OTHER} and vm on ${HOST} share ${ADDRESS}`),
+        guestGaps: [{ kind: GuestGapKind.SHARED_ADDRESS, host, addresses: [ADDRESS] }],
+      });
+      expect(missing(scene)).not.toContain(guest);
+    }
+    resolve(scene);
+    expect(scene.bench.status("vm")).toMatchObject({ state: SYNCED, guestGaps: [] });
+    expect(scene.bench.state("twin")).not.toBe(DEGRADED);
+  });
+});
 
 describe("a guest that another host lists", () => {
   it("is DEGRADED with the command that moves it, until that host lists it as stopped", () => {

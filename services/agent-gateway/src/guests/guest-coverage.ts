@@ -1,17 +1,22 @@
 import { createGuestGap, type GuestGap, GuestGapKind, isFilterGap } from "@ringwall/wire";
 import type { GuestRecord } from "../logs/guest-index.ts";
+import type { SharedAddress } from "../logs/shared-addresses.ts";
 import type { GuestCoverage } from "../status/session-status.ts";
 import type { HostedGuests } from "./hosted-guests.ts";
 
 /** The values of the fact `guests` for an agent that was started with `--pods`. */
 const POD_SOURCES: ReadonlySet<string | undefined> = new Set(["nri", "registry"]);
 
-/** Decides how far a guest's rules are in force. `listing` is another host's listing of the guest. */
+/**
+ * Decides how far a guest's rules are in force. `listing` is another host's listing of the guest. That
+ * and `shared` depend on what another host reports, so neither may hold up a rollout.
+ */
 export function coverageOf(
   hosted: HostedGuests,
   workload: string,
   record: GuestRecord | undefined,
   listing: GuestGap | undefined,
+  shared: SharedAddress | undefined,
 ): GuestCoverage {
   const host = hosted.link.agent.workload;
   const gaps = ownGaps(hosted, workload, record).map((gap) => withDetail(gap, host));
@@ -21,12 +26,25 @@ export function coverageOf(
   const detail = hostProblem(hosted) || (isUnbound && !isUnlisted ? lacksAddress : "");
   const isEnforceable = detail === "" && !gaps.some(isFilterGap);
   const elsewhere = listing === undefined ? [] : [withDetail(listing, host)];
-  const first = elsewhere[0] ?? gaps.find(isFilterGap);
+  const sharing = shared === undefined ? [] : [sharedGap(workload, shared)];
+  const first = elsewhere[0] ?? gaps.find(isFilterGap) ?? sharing[0];
   if (first === undefined) return { cause: detail, isEnforceable, gaps };
   // Readers trust the rules outside of the gaps, so a wider problem must be among them.
   const wide = detail === "" ? [] : [createGuestGap({ workload, detail })];
   const cause = elsewhere[0]?.detail ?? (detail || first.detail);
-  return { cause, isEnforceable, gaps: [...elsewhere, ...wide, ...gaps] };
+  return { cause, isEnforceable, gaps: [...elsewhere, ...wide, ...gaps, ...sharing] };
+}
+
+/** Both guests get the same detail, so that `doctor` lists them together. */
+function sharedGap(workload: string, { address, holders }: SharedAddress): GuestGap {
+  const both = holders.map((each) => `${each.workload} on ${each.host}`).join(" and ");
+  return createGuestGap({
+    workload,
+    kind: GuestGapKind.SHARED_ADDRESS,
+    addresses: [address],
+    host: holders.find((each) => each.workload !== workload)?.host ?? "",
+    detail: `${both} share ${address}, so each gets the other's access; give each host its own subnet`,
+  });
 }
 
 function hostProblem({ link, takesGuests, problem }: HostedGuests): string {

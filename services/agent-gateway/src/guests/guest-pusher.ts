@@ -86,7 +86,8 @@ export class GuestPusher {
     hosted.loading.delete(guest);
     if (hosted.members.get(workload) === guest) {
       const record = guest.placement.delivered ?? logs.registry.guests.get(workload);
-      guest.status.setCoverage(coverageOf(hosted, workload, record, listings.find(workload)));
+      const [listing, shared] = [listings.find(workload), logs.registry.shared.find(workload)];
+      guest.status.setCoverage(coverageOf(hosted, workload, record, listing, shared));
       guest.status.setSourceDrops(hosted.drops.get(workload));
       guest.status.setOutdatedInstance(hasEarlierInstance(guest, logs));
       const due = hosted.takesGuests ? reconciler.evaluate(guest) : undefined;

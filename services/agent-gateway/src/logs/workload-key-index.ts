@@ -2,6 +2,7 @@ import type { StoredRecord } from "@ringwall/actor";
 import { copyString, HEADER, isRemoval } from "@ringwall/streams";
 import { GuestIndex } from "./guest-index.ts";
 import { RevokedKeys } from "./revoked-keys.ts";
+import { SharedAddresses } from "./shared-addresses.ts";
 
 /**
  * An index of registered workloads and their authorized keys, built from REGISTRY headers alone.
@@ -9,13 +10,14 @@ import { RevokedKeys } from "./revoked-keys.ts";
 export class WorkloadKeyIndex {
   readonly guests = new GuestIndex();
   readonly revoked = new RevokedKeys();
+  readonly shared = new SharedAddresses();
   readonly #keys = new Map<string, string>();
   readonly #retired = new Map<string, string>();
   readonly #hostNetwork = new Set<string>();
 
   /**
    * Applies a workload's record. Returns true if it was added or removed, or if its keys, its
-   * network or its entry in `guests` changed.
+   * network or its entry in `guests` or `shared` changed.
    */
   apply(id: string, record: StoredRecord): boolean {
     const retired = record.headers[HEADER.retiredKeys];
@@ -30,7 +32,8 @@ export class WorkloadKeyIndex {
     } else {
       this.#hostNetwork.add(copyString(id));
     }
-    const hasGuestChange = this.guests.apply(id, record);
+    const hasOtherAddresses = this.shared.apply(id, record);
+    const hasGuestChange = this.guests.apply(id, record) || hasOtherAddresses;
     const hasRevocation = this.revoked.apply(id, record.headers[HEADER.revokedKeys]);
     if (isRemoval(record)) return this.#keys.delete(id);
     const keys = record.headers[HEADER.keys] ?? "";
@@ -90,5 +93,6 @@ export class WorkloadKeyIndex {
     this.#hostNetwork.clear();
     this.guests.clear();
     this.revoked.clear();
+    this.shared.clear();
   }
 }

@@ -38,6 +38,7 @@ export class LogChanges {
     this.#reviewSession(workload);
     if (logs.registry.revoked.isListedBy(workload)) this.#endRevokedSessions();
     listings.review(workload);
+    for (const guest of logs.registry.shared.takeAffected()) guests.reevaluate(guest);
     const session = table.get(workload);
     if (session !== undefined) guests.reviewHost(session);
     const host = logs.registry.guests.get(workload)?.host;

@@ -1,6 +1,6 @@
 import type { Headers } from "@ringwall/actor";
 import { HEADER, MARKER_TTL_MS, purgeHeaders } from "@ringwall/streams";
-import { type WorkloadRecord, WorkloadRecordSchema } from "@ringwall/wire";
+import { Presence, type WorkloadRecord, WorkloadRecordSchema } from "@ringwall/wire";
 import type { Job } from "./job.ts";
 import type { Result } from "./operation.ts";
 
@@ -31,10 +31,12 @@ export function recordOf(
 function headersOf(record: WorkloadRecord): Headers {
   const { host, addresses, instance, guestNetworks, container } = record;
   if (host !== "") {
+    const unseen = record.presence === Presence.EXPIRED ? addresses : record.localAddresses;
     return {
       ...TYPE,
       [HEADER.host]: host,
       ...(addresses.length === 0 ? {} : { [HEADER.guestAddresses]: addresses.join(",") }),
+      ...(unseen.length === 0 ? {} : { [HEADER.guestPrivateAddresses]: unseen.join(",") }),
       ...(instance === "" ? {} : { [HEADER.guestInstance]: instance }),
       ...(container && { [HEADER.guestProject]: container.project }),
     };

@@ -14,4 +14,6 @@ export const ENDPOINT_STATE_TEXTS: Readonly<Record<EndpointState, string>> = {
   "host-quarantined": "on a quarantined host",
   "address-quarantined": "at an address that a quarantine denies",
   "container-bridge": "on a container bridge",
+  "not-published": "no published port for callers on other hosts",
+  "address-taken": "the caller's host uses the same address",
 };

@@ -3,6 +3,7 @@ import {
   endpointState,
   HEALTHS,
   Isolation,
+  isLocalAddress,
   type RowSpec,
   rowAddresses,
   type WorkloadSpec,
@@ -26,7 +27,7 @@ export interface EndpointView {
   readonly presence: string;
   /** The state of the best address. Empty for a rejected row, or one without addresses. */
   readonly health: EndpointState | "";
-  /** Why some address is not healthy; otherwise empty. */
+  /** Why some address is not healthy, or of no use to other hosts; otherwise empty. */
   readonly reason: string;
   /** True if the workload's agent runs a health check. */
   readonly checked: boolean;
@@ -101,7 +102,8 @@ function healthView(
   // Nobody expects calls at the address of a container bridge, unless there is no other.
   const states = all.filter((state) => state !== "container-bridge");
   const health = HEALTHS.find((best) => states.includes(best)) ?? states[0] ?? all[0] ?? "";
-  const problem = health === "healthy" ? states.find((state) => state !== health) : health;
+  const unpublished = isUnpublished(spec, row) ? "not-published" : undefined;
+  const problem = health === "healthy" ? (states.find((state) => state !== health) ?? unpublished) : health;
   const detail = problem === "failing" && failure ? `: ${failure}` : "";
   return {
     presence: spec.presence,
@@ -109,4 +111,13 @@ function healthView(
     reason: problem ? `${ENDPOINT_STATE_TEXTS[problem]}${detail}` : "",
     checked: spec.passing !== undefined,
   };
+}
+
+/** True if only callers on a container's own host can use a row. */
+function isUnpublished(spec: WorkloadSpec, row: RowSpec): boolean {
+  return (
+    spec.local?.mayBeRouted === false &&
+    rowAddresses(spec, row).every((address) => isLocalAddress(spec, address)) &&
+    !spec.local.publishedPorts.some(({ port }) => port in row.portClasses)
+  );
 }

@@ -37,7 +37,7 @@ const UNITS_PER_STEP = 500;
 
 /**
  * All engine state, from labels and addresses up to rendered classes. Each component depends
- * on those declared before it, and reaches later ones only through the three callbacks below.
+ * on those declared before it, and reaches later ones only through the four callbacks below.
  */
 export class EngineState {
   readonly texts = new StringInterner();
@@ -79,6 +79,10 @@ export class EngineState {
 
   specOf(workload: number): WorkloadSpec | undefined {
     return this.fleet.get(workload);
+  }
+
+  findSpec(id: string): WorkloadSpec | undefined {
+    return this.fleet.findSpec(id);
   }
 
   labelSetOf(workload: number): number {

@@ -2,7 +2,8 @@
  * A host and its guests form a site. A guest's local address has a meaning only on its site, where it
  * stands for that guest alone. See docs/adr/0044-masqueraded-addresses-are-local.md.
  */
-import type { WorkloadSpec } from "./model.ts";
+import { isIpv6 } from "@ringwall/addresses";
+import type { PublishedPortSpec, WorkloadSpec } from "./model.ts";
 
 /** Returns the id of the host on which a workload's policy is enforced. */
 export function siteOf({ id, host }: Pick<WorkloadSpec, "id" | "host">): string {
@@ -37,4 +38,20 @@ export function addressesOnSite(
       return isHere || (spec.local?.mayBeRouted === true && !admits && !own.has(address));
     });
   };
+}
+
+/**
+ * Returns the addresses at which other machines call a published port. The kernel translates only
+ * within one IP version, and the host's container bridges are of no use to them.
+ */
+export function publishedAddresses(
+  { hostAddress, addresses }: PublishedPortSpec,
+  host: WorkloadSpec | undefined,
+): readonly string[] {
+  const isWildcard = hostAddress === "0.0.0.0" || hostAddress === "::";
+  const isAlike = (address: string) => isIpv6(address) === isIpv6(hostAddress);
+  if (host === undefined || !addresses.some(isAlike)) return [];
+  return host.addresses.filter(
+    (each) => (isWildcard ? isAlike(each) : each === hostAddress) && !host.bridgeAddresses?.includes(each),
+  );
 }

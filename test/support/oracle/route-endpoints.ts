@@ -1,5 +1,5 @@
 /** Which endpoints a route uses, written straight from docs/policies/routes.md. */
-import type { RowSpec, WorkloadSpec } from "@ringwall/policy";
+import type { PublishedPortSpec, RowSpec, WorkloadSpec } from "@ringwall/policy";
 import { byBytes } from "./inventory.ts";
 
 /** One port of one address of one workload, as a candidate of one split. */
@@ -19,12 +19,15 @@ interface Split {
   readonly weight: number;
 }
 
-/** Returns the candidates at one address of a row. `listed` is the address as the workload has it. */
+/**
+ * Returns the candidates at one address of a row. `listed` is the address as the workload has it. With
+ * `published`, callers dial that port at `address`, which is the host's.
+ */
 export function candidatesAt(
   split: string,
   workload: WorkloadSpec,
   row: RowSpec,
-  { listed, address }: { readonly listed: string; readonly address: string },
+  { listed, address, published }: { readonly listed: string; readonly address: string; readonly published?: PublishedPortSpec },
 ): Candidate[] {
   const { id, presence, mayReturn, passing, silence } = workload;
   if (row.weight === 0 || presence === "draining" || (presence === "expired" && !mayReturn))
@@ -40,8 +43,10 @@ export function candidatesAt(
     targets[`${protocol === 2 ? "udp" : "tcp"}/${servicePort}`] = port;
   const family = address.includes(":") ? 6 : 4;
   const host = family === 6 ? `[${address}]` : address;
-  return Object.entries(targets).map(([dialled, port]) => {
-    const text = dialled.replace("/", `/${host}:${port}@`);
+  return Object.entries(targets).flatMap(([dialled, port]) => {
+    const protocol = dialled.startsWith("udp") ? 2 : 1;
+    if (published && (published.port !== port || published.protocol !== protocol)) return [];
+    const text = dialled.replace("/", `/${host}:${published?.hostPort ?? port}@`);
     return { split, workload: id, dialled, family, weight: row.weight, health, text };
   });
 }

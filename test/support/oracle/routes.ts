@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import type { Configuration, RowSpec, Tags, TrafficRouteSpec } from "@ringwall/policy";
+import type { Configuration, RowSpec, Tags, TrafficRouteSpec, WorkloadSpec } from "@ringwall/policy";
 import { bareAddressText, v6Text } from "./addresses.ts";
-import type { Member } from "./authored.ts";
+import { localAround, type Member } from "./authored.ts";
 import { byBytes, type Labels } from "./inventory.ts";
 import { type Quarantined, withoutBridges } from "./quarantines.ts";
 import {
@@ -35,12 +35,15 @@ export function routesOf(
   const names = [...new Set(members.flatMap((each) => outboundsOf(each, routes)))].sort(byBytes);
   const virtual = virtualAddresses(names);
   const known = new Map<string, OracleRoute>();
-  const routeTo = (outbound: string, route: TrafficRouteSpec | undefined): OracleRoute => {
+  const withLocal = new Set(members.flatMap(({ workload }) => (workload.local ? workload.host : [])));
+  const routeTo = (outbound: string, route: TrafficRouteSpec | undefined, caller: WorkloadSpec): OracleRoute => {
     const provenance = route === undefined ? "" : `${route.namespace ?? ""}/${route.name}`;
-    const found = known.get(`${outbound} ${provenance}`);
+    const host = caller.host ?? caller.id;
+    const key = `${outbound} ${provenance} ${withLocal.has(host) ? host : ""}`;
+    const found = known.get(key);
     if (found !== undefined) return found;
     const splits = splitsOf(route?.split ?? [{ weight: 100, tags: { service: outbound } }]);
-    const used = inUse(splits.flatMap((split) => candidatesOf(split, members, quarantined)));
+    const used = inUse(splits.flatMap((split) => candidatesOf(split, members, quarantined, caller)));
     const families = familiesOf(used);
     const { v4 = "", v6 = "" } = virtual.get(outbound) ?? {};
     const rendered = {
@@ -50,7 +53,7 @@ export function routesOf(
       v6: families.includes(6) ? v6 : "",
       splits: renderedSplits(splits, used),
     };
-    known.set(`${outbound} ${provenance}`, rendered);
+    known.set(key, rendered);
     return rendered;
   };
   return (member) =>
@@ -63,7 +66,7 @@ export function routesOf(
       const ports = service?.ports.filter((port) => !port.startsWith("sctp")) ?? [];
       const isTaken = route?.clusterIP && isPod(member) && addresses.length * ports.length > 0;
       return {
-        ...routeTo(outbound, route),
+        ...routeTo(outbound, route, member.workload),
         ...(isTaken && { clusterService: { addresses, ports } }),
       };
     });
@@ -175,7 +178,9 @@ function candidatesOf(
   { key, tags }: { readonly key: string; readonly tags: Tags },
   members: readonly Member[],
   quarantined: Quarantined,
+  caller: WorkloadSpec,
 ): Candidate[] {
+  const taken = localAround(caller, members).map(bareAddressText);
   const found: Candidate[] = [];
   for (const { workload, labels } of members) {
     if (quarantined.ids.some((id) => id === workload.id || id === workload.host)) continue;
@@ -185,11 +190,33 @@ function candidatesOf(
       for (const listed of row.address ? [row.address] : withoutBridges(workload).addresses) {
         const address = bareAddressText(listed);
         if (address === undefined || quarantined.addresses.includes(address)) continue;
-        found.push(...candidatesAt(key, workload, row, { listed, address }));
+        const at = (socket: Parameters<typeof candidatesAt>[3]) => found.push(...candidatesAt(key, workload, row, socket));
+        const { local, host } = workload;
+        if (!local?.addresses.includes(listed) || host === (caller.host ?? caller.id)) {
+          at({ listed, address });
+        } else if (local.mayBeRouted) {
+          if (!taken.includes(address)) at({ listed, address });
+        } else {
+          for (const socket of hostSockets(workload, listed, members))
+            if (!quarantined.addresses.includes(socket.address)) at({ listed, ...socket });
+        }
       }
     }
   }
   return found;
+}
+
+/** Returns the addresses of a container's host with each port that leads to one of its addresses. */
+function hostSockets({ local, host }: WorkloadSpec, listed: string, members: readonly Member[]) {
+  const outer = members.flatMap(({ workload }) => (workload.id === host ? withoutBridges(workload).addresses : []));
+  const any = listed.includes(":") ? "::" : "0.0.0.0";
+  return (local?.publishedPorts ?? []).flatMap((published) =>
+    outer
+      .filter((each) => each.includes(":") === listed.includes(":"))
+      .filter((each) => [any, each].includes(published.hostAddress) && published.addresses.includes(listed))
+      .flatMap((each) => bareAddressText(each) ?? [])
+      .map((address) => ({ address, published })),
+  );
 }
 
 function addressesOf(row: RowSpec, addresses: readonly string[]): (string | undefined)[] {

@@ -1,6 +1,6 @@
 import { isIpv6, packetCidr } from "@ringwall/addresses";
-import type { Configuration, WorkloadSpec } from "@ringwall/policy";
-import { Protocol } from "@ringwall/wire";
+import { type Configuration, siteOf, visibleAddresses, type WorkloadSpec } from "@ringwall/policy";
+import { Protocol, RuleTier } from "@ringwall/wire";
 import type { RecordedCaller } from "../connections/recorded-callers.ts";
 import { RecordedConnections } from "../connections/recorded-connections.ts";
 import { overlaps } from "../fleet/agent-report.ts";
@@ -32,6 +32,7 @@ export class RouteDenials {
   readonly #rules: RecordedConnections;
   /** The index of each workload's address among the parties of `#rules`. */
   readonly #parties = new Map<string, number>();
+  readonly #specs: ReadonlyMap<string, WorkloadSpec>;
   readonly #known = new Map<RoutedPort, Map<string, readonly RoutedEndpoint[]>>();
 
   /** `denied` answers for these callers and routes only. */
@@ -42,6 +43,7 @@ export class RouteDenials {
   ) {
     this.#model = model;
     const specs = new Map(workloads.map((spec) => [spec.id, spec]));
+    this.#specs = specs;
     const parties: RecordedCaller[] = [];
     const add = (id: string, address: string) => {
       const key = `${id} ${address}`;
@@ -50,9 +52,11 @@ export class RouteDenials {
       this.#parties.set(key, parties.length);
       parties.push({ source: packetCidr(address), holders: [holder], mayBeNonWorkload: false });
     };
-    for (const { id, addresses } of callers) for (const address of addresses) add(id, address);
+    for (const { id, addresses } of callers.flatMap((caller) => [caller, ...this.#natOf(caller)])) {
+      for (const address of addresses) add(id, address);
+    }
     for (const { endpoints } of [...routes].flatMap(({ ports }) => ports)) {
-      for (const { workload, address } of endpoints) add(workload, address);
+      for (const endpoint of endpoints) add(this.#dialledAt(endpoint), endpoint.address);
     }
     this.#rules = new RecordedConnections(before, configuration, workloads, parties, weakened);
   }
@@ -71,19 +75,37 @@ export class RouteDenials {
     return this.#model.hosts.get(id) ?? this.#model.networkOwnerOf(id);
   }
 
-  #deniedOn({ id, addresses, bridgeAddresses }: WorkloadSpec, port: RoutedPort) {
+  /** Returns the host that masquerades a caller, if one does. */
+  #natOf({ local, host = "" }: WorkloadSpec): WorkloadSpec[] {
+    const spec = local && this.#specs.get(host);
+    return spec ? [spec] : [];
+  }
+
+  /** Returns the workload that has an endpoint's address. */
+  #dialledAt({ workload, container }: RoutedEndpoint): string {
+    return (container && this.#specs.get(workload)?.host) ?? workload;
+  }
+
+  #deniedOn(caller: WorkloadSpec, port: RoutedPort) {
+    const { id } = caller;
     const rules = this.#rules;
     const { alwaysAccept, alwaysSend } = this.#model;
-    const sources = addresses
-      .filter((each) => isIpv6(each) === (port.family === 6) && !bridgeAddresses?.includes(each))
-      .flatMap((address) => this.#parties.get(`${id} ${address}`) ?? []);
-    if (sources.length === 0) return [];
-    const classes = sources.map((source) => rules.classesOf(source));
+    const partiesOf = (spec: WorkloadSpec, addresses = spec.addresses) =>
+      addresses
+        .filter((each) => isIpv6(each) === (port.family === 6) && !spec.bridgeAddresses?.includes(each))
+        .flatMap((address) => this.#parties.get(`${spec.id} ${address}`) ?? []);
+    const own = partiesOf(caller);
+    if (own.length === 0) return [];
+    const visible = partiesOf(caller, visibleAddresses(caller));
+    const hosts = visible.length < own.length ? this.#natOf(caller) : [];
+    const afar = [...visible, ...hosts.flatMap((host) => partiesOf(host))];
+    const classes = [own, afar].map((some) => some.map((source) => rules.classesOf(source)));
     const key = JSON.stringify([
       rules.profileOf(id),
       rules.isEnforced(id),
       classes,
       alwaysSend.get(id),
+      hosts[0]?.id,
     ]);
     const byCaller = this.#known.get(port) ?? new Map<string, readonly RoutedEndpoint[]>();
     const protocol = port.protocol === "udp" ? Protocol.UDP : Protocol.TCP;
@@ -94,12 +116,25 @@ export class RouteDenials {
       const verdict = rules.verdict(way, local, party, protocol, number);
       return verdict?.allowed === false && !verdict.isConditional;
     };
-    const isDenied = ({ workload, address, port: number }: RoutedEndpoint) => {
-      const owner = this.#model.networkOwnerOf(workload);
-      const party = this.#parties.get(`${workload} ${address}`);
+    const isAdminRule = (host: string, party: number, number: number) => {
+      const rule = rules.verdict("inbound", host, party, protocol, number)?.rule;
+      return rules.rulesOf("inbound", host).find((each) => each.id === rule)?.tier === RuleTier.ADMIN;
+    };
+    const isDenied = (endpoint: RoutedEndpoint) => {
+      const { workload, address, port: number, container } = endpoint;
+      const [owner, dialled] = [this.#model.networkOwnerOf(workload), this.#dialledAt(endpoint)];
+      const party = this.#parties.get(`${dialled} ${address}`);
+      const isNear = siteOf(this.#specs.get(owner) ?? { id: owner }) === siteOf(caller);
+      // Of a host's rules, only the admin tier applies to an enforced container's published port.
+      const isStoppedByHost = (source: number) =>
+        container !== undefined &&
+        denies("inbound", dialled, source, number) &&
+        (!rules.isEnforced(owner) || isAdminRule(dialled, source, number));
       return (
         (party !== undefined && denies("outbound", id, party, number)) ||
-        sources.every((source) => denies("inbound", owner, source, number))
+        (isNear ? own : afar).every(
+          (source) => isStoppedByHost(source) || denies("inbound", owner, source, container?.port ?? number),
+        )
       );
     };
     const denied = byCaller.get(key) ?? port.endpoints.filter(isDenied);

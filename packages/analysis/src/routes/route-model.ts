@@ -1,9 +1,12 @@
 import {
   EndpointGroups,
   endpointsOf,
+  localAddressesOf,
   planRoute,
   type RouteState,
   readServed,
+  type ServedRow,
+  withoutTaken,
 } from "@ringwall/engine";
 import {
   append,
@@ -15,9 +18,12 @@ import {
   effectiveWorkloads,
   endpointState,
   Isolation,
+  isHealth,
   isHostedPod,
+  isLocalAddress,
   type RowSpec,
   rowAddresses,
+  siteOf,
   type WorkloadSpec,
 } from "@ringwall/policy";
 import {
@@ -51,7 +57,12 @@ export interface RoutedEndpoint {
   readonly address: string;
   readonly port: number;
   readonly share: number;
+  /** Present if `address` and `port` are those of the workload's host, and lead to this socket. */
+  readonly container?: { readonly address: string; readonly port: number };
 }
+
+/** The workload behind an endpoint. */
+type Owner = Pick<RoutedEndpoint, "workload" | "container">;
 
 /** Where the new connections to one port of one virtual address go. */
 export interface RoutedPort extends Omit<PortShares, "splits"> {
@@ -121,6 +132,10 @@ export class RouteModel {
   readonly #isolation: Isolation;
   readonly #clusterServices: ReadonlyMap<string, ClusterServiceSpec>;
   readonly #servers = new Map<string, EffectiveWorkload[]>();
+  readonly #specs: ReadonlyMap<string, WorkloadSpec>;
+  /** The guests with local addresses by their host, and the services that any of them serves. */
+  readonly #localGuests = new Map<string, WorkloadSpec[]>();
+  readonly #localServices = new Set<string | undefined>();
   readonly #routes = new Map<string, ResolvedRoute>();
 
   constructor(configuration: Configuration, workloads: readonly WorkloadSpec[]) {
@@ -131,6 +146,11 @@ export class RouteModel {
     this.#clusterServices = new Map(
       configuration.clusterServices?.map((each) => [each.name, each]),
     );
+    this.#specs = new Map(workloads.map((spec) => [spec.id, spec]));
+    for (const spec of workloads.filter(({ local }) => local !== undefined)) {
+      append(this.#localGuests, siteOf(spec), spec);
+      for (const { service } of spec.rows) this.#localServices.add(service);
+    }
     for (const each of this.fleet) {
       for (const service of new Set(each.workload.rows.map((row) => row.service)))
         append(this.#servers, service, each);
@@ -169,10 +189,13 @@ export class RouteModel {
   ): ResolvedRoute {
     const takesClusterIp =
       route?.clusterIP === true && caller !== undefined && isHostedPod(caller.workload);
-    const key = `${service} ${route && routeName(route)} ${takesClusterIp}`;
+    const host = caller === undefined ? "" : siteOf(caller.workload);
+    const isLocal = split.some(({ tags }) => this.#localServices.has(serviceOf(tags)));
+    const site = isLocal && this.#localGuests.has(host) ? host : "";
+    const key = `${service} ${route && routeName(route)} ${takesClusterIp} ${site}`;
     const resolved = this.#routes.get(key) ?? {
       route,
-      ...this.#resolve(service, split, takesClusterIp),
+      ...this.#resolve(service, split, takesClusterIp, site),
     };
     this.#routes.set(key, resolved);
     return resolved;
@@ -182,12 +205,13 @@ export class RouteModel {
     service: string,
     split: readonly Split[],
     takesClusterIp: boolean,
+    site: string,
   ): Omit<ResolvedRoute, "route"> {
     /** The workload behind each endpoint: the healthiest, if several have its address. */
-    const owners = new Map<string, string>();
+    const owners = new Map<string, Owner>();
     const candidates = effectiveSplits(split).map((each) => ({
       ...each,
-      groups: this.#groupsOf(each.tags, owners),
+      groups: this.#groupsOf(each.tags, site, owners),
     }));
     const { splits: planned, families, isMixed, state, ambiguousPorts } = planRoute(candidates);
     const virtual = this.addresses.get(service) ?? assignVirtualAddresses([service]).get(service);
@@ -215,7 +239,7 @@ export class RouteModel {
       return { key, weight, tags, endpoints: workloads.size, families: [...own].sort() };
     });
     const ports = markSecondary(dialled, splits);
-    const excluded = this.#excluded(candidates, ports);
+    const excluded = this.#excluded(candidates, ports, site);
     const resolved = { service, state, families, isMixed, splits, ports, excluded };
     if (!takesClusterIp) return resolved;
     const known = this.#clusterServices.get(service);
@@ -223,24 +247,36 @@ export class RouteModel {
     return { ...resolved, cluster: { service: known, ports: taken } };
   }
 
-  #groupsOf(tags: Tags, owners: Map<string, string>) {
+  /** Returns a server's rows as the callers on a site reach them. */
+  #servedTo(site: string, spec: WorkloadSpec): readonly ServedRow[] {
+    if (!spec.local || siteOf(spec) === site) return readServed(spec, this.#isolation).rows;
+    const taken = localAddressesOf(this.#localGuests.get(site) ?? []);
+    const { rows } = readServed(spec, this.#isolation, { host: this.#specs.get(siteOf(spec)) });
+    return rows.map((served) => withoutTaken(served, taken));
+  }
+
+  #groupsOf(tags: Tags, site: string, owners: Map<string, Owner>) {
     const groups = new EndpointGroups<string>();
     for (const server of this.serversOf(serviceOf(tags) ?? "")) {
       const { id } = server.workload;
-      for (const served of readServed(server.workload, this.#isolation).rows) {
+      for (const served of this.#servedTo(site, server.workload)) {
         if (!isInSplit(tags, server, served.row)) continue;
         const isHealthy = served.addresses.some(({ health }) => health === "healthy");
-        for (const text of groups.count(id, served, 1)) {
-          if (isHealthy || !owners.has(text)) owners.set(text, id);
+        for (const each of served.addresses) {
+          const { published } = each;
+          const container = published && { address: published.address, port: published.port };
+          for (const text of groups.count(id, { ...served, addresses: [each] }, 1)) {
+            if (isHealthy || !owners.has(text)) owners.set(text, { workload: id, ...(container && { container }) });
+          }
         }
       }
     }
     return groups.all;
   }
 
-  #excluded(splits: readonly EffectiveSplit[], ports: readonly RoutedPort[]): ExcludedEndpoint[] {
+  #excluded(splits: readonly EffectiveSplit[], ports: readonly RoutedPort[], site: string): ExcludedEndpoint[] {
     const used = new Set(
-      ports.flatMap(({ endpoints }) => endpoints.map((each) => `${each.workload} ${each.address}`)),
+      ports.flatMap(({ endpoints }) => endpoints.map((each) => `${each.workload} ${(each.container ?? each).address}`)),
     );
     const found = new Map<string, ExcludedEndpoint>();
     for (const { tags } of splits) {
@@ -249,7 +285,7 @@ export class RouteModel {
         for (const row of workload.rows.filter((each) => isInSplit(tags, server, each))) {
           for (const address of rowAddresses(workload, row)) {
             const key = `${workload.id} ${address}`;
-            const reason = endpointState(workload, row, address, this.#isolation);
+            const reason = this.#stateFor(site, workload, row, address);
             if (reason !== "healthy" && !used.has(key))
               found.set(key, { workload: workload.id, address, reason });
           }
@@ -257,6 +293,14 @@ export class RouteModel {
       }
     }
     return [...found.values()];
+  }
+
+  #stateFor(site: string, spec: WorkloadSpec, row: RowSpec, address: string): EndpointState {
+    const state = endpointState(spec, row, address, this.#isolation);
+    if (!isHealth(state) || !isLocalAddress(spec, address)) return state;
+    const seen = this.#servedTo(site, spec).find((served) => served.row === row)?.addresses;
+    if (seen?.some((each) => (each.published ?? each).address === address) ?? true) return state;
+    return spec.local?.mayBeRouted ? "address-taken" : "not-published";
   }
 }
 
@@ -287,14 +331,14 @@ function markSecondary(
 /** An endpoint that matches several splits gets a share through each. */
 function mergeEndpoints(
   splits: PortShares["splits"],
-  owners: ReadonlyMap<string, string>,
+  owners: ReadonlyMap<string, Owner>,
 ): RoutedEndpoint[] {
   const merged = new Map<string, RoutedEndpoint>();
   for (const endpoint of splits.flatMap(({ endpoints }) => endpoints)) {
     const text = formatEndpoint(endpoint);
     const { address, port } = endpoint;
     const share = (merged.get(text)?.share ?? 0) + endpoint.share;
-    merged.set(text, { workload: owners.get(text) ?? "", address, port, share });
+    merged.set(text, { workload: "", ...owners.get(text), address, port, share });
   }
   return [...merged.values()].sort((a, b) => (a.workload < b.workload ? -1 : 1));
 }

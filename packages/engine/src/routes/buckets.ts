@@ -1,4 +1,4 @@
-import type { Health, Isolation, WorkloadSpec } from "@ringwall/policy";
+import { type Health, type Isolation, siteOf, type WorkloadSpec } from "@ringwall/policy";
 import type { WireWriter } from "@ringwall/rendered";
 import { inboundTags, SERVICE_TAG, selectorMatches, type Tags, tagsText } from "@ringwall/routes";
 import type { LabelIndex } from "../labels/label-index.ts";
@@ -6,11 +6,13 @@ import { Interner } from "../store/interner.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
 import type { StringInterner } from "../store/string-interner.ts";
 import { StringSets } from "../store/string-sets.ts";
+import type { Sites } from "../workloads/sites.ts";
 import { type EndpointGroup, EndpointGroups, endpointsOf } from "./endpoint-groups.ts";
-import { healthOf, readServed, type ServedRow } from "./served.ts";
+import { LocalServers, type Viewpoint } from "./local-servers.ts";
+import { healthOf, localAddressesOf, readServed, type ServedRow } from "./served.ts";
 
 /** The endpoints that match one set of tags, whatever their health. */
-export interface Bucket {
+export interface Bucket extends Viewpoint {
   readonly id: number;
   readonly tags: Tags;
   readonly service: string;
@@ -39,6 +41,8 @@ interface EndpointBucketsDeps {
   readonly texts: StringInterner;
   readonly writer: WireWriter;
   readonly quarantines: { readonly isolation: Isolation };
+  readonly sites: Sites;
+  findSpec(id: string): WorkloadSpec | undefined;
   specOf(workload: number): WorkloadSpec | undefined;
   labelSetOf(workload: number): number;
 }
@@ -49,10 +53,14 @@ interface EndpointBucketsDeps {
  */
 export class EndpointBuckets {
   readonly sets: StringSets;
+  readonly local = new LocalServers();
   readonly #deps: EndpointBucketsDeps;
   readonly #buckets = new Interner<Bucket>();
   readonly #selections = new Interner<Selection>();
   readonly #byService = new SetMultimap<string, Bucket>();
+  readonly #bySite = new SetMultimap<string, Bucket>();
+  /** The hosts of local servers that have changed since the last update. */
+  readonly #changedHosts = new Set<string>();
   readonly #byBucket = new SetMultimap<Bucket, Selection>();
   /** Workloads that serve a service. */
   readonly #servers = new SetMultimap<string, number>();
@@ -83,9 +91,9 @@ export class EndpointBuckets {
     return { ...this.#counts };
   }
 
-  /** Takes a reference to the bucket of these tags. */
-  hold(tags: Tags): Bucket {
-    return this.#buckets.hold(tagsText(tags), (id) => this.#create(id, tags));
+  /** Takes a reference to the bucket of these tags for the callers on a site. */
+  hold(tags: Tags, site: string): Bucket {
+    return this.#buckets.hold(`${site} ${tagsText(tags)}`, (id) => this.#create(id, tags, site));
   }
 
   release({ id }: Bucket): void {
@@ -114,16 +122,25 @@ export class EndpointBuckets {
       for (const text of selection.members.values()) this.#deps.texts.release(text);
       this.sets.drop(selection.set);
     }
-    for (const bucket of this.#buckets.sweep()) this.#byService.delete(bucket.service, bucket);
+    for (const bucket of this.#buckets.sweep()) {
+      this.#byService.delete(bucket.service, bucket);
+      this.#bySite.delete(bucket.site, bucket);
+    }
   }
 
   /** Adds (`by` = 1) or removes (-1) a workload's endpoints, tagged with label set `set`. */
   count(workload: number, spec: WorkloadSpec, set: number, by: 1 | -1): void {
+    if (this.local.onHost(spec.id).size > 0) this.#changedHosts.add(spec.id);
     if (spec.rows.length === 0) return;
-    const { rows, skipped } = readServed(spec, this.#deps.quarantines.isolation);
+    const { isolation } = this.#deps.quarantines;
+    const { rows, skipped } = readServed(spec, isolation);
+    if (spec.local !== undefined && by === 1) {
+      const host = this.#deps.findSpec(siteOf(spec));
+      this.local.add(workload, siteOf(spec), readServed(spec, isolation, { host }).rows);
+    }
     this.#skipped += skipped * by;
     const labels = this.#deps.labels.labels(set);
-    for (const served of rows) {
+    for (const [at, served] of rows.entries()) {
       const { service } = served.row;
       this.#counts[healthOf(served) ?? "excluded"] += by;
       if (by === 1) {
@@ -133,14 +150,17 @@ export class EndpointBuckets {
       }
       for (const bucket of this.#byService.of(service)) {
         if (!isIn(bucket, served, labels)) continue;
-        for (const text of bucket.groups.count(workload, served, by)) bucket.touched.add(text);
-        this.#dirty.add(bucket);
+        const seen = this.local.seenFrom(bucket, workload, at, served);
+        this.#touch(bucket, bucket.groups.count(workload, seen, by));
       }
     }
+    if (spec.local !== undefined && by === -1) this.local.delete(workload);
   }
 
   /** Brings the endpoint sets up to date. Returns the touched buckets, and the sets that changed. */
   update(): { readonly buckets: ReadonlySet<Bucket>; readonly sets: ReadonlySet<number> } {
+    this.#followHosts();
+    this.#followSites();
     const [buckets, sets] = [this.#dirty, new Set<number>()];
     this.#dirty = new Set();
     for (const bucket of buckets) {
@@ -152,18 +172,57 @@ export class EndpointBuckets {
     return { buckets, sets };
   }
 
-  #create(id: number, tags: Tags): Bucket {
-    const { labels, quarantines } = this.#deps;
-    const service = tags[SERVICE_TAG] ?? "";
-    const bucket: Bucket = { id, tags, service, groups: new EndpointGroups(), touched: new Set() };
-    this.#byService.add(service, bucket);
-    for (const workload of this.#servers.of(service)) {
-      const spec = this.#deps.specOf(workload);
-      const own = labels.labels(this.#deps.labelSetOf(workload));
-      for (const served of spec ? readServed(spec, quarantines.isolation).rows : []) {
-        if (isIn(bucket, served, own)) bucket.groups.count(workload, served, 1);
+  /** Counts a host's local servers again, because their endpoints are at its addresses. */
+  #followHosts(): void {
+    for (const workload of [...this.#changedHosts].flatMap((id) => [...this.local.onHost(id)])) {
+      const [spec, set] = [this.#deps.specOf(workload), this.#deps.labelSetOf(workload)];
+      for (const by of [-1, 1] as const) if (spec) this.count(workload, spec, set, by);
+    }
+    this.#changedHosts.clear();
+  }
+
+  /** Counts other hosts' local servers again for a site that has taken or freed an address. */
+  #followSites(): void {
+    for (const { id } of this.#deps.sites.changed) {
+      for (const bucket of this.#bySite.of(id)) {
+        const routable = [...this.local.serving(bucket.service)].filter(
+          (workload) => this.#deps.specOf(workload)?.local?.mayBeRouted,
+        );
+        for (const workload of routable) this.#touch(bucket, this.#countIn(bucket, workload, -1));
+        bucket.taken = this.#takenOn(id);
+        for (const workload of routable) this.#touch(bucket, this.#countIn(bucket, workload, 1));
       }
     }
+  }
+
+  #touch(bucket: Bucket, endpoints: readonly string[]): void {
+    for (const text of endpoints) bucket.touched.add(text);
+    this.#dirty.add(bucket);
+  }
+
+  #takenOn(site: string): ReadonlySet<string> {
+    const guests = this.#deps.sites.guestsOf(site);
+    return localAddressesOf(guests.flatMap((workload) => this.#deps.specOf(workload) ?? []));
+  }
+
+  /** Adds or removes a present workload's endpoints in one bucket, and returns them. */
+  #countIn(bucket: Bucket, workload: number, by: 1 | -1): string[] {
+    const { labels, quarantines } = this.#deps;
+    const spec = this.#deps.specOf(workload);
+    const own = labels.labels(this.#deps.labelSetOf(workload));
+    return (spec ? readServed(spec, quarantines.isolation).rows : []).flatMap((served, at) =>
+      isIn(bucket, served, own)
+        ? bucket.groups.count(workload, this.local.seenFrom(bucket, workload, at, served), by)
+        : [],
+    );
+  }
+
+  #create(id: number, tags: Tags, site: string): Bucket {
+    const service = tags[SERVICE_TAG] ?? "";
+    const bucket: Bucket = { id, tags, service, site, taken: this.#takenOn(site), groups: new EndpointGroups(), touched: new Set() };
+    this.#byService.add(service, bucket);
+    if (site !== "") this.#bySite.add(site, bucket);
+    for (const workload of this.#servers.of(service)) this.#countIn(bucket, workload, 1);
     return bucket;
   }
 

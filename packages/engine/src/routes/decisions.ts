@@ -1,5 +1,5 @@
 import { type ClusterServiceSpec, clusterTakeover } from "@ringwall/policy";
-import { type ClusterTakeover, effectiveSplits, routeName, type Selection } from "@ringwall/routes";
+import { type ClusterTakeover, effectiveSplits, routeName, type Selection, serviceOf, type Tags } from "@ringwall/routes";
 import { deepEqual } from "../store/deep-equal.ts";
 import { Interner } from "../store/interner.ts";
 import { Links } from "../store/links.ts";
@@ -88,11 +88,13 @@ export class RouteDecisions {
     for (const decision of this.#byOutbound.of(name)) this.#dirty.add(decision);
   }
 
-  /** Takes a reference to the decision for an outbound. */
-  hold(outbound: string, { route, split }: Selection, isPod: boolean): Decision {
+  /** Takes a reference to the decision for an outbound. `site` is as in a Viewpoint. */
+  hold(outbound: string, { route, split }: Selection, isPod: boolean, site: string): Decision {
+    const { buckets } = this.#deps;
+    const siteFor = (tags: Tags) => (buckets.local.isLocal(serviceOf(tags) ?? "") ? site : "");
     const provenance = route === undefined ? "" : routeName(route);
     const takesClusterIp = isPod && route?.clusterIP === true;
-    const key = `${outbound} ${provenance} ${takesClusterIp} ${JSON.stringify(split)}`;
+    const key = `${outbound} ${provenance} ${takesClusterIp} ${split.map(({ tags }) => siteFor(tags))} ${JSON.stringify(split)}`;
     return this.#decisions.hold(key, (index) => {
       const decision: Decision = {
         index,
@@ -102,7 +104,7 @@ export class RouteDecisions {
         declared: effectiveSplits(split).map(({ tags, key: text, weight }) => ({
           key: text,
           weight,
-          bucket: this.#deps.buckets.hold(tags),
+          bucket: buckets.hold(tags, siteFor(tags)),
         })),
         content: { before: NO_CONTENT, now: NO_CONTENT },
         state: "healthy",

@@ -36,7 +36,8 @@ export class EndpointGroups<Workload> {
   count(workload: Workload, { row, addresses }: ServedRow, by: 1 | -1): string[] {
     const { weight, ambiguousPorts = [] } = row;
     return servedPorts(row).flatMap((served) =>
-      addresses.map(({ address, health }) => {
+      addresses.flatMap(({ address, health, published }) => {
+        if (published && (published.protocol !== served.protocol || published.port !== served.port)) return [];
         const family = isIpv6(address) ? 6 : 4;
         const port = `${served.protocol}/${served.servicePort}`;
         const isAmbiguous =
@@ -52,7 +53,7 @@ export class EndpointGroups<Workload> {
           endpoints: new Map(),
           workloads: new Map(),
         };
-        const text = formatEndpoint({ ...served, family, address });
+        const text = formatEndpoint({ ...served, family, address, port: published?.hostPort ?? served.port });
         adjust(group.endpoints, text, by);
         adjust(group.workloads, workload, by);
         if (group.endpoints.size === 0) this.#groups.delete(key);

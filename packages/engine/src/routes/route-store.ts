@@ -13,6 +13,7 @@ import { Interner } from "../store/interner.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
 import { YieldBudget } from "../store/yield-budget.ts";
+import type { EndpointBuckets } from "./buckets.ts";
 import type { Decision, RouteDecisions, RouteList } from "./decisions.ts";
 import type { VirtualNames } from "./virtual-names.ts";
 
@@ -23,6 +24,8 @@ interface Caller {
   /** In byte order. */
   readonly outbounds: readonly string[];
   readonly isPod: boolean;
+  /** Their host's id if it has local addresses; otherwise empty. */
+  readonly site: string;
   /** Undefined until routes have been selected. */
   list: RouteList | undefined;
 }
@@ -36,6 +39,7 @@ export interface RouteReport {
 }
 
 interface RouteStoreDeps {
+  readonly buckets: EndpointBuckets;
   readonly decisions: RouteDecisions;
   readonly labels: LabelIndex;
   readonly names: VirtualNames;
@@ -83,6 +87,9 @@ export class RouteStore {
    */
   *applyEdits(perStep: number): Generator<void, readonly number[]> {
     for (const caller of this.#callers.sweep()) this.#dropCaller(caller);
+    if (this.#deps.buckets.local.takeChange()) {
+      for (const caller of this.#callers.values()) if (caller.site) this.#touched.add(caller);
+    }
     const touched = this.#touched;
     this.#touched = new Set();
     const workloads: number[] = [];
@@ -116,7 +123,7 @@ export class RouteStore {
   }
 
   /** Assigns a workload to a caller class. Returns true if its class changed. */
-  enter(workload: number, set: number, outbounds: readonly string[], spec: WorkloadSpec): boolean {
+  enter(workload: number, set: number, outbounds: readonly string[], spec: WorkloadSpec, site: string): boolean {
     const former = this.#members.of(workload);
     if (outbounds.length === 0) {
       this.leave(workload);
@@ -126,10 +133,10 @@ export class RouteStore {
       .filter((row) => rowProblem(row) === "")
       .map(({ service, metadata }) => ({ service, metadata }));
     const isPod = isHostedPod(spec);
-    const key = `${set} ${JSON.stringify([outbounds, usable, isPod])}`;
+    const key = `${set} ${site} ${JSON.stringify([outbounds, usable, isPod])}`;
     const { id } = this.#callers.hold(key, (made) => {
       const inbounds = callerInbounds(this.#deps.labels.labels(set), usable);
-      return this.#createCaller({ id: made, inbounds, outbounds, isPod, list: undefined });
+      return this.#createCaller({ id: made, inbounds, outbounds, isPod, site, list: undefined });
     });
     this.leave(workload);
     this.#members.move(workload, id);
@@ -172,7 +179,7 @@ export class RouteStore {
   #decide(caller: Caller): void {
     const { decisions } = this.#deps;
     const selected = Array.from(select(caller, this.#index), ([outbound, selection]) =>
-      decisions.hold(outbound, selection, caller.isPod),
+      decisions.hold(outbound, selection, caller.isPod, caller.site),
     );
     const list = decisions.holdList(selected);
     if (caller.list !== undefined) decisions.releaseList(caller.list);

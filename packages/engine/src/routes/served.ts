@@ -1,4 +1,4 @@
-import { packetCidr } from "@ringwall/addresses";
+import { isIpv6, packetCidr } from "@ringwall/addresses";
 import { rowProblem } from "@ringwall/endpointmeta";
 import {
   endpointState,
@@ -6,17 +6,29 @@ import {
   type Health,
   Isolation,
   isHealth,
+  isLocalAddress,
+  publishedAddresses,
   type RowSpec,
   rowAddresses,
   type WorkloadSpec,
 } from "@ringwall/policy";
 import type { Endpoint } from "@ringwall/routes";
-import { PortClass, Protocol } from "@ringwall/wire";
+import { PortClass, Protocol, protocolName } from "@ringwall/wire";
+
+/** An address at which callers reach a row. */
+export interface ServedAddress {
+  readonly address: string;
+  readonly health: Health;
+  /** Set if `address` is the host's. Its `hostPort` leads to this one socket of the guest. */
+  readonly published?: Pick<Endpoint, "protocol" | "address" | "port"> & { readonly hostPort: number };
+  /** Set for another host's local address, which callers may have a route to. */
+  readonly isForeign?: true;
+}
 
 /** A valid service row, with the addresses that routes may use. */
 export interface ServedRow {
   readonly row: RowSpec;
-  readonly addresses: readonly { readonly address: string; readonly health: Health }[];
+  readonly addresses: readonly ServedAddress[];
 }
 
 /** The service rows that a workload serves. */
@@ -29,8 +41,15 @@ interface Served {
 /** A port that callers dial, and where it leads on the workload. */
 export type ServedPort = Pick<Endpoint, "protocol" | "servicePort" | "port">;
 
-/** Returns a workload's valid rows, each without the addresses that no route may use. */
-export function readServed(spec: WorkloadSpec, isolation: Isolation = Isolation.NONE): Served {
+/**
+ * Returns a workload's valid rows, each without the addresses that no route may use. With `afar`, they
+ * are for callers on other hosts than the guest's `host`.
+ */
+export function readServed(
+  spec: WorkloadSpec,
+  isolation: Isolation = Isolation.NONE,
+  afar?: { readonly host: WorkloadSpec | undefined },
+): Served {
   const rows: ServedRow[] = [];
   let skipped = 0;
   for (const row of spec.rows) {
@@ -38,7 +57,7 @@ export function readServed(spec: WorkloadSpec, isolation: Isolation = Isolation.
       skipped += 1;
       continue;
     }
-    const addresses: ServedRow["addresses"][number][] = [];
+    const addresses: ServedAddress[] = [];
     for (const text of rowAddresses(spec, row)) {
       const address = bareAddress(text);
       if (address === undefined) {
@@ -46,11 +65,50 @@ export function readServed(spec: WorkloadSpec, isolation: Isolation = Isolation.
         continue;
       }
       const health = endpointState(spec, row, text, isolation);
-      if (isHealth(health)) addresses.push({ address, health });
+      if (!isHealth(health)) continue;
+      if (afar === undefined || !isLocalAddress(spec, text)) addresses.push({ address, health });
+      else if (spec.local?.mayBeRouted) addresses.push({ address, health, isForeign: true });
+      else {
+        const open = publishedSockets(spec, row, text, afar.host).filter(
+          (socket) => !isolation.addresses.has(packetCidr(socket.address)),
+        );
+        addresses.push(...open.map((socket) => ({ ...socket, health })));
+      }
     }
     rows.push({ row, addresses });
   }
   return { rows, skipped };
+}
+
+/** Returns the host's sockets that lead to a row's ports at one local address. */
+function publishedSockets(
+  { local }: WorkloadSpec,
+  row: RowSpec,
+  address: string,
+  host: WorkloadSpec | undefined,
+): Pick<ServedAddress, "address" | "published">[] {
+  const served = servedPorts(row);
+  return (local?.publishedPorts ?? []).flatMap((each) => {
+    const { port, hostPort, addresses, hostAddress } = each;
+    const own = served.find((one) => one.port === port && one.protocol === protocolName(each.protocol));
+    if (!own || !addresses.includes(address) || isIpv6(hostAddress) !== isIpv6(address)) return [];
+    const published = { protocol: own.protocol, address, port, hostPort };
+    return publishedAddresses(each, host)
+      .flatMap((text) => bareAddress(text) ?? [])
+      .map((outer) => ({ address: outer, published }));
+  });
+}
+
+/** Returns the local addresses of some guests, in the form of a ServedAddress. */
+export function localAddressesOf(guests: readonly WorkloadSpec[]): ReadonlySet<string> {
+  const listed = guests.flatMap(({ local }) => local?.addresses ?? []);
+  return new Set(listed.flatMap((text) => bareAddress(text) ?? []));
+}
+
+/** Removes the foreign addresses that the caller's host has `taken` for its own guests. */
+export function withoutTaken(served: ServedRow, taken: ReadonlySet<string>): ServedRow {
+  const addresses = served.addresses.filter((each) => !each.isForeign || !taken.has(each.address));
+  return { row: served.row, addresses };
 }
 
 /** Returns the health of a row's best address. Undefined if routes may use none. */

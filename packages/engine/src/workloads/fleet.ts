@@ -72,6 +72,11 @@ export class Fleet {
     return this.#byName.find(name);
   }
 
+  /** Returns the workload with this id, unless it was removed. */
+  findSpec(id: string): WorkloadSpec | undefined {
+    return this.#presentSpec(this.find(id));
+  }
+
   name(workload: number): string {
     return this.#specs[workload]?.id ?? "";
   }
@@ -185,7 +190,7 @@ export class Fleet {
   /** Re-evaluates the workloads that a quarantine starts or stops cutting off. */
   *applyQuarantines(perStep: number): Generator<void, void> {
     const { quarantines, roles } = this.#deps;
-    const change = quarantines.takeChange((id) => this.#presentSpec(this.find(id)));
+    const change = quarantines.takeChange((id) => this.findSpec(id));
     if (change === undefined) return;
     const { next, ids, addresses } = change;
     const affected = new Set([

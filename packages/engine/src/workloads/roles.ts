@@ -94,7 +94,7 @@ export class Roles {
     const hasMoved = site !== this.siteOf(workload);
     if (site !== undefined) this.#sites.set(workload, site);
     else if (hasMoved) this.#sites.delete(workload);
-    const called = routes.enter(workload, set, outbounds, spec);
+    const called = routes.enter(workload, set, outbounds, spec, site?.id ?? "");
     if (called || hasMoved || set !== this.sets.of(workload) || mode !== this.#modes[workload]) {
       this.#touched.push(workload);
     }

@@ -49,6 +49,12 @@ export class Sites {
     return site?.isActive ? site : undefined;
   }
 
+  /** Returns the guests with local addresses on a host. */
+  guestsOf(id: string): readonly number[] {
+    const holders = this.#byId.get(id)?.holders;
+    return holders === undefined ? [] : [...holders.keys()].flatMap((text) => [...holders.of(text)]);
+  }
+
   /** True if the peer sets that sites share leave out this address of a workload. */
   hides(workload: number, text: number, keepsRoutable: boolean): boolean {
     const guest = this.#guests.size === 0 ? undefined : this.#guests.get(workload);

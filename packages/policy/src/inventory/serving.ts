@@ -14,8 +14,15 @@ export const HEALTHS = ["healthy", "stopped", "silent", "failing", "expired"] as
  */
 export type Health = (typeof HEALTHS)[number];
 
-/** An endpoint's health, or the reason why no route uses it. */
-export type EndpointState = Health | EndpointExclusion | "weight-zero" | "draining" | "removed";
+/**
+ * Why callers on another host cannot use a guest's local address.
+ * - `not-published`: no port of its host leads to it.
+ * - `address-taken`: the caller's host has a guest of its own there.
+ */
+type LocalExclusion = "not-published" | "address-taken";
+
+/** An endpoint's health, or the reason why a route does not use it. */
+export type EndpointState = Health | EndpointExclusion | LocalExclusion | "weight-zero" | "draining" | "removed";
 
 export function isHealth(state: EndpointState): state is Health {
   return HEALTHS.some((health) => health === state);

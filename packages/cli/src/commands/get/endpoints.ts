@@ -25,7 +25,7 @@ export function getEndpointsCommand(context: CommandContext): Command {
     .argument("[services...]", "list only these service keys")
     .option(
       "--hosts",
-      "print the names and virtual addresses of the called services as a hosts file",
+      "print the names and virtual addresses of the called services as a hosts file, with entries for Compose's extra_hosts if containers call them",
     )
     .action((services: string[], options: { readonly hosts?: boolean }, command: Command) =>
       withSession(context, command, async (session) => {
@@ -116,5 +116,22 @@ function printHosts({ out }: Session, fleet: FleetSnapshot, services: readonly s
       };
     });
   const hosts = namesFile(named, "The services that Ringwall's workloads call.");
-  out.result({ hosts }, () => hosts.trimEnd().split("\n"));
+  const lines = hosts.trimEnd().split("\n");
+  const extraHosts = lines.slice(1).map((line) => line.replace(/^(\S+) (\S+)$/, "$2:$1"));
+  const hasContainer = model.fleet.some(
+    ({ workload, outbounds }) =>
+      (workload.local ?? fleet.records.get(workload.id)?.container) !== undefined &&
+      named.some(({ outbound }) => outbounds.includes(outbound)),
+  );
+  out.result({ hosts, extraHosts }, () => [...lines, ...(hasContainer ? composeLines(extraHosts) : [])]);
+}
+
+/** Docker writes a container's hosts file itself. As comments, these lines leave the output valid. */
+function composeLines(extraHosts: readonly string[]): string[] {
+  return [
+    "",
+    "# For a Compose service. With `docker run`, pass each entry to --add-host.",
+    "#    extra_hosts:",
+    ...extraHosts.map((entry) => `#      - "${entry}"`),
+  ];
 }

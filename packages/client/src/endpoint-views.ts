@@ -103,7 +103,8 @@ function healthView(
   const states = all.filter((state) => state !== "container-bridge");
   const health = HEALTHS.find((best) => states.includes(best)) ?? states[0] ?? all[0] ?? "";
   const unpublished = isUnpublished(spec, row) ? "not-published" : undefined;
-  const problem = health === "healthy" ? (states.find((state) => state !== health) ?? unpublished) : health;
+  const problem =
+    health === "healthy" ? (states.find((state) => state !== health) ?? unpublished) : health;
   const detail = problem === "failing" && failure ? `: ${failure}` : "";
   return {
     presence: spec.presence,

@@ -27,6 +27,7 @@ export async function readVerdict(
     const names = [from, ...(endpoints?.map(({ address }) => address) ?? [to])];
     const ids = names
       .flatMap((name) => registered.find(name))
+      .flatMap((spec) => [spec, ...(registered.publishers.get(spec.id) ?? [])])
       .flatMap(({ id }) => [id, registered.hosts.get(id) ?? registered.networkOwnerOf(id)]);
     // Only its status has the address of a guest that has moved, and that guest is not SYNCED.
     const mayBeLost =

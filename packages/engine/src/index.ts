@@ -13,4 +13,10 @@ export type { EngineSizes } from "./engine-sizes.ts";
 export { LabelIndex } from "./labels/label-index.ts";
 export { EndpointGroups, endpointsOf } from "./routes/endpoint-groups.ts";
 export { planRoute, type RouteState } from "./routes/plan-route.ts";
-export { localAddressesOf, readServed, type ServedRow, servedPorts, withoutTaken } from "./routes/served.ts";
+export {
+  localAddressesOf,
+  readServed,
+  type ServedRow,
+  servedPorts,
+  withoutTaken,
+} from "./routes/served.ts";

@@ -140,7 +140,14 @@ export {
 } from "./inventory/serving.ts";
 export { type ModeChange, modeChange } from "./inventory/weakened.ts";
 export { LIMITS, type LimitName } from "./limits.ts";
-export { addressesOnSite, isLocalAddress, publishedAddresses, siteOf, visibleAddresses } from "./locality.ts";
+export {
+  addressesOnSite,
+  isLocalAddress,
+  isWildcardAddress,
+  publishedAddresses,
+  siteOf,
+  visibleAddresses,
+} from "./locality.ts";
 export type * from "./model.ts";
 export { DOMAIN_PREFIX, parseNamedDestination } from "./named-destination.ts";
 export { findOutOfScope } from "./permissions/author-scope.ts";

@@ -48,10 +48,16 @@ export function publishedAddresses(
   { hostAddress, addresses }: PublishedPortSpec,
   host: WorkloadSpec | undefined,
 ): readonly string[] {
-  const isWildcard = hostAddress === "0.0.0.0" || hostAddress === "::";
+  const isWildcard = isWildcardAddress(hostAddress);
   const isAlike = (address: string) => isIpv6(address) === isIpv6(hostAddress);
   if (host === undefined || !addresses.some(isAlike)) return [];
   return host.addresses.filter(
-    (each) => (isWildcard ? isAlike(each) : each === hostAddress) && !host.bridgeAddresses?.includes(each),
+    (each) =>
+      (isWildcard ? isAlike(each) : each === hostAddress) && !host.bridgeAddresses?.includes(each),
   );
+}
+
+/** True if a port that is published at this address is open at all of its IP version. */
+export function isWildcardAddress(hostAddress: string): boolean {
+  return hostAddress === "0.0.0.0" || hostAddress === "::";
 }

@@ -27,7 +27,11 @@ export function candidatesAt(
   split: string,
   workload: WorkloadSpec,
   row: RowSpec,
-  { listed, address, published }: { readonly listed: string; readonly address: string; readonly published?: PublishedPortSpec },
+  {
+    listed,
+    address,
+    published,
+  }: { readonly listed: string; readonly address: string; readonly published?: PublishedPortSpec },
 ): Candidate[] {
   const { id, presence, mayReturn, passing, silence } = workload;
   if (row.weight === 0 || presence === "draining" || (presence === "expired" && !mayReturn))

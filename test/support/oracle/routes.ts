@@ -1,5 +1,11 @@
 import { createHash } from "node:crypto";
-import type { Configuration, RowSpec, Tags, TrafficRouteSpec, WorkloadSpec } from "@ringwall/policy";
+import type {
+  Configuration,
+  RowSpec,
+  Tags,
+  TrafficRouteSpec,
+  WorkloadSpec,
+} from "@ringwall/policy";
 import { bareAddressText, v6Text } from "./addresses.ts";
 import { localAround, type Member } from "./authored.ts";
 import { byBytes, type Labels } from "./inventory.ts";
@@ -35,15 +41,23 @@ export function routesOf(
   const names = [...new Set(members.flatMap((each) => outboundsOf(each, routes)))].sort(byBytes);
   const virtual = virtualAddresses(names);
   const known = new Map<string, OracleRoute>();
-  const withLocal = new Set(members.flatMap(({ workload }) => (workload.local ? workload.host : [])));
-  const routeTo = (outbound: string, route: TrafficRouteSpec | undefined, caller: WorkloadSpec): OracleRoute => {
+  const withLocal = new Set(
+    members.flatMap(({ workload }) => (workload.local ? workload.host : [])),
+  );
+  const routeTo = (
+    outbound: string,
+    route: TrafficRouteSpec | undefined,
+    caller: WorkloadSpec,
+  ): OracleRoute => {
     const provenance = route === undefined ? "" : `${route.namespace ?? ""}/${route.name}`;
     const host = caller.host ?? caller.id;
     const key = `${outbound} ${provenance} ${withLocal.has(host) ? host : ""}`;
     const found = known.get(key);
     if (found !== undefined) return found;
     const splits = splitsOf(route?.split ?? [{ weight: 100, tags: { service: outbound } }]);
-    const used = inUse(splits.flatMap((split) => candidatesOf(split, members, quarantined, caller)));
+    const used = inUse(
+      splits.flatMap((split) => candidatesOf(split, members, quarantined, caller)),
+    );
     const families = familiesOf(used);
     const { v4 = "", v6 = "" } = virtual.get(outbound) ?? {};
     const rendered = {
@@ -190,7 +204,8 @@ function candidatesOf(
       for (const listed of row.address ? [row.address] : withoutBridges(workload).addresses) {
         const address = bareAddressText(listed);
         if (address === undefined || quarantined.addresses.includes(address)) continue;
-        const at = (socket: Parameters<typeof candidatesAt>[3]) => found.push(...candidatesAt(key, workload, row, socket));
+        const at = (socket: Parameters<typeof candidatesAt>[3]) =>
+          found.push(...candidatesAt(key, workload, row, socket));
         const { local, host } = workload;
         if (!local?.addresses.includes(listed) || host === (caller.host ?? caller.id)) {
           at({ listed, address });
@@ -208,12 +223,17 @@ function candidatesOf(
 
 /** Returns the addresses of a container's host with each port that leads to one of its addresses. */
 function hostSockets({ local, host }: WorkloadSpec, listed: string, members: readonly Member[]) {
-  const outer = members.flatMap(({ workload }) => (workload.id === host ? withoutBridges(workload).addresses : []));
+  const outer = members.flatMap(({ workload }) =>
+    workload.id === host ? withoutBridges(workload).addresses : [],
+  );
   const any = listed.includes(":") ? "::" : "0.0.0.0";
   return (local?.publishedPorts ?? []).flatMap((published) =>
     outer
       .filter((each) => each.includes(":") === listed.includes(":"))
-      .filter((each) => [any, each].includes(published.hostAddress) && published.addresses.includes(listed))
+      .filter(
+        (each) =>
+          [any, each].includes(published.hostAddress) && published.addresses.includes(listed),
+      )
       .flatMap((each) => bareAddressText(each) ?? [])
       .map((address) => ({ address, published })),
   );

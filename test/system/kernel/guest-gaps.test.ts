@@ -127,6 +127,22 @@ kernelSuite("the gaps of guests", () => {
   });
 
   for (const program of ["iptables-nft", "iptables-legacy"]) {
+    it(`finds an address local in ${program} only while nothing is exempt from masquerading`, async () => {
+      const backend = await bind([], { rules: "open" });
+      // The other end of this port is in the host's namespace, so it could lead to another machine.
+      await host.sh("ip link set busy nomaster");
+      onTestFinished(async () => void (await host.sh("ip link set busy master docker0")));
+      const localities = async () => [
+        ...(await backend.findLocalities(["172.17.0.2", GUEST, "172.30.0.2"])).values(),
+      ];
+      const own = "POSTROUTING -s 172.17.0.0/16";
+      await host.sh(`${program} -t nat -A ${own} ! -o docker0 -j MASQUERADE
+        ${program} -t nat -I POSTROUTING -o docker0 -m addrtype --src-type LOCAL -j MASQUERADE`);
+      expect(await localities()).toEqual(["local", "visible", "undecided"]);
+      await host.sh(`${program} -t nat -I ${own} -d 10.20.0.0/16 -j RETURN`);
+      expect(await localities()).toEqual(["visible", "visible", "undecided"]);
+    });
+
     it.each(IPTABLES)(`judges %s in ${program} before any packet`, async (_, rules, exempt) => {
       const backend = await bind([GUEST, GUEST6, NEIGHBOUR], { rules: "open" });
       await host.sh(["-N OWN", ...rules].map((rule) => `${program} -t nat ${rule}`).join("\n"));

@@ -11,6 +11,7 @@ import type { RuleSide } from "../connections/rule-side.ts";
 import { Senders } from "../connections/senders.ts";
 import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
 import { type GuestCase, GuestCases, type GuestCause } from "./guest-cases.ts";
+import { SiteReach } from "./site-reach.ts";
 import type { TestPart } from "./test-part.ts";
 import { type Destination, isAddressParty, type SourceGroup, TestParties } from "./test-parties.ts";
 import { type Check, type Violation, violations } from "./violations.ts";
@@ -24,6 +25,8 @@ export interface FailedTest {
   /** A counterexample to the assertion. Absent if `from` or `to` matches nothing. */
   readonly connection?: {
     readonly callers: Callers;
+    /** Ids of the guests whose local addresses are among `callers`. Absent if there are none. */
+    readonly guests?: readonly string[];
     /** Ids of the destination workloads. */
     readonly called: readonly string[];
     /** Destinations outside the fleet, if there are any. */
@@ -82,6 +85,7 @@ class TestEvaluator {
   readonly #fleet: ComparedFleet;
   readonly #parties: TestParties;
   readonly #guests: GuestCases;
+  readonly #sites: SiteReach;
   /** The rules before the change, if there is one. */
   readonly #before: RuleSide | undefined;
   /** The tests that existed before the change, as JSON. */
@@ -97,7 +101,13 @@ class TestEvaluator {
   ) {
     const tests = testsOf(configuration);
     const parties = tests.flatMap(({ from, to }) => [from, to]);
+    const sites = new Set(
+      workloads.flatMap(({ id, local }) => (local && model.hosts.get(id)) ?? []),
+    );
+    const published = [...model.publishers.values()].flat().flatMap((each) => each.publishedPorts);
     const named = new Set([
+      // The routed guests beside local ones must not share a class with those of other hosts.
+      ...workloads.flatMap(({ id, host = "", local }) => (sites.has(host) && !local ? id : [])),
       ...parties.flatMap(({ workload }) => workload ?? []),
       ...model.hosts.values(),
       ...workloads.flatMap(({ id }) =>
@@ -117,10 +127,12 @@ class TestEvaluator {
         ...parties.flatMap(({ cidr }) => cidr ?? []),
         ...workloads.filter(({ id }) => named.has(id)).flatMap(({ addresses }) => addresses),
       ],
-      protocols: [...new Set(ranges.flat().map(({ protocol }) => protocol))],
+      protocols: [...new Set([...ranges.flat(), ...published].map(({ protocol }) => protocol))],
+      bySite: sites.size > 0,
     });
     this.#parties = new TestParties(this.#fleet, workloads, model);
     this.#guests = new GuestCases(configuration, workloads, model, this.#fleet, this.#parties);
+    this.#sites = new SiteReach(this.#fleet, workloads, model);
     this.#before = before && this.#fleet.before;
     this.#known = new Set(before && testsOf(before).map((test) => JSON.stringify(test)));
     this.#alwaysSend = this.#fleet.hasOutbound ? this.#parties.sendGrants() : [];
@@ -148,8 +160,8 @@ class TestEvaluator {
       const hadAny = then !== undefined && destinationsOf(then).length > 0;
       return [{ part: { kind: "to" }, isNew: isAlone || hadAny }];
     }
-    const named = (some: readonly Destination[], { mustPass }: Check) =>
-      parties.named(test.to, some, mustPass);
+    const named = (some: readonly Destination[], check: Check) =>
+      this.#sites.withOwnCopies(parties.named(test.to, some, check.mustPass), check);
     const profiles = new Set(then && parties.profiles(then.rules, test.to));
     const sideBefore = ({ profile = -1 }: Destination) =>
       isAddressParty(test.to) || profiles.has(profile) ? then : undefined;
@@ -221,8 +233,10 @@ class TestEvaluator {
     }
     if (worst === undefined) return [];
     const { protocol, port, isNew } = worst;
+    const guests = classes.localGuestsIn(worst.callers);
     const connection = {
       callers: this.#callersOf(now, worst),
+      ...(guests.length > 0 && { guests }),
       called: [...ids],
       ...(name !== undefined && { name }),
       protocol,
@@ -241,8 +255,8 @@ class TestEvaluator {
     destination: Destination,
     check: Check,
   ): Violation[] {
-    const { profile, endpoint, open, fromHost, forwarded, ignored, name } = destination;
-    const callers = ignored === undefined ? all : all & ~ignored;
+    const { profile, endpoint, open, fromHost, forwarded, ignored = EMPTY, name } = destination;
+    const callers = all & ~(ignored | this.#sites.foreignTo(destination));
     const { classes, everything, hasOutbound } = this.#fleet;
     const byRules = profile === undefined ? everything : rules.into(profile, ANY_PATTERN);
     const atEnd = open.length === 0 ? byRules : [...byRules, ...open];
@@ -250,16 +264,16 @@ class TestEvaluator {
       forwarded === undefined
         ? atEnd
         : atEnd.map((grant) => ({ ...grant, peers: grant.peers & forwarded }));
-    if (endpoint === undefined) {
-      return [...violations(classes, callers, [...accepted, ...fromHost], check)];
-    }
-    const sent = hasOutbound
-      ? this.#restrict(rules, accepted, endpoint.member, group, name)
-      : accepted;
-    // One class can mix workloads with and without the exemption, so it never proves `allowed`.
-    const exempt = check.mustPass || group ? [] : intersectGrants(accepted, this.#alwaysSend);
+    const send = (grants: readonly Grant[], member: number) => {
+      if (endpoint === undefined || !hasOutbound) return grants;
+      // One class can mix workloads with and without the exemption, so it never proves `allowed`.
+      const exempt = check.mustPass || group ? [] : intersectGrants(grants, this.#alwaysSend);
+      return [...this.#restrict(rules, grants, member, group, name), ...exempt];
+    };
+    const direct = { accepted, passing: send(accepted, endpoint?.member ?? 0), send };
+    const passing = [...this.#sites.passing(rules, destination, direct), ...fromHost];
     return [
-      ...violations(classes, callers & endpoint.callers, [...sent, ...exempt, ...fromHost], check),
+      ...violations(classes, endpoint ? callers & endpoint.callers : callers, passing, check),
     ];
   }
 
@@ -309,8 +323,10 @@ class TestEvaluator {
   }
 
   /** True if the violation only concerns a workload calling itself, which rules do not filter. */
-  #isSelf(side: TestSide, violation: Violation, { addresses }: WorkloadSpec): boolean {
-    if (this.#fleet.classes.countHeld(violation.callers) > addresses.length) return false;
+  #isSelf(side: TestSide, violation: Violation, { id, addresses }: WorkloadSpec): boolean {
+    const { classes } = this.#fleet;
+    if (classes.countHeld(violation.callers) > addresses.length) return false;
+    if (classes.localGuestsIn(violation.callers).some((guest) => guest !== id)) return false;
     const { prefixes, addresses: theirs } = this.#callersOf(side, violation);
     const own = new Set(addresses.map(packetCidr));
     return prefixes.length === 0 && theirs.every((each) => own.has(packetCidr(each)));

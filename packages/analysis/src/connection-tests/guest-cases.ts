@@ -42,6 +42,7 @@ export interface GuestCase {
 
 interface Guest {
   readonly id: string;
+  readonly workload: WorkloadSpec;
   readonly profile: number;
   /** The source addresses that its destinations see. Empty if they are unknown. */
   readonly routes: readonly string[];
@@ -76,7 +77,7 @@ export class GuestCases {
       if (host === undefined) continue;
       const report = model.guests.get(id);
       const routes = [...routesOf(workload), ...(report?.lostRoutes ?? [])];
-      const guest = { id, profile: fleet.profileOf[at] ?? 0, routes };
+      const guest = { id, workload, profile: fleet.profileOf[at] ?? 0, routes };
       const quarantine = hostQuarantineOf(configuration, model, id);
       const outer = model.outerRoutes(host, masqueradedRoutes(report));
       // A guest in another mode claims no protection, and is tested as if it had it.
@@ -129,11 +130,8 @@ export class GuestCases {
       return ({ id }) => ids.has(id);
     }
     const isInside = memberTest(this.#parties.addresses(after, from));
-    return ({ id }) =>
-      this.#model
-        .find(id)
-        .flatMap(routesOf)
-        .some((route) => classes.ofAddress(route).some(isInside));
+    return ({ workload }) =>
+      routesOf(workload).some((route) => classes.ofHeld(workload, route).some(isInside));
   }
 
   #from(
@@ -167,8 +165,10 @@ export class GuestCases {
     const { guests, hosts } = this.#model;
     const isInside = memberTest(callers);
     const peers = called === undefined ? [] : routesOf(called);
-    return ({ id, routes }) => {
-      const calling = routes.filter((each) => this.#fleet.classes.ofAddress(each).some(isInside));
+    return ({ id, workload, routes }) => {
+      const calling = routes.filter((each) =>
+        this.#fleet.classes.ofHeld(workload, each).some(isInside),
+      );
       if (id === called?.id || (routes.length > 0 && calling.length === 0)) return false;
       if (kind === "not-filtered") return this.#isOpenTo(id, peers);
       if (kind === "host-quarantined") return true;
@@ -197,8 +197,8 @@ export class GuestCases {
   /** A guest without a known address can have any address outside the fleet. */
   #classesOf(guests: readonly Guest[]): BitSet {
     const { classes } = this.#fleet;
-    const members = guests.flatMap(({ routes }) =>
-      routes.flatMap((each) => classes.ofAddress(each)),
+    const members = guests.flatMap(({ workload, routes }) =>
+      routes.flatMap((each) => classes.ofHeld(workload, each)),
     );
     const isUnknown = guests.some(({ routes }) => routes.length === 0);
     return bitSet(members, classes.size) | (isUnknown ? classes.unheldIn(classes.all) : EMPTY);
@@ -254,7 +254,11 @@ export class GuestCases {
       const workloads = each.workloads.filter((called) => !routesOf(called).every(isExempt));
       return workloads.length === 0
         ? []
-        : { ...each, workloads, ignored: each.fromHost[0]?.peers ?? EMPTY };
+        : {
+            ...each,
+            workloads,
+            ignored: (each.fromHost[0]?.peers ?? EMPTY) | (each.ignored ?? EMPTY),
+          };
     });
   }
 }

@@ -12,6 +12,7 @@ import {
   DOMAIN_PREFIX,
   locateFindings,
   parseNamedDestination,
+  visibleAddresses,
 } from "@ringwall/policy";
 import { icmpTypesOfPorts, Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
 import { type Callers, hostRoute } from "../connections/address-classes.ts";
@@ -20,6 +21,7 @@ import { EVERY_PREFIX } from "../connections/name-addresses.ts";
 import { ExplainError, explainConnection } from "../explain/explain-connection.ts";
 import { ruleLabel } from "../explain/explanation.ts";
 import { type ExemptPorts, type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
+import { unpublishedText } from "../fleet/published-ports.ts";
 import { cutOffText } from "../fleet/quarantine-effects.ts";
 import { askRules } from "../fleet/question.ts";
 import { masqueradeText } from "../fleet/source-nat.ts";
@@ -46,6 +48,7 @@ export function testFindings(
   const findings = failures.map((failed, at): Finding => {
     const path = `connectionTests[${failed.document}].tests[${failed.test}].${partPath(failed.part)}`;
     const why =
+      unpublishedReason(model, failed) ??
       guestReason(configuration, model, failed) ??
       exemptionReason(model, failed) ??
       (at < MAX_EXPLAINED ? reasonOf(configuration, enforced, failed, model.alwaysSend) : "");
@@ -67,12 +70,17 @@ function describeFailure(
       ? `no source has the IP version of ${partyText(party)}, so nothing is tested`
       : `no workload matches ${partyText(party)}, so nothing is tested${part.kind === "to" ? domainHint(party) : ""}`;
   }
-  const { callers, called, destinations = [], name, protocol, port } = connection;
+  const { callers, guests = [], called, destinations = [], name, protocol, port } = connection;
   const names = new Map(
-    workloads.flatMap(({ id, addresses }) => addresses.map((each) => [each, id] as const)),
+    workloads.flatMap((spec) => visibleAddresses(spec).map((each) => [each, spec.id] as const)),
+  );
+  const named = new Set(guests);
+  const local = new Set(
+    workloads.flatMap(({ id, local }) => (named.has(id) && local?.addresses) || []),
   );
   const from = cause?.sources ?? [
-    ...callers.addresses.map((each) => names.get(each) ?? each),
+    ...guests,
+    ...callers.addresses.flatMap((each) => (local.has(each) ? [] : (names.get(each) ?? each))),
     ...callers.prefixes.map(({ prefix }) => prefix),
   ];
   const prefixes = destinations.map(({ prefix }) => prefix);
@@ -96,6 +104,22 @@ function targetText(protocol: Protocol, port: number, assertion: string): string
   if (protocol === Protocol.ANY) return "a protocol that no rule names";
   if (protocol === Protocol.ICMP && assertion.includes("/")) return assertion.trim();
   return protocolHasPorts(protocol) ? `${port}/${protocolName(protocol)}` : protocolName(protocol);
+}
+
+/** Names the cause if the first caller is on another host than a container that lacks a published port. */
+function unpublishedReason(
+  fleet: FleetModel,
+  { connection, cause, part }: FailedTest,
+): string | undefined {
+  const called = fleet.records.get(connection?.called[0] ?? "");
+  if (connection === undefined || part.kind !== "allowed" || !called?.container) return undefined;
+  const { callers, guests, protocol, port } = connection;
+  const caller = fleet.recordOf((cause?.sources ?? guests ?? callers.addresses)[0] ?? "");
+  const isNear = (caller?.host || caller?.id) === called.host;
+  const isOpen =
+    called.localAddresses.length === 0 ||
+    called.publishedPorts.some((each) => each.protocol === protocol && each.port === port);
+  return isNear || isOpen ? undefined : `: ${unpublishedText(called.host, called.id)}`;
 }
 
 /** Says what happens to the packets of the first guest, if that is why a test fails. */
@@ -141,7 +165,7 @@ function reasonOf(
 ): string {
   if (connection === undefined) return "";
   const { callers, called, destinations = [], name, port, protocol } = connection;
-  const from = sampleOf(callers);
+  const from = connection.guests?.[0] ?? sampleOf(callers);
   const isName = name !== undefined && name !== ANY_PATTERN;
   const to = isName ? `${DOMAIN_PREFIX}${name}` : (destinations[0]?.prefix ?? called[0]);
   if (from === undefined || to === undefined) return "";

@@ -4,7 +4,12 @@ import { matchesDomain } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
 import type { PartySpec, PortRange, WorkloadSpec } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
-import { bareAddress, lastRoutesOf, routesOf } from "../connections/address-classes.ts";
+import {
+  bareAddress,
+  isLocalRoute,
+  lastRoutesOf,
+  routesOf,
+} from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY, membersOf, memberTest } from "../connections/bit-set.ts";
 import type { ComparedFleet, Endpoint } from "../connections/compared-fleet.ts";
 import { ANY_PATTERN, domainsOf } from "../connections/conditions.ts";
@@ -57,11 +62,14 @@ export class TestParties {
   readonly #model: FleetModel;
   /** For each workload, the index of the workload that it counts as. */
   readonly #owners: readonly number[];
+  /** The hosts with local addresses or published ports. */
+  readonly #sites: ReadonlySet<string>;
   /** The domain patterns in the rules. */
   readonly #domains: readonly string[];
 
   constructor(fleet: ComparedFleet, workloads: readonly WorkloadSpec[], model: FleetModel) {
     this.#model = model;
+    this.#sites = new Set([...fleet.classes.localBySite().keys(), ...model.publishers.keys()]);
     this.#domains = domainsOf(fleet.after);
     this.#fleet = fleet;
     this.#workloads = workloads;
@@ -73,7 +81,7 @@ export class TestParties {
 
   /** Returns the addresses that a party matches, using one side's labels. */
   addresses(side: RuleSide, party: PartySpec): BitSet {
-    const { peers } = side;
+    const { peers, classes } = side;
     const { workloads = {}, workload, cidr, outside } = party;
     if (outside === true) return this.#outside;
     if (party.domain !== undefined) return this.#fleet.typicalAddresses;
@@ -83,11 +91,14 @@ export class TestParties {
     return this.members(side, party)
       .filter((at) => isNamed || this.#owners[at] !== at)
       .flatMap((at) => this.#workloads[this.#owners[at] ?? at] ?? [])
-      .flatMap(routesOf)
-      .reduce(
-        (set, each) => set | peers.inPrefix(each),
-        isNamed ? EMPTY : peers.selected(workloads),
-      );
+      .flatMap((spec) =>
+        routesOf(spec).map((route) =>
+          isLocalRoute(spec, route)
+            ? bitSet(classes.ofHeld(spec, route), classes.size)
+            : peers.inPrefix(route),
+        ),
+      )
+      .reduce((set, each) => set | each, isNamed ? EMPTY : peers.selected(workloads));
   }
 
   /** Returns the last addresses of a party's expired workloads, unless another has taken them. */
@@ -219,8 +230,10 @@ export class TestParties {
     }
     const portsOf = (workload?: WorkloadSpec) => alwaysAccept.get(workload?.id ?? "") ?? [];
     const hostOf = (workload?: WorkloadSpec) => hosts.get(workload?.id ?? "") ?? "";
+    // Who reaches these depends on their own local addresses and published ports.
+    const isApart = ({ id, local }: WorkloadSpec) => local !== undefined || this.#sites.has(id);
     const groups = groupBy(all, (workload) =>
-      JSON.stringify([portsOf(workload), hostOf(workload)]),
+      JSON.stringify([portsOf(workload), hostOf(workload), isApart(workload) && workload.id]),
     );
     return Array.from(groups.values(), (workloads) => {
       const open = this.#grants(portsOf(workloads[0]), this.#fleet.classes.all);

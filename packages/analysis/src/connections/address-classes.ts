@@ -1,6 +1,6 @@
 import { isIpv6, packetCidr } from "@ringwall/addresses";
 import type { WorkloadSpec } from "@ringwall/policy";
-import { append, isCidr } from "@ringwall/policy";
+import { append, isCidr, isLocalAddress, siteOf } from "@ringwall/policy";
 import { type BitSet, bitSet, membersOf } from "./bit-set.ts";
 
 /** A prefix minus some prefixes nested in it. */
@@ -23,6 +23,8 @@ export interface Callers {
 interface HeldRoute {
   readonly route: string;
   readonly profile: number;
+  /** Set for a local address, which its guest shares with no holder on another site. */
+  readonly local?: { readonly guest: string; readonly site: string };
 }
 
 interface PrefixNode {
@@ -36,6 +38,8 @@ interface HeldClass {
   readonly node: number;
   readonly profiles: readonly number[];
   readonly addresses: string[];
+  /** The guests whose local addresses are among `addresses`. */
+  guests?: string[];
 }
 
 const FAMILIES = ["0.0.0.0/0", "::/0"] as const;
@@ -60,7 +64,9 @@ export class AddressClasses {
   readonly #ofProfile = new Map<number, number[]>();
   /** Indexes into `#held`, keyed by node and profiles. */
   readonly #places = new Map<string, number>();
-  /** Indexes into `#held`, keyed by host route. */
+  /** The classes of each site's local addresses. Empty without `bySite`. */
+  readonly #ofSite = new Map<string, number[]>();
+  /** Indexes into `#held`, keyed by host route, and for a local address also by site. */
   readonly #placeOf = new Map<string, number>();
   /** Classes by their smallest enclosing prefix. `#inside` lists each prefix's direct children. */
   readonly #membersAt: readonly number[][];
@@ -74,19 +80,24 @@ export class AddressClasses {
 
   /**
    * `former` lists addresses that their workloads have since lost. Each gets a class, returned by
-   * `ofFormer`, as if that workload were still its only holder.
+   * `ofFormer`, as if that workload were still its only holder. With `bySite`, each site's local
+   * addresses get classes of their own.
    */
   constructor(
     prefixes: Iterable<string>,
     held: Iterable<HeldRoute>,
     former: Iterable<HeldRoute> = [],
+    bySite = false,
   ) {
     this.#buildPrefixTree(prefixes);
     const holders = new Map<string, Set<number>>();
-    for (const { route, profile } of held) {
-      const profiles = holders.get(route);
-      if (profiles === undefined) holders.set(route, new Set([profile]));
+    const guests = new Map<string, string[]>();
+    for (const { route, profile, local } of held) {
+      const key = local ? `${route} ${local.site}` : route;
+      const profiles = holders.get(key);
+      if (profiles === undefined) holders.set(key, new Set([profile]));
       else profiles.add(profile);
+      if (local) append(guests, key, local.guest);
     }
     const free = this.#nodes.map(({ text, length }) => 1n << BigInt(bitsOf(text) - length));
     for (const { parent, length, text } of this.#nodes) {
@@ -94,15 +105,20 @@ export class AddressClasses {
       if (above !== undefined) free[parent] = above - (1n << BigInt(bitsOf(text) - length));
     }
     this.#held = [];
-    for (const [route, profiles] of holders) {
+    for (const [key, profiles] of holders) {
+      const [route = key, site] = guests.has(key) ? key.split(" ") : [];
       const node = this.#longestMatch(route, ABOVE_MAX_LENGTH);
-      free[node] = (free[node] ?? 0n) - 1n;
-      const place = this.#classOf(
-        node,
-        [...profiles].sort((a, b) => a - b),
-      );
-      this.#placeOf.set(route, place);
-      this.#held[place]?.addresses.push(bareAddress(route));
+      // On other sites, a local address is still unassigned.
+      if (site === undefined) free[node] = (free[node] ?? 0n) - 1n;
+      const sorted = [...profiles].sort((a, b) => a - b);
+      const place = this.#classOf(node, sorted, bySite ? site : undefined);
+      const found = this.#held[place];
+      this.#placeOf.set(key, place);
+      found?.addresses.push(bareAddress(route));
+      if (site === undefined || found === undefined) continue;
+      found.guests ??= [];
+      found.guests.push(...(guests.get(key) ?? []));
+      if (bySite) append(this.#ofSite, site, place);
     }
     for (const { route, profile } of former) {
       this.#classOf(this.#longestMatch(route, ABOVE_MAX_LENGTH), [profile]);
@@ -136,6 +152,28 @@ export class AddressClasses {
   ofAddress(route: string): readonly number[] {
     const place = this.#placeOf.get(route);
     return place === undefined ? this.ofUnassigned(route) : [this.#unheld.size + place];
+  }
+
+  /** Like `ofAddress`, for one of a workload's own addresses, which may be local. */
+  ofHeld(workload: WorkloadSpec, route: string): readonly number[] {
+    if (!isLocalRoute(workload, route)) return this.ofAddress(route);
+    const place = this.#placeOf.get(`${route} ${siteOf(workload)}`);
+    return place === undefined ? this.ofUnassigned(route) : [this.#unheld.size + place];
+  }
+
+  /** Returns each site's local addresses. Empty without `bySite`. */
+  localBySite(): ReadonlyMap<string, BitSet> {
+    const setOf = (places: readonly number[]) =>
+      bitSet(
+        places.map((at) => this.#unheld.size + at),
+        this.size,
+      );
+    return new Map(Array.from(this.#ofSite, ([site, places]) => [site, setOf(places)]));
+  }
+
+  /** Returns the ids of the guests with a local address in a set. */
+  localGuestsIn(set: BitSet): string[] {
+    return [...new Set(this.#heldIn(set).flatMap(({ guests = [] }) => guests))];
   }
 
   /**
@@ -247,13 +285,14 @@ export class AddressClasses {
       append(groups, packetCidr(`${bareAddress(cidr)}/${length}`), member);
     };
     for (const [at, member] of this.#unheld) put(this.#nodes[at]?.text ?? FAMILIES[0], member);
-    for (const [route, place] of this.#placeOf) put(route, this.#unheld.size + place);
+    for (const [key, place] of this.#placeOf)
+      put(key.split(" ")[0] ?? key, this.#unheld.size + place);
     return groups;
   }
 
   /** Returns the `#held` index of the class for a node and profiles, creating it if needed. */
-  #classOf(node: number, profiles: readonly number[]): number {
-    const key = `${node}|${profiles.join()}`;
+  #classOf(node: number, profiles: readonly number[], site?: string): number {
+    const key = `${node}|${profiles.join()}${site === undefined ? "" : `|${site}`}`;
     const known = this.#places.get(key);
     if (known !== undefined) return known;
     this.#places.set(key, this.#held.length);
@@ -314,6 +353,11 @@ export function routesOf(workload: WorkloadSpec): string[] {
 /** Returns the host routes of a workload's last registered addresses, even if it has expired. */
 export function lastRoutesOf({ addresses }: WorkloadSpec): string[] {
   return addresses.flatMap((address) => hostRoute(address) ?? []);
+}
+
+/** True if a host route is that of one of a workload's local addresses. */
+export function isLocalRoute(workload: WorkloadSpec, route: string): boolean {
+  return workload.local !== undefined && isLocalAddress(workload, bareAddress(route));
 }
 
 /** Converts an address to its host route (`/32` or `/128`). Undefined if it is not an address. */

@@ -9,10 +9,10 @@ import type {
   WorkloadRole,
   WorkloadSpec,
 } from "@ringwall/policy";
-import { LIMITS, modeChange, withPeerAddresses, workloadRoles } from "@ringwall/policy";
+import { LIMITS, modeChange, siteOf, withPeerAddresses, workloadRoles } from "@ringwall/policy";
 import { distinctProtocols } from "@ringwall/rendered/decide";
 import { Protocol, parseProtocol, type RuleDirection } from "@ringwall/wire";
-import { AddressClasses, lastRoutesOf, routesOf } from "./address-classes.ts";
+import { AddressClasses, isLocalRoute, lastRoutesOf, routesOf } from "./address-classes.ts";
 import type { BitSet } from "./bit-set.ts";
 import { hasInterfaceRules } from "./conditions.ts";
 import { type Grant, wholeProtocols } from "./grants.ts";
@@ -44,6 +44,8 @@ interface AnalysisOptions {
   readonly protocols?: readonly Protocol[];
   /** Host routes that a workload (`holder` is its index) has since lost. See `AddressClasses`. */
   readonly former?: readonly { readonly route: string; readonly holder: number }[];
+  /** Tells the local addresses of different hosts apart. */
+  readonly bySite?: boolean;
 }
 
 /** Workloads that have the same rules and enforcement on each side of a change. */
@@ -125,8 +127,15 @@ export class ComparedFleet {
     const expired = this.#expiredRoutes(rules);
     this.classes = new AddressClasses(
       [...sides.flatMap(prefixesOf), ...prefixes, ...[...expired.values()].flat()],
-      this.#workloads.flatMap((each, at) => routesOf(each).map((route) => held(route, at))),
+      this.#workloads.flatMap((each, at) =>
+        routesOf(each).map((route) =>
+          isLocalRoute(each, route)
+            ? { ...held(route, at), local: { guest: each.id, site: siteOf(each) } }
+            : held(route, at),
+        ),
+      ),
       former.map(({ route, holder }) => held(route, holder)),
+      options.bySite,
     );
     this.#checkSize(sides);
     const peersOf = (side: "before" | "after") =>
@@ -214,7 +223,13 @@ export class ComparedFleet {
     const routes = known.length === 0 ? [UNKNOWN_ADDRESS] : known;
     const isDualStack = routes.some(isIpv6) && !routes.every(isIpv6);
     const { classes } = this;
-    const members = [...new Set(routes.flatMap((route) => classes.ofAddress(route)))];
+    const members = [
+      ...new Set(
+        routes.flatMap((route) =>
+          workload ? classes.ofHeld(workload, route) : classes.ofAddress(route),
+        ),
+      ),
+    ];
     const key = members.sort((a, b) => a - b).join();
     const endpoints =
       this.#endpoints.get(key) ??
@@ -246,7 +261,7 @@ export class ComparedFleet {
       const { before, after } = this.profiles[profile] ?? {};
       if (!isSelected(before) && !isSelected(after)) continue;
       const list = routes.get(profile) ?? [];
-      list.push(...lastRoutesOf(workload));
+      list.push(...lastRoutesOf(workload).filter((route) => !isLocalRoute(workload, route)));
       routes.set(profile, list);
     }
     return routes;

@@ -83,7 +83,7 @@ export class Reachability {
     this.#senders = hasOutbound ? new Senders(after, () => true) : undefined;
     for (const [at, workload] of workloads.entries()) {
       const owner = workloads[this.owners[at] ?? at] ?? workload;
-      const members = routesOf(owner).flatMap((route) => classes.ofAddress(route));
+      const members = routesOf(owner).flatMap((route) => classes.ofHeld(owner, route));
       this.#classesOf.push(members);
       for (const member of new Set(members)) append(this.#holders, member, at);
     }

@@ -37,7 +37,7 @@ export function placeCallers(
   const withPlaceholders = [...workloads, ...removed.list];
   const fleet = new ComparedFleet(before, after, withPlaceholders, { weakened, former });
   const members = callers.map((caller, at) =>
-    membersOf(fleet, caller, holderIndexes[at] ?? [], routes),
+    membersOf(fleet, caller, holderIndexes[at] ?? [], workloads, routes),
   );
   return { fleet, members };
 }
@@ -47,14 +47,16 @@ function membersOf(
   { classes, profileOf }: ComparedFleet,
   { source, mayBeNonWorkload }: RecordedCaller,
   places: readonly number[],
+  workloads: readonly WorkloadSpec[],
   routesAt: readonly (readonly string[])[],
 ): readonly number[] {
   if (!isHostRoute(source)) return classes.ofPrefix(source);
   const members = places.flatMap((place) => {
     const routes = routesFor(source, routesAt[place]);
-    return routes.length === 0
+    const holder = workloads[place];
+    return holder === undefined || routes.length === 0
       ? classes.ofFormer(source, profileOf[place] ?? 0)
-      : routes.flatMap((route) => classes.ofAddress(route));
+      : routes.flatMap((route) => classes.ofHeld(holder, route));
   });
   const unregistered = mayBeNonWorkload
     ? [...classes.ofUnassigned(source), ...classes.ofAddress(source)]

@@ -35,6 +35,15 @@ export function effectiveLabels(
   return workloadRoles({ ...configuration, inventory }, workloads).map(({ labels }) => labels);
 }
 
+/** Returns some workloads, each once, with the hosts of the containers among them. */
+export function withHosts(
+  workloads: readonly WorkloadSpec[],
+  find: (id: string) => readonly WorkloadSpec[],
+): WorkloadSpec[] {
+  const hosts = workloads.flatMap(({ container, host }) => (container && host ? find(host) : []));
+  return [...new Set([...workloads, ...hosts])];
+}
+
 /** Filters a fleet, but keeps the hosts of the remaining containers, whose labels depend on them. */
 export function filterFleet(
   workloads: readonly WorkloadSpec[],

@@ -131,7 +131,8 @@ export class ConnectionEnd {
   }
 
   #traffic(port: number) {
-    return { direction: this.#direction, protocol: this.query.protocol, port };
+    const { protocol, dialledPort = port } = this.query;
+    return { direction: this.#direction, protocol, port: dialledPort };
   }
 
   #peersOf(rule: PolicyRule): BitSet {

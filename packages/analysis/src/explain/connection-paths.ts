@@ -37,6 +37,8 @@ export interface KnownConditions {
   readonly names?: readonly string[] | undefined;
   /** True if the caller dialled a ClusterIP that kube-proxy translates. */
   readonly isThroughKubeProxy?: boolean | undefined;
+  /** The published port that the caller dialled, which is the one that its outbound rules see. */
+  readonly dialledPort?: number | undefined;
 }
 
 /** A connection from a workload or an address to a workload, an address, a prefix or a name. */

@@ -1,6 +1,6 @@
 import { isIpv6 } from "@ringwall/addresses";
 import type { Configuration, EffectiveWorkload, WorkloadSpec } from "@ringwall/policy";
-import { effectiveWorkloads, withPeerAddresses } from "@ringwall/policy";
+import { effectiveWorkloads, siteOf, withPeerAddresses } from "@ringwall/policy";
 import {
   ICMP_TYPE_NAMES,
   type IcmpTypes,
@@ -115,7 +115,7 @@ function explainPair(
   sender: EffectiveWorkload | undefined,
   receiver: EffectiveWorkload | undefined,
 ): ConnectionExplanation | undefined {
-  const { configuration, everyone, source, destination, traffic } = question;
+  const { configuration, everyone, source, destination, traffic, dialledPort } = question;
   const mode = (receiver ?? sender)?.mode;
   if (mode === undefined) return undefined;
   const services = new Map(configuration.services.map(({ name, entries }) => [name, entries]));
@@ -141,12 +141,20 @@ function explainPair(
   ) =>
     new ConnectionEnd(configuration, list, {
       local,
-      remote: new RemoteAddresses(addresses, everyone, groups, names),
+      remote: new RemoteAddresses(addresses, everyone, groups, names, {
+        site: siteOf(local.workload),
+        isInbound: list === "rules",
+      }),
       interface: local.workload.host === undefined ? arrival : undefined,
       remoteName: list === "rules" ? source.name : destination.name,
       services,
       protocol: traffic.protocol,
       spans,
+      ...(list === "outbound" &&
+        dialledPort !== undefined && {
+          dialledPort,
+          spans: [{ start: dialledPort, end: dialledPort }],
+        }),
     });
   const inboundOn = (arrival?: string) => receiver && endOf("rules", receiver, sources, arrival);
   const inbound = inboundOn(question.interface ?? ANY_PATTERN);

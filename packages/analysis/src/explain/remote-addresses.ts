@@ -1,8 +1,8 @@
 import { normalizeDomain, packetCidr } from "@ringwall/addresses";
 import { formatSelector, matches } from "@ringwall/labels";
 import type { EffectiveWorkload, PeerSpec } from "@ringwall/policy";
-import { append, peerPrefixes } from "@ringwall/policy";
-import { bareAddress, lastRoutesOf, lengthOf } from "../connections/address-classes.ts";
+import { addressesOnSite, append, peerPrefixes } from "@ringwall/policy";
+import { bareAddress, hostRoute, lengthOf } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY, membersOf } from "../connections/bit-set.ts";
 import { matchesCondition } from "../connections/conditions.ts";
 import { isLearnable } from "../connections/name-addresses.ts";
@@ -31,22 +31,32 @@ export class RemoteAddresses {
   readonly #inside = new Map<number, ReadonlyMap<string, BitSet>>();
   /** Workloads that have or last had one of the addresses. Selectors match only through them. */
   readonly #holders = new Map<EffectiveWorkload, number[]>();
+  /** Those of them that allow rules match, which can lack other hosts' local addresses. */
+  readonly #allowable = new Map<EffectiveWorkload, number[]>();
 
   constructor(
     list: readonly string[],
     everyone: readonly EffectiveWorkload[],
     groups: ReadonlyMap<string, readonly string[]>,
     names: readonly string[],
+    end: { readonly site: string; readonly isInbound: boolean },
   ) {
     this.#names = names;
     this.list = list;
     this.all = (1n << BigInt(list.length)) - 1n;
     this.#groups = groups;
     const positions = new Map(list.map((cidr, at) => [cidr, at]));
+    const addressesOf = addressesOnSite(
+      end.site,
+      everyone.map(({ workload }) => workload),
+    );
     for (const member of everyone) {
-      for (const route of lastRoutesOf(member.workload)) {
-        const at = positions.get(route);
-        if (at !== undefined) append(this.#holders, member, at);
+      const admitted = addressesOf(member.workload, end.isInbound);
+      for (const address of addressesOf(member.workload, false)) {
+        const at = positions.get(hostRoute(address) ?? "");
+        if (at === undefined) continue;
+        append(this.#holders, member, at);
+        if (admitted.includes(address)) append(this.#allowable, member, at);
       }
     }
   }
@@ -62,7 +72,9 @@ export class RemoteAddresses {
     let bits = EMPTY;
     if (peer.workloads !== undefined) {
       const formerHolders: string[] = [];
-      for (const [{ labels, workload }, positions] of this.#holders) {
+      for (const [{ labels, workload }, positions] of keepsExpired
+        ? this.#holders
+        : this.#allowable) {
         const isExpired = workload.presence === "expired";
         if ((isExpired && !keepsExpired) || !matches(peer.workloads, labels)) continue;
         if (isExpired) formerHolders.push(workload.id);

@@ -7,6 +7,7 @@ import { containsCidr, isCidr, parseNamedDestination, peerPrefixes } from "@ring
 import {
   AddressClasses,
   hostRoute,
+  isLocalRoute,
   lastRoutesOf,
   routesOf,
 } from "../connections/address-classes.ts";
@@ -72,8 +73,9 @@ export function resolveDestination(
 
 function addressEnd(everyone: readonly EffectiveWorkload[], route: string): ResolvedEnd {
   const distinct = new Map<string, EffectiveWorkload>();
-  for (const member of everyone) {
-    if (!routesOf(member.workload).includes(route)) continue;
+  const holders = everyone.filter(({ workload }) => routesOf(workload).includes(route));
+  const visible = holders.filter(({ workload }) => !isLocalRoute(workload, route));
+  for (const member of visible.length > 0 ? visible : holders) {
     const key = JSON.stringify([member.labels, member.mode]);
     if (!distinct.has(key)) distinct.set(key, member);
   }

@@ -38,6 +38,8 @@ export interface EndQuery {
   readonly protocol: Protocol;
   /** The port, or the ICMP types as ports. An entry matches if it covers any of them. */
   readonly spans: readonly PortSpan[];
+  /** Set if this end sees another port than the connection's. */
+  readonly dialledPort?: number;
 }
 
 /** Cost of each mismatch when ranking rules. The further from the rule's intent, the higher. */

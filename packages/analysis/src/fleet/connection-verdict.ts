@@ -1,16 +1,18 @@
 import type { Configuration } from "@ringwall/policy";
+import { GuestGapKind } from "@ringwall/wire";
 import type { ConnectionQuery } from "../explain/connection-paths.ts";
 import { withClusterSources } from "./cluster-sources.ts";
 import { verdictOfEnds } from "./end-verdict.ts";
 import type { FleetModel } from "./fleet-model.ts";
 import { withNameGaps } from "./name-gaps.ts";
+import { withPublishedPorts } from "./published-ports.ts";
 import { withQuarantines } from "./quarantine-effects.ts";
 import { type Question, resolveQuestion } from "./question.ts";
 import { withSourceDrops } from "./source-drops.ts";
 import { withSourceNat } from "./source-nat.ts";
 import { translate } from "./translation.ts";
 import { withUnknownAddresses } from "./unknown-addresses.ts";
-import { type ConnectionVerdict, canPass, type Gap } from "./verdict.ts";
+import { type ConnectionVerdict, canPass, type Gap, openness } from "./verdict.ts";
 
 /** Explains a connection. One to a service passes if it does to every endpoint. Throws ExplainError. */
 export function connectionVerdict(
@@ -30,7 +32,6 @@ export function connectionVerdict(
       port: target.port,
     }),
   }));
-  const openness = ({ allowed, by }: ConnectionVerdict) => Number(allowed) + Number(by === "rule");
   const { target, ...verdict } = all.reduce((a, b) => (openness(b) < openness(a) ? b : a));
   const passing = all.filter(({ allowed }) => allowed).length;
   const mayPass = !verdict.allowed && all.some(canPass);
@@ -57,19 +58,24 @@ function directVerdict(
 ): ConnectionVerdict {
   const question = resolveQuestion(configuration, fleet, query);
   const decide = (asked: Question) => withQuarantines(asked, verdictOfEnds(asked));
-  const ruled = withNameGaps(question, (named) =>
-    withUnknownAddresses(named, (asked) =>
-      withClusterSources(asked, (seen) => withSourceNat(seen, decide)),
+  const ruled = withPublishedPorts(question, (dialled) =>
+    withNameGaps(dialled, (named) =>
+      withUnknownAddresses(named, (asked) =>
+        withClusterSources(asked, (seen) => withSourceNat(seen, decide)),
+      ),
     ),
   );
   const verdict = withSourceDrops(question, ruled);
   const shared = [query.from, query.to]
     .filter((id) => fleet.networkOwnerOf(id) !== id)
     .map((id) => `${id} is on the network of ${fleet.networkOwnerOf(id)}, and counts as that node`);
+  const sharers = [question.from, question.to]
+    .flatMap((end) => fleet.statuses.get(fleet.recordOf(end)?.id ?? "")?.guestGaps ?? [])
+    .flatMap(({ kind, detail }) => (kind === GuestGapKind.SHARED_ADDRESS && detail ? detail : []));
   return {
-    ...verdict,
     ...(question.to !== query.to && { destination: question.to }),
-    ...distinctCaveats([...shared, ...verdict.notes], verdict.gaps),
+    ...verdict,
+    ...distinctCaveats([...shared, ...verdict.notes, ...sharers], verdict.gaps),
   };
 }
 

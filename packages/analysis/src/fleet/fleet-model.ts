@@ -1,4 +1,5 @@
 import { isIpv6 } from "@ringwall/addresses";
+import { groupBy } from "@ringwall/basics";
 import {
   ALL_PORTS,
   append,
@@ -7,7 +8,12 @@ import {
   workloadSpec,
 } from "@ringwall/policy";
 import { parseProtocolPorts, type WorkloadRecord, type WorkloadStatus } from "@ringwall/wire";
-import { bareAddress, hostRoute, lastRoutesOf } from "../connections/address-classes.ts";
+import {
+  bareAddress,
+  hostRoute,
+  isLocalRoute,
+  lastRoutesOf,
+} from "../connections/address-classes.ts";
 import { sharedNodeOf } from "./enforcement.ts";
 import { type GuestReport, guestReport } from "./guest-report.ts";
 
@@ -37,6 +43,8 @@ export class FleetModel {
   readonly guests: ReadonlyMap<string, GuestReport>;
   /** The ClusterIPs of Kubernetes Services without a selector, with the name of each Service. */
   readonly selectorlessServices: Readonly<Record<string, string>>;
+  /** The containers with published ports, by their host. */
+  readonly publishers: ReadonlyMap<string, readonly WorkloadRecord[]>;
   #workloads: readonly WorkloadSpec[] | undefined;
   #byName: Map<string, WorkloadSpec[]> | undefined;
 
@@ -58,6 +66,10 @@ export class FleetModel {
         );
         return report === undefined ? [] : [[record.id, report]];
       }),
+    );
+    this.publishers = groupBy(
+      records.filter(({ container, publishedPorts }) => container && publishedPorts.length > 0),
+      ({ host }) => host,
     );
     // A guest has no exempt ports, and a host-network pod has its node's.
     const others = records.filter(({ host }) => host === "");
@@ -127,7 +139,8 @@ export class FleetModel {
 
   /** Returns the record with this id, or that of a workload that has this address now. */
   recordOf(name: string): WorkloadRecord | undefined {
-    const holder = this.find(name).find(({ presence }) => presence !== "expired");
+    const holders = this.find(name).filter(({ presence }) => presence !== "expired");
+    const holder = holders.find((each) => !isLocalRoute(each, hostRoute(name) ?? "")) ?? holders[0];
     return this.records.get(holder?.id ?? name);
   }
 }

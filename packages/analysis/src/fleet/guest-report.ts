@@ -49,16 +49,21 @@ const { BYPASS, BRIDGE_BYPASS, UNKNOWN_LINK, OTHER_ADDRESSES, UNLISTED, LISTED_E
 /** Any other kind, also one from a later release, concerns all of a guest's connections. */
 const PARTIAL_KINDS = [BYPASS, BRIDGE_BYPASS, UNKNOWN_LINK, OTHER_ADDRESSES];
 
-/** Returns undefined if the status has no gap. */
+/** Returns undefined if the guest has neither a gap nor a local address. */
 export function guestReport(
   record: WorkloadRecord,
   status: WorkloadStatus | undefined,
   host: WorkloadRecord | undefined,
 ): GuestReport | undefined {
-  const cause = notEnforcedReason(status);
-  if (cause === undefined && masqueradesOf(status).length === 0) return undefined;
-  const { id: workload } = record;
-  const gaps = cause === undefined ? [] : (status?.guestGaps.filter(isFilterGap) ?? []);
+  const { id: workload, localAddresses } = record;
+  const all = status?.guestGaps.filter(isFilterGap) ?? [];
+  // A shared address skips no rule, and verdicts already count it for all its holders.
+  const skipping = all.filter(({ kind }) => kind !== GuestGapKind.SHARED_ADDRESS);
+  const cause = all.length > 0 && skipping.length === 0 ? undefined : notEnforcedReason(status);
+  if (cause === undefined && masqueradesOf(status).length + localAddresses.length === 0)
+    return undefined;
+  const gaps = cause === undefined ? [] : skipping;
+  const local = toRoutes(localAddresses);
   const ofKind = (...kinds: GuestGapKind[]) => gaps.filter(({ kind }) => kinds.includes(kind));
   const own = toRoutes(record.addresses);
   const routesOf = ({ addresses }: GuestGap) => (addresses.length > 0 ? toRoutes(addresses) : own);
@@ -85,9 +90,14 @@ export function guestReport(
       .flatMap(routesOf)
       .filter((route) => !own.includes(route)),
     bypasses: isPartial ? bypasses : undefined,
-    masquerades: masqueradesOf(status).flatMap((gap) =>
-      routesOf(gap).map((route) => ({ route, exempt: gap.exempt })),
-    ),
+    masquerades: [
+      ...local.map((route) => ({ route, exempt: [] })),
+      ...masqueradesOf(status).flatMap((gap) =>
+        routesOf(gap).flatMap((route) =>
+          local.includes(route) ? [] : { route, exempt: gap.exempt },
+        ),
+      ),
+    ],
   };
 }
 

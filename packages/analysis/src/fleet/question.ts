@@ -1,11 +1,28 @@
 /** A connection between two ends of a fleet, and the rules' answer to it. */
 import { packetCidr } from "@ringwall/addresses";
-import { type Configuration, isCidr, parseNamedDestination } from "@ringwall/policy";
-import { bareAddress, hostRoute, lastRoutesOf } from "../connections/address-classes.ts";
+import {
+  type Configuration,
+  isCidr,
+  parseNamedDestination,
+  siteOf,
+  type WorkloadSpec,
+} from "@ringwall/policy";
+import {
+  bareAddress,
+  hostRoute,
+  isLocalRoute,
+  lastRoutesOf,
+} from "../connections/address-classes.ts";
 import { EVERY_PREFIX } from "../connections/name-addresses.ts";
+import { withHosts } from "../connections/selector-filters.ts";
 import type { ConnectionQuery } from "../explain/connection-paths.ts";
-import { type ExplainOptions, explainConnection } from "../explain/explain-connection.ts";
+import {
+  ExplainError,
+  type ExplainOptions,
+  explainConnection,
+} from "../explain/explain-connection.ts";
 import type { ConnectionExplanation } from "../explain/explanation.ts";
+import { shortList } from "../explain/phrases.ts";
 import type { FleetModel } from "./fleet-model.ts";
 import { isBypassed } from "./guest-report.ts";
 import type { Gap } from "./verdict.ts";
@@ -45,12 +62,31 @@ function holderOf(fleet: FleetModel, route: string, other: string): string | und
   const [first] = holders;
   if (first === undefined)
     return [...fleet.guests].find(([, { lostRoutes }]) => lostRoutes.includes(route))?.[0];
+  const local = holders.filter((each) => isLocalRoute(each, route));
+  const guest = local.length === 0 ? undefined : localHolder(fleet, local, other);
+  if (guest !== undefined) return guest;
+  if (local.length === holders.length) {
+    if (local.length === 1) return first.id;
+    const guests = shortList(local.map(({ id }) => id).sort());
+    const message = `several hosts use ${bareAddress(route)} for a guest; name one of ${guests}`;
+    throw new ExplainError("address", message);
+  }
   // Many hosts have the same bridge address. To a guest, it means its own host.
   const host = fleet.recordOf(other)?.host;
   if (holders.some(({ id }) => id === host)) return host;
   // A quarantined host is no peer at such an address, but its own rules still apply there.
   const isBridge = first.bridgeAddresses?.includes(bareAddress(route));
   return holders.length === 1 && isBridge ? first.id : undefined;
+}
+
+/** Returns the one of an address's `local` holders that is on the other end's host. */
+function localHolder(
+  fleet: FleetModel,
+  local: readonly WorkloadSpec[],
+  other: string,
+): string | undefined {
+  const [site, ...more] = new Set(fleet.find(other).map(siteOf));
+  return more.length > 0 ? undefined : local.find(({ host }) => host === site)?.id;
 }
 
 /** Asks the rules, as if the `unfiltered` ends were not enforced. */
@@ -60,12 +96,13 @@ export function askRules(
 ): ConnectionExplanation {
   const { configuration, fleet, from, to, port, protocol } = question;
   // Only the holders of the ends' addresses matter, which keeps a service with many endpoints cheap.
-  const ends = [from, to, ...(question.source?.addresses ?? [])].flatMap((name) =>
-    fleet.find(name),
-  );
+  const seen = [question.source, question.destination].flatMap((end) => end?.addresses ?? []);
+  const ends = [from, to, ...seen].flatMap((name) => fleet.find(name));
   const sharing = ends.flatMap(({ addresses }) => addresses.flatMap((each) => fleet.find(each)));
   const isPrefix = isCidr(to) && hostRoute(to) === undefined;
-  const workloads = isPrefix ? fleet.workloads : [...new Set([...ends, ...sharing])];
+  const workloads = isPrefix
+    ? fleet.workloads
+    : withHosts([...ends, ...sharing], (id) => fleet.find(id));
   const options = { ...question, unfiltered };
   return explainConnection(configuration, workloads, from, to, port, protocol, options);
 }

@@ -1,5 +1,6 @@
 /** Source NAT gives a guest its host's address, which the far end's inbound rules then evaluate. */
 import { isIpv6 } from "@ringwall/addresses";
+import { isLocalRoute } from "../connections/address-classes.ts";
 import { ruleLabel } from "../explain/explanation.ts";
 import { masqueradedRoutes } from "./guest-report.ts";
 import { endsOf, type Question, routesAt } from "./question.ts";
@@ -31,12 +32,23 @@ export function withSourceNat(
   const outer = fleet.outerRoutes(host, hidden);
   const from = (addresses: readonly string[]) =>
     decide({ ...question, source: { name: host, addresses } });
+  const arriving = [...outer, ...own.addresses.filter((route) => !hidden.includes(route))];
+  const [guest] = fleet.find(source);
+  if (guest && outer.length > 0 && hidden.every((route) => isLocalRoute(guest, route))) {
+    const seen = from(arriving);
+    const message = masqueradeText(host, source, destination);
+    // The host may use any of its addresses.
+    if (seen.uncovered.some((route) => outer.includes(route)))
+      return withGap(seen, { kind: "masquerade", workload: source, message });
+    const escapesDenial = seen.allowed && !own.allowed && own.inboundDeniedBy?.rule !== undefined;
+    if (!escapesDenial) return withNote(seen, message);
+  }
   const unhidden = (route: string) => from(hidden.filter((each) => isIpv6(each) === isIpv6(route)));
   const differing = outer.find((route) => canPass(from([route])) !== canPass(unhidden(route)));
   if (differing === undefined) return own;
   const effect = effectText(from([differing]), unhidden(differing));
   const message = `${masqueradeText(host, source, destination)}${effect}`;
-  const seen = from([...outer, ...own.addresses.filter((route) => !hidden.includes(route))]);
+  const seen = from(arriving);
   const isLetIn = seen.allowed && !own.allowed;
   // The host may exempt this destination, or use another of its addresses.
   return withGap(isLetIn ? { ...seen, by: "masquerade", reason: `passes: ${message}` } : seen, {

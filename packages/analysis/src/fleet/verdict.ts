@@ -13,6 +13,7 @@ export type GapKind =
   | "not-filtered"
   | "address-lost"
   | "masquerade"
+  | "docker-proxy"
   | "quarantine-unconfirmed"
   | "host-offline"
   | "agent-too-old"
@@ -75,6 +76,11 @@ export function withGap(verdict: ConnectionVerdict, gap: Gap): ConnectionVerdict
 /** Adds a note. */
 export function withNote(verdict: ConnectionVerdict, note: string): ConnectionVerdict {
   return { ...verdict, notes: [...verdict.notes, note] };
+}
+
+/** Ranks verdicts: denied, passing without a rule, and allowed by the rules. */
+export function openness({ allowed, by }: ConnectionVerdict): number {
+  return Number(allowed) + Number(by === "rule");
 }
 
 /** True unless some end is known to drop the connection. */

@@ -64,7 +64,12 @@ export interface FlowCheckInput extends FlowEvidence {
    * only for new flows, so traffic from an address's new holder may hide behind a known flow. Omit
    * this if the recorded data is complete.
    */
-  readonly holdersSince?: (cidr: string, sinceS: number) => readonly FlowParty[];
+  readonly holdersSince?: (
+    cidr: string,
+    sinceS: number,
+    recorder: string,
+    direction: FlowDirection,
+  ) => readonly FlowParty[];
   /** Receives all newly denied flows and the gaps of each workload on which the draft closes anything. */
   readonly onChecked?: (
     workload: string,
@@ -140,10 +145,10 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
   const ends = [...endsOf("inbound", question), ...endsOf("outbound", outbound)];
   const standby = standbyAdvertisements(table, outbound?.table, workloads, span);
   const callers = new Callers(question.holdersSince, sizeOf(ends.flatMap(({ days }) => days)));
-  for (const [at, { days }] of ends.entries()) {
-    for (const { day, sinceS } of days) {
+  for (const [at, end] of ends.entries()) {
+    for (const { day, sinceS } of end.days) {
       const newestS = sinceS === 0 ? day.untilS : undefined;
-      for (const source of day.sources(sinceS)) callers.add(source, newestS);
+      for (const source of day.sources(sinceS)) callers.add(source, newestS, end);
     }
     if (at % WORKLOADS_PER_STEP === 0) yield;
   }
@@ -308,8 +313,9 @@ class Callers {
    * Adds the next flow's source. With `untilS`, also adds later holders of the address, whose
    * traffic the host may have counted since then.
    */
-  add(source: Source, untilS: number | undefined): void {
-    const later = untilS === undefined ? [] : (this.#since?.(source.cidr, untilS) ?? []);
+  add(source: Source, untilS: number | undefined, { workload, direction }: RecordedEnd): void {
+    const later =
+      untilS === undefined ? [] : (this.#since?.(source.cidr, untilS, workload, direction) ?? []);
     const party = withLaterHolders(source.party, later);
     const key = party === source.party ? "" : candidatesOf(party).map(idOf).join();
     const known = this.#known.get(source) ?? new Map<string, number>();

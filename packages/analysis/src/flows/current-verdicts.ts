@@ -4,6 +4,7 @@ import { bareAddress } from "../connections/address-classes.ts";
 import { FleetTooLargeError } from "../connections/compared-fleet.ts";
 import { placeholder } from "../connections/recorded-callers.ts";
 import { RecordedConnections } from "../connections/recorded-connections.ts";
+import { withHosts } from "../connections/selector-filters.ts";
 import type { FlowTable } from "./flow-table.ts";
 import { protocolOf, recordedPort } from "./protocol.ts";
 import { recordedCaller } from "./source.ts";
@@ -74,7 +75,7 @@ function batchEvaluator(
     const { labels = {}, host } = table.days(id).at(-1) ?? {};
     return byName.get(id) ?? { ...placeholder({ id, labels }), ...(host && { host }) };
   });
-  const involved = [...new Set([...local, ...remote])];
+  const involved = withHosts([...local, ...remote], (id) => byName.get(id) ?? []);
   const recorded = new RecordedConnections(configuration, configuration, involved, parties);
   return (workload, flow) => {
     const party = indexes.get(flow.source) ?? -1;

@@ -1,11 +1,12 @@
 import { packetCidr } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
+import type { WorkloadSpec } from "@ringwall/policy";
 
 /** Label values by key. */
 export type Labels = Readonly<Record<string, string>>;
 
 /** A workload with its effective labels. */
-export interface Labelled {
+export interface Labelled extends Pick<WorkloadSpec, "host" | "local"> {
   readonly id: string;
   readonly labels: Labels;
   readonly addresses: readonly string[];

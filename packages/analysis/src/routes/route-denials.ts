@@ -92,7 +92,9 @@ export class RouteDenials {
     const { alwaysAccept, alwaysSend } = this.#model;
     const partiesOf = (spec: WorkloadSpec, addresses = spec.addresses) =>
       addresses
-        .filter((each) => isIpv6(each) === (port.family === 6) && !spec.bridgeAddresses?.includes(each))
+        .filter(
+          (each) => isIpv6(each) === (port.family === 6) && !spec.bridgeAddresses?.includes(each),
+        )
         .flatMap((address) => this.#parties.get(`${spec.id} ${address}`) ?? []);
     const own = partiesOf(caller);
     if (own.length === 0) return [];
@@ -118,7 +120,9 @@ export class RouteDenials {
     };
     const isAdminRule = (host: string, party: number, number: number) => {
       const rule = rules.verdict("inbound", host, party, protocol, number)?.rule;
-      return rules.rulesOf("inbound", host).find((each) => each.id === rule)?.tier === RuleTier.ADMIN;
+      return (
+        rules.rulesOf("inbound", host).find((each) => each.id === rule)?.tier === RuleTier.ADMIN
+      );
     };
     const isDenied = (endpoint: RoutedEndpoint) => {
       const { workload, address, port: number, container } = endpoint;
@@ -133,7 +137,8 @@ export class RouteDenials {
       return (
         (party !== undefined && denies("outbound", id, party, number)) ||
         (isNear ? own : afar).every(
-          (source) => isStoppedByHost(source) || denies("inbound", owner, source, container?.port ?? number),
+          (source) =>
+            isStoppedByHost(source) || denies("inbound", owner, source, container?.port ?? number),
         )
       );
     };

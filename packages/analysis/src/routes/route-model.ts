@@ -266,7 +266,8 @@ export class RouteModel {
           const { published } = each;
           const container = published && { address: published.address, port: published.port };
           for (const text of groups.count(id, { ...served, addresses: [each] }, 1)) {
-            if (isHealthy || !owners.has(text)) owners.set(text, { workload: id, ...(container && { container }) });
+            if (isHealthy || !owners.has(text))
+              owners.set(text, { workload: id, ...(container && { container }) });
           }
         }
       }
@@ -274,9 +275,15 @@ export class RouteModel {
     return groups.all;
   }
 
-  #excluded(splits: readonly EffectiveSplit[], ports: readonly RoutedPort[], site: string): ExcludedEndpoint[] {
+  #excluded(
+    splits: readonly EffectiveSplit[],
+    ports: readonly RoutedPort[],
+    site: string,
+  ): ExcludedEndpoint[] {
     const used = new Set(
-      ports.flatMap(({ endpoints }) => endpoints.map((each) => `${each.workload} ${(each.container ?? each).address}`)),
+      ports.flatMap(({ endpoints }) =>
+        endpoints.map((each) => `${each.workload} ${(each.container ?? each).address}`),
+      ),
     );
     const found = new Map<string, ExcludedEndpoint>();
     for (const { tags } of splits) {

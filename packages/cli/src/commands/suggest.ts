@@ -75,9 +75,10 @@ async function suggest(session: Session, selector: string, options: SuggestOptio
     format === "ruleset" ? listFlows(operator, { selector, sinceMs, outbound }) : undefined,
   ]);
   const { workloads, records, configuration } = snapshot;
-  const fleet = workloads.map(({ workload: { id, addresses }, labels }) => ({
+  const fleet = workloads.map(({ workload: { id, addresses, host, local }, labels }) => ({
     id,
     addresses,
+    ...(local && host && { host, local }),
     labels,
     guestNetworks: records.get(id)?.guestNetworks ?? [],
   }));

@@ -219,7 +219,15 @@ export class EndpointBuckets {
 
   #create(id: number, tags: Tags, site: string): Bucket {
     const service = tags[SERVICE_TAG] ?? "";
-    const bucket: Bucket = { id, tags, service, site, taken: this.#takenOn(site), groups: new EndpointGroups(), touched: new Set() };
+    const bucket: Bucket = {
+      id,
+      tags,
+      service,
+      site,
+      taken: this.#takenOn(site),
+      groups: new EndpointGroups(),
+      touched: new Set(),
+    };
     this.#byService.add(service, bucket);
     if (site !== "") this.#bySite.add(site, bucket);
     for (const workload of this.#servers.of(service)) this.#countIn(bucket, workload, 1);

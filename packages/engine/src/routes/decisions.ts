@@ -1,5 +1,12 @@
 import { type ClusterServiceSpec, clusterTakeover } from "@ringwall/policy";
-import { type ClusterTakeover, effectiveSplits, routeName, type Selection, serviceOf, type Tags } from "@ringwall/routes";
+import {
+  type ClusterTakeover,
+  effectiveSplits,
+  routeName,
+  type Selection,
+  serviceOf,
+  type Tags,
+} from "@ringwall/routes";
 import { deepEqual } from "../store/deep-equal.ts";
 import { Interner } from "../store/interner.ts";
 import { Links } from "../store/links.ts";

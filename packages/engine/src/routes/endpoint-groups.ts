@@ -37,7 +37,8 @@ export class EndpointGroups<Workload> {
     const { weight, ambiguousPorts = [] } = row;
     return servedPorts(row).flatMap((served) =>
       addresses.flatMap(({ address, health, published }) => {
-        if (published && (published.protocol !== served.protocol || published.port !== served.port)) return [];
+        if (published && (published.protocol !== served.protocol || published.port !== served.port))
+          return [];
         const family = isIpv6(address) ? 6 : 4;
         const port = `${served.protocol}/${served.servicePort}`;
         const isAmbiguous =
@@ -53,7 +54,12 @@ export class EndpointGroups<Workload> {
           endpoints: new Map(),
           workloads: new Map(),
         };
-        const text = formatEndpoint({ ...served, family, address, port: published?.hostPort ?? served.port });
+        const text = formatEndpoint({
+          ...served,
+          family,
+          address,
+          port: published?.hostPort ?? served.port,
+        });
         adjust(group.endpoints, text, by);
         adjust(group.workloads, workload, by);
         if (group.endpoints.size === 0) this.#groups.delete(key);

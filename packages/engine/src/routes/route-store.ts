@@ -123,7 +123,13 @@ export class RouteStore {
   }
 
   /** Assigns a workload to a caller class. Returns true if its class changed. */
-  enter(workload: number, set: number, outbounds: readonly string[], spec: WorkloadSpec, site: string): boolean {
+  enter(
+    workload: number,
+    set: number,
+    outbounds: readonly string[],
+    spec: WorkloadSpec,
+    site: string,
+  ): boolean {
     const former = this.#members.of(workload);
     if (outbounds.length === 0) {
       this.leave(workload);

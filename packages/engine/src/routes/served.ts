@@ -20,7 +20,9 @@ export interface ServedAddress {
   readonly address: string;
   readonly health: Health;
   /** Set if `address` is the host's. Its `hostPort` leads to this one socket of the guest. */
-  readonly published?: Pick<Endpoint, "protocol" | "address" | "port"> & { readonly hostPort: number };
+  readonly published?: Pick<Endpoint, "protocol" | "address" | "port"> & {
+    readonly hostPort: number;
+  };
   /** Set for another host's local address, which callers may have a route to. */
   readonly isForeign?: true;
 }
@@ -90,7 +92,9 @@ function publishedSockets(
   const served = servedPorts(row);
   return (local?.publishedPorts ?? []).flatMap((each) => {
     const { port, hostPort, addresses, hostAddress } = each;
-    const own = served.find((one) => one.port === port && one.protocol === protocolName(each.protocol));
+    const own = served.find(
+      (one) => one.port === port && one.protocol === protocolName(each.protocol),
+    );
     if (!own || !addresses.includes(address) || isIpv6(hostAddress) !== isIpv6(address)) return [];
     const published = { protocol: own.protocol, address, port, hostPort };
     return publishedAddresses(each, host)

@@ -52,7 +52,9 @@ export class Sites {
   /** Returns the guests with local addresses on a host. */
   guestsOf(id: string): readonly number[] {
     const holders = this.#byId.get(id)?.holders;
-    return holders === undefined ? [] : [...holders.keys()].flatMap((text) => [...holders.of(text)]);
+    return holders === undefined
+      ? []
+      : [...holders.keys()].flatMap((text) => [...holders.of(text)]);
   }
 
   /** True if the peer sets that sites share leave out this address of a workload. */

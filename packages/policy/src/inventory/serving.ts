@@ -22,7 +22,13 @@ export type Health = (typeof HEALTHS)[number];
 type LocalExclusion = "not-published" | "address-taken";
 
 /** An endpoint's health, or the reason why a route does not use it. */
-export type EndpointState = Health | EndpointExclusion | LocalExclusion | "weight-zero" | "draining" | "removed";
+export type EndpointState =
+  | Health
+  | EndpointExclusion
+  | LocalExclusion
+  | "weight-zero"
+  | "draining"
+  | "removed";
 
 export function isHealth(state: EndpointState): state is Health {
   return HEALTHS.some((health) => health === state);

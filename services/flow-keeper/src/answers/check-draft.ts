@@ -36,7 +36,7 @@ export function* checkDraft(
     span,
     ...evidence(log.tables.inbound),
     outbound: evidence(log.tables.outbound),
-    holdersSince: (cidr, sinceS) => estate.holdersSince(cidr, sinceS),
+    holdersSince: (...asked) => estate.holdersSince(...asked),
   });
   const check = yield* finish(steps);
   context.outbox.count("ringwall_flow_checks_total", { verdict: check.verdict });

@@ -66,7 +66,12 @@ export function* listFlows(
       if (stored.untilS < span.sinceS && stored !== days.at(-1)) continue;
       const sinceS = isNewest ? 0 : span.sinceS;
       const record = stored.record(id, sinceS, view, ({ cidr, party }) =>
-        isNewest ? withLaterHolders(party, deps.estate.holdersSince(cidr, stored.untilS)) : party,
+        isNewest
+          ? withLaterHolders(
+              party,
+              deps.estate.holdersSince(cidr, stored.untilS, id, table.direction),
+            )
+          : party,
       );
       // In an unfiltered list, keep empty pages: they show that there was no traffic.
       if (onlyNotAllowed && record.parties.length === 0) continue;

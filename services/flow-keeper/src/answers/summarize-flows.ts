@@ -53,7 +53,7 @@ export function* summarizeFlows(
   const readiness = groupReadiness({
     ...fleet,
     keys,
-    holdersSince: (cidr, sinceS) => estate.holdersSince(cidr, sinceS),
+    holdersSince: (...asked) => estate.holdersSince(...asked),
     isOnHostNetwork: (id) => estate.isOnHostNetwork(id),
   });
   const groups = keys.length === 0 ? [] : yield* finish(readiness);

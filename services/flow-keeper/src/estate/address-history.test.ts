@@ -56,3 +56,22 @@ it.each([1, 2, 3, 4, 5])("a sure answer equals that of the whole history (seed %
   }
   expect(sure).toBeGreaterThan(100);
 });
+
+it("attributes a local address to the guest on the recording host", () => {
+  const history = new AddressHistory();
+  const local = { addresses: ["10.0.0.1"], localAddresses: ["10.0.0.1"] };
+  const container = (host: string) =>
+    create(WorkloadRecordSchema, { ...local, host, container: { project: "shop" } });
+  history.record("web", container("a"), 1000);
+  history.record("api", container("b"), 1000);
+  history.record("vm", create(WorkloadRecordSchema, { ...local, host: "c" }), 1000);
+  const holders = (isOutbound: boolean) =>
+    ["a", "b", "c", "d"].map(
+      (site) => history.holders(ROUTE, 2000, 2000, { site, isOutbound }).ids,
+    );
+  expect(holders(false)).toEqual([["web"], ["api"], ["vm"], []]);
+  expect(holders(true)).toEqual([["web"], ["api"], ["vm"], ["vm"]]);
+  expect(history.holdersIfReassigned(ROUTE, 1000, { site: "a", isOutbound: false })).toEqual([
+    "web",
+  ]);
+});

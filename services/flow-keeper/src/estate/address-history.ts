@@ -1,12 +1,15 @@
 import { packetCidr } from "@ringwall/addresses";
 import { copyString } from "@ringwall/streams";
-import type { WorkloadRecord } from "@ringwall/wire";
+import { readBridgeAddresses, type WorkloadRecord } from "@ringwall/wire";
 
 /** Maximum number of ended assignments, at 160 to 320 bytes each. The oldest are forgotten first. */
 export const MAX_ENDED_ASSIGNMENTS = 200_000;
 
 /** Allowance for a workload that opens connections before its registration is stored. */
 const REGISTRATION_GRACE_S = 300;
+
+/** In place of a host's id: any host that has an IP route to the guest. */
+const ROUTED = "*";
 
 const NO_HOLDERS: readonly string[] = [];
 
@@ -26,6 +29,13 @@ interface Assignment {
   nextEnded: Assignment | undefined;
 }
 
+/** The workload that recorded a flow, as far as it decides what an address means. */
+export interface Observer {
+  /** The id of the host on which it runs, or its own. */
+  readonly site: string;
+  readonly isOutbound: boolean;
+}
+
 /** The workloads that had an address during a period. */
 export interface Holders {
   readonly ids: readonly string[];
@@ -35,6 +45,7 @@ export interface Holders {
 
 /**
  * History of which workload had which address, from the REGISTRY records that this instance read.
+ * An address that means something else on each host is kept under a key with its host's id.
  */
 export class AddressHistory {
   readonly #assignments = new Map<string, Assignment[]>();
@@ -56,7 +67,7 @@ export class AddressHistory {
    */
   record(id: string, record: WorkloadRecord | undefined, nowS: number): void {
     const before = this.#routes.get(id) ?? [];
-    const routes = [...new Set(record?.addresses.map(packetCidr) ?? [])];
+    const routes = record === undefined ? [] : [...new Set(keysOf(id, record))];
     for (const route of before) if (!routes.includes(route)) this.#end(route, id, nowS);
     for (const route of routes) if (!before.includes(route)) this.#begin(route, id, nowS);
     if (record === undefined) this.#routes.delete(id);
@@ -80,7 +91,8 @@ export class AddressHistory {
   }
 
   /** Returns an address's holders since `sinceS` if it has changed hands. Nearly always empty. */
-  holdersIfReassigned(route: string, sinceS: number): readonly string[] {
+  holdersIfReassigned(address: string, sinceS: number, observer?: Observer): readonly string[] {
+    const route = this.#keyFor(address, sinceS, Number.MAX_SAFE_INTEGER, observer);
     const holdings = this.#assignments.get(route);
     const last = holdings?.at(-1);
     if (
@@ -94,12 +106,27 @@ export class AddressHistory {
   }
 
   /** Returns the holders of an address between two times, inclusive. */
-  holders(route: string, fromS: number, toS: number): Holders {
-    const all = this.#assignments.get(route) ?? [];
-    const holdings = all.filter(({ earliestS, endS }) => earliestS <= toS && endS >= fromS);
+  holders(route: string, fromS: number, toS: number, observer?: Observer): Holders {
+    const holdings = this.#between(this.#keyFor(route, fromS, toS, observer), fromS, toS);
     const ids = [...new Set(holdings.map(({ id }) => id))];
     const isSure = holdings.some((each) => each.earliestS <= fromS && each.forgottenS < fromS);
     return { ids, isSure };
+  }
+
+  #between(key: string, fromS: number, toS: number): readonly Assignment[] {
+    const all = this.#assignments.get(key) ?? [];
+    return all.filter(({ earliestS, endS }) => earliestS <= toS && endS >= fromS);
+  }
+
+  /** The observer's own host comes first. Another host's local address can only be a destination. */
+  #keyFor(route: string, fromS: number, toS: number, observer: Observer | undefined): string {
+    if (observer === undefined) return route;
+    const keys = [
+      siteKey(route, observer.site),
+      route,
+      ...(observer.isOutbound ? [siteKey(route, ROUTED)] : []),
+    ];
+    return keys.find((key) => this.#between(key, fromS, toS).length > 0) ?? route;
   }
 
   #begin(route: string, id: string, nowS: number): void {
@@ -144,4 +171,19 @@ export class AddressHistory {
     for (const holding of holdings) holding.forgottenS = Math.max(holding.forgottenS, endS);
     if (holdings.length === 0) this.#assignments.delete(route);
   }
+}
+
+function keysOf(id: string, record: WorkloadRecord): string[] {
+  const { host, addresses, localAddresses, container, attributes } = record;
+  const bridges = readBridgeAddresses(attributes);
+  return addresses.flatMap((address) => {
+    const route = packetCidr(address);
+    if (bridges.includes(address)) return [route, siteKey(route, id)];
+    if (!localAddresses.includes(address)) return route;
+    return (container === undefined ? [host, ROUTED] : [host]).map((site) => siteKey(route, site));
+  });
+}
+
+function siteKey(route: string, site: string): string {
+  return `${route} ${site}`;
 }

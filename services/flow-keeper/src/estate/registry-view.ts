@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
-import { DAY_S } from "@ringwall/analysis";
+import { DAY_S, type FlowDirection } from "@ringwall/analysis";
 import { ApiFailure } from "@ringwall/bus";
 import { type WorkloadSpec, workloadSpec } from "@ringwall/policy";
 import {
@@ -140,8 +140,17 @@ export class RegistryView {
   }
 
   /** Returns an address's holders since `sinceS` if it has changed hands, with current labels. */
-  holdersSince(cidr: string, sinceS: number): readonly FlowParty[] {
-    return this.addresses.holdersIfReassigned(cidr, sinceS).map((workload) => {
+  holdersSince(
+    cidr: string,
+    sinceS: number,
+    recorder: string,
+    direction: FlowDirection,
+  ): readonly FlowParty[] {
+    const observer = {
+      site: this.hostOf(recorder) || recorder,
+      isOutbound: direction === "outbound",
+    };
+    return this.addresses.holdersIfReassigned(cidr, sinceS, observer).map((workload) => {
       const labels = { ...this.lastKnown(workload)?.labels };
       return create(FlowPartySchema, { workload, labels });
     });

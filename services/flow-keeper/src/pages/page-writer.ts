@@ -88,7 +88,7 @@ export class PageWriter {
   ): Task<Uint8Array> {
     this.#registry.checkCurrent();
     const attributor = (direction: FlowDirection) =>
-      new SourceAttributor(this.#registry, this.#drafts.known, before, direction);
+      new SourceAttributor(this.#registry, this.#drafts.known, before, direction, host || workload);
     const nowS = BigInt(Math.floor(this.#context.moment().wallMs / 1_000));
     const attribute = (names: SourceAttributor, flows: readonly Flow[]) => {
       // Sample flows predate the registry, so their addresses belong to the current holders.

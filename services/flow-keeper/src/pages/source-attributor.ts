@@ -8,6 +8,7 @@ import {
   indexInventory,
 } from "@ringwall/policy";
 import { type Flow, type FlowParty, FlowPartySchema, type FlowRecord } from "@ringwall/wire";
+import type { Observer } from "../estate/address-history.ts";
 import type { RegistryView } from "../estate/registry-view.ts";
 
 /**
@@ -17,6 +18,7 @@ import type { RegistryView } from "../estate/registry-view.ts";
  */
 export class SourceAttributor {
   readonly #registry: RegistryView;
+  readonly #observer: Observer;
   readonly #configuration: Configuration;
   readonly #inventory: InventoryIndex;
   /** Attributions in the previous record, by source prefix. */
@@ -29,7 +31,9 @@ export class SourceAttributor {
     configuration: Configuration,
     before: FlowRecord | undefined,
     direction: FlowDirection,
+    site: string,
   ) {
+    this.#observer = { site, isOutbound: direction === "outbound" };
     this.#registry = estate;
     this.#configuration = configuration;
     this.#inventory = indexInventory(configuration, (id) => estate.get(id));
@@ -71,7 +75,7 @@ export class SourceAttributor {
     // The previous record already covers this period.
     if (former !== undefined && toS <= this.#previousUntilS) return former;
     const sinceS = former === undefined ? fromS : Math.max(fromS, this.#previousUntilS);
-    const { ids, isSure } = this.#registry.addresses.holders(cidr, sinceS, toS);
+    const { ids, isSure } = this.#registry.addresses.holders(cidr, sinceS, toS, this.#observer);
     const known = former === undefined ? [] : candidatesOf(former);
     const added = ids
       .filter((id) => known.every(({ workload }) => workload !== id))

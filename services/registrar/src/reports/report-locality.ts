@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { canonicalAddress, usableAddresses } from "@ringwall/endpointmeta";
+import { isWildcardAddress } from "@ringwall/policy";
 import {
   Protocol,
   type PublishedPort,
@@ -10,7 +11,6 @@ import {
 import { REPORT_LIMITS } from "./limits.ts";
 
 const PROTOCOLS: readonly Protocol[] = [Protocol.TCP, Protocol.UDP, Protocol.SCTP];
-const WILDCARDS: readonly string[] = ["0.0.0.0", "::"];
 
 /**
  * Returns what a host's report says about how other machines see its guest, whose accepted addresses
@@ -37,7 +37,7 @@ export function readLocality(
 
 function readPort(reported: PublishedPort, own: readonly string[]): PublishedPort | undefined {
   const { protocol, hostPort, port } = reported;
-  const hostAddress = WILDCARDS.includes(reported.hostAddress)
+  const hostAddress = isWildcardAddress(reported.hostAddress)
     ? reported.hostAddress
     : canonicalAddress(reported.hostAddress);
   const addresses = usableAddresses(reported.addresses).filter((each) => own.includes(each));

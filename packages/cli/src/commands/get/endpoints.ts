@@ -123,7 +123,10 @@ function printHosts({ out }: Session, fleet: FleetSnapshot, services: readonly s
       (workload.local ?? fleet.records.get(workload.id)?.container) !== undefined &&
       named.some(({ outbound }) => outbounds.includes(outbound)),
   );
-  out.result({ hosts, extraHosts }, () => [...lines, ...(hasContainer ? composeLines(extraHosts) : [])]);
+  out.result({ hosts, extraHosts }, () => [
+    ...lines,
+    ...(hasContainer ? composeLines(extraHosts) : []),
+  ]);
 }
 
 /** Docker writes a container's hosts file itself. As comments, these lines leave the output valid. */

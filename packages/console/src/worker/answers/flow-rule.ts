@@ -44,9 +44,10 @@ export function flowRuleAnswer(
       span: loaded.span,
       workload,
       isWanted,
-      fleet: fleet.workloads.map(({ workload: { id, addresses }, labels }) => ({
+      fleet: fleet.workloads.map(({ workload: { id, addresses, host, local }, labels }) => ({
         id,
         addresses,
+        ...(local && host && { host, local }),
         labels,
       })),
       configuration: fleet.configuration,

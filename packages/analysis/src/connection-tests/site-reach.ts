@@ -1,0 +1,211 @@
+/** How local addresses and published ports change who reaches a test's destinations. */
+import { groupBy } from "@ringwall/basics";
+import {
+  containsTraffic,
+  isWildcardAddress,
+  publishedAddresses,
+  siteOf,
+  visibleAddresses,
+  type WorkloadSpec,
+} from "@ringwall/policy";
+import { compareRules, decide } from "@ringwall/rendered/decide";
+import { type Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
+import { hostRoute } from "../connections/address-classes.ts";
+import { type BitSet, bitSet, EMPTY, memberTest } from "../connections/bit-set.ts";
+import type { ComparedFleet } from "../connections/compared-fleet.ts";
+import { ANY_PATTERN } from "../connections/conditions.ts";
+import { allowedPeers, type Grant } from "../connections/grants.ts";
+import type { RuleSide } from "../connections/rule-side.ts";
+import type { FleetModel } from "../fleet/fleet-model.ts";
+import type { Destination } from "./test-parties.ts";
+import type { Check } from "./violations.ts";
+
+/** A published port at one address of a host. */
+interface Socket {
+  readonly container: string;
+  readonly protocol: Protocol;
+  readonly hostAddress: string;
+  readonly hostPort: number;
+  readonly port: number;
+  /** The class of the host's address. */
+  readonly member: number;
+}
+
+/** What a destination's rules and those of its callers allow, if they call it directly. */
+interface DirectCalls {
+  /** What the destination accepts, and the part of that which callers can send. */
+  readonly accepted: readonly Grant[];
+  readonly passing: readonly Grant[];
+  /** Returns the part of `grants` that callers can send to an address class. */
+  send(grants: readonly Grant[], member: number): readonly Grant[];
+}
+
+/** It changes nothing in a fleet without local addresses, or with the model of the rules alone. */
+export class SiteReach {
+  readonly #fleet: ComparedFleet;
+  readonly #localOn: ReadonlyMap<string, BitSet>;
+  readonly #local: BitSet;
+  /** The addresses of each such host and of all its guests. */
+  readonly #callersOn = new Map<string, BitSet>();
+  readonly #sockets = new Map<string, readonly Socket[]>();
+  readonly #profiles = new Map<string, number>();
+
+  constructor(fleet: ComparedFleet, workloads: readonly WorkloadSpec[], model: FleetModel) {
+    const { classes, profileOf } = fleet;
+    this.#fleet = fleet;
+    this.#localOn = classes.localBySite();
+    this.#local = [...this.#localOn.values()].reduce((all, each) => all | each, EMPTY);
+    const classesOf = (addresses: readonly string[]) =>
+      addresses.flatMap((each) => classes.ofAddress(hostRoute(each) ?? each));
+    const involved = [...workloads.entries()].filter(
+      ([, spec]) => this.#localOn.has(siteOf(spec)) || model.publishers.has(siteOf(spec)),
+    );
+    for (const [site, members] of groupBy(involved, ([, spec]) => siteOf(spec))) {
+      for (const [at, { id }] of members) this.#profiles.set(id, profileOf[at] ?? 0);
+      const visible = members.flatMap(([, spec]) =>
+        visibleAddresses(spec).filter((each) => !spec.bridgeAddresses?.includes(each)),
+      );
+      const local = this.#localOn.get(site) ?? EMPTY;
+      this.#callersOn.set(site, local | bitSet(classesOf(visible), classes.size));
+      const host = members.find(([, { id }]) => id === site)?.[1];
+      const sockets = (model.publishers.get(site) ?? []).flatMap(({ id, publishedPorts }) =>
+        publishedPorts.flatMap((published) =>
+          classesOf(publishedAddresses(published, host)).map((member) => ({
+            ...published,
+            container: id,
+            member,
+          })),
+        ),
+      );
+      this.#sockets.set(site, sockets);
+    }
+  }
+
+  /** Returns other hosts' local addresses, from which a destination never gets a packet. */
+  foreignTo({ workloads: [called] }: Destination): BitSet {
+    if (called === undefined || this.#local === EMPTY) return EMPTY;
+    return this.#local & ~(this.#localOn.get(siteOf(called)) ?? EMPTY);
+  }
+
+  /**
+   * For a check that must pass, spares the callers that have a destination on their own host from
+   * reaching other hosts' containers that do not publish the port. Each copy of a stack calls its own.
+   */
+  withOwnCopies(
+    destinations: readonly Destination[],
+    { mustPass, ranges }: Check,
+  ): readonly Destination[] {
+    if (!mustPass || this.#local === EMPTY) return destinations;
+    const callersAt = (spec: WorkloadSpec) => this.#callersOn.get(siteOf(spec)) ?? EMPTY;
+    const served = destinations
+      .flatMap(({ workloads }) => workloads.filter(isContainer))
+      .reduce((all, each) => all | callersAt(each), EMPTY);
+    return destinations.map((destination) => {
+      const [called] = destination.workloads;
+      if (called === undefined || !isContainer(called)) return destination;
+      const isPublished = this.#socketsOf(called).some(({ protocol, port }) =>
+        containsTraffic(ranges, protocol, port),
+      );
+      return isPublished ? destination : { ...destination, ignored: served & ~callersAt(called) };
+    });
+  }
+
+  /** Returns the connections that reach a destination, with those through published ports. */
+  passing(rules: RuleSide, destination: Destination, direct: DirectCalls): readonly Grant[] {
+    const { workloads, endpoint } = destination;
+    const [called] = workloads;
+    if (called === undefined || !this.#callersOn.has(siteOf(called))) return direct.passing;
+    const host = siteOf(called);
+    const through = (socket: Socket, accepted: readonly Grant[], siblings: readonly Socket[]) =>
+      this.#through(rules, host, socket, accepted, siblings, direct);
+    if (called.id === host) {
+      const sockets = (this.#sockets.get(host) ?? []).filter(
+        ({ member, hostAddress }) =>
+          isWildcardAddress(hostAddress) || member === (endpoint?.member ?? member),
+      );
+      return [
+        ...sockets.reduce(withoutPort, direct.passing),
+        ...sockets.flatMap((socket) =>
+          through(
+            socket,
+            rules.into(this.#profiles.get(socket.container) ?? 0, ANY_PATTERN),
+            sockets,
+          ),
+        ),
+      ];
+    }
+    if (!isContainer(called)) return direct.passing;
+    const near = this.#callersOn.get(host) ?? EMPTY;
+    const isLocal = endpoint
+      ? memberTest(this.#local)(endpoint.member)
+      : visibleAddresses(called).length === 0;
+    const sockets = this.#socketsOf(called);
+    return [
+      ...direct.passing.map((grant) => (isLocal ? { ...grant, peers: grant.peers & near } : grant)),
+      ...sockets.flatMap((socket) =>
+        through(socket, direct.accepted, sockets).map((grant) => ({
+          ...grant,
+          start: socket.port,
+          end: socket.port,
+          peers: grant.peers & ~near,
+        })),
+      ),
+    ];
+  }
+
+  #socketsOf(container: WorkloadSpec): readonly Socket[] {
+    return (
+      this.#sockets.get(siteOf(container))?.filter((each) => each.container === container.id) ?? []
+    );
+  }
+
+  /** Returns the calls to a host's port that its admin tier, the container and the callers allow. */
+  #through(
+    rules: RuleSide,
+    host: string,
+    socket: Socket,
+    accepted: readonly Grant[],
+    siblings: readonly Socket[],
+    direct: DirectCalls,
+  ): readonly Grant[] {
+    const { classes } = this.#fleet;
+    const { protocol, hostPort, port, member } = socket;
+    const family = classes.familyOf(member);
+    // A caller dials an address of its own IP version, or another if there is none.
+    const isDualStack = siblings.some(
+      (each) =>
+        each.protocol === protocol &&
+        each.port === port &&
+        classes.familyOf(each.member) !== family,
+    );
+    const callers = allowedPeers(accepted, protocol, port) & (isDualStack ? family : classes.all);
+    const direction = RuleDirection.INBOUND;
+    const admin = rules
+      .rulesOf(this.#profiles.get(host) ?? 0, direction)
+      .filter(({ tier }) => tier === RuleTier.ADMIN)
+      .sort(compareRules);
+    const { steps } = decide(admin, { direction, protocol, port: hostPort }, callers, (rule) =>
+      rules.rules.peersOf(rule),
+    );
+    const peers = steps.reduce(
+      (left, step) => (step.rule.action === RuleAction.DENY ? left & ~step.peers : left),
+      callers,
+    );
+    return direct.send([{ protocol, start: hostPort, end: hostPort, peers }], member);
+  }
+}
+
+function isContainer({ local }: WorkloadSpec): boolean {
+  return local?.mayBeRouted === false;
+}
+
+function withoutPort(grants: readonly Grant[], { protocol, hostPort }: Socket): readonly Grant[] {
+  return grants.flatMap((grant) => {
+    if (grant.protocol !== protocol || hostPort < grant.start || hostPort > grant.end) return grant;
+    const parts = [
+      { ...grant, end: hostPort - 1 },
+      { ...grant, start: hostPort + 1 },
+    ];
+    return parts.filter(({ start, end }) => start <= end);
+  });
+}

@@ -66,7 +66,7 @@ export {
   sortedContainers,
   withinGrants,
 } from "./containers/grants.ts";
-export { containerLabels, isContainerLabel, PROJECT_LABEL } from "./containers/labels.ts";
+export { containerLabels, PROJECT_LABEL } from "./containers/labels.ts";
 export { ProjectDecider } from "./containers/project-decider.ts";
 export { diffLists } from "./diff-lists.ts";
 export {

@@ -147,14 +147,11 @@ describe("a pod", () => {
     expect(Object.keys(real).filter((key) => forged[key] === real[key])).toEqual([]);
   });
 
-  it.each(["ringwall/forensics", "ringwall/quarantine", "compose/project"])(
-    "cannot claim the label %s",
-    (key) => {
-      const labels = one(pod({ labels: { app: "web", [key]: "lab-1" } }))?.labels;
-      expect(labels).toMatchObject({ app: "web" });
-      expect(labels?.[key]).toBeUndefined();
-    },
-  );
+  it.each(["ringwall/forensics", "ringwall/quarantine"])("cannot claim the label %s", (key) => {
+    const labels = one(pod({ labels: { app: "web", [key]: "lab-1" } }))?.labels;
+    expect(labels).toMatchObject({ app: "web" });
+    expect(labels?.[key]).toBeUndefined();
+  });
 
   it("can't claim another namespace by a label", () => {
     const labels = { "kubernetes.io/namespace": "payments" };

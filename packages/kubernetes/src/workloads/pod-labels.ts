@@ -1,12 +1,6 @@
 import { createHash } from "node:crypto";
 import { isLabelKey, isLabelValue, LABELS_PER_WORKLOAD_MAX } from "@ringwall/labels";
-import {
-  HOST_NETWORK_LABEL,
-  Interner,
-  isContainerLabel,
-  NAMESPACE_LABEL,
-  OVERFLOW_LABEL,
-} from "@ringwall/policy";
+import { HOST_NETWORK_LABEL, Interner, NAMESPACE_LABEL, OVERFLOW_LABEL } from "@ringwall/policy";
 import type { ContainerPort, Pod } from "./pod.ts";
 
 export { HOST_NETWORK_LABEL, NAMESPACE_LABEL, OVERFLOW_LABEL };
@@ -54,7 +48,6 @@ export function mapLabelKey(key: string): string {
     key === NAMESPACE_LABEL ||
     key === SERVICE_ACCOUNT_LABEL ||
     QUARANTINE_KEY.test(key) ||
-    isContainerLabel(key) ||
     DERIVED_KEY.test(key);
   return isLabelKey(key) && !isReserved ? key : `kubernetes.io/label/${digestOf(key)}`;
 }

@@ -23,26 +23,27 @@ async function survive(names: readonly FaultName[]): Promise<void> {
   await using site = await ThreeServers.start();
   site.keepsLogs = true;
   report(`seed ${SEED}; a failure leaves its logs in ${site.directory}`);
-  await site.addHosts();
   const writer = new CliWriter(site);
   const witness = new Witness(writer);
   const prober = new Prober(site.hosts, witness);
-  const deliverChange = async () => {
+  const deliver = async (commit: () => Promise<unknown>) => {
     const earlier = new Set(writer.ever);
-    await writer.change();
+    await commit();
     await prober.everyHost("a new commit", ({ policy }) =>
       policy.inboundRules.some(({ peerCidrs }) => peerCidrs.some((peer) => !earlier.has(peer))),
     );
   };
   try {
-    await writer.start();
+    await deliver(() => Promise.all([site.addHosts(), writer.start()]));
     for (const [round, name] of random.shuffled(names).entries()) {
       const fault: Fault = FAULTS[name];
       const [server, ...others] = random.shuffled(site.servers);
       if (server === undefined) throw new Error("there is no server");
-      // Earlier faults have moved the agents.
-      if (round > 0) await site.hosts[site.servers.indexOf(server)]?.connectTo(server);
-      await deliverChange();
+      if (round > 0) {
+        // Earlier faults have moved the agents.
+        await site.hosts[site.servers.indexOf(server)]?.connectTo(server);
+        await deliver(() => writer.change());
+      }
 
       await fault.begin(server, others);
       const sinceMs = performance.now();
@@ -51,18 +52,22 @@ async function survive(names: readonly FaultName[]): Promise<void> {
       await writer.commit(["quarantine", SUSPECT]);
       const committed = seconds();
       expect(writer.failures, name).toEqual([]);
-      await prober.everyHost(`${name}: the quarantine`, hasQuarantine);
-      report(
-        `${server.address} ${name}: quarantined after ${committed} s, on all hosts after ${seconds()} s`,
-      );
-      await doctorNames(site, server);
+      const deliverQuarantine = async () => {
+        await prober.everyHost(`${name}: the quarantine`, hasQuarantine);
+        report(
+          `${server.address} ${name}: quarantined after ${committed} s, on all hosts after ${seconds()} s`,
+        );
+      };
+      await Promise.all([deliverQuarantine(), doctorNames(site, server)]);
 
       await fault.end(server, others);
       await site.ready();
       prober.mayRelease = true;
       await writer.commit(["quarantine", SUSPECT, "--release"]);
-      await prober.everyHost(`${name}: the release`, (record) => !hasQuarantine(record));
-      await doctorPasses(site);
+      await Promise.all([
+        prober.everyHost(`${name}: the release`, (record) => !hasQuarantine(record)),
+        doctorPasses(site),
+      ]);
     }
     await writer.stop();
     await prober.everyHost("the last commit", ({ policy }) =>

@@ -39,7 +39,7 @@ export interface QuarantineGaps {
   readonly fileBackend: readonly string[];
   /** Quarantined workloads that no agent enforces. Only their peers' rules hold. */
   readonly withoutAgent: readonly string[];
-  /** Quarantined workloads that had no address to record. */
+  /** Quarantined workloads that had no address, not even a local one. */
   readonly withoutAddress: readonly string[];
   readonly alwaysAccept: readonly ExemptTraffic[];
   readonly alwaysSend: readonly ExemptTraffic[];
@@ -132,7 +132,7 @@ export function findGaps(
     fileBackend,
     withoutAgent,
     withoutAddress: quarantines.flatMap(({ workload, addresses }) =>
-      addresses.length === 0 ? [workload] : [],
+      addresses.length === 0 && !records.get(workload)?.localAddresses.length ? [workload] : [],
     ),
     alwaysAccept: exempt(ALWAYS_ACCEPT_FACT),
     alwaysSend: exempt("always_send"),

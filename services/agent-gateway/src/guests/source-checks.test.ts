@@ -65,6 +65,14 @@ describe("the fleet's addresses", () => {
     expect(changes(scene)).toMatchObject([{ removed: ["10.0.0.7"] }]);
   });
 
+  it("lack a guest's local addresses, which any other host may use", () => {
+    const scene = fleet();
+    want(scene);
+    changes(scene);
+    write(scene, "web", { addresses: ["172.18.0.2", "fd00::2"], localAddresses: ["172.18.0.2"] });
+    expect(changes(scene)).toMatchObject([{ added: ["fd00::2"] }]);
+  });
+
   it("do not change with a pod, a label, or one of two holders of an address", () => {
     const scene = fleet();
     write(scene, "twin", { addresses: ["10.0.0.5"] });

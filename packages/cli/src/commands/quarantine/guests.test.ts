@@ -56,6 +56,7 @@ const workloads = [
     addresses: ["10.8.0.2"],
     rows: [{ service: "infra/dns", port: 53, weight: 1 }],
   },
+  { id: "lab", host: "liar", addresses: ["172.17.0.2"], localAddresses: ["172.17.0.2"] },
   pod("registrar", "ringwall", "registrar"),
   pod("renderer", "ringwall", "renderer"),
   pod("pictures", "shop", "renderer"),
@@ -115,6 +116,12 @@ it.each([
 ] as const)("finds the infrastructure on %s, given %j", (id, service, lines) => {
   const services = [{ name: "NATS", port: 4222, servers: [], ...service }] as const;
   expect(infrastructureLines(fleet, selectWorkloads(fleet, id), services)).toEqual(lines);
+});
+
+it("neither records nor allows a local address, which other hosts use for their own guests", () => {
+  expect(plan("lab")).toMatchObject([{ addresses: [] }]);
+  expect(gapsOf("lab").withoutAddress).toEqual([]);
+  expect(() => plan("hv", "lab")).toThrow("lab is masqueraded; allow its host liar");
 });
 
 it("neither denies nor allows a bridge address that other hosts have", () => {

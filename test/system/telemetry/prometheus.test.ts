@@ -1,6 +1,5 @@
 /** The shipped alert rules and dashboard queries, on a real Prometheus. */
 import { execFile } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -9,8 +8,7 @@ import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { GuestHost } from "../../support/plane/guest-host.ts";
-import { ROOT } from "../../support/plane/paths.ts";
-import { HAS_PROMETHEUS, Prometheus, RULES_FILE } from "./prometheus.ts";
+import { HAS_PROMETHEUS, PANELS, Prometheus, RULES_FILE } from "./prometheus.ts";
 
 const WAIT = { timeout: 90_000, interval: 250 };
 const ALERTS = ["RingwallGuestsUnfiltered", "RingwallHostsNotEnforcing", "RingwallHostsOffline"];
@@ -21,10 +19,6 @@ const HEALTHY = {
   "Hosts not enforcing": 0,
   "Unfiltered guests": 0,
 };
-
-const { panels }: { panels: { title: string; targets?: { expr: string }[] }[] } = JSON.parse(
-  readFileSync(join(ROOT, "deploy/observability/dashboard.json"), "utf8"),
-);
 
 // The tests share one fleet and run in order.
 describe.skipIf(!HAS_PROMETHEUS)("Prometheus with two gateways", { timeout: 360_000 }, () => {
@@ -39,7 +33,7 @@ describe.skipIf(!HAS_PROMETHEUS)("Prometheus with two gateways", { timeout: 360_
 
   async function readDashboard(): Promise<Record<string, number>> {
     const values = Object.keys(HEALTHY).map(async (name) => {
-      const query = panels.find(({ title }) => title === name)?.targets?.[0]?.expr ?? "absent";
+      const query = PANELS.find(({ title }) => title === name)?.targets?.[0]?.expr ?? "absent";
       return [name, Number((await prometheus.query(query))[0]?.value[1])];
     });
     return Object.fromEntries(await Promise.all(values));
@@ -59,7 +53,7 @@ describe.skipIf(!HAS_PROMETHEUS)("Prometheus with two gateways", { timeout: 360_
     await plane.add("agent-gateway");
     prometheus = await Prometheus.start(
       plane.directory,
-      plane.all.map(({ httpPort }) => httpPort),
+      plane.all.map(({ httpPort }) => `127.0.0.1:${httpPort}`),
     );
     host = new GuestHost("host-1", plane.nats.url, plane.directory);
     for (const id of ["web-1", host.id])

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freePort } from "@ringwall/testkit";
@@ -7,6 +8,11 @@ import { ROOT } from "../../support/plane/paths.ts";
 
 export const RULES_FILE: string = join(ROOT, "deploy/observability/alerts.yaml");
 export const HAS_PROMETHEUS: boolean = spawnSync("promtool", ["--version"]).status === 0;
+
+/** The panels of the shipped dashboard. */
+export const PANELS: readonly { title: string; targets?: { expr: string }[] }[] = JSON.parse(
+  readFileSync(join(ROOT, "deploy/observability/dashboard.json"), "utf8"),
+).panels;
 
 /** One series of a query's result. */
 interface Series {
@@ -24,10 +30,9 @@ export class Prometheus implements AsyncDisposable {
     this.#port = port;
   }
 
-  /** Starts scraping the given loopback ports. Its files go into `directory`. */
-  static async start(directory: string, ports: readonly number[]): Promise<Prometheus> {
+  /** Starts scraping `targets`, which are `HOST:PORT`. Its files go into `directory`. */
+  static async start(directory: string, targets: readonly string[]): Promise<Prometheus> {
     const file = join(directory, "prometheus.json");
-    const targets = ports.map((port) => `127.0.0.1:${port}`);
     const config = {
       global: { scrape_interval: "1s", evaluation_interval: "1s" },
       rule_files: [RULES_FILE],

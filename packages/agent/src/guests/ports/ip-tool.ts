@@ -111,6 +111,12 @@ export async function ignoreLinkLocal(ip: readonly string[], bridge: string): Pr
   await run(ip, `link set dev ${bridge} type bridge no_linklocal_learn 1`);
 }
 
+/** Lets bridge ports get their own frames back. A port that fails, or is gone, does not stop the others. */
+export async function turnOnHairpin(ip: readonly string[], ports: readonly Link[]): Promise<void> {
+  const commands = ports.map(({ name }) => `link set dev ${name} type bridge_slave hairpin on\n`);
+  if (ports.length > 0) await run(ip, "-force -batch -", commands.join(""));
+}
+
 /** Runs a command of `ip` or `bridge`, and returns the objects that it lists. */
 export async function listWithIp(
   ip: readonly string[],

@@ -1,9 +1,10 @@
 import { parseEndpoint } from "@ringwall/routes";
 import { memoize } from "@ringwall/wire";
+import { prefixMatcher } from "../bindings.ts";
 import type { HostNetwork } from "../gaps/link-gaps.ts";
 import type { GuestBody } from "../guest.ts";
-import type { GuestTable } from "../guest-backend.ts";
-import type { Link } from "../ports/ip-tool.ts";
+import type { GuestBinding, GuestTable } from "../guest-backend.ts";
+import { isGuestPort, type Link, listLinks, turnOnHairpin } from "../ports/ip-tool.ts";
 
 const endpointAddresses = memoize(({ policy }: GuestBody): ReadonlySet<string> => {
   const endpoints = policy.outboundRoutes.flatMap(({ splits }) =>
@@ -11,6 +12,32 @@ const endpointAddresses = memoize(({ policy }: GuestBody): ReadonlySet<string> =
   );
   return new Set(endpoints.map((text) => parseEndpoint(text).address));
 });
+
+function picksItself(address: string, { rules }: GuestBinding): boolean {
+  return typeof rules === "object" && endpointAddresses(rules).has(address);
+}
+
+/**
+ * Turns on hairpin mode on the engines' bridges that have a container whose routes can pick it. No person
+ * could, because a container gets a new port at each start. Podman always uses that mode, and so does
+ * Docker without its proxy. Never rejects: `findHairpinProblem` reports a port that still lacks it.
+ */
+export async function allowContainerHairpins(
+  { bindings, engine }: GuestTable,
+  ip: readonly string[],
+): Promise<void> {
+  if (engine === undefined) return;
+  const addresses = [...bindings].flatMap(([address, binding]) =>
+    binding.run && picksItself(address, binding) ? address : [],
+  );
+  if (addresses.length === 0) return;
+  const networks = engine.networks.filter(({ subnets }) => addresses.some(prefixMatcher(subnets)));
+  const lacksMode = (link: Link): boolean =>
+    isGuestPort(link) && !link.isHairpin && networks.some(({ bridge }) => bridge === link.bridge);
+  await listLinks(ip)
+    .then((links) => turnOnHairpin(ip, links.filter(lacksMode)))
+    .catch(() => undefined);
+}
 
 /**
  * Names a guest that its own routes can pick, but whose bridge cannot send a frame back to it. A pod's port
@@ -21,8 +48,9 @@ export function findHairpinProblem(
   { links, routes }: Pick<HostNetwork, "links" | "routes">,
   portOf: (address: string) => Link | undefined,
 ): string | undefined {
-  for (const [address, { workload, rules }] of bindings) {
-    if (typeof rules !== "object" || !endpointAddresses(rules).has(address)) continue;
+  for (const [address, binding] of bindings) {
+    if (!picksItself(address, binding)) continue;
+    const { workload } = binding;
     const port = links.get(portOf(address)?.name ?? "");
     const bridge = links.get(port?.bridge ?? routes.lookUp(address)?.device ?? "");
     // A promiscuous bridge also passes the frame to the host, which routes it back.

@@ -25,7 +25,7 @@ import { isClosingStandIn } from "../guest-record.ts";
 import { listLinks } from "../ports/ip-tool.ts";
 import { PortGuard } from "../ports/port-guard.ts";
 import { GuestRouter } from "../routes/guest-router.ts";
-import { findHairpinProblem } from "../routes/hairpin.ts";
+import { allowContainerHairpins, findHairpinProblem } from "../routes/hairpin.ts";
 import type { FleetAddresses } from "../sources/fleet-addresses.ts";
 import { SourceChecks } from "../sources/source-checks.ts";
 import { NO_SOURCE_SETTINGS } from "../sources/source-settings.ts";
@@ -166,6 +166,7 @@ export class NftablesGuestBackend implements GuestBackend {
     });
     if (isCompiled) await this.#connections.update(table.bindings);
     if (isCompiled) await this.#router.follow(source);
+    await allowContainerHairpins(source, this.#ip);
     return NONE_REFUSED;
   }
 
@@ -242,6 +243,7 @@ export class NftablesGuestBackend implements GuestBackend {
     this.#router.hairpinProblem = undefined;
     if (!bindings?.size) this.unlistedNeighbours = [];
     if (!table || !bindings?.size || source === undefined) return new Map();
+    await allowContainerHairpins(source, this.#ip);
     // In this order, a link that is created in between has no route yet.
     const routes = await this.#sources.readRoutes();
     const links = await listLinks(this.#ip).catch(() => undefined);

@@ -204,7 +204,7 @@ async function list(
   query: Required<Omit<FlowQuery, "workloads" | "sinceInstallation">>,
   isWanted: FlowMatcher,
 ): Promise<void> {
-  const { selector, sinceMs, outbound } = query;
+  const { sinceMs, outbound } = query;
   const found = await listFlows(await operator(), query);
   const table = new FlowTable(outbound ? "outbound" : "inbound");
   for (const record of found.records) table.put(record);
@@ -228,16 +228,17 @@ async function list(
   }));
   out.result({ flows: rows, missing }, () => [
     ...(rows.length === 0
-      ? foldLine(formatNoFlows(selector), out.columns, 2)
+      ? foldLine(formatNoFlows(query), out.columns, 2)
       : flowTable(out, rows, outbound)),
     ...formatFlowGaps(out, found.missing),
   ]);
 }
 
-function formatNoFlows(selector: string): string {
+function formatNoFlows({ selector = "", onlyNotAllowed }: FlowQuery): string {
+  const found = onlyNotAllowed ? "no flows that the rules would deny" : "no flows observed";
   return selector === ""
-    ? "no flows observed"
-    : `no flows observed; \`ringwall get workloads -l "${selector}"\` lists the matches`;
+    ? found
+    : `${found}; \`ringwall get workloads -l "${selector}"\` lists the matches`;
 }
 
 function formatFlowGaps(

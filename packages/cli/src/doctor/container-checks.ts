@@ -45,7 +45,8 @@ function listCheck(list: ContainerList, ageMs: number, engines: readonly string[
     return fail(SUBJECT, found, "run `systemctl restart ringwall-containers`");
   }
   if (list.problem !== "") {
-    const todo = "start the engine; if it is gone for good, restart ringwall-containers";
+    const todo =
+      "start the engine, or name only the other one in RINGWALL_CONTAINER_SOCKETS and restart ringwall-containers";
     return fail(SUBJECT, `may be out of date: ${list.problem}`, todo);
   }
   // A list that covers Podman has its default network.

@@ -67,10 +67,13 @@ export function locateGuests(
           "and multicast to the guest are not filtered: give the guest a port of its own",
       );
     } else if (unknown !== undefined) {
+      const fix = guest.run
+        ? "if this lasts, restart the container"
+        : "configure the address in the guest, or correct the guests file";
       gaps.set(
         address,
         `${address} does not answer on bridge ${unknown.bridge}, so if the guest is on port ${unknown.name}, ` +
-          "it is open at its link-local address: configure the address in the guest, or correct the guests file",
+          `it is open at its link-local address: ${fix}`,
       );
     }
   }

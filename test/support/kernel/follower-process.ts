@@ -44,6 +44,16 @@ export class FollowerProcess implements AsyncDisposable {
     return text === undefined ? undefined : fromJsonString(ContainerListSchema, text);
   }
 
+  /** Runs `work` while the follower is frozen, so that the agent learns nothing of it. */
+  async whileFrozen(work: () => Promise<void>): Promise<void> {
+    this.#child.kill("SIGSTOP");
+    try {
+      await work();
+    } finally {
+      this.#child.kill("SIGCONT");
+    }
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#child.kill("SIGTERM");
     await this.#ended;

@@ -1,0 +1,4 @@
+import { kernelSuite } from "../kernel-suite.ts";
+import { stackSteps } from "./stack-steps.ts";
+
+kernelSuite("an unchanged Compose stack on two Podman hosts", () => stackSteps("Podman"));

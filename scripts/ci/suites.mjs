@@ -180,7 +180,16 @@ export const SUITES = [
     name: "install",
     description: "host packages, installation and backup under systemd (root)",
     ...vitest("test/release/install"),
-    packages: [...NETWORK_TOOLS, "curl", "systemd", "rpm", "dropbear-bin", "openssh-client", "jq"],
+    packages: [
+      ...NETWORK_TOOLS,
+      ...DOCKER_TOOLS,
+      "curl",
+      "systemd",
+      "rpm",
+      "dropbear-bin",
+      "openssh-client",
+      "jq",
+    ],
     timeoutMinutes: 20,
   },
   {

@@ -13,6 +13,7 @@ const INSTALL = "test/system/e2e/server-init.test.ts runs these commands";
 const PACKAGES = "test/release/install runs these commands, as root";
 const CLUSTER = "test/release/kubernetes/cluster runs these commands on a cluster";
 const DOCKER = "test/system/kernel/guests-guide.test.ts runs it with a Docker engine";
+const CONTAINERS = "test/system/kernel/containers/guide.test.ts runs them with a Docker engine";
 const ROUTES = "test/system/kernel/routing/guide.test.ts runs them on hosts with real agents";
 const OWN_PROGRAMS =
   "test/release/packages/installed/own-programs.test.ts runs them with the packed libraries";
@@ -54,6 +55,13 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
     "needs a cluster and an identity provider; `.ci/run kubernetes` renders the chart",
   "docker=network": DOCKER,
   "docker=route": DOCKER,
+  "containers=host": PACKAGES,
+  "containers=admit": CONTAINERS,
+  "containers=suggest": CONTAINERS,
+  "containers=rules": CONTAINERS,
+  "containers=enforce": CONTAINERS,
+  "containers=routes": CONTAINERS,
+  "containers=run": CONTAINERS,
   "import=join": PACKAGES,
   "install=init": PACKAGES,
   "install=deb": PACKAGES,

@@ -9,7 +9,7 @@ import {
   serviceOptions,
   startService,
 } from "@ringwall/bus";
-import { partitionOf } from "@ringwall/streams";
+import { partitionOf, storedAtMs } from "@ringwall/streams";
 import { eventually, type NatsServer } from "@ringwall/testkit";
 import {
   type CallName,
@@ -60,8 +60,8 @@ export class Rig {
     return new Rig(nats, await connectBus({ ...access, name: "rig" }));
   }
 
-  /** Starts a keeper in this process, with a wall clock that is `aheadMs` ahead. */
-  async keeper(flags: Readonly<Record<string, string>> = {}, aheadMs = 0): Promise<RunningService> {
+  /** Starts a keeper in this process, to which each record seems `olderMs` older than it is. */
+  async keeper(flags: Readonly<Record<string, string>> = {}, olderMs = 0): Promise<RunningService> {
     const keys = this.nats.keysOf("version-keeper");
     const argv = Object.entries({ keys, "nats-url": this.nats.url, env: "prod", ...flags });
     const keeper = await startService({
@@ -76,8 +76,14 @@ export class Rig {
       create: (setup) => {
         const reducer = createKeeper(setup);
         return {
-          step: (message, moment) =>
-            reducer.step(message, { ...moment, wallMs: moment.wallMs + aheadMs }),
+          step: (message, moment) => {
+            if (message.kind !== "record") return reducer.step(message, moment);
+            const record = {
+              ...message.record,
+              storedAtMs: storedAtMs(message.record, moment) - olderMs,
+            };
+            return reducer.step({ ...message, record }, moment);
+          },
         };
       },
       logDestination: { write: (line: string) => this.lines.push(line) },

@@ -25,6 +25,8 @@ rm -f /usr/sbin/policy-rc.d
 # Boot nothing but the journal and the units that a test installs.
 rm -rf /etc/systemd/system/* /lib/systemd/system/*.target.wants /lib/systemd/system-generators
 mkdir /lib/systemd/system/sysinit.target.wants
+# The follower's unit would start this machine's Podman, which cannot run on the copy's overlay.
+rm -f /lib/systemd/system/podman.socket
 ln -s ../systemd-journald.service /lib/systemd/system/sysinit.target.wants/
 # The kernel's log and audit socket belong to the real machine.
 ln -s /dev/null /etc/systemd/system/systemd-journald-audit.socket

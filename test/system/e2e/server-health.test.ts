@@ -48,9 +48,12 @@ describe("the health of three servers", { timeout: 400_000 }, () => {
   const startServices = (host: string) =>
     cluster.startServices(host, `RINGWALL_ALERT_DELAY_MS=1000 RINGWALL_ALERT_HOSTS=${sinkHost()}`);
   const damageOnC = (marker: string) => {
-    const [block = ""] = globSync(
-      join(cluster.directory, C, "data/jetstream/*/streams/rw-CONFIG/msgs/1.blk"),
+    // A replica that has caught up from the others can start with a later block.
+    const blocks = globSync(
+      join(cluster.directory, C, "data/jetstream/*/streams/rw-CONFIG/msgs/*.blk"),
     );
+    const block = blocks.find((each) => readFileSync(each).includes(marker));
+    if (block === undefined) throw new Error(`${C} lacks ${marker}; its blocks are [${blocks}]`);
     const bytes = readFileSync(block);
     const at = bytes.indexOf(marker);
     bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);

@@ -10,7 +10,7 @@ import type { Bus } from "../connect.ts";
 import { compareConfigReplicas } from "../damaged-replicas.ts";
 import { clockOffset, LOCAL_CLOCK, skewMs } from "./clocks.ts";
 import { type Answer, collect } from "./collect.ts";
-import { hasDisabledStore, type Sample, takeSample } from "./sample.ts";
+import { hasDisabledStore, runsOf, type Sample, takeSample } from "./sample.ts";
 import { clusterClock, type Evidence, evaluateServers, type InstanceClock } from "./verdict.ts";
 
 /** How long a fault must last to be reported. Covers a busy replica, and a planned change of leader. */
@@ -27,12 +27,14 @@ export interface Inspection {
   readonly localSkewMs: number | undefined;
   /** Undefined if the commits were not read. */
   readonly commits: Evidence["commits"];
+  /** Identifies the servers' processes. */
+  readonly runs: string;
 }
 
 /** Options of `inspectServers`. */
 export interface InspectOptions {
-  /** The result of an earlier inspection, which saves reading every commit from every server. */
-  readonly commits?: Evidence["commits"];
+  /** Saves reading every commit from every server, unless one has restarted since. */
+  readonly earlier?: Pick<Inspection, "commits" | "runs"> | undefined;
   readonly signal?: AbortSignal;
 }
 
@@ -45,12 +47,15 @@ export async function inspectServers(bus: Bus, options: InspectOptions = {}): Pr
     sampleUntilSettled(bus, options.signal),
     readInstanceClocks(bus),
   ]);
-  const commits = options.commits ?? (await readCommits(bus, samples));
+  const runs = runsOf(samples.last.servers);
+  const known = options.earlier?.runs === runs ? options.earlier.commits : undefined;
+  const commits = known ?? (await readCommits(bus, samples));
   const reference = clusterClock(samples.last);
   return {
     report: evaluateServers({ ...samples, instances, commits }),
     localSkewMs: reference && Math.abs(skewMs(LOCAL_CLOCK, reference)),
     commits,
+    runs,
   };
 }
 

@@ -40,6 +40,8 @@ export interface StreamSample {
 
 /** What one server says about itself. */
 export interface ServerSample {
+  /** Changes each time that the server starts. */
+  readonly id?: string;
   readonly clock: ClockOffset;
   /** Its own replicas. Undefined if it has disabled JetStream. */
   readonly streams:
@@ -63,7 +65,7 @@ interface ApiResponse extends Partial<StreamInfo> {
 }
 
 interface ReplicasResponse {
-  readonly server: { readonly name: string; readonly time: string };
+  readonly server: { readonly name: string; readonly id: string; readonly time: string };
   /** Null with an error, which a server returns once it has disabled JetStream. */
   readonly data?: {
     readonly stream_detail?: readonly { name: string; state: StreamState }[];
@@ -96,6 +98,14 @@ export function membersOf(streams: Sample["streams"]): string[] {
     stream?.replicas.map(({ server }) => server) ?? [],
   ]);
   return [...new Set(names.flat())].sort();
+}
+
+/** Returns a text that changes whenever one of the servers restarts. */
+export function runsOf(servers: Sample["servers"]): string {
+  return [...(servers?.values() ?? [])]
+    .map(({ id }) => id)
+    .sort()
+    .join();
 }
 
 /** True if the server has said that JetStream is disabled there. */
@@ -191,7 +201,11 @@ export async function askServers(
           );
         return [
           server.name,
-          { clock: clockOffset(Date.parse(server.time), answer), streams: streams ?? undefined },
+          {
+            id: server.id,
+            clock: clockOffset(Date.parse(server.time), answer),
+            streams: streams ?? undefined,
+          },
         ];
       }),
     )

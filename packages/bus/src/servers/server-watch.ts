@@ -2,7 +2,7 @@ import type { Telemetry } from "@ringwall/telemetry";
 import { type ServerReport, serverProblemLines } from "@ringwall/wire";
 import type { Bus } from "../connect.ts";
 import { type Inspection, inspectServers } from "./inspect.ts";
-import { askServers } from "./sample.ts";
+import { askServers, runsOf } from "./sample.ts";
 import { PROBLEM_KINDS } from "./verdict.ts";
 
 const HEALTHY_INTERVAL_MS = 30_000;
@@ -23,7 +23,9 @@ export class ServerWatch {
   /** Every server that has had a series, which must return to 0 after it is replaced. */
   readonly #named = new Set<string>();
   #latest: { readonly report: ServerReport; readonly atMs: number } | undefined;
-  #commits: { readonly result: Inspection["commits"]; readonly atMs: number } | undefined;
+  /** The last inspection that read the commits, if it found nothing wrong. */
+  #commits: { readonly result: Inspection; readonly atMs: number } | undefined;
+  #runs = "";
   #announced = "";
   #dueMs = 0;
   #probeDueMs = Number.POSITIVE_INFINITY;
@@ -55,8 +57,6 @@ export class ServerWatch {
     const announced = info?.connect_urls?.toSorted().join() ?? "";
     const isDue = announced !== this.#announced || performance.now() >= this.#dueMs;
     if (!isDue && performance.now() < this.#probeDueMs) return;
-    // A restart can be too short to count as a fault, and still bring damage.
-    if (announced !== this.#announced) this.#commits = undefined;
     this.#announced = announced;
     this.#isChecking = true;
     void (isDue ? this.#check() : this.#probe())
@@ -73,7 +73,9 @@ export class ServerWatch {
     this.#probeDueMs = Number.POSITIVE_INFINITY;
     const answers = await askServers(this.#bus, members, false);
     if (answers === undefined) return;
-    if (members.some((name) => answers.get(name)?.streams === undefined)) await this.#check();
+    const hasFault = members.some((name) => answers.get(name)?.streams === undefined);
+    // A restart can be too short to count as a fault, and still bring damage.
+    if (hasFault || runsOf(answers) !== this.#runs) await this.#check();
     else this.#probeDueMs = performance.now() + PROBE_INTERVAL_MS;
   }
 
@@ -81,15 +83,14 @@ export class ServerWatch {
     this.#dueMs = performance.now() + HEALTHY_INTERVAL_MS;
     const isRecent = performance.now() - (this.#commits?.atMs ?? 0) < READ_COMMITS_INTERVAL_MS;
     const known = isRecent ? this.#commits?.result : undefined;
-    const { report, commits } = await inspectServers(this.#bus, {
-      commits: known,
-      signal: this.#stopped,
-    });
+    const result = await inspectServers(this.#bus, { earlier: known, signal: this.#stopped });
+    const { report, commits, runs } = result;
+    this.#runs = runs;
     const atMs = performance.now();
     const isHealthy = serverProblemLines(report).length === 0;
     // Damage often comes with a crash, so the commits are read again after every fault.
     if (!isHealthy || commits?.unread.length !== 0) this.#commits = undefined;
-    else if (known === undefined) this.#commits = { result: commits, atMs };
+    else if (commits !== known?.commits) this.#commits = { result, atMs };
     this.#dueMs = atMs + (isHealthy ? HEALTHY_INTERVAL_MS : UNHEALTHY_INTERVAL_MS);
     this.#probeDueMs = isHealthy ? atMs + PROBE_INTERVAL_MS : Number.POSITIVE_INFINITY;
     this.#logChanges(report);

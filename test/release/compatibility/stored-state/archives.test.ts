@@ -1,7 +1,6 @@
 import { cp, mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { partitionOf } from "@ringwall/streams";
 import { startNats } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 import { runCommand } from "../../../support/cli/command.ts";
@@ -60,9 +59,8 @@ it.each(ARCHIVES)(
     expect(await reportRules({ read })).toMatchObject({ rulesets, quarantines });
     expect(await reportRoutes({ read })).toMatchObject({ endpoints, callers });
     if (fixture !== TAKEOVERS_FIXTURE) return;
-    const { id, key } = REVOKED_HOST;
-    const again = await plane.operator.call("agent.revoke", { id }, { partition: partitionOf(id) });
-    expect(again.keys).toEqual([key]);
+    // The command offers this step only if the record still has the revoked key.
+    expect(await plane.must(["agent", "revoke", REVOKED_HOST.id])).toContain("--keys KEYS");
   },
   600_000,
 );

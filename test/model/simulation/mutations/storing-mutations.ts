@@ -151,9 +151,9 @@ export const STORING: readonly Mutation[] = [
     patches: [
       {
         file: "packages/engine/src/workloads/roles.ts",
-        find: 'const mode = enforced ? "enforced" : (overlay.mode ?? "visibility");',
+        find: 'const mode = enforced ? "enforced" : (declaredMode ?? "visibility");',
         replace:
-          'const mode = enforced === undefined ? "enforced" : (overlay.mode ?? "visibility");',
+          'const mode = enforced === undefined ? "enforced" : (declaredMode ?? "visibility");',
       },
       {
         file: "packages/policy/src/inventory/effective.ts",

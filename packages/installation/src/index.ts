@@ -1,10 +1,3 @@
-export {
-  AGENT_STATE_DIRECTORY,
-  AGENT_UNIT,
-  prepareStateDirectory,
-  readUnitProperties,
-  type UnitProperties,
-} from "./agent-unit.ts";
 export { withCompileCache } from "./compile-cache.ts";
 export {
   findDefaultKeys,

@@ -9,7 +9,7 @@ import {
   AGENT_UNIT,
   readUnitProperties,
   type UnitProperties,
-} from "@ringwall/installation";
+} from "../agent-unit.ts";
 import { AGENT_SETTINGS, readPackagedSettings, type Variables } from "./agent-settings.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
 

@@ -9,7 +9,7 @@ import {
   nftChecker,
 } from "@ringwall/agent";
 import { systemCode } from "@ringwall/basics";
-import { AGENT_STATE_DIRECTORY } from "@ringwall/installation";
+import { AGENT_STATE_DIRECTORY } from "../agent-unit.ts";
 import type { Variables } from "./agent-settings.ts";
 import { agentUnitChecks } from "./agent-unit-checks.ts";
 import { type Check, fail, ok, warn } from "./check.ts";

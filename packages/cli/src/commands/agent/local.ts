@@ -11,9 +11,9 @@ import {
   type StoredState,
 } from "@ringwall/agent";
 import { AgentError, messageOf, OperatorError, systemCode } from "@ringwall/basics";
-import { AGENT_STATE_DIRECTORY } from "@ringwall/installation";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { type Command, Option } from "commander";
+import { AGENT_STATE_DIRECTORY } from "../../agent-unit.ts";
 
 /** Options shared by the `agent` subcommands that inspect this host. */
 export interface LocalOptions {

@@ -188,8 +188,9 @@ export class Machine implements AsyncDisposable {
       await delay(POLL_INTERVAL_MS);
     }
     await this.waitFor("systemctl is-active multi-user.target");
-    // The copy's network is always up. A real one waits for this target, and so for the boot rules.
-    await this.waitFor('test -z "$(systemctl list-jobs --no-legend network-pre.target)"');
+    // The copy's network is always up. A real one waits for the first attempt to load the boot rules.
+    await this.waitFor(`test -z "$(systemctl list-jobs --no-legend network-pre.target)" ||
+      test "$(systemctl show --value -p NRestarts ringwall-rules)" != 0`);
   }
 
   #findInit(): boolean {

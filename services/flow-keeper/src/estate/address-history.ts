@@ -8,7 +8,7 @@ export const MAX_ENDED_ASSIGNMENTS = 200_000;
 /** Allowance for a workload that opens connections before its registration is stored. */
 const REGISTRATION_GRACE_S = 300;
 
-/** In place of a host's id: any host that has an IP route to the guest. */
+/** Used instead of a host's id to mean every host that has an IP route to the guest. */
 const ROUTED = "*";
 
 const NO_HOLDERS: readonly string[] = [];

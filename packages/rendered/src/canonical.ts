@@ -194,6 +194,8 @@ export function canonicalRoute(route: OutboundRoute): Canonical<OutboundRoute> {
     virtualAddressV4: wellFormed(route.virtualAddressV4),
     virtualAddressV6: wellFormed(route.virtualAddressV6),
     ...(route.clusterService && { clusterService: canonicalService(route.clusterService) }),
+    // The field is missing from a route that was built with the types of schema level 4.
+    resetConnections: route.resetConnections === true,
   });
 }
 
@@ -223,6 +225,7 @@ export function withEndpoints(
     virtualAddressV4: route.virtualAddressV4,
     virtualAddressV6: route.virtualAddressV6,
     ...(route.clusterService && { clusterService: route.clusterService }),
+    resetConnections: route.resetConnections,
   });
 }
 

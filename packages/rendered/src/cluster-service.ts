@@ -1,6 +1,6 @@
 import type { WireWriter } from "./wire-writer.ts";
 
-/** The field has the same number in OutboundRoute and in RouteManifest, and comes last in both. */
+/** The field has the same number in OutboundRoute and in RouteManifest. */
 const TAGS = { service: 0x32, address: 0x0a, port: 0x12 };
 
 /** Writes a route's `cluster_service`, if it has one. */

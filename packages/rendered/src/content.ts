@@ -186,6 +186,7 @@ export function assembleManifest(
         virtualAddressV4: route.virtualAddressV4,
         virtualAddressV6: route.virtualAddressV6,
         ...(route.clusterService && { clusterService: route.clusterService }),
+        resetConnections: route.resetConnections,
       }),
     ),
   });

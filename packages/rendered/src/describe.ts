@@ -102,7 +102,8 @@ function describeRoute(route: OutboundRoute): string {
   const weights = route.splits.map((split) => split.weight).join(",");
   const endpoints = route.splits.reduce((sum, split) => sum + split.endpoints.length, 0);
   const cluster = route.clusterService ? ` clusterIP=${route.clusterService.addresses.join()}` : "";
-  return `upsert route ${route.outbound} via=${via} weights=${weights} endpoints=${endpoints}${cluster}`;
+  const resets = route.resetConnections ? " resetConnections" : "";
+  return `upsert route ${route.outbound} via=${via} weights=${weights} endpoints=${endpoints}${cluster}${resets}`;
 }
 
 function endpointsText(change: EndpointChange, sign: "+" | "-"): string {

@@ -21,6 +21,7 @@ import { canonical, type PolicyInput } from "./canonical.ts";
 import { ChangingSet } from "./changing-set.ts";
 import { writeClusterService } from "./cluster-service.ts";
 import { writeOrdering, writePorts } from "./marshal.ts";
+import { writeResetConnections } from "./reset-connections.ts";
 import { WireWriter } from "./wire-writer.ts";
 
 /** Type byte that prefixes a content object when hashed, so that no two kinds share a digest. */
@@ -166,5 +167,6 @@ function writeRoute(route: OutboundRoute | RouteManifest): void {
     writer.end(inner);
   }
   writeClusterService(writer, route.clusterService);
+  writeResetConnections(writer, route.resetConnections);
   writer.end(begun);
 }

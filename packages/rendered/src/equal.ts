@@ -55,6 +55,7 @@ export function sameRouteHead(a: OutboundRoute, b: OutboundRoute): boolean {
     a.route === b.route &&
     a.virtualAddressV4 === b.virtualAddressV4 &&
     a.virtualAddressV6 === b.virtualAddressV6 &&
+    a.resetConnections === b.resetConnections &&
     sameService(a.clusterService, b.clusterService) &&
     sameList(a.splits, b.splits, (x, y) => x.key === y.key && x.weight === y.weight)
   );

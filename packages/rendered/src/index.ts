@@ -36,6 +36,7 @@ export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { guestBitmap, type SteppedHead, steppedGuests, stepsDigest } from "./guest-steps.ts";
 export { manifestOf } from "./manifest-of.ts";
 export { marshal, type Ordering, unmarshal, writeOrdering } from "./marshal.ts";
+export { writeResetConnections } from "./reset-connections.ts";
 export { RulePool } from "./rule-pool.ts";
 export {
   hasOrderedRules,

@@ -15,6 +15,7 @@ import { writeClusterService } from "./cluster-service.ts";
 import type { DecisionRule } from "./decide/decide.ts";
 import { RenderedError } from "./errors.ts";
 import { matchOf } from "./ordered-rule.ts";
+import { writeResetConnections } from "./reset-connections.ts";
 import { WireWriter } from "./wire-writer.ts";
 
 /** Protobuf tags of policy.proto: field number and wire type (0 varint, 2 length-delimited). */
@@ -120,6 +121,7 @@ function writeRoute(route: OutboundRoute): void {
   if (route.virtualAddressV4 !== "") writer.text(ROUTE.addressV4, route.virtualAddressV4);
   if (route.virtualAddressV6 !== "") writer.text(ROUTE.addressV6, route.virtualAddressV6);
   writeClusterService(writer, route.clusterService);
+  writeResetConnections(writer, route.resetConnections);
   writer.end(begun);
 }
 

@@ -108,6 +108,7 @@ export const route: fc.Arbitrary<OutboundRoute> = fc
     splits: fc.array(split, { maxLength: 3 }),
     virtualAddressV4: fc.constantFrom("", "240.0.0.1"),
     virtualAddressV6: fc.constantFrom("", "fd00::1"),
+    resetConnections: fc.constantFrom(false, false, true),
     clusterService: fc.option(
       fc.record({
         addresses: fc.array(fc.constantFrom("10.96.0.1", "10.96.0.10", "fd96::1"), {

@@ -2,17 +2,22 @@ import type { PolicyInput } from "./canonical.ts";
 import type { DecisionRule } from "./decide/decide.ts";
 
 /** The highest schema level that this library reads. */
-export const SCHEMA_LEVEL = 4;
+export const SCHEMA_LEVEL = 5;
 
 /** The schema level of a policy with a route that takes over a ClusterIP. */
 export const CLUSTER_ROUTES_LEVEL = 4;
 
+/** The schema level of a policy with a route that resets connections. */
+export const RESET_ROUTES_LEVEL = 5;
+
 /**
- * Returns the schema level that a reader of this policy needs: 4 with a route for a ClusterIP, 3 with
- * interfaces or domains, 2 with other ordered rules, else 1.
+ * Returns the schema level that a reader of this policy needs: 5 with a route that resets connections,
+ * 4 with a route for a ClusterIP, 3 with interfaces or domains, 2 with other ordered rules, else 1.
  */
 export function schemaLevelOf(policy: PolicyInput | undefined): number {
-  if (policy?.outboundRoutes?.some(({ clusterService }) => clusterService !== undefined))
+  const routes = policy?.outboundRoutes ?? [];
+  if (routes.some(({ resetConnections }) => resetConnections)) return RESET_ROUTES_LEVEL;
+  if (routes.some(({ clusterService }) => clusterService !== undefined))
     return CLUSTER_ROUTES_LEVEL;
   return schemaLevelOfRules(policy?.orderedRules ?? []);
 }

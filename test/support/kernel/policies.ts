@@ -25,6 +25,7 @@ export interface RouteText {
     readonly weight: number;
     readonly endpoints: readonly string[];
   }[];
+  readonly resetConnections?: boolean;
   readonly clusterService?: { addresses: string[]; ports: string[] };
 }
 
@@ -49,13 +50,16 @@ export function policyOf(
           ports: ports.split(",").filter(Boolean).map(rangeOf),
         };
       }),
-      outboundRoutes: routes.map(({ outbound, v4 = "", v6 = "", splits, clusterService }) => ({
-        outbound,
-        ...(clusterService && { clusterService }),
-        virtualAddressV4: v4,
-        virtualAddressV6: v6,
-        splits: splits.map((split) => ({ ...split, endpoints: [...split.endpoints] })),
-      })),
+      outboundRoutes: routes.map(
+        ({ outbound, v4 = "", v6 = "", splits, clusterService, resetConnections = false }) => ({
+          resetConnections,
+          outbound,
+          ...(clusterService && { clusterService }),
+          virtualAddressV4: v4,
+          virtualAddressV6: v6,
+          splits: splits.map((split) => ({ ...split, endpoints: [...split.endpoints] })),
+        }),
+      ),
     }),
   );
 }

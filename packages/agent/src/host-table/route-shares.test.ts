@@ -13,6 +13,7 @@ function route(
     route: "shop/replicas",
     virtualAddressV4: "240.0.0.1",
     virtualAddressV6: "fd5e:956f:5b7e::1",
+    resetConnections: false,
     splits: splits.map(([key, weight, endpoints]) => ({
       $typeName: "ringwall.v1.RouteSplit",
       key,

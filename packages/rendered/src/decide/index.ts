@@ -9,7 +9,12 @@ export { markerIds, type NewPodDecision, readNewPodDecision } from "../new-pod-d
 export { actionName, directionName, matchOf, tierName } from "../ordered-rule.ts";
 export { type QuarantineRole, quarantineRole, withQuarantineRole } from "../quarantine-role.ts";
 export { authoredIdOf, type Provenance, provenance, ruleId } from "../rule-id.ts";
-export { CLUSTER_ROUTES_LEVEL, SCHEMA_LEVEL, schemaLevelOfRules } from "../schema-level.ts";
+export {
+  CLUSTER_ROUTES_LEVEL,
+  RESET_ROUTES_LEVEL,
+  SCHEMA_LEVEL,
+  schemaLevelOfRules,
+} from "../schema-level.ts";
 export { type BodyRule, bodyRules, rulesInOrder } from "./body-rules.ts";
 export {
   appliesTo,

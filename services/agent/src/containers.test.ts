@@ -294,6 +294,16 @@ describe("an admitted project", () => {
     ]);
   });
 
+  it("registers a running container without an address again after its record is lost", async () => {
+    await writeList([container("db", [], { unprotected: "host network" })]);
+    await start("enforced");
+    await push({ [DB]: [] });
+    await becomes(() => [waiting(), reports.has(DB)], [undefined, true]);
+    reports.clear();
+    await push({});
+    await becomes(() => reports.get(DB)?.container?.service, "db");
+  });
+
   it("does not open an address that a container without a name shares with it", async () => {
     await enforce();
     await writeList([{ ...other, addresses: ["172.18.0.2"] }, web]);

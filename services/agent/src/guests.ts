@@ -76,6 +76,8 @@ export class Guests {
   #reported: ReadonlyMap<string, Placement> = new Map();
   /** The lists that `#reported` follows from. A change of rules alone keeps both. */
   #reportedLists: readonly [readonly Placement[], readonly string[]] | undefined;
+  /** The registered container guests that run without an address, as on the host's network. */
+  #withoutAddress: ReadonlySet<string> = new Set();
   #reporter: GuestReporter | undefined;
   #updateFacts: (() => void) | undefined;
   #plugin: NriPlugin | undefined;
@@ -93,7 +95,6 @@ export class Guests {
     this.#found = deps.found;
     this.#backend = deps.backend;
     this.#containers = deps.containers;
-    this.#backend = deps.backend;
     this.enforcer = new TableEnforcer({
       ...deps,
       source: source.kind === "registry" || lacksNri ? "registry" : "local",
@@ -108,6 +109,7 @@ export class Guests {
     let gaps = this.enforcer.status().gaps;
     this.enforcer.watch(() => {
       this.#reportAddresses();
+      this.#reportDeregistered();
       // A guest's link or masquerading has appeared or gone.
       if (gaps !== this.enforcer.status().gaps) this.#reporter?.recheck();
       gaps = this.enforcer.status().gaps;
@@ -284,6 +286,20 @@ export class Guests {
       const last = before.get(guest);
       if (!last || !isSamePlacement(placement, last)) this.#reporter.set(placement);
     }
+  }
+
+  /** The session takes a guest without an address for stopped, and would not register it again. */
+  #reportDeregistered(): void {
+    const held = this.enforcer.installed?.inputs.list.guests;
+    const before = this.#withoutAddress;
+    const registered = new Set<string>();
+    for (const guest of this.#plan?.guests ?? []) {
+      if (guest.addresses.length > 0) continue;
+      const record = held?.get(guest.workload);
+      if (record !== undefined && !record.isDeparted) registered.add(guest.workload);
+      else if (before.has(guest.workload)) this.#reporter?.set(guest);
+    }
+    this.#withoutAddress = registered;
   }
 
   #checkNetworks(): void {

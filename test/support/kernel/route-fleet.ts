@@ -9,8 +9,9 @@ import { runAsAdmin } from "../cli/run-as-admin.ts";
 import { ControlPlane, type PlaneOptions } from "../plane/control-plane.ts";
 import { ADMITTED } from "../plane/estate.ts";
 import { awaitConvergence } from "./convergence.ts";
+import { EDITION_TAG } from "./route-annotations.ts";
 import { RouteGuest, type RouteGuestOptions } from "./route-guest.ts";
-import { EDITION_TAG, RouteHost, type RouteHostOptions } from "./route-host.ts";
+import { RouteHost, type RouteHostOptions } from "./route-host.ts";
 
 export const API = "shop/api";
 export const DEADLINE_MS = 100_000;
@@ -93,7 +94,7 @@ export class RouteFleet implements AsyncDisposable {
   async add(name: string, options: RouteHostOptions): Promise<RouteHost> {
     const number = this.hosts.length + 1;
     const addresses = [`10.1.0.${number}/16`, ...(options.hasV6 ? [`fd00:1::${number}/64`] : [])];
-    const role = options.service?.split("/")[1] ?? "hv";
+    const role = options.service?.split(/[/,]/)[1] ?? "hv";
     await this.plane.must(["workload", "admit", name, ...ADMITTED, `role=${role}`]);
     const host = await this.lab.addHost(name, addresses);
     const started = await RouteHost.start(host, join(this.plane.directory, name), options);
@@ -141,7 +142,8 @@ export class RouteFleet implements AsyncDisposable {
       return running.flatMap(({ name, edition, options }) => {
         const { rows = [], addresses = [], silence } = records.get(name) ?? {};
         if (options.service === undefined) return addresses.length > 0 ? [] : name;
-        return rows[0]?.metadata[EDITION_TAG] === edition && silence === undefined ? [] : name;
+        const isCurrent = rows.every(({ metadata }) => metadata[EDITION_TAG] === edition);
+        return rows.length > 0 && isCurrent && silence === undefined ? [] : name;
       });
     };
     await eventually("the annotations", unreported, ({ length }) => length === 0, DEADLINE_MS);
@@ -151,11 +153,16 @@ export class RouteFleet implements AsyncDisposable {
     );
   }
 
-  /** Waits until `get endpoints` shows these states, and the callers have the routes that follow. */
-  async untilHealth(states: Readonly<Record<string, string>>): Promise<void> {
+  /**
+   * Waits until `get endpoints` shows these states, and the callers have the routes that follow.
+   * Name the service if the workloads have several.
+   */
+  async untilHealth(states: Readonly<Record<string, string>>, service?: string): Promise<void> {
     const differing = async () => {
       const text = await this.ringwall("get endpoints --json");
-      const rows: readonly { workload: string; health: string }[] = JSON.parse(text).endpoints;
+      const all: readonly Record<"workload" | "service" | "health", string>[] =
+        JSON.parse(text).endpoints;
+      const rows = all.filter((row) => service === undefined || row.service === service);
       const found = new Map(rows.map(({ workload, health }) => [workload, health]));
       return Object.keys(states).flatMap((id) =>
         found.get(id) === states[id] ? [] : `${id} is ${found.get(id)}`,

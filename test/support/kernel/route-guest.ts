@@ -1,14 +1,15 @@
 import { inNetns, type LabHost, Peer, type PeerPort, runTool } from "@ringwall/devenv";
-import { EDITION_TAG, type RouteHost } from "./route-host.ts";
+import { type Description, withEdition } from "./route-annotations.ts";
+import type { RouteHost } from "./route-host.ts";
 
 /** Options of `RouteFleet.addGuest`. */
 export interface RouteGuestOptions {
   readonly role: string;
-  /** What it serves, if anything. */
+  /** What it serves, if anything, with commas between several. */
   readonly service?: string;
   /** Default: a routed veth. */
   readonly isBridged?: boolean;
-  readonly annotations?: Readonly<Record<string, string>>;
+  readonly annotations?: Description;
   readonly ports?: readonly PeerPort[];
 }
 
@@ -20,7 +21,7 @@ export class RouteGuest {
   /** IPv4 first. */
   readonly addresses: readonly [string, string];
   #peer: Peer | undefined;
-  #annotations: Readonly<Record<string, string>>;
+  #annotations: Description;
   #edition = 0;
   #hasV6 = true;
 
@@ -80,11 +81,8 @@ export class RouteGuest {
     const addresses = this.addresses.slice(0, this.#hasV6 ? 2 : 1);
     const { service } = this.options;
     if (service === undefined) return addresses;
-    const annotations = {
-      ...this.#annotations,
-      [`metadata.endpoint.aether.io/${EDITION_TAG}`]: this.edition,
-    };
-    return { addresses, services: [service], annotations };
+    const annotations = withEdition(this.#annotations, this.edition);
+    return { addresses, services: service.split(","), annotations };
   }
 
   /** The server, which also makes this guest's calls. */
@@ -94,7 +92,7 @@ export class RouteGuest {
   }
 
   /** Replaces the annotations, and lists the guest with or without its IPv6 address. */
-  annotate(annotations: Readonly<Record<string, string>>, hasV6 = true): Promise<void> {
+  annotate(annotations: Description, hasV6 = true): Promise<void> {
     this.#annotations = annotations;
     this.#hasV6 = hasV6;
     this.#edition += 1;

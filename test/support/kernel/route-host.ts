@@ -2,20 +2,20 @@ import { mkdir, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { BUS_URLS, inNetns, type LabHost, Peer, type PeerPort, runTool } from "@ringwall/devenv";
 import { type AgentOptions, AgentProcess } from "./agent-process.ts";
+import { annotationsFile, type Description } from "./route-annotations.ts";
 
 /** The hosts file that every host starts with. */
 export const HOSTS_FILE = "127.0.0.1 localhost\n# kept by hand\n10.1.9.9  printer\n";
-/** The tag by which a test knows that the registry has a host's latest annotations. */
-export const EDITION_TAG = "edition";
 
 /** Options of `RouteFleet.add`. */
 export interface RouteHostOptions {
-  /** What it serves. Its role is the name without the namespace, or `hv` if it serves nothing. */
+  /** What it serves, with commas between several. Its role is the first one's name, or else `hv`. */
   readonly service?: string;
   /** Gives its agent a guests file. */
   readonly hasGuests?: boolean;
   readonly hasV6?: boolean;
-  readonly annotations?: Readonly<Record<string, string>>;
+  /** A string is a file with a heading for each service. */
+  readonly annotations?: Description | string;
   /** Where its server listens. */
   readonly ports?: readonly PeerPort[];
   readonly agent?: Partial<AgentOptions>;
@@ -38,7 +38,7 @@ export class RouteHost {
   readonly #guestsFile: string;
   #agent: AgentProcess | undefined;
   #peer: Peer | undefined;
-  #annotations: Readonly<Record<string, string>> = {};
+  #annotations: Description | string = {};
   #edition = 0;
 
   private constructor(host: LabHost, directory: string, options: RouteHostOptions) {
@@ -78,7 +78,7 @@ export class RouteHost {
     return String(this.#edition);
   }
 
-  get annotations(): Readonly<Record<string, string>> {
+  get annotations(): Description | string {
     return this.#annotations;
   }
 
@@ -94,11 +94,10 @@ export class RouteHost {
   }
 
   /** Replaces the annotations. An address event makes the agent read them at once. */
-  async annotate(annotations: Readonly<Record<string, string>>): Promise<void> {
+  async annotate(annotations: Description | string): Promise<void> {
     this.#annotations = annotations;
     this.#edition += 1;
-    const all = { ...annotations, [`metadata.endpoint.aether.io/${EDITION_TAG}`]: this.edition };
-    await writeFile(`${this.annotationsFile}.new`, JSON.stringify(all));
+    await writeFile(`${this.annotationsFile}.new`, annotationsFile(annotations, this.edition));
     await this.sh(`mv ${this.annotationsFile}.new ${this.annotationsFile}
       ip address add 127.0.0.9/8 dev lo; ip address del 127.0.0.9/8 dev lo`);
   }
@@ -154,9 +153,14 @@ export class RouteHost {
 
   /** Runs a shell script on the host, with its own /etc/hosts. Rejects if a command fails. */
   sh(script: string): Promise<string> {
+    const [binary = "ip", ...rest] = this.shellCommand(script);
+    return runTool(binary, rest);
+  }
+
+  /** Returns the command line that `sh` runs. */
+  shellCommand(script: string): string[] {
     // `ip netns exec` makes a mount namespace, so the machine's own file stays as it is.
     const setup = `mount --bind ${this.hostsFile} /etc/hosts; export RINGWALL_STATE_DIR=${this.stateDir}`;
-    const [binary = "ip", ...rest] = inNetns(this.host.netns, ["sh", "-ec", `${setup}\n${script}`]);
-    return runTool(binary, rest);
+    return inNetns(this.host.netns, ["sh", "-ec", `${setup}\n${script}`]);
   }
 }

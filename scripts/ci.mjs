@@ -14,7 +14,7 @@ import { selectSuites } from "./ci/select-suites.mjs";
 import { killRunningSuites, runAttached } from "./ci/suite-process.mjs";
 import { SUITES } from "./ci/suites.mjs";
 import { describePending, summarize } from "./ci/summary.mjs";
-import { installSystemPackages } from "./ci/system-packages.mjs";
+import { installServers, installSystemPackages } from "./ci/system-packages.mjs";
 
 /** A run that hangs still ends in time to print its results. */
 const RUN_TIMEOUT_MINUTES = { core: 85, full: 300 };
@@ -123,6 +123,8 @@ function chooseSeed(tier) {
 
 function setUp(suites) {
   if (!installSystemPackages(suites.flatMap(({ packages = [] }) => packages))) return false;
+  if (!installServers(suites.flatMap(({ servers = [], isListed }) => (isListed ? [] : servers))))
+    return false;
   const options = { cwd: root, stdio: "inherit" };
   return spawnSync(process.execPath, ["scripts/bootstrap.mjs", "setup"], options).status === 0;
 }

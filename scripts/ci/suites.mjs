@@ -13,6 +13,8 @@ import { existsSync } from "node:fs";
  * @property {string} [beside] Runs at the same time as this suite. One of the two should mostly wait.
  * @property {string} [cleanup] Run after `command`, also if that timed out or was interrupted.
  * @property {string[]} [packages] Debian packages that the suite needs.
+ * @property {string[]} [servers] Debian packages of servers, which only tests outside the core need. They are
+ *   neither started nor enabled.
  * @property {number} [timeoutMinutes] The suite fails after this time. Default: the run's limit.
  * @property {boolean} [singleCheck] The command prints no counts; its exit code is one result.
  * @property {boolean} [background] Runs at the lowest priority beside the other suites. Only for
@@ -129,6 +131,7 @@ export const SUITES = [
       "ethtool",
       "systemd",
     ],
+    servers: ["nginx", "postgresql"],
     timeoutMinutes: 90,
   },
   {

@@ -20,6 +20,9 @@ const DECLARATION =
   /(?:\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n)?(?:export )?interface (\w+) \{\n([\s\S]*?)\n\}/g;
 const MEMBER = /(?:\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\s*)?(?:readonly )?(\w+)(\?)?: ([^;]+);/g;
 
+/** The members that a document may omit, and that its reader fills in. */
+const FILLED_IN: ReadonlySet<string> = new Set(["SplitSpec.weight"]);
+
 /**
  * Extracts a source file's interfaces and their doc comments, which are the only description of the
  * document formats. Regular expressions suffice because the sources are auto-formatted.
@@ -32,7 +35,7 @@ export function readInterfaces(source: string): ReadonlyMap<string, Described> {
       ([, about, member = "", optional, type = ""]): Member => ({
         name: member,
         type,
-        isOptional: optional !== undefined,
+        isOptional: optional !== undefined || FILLED_IN.has(`${name}.${member}`),
         comment: plain(about),
       }),
     );

@@ -121,6 +121,7 @@ function define(
     type: name === "EntrySpec" ? ["object", "string"] : "object",
     additionalProperties: false,
     required: kind === undefined ? required : ["kind", ...required],
+    ...(name === "SplitSpec" && { anyOf: [{ required: ["weight"] }, { required: ["fallback"] }] }),
     properties: {
       ...(kind === undefined ? {} : { kind }),
       ...Object.fromEntries(members.map((member) => [member.name, schemaOf(member)])),

@@ -66,6 +66,17 @@ describe("findFrozenAgents", () => {
     expect(routed("db")).toEqual({});
   });
 
+  it("names the agents of the callers that take a route with resetConnections", () => {
+    const tags = { service: "shop/db" };
+    const split = [{ weight: 1, tags }];
+    const route = { name: "r", sources: [{ role: "*" }], destinations: [tags], split };
+    const resetting = { ...route, resetConnections: true };
+    const inventory = [{ name: "calls", workload: "new", outbounds: ["shop/db"] }];
+    const routed = (...routes: (typeof route)[]) => find(tree([]), tree([], { routes, inventory }));
+    expect(routed(resetting)).toEqual({ frozen: ["new"] });
+    expect(routed(resetting, { ...route, name: "a-winner" })).toEqual({});
+  });
+
   it("tells an agent that a label change freezes from one that was frozen before", () => {
     const inventory = [{ name: "web", workload: "web", labels: { role: "db" } }];
     const agents = find(CLOSED, { ...CLOSED, inventory });

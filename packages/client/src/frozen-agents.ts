@@ -1,18 +1,32 @@
+import { dataplaneOf } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import {
   CLOSED_IN,
   type Configuration,
+  effectiveWorkloads,
   hasClusterRoutes,
   isHostedPod,
   NAMESPACE_LABEL,
   rulesetCompiler,
   type SelectorSpec,
+  type WorkloadSpec,
   workloadRoles,
   workloadSpec,
 } from "@ringwall/policy";
-import { CLUSTER_ROUTES_LEVEL, SCHEMA_LEVEL, schemaLevelOfRules } from "@ringwall/rendered/decide";
-import { callerInbounds, clusterOutbounds, clusterRoutesOf } from "@ringwall/routes";
+import {
+  CLUSTER_ROUTES_LEVEL,
+  RESET_ROUTES_LEVEL,
+  SCHEMA_LEVEL,
+  schemaLevelOfRules,
+} from "@ringwall/rendered/decide";
+import {
+  callerInbounds,
+  clusterOutbounds,
+  clusterRoutesOf,
+  RouteIndex,
+  select,
+} from "@ringwall/routes";
 import type { WorkloadRecord, WorkloadStatus } from "@ringwall/wire";
 import { type BeforeAfter, readConfigurations } from "./before-after.ts";
 import type { Change, FrozenAgents } from "./change.ts";
@@ -36,7 +50,8 @@ interface ScopeLevel {
 
 /**
  * Previews which agents are too old for their policy after a change. The registry and the gateways
- * are asked only if the resulting tree has ordered rules or a route with `clusterIP`. Throws OperatorError.
+ * are asked only if the resulting tree has ordered rules, or a route with `clusterIP` or `resetConnections`.
+ * Throws OperatorError.
  */
 export async function previewFrozenAgents(
   operator: Operator,
@@ -46,7 +61,8 @@ export async function previewFrozenAgents(
     return {};
   }
   const sides = await readConfigurations(operator, change);
-  if (orderedScopes(sides.after).length === 0 && !hasClusterRoutes(sides.after)) return {};
+  const { after } = sides;
+  if (orderedScopes(after).length === 0 && !hasClusterRoutes(after) && !hasResets(after)) return {};
   const [{ workloads }, statuses] = await Promise.all([
     listWorkloads(operator),
     tryListStatus(operator),
@@ -105,6 +121,7 @@ function needsOf(
   const documents = (configuration.kubernetesPolicies ?? []).filter((each) => each.domainNames);
   const specs = records.map(workloadSpec);
   const clusterRoutes = clusterRoutesOf(configuration.routes);
+  const resetting = resettingCallers(configuration, specs);
   return workloadRoles(configuration, specs).map(({ labels }, at) => {
     const spec = specs[at];
     const isRouted =
@@ -114,14 +131,34 @@ function needsOf(
       clusterOutbounds(clusterRoutes, callerInbounds(labels, spec.rows)).length > 0;
     const selects = ({ scope }: Pick<ScopeLevel, "scope">) => matches(scope, labels);
     const isGuest = records[at]?.host !== "";
-    return {
+    const levelOf = () => {
+      if (resetting.has(spec?.id ?? "")) return RESET_ROUTES_LEVEL;
+      if (isRouted) return CLUSTER_ROUTES_LEVEL;
       // A cluster has thousands of pods and rulesets, so skip those that cannot freeze a guest.
-      level: isRouted
-        ? CLUSTER_ROUTES_LEVEL
-        : ((isGuest ? namingScopes : scopes).find(selects)?.level ?? 1),
+      return (isGuest ? namingScopes : scopes).find(selects)?.level ?? 1;
+    };
+    return {
+      level: levelOf(),
       takesDomainNames: NAMESPACE_LABEL in labels && documents.some(selects),
     };
   });
+}
+
+function hasResets({ routes }: Configuration): boolean {
+  return routes.some(({ resetConnections }) => resetConnections);
+}
+
+/** Returns the ids of the workloads for which a route with `resetConnections` wins. */
+function resettingCallers(
+  configuration: Configuration,
+  specs: readonly WorkloadSpec[],
+): ReadonlySet<string> {
+  if (!hasResets(configuration)) return new Set();
+  const index = new RouteIndex(configuration.routes);
+  const callers = effectiveWorkloads(configuration, specs).filter((caller) =>
+    [...select(dataplaneOf(caller), index).values()].some(({ route }) => route?.resetConnections),
+  );
+  return new Set(callers.map(({ workload }) => workload.id));
 }
 
 /** Returns the scopes of the rulesets that have ordered rules, the highest level first. */

@@ -39,7 +39,7 @@ export class Engine {
   readonly #rescopedSets = new MarkSet();
   readonly #placed = new MarkSet();
   #width: ChangeWidth = { bytes: 0, workloads: 0 };
-  #routes: RouteReport = { empty: [], panicking: [], weighted: [] };
+  #routes: RouteReport = { empty: [], panicking: [], refusing: [], fallback: [], weighted: [] };
 
   /** The state of the routes after the last flush. */
   get routes(): RouteReport {

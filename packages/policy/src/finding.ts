@@ -64,6 +64,9 @@ export type FindingRule =
   | "tag-forbidden"
   | "empty"
   | "weight-zero"
+  | "fallback-weight"
+  | "fallback-order"
+  | "fallback-unreachable"
   | "weight"
   | "cluster-ip"
   // Inventory.

@@ -123,12 +123,14 @@ export interface AddressGroupSpec {
 /** Flat tags; a value `*` in a selector matches any value. */
 export type Tags = Readonly<Record<string, string>>;
 
-/** One share of the connections. */
+/** One share of the connections, or a fallback. */
 export interface SplitSpec {
-  /** A whole number. The share is this weight divided by the sum of all weights. */
+  /** A whole number. The share is this weight divided by the sum of all weights. Required, except in a fallback. */
   readonly weight: number;
   /** Tags of the endpoints that receive this share, including `service`. */
   readonly tags: Tags;
+  /** The split gets all calls while no split before it has a healthy endpoint, and otherwise none. Fallbacks come last, and their order counts. Default false. */
+  readonly fallback?: boolean;
 }
 
 /** Which endpoints a caller of a service gets. The most specific route wins. */
@@ -149,6 +151,10 @@ export interface TrafficRouteSpec {
   readonly split: readonly SplitSpec[];
   /** Pods take the route when they dial the destination's Kubernetes Service. Default false. */
   readonly clusterIP?: boolean;
+  /** Refuse calls instead of sending them to endpoints that are failing or expired. Default false. */
+  readonly refuseFailing?: boolean;
+  /** Reset the open connections to an endpoint when the route stops using it. Default false. */
+  readonly resetConnections?: boolean;
 }
 
 /** A Service of the Kubernetes cluster that the registrar follows. */

@@ -36,7 +36,12 @@ export { combineRank, compareRank, type Rank, rank } from "./rank.ts";
 export { RouteIndex, servicesReached } from "./route-index.ts";
 export { IMPLICIT_WEIGHT, implicit, type Selection, select } from "./select.ts";
 export { type SplitShare, splitShares } from "./split-shares.ts";
-export { type EffectiveSplit, effectiveSplits } from "./splits.ts";
+export {
+  type EffectiveSplit,
+  effectiveSplits,
+  type LevelledSplit,
+  levelledSplits,
+} from "./splits.ts";
 export {
   inboundTags,
   SERVICE_TAG,

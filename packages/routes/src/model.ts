@@ -4,11 +4,13 @@ import { type Tags, tagsText } from "./tags.ts";
 /** The mesh of routes and dataplanes that do not specify one. */
 export const DEFAULT_MESH = "default";
 
-/** One weighted part of a route. */
+/** One part of a route: a weighted share of its calls, or a fallback. */
 export interface Split {
-  /** Relative weight, a uint32. A weight of 0 gets no traffic. */
+  /** Relative weight, a uint32. A weight of 0 gets no traffic. A fallback has the weight 0. */
   readonly weight: number;
   readonly tags: Tags;
+  /** If true, the split gets calls only while the splits before it have no healthy endpoint. */
+  readonly fallback?: boolean;
 }
 
 /** An authored traffic route. */
@@ -25,6 +27,10 @@ export interface Route {
   readonly split: readonly Split[];
   /** If true, pods also take the route when they dial a destination's Kubernetes Service. */
   readonly clusterIP?: boolean;
+  /** If true, calls are refused instead of going to endpoints that are failing or expired. */
+  readonly refuseFailing?: boolean;
+  /** If true, open connections to an endpoint are reset when the route stops using it. */
+  readonly resetConnections?: boolean;
 }
 
 /** One service that a dataplane serves. */
@@ -70,5 +76,7 @@ function contentText(route: Route): string {
     texts(route.sources),
     texts(route.destinations),
     splits.sort(compareBytes),
+    route.split.flatMap(({ fallback, tags }) => (fallback ? tagsText(tags) : [])),
+    [route.refuseFailing === true, route.resetConnections === true],
   ]);
 }

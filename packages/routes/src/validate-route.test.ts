@@ -34,6 +34,23 @@ describe("validateRoute", () => {
     );
   });
 
+  const to = (zone?: string) => ({ service: "redis", ...(zone && { zone }) });
+  const weighted = (zone?: string, weight = 1) => ({ weight, tags: to(zone) });
+  const fallback = (zone?: string) => ({ weight: 0, fallback: true, tags: to(zone) });
+
+  it.each([
+    [[weighted("a"), fallback("b"), fallback("*"), fallback()], []],
+    [[weighted("a"), weighted("b", 0), fallback("b")], []],
+    [[weighted("a"), { ...fallback("b"), weight: 5 }], ["split[1].weight fallback-weight"]],
+    [[fallback("b"), weighted("a")], ["split[0] fallback-order"]],
+    [[fallback("b")], ["split weight-zero"]],
+    [[weighted(), fallback("b")], ["split[1].tags fallback-unreachable"]],
+    [[weighted("a"), fallback("*"), fallback("b")], ["split[2].tags fallback-unreachable"]],
+  ])("of the fallbacks in %j, reports %j", (split, expected) => {
+    const findings = validateRoute({ ...GOOD, split });
+    expect(findings.map(({ path, code }) => `${path} ${code}`)).toEqual(expected);
+  });
+
   it("does not mistake an inherited property for the service tag", () => {
     const tags = Object.create({ service: "redis" });
     expect(validateRoute({ ...GOOD, sources: [tags] }).map(({ code }) => code)).toEqual([

@@ -1,5 +1,5 @@
-import type { Route } from "./model.ts";
-import { SERVICE_TAG, serviceOf, sortedKeys, type Tags } from "./tags.ts";
+import type { Route, Split } from "./model.ts";
+import { SERVICE_TAG, selectorMatches, serviceOf, sortedKeys, type Tags } from "./tags.ts";
 
 /**
  * Stable codes of route validation errors.
@@ -10,6 +10,9 @@ import { SERVICE_TAG, serviceOf, sortedKeys, type Tags } from "./tags.ts";
  * - `tag-forbidden`: a destination has a tag other than the service tag
  * - `empty`: a key or value is empty
  * - `weight-zero`: the weights sum to 0
+ * - `fallback-weight`: a fallback has a weight
+ * - `fallback-order`: a fallback is not after all weighted splits
+ * - `fallback-unreachable`: an earlier split has all endpoints of a fallback
  */
 export type RouteFindingCode =
   | "need-one"
@@ -18,7 +21,10 @@ export type RouteFindingCode =
   | "only-service"
   | "tag-forbidden"
   | "empty"
-  | "weight-zero";
+  | "weight-zero"
+  | "fallback-weight"
+  | "fallback-order"
+  | "fallback-unreachable";
 
 /** One validation error of an authored route. */
 export interface RouteFinding {
@@ -40,6 +46,10 @@ const MESSAGES: Readonly<Record<RouteFindingCode, string>> = {
   "tag-forbidden": `is not allowed; a destination has only the ${SERVICE_TAG} tag`,
   empty: "is empty; keys and values must not be empty",
   "weight-zero": "has weights that sum to 0; give at least one split a weight above 0",
+  "fallback-weight": "is not allowed; a fallback gets all calls or none, so remove the weight",
+  "fallback-order": "is a fallback, and must come after all splits with a weight",
+  "fallback-unreachable":
+    "match only endpoints of an earlier split, so this fallback would never get a call",
 };
 
 /**
@@ -47,6 +57,7 @@ const MESSAGES: Readonly<Record<RouteFindingCode, string>> = {
  * - at least one source, each with a service tag, or with `allowsLabelSources`, any tag;
  * - at least one destination, each with only the service tag;
  * - at least one split, each with a service tag, and a total weight above 0;
+ * - its fallbacks last, each without a weight, and with endpoints that no earlier split has;
  * - no empty keys or values.
  */
 export function validateRoute(
@@ -62,12 +73,33 @@ export function validateRoute(
     ...listFindings("destinations", destinations.length),
     ...destinations.flatMap((tags, at) => destinationFindings(`destinations[${at}]`, tags)),
     ...listFindings("split", split.length),
-    ...split.flatMap(({ tags }, at) => tagFindings(`split[${at}].tags`, tags)),
+    ...split.flatMap((each, at) => [
+      ...tagFindings(`split[${at}].tags`, each.tags),
+      ...(each.fallback ? fallbackFindings(each, at, split) : []),
+    ]),
   ];
-  if (split.length > 0 && split.every(({ weight }) => weight === 0)) {
+  if (split.length > 0 && split.every(({ weight, fallback }) => weight === 0 || fallback)) {
     findings.push(finding("split", "weight-zero"));
   }
   return findings;
+}
+
+function fallbackFindings(
+  { weight, tags }: Split,
+  at: number,
+  split: readonly Split[],
+): RouteFinding[] {
+  const path = `split[${at}]`;
+  const isEarly = split.slice(at).some(({ fallback }) => !fallback);
+  const isCovered = split
+    .slice(0, at)
+    .filter((earlier) => earlier.weight > 0 || earlier.fallback)
+    .some((each) => serviceOf(each.tags) === serviceOf(tags) && selectorMatches(each.tags, tags));
+  return [
+    ...(weight === 0 ? [] : [finding(`${path}.weight`, "fallback-weight")]),
+    ...(isEarly ? [finding(path, "fallback-order")] : []),
+    ...(isCovered ? [finding(`${path}.tags`, "fallback-unreachable")] : []),
+  ];
 }
 
 function listFindings(path: string, length: number): RouteFinding[] {

@@ -66,8 +66,8 @@ function policyBytes(
   const orderedRules = rules.flatMap((rule) =>
     rule.ordered ? { match: match(rule), ...rule.ordered } : [],
   );
-  const outboundRoutes = routes.map(({ outbound, provenance, v4, v6, splits, clusterService }) => ({
-    ...(clusterService && { clusterService }),
+  const outboundRoutes = routes.map(({ outbound, provenance, v4, v6, splits, ...options }) => ({
+    ...options,
     outbound,
     route: provenance,
     virtualAddressV4: v4,

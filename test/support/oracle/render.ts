@@ -130,8 +130,8 @@ class Encoder {
       orderedRules: rules.flatMap((rule) =>
         rule.ordered ? { match: match(rule), ...rule.ordered } : [],
       ),
-      routes: routes.map(({ outbound, provenance, v4, v6, splits, clusterService }) => ({
-        ...(clusterService && { clusterService }),
+      routes: routes.map(({ outbound, provenance, v4, v6, splits, ...options }) => ({
+        ...options,
         outbound,
         route: provenance,
         virtualAddressV4: v4,

@@ -5,6 +5,8 @@ import { byBytes } from "./inventory.ts";
 /** One port of one address of one workload, as a candidate of one split. */
 export interface Candidate {
   readonly split: string;
+  /** 0 in a weighted split, and higher with each fallback. */
+  readonly level: number;
   readonly workload: string;
   /** Such as `tcp/80`. */
   readonly dialled: string;
@@ -17,6 +19,14 @@ export interface Candidate {
 interface Split {
   readonly key: string;
   readonly weight: number;
+  readonly level: number;
+}
+
+/** What a route's document says about failures. */
+export interface Options {
+  readonly hasFallback: boolean;
+  readonly refuseFailing: boolean;
+  readonly resetConnections: boolean;
 }
 
 /**
@@ -24,7 +34,7 @@ interface Split {
  * `published`, callers dial that port at `address`, which is the host's.
  */
 export function candidatesAt(
-  split: string,
+  { key: split, level }: Split,
   workload: WorkloadSpec,
   row: RowSpec,
   {
@@ -51,21 +61,32 @@ export function candidatesAt(
     const protocol = dialled.startsWith("udp") ? 2 : 1;
     if (published && (published.port !== port || published.protocol !== protocol)) return [];
     const text = dialled.replace("/", `/${host}:${published?.hostPort ?? port}@`);
-    return { split, workload: id, dialled, family, weight: row.weight, health, text };
+    return { split, level, workload: id, dialled, family, weight: row.weight, health, text };
   });
 }
 
-/** Applies the panic rule. */
-export function inUse(all: readonly Candidate[]): Candidate[] {
+/** Applies the order of the fallbacks, and the panic rule. */
+export function inUse(candidates: readonly Candidate[], options: Options): Candidate[] {
+  const ignoresRestarts = options.hasFallback || options.resetConnections;
+  const all = candidates.map(
+    (one): Candidate =>
+      ignoresRestarts && one.health === "stopped" ? { ...one, health: "healthy" } : one,
+  );
+  const isUnheard = ({ health }: Candidate) => health === "stopped" || health === "silent";
+  const count = (some: readonly Candidate[]) => new Set(some.map((each) => each.workload)).size;
   return all.filter((one) => {
     const port = all.filter(({ dialled }) => dialled === one.dialled);
-    const isUnheard = ({ health }: Candidate) => health === "stopped" || health === "silent";
-    const count = (some: readonly Candidate[]) => new Set(some.map((each) => each.workload)).size;
-    const healthy = port.filter(({ health }) => health === "healthy");
-    if (healthy.length === 0) return isUnheard(one) || !port.some(isUnheard);
-    if (!isUnheard(one)) return one.health === "healthy";
     const counted = port.filter(({ health }) => health !== "expired");
-    if (count(port.filter(isUnheard)) > count(counted) / 2) return true;
+    const areMostUnheard = count(port.filter(isUnheard)) > count(counted) / 2;
+    const grade = (each: Candidate) => {
+      if (isUnheard(each)) return areMostUnheard ? 0 : 1;
+      return each.health === "healthy" ? 0 : 2;
+    };
+    if (grade(one) === 2 && options.refuseFailing) return false;
+    const isBetter = (other: Candidate) =>
+      (grade(other) - grade(one) || other.level - one.level) < 0;
+    if (!port.some(isBetter)) return true;
+    const healthy = port.filter(({ health }) => health === "healthy");
     const siblings = healthy.filter(({ split }) => split === one.split);
     const stays = siblings.length > 0 ? siblings : healthy;
     return one.health === "stopped" && stays.every(({ family }) => family !== one.family);
@@ -73,15 +94,25 @@ export function inUse(all: readonly Candidate[]): Candidate[] {
 }
 
 /** Returns the families that get a virtual address. */
-export function familiesOf(used: readonly Candidate[]): readonly (4 | 6)[] {
-  if (used.length === 0) return [4];
-  const reaches = (wanted: 4 | 6) =>
-    used.every((one) =>
-      used.some(
-        ({ split, dialled, family }) =>
-          split === one.split && dialled === one.dialled && family === wanted,
-      ),
+export function familiesOf(
+  all: readonly Candidate[],
+  used: readonly Candidate[],
+  { hasFallback, refuseFailing }: Options,
+): readonly (4 | 6)[] {
+  const failsOver = hasFallback || refuseFailing;
+  const counted = failsOver ? all : used;
+  if (counted.length === 0) return [4];
+  const waysTo = (one: Candidate) => {
+    const split = counted.filter(
+      (each) => each.split === one.split && each.dialled === one.dialled,
     );
+    if (!failsOver) return split;
+    const own = split.filter(({ workload }) => workload === one.workload);
+    const passing = own.filter(({ health }) => health !== "failing");
+    return passing.length > 0 ? passing : own;
+  };
+  const reaches = (wanted: 4 | 6) =>
+    counted.every((one) => waysTo(one).some(({ family }) => family === wanted));
   return reaches(4) === reaches(6) ? [4, 6] : [reaches(4) ? 4 : 6];
 }
 
@@ -95,10 +126,10 @@ export function renderedSplits(splits: readonly Split[], used: readonly Candidat
         split === one.split && dialled === one.dialled && family === one.family,
     );
   const isUneven = (one: Candidate) => rivals(one).some(({ weight }) => weight !== one.weight);
-  const total = splits.reduce((sum, { weight }) => sum + weight, 0);
   const isScaled = used.some(isUneven);
-  const rendered = new Map<string, Split & { endpoints: string[] }>();
-  for (const { key, weight } of splits) {
+  const rendered = new Map<string, Omit<Split, "level"> & { endpoints: string[] }>();
+  for (const { key, weight, level } of splits) {
+    const total = splits.reduce((sum, each) => sum + (each.level === level ? each.weight : 0), 0);
     const own = used.filter(({ split }) => split === key);
     const part = (fraction: number) => Math.max(1, Math.round(((1e9 * weight) / total) * fraction));
     if (!own.some(isUneven)) {

@@ -30,6 +30,7 @@ export interface OracleRoute {
     readonly endpoints: readonly string[];
   }[];
   readonly clusterService?: { addresses: string[]; ports: string[] };
+  readonly resetConnections?: true;
 }
 
 /** Returns a function that renders a workload's routes, sorted by outbound in byte order. */
@@ -55,10 +56,14 @@ export function routesOf(
     const found = known.get(key);
     if (found !== undefined) return found;
     const splits = splitsOf(route?.split ?? [{ weight: 100, tags: { service: outbound } }]);
-    const used = inUse(
-      splits.flatMap((split) => candidatesOf(split, members, quarantined, caller)),
-    );
-    const families = familiesOf(used);
+    const options = {
+      hasFallback: splits.some(({ level }) => level > 0),
+      refuseFailing: route?.refuseFailing === true,
+      resetConnections: route?.resetConnections === true,
+    };
+    const all = splits.flatMap((split) => candidatesOf(split, members, quarantined, caller));
+    const used = inUse(all, options);
+    const families = familiesOf(all, used, options);
     const { v4 = "", v6 = "" } = virtual.get(outbound) ?? {};
     const rendered = {
       outbound,
@@ -66,6 +71,7 @@ export function routesOf(
       v4: families.includes(4) ? v4 : "",
       v6: families.includes(6) ? v6 : "",
       splits: renderedSplits(splits, used),
+      ...(options.resetConnections && { resetConnections: true as const }),
     };
     known.set(key, rendered);
     return rendered;
@@ -170,30 +176,32 @@ function tagsOf(row: RowSpec, labels: Labels): Tags {
 }
 
 function splitsOf(split: TrafficRouteSpec["split"]) {
-  const byKey = new Map<string, { key: string; weight: number; tags: Tags }>();
-  for (const { weight, tags } of split) {
-    const key = Object.keys(tags)
-      .sort(byBytes)
-      .map((name) => `${name}=${tags[name]}`)
-      .join(",");
-    if (weight > 0 && tags.service !== undefined) {
-      byKey.set(key, { key, weight: weight + (byKey.get(key)?.weight ?? 0), tags });
-    }
+  const keyed = split
+    .filter(({ tags }) => tags.service !== undefined)
+    .map((each) => {
+      const names = Object.keys(each.tags).sort(byBytes);
+      return { ...each, key: names.map((name) => `${name}=${each.tags[name]}`).join(",") };
+    });
+  const byKey = new Map<string, { key: string; weight: number; tags: Tags; level: number }>();
+  for (const { key, weight, tags, fallback } of keyed) {
+    if (weight > 0 && !fallback)
+      byKey.set(key, { key, weight: weight + (byKey.get(key)?.weight ?? 0), tags, level: 0 });
   }
-  const splits = [...byKey.values()].sort((a, b) => byBytes(a.key, b.key));
-  const divisor = Math.max(1, ...splits.map(({ weight }) => weight / 4_294_967_295));
-  return splits.map((each) => ({
-    ...each,
-    weight: divisor === 1 ? each.weight : Math.max(1, Math.round(each.weight / divisor)),
-  }));
+  const divisor = Math.max(1, ...[...byKey.values()].map(({ weight }) => weight / 4_294_967_295));
+  for (const each of byKey.values()) each.weight = Math.max(1, Math.round(each.weight / divisor));
+  for (const [at, { key, tags, fallback }] of keyed.entries()) {
+    if (fallback && !byKey.has(key)) byKey.set(key, { key, weight: 100, tags, level: at + 1 });
+  }
+  return [...byKey.values()];
 }
 
 function candidatesOf(
-  { key, tags }: { readonly key: string; readonly tags: Tags },
+  split: ReturnType<typeof splitsOf>[number],
   members: readonly Member[],
   quarantined: Quarantined,
   caller: WorkloadSpec,
 ): Candidate[] {
+  const { tags } = split;
   const taken = localAround(caller, members).map(bareAddressText);
   const found: Candidate[] = [];
   for (const { workload, labels } of members) {
@@ -205,7 +213,7 @@ function candidatesOf(
         const address = bareAddressText(listed);
         if (address === undefined || quarantined.addresses.includes(address)) continue;
         const at = (socket: Parameters<typeof candidatesAt>[3]) =>
-          found.push(...candidatesAt(key, workload, row, socket));
+          found.push(...candidatesAt(split, workload, row, socket));
         const { local, host } = workload;
         if (!local?.addresses.includes(listed) || host === (caller.host ?? caller.id)) {
           at({ listed, address });

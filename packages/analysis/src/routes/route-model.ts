@@ -31,19 +31,18 @@ import {
   callerInbounds,
   clusterPortShares,
   type Dataplane,
-  type EffectiveSplit,
-  effectiveSplits,
   type Family,
   formatEndpoint,
   implicit,
   inboundTags,
+  type LevelledSplit,
+  levelledSplits,
   type PortShares,
   portShares,
   type Route,
   RouteIndex,
   routeName,
   type Selection,
-  type Split,
   select,
   selectorMatches,
   serviceOf,
@@ -84,7 +83,7 @@ export interface ExcludedEndpoint {
 }
 
 /** A split, and the endpoints that the route uses for it. */
-export interface RoutedSplit extends EffectiveSplit {
+export interface RoutedSplit extends LevelledSplit {
   /** The number of their workloads. */
   readonly endpoints: number;
   readonly families: readonly Family[];
@@ -182,11 +181,8 @@ export class RouteModel {
     return this.#resolved(service, implicit(service));
   }
 
-  #resolved(
-    service: string,
-    { route, split }: Selection,
-    caller?: EffectiveWorkload,
-  ): ResolvedRoute {
+  #resolved(service: string, selection: Selection, caller?: EffectiveWorkload): ResolvedRoute {
+    const { route, split } = selection;
     const takesClusterIp =
       route?.clusterIP === true && caller !== undefined && isHostedPod(caller.workload);
     const host = caller === undefined ? "" : siteOf(caller.workload);
@@ -195,7 +191,7 @@ export class RouteModel {
     const key = `${service} ${route && routeName(route)} ${takesClusterIp} ${site}`;
     const resolved = this.#routes.get(key) ?? {
       route,
-      ...this.#resolve(service, split, takesClusterIp, site),
+      ...this.#resolve(service, selection, takesClusterIp, site),
     };
     this.#routes.set(key, resolved);
     return resolved;
@@ -203,17 +199,23 @@ export class RouteModel {
 
   #resolve(
     service: string,
-    split: readonly Split[],
+    { route, split }: Selection,
     takesClusterIp: boolean,
     site: string,
   ): Omit<ResolvedRoute, "route"> {
     /** The workload behind each endpoint: the healthiest, if several have its address. */
     const owners = new Map<string, Owner>();
-    const candidates = effectiveSplits(split).map((each) => ({
+    const candidates = levelledSplits(split).map((each) => ({
       ...each,
       groups: this.#groupsOf(each.tags, site, owners),
     }));
-    const { splits: planned, families, isMixed, state, ambiguousPorts } = planRoute(candidates);
+    const {
+      splits: planned,
+      families,
+      isMixed,
+      state,
+      ambiguousPorts,
+    } = planRoute(candidates, route);
     const virtual = this.addresses.get(service) ?? assignVirtualAddresses([service]).get(service);
     const rendered = portShares({
       virtualAddressV4: (families.includes(4) && virtual?.v4) || "",
@@ -276,7 +278,7 @@ export class RouteModel {
   }
 
   #excluded(
-    splits: readonly EffectiveSplit[],
+    splits: readonly LevelledSplit[],
     ports: readonly RoutedPort[],
     site: string,
   ): ExcludedEndpoint[] {

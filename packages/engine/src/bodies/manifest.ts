@@ -1,5 +1,10 @@
 import type { PortSpan } from "@ringwall/policy";
-import { type WireWriter, writeClusterService, writeOrdering } from "@ringwall/rendered";
+import {
+  type WireWriter,
+  writeClusterService,
+  writeOrdering,
+  writeResetConnections,
+} from "@ringwall/rendered";
 import type { Decision } from "../routes/decisions.ts";
 import { type CompiledRule, renderedRuleId } from "../rules/ruleset.ts";
 import type { FlushPhase } from "../store/string-sets.ts";
@@ -125,6 +130,7 @@ function encodeRoute(
     writer.end(inner);
   }
   writeClusterService(writer, cluster);
+  writeResetConnections(writer, decision.options.resetConnections);
   writer.end(begun);
 }
 

@@ -7,6 +7,7 @@ import {
   WireWriter,
   writeClusterService,
   writeOrdering,
+  writeResetConnections,
 } from "@ringwall/rendered";
 import type { PeerView } from "../peers/site-peers.ts";
 import type { Decision, RouteContent } from "../routes/decisions.ts";
@@ -115,6 +116,7 @@ function routeBytes(decision: Decision, sets: BodySets): number {
   const { v4, v6, splits, cluster } = content.now;
   scratch.reset();
   writeClusterService(scratch, cluster);
+  writeResetConnections(scratch, decision.options.resetConnections);
   const texts = [outbound, provenance, v4, v6].filter((text) => text !== "");
   return (
     scratch.length +

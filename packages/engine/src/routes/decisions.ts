@@ -1,7 +1,8 @@
 import { type ClusterServiceSpec, clusterTakeover } from "@ringwall/policy";
 import {
   type ClusterTakeover,
-  effectiveSplits,
+  type LevelledSplit,
+  levelledSplits,
   routeName,
   type Selection,
   serviceOf,
@@ -13,7 +14,7 @@ import { Links } from "../store/links.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
 import type { FlushPhase } from "../store/string-sets.ts";
 import type { Bucket, EndpointBuckets } from "./buckets.ts";
-import { planRoute, type RouteState } from "./plan-route.ts";
+import { planRoute, type RouteOptions, type RouteState } from "./plan-route.ts";
 import type { VirtualNames } from "./virtual-names.ts";
 
 /** The part of a rendered route that follows its endpoints. */
@@ -38,15 +39,16 @@ export interface Decision {
   readonly provenance: string;
   /** True if the callers are pods, and the route has `clusterIP`. */
   readonly takesClusterIp: boolean;
-  /** The splits as they are declared, in byte order of their keys. */
-  readonly declared: readonly {
-    readonly key: string;
-    readonly weight: number;
-    readonly bucket: Bucket;
-  }[];
+  readonly options: Required<RouteOptions>;
+  /** The splits as they are declared. */
+  readonly declared: readonly (Omit<LevelledSplit, "tags"> & { readonly bucket: Bucket })[];
   readonly content: Record<FlushPhase, RouteContent>;
   state: RouteState;
   isWeighted: boolean;
+  /** True if `refuseFailing` refuses the calls to some port. */
+  isRefusing: boolean;
+  /** True if the calls to some port have moved to a fallback. */
+  isOnFallback: boolean;
   /** Cached encoding of the route as a BodyManifest field. Cleared when the route changes. */
   encoded: Uint8Array | undefined;
 }
@@ -83,7 +85,7 @@ export class RouteDecisions {
     this.#deps = deps;
   }
 
-  /** The decisions that are weighted or not healthy. Some may have lost their last caller. */
+  /** The decisions that have something to report. Some may have lost their last caller. */
   get notable(): ReadonlySet<Decision> {
     return this.#notable;
   }
@@ -101,21 +103,24 @@ export class RouteDecisions {
     const siteFor = (tags: Tags) => (buckets.local.isLocal(serviceOf(tags) ?? "") ? site : "");
     const provenance = route === undefined ? "" : routeName(route);
     const takesClusterIp = isPod && route?.clusterIP === true;
-    const key = `${outbound} ${provenance} ${takesClusterIp} ${split.map(({ tags }) => siteFor(tags))} ${JSON.stringify(split)}`;
+    const { refuseFailing = false, resetConnections = false } = route ?? {};
+    const key = `${outbound} ${provenance} ${takesClusterIp} ${refuseFailing} ${resetConnections} ${split.map(({ tags }) => siteFor(tags))} ${JSON.stringify(split)}`;
     return this.#decisions.hold(key, (index) => {
       const decision: Decision = {
         index,
         outbound,
         provenance,
         takesClusterIp,
-        declared: effectiveSplits(split).map(({ tags, key: text, weight }) => ({
-          key: text,
-          weight,
+        options: { refuseFailing, resetConnections },
+        declared: levelledSplits(split).map(({ tags, ...declared }) => ({
+          ...declared,
           bucket: buckets.hold(tags, siteFor(tags)),
         })),
         content: { before: NO_CONTENT, now: NO_CONTENT },
         state: "healthy",
         isWeighted: false,
+        isRefusing: false,
+        isOnFallback: false,
         encoded: undefined,
       };
       this.#byOutbound.add(outbound, decision);
@@ -198,13 +203,18 @@ export class RouteDecisions {
   /** Returns true if the decision gets other addresses, splits or sets. */
   #replan(decision: Decision): boolean {
     const { buckets, names } = this.#deps;
-    const { splits, families, state, isWeighted, ambiguousPorts } = planRoute(
+    const plan = planRoute(
       decision.declared.map((split) => ({ ...split, groups: split.bucket.groups.all })),
+      decision.options,
     );
+    const { splits, families, state, isWeighted, ambiguousPorts } = plan;
     decision.state = state;
     decision.isWeighted = isWeighted;
-    if (state === "healthy" && !isWeighted) this.#notable.delete(decision);
-    else this.#notable.add(decision);
+    decision.isRefusing = plan.refusedPorts.length > 0;
+    decision.isOnFallback = plan.fallbackPorts.length > 0;
+    if (state !== "healthy" || isWeighted || decision.isRefusing || decision.isOnFallback)
+      this.#notable.add(decision);
+    else this.#notable.delete(decision);
     const { v4, v6 } = names.of(decision.outbound) ?? NO_CONTENT;
     const former = decision.content.now;
     const next = {

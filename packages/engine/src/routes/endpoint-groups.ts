@@ -75,6 +75,28 @@ export function endpointsOf(groups: readonly EndpointGroup[]): string[] {
   return [...new Set(groups.flatMap(({ endpoints }) => [...endpoints.keys()]))];
 }
 
+export function hasFamily(groups: readonly EndpointGroup[], wanted: Family): boolean {
+  return groups.some(({ family }) => family === wanted);
+}
+
+/**
+ * Returns the dialled ports of `groups` that `others` neither serve nor stand in for. They stand in for a
+ * port if one of theirs leads to the same sockets in `groups`, as 80 does for 8080 with the mapping `80:8080`.
+ */
+export function portsMissingIn(
+  groups: readonly EndpointGroup[],
+  others: readonly EndpointGroup[],
+): string[] {
+  const served = new Set(others.map(({ port }) => port));
+  const missing = groups.filter(({ port }) => !served.has(port));
+  if (missing.length === 0) return [];
+  const socketsOf = (some: readonly EndpointGroup[]) =>
+    endpointsOf(some).map((text) => text.slice(0, text.lastIndexOf("@")));
+  const reached = new Set(socketsOf(groups.filter(({ port }) => served.has(port))));
+  const lost = missing.filter((group) => socketsOf([group]).some((one) => !reached.has(one)));
+  return [...new Set(lost.map(({ port }) => port))].sort();
+}
+
 function adjust<Key>(counts: Map<Key, number>, key: Key, by: 1 | -1): void {
   const count = (counts.get(key) ?? 0) + by;
   if (count === 0) counts.delete(key);

@@ -1,5 +1,5 @@
-import type { Configuration, WorkloadSpec } from "@ringwall/policy";
-import { expect, it } from "vitest";
+import type { Configuration, TrafficRouteSpec, WorkloadSpec } from "@ringwall/policy";
+import { describe, expect, it } from "vitest";
 import { renderPolicies } from "../testing/render-policies.ts";
 
 const STATES = {
@@ -8,6 +8,9 @@ const STATES = {
   silent: { silence: "silent" },
   stale: { presence: "stale" },
   failing: { passing: [] },
+  "silent and failing": { silence: "silent", passing: [] },
+  "stopped and failing": { silence: "stopped", passing: [] },
+  "expired and failing": { presence: "expired", mayReturn: true, passing: [] },
   expired: { presence: "expired", mayReturn: true },
   revoked: { presence: "expired" },
   draining: { presence: "draining" },
@@ -38,7 +41,7 @@ const BASE = {
   enforced: false,
 } as const;
 
-function routeTo(servers: readonly Partial<WorkloadSpec>[]) {
+function routeTo(servers: readonly Partial<WorkloadSpec>[], routes: TrafficRouteSpec[] = []) {
   const specs = servers.map((more, at) => ({
     ...BASE,
     id: `s${at}`,
@@ -46,8 +49,8 @@ function routeTo(servers: readonly Partial<WorkloadSpec>[]) {
     rows: [ROW],
     ...more,
   }));
-  const caller = { ...BASE, id: "web", outbounds: ["shop/api"] };
-  return renderPolicies(NONE, [caller, ...specs]).get("web")?.outboundRoutes[0];
+  const caller = { ...BASE, id: "web", labels: { role: "web" }, outbounds: ["shop/api"] };
+  return renderPolicies({ ...NONE, routes }, [caller, ...specs]).get("web")?.outboundRoutes[0];
 }
 
 it.each<[State[], State[]]>([
@@ -90,4 +93,91 @@ it("renders equal weights as one split, and unequal ones as a split for each", (
     ["service=shop/api#tcp/80/ipv4/100", 2e8],
     ["service=shop/api#tcp/80/ipv4/800", 8e8],
   ]);
+});
+
+const TAGS = { service: "shop/api" };
+
+/** Returns a route whose first zone has the weight, and whose other zones are its fallbacks. */
+function zoned(zones: string, options: Partial<TrafficRouteSpec> = {}): TrafficRouteSpec[] {
+  const split = [...zones].map((zone, at) => ({
+    tags: { ...TAGS, zone },
+    ...(at === 0 ? { weight: 1 } : { weight: 0, fallback: true }),
+  }));
+  return [{ name: "r", sources: [{ role: "web" }], destinations: [TAGS], split, ...options }];
+}
+
+const inZone = (zone: string, more: Partial<WorkloadSpec> = {}) => ({ labels: { zone }, ...more });
+const endpointsOf = (route: ReturnType<typeof routeTo>) =>
+  route?.splits.flatMap(({ endpoints }) => endpoints) ?? [];
+const serversOf = (route: ReturnType<typeof routeTo>) =>
+  endpointsOf(route).map((text) => Number(/(\d+):/.exec(text)?.[1]));
+
+describe("a route with fallbacks", () => {
+  it.each<[State[], number[], number[]]>([
+    [["healthy", "healthy", "healthy"], [0], [0]],
+    [["failing", "healthy", "healthy"], [1], [1]],
+    [["draining", "failing", "healthy"], [2], [2]],
+    [["stopped", "healthy", "healthy"], [0], [0]],
+    [["silent", "healthy", "healthy"], [1], [1]],
+    [["silent", "silent", "healthy"], [0], [0]],
+    [["healthy", "silent", "silent"], [0], [0]],
+    [["failing", "silent", "failing"], [1], [1]],
+    [["draining", "failing", "failing"], [1], []],
+    [["expired", "failing", "failing"], [0], []],
+    [["silent and failing", "expired and failing", "stopped and failing"], [0], []],
+  ])("of the levels %j uses %j, and with refuseFailing %j", (states, used, refusing) => {
+    // The order of the fallbacks is not that of their keys.
+    const servers = states.map((state, at) => inZone("cba"[at] ?? "", STATES[state]));
+    expect(serversOf(routeTo(servers, zoned("cba")))).toEqual(used);
+    expect(serversOf(routeTo(servers, zoned("cba", { refuseFailing: true })))).toEqual(refusing);
+  });
+
+  it("chooses the level for each port", () => {
+    const rows = [{ ...ROW, ports: [80, 81], portClasses: { 80: 1, 81: 1 } }];
+    expect(endpointsOf(routeTo([inZone("a"), inZone("b", { rows })], zoned("ab")))).toEqual([
+      "tcp/10.0.0.0:80@80",
+      "tcp/10.0.0.1:81@81",
+    ]);
+  });
+});
+
+describe("the address families of a route that fails over", () => {
+  const REFUSING = zoned("a", { refuseFailing: true });
+  const familiesOf = (...args: Parameters<typeof routeTo>) => {
+    const route = routeTo(...args);
+    return [route?.virtualAddressV4 && 4, route?.virtualAddressV6 && 6].filter(Boolean);
+  };
+
+  it.each([
+    [
+      ["10.0.0.1", "fd00::1"],
+      ["10.0.0.2", "fd00::2"],
+      [4, 6],
+    ],
+    [["10.0.0.1", "fd00::1"], ["10.0.0.2"], [4]],
+    [["fd00::1"], ["fd00::2"], [6]],
+  ])("with a primary at %j and a standby at %j stay %j", (first, second, families) => {
+    for (const [routes, zone] of [
+      [REFUSING, "a"],
+      [zoned("ab"), "b"],
+    ] as const) {
+      for (const primary of [first, [], second]) {
+        const at = (addresses: string[]) => ({ addresses, passing: primary });
+        const servers = [inZone("a", at(first)), inZone(zone, at(second))];
+        expect(familiesOf(servers, routes)).toEqual(families);
+      }
+    }
+  });
+
+  it("leave out one in which the primary's check fails", () => {
+    const server = inZone("a", { addresses: ["10.0.0.1", "fd00::1"], passing: ["10.0.0.1"] });
+    expect(familiesOf([server], REFUSING)).toEqual([4]);
+  });
+});
+
+it("with resetConnections, a route sets the flag and does not change when an agent restarts", () => {
+  const routes = zoned("a", { resetConnections: true });
+  const route = routeTo([inZone("a"), inZone("a")], routes);
+  expect(route?.resetConnections).toBe(true);
+  expect(routeTo([inZone("a"), inZone("a", STATES.stopped)], routes)).toEqual(route);
 });

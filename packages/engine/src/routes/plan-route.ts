@@ -2,114 +2,105 @@
 
 import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
-import type { Health } from "@ringwall/policy";
-import type { Family } from "@ringwall/routes";
-import { type EndpointGroup, endpointsOf } from "./endpoint-groups.ts";
+import type { Route } from "@ringwall/routes";
+import { chooseEndpoints, type PortPart } from "./choose-endpoints.ts";
+import { type EndpointGroup, endpointsOf, portsMissingIn } from "./endpoint-groups.ts";
+import { familiesOfSplits, familiesOfWorkloads, type OfferedFamilies } from "./offered-families.ts";
 
 /** A split with all endpoints that match its tags. */
 export interface CandidateSplit {
   readonly key: string;
   readonly weight: number;
+  /** A fallback's position, from 1. Absent for a weighted split. */
+  readonly level?: number;
   readonly groups: readonly EndpointGroup[];
 }
 
 /** A split as it is rendered: a candidate's endpoints that are in use, or a part of them. */
-export interface PlannedSplit<Candidate> extends CandidateSplit {
+export interface PlannedSplit<Candidate> extends Omit<CandidateSplit, "level"> {
   readonly candidate: Candidate;
 }
+
+export type RouteOptions = Pick<Route, "refuseFailing" | "resetConnections">;
 
 /** A route panics if it uses endpoints that are not healthy, for lack of enough others. */
 export type RouteState = "healthy" | "panicking" | "empty";
 
-export interface RoutePlan<Candidate> {
+export interface RoutePlan<Candidate> extends OfferedFamilies {
   /** In byte order of their keys. */
   readonly splits: readonly PlannedSplit<Candidate>[];
-  /** The families that get a virtual address. */
-  readonly families: readonly Family[];
-  /** True if no family reaches every split, so that a caller's family decides its shares. */
-  readonly isMixed: boolean;
   /** True if some split's endpoints have different weights. */
   readonly isWeighted: boolean;
   readonly state: RouteState;
+  /** True if the route has a fallback or `refuseFailing`, so that some endpoints may stand by. */
+  readonly failsOver: boolean;
+  /** The ports whose calls `refuseFailing` refuses now, such as `tcp/80`. */
+  readonly refusedPorts: readonly string[];
+  /** The ports whose calls have moved to a fallback. */
+  readonly fallbackPorts: readonly string[];
   /** The ports that lead elsewhere at some pod's Kubernetes Service than in the route. */
   readonly ambiguousPorts: readonly string[];
 }
 
-const FAMILIES: readonly Family[] = [4, 6];
-/** The sum of a route's weights, once a split is divided by its endpoints' weights. */
+/** The sum of a level's weights, once a split is divided by its endpoints' weights. */
 const WEIGHT_SCALE = 1e9;
-const UNHEARD: readonly Health[] = ["stopped", "silent"];
-
-/** For one port: the groups of each split that serves it. */
-type PortGroups = readonly (readonly EndpointGroup[])[];
+/** A fallback is alone on its ports, so any weight above 0 gives it all their calls. */
+const FALLBACK_WEIGHT = 100;
 
 export function planRoute<Candidate extends CandidateSplit>(
   candidates: readonly Candidate[],
+  { refuseFailing = false, resetConnections = false }: RouteOptions = {},
 ): RoutePlan<Candidate> {
-  const ports = byPort(candidates);
-  const choices = ports.map(chooseByHealth);
-  const used = new Set(choices.flatMap(({ groups }) => groups));
-  const splits = candidates.map((candidate) => {
-    const { key, weight, groups } = candidate;
-    return { candidate, key, weight, groups: groups.filter((group) => used.has(group)) };
+  const hasFallback = candidates.some(({ level }) => level !== undefined);
+  const rules = { refusesFailing: refuseFailing, keepsStopped: hasFallback || resetConnections };
+  const choices = Array.from(byPort(candidates)).flatMap(([port, parts]) => {
+    const choice = chooseEndpoints(parts, rules);
+    return choice === undefined ? [] : { ...choice, port, parts };
   });
+  const used = new Set(choices.flatMap(({ groups }) => groups));
+  const splits = candidates.map((candidate) => ({
+    candidate,
+    key: candidate.key,
+    weight: candidate.level === undefined ? candidate.weight : FALLBACK_WEIGHT,
+    groups: candidate.groups.filter((group) => used.has(group)),
+  }));
   const isWeighted = splits.some(hasUnequalWeights);
   const isPanicking = choices.some(({ isPanic }) => isPanic);
+  const failsOver = hasFallback || refuseFailing;
+  const all = candidates.flatMap(({ groups }) => groups);
+  const firstLevel = Math.min(...choices.map(({ level }) => level));
+  // No failover has moved a port that only a fallback serves, while an earlier level gets other calls.
+  const moved = choices.filter(
+    ({ level, parts }) =>
+      level > 0 && (level === firstLevel || parts.some((part) => part.level < level)),
+  );
   return {
-    splits: isWeighted ? divideByWeight(splits) : splits,
-    ...offeredFamilies(byPort(splits).flat()),
+    splits: (isWeighted ? divideByWeight(splits) : splits).sort((a, b) =>
+      compareBytes(a.key, b.key),
+    ),
+    ...(failsOver ? familiesOfWorkloads(partsOf(candidates)) : familiesOfSplits(partsOf(splits))),
     isWeighted,
+    failsOver,
+    refusedPorts: refuseFailing ? portsMissingIn(all, [...used]) : [],
+    fallbackPorts: moved.map(({ port }) => port).sort(),
     ambiguousPorts: [...used].flatMap(({ port, isAmbiguous }) => (isAmbiguous ? port : [])),
     state: used.size === 0 ? "empty" : isPanicking ? "panicking" : "healthy",
   };
 }
 
-function byPort(splits: readonly CandidateSplit[]): PortGroups[] {
-  const parts = splits.flatMap(({ groups }) => [...groupBy(groups, ({ port }) => port)]);
-  const ports = groupBy(parts, ([port]) => port);
-  return Array.from(ports.values(), (same) => same.map(([, groups]) => groups));
+/** Returns, for each dialled port, the part of each split that serves it. */
+function byPort(splits: readonly CandidateSplit[]): Map<string, PortPart[]> {
+  const parts = splits.flatMap(({ groups: all, level = 0 }) =>
+    Array.from(
+      groupBy(all, ({ port }) => port),
+      ([port, groups]) => ({ port, level, groups }),
+    ),
+  );
+  return groupBy(parts, ({ port }) => port);
 }
 
-/**
- * The panic rule. It spans all splits, so that a split whose endpoints are down gives up its share.
- * It applies to each port by itself, so that bad health leaves no port without endpoints.
- */
-function chooseByHealth(splits: PortGroups): { groups: EndpointGroup[]; isPanic: boolean } {
-  const all = splits.flat();
-  const having = (healths: readonly Health[]) =>
-    all.filter(({ health }) => healths.includes(health));
-  const [healthy, unheard] = [having(["healthy"]), having(UNHEARD)];
-  if (healthy.length === 0) return { groups: unheard.length > 0 ? unheard : all, isPanic: true };
-  if (unheard.length === 0) return { groups: healthy, isPanic: false };
-  // So many hosts rarely die at once. More likely, they cannot reach the control plane.
-  if (2 * countWorkloads(unheard) > countWorkloads(having(["healthy", "failing", ...UNHEARD])))
-    return { groups: [...healthy, ...unheard], isPanic: true };
-  // An agent's restart must not take an address family away from the callers that use it.
-  const restarting = splits.flatMap((groups) => {
-    const own = groups.filter(({ health }) => health === "healthy");
-    const others = own.length > 0 ? own : healthy;
-    return groups.filter(({ health, family }) => health === "stopped" && !has(others, family));
-  });
-  return { groups: [...healthy, ...restarting], isPanic: false };
-}
-
-function countWorkloads(groups: readonly EndpointGroup[]): number {
-  return new Set(groups.flatMap(({ workloads }) => [...workloads.keys()])).size;
-}
-
-function has(groups: readonly EndpointGroup[], wanted: Family): boolean {
-  return groups.some(({ family }) => family === wanted);
-}
-
-/**
- * A client prefers one family, and would send all its calls to the splits that have it. So a family is
- * offered only if it reaches every split, on each of its ports. An empty route keeps its IPv4 address,
- * so that its name stays and calls are rejected.
- */
-function offeredFamilies(parts: PortGroups): Pick<RoutePlan<never>, "families" | "isMixed"> {
-  if (parts.length === 0) return { families: [4], isMixed: false };
-  const families = FAMILIES.filter((family) => parts.every((groups) => has(groups, family)));
-  return families.length > 0 ? { families, isMixed: false } : { families: FAMILIES, isMixed: true };
+function partsOf(splits: readonly CandidateSplit[]): PortPart["groups"][] {
+  return [...byPort(splits).values()].flat().map(({ groups }) => groups);
 }
 
 /** Groups a split's endpoints by the port and family that a connection picks among. */
@@ -127,12 +118,15 @@ function hasUnequalWeights(split: CandidateSplit): boolean {
  * A rendered split spreads its share evenly, so endpoints of each weight get a split of their own.
  * Weights of endpoints in the policy would need a higher schema level, which freezes older agents.
  */
-function divideByWeight<Candidate>(
+function divideByWeight<Candidate extends CandidateSplit>(
   splits: readonly PlannedSplit<Candidate>[],
 ): PlannedSplit<Candidate>[] {
-  const total = splits.reduce((sum, { weight }) => sum + weight, 0);
-  const scaled = (weight: number, fraction: number) =>
-    Math.max(1, Math.round(((WEIGHT_SCALE * weight) / total) * fraction));
+  const weighted = splits.filter(({ candidate }) => candidate.level === undefined);
+  const total = weighted.reduce((sum, { weight }) => sum + weight, 0);
+  const scaled = ({ candidate, weight }: PlannedSplit<Candidate>, fraction: number) => {
+    const whole = candidate.level === undefined ? (WEIGHT_SCALE * weight) / total : WEIGHT_SCALE;
+    return Math.max(1, Math.round(whole * fraction));
+  };
   // A tag's value can contain any text, so a key with a suffix could be that of another split.
   const taken = new Set(splits.map(({ key }) => key));
   const claim = (key: string): string => {
@@ -150,15 +144,13 @@ function divideByWeight<Candidate>(
       return parts.map(({ weight, groups, sum }) => ({
         candidate: split.candidate,
         key: claim(`${split.key}#${socket}/${weight}`),
-        weight: scaled(split.weight, sum / whole),
+        weight: scaled(split, sum / whole),
         groups,
       }));
     });
-  return splits
-    .flatMap((split) =>
-      hasUnequalWeights(split) ? divide(split) : { ...split, weight: scaled(split.weight, 1) },
-    )
-    .sort((a, b) => compareBytes(a.key, b.key));
+  return splits.flatMap((split) =>
+    hasUnequalWeights(split) ? divide(split) : { ...split, weight: scaled(split, 1) },
+  );
 }
 
 function countEndpoints(groups: readonly EndpointGroup[]): number {

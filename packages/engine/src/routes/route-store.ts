@@ -32,8 +32,13 @@ interface Caller {
 
 /** The called services whose route has a property for some caller. Each list is in byte order. */
 export interface RouteReport {
+  /** The route has no endpoint that it may use. Includes `refusing`. */
   readonly empty: readonly string[];
   readonly panicking: readonly string[];
+  /** The route's `refuseFailing` refuses the calls to a port. */
+  readonly refusing: readonly string[];
+  /** The calls to a port have moved to a fallback. */
+  readonly fallback: readonly string[];
   /** The route follows unequal weights of endpoints. */
   readonly weighted: readonly string[];
 }
@@ -111,8 +116,10 @@ export class RouteStore {
     const services = (test: (decision: Decision) => boolean) =>
       [...new Set(used.filter(test).map(({ outbound }) => outbound))].sort();
     return {
-      empty: services(({ state }) => state === "empty"),
+      empty: services(({ state, isRefusing }) => state === "empty" || isRefusing),
       panicking: services(({ state }) => state === "panicking"),
+      refusing: services(({ isRefusing }) => isRefusing),
+      fallback: services(({ isOnFallback }) => isOnFallback),
       weighted: services(({ isWeighted }) => isWeighted),
     };
   }

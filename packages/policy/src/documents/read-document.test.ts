@@ -91,6 +91,24 @@ describe("readDocument", () => {
     ]);
   });
 
+  it("needs a weight in every split but a fallback, and keeps the order of fallbacks", () => {
+    const read = (split: string) =>
+      readDocument(
+        `kind: TrafficRoute\nname: r\nsources: []\ndestinations: []\nsplit: [${split}]`,
+        "f.yaml",
+      );
+    const fallbacks = read("{fallback: yes, tags: {z: b}}, {fallback: true, tags: {z: a}}");
+    expect(fallbacks.document?.spec).toMatchObject({
+      split: ["b", "a"].map((z) => ({ weight: 0, fallback: true, tags: { z } })),
+    });
+    const { findings } = read("{tags: {}}, {fallback: no, tags: {}}, {weight: x, tags: {}}");
+    expect(findings.map(({ path, rule }) => `${path} ${rule}`)).toEqual([
+      "split[0] key-required",
+      "split[1] key-required",
+      "split[2].weight type",
+    ]);
+  });
+
   it("reports unknown, missing and duplicate keys and wrong types together, each with its line", () => {
     const text = `kind: Ruleset
 name: [7]

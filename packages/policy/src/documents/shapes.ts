@@ -211,10 +211,19 @@ const rule = map<RuleSpec>({
   entries,
 });
 
-const split = map<SplitSpec>({
-  weight: requiredKey((weight) => weight.unsigned()),
-  tags: requiredKey(tags),
-});
+/** Reads a split. A fallback needs no weight, and gets the weight 0. */
+function split(cursor: Cursor): SplitSpec | undefined {
+  const read = cursor.fields<Omit<SplitSpec, "weight"> & Partial<Pick<SplitSpec, "weight">>>({
+    // An invalid weight has its own finding, and must not also count as missing.
+    weight: (weight) => weight.unsigned() ?? 0,
+    tags: requiredKey(tags),
+    fallback: boolean,
+  });
+  if (read === undefined) return undefined;
+  if (read.weight === undefined && !read.fallback)
+    cursor.report("key-required", 'key "weight" is missing');
+  return { weight: 0, ...read };
+}
 
 const test = map<ConnectionTestSpec>({
   from: requiredKey(party),
@@ -246,6 +255,8 @@ const SHAPES: { readonly [Kind in DocumentKind]: Shape<DocumentSpecs[Kind]> } = 
     destinations: requiredKey(list(tags)),
     split: requiredKey(list(split)),
     clusterIP: boolean,
+    refuseFailing: boolean,
+    resetConnections: boolean,
   },
   Inventory: {
     name: requiredKey(word("name")),

@@ -144,6 +144,10 @@ export function randomGroup(name: string, chance: SeededRandom): AddressGroupSpe
 }
 
 export function randomRoute(name: string, chance: SeededRandom): TrafficRouteSpec {
+  const splitTags = () => ({
+    ...(chance.happens(0.9) ? { service: chance.pick(OUTBOUNDS) } : {}),
+    ...randomTags(chance, 0.4),
+  });
   return {
     ...(chance.happens(0.1) ? { mesh: "other" } : {}),
     ...(chance.happens(0.5) ? { namespace: "shop" } : {}),
@@ -155,13 +159,19 @@ export function randomRoute(name: string, chance: SeededRandom): TrafficRouteSpe
     destinations: Array.from({ length: chance.between(1, 2) }, () => ({
       service: chance.pick([...OUTBOUNDS, "*"]),
     })),
-    split: Array.from({ length: chance.between(1, 3) }, () => ({
-      weight: chance.pick([0, 1, 50, 4_294_967_295] as const),
-      tags: {
-        ...(chance.happens(0.9) ? { service: chance.pick(OUTBOUNDS) } : {}),
-        ...randomTags(chance, 0.4),
-      },
-    })),
+    split: [
+      ...Array.from({ length: chance.between(1, 3) }, () => ({
+        weight: chance.pick([0, 1, 50, 4_294_967_295] as const),
+        tags: splitTags(),
+      })),
+      ...Array.from({ length: chance.pick([0, 0, 0, 1, 3] as const) }, () => ({
+        weight: 0,
+        fallback: true,
+        tags: splitTags(),
+      })),
+    ],
+    ...(chance.happens(0.3) && { refuseFailing: true }),
+    ...(chance.happens(0.2) && { resetConnections: true }),
   };
 }
 

@@ -180,6 +180,7 @@ const REQUESTS = section(
     ["Characters of a selector in a query", count(SELECTOR_LIMITS.characters)],
     ["Ids and patterns of a join token", count(TOKEN_LIMITS.ids)],
     ["Subnets of a join token", count(TOKEN_LIMITS.subnets)],
+    ["Entries in `--services` of a token or workload", count(REPORT_LIMITS.allowedServices)],
     ["Uses of a join token", count(TOKEN_LIMITS.uses)],
     [
       "Lifetime of a join token, unless it is bound to a Kubernetes cluster",

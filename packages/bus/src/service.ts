@@ -402,6 +402,7 @@ class Service<Own extends object> implements RunningService {
           environment: options.environment,
           readsPastedForms: true,
           knowsContainers: true,
+          knowsServiceLists: true,
           servers: this.#servers?.report,
           timeUnixMs: BigInt(Date.now()),
           host: hostname(),

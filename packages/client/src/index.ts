@@ -159,6 +159,7 @@ export { alikePorts, type RouteView, rankText, routeView } from "./route-view.ts
 export { authoredRuleName, isClosingRule, ruleNames, withRuleNames } from "./rule-names.ts";
 export { sanitizeControlCharacters } from "./sanitize.ts";
 export { adviceForHold, latestServerReport } from "./servers.ts";
+export { requireServiceLists } from "./service-lists.ts";
 export { environmentFor, listServices } from "./services.ts";
 export {
   countStates,

@@ -7,6 +7,7 @@ import {
   notEnforcingCause,
   Presence,
   type SourceDropsView,
+  serviceListOf,
   sourceDropsView,
   type WorkloadRecord,
   WorkloadSource,
@@ -37,6 +38,10 @@ export interface WorkloadView {
   readonly sourceDrops?: readonly SourceDropsView[];
   readonly addresses: readonly string[];
   readonly services: readonly string[];
+  /** The services that it may serve, from its own list or else its host's. Absent if there is no list. */
+  readonly allowedServices?: readonly string[];
+  /** The services that it declares but may not serve. Absent if there is no list. */
+  readonly withheldServices?: readonly string[];
   readonly outbounds: readonly string[];
   readonly presence: string;
   readonly source: string;
@@ -138,6 +143,16 @@ function notEnforcingField(agent: WorkloadStatus | undefined): Pick<WorkloadView
   return notEnforcing === undefined ? {} : { notEnforcing };
 }
 
+function serviceListFields(
+  record: WorkloadRecord,
+  { records }: FleetSnapshot,
+): Pick<WorkloadView, "allowedServices" | "withheldServices"> {
+  const list = serviceListOf(record, records);
+  if (list === undefined) return {};
+  const withheldServices = [...new Set(record.withheldRows.map(({ service }) => service))];
+  return { allowedServices: list.patterns, withheldServices };
+}
+
 /** Joins registry, configuration and delivery state of every workload. */
 export function workloadViews(
   estate: FleetSnapshot,
@@ -179,6 +194,7 @@ export function workloadViews(
         : {}),
       addresses: effective.workload.addresses,
       services: (record?.rows ?? []).map((row) => row.service),
+      ...(record && serviceListFields(record, estate)),
       outbounds: effective.outbounds,
       presence: effective.workload.presence,
       source,

@@ -98,6 +98,7 @@ export {
 export { readMessage } from "./read-message.ts";
 export { readUp } from "./read-up.ts";
 export { hasQuorum, serverProblemLines } from "./server-report.ts";
+export { SERVICE_NOT_LISTED, serviceListOf } from "./service-list.ts";
 export {
   createSourceDrops,
   describeSourceDrops,

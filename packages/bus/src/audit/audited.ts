@@ -6,6 +6,7 @@ import {
   type CallRequest,
   type CallResponse,
   JoinRequestSchema,
+  type ServiceList,
 } from "@ringwall/wire";
 
 /** Length of a key's displayed prefix, as in `ringwall token list`. */
@@ -51,12 +52,13 @@ const EXTRACTORS: {
   "config.test-alert": ({ sink }) => sink,
   "workload.report": ({ id }, { changed, error }) =>
     changed || error !== undefined ? id : undefined,
-  "workload.admit": ({ id }) => id,
+  "workload.admit": ({ id, allowedServices, clearAllowedServices }) =>
+    `${id}${servicesText(allowedServices) || (clearAllowedServices ? ", services any" : "")}`,
   "workload.deregister": ({ id }) => id,
   "agent.revoke": ({ id }) => id,
   "lease.lift": ({ reason }) => reason,
   "token.create": ({ token }) =>
-    `${token?.key.slice(0, KEY_PREFIX_LENGTH)} for ${token?.ids.join(" ") ?? ""}`,
+    `${token?.key.slice(0, KEY_PREFIX_LENGTH)} for ${token?.ids.join(" ") ?? ""}${servicesText(token?.allowedServices)}`,
   "token.revoke": ({ key }) => key,
   "agent.join": ({ request }, { error }) => {
     const join = fromBinary(JoinRequestSchema, request);
@@ -84,6 +86,10 @@ export function extractAuditData(
     // The service could not decode the request either, and has answered with an error.
     return { target: "", error: { code: "invalid", message: "the request can't be read" } };
   }
+}
+
+function servicesText(list: ServiceList | undefined): string {
+  return list === undefined ? "" : `, services ${list.patterns.join(" ") || "none"}`;
 }
 
 function extractCommitData(

@@ -5,6 +5,7 @@ import type { TokenRecord } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { parseClusterUrl } from "../connection/cluster-url.ts";
 import { findContext } from "../connection/context.ts";
+import { readServiceList, serviceListText } from "../input/service-list.ts";
 import { labelText } from "../output/labels.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { createToken } from "./create-token.ts";
@@ -20,6 +21,7 @@ interface CreateOptions {
   readonly serviceAccount?: string;
   readonly expires: number;
   readonly subnets: readonly string[];
+  readonly services?: readonly string[];
   readonly agentsUrl?: string;
 }
 
@@ -38,6 +40,10 @@ export function tokenCommand(context: CommandContext): Command {
         "has the token can join a host until the token is used up or expires.",
     )
     .option("--namespace <name>", "namespace whose services the hosts may serve")
+    .option(
+      "--services <services...>",
+      "the only services that the hosts may serve: shop/api, 'shop/*' or none",
+    )
     .option("--labels <labels...>", "key=value labels to give the workloads that join", [])
     .option("--id <id>", "single workload id; can take over an existing workload")
     .option("--ids <patterns...>", "workload ids; a pattern with * admits only new workloads", [])
@@ -88,6 +94,12 @@ async function create(session: Session, options: CreateOptions): Promise<void> {
       hint: "list only the labels that the hosts get, as key=value",
     });
   }
+  const patterns = options.services && readServiceList(options.services);
+  if (patterns === "any") {
+    throw new OperatorError("usage", "a join token cannot remove a list of services", {
+      hint: "omit --services, or run `ringwall workload admit ID --services any`",
+    });
+  }
   const { url, keys } = findContext(globals);
   if (parseClusterUrl(options.agentsUrl ?? url) !== undefined) {
     throw new OperatorError("usage", "agents cannot reach NATS through your kubeconfig", {
@@ -105,6 +117,7 @@ async function create(session: Session, options: CreateOptions): Promise<void> {
       serviceAccount: options.serviceAccount ?? "",
       expiresUnixMs: BigInt(Date.now() + options.expires),
       subnets: options.subnets.flatMap(readPrefixes),
+      ...(patterns && { allowedServices: { patterns } }),
     },
     { url: options.agentsUrl ?? url, prefix: globals.prefix, authority: keys().authority },
   );
@@ -136,6 +149,8 @@ async function list(session: Session): Promise<void> {
     ids: token.ids,
     namespace: token.namespace,
     labels: token.labels,
+    subnets: token.subnets,
+    ...(token.allowedServices && { allowedServices: token.allowedServices.patterns }),
     uses: token.uses,
     serviceAccount: token.serviceAccount,
     used: token.usedBy.length,
@@ -143,6 +158,11 @@ async function list(session: Session): Promise<void> {
     expiresAt: new Date(Number(token.expiresUnixMs)).toISOString(),
   }));
   type Row = (typeof document)[number];
+  const services = {
+    title: "SERVICES",
+    cell: (row: Row) => serviceListText(row.allowedServices),
+    flexible: true,
+  };
   out.result({ tokens: document }, () =>
     document.length === 0
       ? ["no join token; `ringwall token create` makes one"]
@@ -151,6 +171,7 @@ async function list(session: Session): Promise<void> {
             { title: "TOKEN", cell: (row) => row.key.slice(0, KEY_PREFIX_LENGTH) },
             { title: "IDS", cell: (row) => row.ids.join(" "), flexible: true },
             { title: "LABELS", cell: (row) => labelText(row.labels), flexible: true },
+            ...(document.some((row) => row.allowedServices) ? [services] : []),
             { title: "USED", cell: usedText, align: "right" },
             { title: "STATE", cell: (row) => row.state },
             { title: "UNTIL", cell: (row) => timeText(row.expiresAt) },

@@ -3,12 +3,14 @@ import { admitWorkload, missingWorkload, unwrapResponse } from "@ringwall/client
 import { partitionOf } from "@ringwall/streams";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command } from "commander";
+import { readServiceList, serviceListText } from "../input/service-list.ts";
 import { readWorkloadName } from "../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { readLabelChanges } from "./label.ts";
 
 interface AdmitOptions {
   readonly namespace?: string;
+  readonly services?: readonly string[];
   readonly key?: string;
   readonly host?: string;
   readonly node?: boolean;
@@ -29,6 +31,10 @@ export function workloadCommand(context: CommandContext): Command {
     .argument("<id>", "workload id")
     .argument("[labels...]", "key=value labels to register the workload with")
     .option("--namespace <name>", "namespace whose services the workload may serve")
+    .option(
+      "--services <services...>",
+      "replace the services that it may serve: shop/api, 'shop/*', none or any",
+    )
     .option("--key <key>", "public key of its agent, as shown by `ringwall get workloads`")
     .option(
       "--host <id>",
@@ -75,10 +81,17 @@ async function admit(
       "`workload admit` cannot remove labels with key-; use --replace",
     );
   }
-  const revision = await admitWorkload(await session.operator(), { ...options, id, labels: set });
-  session.out.result({ workload: id, labels: set, revision, ...(host && { host }) }, () => [
-    `admitted ${id}${host ? ` as a guest of ${host}` : ""}: registry revision ${revision}`,
-  ]);
+  const services = options.services && readServiceList(options.services);
+  const admission = { ...options, id, labels: set, services };
+  const revision = await admitWorkload(await session.operator(), admission);
+  const list = Array.isArray(services) && { allowedServices: services };
+  session.out.result(
+    { workload: id, labels: set, revision, ...(host && { host }), ...list },
+    () => [
+      `admitted ${id}${host ? ` as a guest of ${host}` : ""}: registry revision ${revision}`,
+      ...(services === undefined ? [] : [`may serve: ${serviceListText(services)}`]),
+    ],
+  );
 }
 
 async function deregister(session: Session, id: string): Promise<void> {

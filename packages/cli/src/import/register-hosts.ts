@@ -85,7 +85,9 @@ function planWrite(
   const unknown = host.addresses.filter((address) => !existing.addresses.includes(address));
   const differs = unknown.length > 0 || host.addresses.length !== existing.addresses.length;
   // A report replaces the whole record, so it would erase services and an agent's own addresses.
-  const hasOtherSource = existing.source === WorkloadSource.AGENT || existing.rows.length > 0;
+  const hasOtherSource =
+    existing.source === WorkloadSource.AGENT ||
+    existing.rows.length + existing.withheldRows.length > 0;
   if (hasOtherSource && unknown.length > 0) {
     const message = `ignored ${unknown.join(" ")}: an agent or another import sets this host's addresses`;
     findings.push(warningAt(host, "address", host.id, message));

@@ -32,6 +32,7 @@ export const REGISTRAR_METRICS: readonly MetricDescription[] = [
       "protocol",
       "service-key",
       "service_not_allowed",
+      "service_not_listed",
       "unknown-annotation",
       "weight",
     ],

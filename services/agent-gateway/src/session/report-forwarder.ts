@@ -2,7 +2,12 @@ import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import { attempt, EffectFailed, pause, type Task, TaskQueue } from "@ringwall/actor";
 import { backoffMs } from "@ringwall/basics";
 import { callService } from "@ringwall/bus";
-import { type InventoryReport, InventoryReportSchema, WorkloadSource } from "@ringwall/wire";
+import {
+  type InventoryReport,
+  InventoryReportSchema,
+  SERVICE_NOT_LISTED,
+  WorkloadSource,
+} from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { WorkloadKeyIndex } from "../logs/workload-key-index.ts";
 import type { Member, Session } from "./session.ts";
@@ -165,7 +170,8 @@ export class ReportForwarder {
     const answer = yield* attempt(callService(names, "workload.report", report, { partition }));
     if (answer instanceof EffectFailed) return { code: "unavailable", problem: "", revision: 0n };
     const { error, problems, revision } = answer;
-    const refusing = problems.find(({ refused }) => refused);
+    // A list can change without a new report, so the workload's record shows that problem instead.
+    const refusing = problems.find(({ refused, code }) => refused && code !== SERVICE_NOT_LISTED);
     return {
       code: error?.code ?? "",
       problem: error?.message ?? refusing?.message ?? "",

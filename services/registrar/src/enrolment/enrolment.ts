@@ -17,6 +17,7 @@ import {
 } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import { READ_QUEUE } from "../reads/read-operations.ts";
+import { stampList } from "../reports/service-list.ts";
 import type { RevocationList } from "../revocations/revocation-list.ts";
 import type { TokenUses } from "../revocations/token-uses.ts";
 import { validateToken } from "./token-check.ts";
@@ -92,10 +93,20 @@ export class Enrolment {
       return { error: { code: "invalid", message: `join token: ${faults.join("; ")}` } };
     }
     if (this.#signers === undefined) return { error: NO_SIGNERS };
-    const made = { ...token, createdUnixMs: BigInt(nowMs), usedBy: [], revoked: false };
+    const allowedServices = token.allowedServices && stampList(token.allowedServices, nowMs);
+    const made = {
+      ...token,
+      allowedServices,
+      createdUnixMs: BigInt(nowMs),
+      usedBy: [],
+      revoked: false,
+    };
     yield* this.#tokens.change(token.key, () => made);
     const ends = Number(token.expiresUnixMs);
-    return { credential: this.#signers.sign("join", token.key, "join", nowMs, ends) };
+    return {
+      credential: this.#signers.sign("join", token.key, "join", nowMs, ends),
+      allowedServices,
+    };
   }
 
   *#revoke(key: string): Task<MessageInitShape<typeof RevokeTokenResponseSchema>> {
@@ -205,11 +216,11 @@ export class Enrolment {
 }
 
 function termsOf(token: TokenRecord, id: string, node: NodeReport | undefined) {
-  const { namespace, labels, subnets } = token;
+  const { namespace, labels, subnets, allowedServices } = token;
   // Kubernetes has verified the node's identity, so it counts as exact even if a pattern matched.
   const vouched = token.serviceAccount !== "";
   const exact = vouched || listsExactId(token, id);
-  return { namespace, labels, subnets, exact, vouched, ...(node && { node }) };
+  return { namespace, labels, subnets, allowedServices, exact, vouched, ...(node && { node }) };
 }
 
 const KEY_REVOKED: JoinRefusal = {

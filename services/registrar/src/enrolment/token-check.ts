@@ -2,6 +2,7 @@ import { isPublicKey } from "@ringwall/keys";
 import type { TokenRecord } from "@ringwall/wire";
 import { validateLabels, validateNamespace } from "../reports/report-check.ts";
 import { isSubnet } from "../reports/scopes.ts";
+import { validateServiceList } from "../reports/service-list.ts";
 
 const DAY_MS = 24 * 3600 * 1000;
 
@@ -29,6 +30,7 @@ export function validateToken(token: TokenRecord, wallMs: number): string[] {
     ...(isPublicKey("user", key) ? [] : ["the token's key is not a NATS user public key"]),
     ...validateNamespace(token.namespace),
     ...validateLabels(token.labels),
+    ...validateServiceList(token.allowedServices),
     ...validateCount("ids", ids.length, TOKEN_LIMITS.ids),
     ...(isForPods ? validatePodToken(token) : validateCount("uses", uses, TOKEN_LIMITS.uses)),
     ...(badId === undefined

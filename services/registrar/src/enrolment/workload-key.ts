@@ -16,6 +16,7 @@ import {
   type WriteDecision,
 } from "../reports/report.ts";
 import { validateWorkloadId } from "../reports/report-check.ts";
+import { withNewerList } from "../reports/service-list.ts";
 
 /**
  * Number of replaced keys to remember. A host that uses one was cloned from the original's disk.
@@ -35,11 +36,12 @@ export function enrolKey(
   existing: WorkloadRecord | undefined,
   context: WriteContext,
 ): WriteDecision {
-  const { id, key, namespace, labels, subnets, exact, renews, vouched } = request;
+  const { id, key, namespace, labels, subnets, allowedServices, exact, renews, vouched } = request;
   const faults = validateWorkloadId(id);
   if (faults.length > 0) return refused("invalid", faults.join("; "));
   if (existing?.keys.includes(key) === true) {
-    return { kind: "record", record: existing, problems: [] };
+    const record = exact ? withNewerList(existing, allowedServices) : existing;
+    return { kind: "record", record, problems: [] };
   }
   if (renews !== "") return renewKey(existing, key, renews);
   if (existing !== undefined && existing.host !== "") {
@@ -77,6 +79,7 @@ export function enrolKey(
       id,
       namespace,
       ...own,
+      allowedServices,
       labels: sortedMap(labels),
       source: WorkloadSource.AGENT,
       presence: Presence.LIVE,
@@ -89,7 +92,7 @@ export function enrolKey(
   const says = Object.keys(labels).length > 0 && !isAdapters;
   const home = namespace === "" || isAdapters ? existing.namespace : namespace;
   const record = {
-    ...existing,
+    ...withNewerList(existing, allowedServices),
     ...own,
     // What a former node's agent said about itself does not hold for this one.
     ...(vouched && existing.source === WorkloadSource.AGENT ? { attributes: {} } : {}),

@@ -120,6 +120,7 @@ function isSameHost(a: WorkloadRecord | undefined, b: WorkloadRecord | undefined
     a?.nodeRole === b?.nodeRole &&
     a?.presence === b?.presence &&
     a?.silence === b?.silence &&
+    a?.allowedServices?.patterns.join() === b?.allowedServices?.patterns.join() &&
     a?.keys.length === b?.keys.length
   );
 }

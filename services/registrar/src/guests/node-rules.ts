@@ -18,6 +18,7 @@ import {
   type WriteDecision,
 } from "../reports/report.ts";
 import { validateLabels } from "../reports/report-check.ts";
+import { limitServices } from "../reports/service-list.ts";
 import { followHost, hasAdmittedGuests, isPod } from "./guest-rules.ts";
 import type { HostDirectory } from "./host-directory.ts";
 import { reviewProvisional } from "./pod-addresses.ts";
@@ -41,7 +42,7 @@ function recognizeNode(record: WorkloadRecord, hosts: HostDirectory): WorkloadRe
 export function reconcile(record: WorkloadRecord, hosts: HostDirectory): WorkloadRecord {
   const node = recognizeNode(record, hosts);
   if (node !== record && hosts.dependents(record.id).some(provesNode)) return node;
-  return followHost(reviewProvisional(record, hosts), hosts);
+  return followHost(limitServices(reviewProvisional(record, hosts), hosts), hosts);
 }
 
 /**

@@ -34,6 +34,7 @@ describe("RecordInterner", () => {
       check: {},
       endpointProblem: "x",
       confirmId: 1n,
+      allowedServices: { patterns: ["shop/*"] },
       container: { project: "shop" },
     });
     full.$unknown = [{ no: 99, wireType: 0, data: Uint8Array.of(1) }];

@@ -48,6 +48,7 @@ export class RecordInterner {
       hostNetwork: record.hostNetwork,
       labels: this.#internLabels(record.labels),
       rows: record.rows.map((row) => (this.#known.has(row) ? row : this.#internRow(row))),
+      withheldRows: compact(record.withheldRows.map((row) => this.#internRow(row))),
       clusterPorts: this.#clusterPorts.get(JSON.stringify(clusterPorts), () => clusterPorts),
       outbounds: compact(record.outbounds.map((outbound) => this.#internString(outbound))),
       namespace: this.#internString(record.namespace),
@@ -62,6 +63,7 @@ export class RecordInterner {
       localAddresses: compact(record.localAddresses),
       publishedPorts: compact(record.publishedPorts),
     };
+    if (record.allowedServices !== undefined) copy.allowedServices = record.allowedServices;
     if (record.container !== undefined) copy.container = record.container;
     if (record.enforcedAt !== undefined) copy.enforcedAt = record.enforcedAt;
     if (record.silence !== undefined) copy.silence = record.silence;

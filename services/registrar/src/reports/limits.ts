@@ -7,6 +7,8 @@ import { MAX_GUEST_ADDRESSES } from "@ringwall/wire";
 export const REPORT_LIMITS = {
   /** Services that one workload serves. */
   services: 1_000,
+  /** Entries in the list of services that a workload may serve. */
+  allowedServices: 64,
   /** Outbound services of one workload. */
   outbounds: 1_000,
   /** Addresses of one workload. */

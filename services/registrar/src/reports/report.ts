@@ -192,6 +192,7 @@ function applyInventory(
     clusterPorts: [],
     localAddresses: [],
     publishedPorts: [],
+    withheldRows: [],
     nodeRole: existing?.nodeRole ?? NodeRole.UNSPECIFIED,
   };
   // Spreading this into the literal would make the engine add every later field one by one.
@@ -199,6 +200,8 @@ function applyInventory(
   Object.assign(record, readHealth(request, services, addresses.values));
   if (fromAgent && existing?.host)
     Object.assign(record, readLocality(request, existing, addresses.values));
+  if (existing?.allowedServices !== undefined && request.source !== WorkloadSource.KUBERNETES)
+    record.allowedServices = existing.allowedServices;
   if (leased && existing?.silence !== undefined) record.silence = existing.silence;
   if (fromAgent && request.confirmId !== undefined) record.confirmId = request.confirmId;
   return { record, problems: [...services.problems, ...addresses.problems] };

@@ -51,6 +51,9 @@ export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
     isSameMap(a.attributes, b.attributes) &&
     isSameLabels(a.labels, b.labels) &&
     isSameList(a.rows, b.rows, isSameRow) &&
+    isSameList(a.withheldRows, b.withheldRows, isSameRow) &&
+    a.allowedServices?.setUnixMs === b.allowedServices?.setUnixMs &&
+    a.allowedServices?.patterns.join() === b.allowedServices?.patterns.join() &&
     isSameList(a.clusterPorts, b.clusterPorts, isSamePort) &&
     a.enforcedAt?.generation === b.enforcedAt?.generation &&
     a.enforcedAt?.configSequence === b.enforcedAt?.configSequence

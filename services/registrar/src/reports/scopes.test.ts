@@ -36,7 +36,7 @@ describe("scopes", () => {
     expect(scopes.allowsService("shop", "shop/api")).toBe(false);
     expect(scopes.allowsService("shop", "shared/any")).toBe(true);
     expect(scopes.allowsService("shop", "ops/metrics")).toBe(true);
-    expect(scopes.describeServices("shop")).toBe("ops/metrics, shared/*");
+    expect(scopes.describeServices("shop")).toBe("shared/*, ops/metrics");
   });
 
   it("reject invalid service patterns and subnets", () => {

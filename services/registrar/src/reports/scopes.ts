@@ -7,8 +7,7 @@ import type { ParsedServices } from "./parse-result.ts";
 const READ_MAX = 4_096;
 
 interface ReadScope {
-  readonly services: ReadonlySet<string>;
-  readonly namespaces: ReadonlySet<string>;
+  readonly services: readonly string[];
   readonly subnets: readonly string[] | undefined;
 }
 
@@ -32,11 +31,7 @@ export class Scopes {
 
   /** True if a workload of this namespace may serve the service. */
   allowsService(namespace: string, service: string): boolean {
-    const owner = service.slice(0, service.indexOf("/"));
-    const scope = this.#scopes.get(namespace);
-    return scope === undefined
-      ? owner === namespace
-      : scope.services.has(service) || scope.namespaces.has(owner);
+    return matchesService(this.#servicesOf(namespace), service);
   }
 
   /** True if a workload of this namespace may have the address. */
@@ -47,17 +42,18 @@ export class Scopes {
 
   /** Formats a namespace's allowed services for error messages. */
   describeServices(namespace: string): string {
-    const scope = this.#scopes.get(namespace);
-    return scope === undefined
-      ? `${namespace}/*`
-      : [...scope.services, ...[...scope.namespaces].map((each) => `${each}/*`)].join(", ");
+    return this.#servicesOf(namespace).join(", ");
+  }
+
+  #servicesOf(namespace: string): readonly string[] {
+    return this.#scopes.get(namespace)?.services ?? [`${namespace}/*`];
   }
 }
 
 function readScope(namespace: string, scope: Scope): ReadScope {
   const patterns = scope.services ?? [`${namespace}/*`];
   for (const pattern of patterns) {
-    if (!isServiceKey(pattern.replace(/\/\*$/, "/x"))) {
+    if (!isServicePattern(pattern)) {
       throw new RangeError(
         `scope ${namespace}: service "${pattern}" is not allowed: write <namespace>/<service> or <namespace>/*`,
       );
@@ -67,13 +63,18 @@ function readScope(namespace: string, scope: Scope): ReadScope {
   if (stranger !== undefined) {
     throw new RangeError(`scope ${namespace}: subnet "${stranger}" is not <address>/<length>`);
   }
-  return {
-    services: new Set(patterns.filter((each) => !each.endsWith("/*"))),
-    namespaces: new Set(
-      patterns.filter((each) => each.endsWith("/*")).map((each) => each.slice(0, -2)),
-    ),
-    subnets: scope.subnets,
-  };
+  return { services: patterns, subnets: scope.subnets };
+}
+
+/** True for `<namespace>/<service>` and `<namespace>/*`. */
+export function isServicePattern(text: string): boolean {
+  return isServiceKey(text.replace(/\/\*$/, "/x"));
+}
+
+/** True if one of the patterns covers the service. */
+export function matchesService(patterns: readonly string[], service: string): boolean {
+  const owner = service.slice(0, service.indexOf("/"));
+  return patterns.includes(service) || patterns.includes(`${owner}/*`);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { create } from "@bufbuild/protobuf";
 import {
   attempt,
   EffectFailed,
@@ -13,7 +14,13 @@ import {
   type RegistryFollower,
   type RegistryReference,
 } from "@ringwall/streams";
-import { type Inputs, Presence, type PresenceMark, type WorkloadRecord } from "@ringwall/wire";
+import {
+  type Inputs,
+  Presence,
+  type PresenceMark,
+  ServiceListSchema,
+  type WorkloadRecord,
+} from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import { READ_QUEUE } from "../reads/read-operations.ts";
 import type { Registry, RegistryChange } from "../registry/registry.ts";
@@ -30,6 +37,7 @@ const RETRY_MS = 300;
 const REPAIR_MESSAGES: Readonly<Record<Repair["kind"], string>> = {
   revoke: "a revoked key is back in the registry; revoking it again",
   keys: "a replaced key is back in the registry; replacing it again",
+  services: "an older list of services is back in the registry; replacing it again",
   remove: "a removed workload is back in the registry; removing it again",
   expire: "an expired workload is live again in the registry; expiring it again",
 };
@@ -46,8 +54,8 @@ interface RevocationDeps {
 
 /**
  * Ends again what had ended when REGISTRY goes back to an older copy: revoked and replaced keys,
- * removed workloads and expired leases. Once REGISTRY is read, each record is compared with the
- * journals. From then on, the journals follow the registry.
+ * replaced lists of services, removed workloads and expired leases. Once REGISTRY is read, each record
+ * is compared with the journals. From then on, the journals follow the registry.
  */
 export class RevocationKeeper {
   readonly #deps: RevocationDeps;
@@ -148,7 +156,7 @@ export class RevocationKeeper {
       const { record } = stored;
       if (this.#pending.has(record.id)) continue;
       const repairs = workloads.repairsOf(record, (position) => this.#isLost(position));
-      const endsKeys = repairs.some(({ kind }) => kind !== "expire");
+      const endsKeys = repairs.some(({ kind }) => kind !== "expire" && kind !== "services");
       if (!endsKeys && list.isUndoneBy(stored)) repairs.unshift({ kind: "revoke" });
       const open = repairs.filter((repair) => !isRepaired(record, repair));
       if (open.length > 0) this.#startRepairs(record.id, open);
@@ -231,6 +239,10 @@ function markOf(
 ): Partial<Omit<PresenceMark, "$typeName">> {
   if (repair.kind === "keys") {
     return { presence, keys: [...repair.keys], retiredKeys: [...repair.retired] };
+  }
+  if (repair.kind === "services") {
+    const list = { patterns: [...repair.patterns], setUnixMs: BigInt(repair.setMs) };
+    return { presence, allowedServices: create(ServiceListSchema, list) };
   }
   const { kind } = repair;
   return { presence: Presence.EXPIRED, revoke: kind !== "expire", remove: kind === "remove" };

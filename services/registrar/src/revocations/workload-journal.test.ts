@@ -54,6 +54,28 @@ describe("the workload journal", () => {
     expect(repairsOf("web-1")).toEqual(["keys"]);
   });
 
+  it("repeats a list of services that a restore has lost, unless the record has a newer one", () => {
+    const listed = (setUnixMs: bigint) =>
+      create(WorkloadRecordSchema, {
+        id: "web-1",
+        keys: ["web-1-key"],
+        allowedServices: { patterns: ["shop/api"], setUnixMs },
+      });
+    record(1, "web-1");
+    workloads.record(listed(7n), false, { revision: 2, timeMs: DAY_MS }, 2);
+    const repair = { kind: "services", patterns: ["shop/api"], setMs: 7 };
+    const restored = [host("web-1"), listed(6n), listed(7n), listed(8n)];
+    expect(restored.map((each) => workloads.repairsOf(each, () => true))).toEqual([
+      [repair],
+      [repair],
+      [],
+      [],
+    ]);
+    expect(workloads.repairsOf(host("web-1"), () => false)).toEqual([]);
+    record(2, "web-1");
+    expect(repairsOf("web-1")).toEqual([]);
+  });
+
   it("keeps 10,000 entries more than there are workloads, and drops the oldest", () => {
     for (let index = 0; index < 10_003; index += 1) record(1, `web-${index}`, { isRemoved: true });
     expect(workloads.journal.entries.size).toBe(10_002);

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import { isStringList, Journal, type JournalFolder, type JournalFormat } from "@ringwall/bus";
 import type { RegistryFollower, RegistryReference } from "@ringwall/streams";
-import { NodeRole, Presence, type WorkloadRecord } from "@ringwall/wire";
+import { NodeRole, Presence, type ServiceList, type WorkloadRecord } from "@ringwall/wire";
 import type { RegistrarContext } from "../context.ts";
 import { RETIRED_KEPT } from "../enrolment/workload-key.ts";
 import { isPod } from "../guests/guest-rules.ts";
@@ -35,6 +35,13 @@ interface Entry {
   };
   /** The time in the workload's record, which is later than `timeMs` after a clock is set back. */
   readonly recordMs?: number;
+  /** WorkloadRecord.allowed_services, if it has such a list. */
+  readonly services?: JournalledList;
+}
+
+interface JournalledList {
+  readonly patterns: readonly string[];
+  readonly setMs: number;
 }
 
 const FORMAT: JournalFormat<Entry> = {
@@ -44,6 +51,8 @@ const FORMAT: JournalFormat<Entry> = {
     typeof entry.terms === "string" &&
     [entry.keys, entry.formerKeys].every(isStringList) &&
     [entry.revision, entry.timeMs].every(Number.isFinite) &&
+    (entry.services === undefined ||
+      (isStringList(entry.services?.patterns) && Number.isSafeInteger(entry.services.setMs))) &&
     (entry.takeover === undefined || Number.isInteger(entry.takeover?.revision)),
 };
 
@@ -53,6 +62,7 @@ export type Position = Pick<Entry, "revision" | "timeMs">;
 /** The change that brings a restored record up to date. */
 export type Repair =
   | { readonly kind: "remove" | "revoke" | "expire" }
+  | ({ readonly kind: "services" } & JournalledList)
   | {
       readonly kind: "keys";
       readonly keys: readonly string[];
@@ -60,8 +70,8 @@ export type Repair =
     };
 
 /**
- * Keeps outside the store which keys each workload has, and whether it has expired or was removed.
- * Pods are left out, because their cluster says which of them exist.
+ * Keeps outside the store which keys and list of services each workload has, and whether it has expired
+ * or was removed. Pods are left out, because their cluster says which of them exist.
  */
 export class WorkloadJournal {
   readonly journal: Journal<Entry>;
@@ -86,9 +96,11 @@ export class WorkloadJournal {
     const known = this.#entryOf(record.id);
     const state = isRemoved ? "removed" : stateOf(record);
     const keys = isRemoved ? [] : record.keys;
-    // Until it has a key or ends, a workload has nothing that a restore could bring back.
+    // Until it has a key or a list, or ends, a workload has nothing that a restore could bring back.
     const { state: knownState = "present", keys: knownKeys = [] } = known ?? {};
-    if (state === knownState && isSame(keys, knownKeys)) return;
+    const services = record.allowedServices && journalledList(record.allowedServices);
+    const isSameList = services?.setMs === known?.services?.setMs;
+    if (state === knownState && isSame(keys, knownKeys) && isSameList) return;
     const all = [...(known?.formerKeys ?? record.retiredKeys), ...knownKeys, ...record.keys];
     const formerKeys = [...new Set(all)].filter((key) => !keys.includes(key)).slice(-RETIRED_KEPT);
     const last = follower?.takeover;
@@ -102,7 +114,14 @@ export class WorkloadJournal {
       ...(takeover && { takeover }),
       recordMs: Number(record.timeUnixMs),
     };
-    const entry = { state, keys, formerKeys, terms: termsOf(record), ...origin };
+    const entry = {
+      state,
+      keys,
+      formerKeys,
+      terms: termsOf(record),
+      ...(services && { services }),
+      ...origin,
+    };
     this.journal.set(`${this.origin} ${record.id}`, entry);
     this.journal.trim(fleetSize + REMOVED_KEPT);
   }
@@ -114,7 +133,7 @@ export class WorkloadJournal {
   repairsOf(record: WorkloadRecord, isLost: (position: RegistryReference) => boolean): Repair[] {
     const entry = isPod(record) ? undefined : this.#entryOf(record.id);
     if (entry === undefined) return [];
-    const { state, keys, formerKeys, revision, timeMs, takeover, recordMs = 0 } = entry;
+    const { state, keys, formerKeys, revision, timeMs, takeover, services, recordMs = 0 } = entry;
     // Another registrar may have rewritten the record since the restore, but not with a former key.
     const isOld =
       record.timeUnixMs < timeMs ||
@@ -125,14 +144,18 @@ export class WorkloadJournal {
       registryTimeUnixMs: BigInt(timeMs),
       registryTakeover: takeover && { ...takeover, revision: BigInt(takeover.revision) },
     };
-    if (!isOld || !isLost(position)) return [];
+    if (!isLost(position)) return [];
+    // A list has its own time, so it is also repaired on a record that was rewritten since.
+    const list = services && ({ kind: "services", ...services } as const);
+    const listing = list === undefined || isRepaired(record, list) ? [] : [list];
+    if (!isOld) return listing;
     if (state === "removed") return [{ kind: "remove" }];
     const expiry: Repair[] = state === "expired" && record.leased ? [{ kind: "expire" }] : [];
-    if (isSame(record.keys, keys)) return expiry;
+    if (isSame(record.keys, keys)) return [...listing, ...expiry];
     // A key that joined on other terms must not inherit the restored labels.
     const mayKeep = keys.length > 0 && termsOf(record) === entry.terms;
-    if (mayKeep) return [{ kind: "keys", keys, retired: formerKeys }, ...expiry];
-    return record.keys.length > 0 ? [{ kind: "revoke" }] : [];
+    if (mayKeep) return [{ kind: "keys", keys, retired: formerKeys }, ...listing, ...expiry];
+    return record.keys.length > 0 ? [{ kind: "revoke" }, ...listing] : listing;
   }
 
   /** Forgets old removals, at most once a day. */
@@ -160,7 +183,13 @@ export function isRepaired(record: WorkloadRecord, repair: Repair): boolean {
       return record.presence === Presence.EXPIRED;
     case "keys":
       return isSame(record.keys, repair.keys);
+    case "services":
+      return (record.allowedServices?.setUnixMs ?? -1) >= repair.setMs;
   }
+}
+
+function journalledList({ patterns, setUnixMs }: ServiceList): JournalledList {
+  return { patterns, setMs: Number(setUnixMs) };
 }
 
 /** A guest has the presence of its host. */

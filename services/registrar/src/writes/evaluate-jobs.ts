@@ -4,6 +4,7 @@ import type { HostDirectory } from "../guests/host-directory.ts";
 import { REPORT_LIMITS } from "../reports/limits.ts";
 import { refused } from "../reports/report.ts";
 import type { Scopes } from "../reports/scopes.ts";
+import { serviceListBytes } from "../reports/service-list.ts";
 import type { Job } from "./job.ts";
 import { applyOperation, type Current, type Result } from "./operation.ts";
 import type { OwnerKey } from "./owner-key.ts";
@@ -54,7 +55,9 @@ export function evaluateJobs(
     record === undefined || record === before.record
       ? NOTHING
       : toBinary(WorkloadRecordSchema, record);
-  const exempt = (record?.revokedKeys.length ?? 0) * REVOKED_KEY_BYTES;
+  const exempt = record
+    ? record.revokedKeys.length * REVOKED_KEY_BYTES + serviceListBytes(record)
+    : 0;
   if (payload.length - exempt <= REPORT_LIMITS.recordBytes) return { record, payload, results };
   // A single job may be the cause, so retry with only the first.
   if (results.length > 1) return evaluateJobs(before, jobs.slice(0, 1), judging);

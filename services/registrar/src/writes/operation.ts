@@ -60,6 +60,14 @@ import {
   validateWorkloadId,
 } from "../reports/report-check.ts";
 import { sameRecord } from "../reports/same-record.ts";
+import {
+  limitServices,
+  stampList,
+  validateServiceList,
+  withDeclaredRows,
+  withheldProblems,
+  withNewerList,
+} from "../reports/service-list.ts";
 
 /** A requested change to one workload. */
 export type Operation =
@@ -99,7 +107,8 @@ export function applyOperation(
   operation: Operation,
   context: WriteContext,
 ): Result {
-  const result = decide(current, operation, context);
+  const declared = current.record && withDeclaredRows(current.record);
+  const result = decide({ ...current, record: declared }, operation, context);
   if (result.kind === "refused" || result.record === undefined) return result;
   // These hold for every record, whichever operation wrote it.
   const hasNodeReport =
@@ -108,11 +117,14 @@ export function applyOperation(
   const labelled = hasNodeReport
     ? result.record
     : labelNode(result.record, current.record?.labels ?? {});
-  const record = withoutReadmittedKeys(followHost(labelled, context.hosts));
+  const limited = limitServices(labelled, context.hosts);
+  const record = withoutReadmittedKeys(followHost(limited, context.hosts));
   const fault = guestFault(record);
   if (fault !== undefined) return refused("too_large", fault);
-  if (record === result.record) return result;
-  return next(current, { ...record, timeUnixMs: BigInt(context.wallMs) }, result.problems);
+  if (record === result.record && declared === current.record) return result;
+  const withheld = operation.kind === "report" ? withheldProblems(record) : [];
+  const problems = [...withheld, ...result.problems];
+  return next(current, { ...record, timeUnixMs: BigInt(context.wallMs) }, problems);
 }
 
 function decide(current: Current, operation: Operation, context: WriteContext): Result {
@@ -165,6 +177,7 @@ function applyMark(current: Current, mark: PresenceMark, context: ReportContext)
   if (mark.remove) return next(current, undefined);
   const { keys, retiredKeys, revokedKeys } = mark;
   return amend(current, context, (record) => {
+    if (mark.allowedServices !== undefined) return withNewerList(record, mark.allowedServices);
     if (keys.length > 0) return withRevokedKeys({ ...record, keys, retiredKeys }, revokedKeys);
     return mark.revoke ? revokeKeys(record, revokedKeys) : withPresence(record, mark);
   });
@@ -212,6 +225,7 @@ function admit(request: AdmitWorkloadRequest, current: Current, context: WriteCo
     ...validateNamespace(request.namespace),
     ...validateLabels(labels),
     ...validateKeys(request.keys),
+    ...validateServiceList(request.allowedServices),
   ];
   if (faults.length > 0) return refused("invalid", faults.join("; "));
   if (existing?.source === WorkloadSource.KUBERNETES) {
@@ -261,7 +275,12 @@ function admit(request: AdmitWorkloadRequest, current: Current, context: WriteCo
           ...restrictToNamespace(namespace, existing, context.scopes),
         };
   const nodeRole = request.node ? NodeRole.NODE : record.nodeRole;
-  return toResult(current, assignHost({ ...record, nodeRole }, request.host, context.hosts));
+  const former = existing?.allowedServices;
+  const given =
+    request.allowedServices && stampList(request.allowedServices, context.wallMs, former);
+  const allowedServices = given ?? (request.clearAllowedServices ? undefined : former);
+  const admitted = { ...record, nodeRole, allowedServices };
+  return toResult(current, assignHost(admitted, request.host, context.hosts));
 }
 
 function withPresence(record: WorkloadRecord, { presence, silence }: PresenceMark): WorkloadRecord {

@@ -13,6 +13,7 @@ import {
 } from "@ringwall/client";
 import { Command } from "commander";
 import { writeSnapshotFile } from "../../connection/snapshot-file.ts";
+import { serviceListText } from "../../input/service-list.ts";
 import { readWorkloadNames } from "../../input/workload-name.ts";
 import { foldLine } from "../../output/fold-line.ts";
 import { modeCell } from "../../output/not-enforcing.ts";
@@ -104,6 +105,13 @@ function notEnforcingFields({ paint }: Out, { notEnforcing }: WorkloadView): [st
   return [["not enforcing", text]];
 }
 
+function serviceListFields({ paint }: Out, view: WorkloadView): [string, string][] {
+  const { allowedServices, withheldServices = [] } = view;
+  if (allowedServices === undefined) return [];
+  const others = withheldServices.length === 0 ? "" : `; not ${withheldServices.join(" ")}`;
+  return [["may serve", `${serviceListText(allowedServices)}${others && paint.yellow(others)}`]];
+}
+
 function describeWorkload(out: Out, view: WorkloadView): string[] {
   const { paint } = out;
   // The advice for an unlisted guest would contradict that for a guest that another host lists.
@@ -125,6 +133,7 @@ function describeWorkload(out: Out, view: WorkloadView): string[] {
     ["version", versionText(view)],
     ["addresses", view.addresses.join(" ") || "none"],
     ["services", view.services.join(" ") || "none"],
+    ...serviceListFields(out, view),
     ["outbounds", view.outbounds.join(" ") || "none"],
     ["presence", view.presence],
     ["source", view.source],

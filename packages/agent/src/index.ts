@@ -47,13 +47,27 @@ export { noteContainers } from "./containers/container-notes.ts";
 export { Containers, type ContainersDeps } from "./containers/containers.ts";
 export { describeWaiting } from "./containers/waiting-containers.ts";
 export {
+  createAnnotationsReader,
+  isLineFormat,
+  parseAnnotations,
+} from "./endpoint/annotations-file.ts";
+export {
+  describeServices,
+  type GivenAnnotations,
+  readAnnotationValues,
+} from "./endpoint/description.ts";
+export {
   answerDrain,
-  DRAIN_REQUEST_FILES,
+  type DrainRequest,
+  type DrainState,
+  isDrainRequestFile,
   readDrainAnswer,
   readDrainState,
+  readPendingDrains,
   requestDrain,
 } from "./endpoint/drain-files.ts";
-export { HealthChecker } from "./endpoint/health-checker.ts";
+export { readServedServices, ServedServicesFile } from "./endpoint/served-services.ts";
+export { ServiceChecks } from "./endpoint/service-checks.ts";
 export { type FleetWorkload, parseFleetFile } from "./fleet-file.ts";
 export {
   type ContainerPlan,
@@ -80,7 +94,6 @@ export { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "./host-table/ruleset.ts";
 export {
   type HostInventory,
   inventoryReport,
-  parseAnnotations,
 } from "./inventory.ts";
 export { loadNewerBootScript } from "./load-boot-script.ts";
 export { readNamesFile, updateHostsFile } from "./names/hosts-block.ts";

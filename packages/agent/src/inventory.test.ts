@@ -1,32 +1,6 @@
 import { formatAlwaysAccept, parseAlwaysAccept, parseAlwaysSend } from "@ringwall/nftables";
 import { describe, expect, it } from "vitest";
 import { parseFleetFile } from "./fleet-file.ts";
-import { parseAnnotations } from "./inventory.ts";
-
-describe("parseAnnotations", () => {
-  it("reads a JSON object of strings", () => {
-    expect(parseAnnotations('{"a/b": "1"}')).toEqual({ "a/b": "1" });
-  });
-
-  it("reads the lines of the downward API", () => {
-    const text = '# comment\nendpoint.aether.io/port="8080"\nbare=x=y\n\nq="a\\"b"\n';
-    expect(parseAnnotations(text)).toEqual({
-      "endpoint.aether.io/port": "8080",
-      bare: "x=y",
-      q: 'a"b',
-    });
-  });
-
-  it.each(["no equals sign", 'a="open', '{"a": 1}', "{broken"])("refuses %s", (text) => {
-    expect(() => parseAnnotations(text)).toThrow();
-  });
-
-  it("refuses more than 256 KiB and reports the size and the limit", () => {
-    expect(() => parseAnnotations("#".repeat(262_145))).toThrow(
-      "262145 bytes; the limit is 262144",
-    );
-  });
-});
 
 describe("parseFleetFile", () => {
   it("parses a workload's id, addresses and state directory", () => {

@@ -8,7 +8,7 @@ import {
   rowAddresses,
   type WorkloadSpec,
 } from "@ringwall/policy";
-import { PortClass, protocolName } from "@ringwall/wire";
+import { PortClass, protocolName, type WorkloadRecord } from "@ringwall/wire";
 import { ENDPOINT_STATE_TEXTS } from "./endpoint-states.ts";
 import { enumName } from "./enum-name.ts";
 import type { FleetSnapshot } from "./fleet.ts";
@@ -43,7 +43,7 @@ export function endpointViews(fleet: FleetSnapshot): EndpointView[] {
   const used = specs.flatMap((spec) =>
     spec.rows.map((row) => ({
       ...endpointView(spec.id, row, spec.addresses),
-      ...healthView(spec, row, isolation, records.get(spec.id)?.check?.failure),
+      ...healthView(spec, row, isolation, failureOf(records.get(spec.id), row)),
     })),
   );
   const refused = registry.refused.flatMap(({ workload, row, reason }) =>
@@ -90,6 +90,14 @@ function endpointView(workload: string, row: RowSpec, addresses: readonly string
   };
 }
 
+/** Returns why the check that applies to a row fails. */
+function failureOf(record: WorkloadRecord | undefined, { service }: RowSpec): string | undefined {
+  const checked = record?.hasRowChecks
+    ? record.rows.find((row) => row.service === service)
+    : record;
+  return checked?.check?.failure;
+}
+
 function healthView(
   spec: WorkloadSpec,
   row: RowSpec,
@@ -110,7 +118,7 @@ function healthView(
     presence: spec.presence,
     health,
     reason: problem ? `${ENDPOINT_STATE_TEXTS[problem]}${detail}` : "",
-    checked: spec.passing !== undefined,
+    checked: (row.passing ?? spec.passing) !== undefined,
   };
 }
 

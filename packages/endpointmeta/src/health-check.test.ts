@@ -12,12 +12,28 @@ it("reads a TCP check, an HTTP check, and none", () => {
 });
 
 it.each([
+  ["tcp:8008", { kind: "tcp", port: 8008 }],
+  ["http:8008/primary", { kind: "http", port: 8008, path: "/primary" }],
+  ["https:/", { kind: "https", path: "/" }],
+  ["https:8443/up", { kind: "https", port: 8443, path: "/up" }],
+])("reads %s", (text, check) => {
+  expect(healthCheck({ [CHECK_ANNOTATION]: text })).toStrictEqual(check);
+});
+
+it.each([
   "",
   "udp",
   "http",
   "http:up",
   "http://example.org/",
-  "https:/",
+  "https://example.org/",
+  "tcp:",
+  "tcp:0",
+  "tcp:8008/up",
+  "http:8008",
+  "http:65536/up",
+  "http:8008//example.org/",
+  "http:example.org:80/",
   "http:/a b",
   "http:/a\r\nb",
   "http:/é",

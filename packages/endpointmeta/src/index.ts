@@ -26,6 +26,7 @@ export {
   type HealthCheck,
   healthCheck,
   MAX_CHECKED_ADDRESSES,
+  MAX_CHECKED_SERVICES,
 } from "./health-check.ts";
 export { electPortClass, isKnownClass, KNOWN_CLASSES, portClassName } from "./port-class.ts";
 export { PORT_SUFFIXES, portProtocols, protocolsServed } from "./port-protocols.ts";

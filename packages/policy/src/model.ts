@@ -295,6 +295,10 @@ export interface RowSpec {
   readonly servicePorts?: readonly ServicePortMapping[];
   /** Those of a pod's `ports` whose number its Kubernetes Service leads to another port. */
   readonly ambiguousPorts?: readonly number[];
+  /** The addresses at which this service's own health check passes. Absent without one. */
+  readonly passing?: readonly string[];
+  /** Set while this service is drained by itself. */
+  readonly isDrained?: true;
 }
 
 /** A port of a host that leads to one of its guests. */
@@ -336,7 +340,7 @@ export interface WorkloadSpec {
   readonly mayReturn?: true;
   /** Set while a serving host's agent is not heard. */
   readonly silence?: "stopped" | "silent";
-  /** The addresses at which its health check passes. Absent without a check. */
+  /** The addresses at which the health check of all its rows passes. Absent without such a check. */
   readonly passing?: readonly string[];
   /** Set by the first enforced body or the host's own report, until a commit weakens it. */
   readonly enforced: boolean;

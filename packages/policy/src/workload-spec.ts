@@ -69,15 +69,15 @@ function localOf(record: WorkloadRecord): Pick<WorkloadSpec, "local"> {
 }
 
 function healthOf(record: WorkloadRecord): Pick<WorkloadSpec, "mayReturn" | "silence" | "passing"> {
-  const { presence, keys, draining, silence, check } = record;
+  const { presence, keys, draining, silence, check, hasRowChecks } = record;
   return {
     ...(presence === Presence.EXPIRED && keys.length > 0 && !draining && { mayReturn: true }),
     ...(silence && { silence: silence === Silence.STOPPED ? "stopped" : "silent" }),
-    ...(check && { passing: check.passing.slice() }),
+    ...(check && !hasRowChecks && { passing: check.passing.slice() }),
   };
 }
 
-/** Replicas share one list, unless a row has an address of its own. */
+/** Replicas share one list, unless a row has an address or a check of its own. */
 function rowSpecs({ rows, clusterPorts }: WorkloadRecord): WorkloadSpec["rows"] {
   const mapped = clusterPorts.filter(({ port, targetPort }) => port !== targetPort);
   const convert = () =>
@@ -87,11 +87,13 @@ function rowSpecs({ rows, clusterPorts }: WorkloadRecord): WorkloadSpec["rows"] 
       port: row.port,
       ports: row.ports.slice(),
       portClasses: shared(portClasses, row.portClasses),
-      weight: row.weight,
+      weight: row.drainedWeight ?? row.weight,
       metadata: shared(stringMaps, row.metadata),
       ...servicePortsOf(row, mapped),
+      ...(row.check && { passing: row.check.passing.slice() }),
+      ...(row.drainedWeight !== undefined && { isDrained: true as const }),
     }));
-  const hasAddress = rows.some(({ address }) => address !== "");
+  const hasAddress = rows.some(({ address, check }) => address !== "" || check !== undefined);
   return hasAddress ? convert() : rowLists.get(JSON.stringify([rows, mapped]), convert);
 }
 

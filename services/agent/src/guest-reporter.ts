@@ -1,10 +1,10 @@
-import { HealthChecker, inventoryReport } from "@ringwall/agent";
+import { inventoryReport, ServiceChecks } from "@ringwall/agent";
 import type { InventoryReport } from "@ringwall/wire";
 import { type FindLocalities, GuestLocator, type Placement } from "./guest-locator.ts";
 
 /** A guest that serves. */
 interface Server {
-  readonly checker: HealthChecker;
+  readonly checks: ServiceChecks;
   placement: Placement;
   /** False while the first probes for `placement` run. */
   isChecked: boolean;
@@ -38,25 +38,25 @@ export class GuestReporter {
   /** Ends the health checks and searches. */
   stop(): void {
     this.#locator?.stop();
-    for (const { checker } of this.#servers.values()) checker.reset();
+    for (const { checks } of this.#servers.values()) checks.stop();
     this.#servers.clear();
   }
 
   #take(placement: Placement): void {
     const { workload, addresses, serving } = placement;
     if (serving === undefined) {
-      this.#servers.get(workload)?.checker.reset();
+      this.#servers.get(workload)?.checks.stop();
       this.#servers.delete(workload);
       this.#send(placement);
       return;
     }
     const server: Server = this.#servers.get(workload) ?? {
-      checker: new HealthChecker(() => this.#sendChecked(server), "guest"),
+      checks: new ServiceChecks(() => this.#sendChecked(server), "guest"),
       placement,
       isChecked: false,
     };
     this.#servers.set(workload, Object.assign(server, { placement, isChecked: false }));
-    void server.checker.follow({ addresses, ...serving }).then(() => {
+    void server.checks.follow({ addresses, ...serving }).then(() => {
       if (server.placement !== placement) return;
       server.isChecked = true;
       this.#sendChecked(server);
@@ -64,16 +64,16 @@ export class GuestReporter {
   }
 
   #sendChecked(server: Server): void {
-    const { placement, checker, isChecked } = server;
+    const { placement, checks, isChecked } = server;
     if (isChecked && this.#servers.get(placement.workload) === server)
-      this.#send(placement, checker);
+      this.#send(placement, checks);
   }
 
-  #send(placement: Placement, checker?: HealthChecker): void {
+  #send(placement: Placement, checks?: ServiceChecks): void {
     const { workload, addresses, instance, serving, container } = placement;
     const { localAddresses = [], undecidedAddresses = [], publishedPorts = [] } = placement;
     this.#report(workload, {
-      ...inventoryReport({ addresses, ...serving, check: checker?.result }),
+      ...inventoryReport({ addresses, ...serving, ...checks?.results }),
       instance,
       ...(container && { container }),
       localAddresses: [...localAddresses],

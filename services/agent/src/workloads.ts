@@ -2,10 +2,11 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import {
   createAddressReader,
+  createAnnotationsReader,
   createBridgeAddressFilter,
   type FleetWorkload,
+  type GivenAnnotations,
   type HostInventory,
-  parseAnnotations,
   parseFleetFile,
 } from "@ringwall/agent";
 import { AgentError } from "@ringwall/basics";
@@ -70,7 +71,8 @@ export async function readWorkloads(values: AgentOptions): Promise<readonly Work
   }
   const own = createAddressReader();
   const onBridges = createBridgeAddressFilter();
-  return [{ workload, stateDir, inventory: () => readInventory(values, own, onBridges) }];
+  const parse = createAnnotationsReader();
+  return [{ workload, stateDir, inventory: () => readInventory(values, own, onBridges, parse) }];
 }
 
 /** Returns the text of a list option, or of the file that it names if it starts with `/` or `.`. */
@@ -99,24 +101,29 @@ async function readInventory(
   values: AgentOptions,
   own: () => readonly string[],
   onBridges: (addresses: readonly string[]) => readonly string[],
+  parse: (bytes: Buffer) => GivenAnnotations,
 ): Promise<HostInventory> {
   const { annotations, addresses, services, outbounds } = values;
   const given = list(addresses);
   // Addresses are read after the file, so that of two concurrent calls the later result is the newer one.
-  const parsed = annotations === "" ? {} : parseAnnotations(await read(annotations));
+  const parsed = annotations === "" ? { annotations: {} } : parse(await readBytes(annotations));
   const reported = given.length > 0 ? given : own();
   return {
     addresses: reported,
     attributes: given.length > 0 ? {} : bridgeAttributes(onBridges(reported)),
     services: list(services),
     outbounds: list(outbounds),
-    annotations: parsed,
+    ...parsed,
   };
 }
 
 async function read(path: string): Promise<string> {
+  return (await readBytes(path)).toString("utf8");
+}
+
+async function readBytes(path: string): Promise<Buffer> {
   try {
-    return await readFile(path, "utf8");
+    return await readFile(path);
   } catch (thrown) {
     throw new AgentError("option-invalid", `${path} can't be read: ${String(thrown)}`);
   }

@@ -102,7 +102,12 @@ export const READERS: readonly Reader[] = [
   },
   {
     name: "annotation files",
-    samples: ['{"endpoint.aether.io/port":"443"}', "endpoint.aether.io/port=443\n# none\n"],
+    samples: [
+      '{"endpoint.aether.io/port":"443"}',
+      "endpoint.aether.io/port=443\n# none\n",
+      '{"shop/a":{"b":"1"}}',
+      "[shop/a]\nb=1\n[shop/c]\n",
+    ],
     read: parseAnnotations,
     expects: AgentError,
   },

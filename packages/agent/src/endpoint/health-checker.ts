@@ -1,21 +1,24 @@
 import {
-  CHECK_ANNOTATION,
+  type Annotations,
   EndpointError,
   healthCheck,
   MAX_CHECKED_ADDRESSES,
   port,
-  usableAddresses,
 } from "@ringwall/endpointmeta";
 import { socketText } from "@ringwall/routes";
-import { readBridgeAddresses } from "@ringwall/wire";
-import type { HostInventory } from "../inventory.ts";
+import type { CheckOutcome } from "../inventory.ts";
+import { Semaphore } from "../runtime/semaphore.ts";
 import { CheckState, PROBE_INTERVAL_MS, SUCCESSES_TO_PASS } from "./check-state.ts";
 import { type ProbeTarget, probe } from "./probe.ts";
 
 /** What to probe at each address. */
 type Target = Omit<ProbeTarget, "address">;
 
-/** Runs a workload's health check at each of its addresses. Without the annotation it does nothing. */
+/** Probes that one process runs at a time, for all its workloads. Further ones wait. */
+const MAX_OPEN_PROBES = 512;
+const openProbes = new Semaphore(MAX_OPEN_PROBES);
+
+/** Runs one health check at each of a workload's addresses. Without the annotation it does nothing. */
 export class HealthChecker {
   readonly #changed: () => void;
   readonly #isGuest: boolean;
@@ -23,15 +26,17 @@ export class HealthChecker {
   #states = new Map<string, CheckState>();
   #hasUnchecked = false;
   #firstProbes: Promise<unknown> = Promise.resolve();
+  /** The addresses whose probe runs or waits. They skip a round, which bounds the queue. */
+  readonly #busy = new Set<CheckState>();
   #timer: NodeJS.Timeout | undefined;
 
   /** `changed` is called when `result` has changed. */
-  constructor(changed: () => void, subject: "host" | "guest" = "host") {
+  constructor(changed: () => void, subject: "host" | "guest") {
     this.#isGuest = subject === "guest";
     this.#changed = changed;
   }
 
-  get result(): HostInventory["check"] {
+  get result(): CheckOutcome | undefined {
     const target = this.#target;
     if (target === undefined) return undefined;
     if (target === "invalid") return { passing: [], failure: "an annotation is invalid" };
@@ -45,17 +50,15 @@ export class HealthChecker {
   }
 
   /**
-   * Takes the workload's current annotations and addresses. For a new check, it waits for the first probes,
+   * Takes the current annotations and addresses. For a new check, it waits for the first probes,
    * so that an agent's restart does not report a working service as failing.
    */
-  async follow(inventory: HostInventory): Promise<void> {
-    const target = targetOf(inventory);
+  async follow(annotations: Annotations, all: readonly string[]): Promise<void> {
+    const target = targetOf(annotations);
     const isNew = JSON.stringify(target) !== JSON.stringify(this.#target);
     if (isNew) this.reset();
     this.#target = target;
     if (typeof target !== "object") return;
-    const bridges = readBridgeAddresses(inventory.attributes ?? {});
-    const all = usableAddresses(inventory.addresses ?? []).filter((one) => !bridges.includes(one));
     this.#hasUnchecked = all.length > MAX_CHECKED_ADDRESSES;
     this.#states = new Map(
       all
@@ -84,20 +87,27 @@ export class HealthChecker {
   #probeAll(target: Target, times: number): Promise<boolean[]> {
     const probeOne = async ([address, state]: [string, CheckState]) => {
       for (let left = times; ; left -= 1) {
-        const failure = await probe({ ...target, address, isGuest: this.#isGuest });
+        const isWanted = () => this.#states.get(address) === state;
+        this.#busy.add(state);
+        const failure = await openProbes.run(async () =>
+          isWanted() ? probe({ ...target, address, isGuest: this.#isGuest }) : undefined,
+        );
+        this.#busy.delete(state);
+        if (!isWanted()) return false;
         const hasChanged = state.record(failure);
         if (failure !== undefined || left === 1) return hasChanged;
       }
     };
-    return Promise.all([...this.#states].map(probeOne));
+    return Promise.all(
+      [...this.#states].filter(([, state]) => !this.#busy.has(state)).map(probeOne),
+    );
   }
 }
 
-function targetOf({ annotations, services = [] }: HostInventory): Target | "invalid" | undefined {
-  if (services.length === 0 || annotations?.[CHECK_ANNOTATION] === undefined) return undefined;
+function targetOf(annotations: Annotations): Target | "invalid" | undefined {
   try {
     const check = healthCheck(annotations);
-    return check && { check, port: port(annotations) };
+    return check && { check, port: check.port ?? port(annotations) };
   } catch (thrown) {
     if (thrown instanceof EndpointError) return "invalid";
     throw thrown;

@@ -1,5 +1,6 @@
 import { get } from "node:http";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
 import type { HealthCheck } from "@ringwall/endpointmeta";
 
 /** A probe ends after this time, whatever the server does. */
@@ -33,21 +34,25 @@ export function probe({ check, address, port, isGuest }: ProbeTarget): Promise<s
   return new Promise((resolve) => {
     // Binding fails unless the address is this host's own, so its probe never goes to another machine.
     const socket = connect({ host: address, port, ...(!isGuest && { localAddress: address }) });
+    let stream: Socket = socket;
     const timer = setTimeout(() => end(`no answer in ${PROBE_TIMEOUT_MS} ms`), PROBE_TIMEOUT_MS);
     const end = (failure?: string) => {
       clearTimeout(timer);
+      stream.destroy();
       socket.destroy();
       resolve(failure);
     };
-    const fail = ({ code = "" }: NodeJS.ErrnoException) =>
-      end(CAUSES[code] ?? (code.startsWith("HPE_") ? "not an HTTP answer" : code || "failed"));
+    const fail = ({ code = "" }: NodeJS.ErrnoException) => end(describeError(code));
     socket.on("error", fail);
     socket.once("connect", () => {
       // Without a listener, a socket can connect to itself if the kernel picks the same port for it.
       if (!isGuest && socket.localPort === port) return end(CAUSES.ECONNREFUSED);
       if (check.kind === "tcp") return end();
+      // A certificate names the service, not the address that is probed. The probe sends no secret.
+      if (check.kind === "https")
+        stream = connectTls({ socket, rejectUnauthorized: false }).on("error", fail);
       const options = {
-        createConnection: () => socket,
+        createConnection: () => stream,
         host: address,
         port,
         path: check.path,
@@ -57,9 +62,14 @@ export function probe({ check, address, port, isGuest }: ProbeTarget): Promise<s
       get(options, (response) => {
         const { statusCode = 0 } = response;
         resolve(statusCode >= 200 && statusCode < 300 ? undefined : `HTTP status ${statusCode}`);
-        response.on("data", () => socket.bytesRead > MAX_HEADER_BYTES + MAX_BODY_BYTES && end());
+        response.on("data", () => stream.bytesRead > MAX_HEADER_BYTES + MAX_BODY_BYTES && end());
         response.on("error", fail).on("end", end);
       }).on("error", fail);
     });
   });
+}
+
+function describeError(code: string): string {
+  if (code === "EPROTO" || code.startsWith("ERR_SSL_")) return "TLS handshake failed";
+  return CAUSES[code] ?? (code.startsWith("HPE_") ? "not an HTTP answer" : code || "failed");
 }

@@ -9,7 +9,7 @@ import {
   type GuestGap,
   type PublishedPort,
 } from "@ringwall/wire";
-import type { HostInventory } from "../inventory.ts";
+import type { Description } from "../endpoint/description.ts";
 import type { Guest, GuestBody, GuestList } from "./guest.ts";
 import {
   type EngineLayout,
@@ -33,7 +33,7 @@ export interface LocalGuest extends BoundGuest {
   /** A pod's namespace. Absent for other guests. */
   readonly namespace?: string;
   /** What the guests file says that the guest serves. */
-  readonly serving?: Required<Pick<HostInventory, "services" | "annotations">>;
+  readonly serving?: Description;
   /** Set if the guest stands for the containers of this name. */
   readonly container?: ContainerName;
   /** Those of `addresses` that no other machine sees, according to the container engine. */

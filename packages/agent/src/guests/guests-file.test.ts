@@ -29,7 +29,20 @@ describe("the guests file", () => {
     ]);
   });
 
+  it("reads the annotations of each service", () => {
+    const text =
+      "db: { addresses: [], services: [a/b, a/c], annotations: { a/b: { p: 1 }, a/c: } }";
+    expect(parseGuestsFile("guests.yaml", Buffer.from(text))[0]?.serving).toEqual({
+      services: ["a/b", "a/c"],
+      serviceAnnotations: [
+        { service: "a/b", annotations: { p: "1" } },
+        { service: "a/c", annotations: {} },
+      ],
+    });
+  });
+
   it.each([
+    ["db: { addresses: [], services: a/b, annotations: { a/b: {}, p: q } }", "outside any service"],
     ["db: { address: 10.0.0.2 }", 'db: unknown key "address"'],
     ["db: { services: shop/db }", "db: expected an address or a list of addresses"],
     ["db: { addresses: [], services: db }", "must be written as namespace/service"],

@@ -3,6 +3,7 @@ import { AgentError } from "@ringwall/basics";
 import { isServiceKey } from "@ringwall/endpointmeta";
 import { decodeText, isMapping, readYamlValues } from "@ringwall/text-formats";
 import { isWorkloadId } from "@ringwall/wire";
+import { readAnnotationValues } from "../endpoint/description.ts";
 import { canonicalAddress, type LocalGuest } from "./bindings.ts";
 
 const GUESTS_FILE_LIMIT_BYTES = 1024 * 1024;
@@ -16,7 +17,7 @@ const NOT_UNICAST = /^(0\.|127\.|22[4-9]\.|23\d\.|255\.255\.255\.255$|::1?$|ff[0
 
 /**
  * Parses a guests file (`--guests`): a YAML or JSON map from workload ids to one or more addresses, or
- * to `{ addresses, services, annotations }`.
+ * to `{ addresses, services, annotations }`. The annotations can be a map from each service to its own.
  * Throws AgentError `option-invalid`, with the file's `name` and its validation errors.
  */
 export function parseGuestsFile(name: string, bytes: Uint8Array): readonly LocalGuest[] {
@@ -82,17 +83,13 @@ function parseEntry(
     report(`the service "${service}" must be written as namespace/service`);
   }
   if (!isMapping(given)) report("annotations must be a map");
-  const entries = Object.entries(isMapping(given) ? given : {});
-  for (const [key, text] of entries) {
-    // YAML reads 1.10 as the number 1.1.
-    if (typeof text !== "string") report(`put the value of the annotation ${key} in quotes`);
-  }
-  const annotations = Object.fromEntries(entries.map(([key, text]) => [key, String(text)]));
-  if (JSON.stringify([services, annotations]).length > SERVING_LIMIT_CHARACTERS) {
+  const annotations = readAnnotationValues(isMapping(given) ? given : {}, report);
+  if (JSON.stringify([services, given]).length > SERVING_LIMIT_CHARACTERS) {
     report(`services and annotations may have ${SERVING_LIMIT_CHARACTERS} characters in all`);
   }
-  if (services.length === 0 && entries.length > 0) report("annotations need services");
-  const serving = services.length > 0 ? { services, annotations } : undefined;
+  if (services.length === 0 && isMapping(given) && Object.keys(given).length > 0)
+    report("annotations need services");
+  const serving = services.length > 0 ? { services, ...annotations } : undefined;
   return { addresses: parseAddresses(addresses, report), serving };
 }
 

@@ -3,6 +3,9 @@ import { join } from "node:path";
 import { AgentError } from "@ringwall/basics";
 import { acquireLock, LockHeldError, type Unlock } from "@ringwall/files";
 
+/** Names the agent that uses a state directory. */
+export const STATE_LOCK_FILE = "lock";
+
 /**
  * Locks a state directory, so that no second agent installs and stores policies for the same
  * workload. Throws AgentError `store-in-use` if a running agent holds the lock, or the file
@@ -25,7 +28,7 @@ export function lockRuleset(directory: string): Promise<Unlock> {
 async function lock(directory: string, what: string, otherwise: string): Promise<Unlock> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   try {
-    return await acquireLock(join(directory, "lock"));
+    return await acquireLock(join(directory, STATE_LOCK_FILE));
   } catch (error) {
     if (!(error instanceof LockHeldError)) throw error;
     const by =

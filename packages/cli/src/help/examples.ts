@@ -52,7 +52,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "agent status": [""],
   "agent counters": [""],
   "agent routes": ["--hosts"],
-  "agent drain": ["--wait", "--undo --wait"],
+  "agent drain": ["--wait", "--undo --wait", "shop/db --wait"],
   "agent publish-names": ["", "--remove"],
   "agent names": ["", "'*.example.com' --json"],
   "agent down": [""],

@@ -49,9 +49,9 @@ export function endpointState(
   const exclusion = isolation.exclusion(spec, row, address);
   if (exclusion !== undefined) return exclusion;
   if (row.weight === 0) return "weight-zero";
-  if (spec.presence === "draining") return "draining";
+  if (spec.presence === "draining" || row.isDrained) return "draining";
   if (spec.presence === "expired") return spec.mayReturn ? "expired" : "removed";
-  if (spec.passing?.includes(address) === false) return "failing";
+  if ((row.passing ?? spec.passing)?.includes(address) === false) return "failing";
   return spec.presence === "stale" ? "silent" : (spec.silence ?? "healthy");
 }
 
@@ -63,7 +63,7 @@ export function servingTags(
   const isUsable = (spec: WorkloadSpec, row: RowSpec) => {
     const addresses = rowAddresses(spec, row);
     // A workload that has no address yet is about to serve.
-    if (addresses.length === 0) return spec.presence === "live" && row.weight > 0;
+    if (addresses.length === 0) return spec.presence === "live" && row.weight > 0 && !row.isDrained;
     return addresses.some((each) => isHealth(endpointState(spec, row, each, isolation)));
   };
   return workloads.flatMap(({ workload, labels }) =>

@@ -105,6 +105,7 @@ export class ContainerGuests {
       attributes: {},
       instance: "",
       draining: false,
+      drainedServices: [],
       confirmId: undefined,
     };
     const bytes = toBinary(InventoryReportSchema, report).length;

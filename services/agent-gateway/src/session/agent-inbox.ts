@@ -279,11 +279,12 @@ export class AgentInbox {
     const { context, logs, reports } = this.#deps;
     switch (body.case) {
       case "inventory": {
-        const { addresses, services, annotations, check } = body.value;
+        const { addresses, services, annotations, check, describedServices } = body.value;
         const instance = logs.registry.guests.get(guest.agent.workload)?.instance ?? "";
         // An agent that has restarted does not know the instance of a pod that stopped meanwhile.
         if (body.value.instance === instance || addresses.length === 0) {
-          const serving = services.length > 0 && { services, annotations, check };
+          const serving =
+            services.length > 0 ? { services, annotations, check } : { describedServices };
           reports.add(guest, create(InventoryReportSchema, { addresses, instance, ...serving }));
         }
         return;

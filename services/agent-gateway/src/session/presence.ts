@@ -19,8 +19,9 @@ export class Presence {
   #hasActivity = true;
 
   constructor({ monotonicMs, wallMs }: StepClock, hello?: Hello) {
+    const { services = [], describedServices = [] } = hello?.inventory ?? {};
     this.isServing =
-      (hello?.inventory?.services.length ?? 0) > 0 || hello?.facts.guests_serve === "yes";
+      services.length + describedServices.length > 0 || hello?.facts.guests_serve === "yes";
     this.needsPulses = this.isServing && hello?.followsPulseInterval === false;
     this.pulsedMs = monotonicMs;
     this.seenMs = monotonicMs;

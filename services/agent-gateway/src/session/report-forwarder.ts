@@ -154,6 +154,8 @@ export class ReportForwarder {
       attributes,
       draining,
       check: inventory.check,
+      describedServices: inventory.describedServices,
+      drainedServices: inventory.drainedServices,
       confirmId: inventory.confirmId,
       localAddresses: inventory.localAddresses,
       undecidedAddresses: inventory.undecidedAddresses,

@@ -30,15 +30,19 @@ export function validateReport(request: ReportWorkloadRequest): string[] {
       faults.push("the instance is not allowed: at most 128 of [A-Za-z0-9._-]");
     }
   }
+  const described = request.describedServices;
   faults.push(
     ...validateCount("services", request.services.length, REPORT_LIMITS.services),
+    // Entries for services that are not served count too.
+    ...validateCount("described services", described.length, 2 * REPORT_LIMITS.services),
+    ...validateCount("drained services", request.drainedServices.length, REPORT_LIMITS.services),
     ...validateCount("outbounds", request.outbounds.length, REPORT_LIMITS.outbounds),
     ...validateCount("addresses", request.addresses.length, REPORT_LIMITS.addresses),
     ...validateCount("service addresses", request.serviceAddresses.length, REPORT_LIMITS.addresses),
   );
   for (const fault of validateAttributes(request.attributes)) faults.push(fault);
   for (const fault of validateRows(request)) faults.push(fault);
-  const annotations = Object.entries(request.annotations);
+  const annotations = [request, ...described].flatMap((each) => Object.entries(each.annotations));
   const bytes = bytesOf(annotations);
   if (bytes > LIMITS.annotationsBytes) {
     faults.push(`annotations have ${bytes} bytes, at most ${LIMITS.annotationsBytes} are allowed`);

@@ -1,7 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { CHECK_ANNOTATION, MAX_CHECKED_ADDRESSES } from "@ringwall/endpointmeta";
 import {
+  type CheckResult,
   CheckResultSchema,
+  type EndpointRow,
   type ReportWorkloadRequest,
   type WorkloadRecord,
   WorkloadSource,
@@ -13,26 +15,71 @@ const MAX_PROBLEM_LENGTH = 300;
 
 const NOT_CHECKED = `${CHECK_ANNOTATION} has no effect`;
 
-/** Returns what a report says about the health of its endpoints. Most reports say nothing. */
+const NO_RESULT = create(CheckResultSchema, { failure: "the agent reported no result" });
+
+/** Returns the rows, and what a report says about their health. Most reports say nothing. */
 export function readHealth(
   request: ReportWorkloadRequest,
   services: ParsedServices,
   addresses: readonly string[],
-): Pick<WorkloadRecord, "check" | "endpointProblem"> {
+): Pick<WorkloadRecord, "rows" | "check" | "hasRowChecks" | "endpointProblem"> {
+  const rows = applyDrains(services.rows, request.drainedServices);
   const reported = request.source === WorkloadSource.AGENT ? request.check : undefined;
-  const check =
-    reported &&
-    create(CheckResultSchema, {
-      passing: addresses
-        .filter((address) => reported.passing.includes(address))
-        .slice(0, MAX_CHECKED_ADDRESSES),
-      failure: truncate(reported.failure, MAX_FAILURE_LENGTH),
-    });
-  const problem = findProblem(request, services, check !== undefined);
+  const problem = findProblem(request, services, reported !== undefined);
   return {
-    ...(check && { check }),
+    ...(request.describedServices.length > 0
+      ? readRowChecks(request, rows, addresses)
+      : { rows, ...(reported && { check: readCheck(reported, addresses) }) }),
     ...(problem !== undefined && { endpointProblem: truncate(problem, MAX_PROBLEM_LENGTH) }),
   };
+}
+
+/** Returns the rows with exactly the services `drained` marked as drained. */
+export function applyDrains(rows: EndpointRow[], drained: readonly string[]): EndpointRow[] {
+  const isCurrent = (row: EndpointRow) =>
+    drained.includes(row.service) === (row.drainedWeight !== undefined);
+  // Replicas share their list of rows.
+  if (rows.every(isCurrent)) return rows;
+  return rows.map((row) => {
+    if (isCurrent(row)) return row;
+    const { drainedWeight, ...rest } = row;
+    return drainedWeight === undefined
+      ? { ...rest, weight: 0, drainedWeight: row.weight }
+      : { ...rest, weight: drainedWeight };
+  });
+}
+
+/** Gives each row its service's result, and sums them up for readers that know only one check. */
+function readRowChecks(
+  { describedServices }: ReportWorkloadRequest,
+  unchecked: readonly EndpointRow[],
+  addresses: readonly string[],
+): Pick<WorkloadRecord, "rows" | "check" | "hasRowChecks"> {
+  const results = new Map(
+    describedServices
+      .filter(({ annotations, check }) => check || Object.hasOwn(annotations, CHECK_ANNOTATION))
+      .map(({ service, check = NO_RESULT }) => [service, readCheck(check, addresses)]),
+  );
+  const rows = unchecked.map((row) => {
+    const check = results.get(row.service);
+    return check ? { ...row, check } : row;
+  });
+  const checks = rows.flatMap(({ check, drainedWeight }) =>
+    check && drainedWeight === undefined ? check : [],
+  );
+  if (checks.length === 0) return { rows, hasRowChecks: true };
+  const check = create(CheckResultSchema, {
+    passing: addresses.filter((each) => checks.every(({ passing }) => passing.includes(each))),
+    failure: checks.find(({ failure }) => failure !== "")?.failure ?? "",
+  });
+  return { rows, check, hasRowChecks: true };
+}
+
+function readCheck({ passing, failure }: CheckResult, addresses: readonly string[]): CheckResult {
+  return create(CheckResultSchema, {
+    passing: addresses.filter((each) => passing.includes(each)).slice(0, MAX_CHECKED_ADDRESSES),
+    failure: truncate(failure, MAX_FAILURE_LENGTH),
+  });
 }
 
 function findProblem(

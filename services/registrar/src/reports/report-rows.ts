@@ -5,7 +5,6 @@ import {
   EndpointError,
   isServiceKey,
   readRow,
-  strictCheck,
   usableAddresses,
 } from "@ringwall/endpointmeta";
 import {
@@ -19,6 +18,7 @@ import {
 } from "@ringwall/wire";
 import type { ParsedServices, ParseResult } from "./parse-result.ts";
 import { unreadableAddresses } from "./report-addresses.ts";
+import { describedProblems, strictProblems, withServiceName } from "./report-services.ts";
 import type { Scopes } from "./scopes.ts";
 
 /** Outbound services that a workload declares: a comma list of service keys. */
@@ -35,16 +35,15 @@ export function readServices(
 ): ParsedServices {
   const { source, services, serviceAddresses, outbounds, annotations, strict } = request;
   const said = [source, namespace, services, serviceAddresses, outbounds, annotations, strict];
-  return scopes.services.get(JSON.stringify([said, request.serviceAnnotations]), () => {
+  const described = request.describedServices.map(({ service, problem }) => [service, problem]);
+  return scopes.services.get(JSON.stringify([said, request.serviceAnnotations, described]), () => {
     const rows = readRows(request, namespace, scopes);
     const called = readOutbounds(request);
     return {
       rows: rows.values,
       outbounds: called.values,
-      problems: [...rows.problems, ...called.problems],
-      strict: strictCheck(annotations).map((problem) =>
-        create(RowProblemSchema, { ...problem, refused: strict }),
-      ),
+      problems: [...describedProblems(request), ...rows.problems, ...called.problems],
+      strict: strictProblems(request),
     };
   });
 }
@@ -81,7 +80,8 @@ function readRows(
       }
     } catch (error) {
       if (!(error instanceof EndpointError)) throw error;
-      problems.push(refusedRow(service, error));
+      const problem = refusedRow(service, error);
+      problems.push(request.describedServices.length > 0 ? withServiceName(problem) : problem);
     }
   }
   return { values, problems };
@@ -104,8 +104,8 @@ function servingAddresses(
 
 /** Reads the declared outbound services of a report, in byte order. */
 function readOutbounds(request: ReportWorkloadRequest): ParseResult<string> {
-  const listed = (request.annotations[UPSTREAMS_ANNOTATION] ?? "")
-    .split(",")
+  const listed = [request, ...request.describedServices]
+    .flatMap(({ annotations }) => (annotations[UPSTREAMS_ANNOTATION] ?? "").split(","))
     .map((entry) => entry.trim())
     .filter((entry) => entry !== "");
   const all = [...new Set([...request.outbounds, ...listed])].sort();

@@ -15,9 +15,10 @@ import {
 import type { ParsedServices } from "./parse-result.ts";
 import { readAddresses } from "./report-addresses.ts";
 import { validateReport } from "./report-check.ts";
-import { readHealth } from "./report-health.ts";
+import { applyDrains, readHealth } from "./report-health.ts";
 import { readLocality } from "./report-locality.ts";
 import { readServices } from "./report-rows.ts";
+import { normalizeServices } from "./report-services.ts";
 import type { Scopes } from "./scopes.ts";
 
 /** The outcome of a write request: the workload's next record, or a refusal. */
@@ -69,10 +70,11 @@ export function presenceOf(lease: Presence, draining: boolean): Presence {
  * from the adapter, else from a declaration, else from the agent. The `enforced` mark is kept.
  */
 export function evaluateReport(
-  request: ReportWorkloadRequest,
+  given: ReportWorkloadRequest,
   existing: WorkloadRecord | undefined,
   context: ReportContext,
 ): WriteDecision {
+  const request = normalizeServices(given);
   const faults = validateReport(request);
   if (faults.length > 0) return refused("invalid", faults.join("; "));
   if (existing === undefined && request.existingOnly) {
@@ -215,6 +217,7 @@ function applyLiveness(
 ): BuiltRecord {
   const record = {
     ...existing,
+    rows: applyDrains(existing.rows, request.drainedServices),
     presence: presenceOf(Presence.LIVE, request.draining),
     draining: request.draining,
     confirmId: request.confirmId,

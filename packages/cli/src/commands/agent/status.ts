@@ -61,6 +61,7 @@ async function status({ out, context }: Session, options: LocalOptions): Promise
     ...(isInFile && { notEnforcing: "file-backend" as const }),
     ...(hasOpenBridges && { openBridges: true }),
     ...(drain?.isDraining && { draining: true }),
+    ...(drain !== undefined && drain.services.length > 0 && { drainedServices: drain.services }),
     refused,
     faults,
     ...(nameProblem !== "" && { nameProblem }),
@@ -136,6 +137,7 @@ function statusLines(
     readonly notEnforcing?: NotEnforcingCause;
     readonly openBridges?: boolean;
     readonly draining?: boolean;
+    readonly drainedServices?: readonly string[];
     readonly refused: readonly string[];
     readonly faults: readonly string[];
     readonly nameProblem?: string;
@@ -182,6 +184,11 @@ function statusLines(
       document.draining
         ? `${paint.yellow("draining,")} until \`ringwall agent drain --undo\``
         : undefined,
+    ),
+    ...optional(
+      "routes",
+      document.drainedServices &&
+        `${paint.yellow(`draining ${document.drainedServices.join(", ")},`)} until \`ringwall agent drain --undo\``,
     ),
     ...optional("names", nameProblem && `${paint.red("not learned:")} ${nameProblem}`),
     ...refused.map((digest) => `refused   ${digest}`),

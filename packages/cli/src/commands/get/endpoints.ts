@@ -1,6 +1,6 @@
 import { namesFile } from "@ringwall/agent";
 import { RouteModel } from "@ringwall/analysis";
-import { OperatorError } from "@ringwall/basics";
+import { groupBy, OperatorError } from "@ringwall/basics";
 import {
   count,
   type EndpointView,
@@ -44,8 +44,9 @@ function printEndpoints({ out }: Session, fleet: FleetSnapshot, services: readon
     .sort((a, b) => (`${a.service} ${a.workload}` < `${b.service} ${b.workload}` ? -1 : 1));
   const listed = new Set(rows.map(({ workload }) => workload));
   // A workload whose annotations are invalid has no rows, so its services are not known.
+  const isAsked = (problem: string) => services.some((name) => problem.startsWith(`${name}: `));
   const problems = registry.workloads.flatMap(({ id, rows: own, endpointProblem }) =>
-    endpointProblem && (own.length === 0 || listed.has(id))
+    endpointProblem && (own.length === 0 || listed.has(id) || isAsked(endpointProblem))
       ? { workload: id, message: endpointProblem }
       : [],
   );
@@ -57,20 +58,29 @@ function printEndpoints({ out }: Session, fleet: FleetSnapshot, services: readon
       hint: "`ringwall get endpoints` lists the services",
     });
   }
-  const reasons = new Set(
-    rows.flatMap((row) => (row.reason ? `${row.workload}: ${row.reason}` : [])),
-  );
   out.result({ revision: registry.revision, endpoints: rows, problems }, () => [
     ...table(
       out,
       rows,
       registry.refused.some(({ row }) => row !== undefined),
     ),
-    ...[...reasons, ...problemLines].flatMap((line) =>
+    ...[...reasonLines(rows), ...problemLines].flatMap((line) =>
       foldLine(out.paint.yellow(line), out.columns, 2),
     ),
     out.paint.dim(`${count(rows.length, "endpoint")}; * marks the main port`),
   ]);
+}
+
+/** A line names the service only if the reason is not that of all the workload's listed services. */
+function reasonLines(rows: readonly EndpointView[]): Set<string> {
+  const byWorkload = groupBy(rows, ({ workload }) => workload);
+  return new Set(
+    rows.flatMap(({ workload, service, reason }) => {
+      if (reason === "") return [];
+      const isShared = byWorkload.get(workload)?.every((other) => other.reason === reason);
+      return `${workload}${isShared ? "" : ` (${service})`}: ${reason}`;
+    }),
+  );
 }
 
 function table(out: Out, rows: readonly EndpointView[], hasRefused: boolean): string[] {

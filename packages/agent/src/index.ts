@@ -31,10 +31,8 @@ export { BACKENDS, type BackendDeps, createBackend } from "./backend/create-back
 export { FileBackend, type FileBackendOptions, SCRIPT_FILE } from "./backend/file-backend.ts";
 export { NAMES_FILE } from "./backend/names-publisher.ts";
 export { type NftChecker, nftChecker } from "./backend/nft-check.ts";
-export {
-  NftablesBackend,
-  type NftablesBackendOptions,
-} from "./backend/nftables-backend.ts";
+export { NftablesBackend } from "./backend/nftables-backend.ts";
+export type { NftablesBackendOptions } from "./backend/nftables-backend-options.ts";
 export { type BootState, boot } from "./boot.ts";
 export { BootGate, type BootGateOptions, turnOffBootGate } from "./boot-gate/boot-gate.ts";
 export {

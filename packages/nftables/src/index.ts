@@ -1,5 +1,6 @@
 export * from "./conntrack/connections.ts";
 export {
+  type Connection,
   type Flow,
   forgetAddress,
   forgetFlow,
@@ -53,8 +54,10 @@ export {
   GUEST_LABELS,
   HANDSHAKE_SEEN,
   LEFT_TO_GUEST,
+  OWN_ENDPOINT_LABELS,
   REDIRECTED_HERE,
   REPLY_LABELS,
+  SET_ADDRESSED_LABEL,
   SET_EVALUATED_LABEL,
   SET_SENT_LABEL,
   SETTLED_LABELS,
@@ -72,6 +75,7 @@ export {
   GUEST_HOOKS,
   GUEST_TABLE,
   HOST_TRAFFIC,
+  ROUTE_PRIORITIES,
 } from "./rules/guest-hooks.ts";
 export { checkPort, inexpressible } from "./rules/inexpressible.ts";
 export { AFTER_IPVS, deferServiceCalls, FORWARDED_BY_IPVS } from "./rules/ipvs.ts";

@@ -21,6 +21,8 @@ export async function readBackendOptions(
       | "agent"
       | "hasGuests"
       | "guestAddresses"
+      | "ownAddresses"
+      | "ownHostCalls"
       | "isNode"
       | "warn"
       | "names"

@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import {
   type AgentDriver,
   type AgentRuntime,
+  type BackendDeps,
   canReadNetlink,
   createBackend,
   createFlowSource,
@@ -28,10 +29,10 @@ import type { Guests } from "./guests.ts";
 import type { InventoryReporter } from "./inventory-reporter.ts";
 import type { NatsExemption } from "./nats-exemption.ts";
 import type { AgentOptions } from "./options.ts";
-import type { WorkloadConfig } from "./workloads.ts";
+import { createOwnAddressReader, type WorkloadConfig } from "./workloads.ts";
 
 /** What the agents of one process share. */
-export interface BootDeps {
+export interface BootDeps extends Pick<BackendDeps, "ownHostCalls"> {
   readonly own: AgentOptions;
   readonly runtime: AgentRuntime;
   /** Undefined on a host that takes guests only once it admits containers. */
@@ -65,6 +66,8 @@ export async function bootAgents(
     warn: (message: string) => log.warn({}, message),
     hasGuests: guests !== undefined,
     guestAddresses: () => guests?.enforcer.table?.bindings.keys() ?? [],
+    ownAddresses: createOwnAddressReader(own),
+    ownHostCalls: deps.ownHostCalls,
     isNode: deps.isNode,
     names,
   };

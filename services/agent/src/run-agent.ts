@@ -45,7 +45,7 @@ import { NatsExemption } from "./nats-exemption.ts";
 import { nodeAttributes, readBootId } from "./node-attributes.ts";
 import type { AgentOptions } from "./options.ts";
 import { watchHost } from "./watch-host.ts";
-import { readWorkloads } from "./workloads.ts";
+import { createOwnAddressReader, readWorkloads } from "./workloads.ts";
 
 /**
  * Polling interval for the annotations file, and for addresses in case their events are
@@ -197,6 +197,7 @@ export class AgentProcess {
       isNode,
       runtime: this.#runtime,
       guests: this.#guests,
+      ownHostCalls: () => this.#guestBackend?.ownHostCalls,
       containers: this.#containers &&
         guestOptions && {
           host: this.#containers,
@@ -347,6 +348,7 @@ export class AgentProcess {
       routedPool: options.routedPool,
       names: this.#domainNames?.learner,
       ownNamespace: this.#options.processEnvironment.RINGWALL_POD_NAMESPACE,
+      ownAddresses: createOwnAddressReader(this.#options.own),
       natsPorts: () => this.#nats.traffic.ports,
       warn: (message) => this.#telemetry.log.warn({}, message),
     });

@@ -75,6 +75,17 @@ export async function readWorkloads(values: AgentOptions): Promise<readonly Work
   return [{ workload, stateDir, inventory: () => readInventory(values, own, onBridges, parse) }];
 }
 
+/** Returns a reader of the addresses at which this host can be an endpoint. Undefined if it serves nothing. */
+export function createOwnAddressReader(values: AgentOptions): (() => string[]) | undefined {
+  if (list(values.services).length === 0) return undefined;
+  const read = createAddressReader();
+  // Each guest adds a link-local address, which is never an endpoint.
+  return () =>
+    read()
+      .filter((cidr) => !cidr.startsWith("fe80:"))
+      .map((cidr) => cidr.replace(/\/\d+$/, ""));
+}
+
 /** Returns the text of a list option, or of the file that it names if it starts with `/` or `.`. */
 export async function readListOption(text: string): Promise<string> {
   if (!text.startsWith("/") && !text.startsWith(".")) return text;

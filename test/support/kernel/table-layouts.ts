@@ -63,6 +63,18 @@ const ROUTE: RouteText = {
   })),
 };
 
+const OWN_ROUTE: RouteText = {
+  ...ROUTE,
+  splits: ROUTE.splits.map((split, at) => ({
+    ...split,
+    endpoints: [
+      ...split.endpoints,
+      `tcp/[fd01::${at + 1}]:8080@80`,
+      `udp/10.1.0.${at + 1}:5353@53`,
+    ],
+  })),
+};
+
 const ON_IPVS_NODE: TableOptions = {
   uplinks: ["eth0"],
   gatewayLinks: ["flannel.1"],
@@ -124,6 +136,23 @@ export const LAYOUTS: readonly Layout[] = [
   {
     name: "a host with routes",
     build: (peers) => compileRuleset(enforced([{ to: "tcp 80", from: peers }], [ROUTE]), {}),
+  },
+  {
+    name: "a host that is its own endpoint",
+    build: (peers) =>
+      compileRuleset(admitting(enforced([{ to: "tcp 80", from: peers }], [OWN_ROUTE])), {
+        ownAddresses: ADDRESSES.node,
+        alwaysAccept: [{ protocol: "tcp", port: 22 }],
+      }),
+  },
+  {
+    name: "containers whose host is an endpoint",
+    build: (peers) =>
+      guestTable(
+        { bridged1: enforced([{ to: "tcp 80", from: peers }], [OWN_ROUTE]) },
+        { ...ON_IPVS_NODE, ownAddresses: ADDRESSES.node },
+        ENGINE,
+      ),
   },
   {
     name: "a host with guests",

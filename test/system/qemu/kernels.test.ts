@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect } from "vitest";
 import type { Machines } from "../../support/kernel/guest-lab.ts";
 import { nodeLocalDnsCases } from "../../support/kernel/node-local-dns-cases.ts";
+import { ownEndpointCases } from "../../support/kernel/own-endpoint-cases.ts";
 import { bridgePortCases } from "./cases/bridge-ports.ts";
 import { ipvsCases } from "./cases/ipvs.ts";
 import { layoutCases } from "./cases/layouts.ts";
@@ -13,6 +14,7 @@ import { DEBIAN_KERNELS, VirtualMachine } from "./machine/virtual-machine.ts";
 const LAB_CASES = {
   IPVS: ipvsCases,
   NodeLocal: nodeLocalDnsCases,
+  OwnEndpoint: ownEndpointCases,
   Ports: bridgePortCases,
   Sources: sourceCheckCases,
 };

@@ -6,12 +6,13 @@ import type { EnforcementBackend } from "./backend.ts";
 import { FileBackend, SCRIPT_FILE } from "./file-backend.ts";
 import type { NftChecker } from "./nft-check.ts";
 import { NftablesBackend } from "./nftables-backend.ts";
+import type { NftablesBackendOptions } from "./nftables-backend-options.ts";
 
 /** Names of the backends that a process can be started with. */
 export const BACKENDS = ["nftables", "file"] as const;
 
 /** Options and dependencies of `createBackend`. */
-export interface BackendDeps {
+export interface BackendDeps extends Pick<NftablesBackendOptions, "ownAddresses" | "ownHostCalls"> {
   /** The workload's state directory. */
   readonly stateDir: string;
   readonly alwaysAccept: readonly AlwaysAccept[];
@@ -64,6 +65,8 @@ export function createBackend(name: string, deps: BackendDeps): EnforcementBacke
         nft: [deps.nft],
         names: deps.names,
         guestAddresses: deps.guestAddresses,
+        ownAddresses: deps.ownAddresses,
+        ownHostCalls: deps.ownHostCalls,
         cutEstablished: deps.cutEstablished,
         ...(deps.warn && { warn: deps.warn }),
       });

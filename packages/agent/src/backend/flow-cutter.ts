@@ -9,6 +9,7 @@ import {
   readPortlessFlows,
 } from "@ringwall/nftables";
 import type { WorkloadPolicy } from "@ringwall/wire";
+import type { OwnHostCalls } from "../guests/routes/own-host-calls.ts";
 import { cutScript, flowsToCut, portlessFlowsToCut } from "./nftables-cut.ts";
 
 export interface FlowCutterOptions {
@@ -16,6 +17,7 @@ export interface FlowCutterOptions {
   readonly conntrack: readonly string[];
   readonly alwaysAccept: readonly AlwaysAccept[];
   readonly localAddresses: () => readonly string[];
+  readonly ownHostCalls?: (() => OwnHostCalls | undefined) | undefined;
   /** Returns the listening TCP ports. Default: those of this process's network namespace. */
   readonly listening?: () => Promise<ReadonlySet<number>>;
   /** Loads a script with nft. */
@@ -59,7 +61,8 @@ export class FlowCutter {
       throw new AgentError(code, `${message}, or omit --cut-established`);
     });
     const local = new Set(localAddresses());
-    const flows = readPortFlows(tracked, local, await listening());
+    const calls = this.#options.ownHostCalls?.();
+    const flows = readPortFlows(tracked, local, await listening(), (each) => calls?.portOf(each));
     await this.#fillCutSets(flowsToCut(policy, alwaysAccept, flows));
     // The cut sets are keyed by ports, so they cannot hold these flows.
     const portless = portlessFlowsToCut(policy, alwaysAccept, readPortlessFlows(tracked, local));

@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import { AgentError } from "@ringwall/basics";
-import type { NameLearner } from "@ringwall/domain-names";
 import {
   type AgentTraffic,
   agentChain,
@@ -37,37 +36,14 @@ import { DerivedFile } from "./derived-file.ts";
 import { FlowCutter } from "./flow-cutter.ts";
 import { identifyHost, ofHost } from "./host-caller.ts";
 import { interfaceAddresses } from "./interface-addresses.ts";
+import { endDeniedSockets } from "./mapped-sockets.ts";
 import { NamesPublisher } from "./names-publisher.ts";
+import type { NftablesBackendOptions } from "./nftables-backend-options.ts";
 import { PendingReleases } from "./pending-releases.ts";
 import { PolicyDriver } from "./policy-driver.ts";
 import { packetsByComment, readCounters, readMode } from "./read-table.ts";
 import { SocketMover } from "./socket-mover.ts";
-
-export interface NftablesBackendOptions {
-  /** Directory for temporary scripts, the boot script and the outbound service names file. */
-  readonly directory: string;
-  /** A hosts file in which to keep those names too. Default: none. */
-  readonly hostsFile?: string | undefined;
-  readonly compile: CompileOptions;
-  /** Command that runs nft; default `["nft"]`. */
-  readonly nft?: readonly string[];
-  /** Whether to cut off established flows that a new policy does not allow. Default: false. */
-  readonly cutEstablished?: boolean;
-  /** Command that runs conntrack; default `["conntrack"]`. */
-  readonly conntrack?: readonly string[];
-  /** Command that runs ip; default `["ip"]`. */
-  readonly ip?: readonly string[];
-  /** Returns this host's addresses. Default: those of its interfaces. */
-  readonly localAddresses?: () => readonly string[];
-  /** Returns the addresses of this host's guests. Default: none. */
-  readonly guestAddresses?: (() => Iterable<string>) | undefined;
-  /** Returns the listening TCP ports. Default: those of this network namespace. */
-  readonly listening?: () => Promise<ReadonlySet<number>>;
-  /** Learns the addresses of domains. Without it, they keep the addresses that the kernel has. */
-  readonly names?: NameLearner | undefined;
-  /** Logs each of `problems` when it begins. */
-  readonly warn?: (message: string) => void;
-}
+import { findUnreachableEndpoint } from "./unreachable-endpoints.ts";
 
 /** How a policy will be installed. */
 interface Plan {
@@ -96,7 +72,7 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #bridges: BridgeQuarantine;
   readonly #releases: PendingReleases<WorkloadPolicy>;
   readonly #localAddresses: () => readonly string[];
-  readonly #warn: NftablesBackendOptions["warn"];
+  readonly #options: NftablesBackendOptions;
   readonly #names: NamesPublisher;
   readonly #udp: SocketMover;
   /** Its failure is no problem of the host, because the entries expire by themselves. */
@@ -110,6 +86,8 @@ export class NftablesBackend implements EnforcementBackend {
   /** The plan of the last successful `check`, for the `install` that follows. */
   #checkedPlan: Plan | undefined;
   #checked: readonly string[] = [];
+  /** Why `endDeniedSockets` has failed. */
+  #socketProblem: string | undefined;
   #problems: ProblemCauses = new Map();
   /** The policy that the boot script holds, and the bridge table that it has for that policy. */
   #persisted: { readonly body: string; readonly bridges: string } | undefined;
@@ -119,7 +97,7 @@ export class NftablesBackend implements EnforcementBackend {
     this.#releases = new PendingReleases({ ...options, localAddresses });
     this.#localAddresses = localAddresses;
     this.#bridges = new BridgeQuarantine(options);
-    this.#warn = options.warn;
+    this.#options = options;
     this.#compile = options.compile;
     const refill = () => this.#cutter?.script ?? "";
     this.#driver = new PolicyDriver({ table: TABLE, nft, directory, refill }, options.names);
@@ -129,14 +107,16 @@ export class NftablesBackend implements EnforcementBackend {
     this.#names = new NamesPublisher(options);
     const hasContainers = (): boolean => [...(options.guestAddresses?.() ?? [])].length > 0;
     const identify = () => identifyHost(options.compile.hasGuests || hasContainers());
-    this.#udp = new SocketMover(options.conntrack ?? ["conntrack"], "udp", identify);
-    this.#tcp = new SocketMover(options.conntrack ?? ["conntrack"], "tcp", identify);
+    const own = () => this.#compile.ownAddresses ?? [];
+    this.#udp = new SocketMover(options.conntrack ?? ["conntrack"], "udp", identify, own);
+    this.#tcp = new SocketMover(options.conntrack ?? ["conntrack"], "tcp", identify, own);
     this.#boot = new DerivedFile(join(directory, BOOT_FILE));
     if (options.cutEstablished === true) {
       this.#cutter = new FlowCutter({
         conntrack: options.conntrack ?? ["conntrack"],
         alwaysAccept: options.compile.alwaysAccept ?? [],
         localAddresses,
+        ownHostCalls: options.ownHostCalls,
         ...(options.listening && { listening: options.listening }),
         load: (script) => this.#driver.run(script),
       });
@@ -182,7 +162,8 @@ export class NftablesBackend implements EnforcementBackend {
       await this.#bridges.follow(policy);
       await this.#udp.follow(ofHost(policy));
       await this.#tcp.follow(ofHost(policy));
-      this.#collectProblems();
+      await this.#endDeniedSockets(policy);
+      await this.#collectProblems();
       await this.#cutter?.cut(policy);
       return { ok, detail: LOAD_DETAILS[scope] };
     });
@@ -262,13 +243,15 @@ export class NftablesBackend implements EnforcementBackend {
   repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
     return this.#mutex.run(async () => {
       const report = await this.#driver.repair(this.#rulesetOf(expected));
+      await this.#followOwnAddresses(expected);
+      if (report.repaired > 0 || this.#socketProblem) await this.#endDeniedSockets(expected);
       // Disallowed connections may have been established while rules were missing.
       if (report.repaired > 0 || this.#cutter?.isCutting) await this.#cutter?.cut(expected);
       const bridges = await this.#bridges.repair(expected);
       await this.#endReleased(expected);
       await this.#udp.follow(ofHost(expected), report.repaired > 0);
       await this.#names.repeat();
-      this.#collectProblems();
+      await this.#collectProblems();
       if (this.#isBootScriptOutdated(expected, report)) await this.persist(expected);
       return {
         repaired: report.repaired + bridges.repaired,
@@ -286,16 +269,43 @@ export class NftablesBackend implements EnforcementBackend {
     this.#driver.close();
   }
 
-  #collectProblems(): void {
+  /** Takes the addresses at which the routes of `policy` can pick this host. */
+  #readOwnAddresses({ outboundRoutes }: WorkloadPolicy): void {
+    const read = this.#options.ownAddresses;
+    const ownAddresses = read && (outboundRoutes.length > 0 ? read() : []);
+    if (ownAddresses && ownAddresses.join() !== this.#compile.ownAddresses?.join())
+      this.#compile = { ...this.#compile, ownAddresses };
+  }
+
+  /** Rewrites the routes if the host's addresses have changed, as after a boot. */
+  async #followOwnAddresses(policy: Canonical<WorkloadPolicy>): Promise<void> {
+    const { installed } = this.#driver;
+    this.#readOwnAddresses(policy);
+    if (installed?.ownAddresses === this.#compile.ownAddresses) return;
+    const { ruleset, update } = this.#plan(policy, installed);
+    const { ok, errorText } = await this.#driver.install(ruleset, update);
+    if (!ok) throw new AgentError("backend-unavailable", errorText);
+  }
+
+  async #endDeniedSockets(policy: WorkloadPolicy): Promise<void> {
+    const { conntrack = ["conntrack"], ownHostCalls, compile } = this.#options;
+    const spared = compile.alwaysAccept ?? [];
+    this.#socketProblem = await endDeniedSockets(conntrack, ownHostCalls?.(), policy, spared);
+  }
+
+  async #collectProblems(): Promise<void> {
+    const { kernel, installed } = this.#driver;
+    const notRouted =
+      kernel.explain("routes", installed) ?? (await findUnreachableEndpoint(kernel, installed));
     const before = this.#problems;
     this.#problems = new Map([
       [ProblemKind.BRIDGES_NOT_CUT, this.#bridges.problem],
-      [ProblemKind.CONNECTIONS_NOT_ENDED, this.#releases.problem],
+      [ProblemKind.CONNECTIONS_NOT_ENDED, this.#releases.problem ?? this.#socketProblem],
       [ProblemKind.SOCKETS_NOT_MOVED, this.#udp.problem],
-      [ProblemKind.NOT_ROUTED, this.#driver.kernel.explain("routes", this.#driver.installed)],
+      [ProblemKind.NOT_ROUTED, notRouted],
     ]);
     for (const [kind, cause] of this.#problems) {
-      if (cause !== undefined && cause !== before.get(kind)) this.#warn?.(cause);
+      if (cause !== undefined && cause !== before.get(kind)) this.#options.warn?.(cause);
     }
   }
 
@@ -346,10 +356,11 @@ export class NftablesBackend implements EnforcementBackend {
     const { installed } = this.#driver;
     return installed?.body === bodyDigest(policy)
       ? installed
-      : compileRuleset(policy, this.#compile);
+      : this.#plan(policy, undefined).ruleset;
   }
 
   #plan(policy: Canonical<WorkloadPolicy>, base: Ruleset | undefined): Plan {
+    this.#readOwnAddresses(policy);
     const update = base && planIncrementalUpdate(policy, this.#compile, base);
     if (base && update) return { policy, ruleset: update.ruleset, update, base };
     return { policy, ruleset: compileRuleset(policy, this.#compile) };

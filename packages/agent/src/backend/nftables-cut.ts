@@ -15,6 +15,7 @@ export function flowsToCut(
   const candidates = flows.filter((flow) => !isDhcpClientFlow(flow));
   return denied(policy, alwaysAccept, candidates, (flow) => ({
     ...flow,
+    port: flow.hostPort ?? flow.port,
     protocol: PORT_L4[flow.protocol],
   }));
 }

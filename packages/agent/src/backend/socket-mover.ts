@@ -1,7 +1,8 @@
 import { packetCidr } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
-import { forgetConnections, listFlows, readConnections } from "@ringwall/nftables";
+import { type Connection, forgetConnections, listFlows, readConnections } from "@ringwall/nftables";
 import { memoize, type OutboundRoute } from "@ringwall/wire";
+import type { ReadOwnAddresses } from "../host-table/own-endpoints.ts";
 import { clusterPortsOf, portsOf } from "../host-table/route-shares.ts";
 
 /**
@@ -17,6 +18,9 @@ type Routes = readonly OutboundRoute[];
 /** For each address and port that a caller can dial, the addresses and ports that it may lead to. */
 type Paths = ReadonlyMap<string, ReadonlySet<string>>;
 
+/** How many paths that have left are remembered while conntrack fails. */
+const MAX_DEPARTED = 65_536;
+
 const NO_PATHS: Paths = new Map();
 
 /** Keeps the sockets of one protocol from sending to endpoints that have left. Calls must not overlap. */
@@ -28,6 +32,9 @@ export class SocketMover {
   #paths: ReadonlyMap<string, Paths> = new Map();
   /** By caller: the addresses and ports that it can no longer dial, and whose entries may be left. */
   readonly #lost = new Map<string, Set<string>>();
+  /** The paths to endpoints that have left, and whose entries may be left, as `pathKey`. */
+  readonly #departed = new Set<string>();
+  readonly #ownAddresses: ReadOwnAddresses;
   #isDue = false;
   #problem: string | undefined;
 
@@ -39,7 +46,9 @@ export class SocketMover {
     conntrack: readonly string[],
     protocol: keyof typeof STATES,
     identify: () => (address: string) => string | undefined = () => packetCidr,
+    ownAddresses: ReadOwnAddresses = () => [],
   ) {
+    this.#ownAddresses = ownAddresses;
     this.#conntrack = conntrack;
     this.#protocol = protocol;
     this.#identify = identify;
@@ -62,23 +71,43 @@ export class SocketMover {
     try {
       const listing = await listFlows(this.#conntrack, ["-p", this.#protocol, ...state]);
       const nameOf = this.#identify();
+      const own = new Set(this.#ownAddresses().map(packetCidr));
       for (const each of readConnections(listing)) {
         const name = nameOf(each.caller);
         if (name === undefined) continue;
         const dialled = socketOf(each.dialled, each.dialledPort);
         const valid = this.#paths.get(name)?.get(dialled);
         const isStale = valid
-          ? !valid.has(socketOf(each.callee, each.port))
+          ? !valid.has(socketOf(each.callee, each.port)) && !this.#isOwnHost(name, each, valid, own)
           : this.#lost.get(name)?.has(dialled);
         if (isStale) await forgetConnections(this.#conntrack, each, state);
       }
       this.#lost.clear();
+      this.#departed.clear();
       this.#isDue = false;
       this.#problem = undefined;
     } catch (thrown) {
       if (!(thrown instanceof AgentError)) throw thrown;
       this.#problem = thrown.message;
+      if (this.#departed.size > MAX_DEPARTED) this.#departed.clear();
     }
+  }
+
+  /**
+   * An endpoint on this host ends wherever the host's other NAT rules lead, such as at a container. So while
+   * a path has one, an entry belongs to it unless it is untranslated or leads to an endpoint that has left.
+   */
+  #isOwnHost(
+    name: string,
+    { dialled, dialledPort, callee, port }: Connection,
+    sockets: ReadonlySet<string>,
+    own: ReadonlySet<string>,
+  ): boolean {
+    if (own.size === 0 || callee === dialled) return false;
+    const key = pathKey(name, socketOf(dialled, dialledPort), socketOf(callee, port));
+    return (
+      !this.#departed.has(key) && [...sockets].some((each) => own.has(each.split(" ")[0] ?? ""))
+    );
   }
 
   #take(next: ReadonlyMap<string, Paths>): void {
@@ -92,7 +121,10 @@ export class SocketMover {
         const kept = now.get(dialled);
         if (kept === undefined)
           this.#lost.set(name, (this.#lost.get(name) ?? new Set<string>()).add(dialled));
-        this.#isDue ||= [...sockets].some((socket) => !kept?.has(socket));
+        for (const socket of [...sockets].filter((each) => !kept?.has(each))) {
+          this.#departed.add(pathKey(name, dialled, socket));
+          this.#isDue = true;
+        }
       }
     }
     this.#paths = next;
@@ -117,6 +149,10 @@ export class SocketMover {
       ]),
     );
   }
+}
+
+function pathKey(caller: string, dialled: string, socket: string): string {
+  return `${caller} ${dialled} ${socket}`;
 }
 
 function socketOf(address: string, port: number): string {

@@ -16,6 +16,8 @@ export interface CompileOptions {
   readonly isNode?: boolean;
   /** The canonical addresses that the host reports, if it was told which. Default: all of its own. */
   readonly addresses?: readonly string[];
+  /** The addresses at which the host can be an endpoint. Absent if it serves nothing. */
+  readonly ownAddresses?: readonly string[];
   /** Log rate limit for packets that no rule allows, per second. Default: 1. 0 disables logging. */
   readonly logPerSecond?: number;
 }

@@ -100,6 +100,8 @@ export function compileRuleset(
     rules: compiled.rules,
     ruleChains: compiled.chains,
     ruleIds: compiled.ruleIds,
+    ownAddresses: options.ownAddresses,
+    ownEndpoints: routes.ownEndpoints,
   };
 }
 

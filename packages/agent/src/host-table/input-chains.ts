@@ -39,6 +39,7 @@ import {
   WITH_PORTS,
 } from "./denial-rules.ts";
 import { loadGuardRules } from "./load-guard.ts";
+import { MAPPED_INPUT_RULE, mappedCallChains } from "./mapped-calls.ts";
 import { REVERSED_OUTBOUND } from "./reversed-chains.ts";
 import { tierChain } from "./rule-chains.ts";
 import {
@@ -92,6 +93,7 @@ export function inputChains(
 ): readonly Chain[] {
   const { alwaysAccept = [], hasGuests, hasContainers = false, logPerSecond } = options;
   const { hasInterfaces } = layout;
+  const servesGuests = hasGuests === true && options.ownAddresses !== undefined;
   const log = logRules("not allowed", logPerSecond);
   const last = modeRule(mode, MODE_COMMENTS, SET_EVALUATED_LABEL);
   const denial = [
@@ -128,13 +130,20 @@ export function inputChains(
       redirected,
       `${TO_OWN_CLIENT} jump ${OWN_CLIENT_CHAIN} comment "reversed"`,
       jump(PATHS.input.rules),
+      ...(servesGuests ? [MAPPED_INPUT_RULE] : []),
       ...denial,
     ],
   };
   return [
     regularChain(PATHS.input.denied, denial),
     regularChain(PATHS.published.denied, publishedDenial),
-    ...(hasContainers ? [toContainerChain(layout)] : []),
+    ...(hasContainers ? [toContainerChain(TO_CONTAINER_CHAIN, PATHS.published, layout)] : []),
+    ...(servesGuests
+      ? mappedCallChains(
+          alwaysAccept,
+          hasContainers ? toContainerChain("mapped_container", PATHS.input, layout) : undefined,
+        )
+      : []),
     // Tiers match the dialled port themselves, and always-accept ports must precede their denials.
     regularChain(REDIRECTED_CHAIN, dialledAlwaysAccept),
     ownClientChain(options),
@@ -158,10 +167,14 @@ function toContainer(match: string): string {
   return joinRule(match, `${LEFT_TO_GUEST.match} goto ${TO_CONTAINER_CHAIN} comment "container"`);
 }
 
-function toContainerChain({ hasAdminTier, hasDenyOrPass }: InputLayout): Chain {
-  const guard = hasDenyOrPass ? loadGuardRules(`goto ${PATHS.published.denied}`) : [];
-  return regularChain(TO_CONTAINER_CHAIN, [
-    ...(hasAdminTier ? [...guard, jump(tierChain(PATHS.published, RuleTier.ADMIN))] : []),
+function toContainerChain(
+  name: string,
+  path: PacketPath,
+  { hasAdminTier, hasDenyOrPass }: InputLayout,
+): Chain {
+  const guard = hasDenyOrPass ? loadGuardRules(`goto ${path.denied}`) : [];
+  return regularChain(name, [
+    ...(hasAdminTier ? [...guard, jump(tierChain(path, RuleTier.ADMIN))] : []),
     'counter accept comment "container"',
   ]);
 }

@@ -3,16 +3,25 @@ import { parseV4, parseV6 } from "@ringwall/addresses";
 import { type Chain, inexpressible, L4, toNftComment } from "@ringwall/nftables";
 import { type Endpoint, type PortShares, socketText } from "@ringwall/routes";
 import type { OutboundRoute } from "@ringwall/wire";
+import { handOver, ownEndpointsOf } from "./own-endpoints.ts";
 import { portsOf } from "./route-shares.ts";
 import { weightedChoice } from "./weighted-choice.ts";
 
 /** nft's name for each address family. */
 export const NFT_FAMILY = { 4: "ip", 6: "ip6" } as const;
 
+/** Which endpoints are on the caller's host, and how calls to them are labelled. */
+export interface OwnHost {
+  isOwn(address: string): boolean;
+  label?(endpoint: Endpoint): string;
+}
+
 /** A compiled route. */
 export interface RouteChains {
   readonly ports: readonly PortShares[];
   readonly chains: readonly Chain[];
+  /** If there are any, the table needs an `untranslatedChain`. */
+  readonly ownEndpoints: readonly Endpoint[];
   /** Returns the rule that leads the calls to a port at its `virtualAddress` into the chains. */
   entry(port: Omit<PortShares, "splits">): string;
 }
@@ -24,14 +33,15 @@ export interface RouteChains {
  * Only a connection's first packet traverses these chains and conntrack handles the rest, so a
  * route change does not affect existing connections.
  */
-export function compileRoute(prefix: string, route: OutboundRoute): RouteChains {
+export function compileRoute(prefix: string, route: OutboundRoute, host: OwnHost): RouteChains {
   checkVirtualAddresses(route);
   const ports = portsOf(route);
   const nameOf = ({ protocol, servicePort, family }: Omit<PortShares, "splits">) =>
     `${prefix}_${protocol}_${servicePort}_${NFT_FAMILY[family]}`;
   return {
     ports,
-    chains: ports.flatMap((port) => portChains(nameOf(port), port)),
+    chains: ports.flatMap((port) => portChains(nameOf(port), port, host)),
+    ownEndpoints: ownEndpointsOf(ports, host.isOwn),
     entry(port) {
       const { virtualAddress, protocol, servicePort, family } = port;
       const comment = toNftComment(`${route.outbound} ${protocol}/${servicePort}`);
@@ -60,19 +70,21 @@ function checkVirtualAddresses(route: OutboundRoute): void {
 }
 
 /** Returns chains that pick a split by weight, and then one of its endpoints uniformly. */
-function portChains(name: string, { splits }: PortShares): Chain[] {
+function portChains(name: string, { splits }: PortShares, host: OwnHost): Chain[] {
   const [only] = splits;
-  if (only !== undefined && splits.length === 1) return endpointChains(name, only.endpoints);
+  if (only !== undefined && splits.length === 1) return endpointChains(name, only.endpoints, host);
   const jumps = splits.map(({ weight }, at) => ({ statement: `goto ${name}_split${at}`, weight }));
   return [
-    ...splits.flatMap(({ endpoints }, at) => endpointChains(`${name}_split${at}`, endpoints)),
+    ...splits.flatMap(({ endpoints }, at) => endpointChains(`${name}_split${at}`, endpoints, host)),
     ...weightedChoice(name, jumps),
   ];
 }
 
-function endpointChains(name: string, endpoints: readonly Endpoint[]): Chain[] {
+function endpointChains(name: string, endpoints: readonly Endpoint[], host: OwnHost): Chain[] {
   const translation = (endpoint: Endpoint) =>
-    `meta l4proto ${L4[endpoint.protocol]} dnat ${NFT_FAMILY[endpoint.family]} to ${socketText(endpoint)}`;
+    host.isOwn(endpoint.address)
+      ? handOver(endpoint, host.label?.(endpoint))
+      : `meta l4proto ${L4[endpoint.protocol]} dnat ${NFT_FAMILY[endpoint.family]} to ${socketText(endpoint)}`;
   return weightedChoice(
     name,
     endpoints.map((endpoint) => ({ statement: translation(endpoint), weight: 1 })),

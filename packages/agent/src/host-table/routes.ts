@@ -1,8 +1,16 @@
 import { isIpv6 } from "@ringwall/addresses";
-import { type AddressSet, type Chain, SetElements, SOURCE_BY_ROUTE } from "@ringwall/nftables";
-import { VIRTUAL_V6_CIDR } from "@ringwall/routes";
+import {
+  type AddressSet,
+  type Chain,
+  OWN_ENDPOINT_LABELS,
+  ROUTE_PRIORITIES,
+  SetElements,
+  SOURCE_BY_ROUTE,
+} from "@ringwall/nftables";
+import { type Endpoint, VIRTUAL_V6_CIDR } from "@ringwall/routes";
 import type { OutboundRoute } from "@ringwall/wire";
 import type { CompileOptions } from "./compile-options.ts";
+import { ownAddressTest, untranslatedChain } from "./own-endpoints.ts";
 import { compileRoute, rejections } from "./route-chains.ts";
 
 const FAMILIES = {
@@ -14,6 +22,7 @@ const FAMILIES = {
 export interface CompiledRoutes {
   readonly chains: readonly Chain[];
   readonly addressSets: readonly AddressSet[];
+  readonly ownEndpoints: readonly Endpoint[];
 }
 
 /**
@@ -24,26 +33,28 @@ export function compileRoutes(
   routes: readonly OutboundRoute[],
   options: CompileOptions,
 ): CompiledRoutes {
-  const compiled = routes.map((route, index) => compileRoute(`route${index}`, route));
+  const host = { isOwn: ownAddressTest(options.ownAddresses) };
+  const compiled = routes.map((route, index) => compileRoute(`route${index}`, route, host));
+  const ownEndpoints = compiled.flatMap((each) => each.ownEndpoints);
   const chains = compiled.flatMap((each) => each.chains);
   const entries = compiled.flatMap(({ ports, entry }) => ports.map(entry));
   const virtual = [
     { ...FAMILIES[4], addresses: routes.flatMap((route) => route.virtualAddressV4 || []) },
     { ...FAMILIES[6], addresses: routes.flatMap((route) => route.virtualAddressV6 || []) },
   ].filter(({ addresses }) => addresses.length > 0);
-  if (virtual.length === 0) return { chains: [], addressSets: [] };
+  if (virtual.length === 0) return { chains: [], addressSets: [], ownEndpoints };
   const matches = virtual.map(({ name, set }) => `${name} daddr @${set}`);
   const labelling = virtual.map(({ name, set }) => sourceLabelRule(name, set, options));
   return {
+    ownEndpoints,
     chains: [
       ...chains,
       {
         name: "routes",
-        // -100 is `dstnat`; nft does not accept that name in the output hook.
-        hook: "type nat hook output priority -100; policy accept;",
+        hook: `type nat hook output priority ${ROUTE_PRIORITIES.pick}; policy accept;`,
         rules: [...labelling, ...entries],
       },
-      SOURCE_CHAIN,
+      ...(ownEndpoints.length > 0 ? OWN_HOST_CHAINS : [SOURCE_CHAIN]),
       {
         name: "unrouted",
         hook: "type filter hook output priority filter; policy accept;",
@@ -71,6 +82,18 @@ const SOURCE_CHAIN: Chain = {
     `${SOURCE_BY_ROUTE.match} oif != "lo" fib saddr . oif type != local counter masquerade comment "other interface"`,
   ],
 };
+
+/** A direct call to a published port keeps its source too, unless the port's own rules replace it. */
+const OWN_HOST_CHAINS: readonly Chain[] = [
+  untranslatedChain("output"),
+  {
+    ...SOURCE_CHAIN,
+    rules: [
+      `${OWN_ENDPOINT_LABELS.picked.match} accept comment "the host itself"`,
+      ...SOURCE_CHAIN.rules,
+    ],
+  },
+];
 
 /**
  * Labels the connections whose source `SOURCE_CHAIN` may replace. A source that is not on the interface

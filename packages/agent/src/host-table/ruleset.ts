@@ -1,4 +1,5 @@
 import type { Chain, Family } from "@ringwall/nftables";
+import type { Endpoint } from "@ringwall/routes";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import type { PolicyTable } from "./name-demand.ts";
 import type { PolicyRule } from "./policy-rules.ts";
@@ -108,4 +109,8 @@ export interface Ruleset extends PolicyTable {
   readonly ruleChains: readonly Chain[];
   /** Maps each comment in the chains of policy rules to its rule id. */
   readonly ruleIds: ReadonlyMap<string, string>;
+  /** The option that it was compiled with. */
+  readonly ownAddresses: readonly string[] | undefined;
+  /** The endpoints of its routes that are on this host. */
+  readonly ownEndpoints: readonly Endpoint[];
 }

@@ -22,6 +22,7 @@ import { quarantineRole, rulesInOrder, withRules } from "@ringwall/rendered";
 import { EnforcementMode, FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
 import { withAddressRulesOnly } from "../backend/address-rules.ts";
 import type { GuestTable } from "../guests/guest-backend.ts";
+import type { OwnHostCalls } from "../guests/routes/own-host-calls.ts";
 import { checkAddress } from "../guests/table/bindings.ts";
 import type { CompileOptions } from "../host-table/compile-options.ts";
 import { deniedPeers, RULE_DIRECTIONS } from "./denied-peers.ts";
@@ -44,6 +45,7 @@ export interface ReleaseDeps {
   readonly localAddresses: () => readonly string[];
   /** Returns the addresses of the host's guests. Default: none. */
   readonly guestAddresses?: (() => Iterable<string>) | undefined;
+  readonly ownHostCalls?: (() => OwnHostCalls | undefined) | undefined;
   readonly warn?: (message: string) => void;
 }
 
@@ -106,7 +108,7 @@ function mayStayDenied(from: WorkloadPolicy, to: WorkloadPolicy | undefined): bo
  */
 export async function endDeniedConnections(
   releases: readonly Release[],
-  { conntrack = ["conntrack"], localAddresses, guestAddresses, warn }: ReleaseDeps,
+  { conntrack = ["conntrack"], localAddresses, guestAddresses, ownHostCalls, warn }: ReleaseDeps,
 ): Promise<void> {
   if (releases.length === 0) return;
   const deadline = performance.now() + TIME_LIMIT_MS;
@@ -121,7 +123,7 @@ export async function endDeniedConnections(
     };
     for (const direction of DIRECTIONS) {
       for (const connection of releases.flatMap((each) =>
-        findDenied(each, direction, candidates[direction]),
+        findDenied(each, direction, candidates[direction], ownHostCalls?.()),
       )) {
         if (performance.now() > deadline) throw new Error("there are too many to end in time");
         // After a deletion, the callee's next segment would count as a new outbound connection.
@@ -139,21 +141,29 @@ function findDenied(
   { workload, addresses, from, to, spared }: Release,
   direction: Direction,
   tracked: readonly Connection[],
+  ownHostCalls: OwnHostCalls | undefined,
 ): Connection[] {
   const isInbound = direction === "inbound";
-  const own = tracked.filter(({ caller, dialled, callee }) =>
+  const dialledPortOf = (each: Connection) =>
+    addresses.has(each.dialled) ? each.dialledPort : ownHostCalls?.portOf(each);
+  const own = tracked.filter((each) =>
     isInbound
-      ? !addresses.has(caller) && (addresses.has(callee) || addresses.has(dialled))
-      : addresses.has(caller) && !addresses.has(callee),
+      ? !addresses.has(each.caller) &&
+        (addresses.has(each.callee) || dialledPortOf(each) !== undefined)
+      : addresses.has(each.caller) && !addresses.has(each.callee),
   );
-  const flows = own.map(({ protocol, caller, dialled, dialledPort, callee, port }) => ({
-    protocol,
-    source: isInbound ? caller : callee,
-    length: addressBits(caller),
-    // Rules match a published port as it was dialled, and a redirected one either way.
-    port: isInbound && !addresses.has(callee) ? dialledPort : port,
-    ...(isInbound && addresses.has(dialled) && { dialledPort }),
-  }));
+  const flows = own.map((each) => {
+    const { protocol, caller, callee, port } = each;
+    const dialledPort = isInbound ? dialledPortOf(each) : undefined;
+    return {
+      protocol,
+      source: isInbound ? caller : callee,
+      length: addressBits(caller),
+      // Rules match a published port as it was dialled, and a redirected one either way.
+      port: addresses.has(callee) ? port : (dialledPort ?? port),
+      ...(dialledPort !== undefined && { dialledPort }),
+    };
+  });
   const evaluate = (policy: WorkloadPolicy) =>
     evaluateFlows(policy, spared[direction], flows, RULE_DIRECTIONS[direction]);
   const findCut = (policy: WorkloadPolicy) => {

@@ -131,6 +131,7 @@ const CASUALTIES: Readonly<Record<Casualty, string>> = {
   firewall: "no policy can be installed",
   "source checks": "rules name this host's addresses instead, and guests can forge theirs",
   routes: "calls through routes fail",
+  "own endpoints": "routes cannot use this host's own published or redirected ports",
   logging: "denied packets are not logged",
 };
 
@@ -141,7 +142,9 @@ async function checkKernelOptions(): Promise<Check[]> {
     (casualty === "firewall" ? fail : warn)(
       "kernel options",
       `${name} is missing: ${CASUALTIES[casualty]}`,
-      "install its module, or update the kernel",
+      casualty === "own endpoints"
+        ? "if you need them, run the agent outside a user namespace"
+        : "install its module, or update the kernel",
     ),
   );
 }

@@ -1,20 +1,6 @@
 /** Reads and ends tracked connections by their real ends. */
 import { PORT_L4 } from "../rules/l4-protocol.ts";
-import { runConntrack } from "./conntrack.ts";
-
-/** The connections from one caller to one destination, from any source port. */
-export interface Connection {
-  /** The IP protocol number. */
-  readonly protocol: number;
-  readonly caller: string;
-  /** The destination before NAT. */
-  readonly dialled: string;
-  readonly dialledPort: number;
-  /** The destination after NAT. */
-  readonly callee: string;
-  /** Both ports are 0 for a protocol without ports. */
-  readonly port: number;
-}
+import { type Connection, runConntrack } from "./conntrack.ts";
 
 const ENTRY =
   /^\S+\s+(\d+) .*?src=(\S+) dst=(\S+) (?:sport=\d+ dport=(\d+) )?.*?src=(\S+) dst=\S+(?: sport=(\d+))?/;

@@ -3,6 +3,7 @@
 import { AgentError } from "@ringwall/basics";
 import { runProgram } from "@ringwall/basics/run-program";
 import type { PortProtocolName, SocketProtocolName } from "@ringwall/wire";
+import { PORT_L4 } from "../rules/l4-protocol.ts";
 import { familyOf } from "../rules/protocol-match.ts";
 import { isClientPort } from "../rules/reversed.ts";
 import { deleteArguments, type PortlessFlow } from "./portless-flows.ts";
@@ -16,6 +17,22 @@ export interface Flow {
   readonly port: number;
   /** The port that the caller dialled, if this host redirected the flow from there to `port`. */
   readonly dialledPort?: number;
+  /** The port that the rules decide by, if a route led the flow from `port` to a published port. */
+  readonly hostPort?: number;
+}
+
+/** The connections from one caller to one destination, from any source port. */
+export interface Connection {
+  /** The IP protocol number. */
+  readonly protocol: number;
+  readonly caller: string;
+  /** The destination before NAT. */
+  readonly dialled: string;
+  readonly dialledPort: number;
+  /** The destination after NAT. */
+  readonly callee: string;
+  /** Both ports are 0 for a protocol without ports. */
+  readonly port: number;
 }
 
 const FAMILY_FLAGS = { ip: "ipv4", ip6: "ipv6" } as const;
@@ -38,12 +55,13 @@ export function readFlows(
  *
  * A connection that predates tracking looks outbound if this host sent the first tracked packet. A
  * TCP flow from a `listening` port is therefore treated as inbound, and one to a client's port that is
- * not listening as outbound.
+ * not listening as outbound. `routedPort` returns this host's port that a guest's route has picked.
  */
 export function readPortFlows(
   text: string,
   local: ReadonlySet<string>,
   listening?: ReadonlySet<number>,
+  routedPort?: (connection: Connection) => number | undefined,
 ): readonly Flow[] {
   const flows: Flow[] = [];
   for (const line of text.split("\n")) {
@@ -57,7 +75,18 @@ export function readPortFlows(
       return { family, protocol, source: from, sourcePort: Number(fromPort), port: Number(to) };
     };
     if (!local.has(source)) {
-      if (local.has(here) && local.has(called) && dialled !== port) {
+      const hostPort = routedPort?.({
+        protocol: PORT_L4[protocol],
+        caller: source,
+        dialled: called,
+        dialledPort: Number(dialled),
+        callee: here,
+        port: Number(port),
+      });
+      if (hostPort !== undefined) {
+        const arriving = local.has(here) ? { dialledPort: hostPort } : { hostPort };
+        flows.push({ ...flow(source, sourcePort, local.has(here) ? port : dialled), ...arriving });
+      } else if (local.has(here) && local.has(called) && dialled !== port) {
         flows.push({ ...flow(source, sourcePort, port), dialledPort: Number(dialled) });
       } else if (local.has(here)) {
         const isUnserved = protocol === "tcp" && listening?.has(Number(port)) === false;

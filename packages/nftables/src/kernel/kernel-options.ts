@@ -2,7 +2,7 @@
 import { type OwnAddresses, withOwnAddresses } from "./own-addresses.ts";
 
 /** What does not work without an option. `firewall` means that no table loads. */
-export type Casualty = "firewall" | "source checks" | "routes" | "logging";
+export type Casualty = "firewall" | "source checks" | "routes" | "own endpoints" | "logging";
 
 export interface KernelOption {
   readonly name: string;
@@ -11,6 +11,8 @@ export interface KernelOption {
   /** The contents of a chain that only this option decides. */
   readonly probe: string;
   readonly casualty: Casualty;
+  /** Set if recent kernels forbid it in a user namespace. */
+  readonly mayBeForbidden?: true;
   /** The lines that cause the casualty, if the others have an equivalent. */
   readonly lost?: RegExp;
   /** Returns the lines that take the place of one. A rule keeps its comment, by which listings know it. */
@@ -19,6 +21,9 @@ export interface KernelOption {
 
 export const FIB_OPTION = "CONFIG_NFT_FIB_INET";
 const REVERSE_PATH = /fib saddr \. iif oif missing/;
+
+/** The statement that hands a call to other NAT rules: `handOver` in the agent's own-endpoints.ts. */
+const HAND_OVER = /(?:\w+ dport set (\d+) )?(ip6?) daddr set (\S+) .*accept/;
 
 /** Returns a rule with this statement, and the comment of `line`. */
 function instead(line: string, statement: string): string[] {
@@ -61,8 +66,21 @@ export const KERNEL_OPTIONS: readonly KernelOption[] = [
     replace: (line) => instead(line, "accept"),
   },
   {
+    name: "packet rewriting",
+    line: HAND_OVER,
+    probe: "ip daddr set 127.0.0.1",
+    casualty: "own endpoints",
+    mayBeForbidden: true,
+    replace: (line) => [
+      line.replace(HAND_OVER, (_, port: string | undefined, family: string, address: string) => {
+        const socket = family === "ip" ? `${address}:${port}` : `[${address}]:${port}`;
+        return `dnat ${family} to ${port === undefined ? address : socket}`;
+      }),
+    ],
+  },
+  {
     name: "CONFIG_NFT_NAT",
-    line: /type nat hook|\b[ds]nat ip6? to|\bmasquerade comment/,
+    line: /type nat hook| daddr set |\b[ds]nat ip6? to|\bmasquerade comment/,
     probe: "type nat hook output priority 0",
     casualty: "routes",
     replace: (line) =>

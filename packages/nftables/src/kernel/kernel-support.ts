@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { AgentError } from "@ringwall/basics";
 import type { NftResponse } from "../driver/nftables-session.ts";
 import { runNft } from "../driver/run-nft.ts";
 import type { Table } from "../table/table.ts";
@@ -33,7 +34,12 @@ export class KernelSupport {
   async run(script: string, send: (script: string) => Promise<NftResponse>): Promise<NftResponse> {
     for (;;) {
       const known = this.#missing;
-      const answer = await send(this.adapt(script));
+      const answer = await send(this.adapt(script)).catch(async (thrown: unknown) => {
+        if (isDenial(thrown)) await this.#probeForbidden(script);
+        if (this.#missing === known) throw thrown;
+      });
+      if (answer && /not permitted/.test(answer.errorText)) await this.#probeForbidden(script);
+      if (answer === undefined || (!answer.ok && this.#missing !== known)) continue;
       if (answer.ok || !UNKNOWN_TO_KERNEL.test(answer.errorText)) return answer;
       for (const option of KERNEL_OPTIONS)
         if (option.line.test(answer.errorText)) await this.#probe(option);
@@ -82,6 +88,12 @@ export class KernelSupport {
     return option && `the kernel lacks ${option.name}`;
   }
 
+  /** A forbidden option gets the same answer as a process without privileges. */
+  async #probeForbidden(script: string): Promise<void> {
+    for (const option of KERNEL_OPTIONS)
+      if (option.mayBeForbidden && option.line.test(script)) await this.#probe(option);
+  }
+
   async #probe(option: KernelOption): Promise<void> {
     if (this.#isPresent.has(option)) return;
     // The table is dormant for the reason that `checkScript` gives.
@@ -91,9 +103,17 @@ export class KernelSupport {
         ["-c", "-f", "-"],
         `table inet ringwall_probe { flags dormant; chain probe { ${contents}; }; }\n`,
       );
-    const { ok, errorText } = await check(option.probe);
-    if (!ok && !(UNKNOWN_TO_KERNEL.test(errorText) && (await check("accept")).ok)) return;
+    const answer = await check(option.probe).catch((thrown: unknown) => {
+      if (!(option.mayBeForbidden && isDenial(thrown))) throw thrown;
+    });
+    const ok = answer?.ok === true;
+    const isRefused = answer === undefined || UNKNOWN_TO_KERNEL.test(answer.errorText);
+    if (!ok && !(isRefused && (await check("accept")).ok)) return;
     this.#isPresent.set(option, ok);
     if (!ok) this.#missing = KERNEL_OPTIONS.filter((each) => this.#isPresent.get(each) === false);
   }
+}
+
+function isDenial(thrown: unknown): boolean {
+  return thrown instanceof AgentError && thrown.isPermissionDenied;
 }

@@ -15,6 +15,9 @@
  * - `sourceByRoute`: the kernel chose the connection's source address for a route's virtual address.
  * - `leftToGuest`: the connection dialled a published port that only a container's rules decide.
  * - `toResolver`: a container opened the connection to the resolver on its own bridge.
+ * - `ownPicked`: a route picked an endpoint on this host for the connection.
+ * - `ownMapped`: a guest opened that connection, and dialled another port than the endpoint's.
+ * - `ownUntranslated`: a guest opened that connection, and no other program's rule translated it.
  */
 const LABELS = {
   evaluated: 127,
@@ -34,6 +37,9 @@ const LABELS = {
   sourceByRoute: 113,
   leftToGuest: 112,
   toResolver: 111,
+  ownPicked: 110,
+  ownMapped: 109,
+  ownUntranslated: 108,
 } as const;
 
 /** A conntrack label, as an nft match and as the statement that sets it. */
@@ -76,6 +82,13 @@ export const LEFT_TO_GUEST = label(LABELS.leftToGuest);
 /** The label of a container's call to its engine's resolver. The guests' table sets it. */
 export const TO_RESOLVER = label(LABELS.toResolver);
 
+/** The labels of a routed call that has picked an endpoint on this host. */
+export const OWN_ENDPOINT_LABELS = {
+  picked: label(LABELS.ownPicked),
+  mapped: label(LABELS.ownMapped),
+  untranslated: label(LABELS.ownUntranslated),
+};
+
 /** The labels that record what a guest's rules say about the replies of a reversed connection. */
 export const REPLY_LABELS = {
   outbound: label(LABELS.replyFromGuest),
@@ -85,6 +98,9 @@ export const REPLY_LABELS = {
 
 /** Matches a connection whose destination before NAT was this host. */
 export const ADDRESSED_HERE = `ct label ${LABELS.addressed}`;
+
+/** Statement that labels a connection as addressed to this host. */
+export const SET_ADDRESSED_LABEL: string = label(LABELS.addressed).set;
 
 /**
  * Matches, in the input hook, a connection that was addressed to this host and then translated, as by `redirect`.
@@ -98,7 +114,7 @@ export const ADDRESSED_CHAIN = {
   name: "addressed",
   hook: "type filter hook prerouting priority -199; policy accept;",
   rules: [
-    `ct state new fib daddr type local ct label set ${LABELS.addressed} comment "addressed to this host"`,
+    `ct state new fib daddr type local ${SET_ADDRESSED_LABEL} comment "addressed to this host"`,
   ],
 } as const;
 

@@ -16,12 +16,22 @@ export type Direction = "outbound" | "inbound";
 /** The directions in the order in which a packet between two guests is evaluated. */
 export const DIRECTIONS: readonly Direction[] = ["outbound", "inbound"];
 
+/** The order of the destination NAT chains of routes. Other programs have theirs at about -100. */
+export const ROUTE_PRIORITIES = {
+  pick: -110,
+  // The rest is only for calls that pick the caller's own host.
+  containerPorts: -109,
+  hostRules: -108,
+  unevaluated: -107,
+  untranslated: 32_767,
+} as const;
+
 /** The base chains, by name. */
 export const GUEST_HOOKS = {
   /** After conntrack (-200) and before destination NAT (-100). */
   sources: { hook: "prerouting", priority: -190 },
   /** Before kube-proxy's destination NAT (-100). Only the first translation of a connection counts. */
-  routes: { hook: "prerouting", priority: -110 },
+  routes: { hook: "prerouting", priority: ROUTE_PRIORITIES.pick },
   /** After destination NAT and IPVS, and before source NAT (100). */
   outbound: { hook: "postrouting", priority: 90 },
   inbound: { hook: "postrouting", priority: 95 },

@@ -8,13 +8,20 @@ import {
   GUEST_HOOKS,
   regularChain,
 } from "@ringwall/nftables";
-import { VIRTUAL_V6_CIDR } from "@ringwall/routes";
+import { type Endpoint, VIRTUAL_V6_CIDR } from "@ringwall/routes";
 import { memoize, type OutboundRoute, toHex } from "@ringwall/wire";
-import { compileRoute, type RouteChains, rejections } from "../../host-table/route-chains.ts";
+import { ownAddressTest } from "../../host-table/own-endpoints.ts";
+import {
+  compileRoute,
+  type OwnHost,
+  type RouteChains,
+  rejections,
+} from "../../host-table/route-chains.ts";
 import { clusterPortsOf } from "../../host-table/route-shares.ts";
 import type { GuestBody } from "../guest.ts";
 import { GUEST_SETS, mapName } from "../table/bindings.ts";
 import { UNLESS_LEASED } from "./cluster-lease.ts";
+import { labelForHost, OWN_HOST_CHAINS } from "./own-host.ts";
 
 const HASH_LENGTH = 16;
 const UNROUTED = regularChain(
@@ -59,11 +66,20 @@ export class CallerChains {
   readonly #routes = new Map<string, NamedRoute>();
   readonly #names = new Set<string>();
   readonly #callers = new Map<string, Chain>();
+  readonly #host: OwnHost;
+  readonly #ownKey: string;
   #former: ReadonlyMap<string, NamedRoute> | undefined;
 
   /** Routes that `former` has compiled are reused. */
-  constructor(former?: CallerChains) {
-    this.#former = former === undefined ? undefined : former.#routes;
+  constructor(former?: CallerChains, ownAddresses: readonly string[] = []) {
+    this.#host = { isOwn: ownAddressTest(ownAddresses), label: labelForHost };
+    this.#ownKey = ownAddresses.join();
+    if (former !== undefined && former.#ownKey === this.#ownKey) this.#former = former.#routes;
+  }
+
+  /** The endpoints of the added routes that are on this host. */
+  get ownEndpoints(): Endpoint[] {
+    return [...this.#routes.values()].flatMap((route) => route.ownEndpoints);
   }
 
   /**
@@ -87,7 +103,8 @@ export class CallerChains {
     this.#former = undefined;
     if (this.#callers.size === 0) return [];
     const routes = [...this.#routes.values()].flatMap(({ chains }) => chains);
-    return [UNROUTED, ...routes, ...this.#callers.values(), ...BASE_CHAINS];
+    const own = this.ownEndpoints.length > 0 ? OWN_HOST_CHAINS : [];
+    return [UNROUTED, ...routes, ...this.#callers.values(), ...BASE_CHAINS, ...own];
   }
 
   #compile(key: string, route: OutboundRoute): NamedRoute {
@@ -98,7 +115,8 @@ export class CallerChains {
     for (let version = 2; this.#names.has(name); version += 1)
       name = `${name.split("_v")[0]}_v${version}`;
     const former = this.#former?.get(key);
-    const compiled = former?.name === name ? former : { ...compileRoute(name, route), name };
+    const compiled =
+      former?.name === name ? former : { ...compileRoute(name, route, this.#host), name };
     this.#names.add(name);
     this.#routes.set(key, compiled);
     return compiled;

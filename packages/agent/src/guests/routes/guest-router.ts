@@ -1,11 +1,13 @@
 import { packetCidr } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
-import type { LiveTable, NftResponse } from "@ringwall/nftables";
+import type { LiveTable, TableDriver } from "@ringwall/nftables";
 import { memoize, type OutboundRoute } from "@ringwall/wire";
 import { SocketMover } from "../../backend/socket-mover.ts";
+import { findUnreachableEndpoint } from "../../backend/unreachable-endpoints.ts";
 import type { GuestBody } from "../guest.ts";
-import type { GuestTable } from "../guest-backend.ts";
+import type { CompiledTable } from "../table/compile-table.ts";
 import { ClusterLease } from "./cluster-lease.ts";
+import { OwnHostCalls } from "./own-host-calls.ts";
 
 /** A gateway confirms a new session at once, and then with every pulse. */
 const FIRST_GRANT_MS = 30_000;
@@ -23,14 +25,15 @@ const withoutClusterIps = memoize(({ policy }: GuestBody): readonly OutboundRout
 
 interface GuestRouterDeps {
   readonly conntrack: readonly string[];
-  /** Runs a transaction on the guests' table. */
-  run(script: string): Promise<NftResponse>;
+  /** The driver of the guests' table. */
+  readonly driver: Pick<TableDriver<CompiledTable>, "run" | "kernel">;
 }
 
 /** Does what guests' routes need besides their chains: the lease, and moving sockets. Calls must not overlap. */
 export class GuestRouter {
   /** Why a guest cannot call itself. */
   hairpinProblem: string | undefined;
+  readonly ownHostCalls: OwnHostCalls = new OwnHostCalls();
   readonly #deps: GuestRouterDeps;
   readonly #lease = new ClusterLease();
   readonly #movers: readonly SocketMover[];
@@ -40,10 +43,14 @@ export class GuestRouter {
   #neededMs: number | undefined;
   #isWritten = true;
   #leaseError: string | undefined;
+  #unreachable: string | undefined;
+  #ownAddresses: readonly string[] = [];
 
   constructor(deps: GuestRouterDeps) {
     this.#deps = deps;
-    this.#movers = [new SocketMover(deps.conntrack, "udp"), new SocketMover(deps.conntrack, "tcp")];
+    this.#movers = (["udp", "tcp"] as const).map(
+      (protocol) => new SocketMover(deps.conntrack, protocol, undefined, () => this.#ownAddresses),
+    );
   }
 
   /** The commands that restore the lease in a table that is replaced. */
@@ -55,7 +62,7 @@ export class GuestRouter {
     const [udp] = this.#movers;
     const sockets =
       udp?.problem && `UDP sockets stay with endpoints that have left: ${udp.problem}`;
-    return this.#leaseProblem() ?? this.hairpinProblem ?? sockets;
+    return this.#leaseProblem() ?? this.hairpinProblem ?? this.#unreachable ?? sockets;
   }
 
   inherit(live: LiveTable): void {
@@ -72,9 +79,11 @@ export class GuestRouter {
   }
 
   /** Follows the table that is in force. `wasMissing` means that calls may have bypassed it. */
-  async follow({ bindings }: GuestTable, wasMissing = false): Promise<void> {
+  async follow(table: CompiledTable, wasMissing = false): Promise<void> {
+    this.#ownAddresses = table.options.ownAddresses ?? [];
+    this.#unreachable = await findUnreachableEndpoint(this.#deps.driver.kernel, table);
     const callers: (readonly [string, GuestBody])[] = [];
-    for (const [address, { rules }] of bindings) {
+    for (const [address, { rules }] of table.source.bindings) {
       if (typeof rules === "object" && rules.policy.outboundRoutes.length > 0)
         callers.push([address, rules]);
     }
@@ -89,7 +98,7 @@ export class GuestRouter {
   async #writeLease(): Promise<void> {
     const { script } = this.#lease;
     if (this.#isWritten || this.#neededMs === undefined || script === "") return;
-    const { ok, errorText } = await this.#deps.run(script).catch((thrown: unknown) => ({
+    const { ok, errorText } = await this.#deps.driver.run(script).catch((thrown: unknown) => ({
       ok: false,
       errorText: AgentError.from(thrown, "backend-unavailable").message,
     }));
@@ -109,6 +118,7 @@ export class GuestRouter {
     const callers = new Map(
       this.#callers.map(([address, body]) => [packetCidr(address), routesOf(body)]),
     );
+    this.ownHostCalls.follow(callers, this.#ownAddresses);
     for (const mover of this.#movers) await mover.follow(callers, wasMissing);
   }
 }

@@ -1,4 +1,5 @@
 import type { NameLearner } from "@ringwall/domain-names";
+import type { ReadOwnAddresses } from "../../host-table/own-endpoints.ts";
 import type { ReadHostFile } from "./host-links.ts";
 import type { ListInterfaces } from "./ipvs-host.ts";
 
@@ -17,6 +18,8 @@ export interface NftablesGuestBackendOptions {
   readonly readHostFile?: ReadHostFile;
   /** Lists the host's addresses. Default: those of this process's network namespace. */
   readonly listInterfaces?: ListInterfaces;
+  /** Absent if the host serves nothing. */
+  readonly ownAddresses?: ReadOwnAddresses | undefined;
   /** Returns the TCP ports on which this agent reaches NATS. */
   readonly natsPorts?: () => readonly number[];
   /** The Kubernetes namespace in which Ringwall runs. */

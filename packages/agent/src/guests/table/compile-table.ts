@@ -4,6 +4,7 @@ import { formatIp, maskIp, parseIp, parseLength } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import type { AddressSet, Chain, Table } from "@ringwall/nftables";
 import { DIRECTIONS, type Direction, GUEST_TABLE } from "@ringwall/nftables";
+import type { Endpoint } from "@ringwall/routes";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import { LOAD_GUARD_SETS } from "../../host-table/load-guard.ts";
 import { nameParts, type PolicyTable } from "../../host-table/name-demand.ts";
@@ -48,6 +49,7 @@ export interface CompiledTable extends PolicyTable {
   /** By `chainsKey`, for the next compilation. */
   readonly bodyChains: ReadonlyMap<string, BodyChains>;
   readonly callers: CallerChains;
+  readonly ownEndpoints: readonly Endpoint[];
 }
 
 type BoundChains = BodyChains & Pick<CompiledBinding, "routes">;
@@ -67,6 +69,8 @@ export interface TableOptions
   readonly logPerSecond?: number | undefined;
   /** The TCP ports on which this agent reaches NATS. */
   readonly natsPorts?: readonly number[] | undefined;
+  /** The addresses at which the host can be an endpoint. Default: none. */
+  readonly ownAddresses?: readonly string[] | undefined;
   /** The Kubernetes namespace in which Ringwall runs. */
   readonly ownNamespace?: string | undefined;
 }
@@ -94,7 +98,7 @@ export function compileTable(
       return [];
     }
   };
-  const callers = new CallerChains(before?.callers);
+  const callers = new CallerChains(before?.callers, options.ownAddresses);
   const bodies = bodiesOf(source).flatMap((body) =>
     attempt(body, () => ({
       body,
@@ -103,6 +107,7 @@ export function compileTable(
     })),
   );
   const routeChains = callers.finish();
+  const { ownEndpoints } = callers;
   const allBodies = bodies.map(({ body }) => body);
   const names = guestDemand(source, allBodies, before?.names.patterns);
   const allRules = bodies.flatMap(({ rules }) => rules);
@@ -144,7 +149,13 @@ export function compileTable(
       closedNetworks: closedNetworks(source),
       bridges: engineBridges(source.engine, closedNetworks(source), options.lookalikeLinks ?? []),
     };
-    const containers = containerParts(source, bindings, perimeter.bridges, options, before);
+    const containers = containerParts(
+      source,
+      bindings,
+      perimeter.bridges,
+      { ...options, ownEndpoints },
+      before,
+    );
     const routed = routedParts(options.routed);
     const quarantine = guestQuarantine(source, options.natsPorts);
     const named = nameParts(names.patterns, before?.named);
@@ -156,6 +167,7 @@ export function compileTable(
       sharedRules,
       bodyChains,
       callers,
+      ownEndpoints,
       bindings,
       addressSets: [
         ...[...sets.byKey.values()].flatMap(({ parts }) => parts),

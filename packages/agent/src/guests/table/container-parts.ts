@@ -1,5 +1,12 @@
 /** The sets and base chains that the guests' table has only on a host with containers. */
-import { baseChain, GUEST_HOOKS, regularChain, type Table } from "@ringwall/nftables";
+import {
+  baseChain,
+  GUEST_HOOKS,
+  OWN_ENDPOINT_LABELS,
+  regularChain,
+  type Table,
+} from "@ringwall/nftables";
+import type { Endpoint } from "@ringwall/routes";
 import { logRules } from "../../host-table/denial-rules.ts";
 import type { GuestTable } from "../guest-backend.ts";
 import type { Bindings } from "./bindings.ts";
@@ -9,11 +16,12 @@ import {
   type ProxiedPort,
   PUBLISHED_SETS,
   proxyMatches,
-  publishedChain,
+  publishedChains,
   publishedSets,
 } from "./published-ports.ts";
 
 interface ContainerPartOptions {
+  readonly ownEndpoints: readonly Endpoint[];
   readonly proxiedPorts?: readonly ProxiedPort[] | undefined;
   readonly logPerSecond?: number | undefined;
 }
@@ -23,7 +31,7 @@ export function containerParts(
   { engine }: GuestTable,
   bindings: Bindings,
   bridges: EngineBridges,
-  { proxiedPorts = [], logPerSecond }: ContainerPartOptions,
+  { ownEndpoints, proxiedPorts = [], logPerSecond }: ContainerPartOptions,
   before: Table | undefined,
 ): Pick<Table, "addressSets" | "chains"> {
   const hadParts = before?.addressSets.some(({ name }) => name === PUBLISHED_SETS.ip) === true;
@@ -33,10 +41,17 @@ export function containerParts(
   const proxied = [...published, ...proxiedPorts.filter(isEnforced)];
   if (!hadParts && listed.length + proxied.length + bridges.resolvers.length === 0)
     return { addressSets: [], chains: [] };
+  const proxyRules = proxyMatches(proxied).map(
+    (match) => `${match} goto proxied comment "published"`,
+  );
+  // A call on a mapped port may have dialled 53, but is none to the resolver.
+  const mappedRules = [...proxyRules, 'accept comment "routed"'].map(
+    (rule) => `${OWN_ENDPOINT_LABELS.mapped.match} ${rule}`,
+  );
   return {
     addressSets: publishedSets(published),
     chains: [
-      publishedChain(published),
+      ...publishedChains(published, ownEndpoints.length > 0),
       regularChain("proxied", [
         ...logRules("call to docker-proxy", logPerSecond),
         'counter drop comment "docker-proxy"',
@@ -46,8 +61,9 @@ export function containerParts(
       baseChain("container_input", GUEST_HOOKS.container_input, [
         'iif "lo" accept comment "the host itself"',
         'ct direction reply accept comment "reply"',
+        ...(ownEndpoints.length > 0 ? mappedRules : []),
         ...resolverRules(bridges),
-        ...proxyMatches(proxied).map((match) => `${match} goto proxied comment "published"`),
+        ...proxyRules,
       ]),
     ],
   };

@@ -26,6 +26,7 @@ import { listLinks } from "../ports/ip-tool.ts";
 import { PortGuard } from "../ports/port-guard.ts";
 import { GuestRouter } from "../routes/guest-router.ts";
 import { allowContainerHairpins, findHairpinProblem } from "../routes/hairpin.ts";
+import type { OwnHostCalls } from "../routes/own-host-calls.ts";
 import type { FleetAddresses } from "../sources/fleet-addresses.ts";
 import { SourceChecks } from "../sources/source-checks.ts";
 import { NO_SOURCE_SETTINGS } from "../sources/source-settings.ts";
@@ -71,6 +72,7 @@ const NONE_REFUSED: ReadonlyMap<BodyDigest, string> = new Map();
 /** Enforces the policies of guests in the tables `inet ringwall_guests` and `bridge ringwall_ports`. */
 export class NftablesGuestBackend implements GuestBackend {
   unlistedNeighbours: readonly string[] = [];
+  readonly ownHostCalls: OwnHostCalls;
   readonly #options: NftablesGuestBackendOptions;
   readonly #read: ReadHostFile;
   readonly #driver: PolicyDriver<CompiledTable>;
@@ -99,7 +101,8 @@ export class NftablesGuestBackend implements GuestBackend {
       options.names,
     );
     const { nft = ["nft"], conntrack = ["conntrack"], warn } = options;
-    this.#router = new GuestRouter({ conntrack, run: (script) => this.#driver.run(script) });
+    this.#router = new GuestRouter({ conntrack, driver: this.#driver });
+    this.ownHostCalls = this.#router.ownHostCalls;
     const commandOf = (program: string) => [...nft.slice(0, -1), program];
     this.#ip = options.ip ?? commandOf("ip");
     const host = { nft, commandOf, warn, read: this.#read };
@@ -143,7 +146,8 @@ export class NftablesGuestBackend implements GuestBackend {
   ): Promise<ReadonlyMap<BodyDigest, string>> {
     const before = this.#table;
     const natsPorts = this.#options.natsPorts?.();
-    const plan = planTable(source, { ...options, natsPorts }, before);
+    const ownAddresses = this.#options.ownAddresses?.();
+    const plan = planTable(source, { ...options, natsPorts, ownAddresses }, before);
     if (!plan.ok) return plan.refused;
     const { table, isCompiled } = plan;
     this.#connections ??= await this.#inheritConnections();
@@ -165,7 +169,7 @@ export class NftablesGuestBackend implements GuestBackend {
       others,
     });
     if (isCompiled) await this.#connections.update(table.bindings);
-    if (isCompiled) await this.#router.follow(source);
+    if (isCompiled) await this.#router.follow(table);
     await allowContainerHairpins(source, this.#ip);
     return NONE_REFUSED;
   }
@@ -286,7 +290,7 @@ export class NftablesGuestBackend implements GuestBackend {
     // Follow new uplinks, bridges and addresses. If there are none, this changes nothing.
     await this.#install(table.source, await this.#tableOptions(table.source, true));
     await this.#connections?.retry();
-    await this.#router.follow(table.source, report.repaired > 0);
+    await this.#router.follow(this.#table ?? table, report.repaired > 0);
     await this.#endReleased(table.source);
     const ports = await this.#ports.repair();
     const detail = [report.detail, ports.detail].filter(Boolean).join("; ");

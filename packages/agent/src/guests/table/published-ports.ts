@@ -10,7 +10,10 @@ import {
   familyOf,
   GUEST_HOOKS,
   LEFT_TO_GUEST,
+  OWN_ENDPOINT_LABELS,
   PORT_L4,
+  ROUTE_PRIORITIES,
+  regularChain,
   SetElements,
 } from "@ringwall/nftables";
 import { type PortProtocolName, portProtocolName, RuleAction } from "@ringwall/wire";
@@ -37,6 +40,9 @@ export const ANY_ADDRESS = { ip: "0.0.0.0", ip6: "::" } as const;
 
 /** The sets of the enforced addresses that an engine's ports lead to. */
 export const PUBLISHED_SETS = { ip: "published4", ip6: "published6" } as const;
+
+const PICKED = OWN_ENDPOINT_LABELS.picked.match;
+const ROUTED_CHAIN = "container_routed";
 
 /** Returns the canonical form of an address, or undefined for any other value. */
 export function toAddress(text: unknown): string | undefined {
@@ -68,7 +74,7 @@ export function enginePorts(engine: EngineLayout | undefined): EnginePort[] {
   });
 }
 
-/** Returns alternative matches for a packet that reaches the input hook at one of these ports. */
+/** Returns alternative matches for an untranslated packet for one of these ports. */
 export function proxyMatches(ports: readonly ProxiedPort[]): string[] {
   const groups = groupBy(ports, ({ protocol, hostAddress }) => {
     const family = familyOf(hostAddress);
@@ -99,25 +105,59 @@ export function publishedSets(enforced: readonly EnginePort[]): AddressSet[] {
 }
 
 /**
- * Returns the chain that labels new calls through these ports. If the guest's rules drop such a packet,
- * the kernel discards its conntrack entry with the label.
+ * Returns the chains that label new calls through these ports. If the guest's rules drop such a packet,
+ * the kernel discards its conntrack entry with the label. `isEndpoint` means that a route can pick this host.
  */
-export function publishedChain(enforced: readonly EnginePort[]): Chain {
-  const labelling = enforced.flatMap(({ protocol, hostAddress, hostPort, address, port }) => {
-    const family = familyOf(address);
-    if (family !== familyOf(hostAddress)) return [];
+export function publishedChains(enforced: readonly EnginePort[], isEndpoint: boolean): Chain[] {
+  const ports = enforced.filter(
+    ({ address, hostAddress }) => familyOf(address) === familyOf(hostAddress),
+  );
+  const labelling = ports.map((each) => {
+    const { hostAddress, hostPort } = each;
+    const family = familyOf(hostAddress);
     const dialled = isWildcard(hostAddress) ? "" : ` ct original ${family} daddr ${hostAddress}`;
-    return (
-      `${family} daddr ${address} meta l4proto ${PORT_L4[protocol]} th dport ${port} ` +
-      `${DIALLED_PORT} ${hostPort}${dialled} ${LEFT_TO_GUEST.set} accept comment "published"`
-    );
+    return `${containerMatch(each)} ${DIALLED_PORT} ${hostPort}${dialled} ${LEFT_TO_GUEST.set} accept comment "published"`;
   });
-  return baseChain("container_forward", GUEST_HOOKS.container_forward, [
+  const isRouted = isEndpoint && ports.length > 0;
+  const forward = baseChain("container_forward", GUEST_HOOKS.container_forward, [
     'ct status confirmed accept comment "not new"',
     'ct status & dnat == 0 accept comment "not translated"',
+    ...(isRouted ? [`${PICKED} goto ${ROUTED_CHAIN} comment "routed"`] : []),
     ...FAMILIES.map(
       (family) => `${family} daddr != @${PUBLISHED_SETS[family]} accept comment "not enforced"`,
     ),
-    ...[...new Set(labelling)].sort(),
+    ...distinct(labelling),
   ]);
+  return [...(isRouted ? routedChains(ports) : []), forward];
+}
+
+/**
+ * The conntrack entry of a routed call lacks the host's address and port, so the call is labelled before the
+ * engine translates it. A label cannot be taken back, so a labelled call that goes elsewhere is dropped.
+ */
+function routedChains(ports: readonly EnginePort[]): Chain[] {
+  const drop = (match: string) =>
+    `${LEFT_TO_GUEST.match} ${match}counter drop comment "not published"`;
+  return [
+    regularChain(ROUTED_CHAIN, [
+      ...FAMILIES.map((family) => drop(`${family} daddr != @${PUBLISHED_SETS[family]} `)),
+      ...distinct(ports.map((each) => `${containerMatch(each)} accept comment "published"`)),
+      drop(""),
+    ]),
+    baseChain(
+      "container_ports",
+      { type: "nat", hook: "prerouting", priority: ROUTE_PRIORITIES.containerPorts },
+      proxyMatches(ports).map(
+        (match) => `${PICKED} ${match} ${LEFT_TO_GUEST.set} comment "published"`,
+      ),
+    ),
+  ];
+}
+
+function containerMatch({ address, protocol, port }: EnginePort): string {
+  return `${familyOf(address)} daddr ${address} meta l4proto ${PORT_L4[protocol]} th dport ${port}`;
+}
+
+function distinct(rules: readonly string[]): string[] {
+  return [...new Set(rules)].sort();
 }

@@ -23,8 +23,10 @@ export class ContainerHost implements AsyncDisposable {
   agent: AgentProcess | undefined;
   follower: FollowerProcess | undefined;
   #engine: ContainerEngine | undefined;
+  readonly #agentArgs: readonly string[];
 
-  private constructor(host: LabHost, directory: string) {
+  private constructor(host: LabHost, directory: string, agentArgs: readonly string[]) {
+    this.#agentArgs = agentArgs;
     this.host = host;
     this.directory = directory;
     this.stateDir = join(directory, "state");
@@ -32,12 +34,17 @@ export class ContainerHost implements AsyncDisposable {
   }
 
   /** Starts the agent and the engine, but not the follower. `hv-1` has 10.1.0.11 and fd00:1::11. */
-  static async start(fleet: RouteFleet, number: number, type: EngineType): Promise<ContainerHost> {
+  static async start(
+    fleet: RouteFleet,
+    number: number,
+    type: EngineType,
+    agentArgs: readonly string[] = [],
+  ): Promise<ContainerHost> {
     const name = `hv-${number}`;
     await fleet.plane.must(["workload", "admit", name, ...ADMITTED, "role=docker"]);
     const addresses = [`10.1.0.${10 + number}/16`, `fd00:1::${10 + number}/64`];
     const host = await fleet.lab.addHost(name, addresses);
-    const self = new ContainerHost(host, join(fleet.plane.directory, name));
+    const self = new ContainerHost(host, join(fleet.plane.directory, name), agentArgs);
     await mkdir(self.stateDir, { recursive: true });
     self.#engine = await type.start(self);
     self.startAgent();
@@ -67,7 +74,7 @@ export class ContainerHost implements AsyncDisposable {
     this.agent = new AgentProcess(this.host, {
       stateDir: this.stateDir,
       natsUrl: BUS_URLS.v4,
-      args: ["--flow-interval-ms", "2000"],
+      args: ["--flow-interval-ms", "2000", ...this.#agentArgs],
       environment: { RINGWALL_CONTAINER_LIST: this.listPath },
     });
   }

@@ -139,6 +139,17 @@ describe("container guests", { timeout: 240_000 }, () => {
     expect(await ringwall(["get", "containers"])).toMatch(/shop +shop +role=docker +env=prod/);
   });
 
+  it("keep their document through a pull, and a plan shows what an edit of it closes", async () => {
+    const repo = ["--repo", join(plane.directory, "repo"), "--gateway", "site"];
+    await ringwall(["pull", ...repo]);
+    await ringwall(["plan", ...repo, "--check"]);
+    const file = "repo/gateways/site/resources/policy/containers/shop/containers.yaml";
+    await writeFile(join(plane.directory, file), SHOP.replace("env: prod", "env: test"));
+    const { output } = await runAsAdmin(plane, ["plan", ...repo]);
+    expect(output).toContain("containers/shop");
+    expect(output).toMatch(/closes.*5432/s);
+  });
+
   it("serve once the document gives them a namespace", async () => {
     await apply(`${SHOP}namespace: shop\n`);
     await listed(DB_ID, (found) => found?.services.join() === "shop/db");

@@ -7,6 +7,7 @@ import { runCommand } from "../../../support/cli/command.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import {
   BACKUP_FILE,
+  CONTAINERS_FIXTURE,
   DELETED_FIXTURE,
   EARLY_BACKUP_FILE,
   FIXTURES,
@@ -22,6 +23,7 @@ import { KEEP_HISTORY, openFixture } from "./open-fixture.ts";
 
 /** Fixtures, each with a backup of it. */
 const ARCHIVES = [
+  [CONTAINERS_FIXTURE, join(FIXTURES, CONTAINERS_FIXTURE, BACKUP_FILE)],
   [TAKEOVERS_FIXTURE, join(FIXTURES, TAKEOVERS_FIXTURE, BACKUP_FILE)],
   [ROUTES_FIXTURE, join(FIXTURES, ROUTES_FIXTURE, BACKUP_FILE)],
   ["format-2-journals", join(FIXTURES, "format-2-journals", BACKUP_FILE)],

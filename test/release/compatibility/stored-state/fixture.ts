@@ -27,6 +27,10 @@ export const ROUTES_FIXTURE = "format-2-routes";
 /** The fixture of 0.7.0. It also has takeover ids, request ids and a revoked host's key. */
 export const TAKEOVERS_FIXTURE = "format-2-takeovers";
 
+/** A later fixture of 0.7.0. It also has a Compose project, on this host. */
+export const CONTAINERS_FIXTURE = "format-2-containers";
+export const CONTAINER_HOST = "hv-1";
+
 /** What a release reports about its state. */
 export interface StateReport {
   readonly commits: readonly object[];

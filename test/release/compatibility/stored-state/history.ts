@@ -10,7 +10,8 @@ export const REVOKED_HOST = {
   key: "UDMQLZVTUA5TBY3IVSETAVSKE6AUDSTWW3KAW6KDT4WJ5T2R2PR73665",
 } as const;
 
-function apply(name: string): string[] {
+/** Returns the command that applies a file of `changes`. */
+export function apply(name: string): string[] {
   return ["apply", "-f", join(import.meta.dirname, "changes", `${name}.yaml`), "-m", name];
 }
 

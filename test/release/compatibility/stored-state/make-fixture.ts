@@ -8,10 +8,11 @@ import { parseArgs } from "node:util";
 import { TOMBSTONE_TTL_MS } from "@ringwall/streams";
 import { eventually } from "@ringwall/testkit";
 import { churnPods, FORGOTTEN_JOB } from "./deleted-pods.ts";
-import { startFailingEndpoint } from "./failing-endpoint.ts";
+import { startContainerHost, startFailingEndpoint } from "./extra-agents.ts";
 import {
   ARCHIVE_FILE,
   BACKUP_FILE,
+  CONTAINER_HOST,
   EARLY_BACKUP_FILE,
   FIXTURES,
   REPORT_FILE,
@@ -31,6 +32,7 @@ const KEPT = [
   "agents/**/policy*",
   "agents/*/guests/**",
   "agents/*/guests.watermark",
+  `${CONTAINER_HOST}/{policy*,containers,guests.watermark,guests/**}`,
   "keys/root/keys.json",
   "keys/agents/*.{creds,pem}",
   "keys/registrar/revocations.*",
@@ -66,13 +68,15 @@ async function writeState(
     past[Symbol.asyncDispose](),
   );
   await using release = await start();
-  await using _endpoint = await startFailingEndpoint(checkout, stateDir, release);
+  const writer = { checkout, stateDir, release };
+  await using _endpoint = await startFailingEndpoint(writer);
   const checkpoints = join(stateDir, "nats/jetstream/*/streams/rw-CHECKPOINTS/msgs/*.blk");
   const hasCheckpoint = () => globSync(checkpoints).some((file) => statSync(file).size > 0);
   await eventually("a checkpoint is stored", hasCheckpoint, Boolean, 60_000);
   await release.read("backup", join(stateDir, EARLY_BACKUP_FILE));
   await writeHistory(release, confirms);
   const deleted = await churnPods(release, cluster.server);
+  await using _containers = await startContainerHost(writer);
   const report = {
     ...(await reportState(release)),
     ...(await reportRules(release)),

@@ -13,6 +13,7 @@ import { cleanEnvironment } from "../../../support/cli/command.ts";
 import { program } from "../../../support/programs.ts";
 import { awaitJobVersions, jobPods } from "./deleted-pods.ts";
 import {
+  CONTAINERS_FIXTURE,
   DELETED_FIXTURE,
   listFixtures,
   ROUTES_FIXTURE,
@@ -38,6 +39,7 @@ const WITH_NAMES = [
   "format-2-journals",
   ROUTES_FIXTURE,
   TAKEOVERS_FIXTURE,
+  CONTAINERS_FIXTURE,
 ];
 
 let stateDir: string;

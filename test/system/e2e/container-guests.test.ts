@@ -140,12 +140,12 @@ describe("container guests", { timeout: 240_000 }, () => {
   });
 
   it("keep their document through a pull, and a plan shows what an edit of it closes", async () => {
-    const repo = ["--repo", join(plane.directory, "repo"), "--gateway", "site"];
+    const repo = ["--repo", join(plane.directory, "repo"), "--gateway", "site", "--env", "prod"];
     await ringwall(["pull", ...repo]);
     await ringwall(["plan", ...repo, "--check"]);
     const file = "repo/gateways/site/resources/policy/containers/shop/containers.yaml";
     await writeFile(join(plane.directory, file), SHOP.replace("env: prod", "env: test"));
-    const { output } = await runAsAdmin(plane, ["plan", ...repo]);
+    const { output } = await runAsAdmin(plane, ["plan", ...repo, "--flows"]);
     expect(output).toContain("containers/shop");
     expect(output).toMatch(/closes.*5432/s);
   });

@@ -59,6 +59,8 @@ kernelSuite("an enforced host", () => {
     });
     stranger = await Machine.add(lab, "stranger", { addresses: ["10.20.7.7/24"] });
     await admit(ROLE);
+    // After an apply from this Git checkout, `apply` would refuse the edited copy as out of date.
+    await cp(EXAMPLE, join(directory, "example"), { recursive: true });
     await applyExample();
     const stateDir = join(directory, "db-1");
     agent = new AgentProcess(database.host, { stateDir, natsUrl: BUS_URLS.v4 });
@@ -76,8 +78,8 @@ kernelSuite("an enforced host", () => {
 
   const admit = (...labels: readonly string[]) =>
     plane.must(["workload", "admit", "db-1", "--replace", ...ADMITTED, ...labels]);
-  const applyExample = (folder = EXAMPLE) =>
-    plane.must(["apply", "--repo", folder, "--allow-destructive"]);
+  const applyExample = () =>
+    plane.must(["apply", "--repo", join(directory, "example"), "--allow-destructive"]);
   const reach = () =>
     stranger.peer.try({ protocol: "tcp", address: database.address(), port: 5432 }, 700);
   const line = async (): Promise<Line | undefined> => {

@@ -19,6 +19,7 @@ import { checkClusterPolicies } from "./cluster-policy-checks.ts";
 import { enforcementChecks } from "./enforcement-checks.ts";
 import { readGuestChecks } from "./guest-checks.ts";
 import { routeChecks } from "./route-checks.ts";
+import { serviceListChecks } from "./service-list-check.ts";
 
 /** The only optional service of a control plane. */
 const FLOW_KEEPER = "flow-keeper";
@@ -59,6 +60,7 @@ export async function controlPlaneChecks(
       ...enforcementChecks(await listNotEnforcing(operator)),
     );
     checks.push(...(await readGuestChecks(operator)), ...routeChecks(services));
+    checks.push(...(await serviceListChecks(operator)));
   } catch (error) {
     if (error instanceof OperatorError && error.code === "denied") {
       const found = "not checked: your role may not read it";

@@ -18,11 +18,14 @@ export {
   type AgentTraffic,
   agentExemptions,
   type Casualty,
+  type Connection,
   canReadNetlink,
   formatAlwaysAccept,
   KernelSupport,
+  listFlows,
   parseAlwaysAccept,
   parseAlwaysSend,
+  readConnections,
 } from "@ringwall/nftables";
 export { readAdmittedProjects } from "@ringwall/rendered";
 export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";

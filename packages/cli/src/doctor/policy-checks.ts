@@ -1,4 +1,4 @@
-/** Checks this host's stored policy: its backend, and what rules by interface and by name need. */
+/** Checks this host's stored policy: its backend, and what its routes and its rules by interface and name need. */
 
 import { readFileSync } from "node:fs";
 import { matchesInterface } from "@ringwall/addresses";
@@ -11,6 +11,7 @@ import type { Variables } from "./agent-settings.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
 import { enforcementChecks } from "./enforcement-checks.ts";
 import { readResolverChecks } from "./resolver-check.ts";
+import { timestampChecks } from "./timestamp-check.ts";
 
 const NAMES = "domain names";
 
@@ -25,6 +26,7 @@ export async function policyChecks(environment: Variables, stateDir: string): Pr
     ...enforcementChecks(isInFile ? [{ id: "this host", cause: "file-backend" }] : []),
     ...interfaceChecks(interfaces),
     ...(record ? await readResolverChecks(environment, record.policy) : []),
+    ...(await timestampChecks(record?.policy.outboundRoutes ?? [])),
     ...(await nameChecks(environment, domains.length > 0)),
   ];
 }

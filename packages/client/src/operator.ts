@@ -17,6 +17,8 @@ export interface CallOptions {
   readonly timeoutMs?: number;
   /** W3C `traceparent` of the trace that this call belongs to. */
   readonly trace?: string;
+  /** If true, a failed call is not repeated. */
+  readonly once?: boolean;
 }
 
 /** A client of the control plane's operator API, independent of the transport. */

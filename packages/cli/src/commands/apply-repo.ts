@@ -39,6 +39,7 @@ import {
 import { uncheckedText } from "../declared/stale-check.ts";
 import { confirmReverts } from "../input/reverted-commits.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
+import { openConnectionLines } from "../output/open-connections.ts";
 import { PLAIN } from "../output/paint.ts";
 import type { Session } from "../session.ts";
 import {
@@ -53,7 +54,7 @@ import {
   toChangeOptions,
   waitIfRequested,
 } from "./commit-result.ts";
-import { previewConnectionChanges } from "./preview-connections.ts";
+import { openConnectionNotice, previewConnectionChanges } from "./preview-connections.ts";
 
 /** Options of `ringwall apply --repo`, including those shared with `--file`. */
 export interface ApplyRepoOptions extends Omit<RepoOptions, "repo">, GateOptions, CommitOptions {
@@ -113,6 +114,7 @@ export async function applyRepo(
         ...formatPlanned(planned, out, options),
         ...modeLines(modes),
         ...(flows === undefined ? [] : connectionLines(flows, out.paint, options)),
+        ...openConnectionLines(flows),
         ...refusalLines(refusals, out.paint),
         "nothing was written (--dry-run)",
       ],
@@ -151,6 +153,11 @@ export async function applyRepo(
   });
   showWarnings(session, [...committed.warnings, ...warnings]);
   const converged = await waitIfRequested(session, committed.commit, options.wait);
+  const notice = await openConnectionNotice(
+    session,
+    planned.reading.config?.commit,
+    committed.commit,
+  );
   const data = {
     ...document,
     unchanged: false,
@@ -164,6 +171,7 @@ export async function applyRepo(
     `${commitText(committed.commit)} in ${repo.target.environment}`,
     ...modeLines(committed.modes),
     ...confirmLines(committed.commit),
+    ...notice,
     ...convergedLines(converged),
   ]);
 }

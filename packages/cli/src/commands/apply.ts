@@ -27,6 +27,7 @@ import { confirmReverts, findRevertedCommits } from "../input/reverted-commits.t
 import { readStandardInput } from "../input/standard-input.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
 import { foldLine } from "../output/fold-line.ts";
+import { openConnectionLines } from "../output/open-connections.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { type ApplyRepoOptions, addApplyRepoOptions, applyRepo } from "./apply-repo.ts";
 import {
@@ -49,7 +50,7 @@ import {
   previewClusterEdit,
   refuseClusterEditOptions,
 } from "./preview-cluster-edit.ts";
-import { previewConnectionChanges } from "./preview-connections.ts";
+import { openConnectionNotice, previewConnectionChanges } from "./preview-connections.ts";
 
 interface ApplyOptions extends ApplyRepoOptions, ClusterEditOptions {
   readonly file?: readonly string[];
@@ -190,8 +191,11 @@ async function apply(
     ? undefined
     : await waitIfRequested(session, committed.commit, options.wait);
   const flows = change.dryRun ? await previewConnectionChanges(session, change) : undefined;
+  const notice = change.dryRun
+    ? openConnectionLines(flows)
+    : await openConnectionNotice(session, tree.head, committed.commit);
   const applied = { tree, sources, puts, restored, committed, warnings, waited, change, flows };
-  report(session, applied, options);
+  report(session, { ...applied, notice }, options);
 }
 
 /** Returns a function from a path to the layer at which a write takes effect. */
@@ -259,6 +263,8 @@ interface Applied {
   readonly change: { readonly dryRun: boolean; readonly environment: string };
   /** Connections that would open or close. Set only in a dry run that could read the registry. */
   readonly flows: ConnectionEffect | undefined;
+  /** What becomes of open connections. */
+  readonly notice: readonly string[];
 }
 
 function report(session: Session, applied: Applied, options: ApplyOptions): void {
@@ -300,6 +306,7 @@ function report(session: Session, applied: Applied, options: ApplyOptions): void
       ...(flows === undefined ? [] : connectionLines(flows, out.paint, options)).flatMap((line) =>
         foldLine(line, out.columns),
       ),
+      ...applied.notice,
       ...convergedLines(waited),
     ];
   });

@@ -14,6 +14,7 @@ import {
 } from "@ringwall/client";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
 import { flowVerdictJson, verdictLines } from "../output/observed-flows.ts";
+import { openConnectionLines } from "../output/open-connections.ts";
 import type { Session } from "../session.ts";
 import {
   type CommitOptions,
@@ -27,7 +28,11 @@ import {
   toChangeOptions,
   waitIfRequested,
 } from "./commit-result.ts";
-import { previewConnectionChanges, previewDeniedFlows } from "./preview-connections.ts";
+import {
+  openConnectionNotice,
+  previewConnectionChanges,
+  previewDeniedFlows,
+} from "./preview-connections.ts";
 
 /** Options of commands that edit the live tree directly, such as `label` and `mode`. */
 export interface EditOptions extends CommitOptions {
@@ -121,6 +126,7 @@ export async function reportEdit(
   const flows = dryRun
     ? await previewConnectionChanges(session, { puts, removals: [] }, weakened)
     : undefined;
+  const notice = dryRun ? [] : await openConnectionNotice(session, edited.edit.tree.head, commit);
   const document = {
     dryRun,
     commit: dryRun ? null : commitJson(commit),
@@ -139,6 +145,7 @@ export async function reportEdit(
         `would have ${done()}: ${count(puts.length, "document")} to write`,
         ...modeLines(modes),
         ...(flows === undefined ? [] : connectionLines(flows, session.out.paint, {}, seen)),
+        ...openConnectionLines(flows),
         ...verdict,
       ];
     }
@@ -153,6 +160,7 @@ export async function reportEdit(
       ...modeLines(modes),
       ...verdict,
       ...confirmLines(commit),
+      ...notice,
       ...convergedLines(waited),
     ];
   });

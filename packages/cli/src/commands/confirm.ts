@@ -13,6 +13,7 @@ import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import { commitJson, commitText, requireAccepted } from "./commit-result.ts";
 import { authorOption, messageOption } from "./options.ts";
+import { openConnectionNotice } from "./preview-connections.ts";
 
 interface ConfirmOptions {
   readonly author?: string;
@@ -64,8 +65,10 @@ async function confirm(
     }
     const sequence = waiting.inputs?.configSequence ?? 0n;
     const verdict = options.reject ? { rejected: sequence } : { confirmed: sequence };
+    const notice = options.reject ? await openConnectionNotice(session, tree.head, commit) : [];
     session.out.result({ ...verdict, commit: commitJson(commit) }, () => [
       `commit ${sequence} ${options.reject ? "rolled back" : "confirmed"} in ${commitText(commit)}`,
+      ...notice,
     ]);
     return;
   }

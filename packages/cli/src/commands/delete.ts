@@ -20,6 +20,7 @@ import {
   previewClusterEdit,
   refuseClusterEditOptions,
 } from "./preview-cluster-edit.ts";
+import { openConnectionNotice } from "./preview-connections.ts";
 
 interface DeleteOptions extends EditOptions, ClusterEditOptions {
   readonly expectClosed?: number;
@@ -136,12 +137,14 @@ async function remove(
   showWarnings(session, warnings);
   const dryRun = options.dryRun === true;
   const converged = dryRun ? undefined : await waitIfRequested(session, commit, options.wait);
+  const notice = dryRun ? [] : await openConnectionNotice(session, tree.head, commit);
   const deleted = removals.map(({ layer, path }) => `${layer}/${path}`);
   const data = { dryRun, commit: dryRun ? null : commitJson(commit), deleted, modes, warnings };
   out.result({ ...data, ...(converged && { converged }) }, () => [
     ...deleted.map((name) => `${out.paint.red("-")} ${name}`),
     dryRun ? "nothing was deleted (--dry-run)" : `deleted in ${commitText(commit)}`,
     ...modeLines(modes),
+    ...notice,
     ...convergedLines(converged),
   ]);
 }

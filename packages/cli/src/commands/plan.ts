@@ -39,6 +39,7 @@ import { confirmReverts } from "../input/reverted-commits.ts";
 import { warnIfClusterHeld } from "../output/cluster-policies.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
 import { flowVerdictJson, verdictLines } from "../output/observed-flows.ts";
+import { openConnectionLines } from "../output/open-connections.ts";
 import { type CommandContext, type Session, withSession, withSnapshot } from "../session.ts";
 import { showWarnings } from "./commit-result.ts";
 import { closesAnything, EXIT_CHECK_FAILED, failOnOption, meetsFailOn } from "./fail-on.ts";
@@ -168,6 +169,7 @@ async function planRepo(given: Session, options: PlanCommandOptions): Promise<vo
           ...formatPlanned(planned, out, options),
           ...modeLines(modes),
           ...(flows === undefined ? [] : connectionLines(flows, out.paint, options, seen)),
+          ...openConnectionLines(flows),
           ...(seen === undefined ? [] : verdictLines(seen, out.paint, options)),
           ...refusalLines(refusals, out.paint),
         ],

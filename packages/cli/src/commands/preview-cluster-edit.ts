@@ -17,6 +17,7 @@ import type { Position } from "../input/kubernetes-manifests.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
 import { foldLine } from "../output/fold-line.ts";
 import { flowVerdictJson, verdictLines } from "../output/observed-flows.ts";
+import { openConnectionLines } from "../output/open-connections.ts";
 import type { Session } from "../session.ts";
 import { type SourceLocator, showWarnings } from "./commit-result.ts";
 import { EXIT_CHECK_FAILED, failOnOption, meetsFailOn } from "./fail-on.ts";
@@ -100,6 +101,7 @@ export async function previewClusterEdit(
         ? []
         : [`not enforced yet, but previewed as if enforced: ${count(unenforced.length, "pod")}`]),
       ...connectionLines(effect, out.paint, options, seen),
+      ...openConnectionLines(effect),
       ...(seen === undefined ? [] : verdictLines(seen, out.paint, options)),
       "nothing was changed (--dry-run); make the edit with kubectl",
     ].flatMap((line) => foldLine(line, out.columns)),

@@ -3,12 +3,15 @@ import {
   type Change,
   type ConnectionEffect,
   checkFlowImpact,
+  closedByCommit,
   connectionEffect,
   count,
   type FlowImpact,
   OVERRIDE_HINT,
 } from "@ringwall/client";
+import type { CommitAccepted, CommitSummary } from "@ringwall/wire";
 import { findingLines } from "../output/findings.ts";
+import { openConnectionLines } from "../output/open-connections.ts";
 import type { Session } from "../session.ts";
 
 /**
@@ -26,6 +29,26 @@ export async function previewConnectionChanges(
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
     session.out.warn(`could not preview connection changes: ${error.message}`);
     return undefined;
+  }
+}
+
+/**
+ * Returns the notice about open connections for a commit that was made on `base`. It is empty if the
+ * commit closed nothing, or if that cannot be determined: the commit is stored, so this must not fail.
+ */
+export async function openConnectionNotice(
+  session: Session,
+  base: CommitSummary | undefined,
+  { inputs, unchanged }: CommitAccepted,
+): Promise<string[]> {
+  if (session.out.json || unchanged || inputs === undefined) return [];
+  try {
+    return openConnectionLines(
+      await closedByCommit(await session.operator(), base?.inputs, inputs),
+    );
+  } catch (error) {
+    if (!(error instanceof OperatorError)) throw error;
+    return [];
   }
 }
 

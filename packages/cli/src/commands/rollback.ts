@@ -23,6 +23,7 @@ import { commitName, type LiveSnapshot, readCommit } from "../declared/live-snap
 import { planChange } from "../declared/plan-change.ts";
 import { countsText, planJson, planLines } from "../declared/plan-view.ts";
 import { connectionLines, connectionsJson } from "../output/connections.ts";
+import { openConnectionLines } from "../output/open-connections.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 import {
   type CommitOptions,
@@ -36,7 +37,7 @@ import {
   waitIfRequested,
 } from "./commit-result.ts";
 import { addCommitOptions, readCount } from "./options.ts";
-import { previewConnectionChanges } from "./preview-connections.ts";
+import { openConnectionNotice, previewConnectionChanges } from "./preview-connections.ts";
 
 interface RollbackOptions extends CommitOptions {
   readonly to?: string;
@@ -138,11 +139,13 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
         ? []
         : [`this requires --expect-unenforced ${kept.length}: ${formatIdList(kept)}`]),
       ...(flows === undefined ? [] : connectionLines(flows, out.paint)),
+      ...openConnectionLines(flows),
       "nothing was written (--dry-run)",
     ]);
     return;
   }
   const converged = await waitIfRequested(session, committed.commit, options.wait);
+  const notice = await openConnectionNotice(session, now.config?.commit, committed.commit);
   out.result(
     {
       ...document,
@@ -156,6 +159,7 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
       `restored in ${commitText(committed.commit)}`,
       ...modeLines(committed.modes),
       ...confirmLines(committed.commit),
+      ...notice,
       ...convergedLines(converged),
     ],
   );

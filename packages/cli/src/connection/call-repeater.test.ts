@@ -36,6 +36,14 @@ describe("the CLI on a cluster", () => {
     expect(requests).toEqual([requests[0], requests[0], requests[0]]);
   });
 
+  it("does not repeat a call that asks for one attempt", async () => {
+    const call = vi.fn().mockRejectedValue(NO_RESPONDERS);
+    const { signal } = new AbortController();
+    const repeater = new CallRepeater({ call, note: () => undefined, signal });
+    await expect(repeater.call("workload.list", {}, { once: true })).rejects.toBe(NO_RESPONDERS);
+    expect(call).toHaveBeenCalledOnce();
+  });
+
   it("reports a conflict after a lost answer only if another request has won", async () => {
     expect(await run("config.commit", [conflict(false)]).answer).toEqual(conflict(false));
     expect(await run("config.commit", [TIMEOUT, conflict(true)]).answer).toEqual(conflict(true));

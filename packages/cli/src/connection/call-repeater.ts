@@ -82,7 +82,7 @@ export class CallRepeater {
             (error: unknown) => ({ error }),
           );
         const setback = setbackOf(attempt);
-        if (setback === undefined) return resultOf(attempt, setbacks);
+        if (setback === undefined || options.once === true) return resultOf(attempt, setbacks);
         setbacks.push(setback);
         const isOver = performance.now() - startMs > DEADLINE_MS || !mayRepeat(verb, setbacks);
         this.#failing.set(setbacks, startMs);

@@ -1,4 +1,5 @@
 /** The comment for a pull request. It begins with everything that will stop the apply. */
+
 import type { OperatorError } from "@ringwall/basics";
 import {
   type ConnectionEffect,
@@ -10,6 +11,7 @@ import { connectionParts } from "../output/connections.ts";
 import { findingLines } from "../output/findings.ts";
 import { type MarkdownPart, markdownLines } from "../output/markdown.ts";
 import { verdictLines } from "../output/observed-flows.ts";
+import { openConnectionLines } from "../output/open-connections.ts";
 import { PLAIN } from "../output/paint.ts";
 import type { PlanResult } from "./make-plan.ts";
 import { countsText, driftLines } from "./plan-view.ts";
@@ -50,6 +52,7 @@ export function planComment({
     { title: `Drift, ${driftTitle}`, lines: drift.map((line) => line.trim()) },
     ...(seen === undefined ? [] : [{ title: "Seen", lines: verdictLines(seen, PLAIN) }]),
     ...(flows === undefined ? [] : connectionParts(flows, seen)),
+    { title: "Open connections", lines: openConnectionLines(flows) },
     { title: "Modes", lines: modeLines(modes) },
     { title: "Notes", lines: notes.map((line) => line.trim()) },
     { title: countsText(plan), lines: files },

@@ -5,6 +5,8 @@ import { documentSchema, interfaceOf, KINDS, type Schema } from "../../../script
 /** The JSON Schema definition of an object. */
 interface ObjectSchema extends Schema {
   readonly required: readonly string[];
+  /** Keys of which one is required. The parser asks for the first. */
+  readonly anyOf?: readonly { readonly required: readonly string[] }[];
   readonly properties: Readonly<Record<string, Schema>>;
 }
 
@@ -62,7 +64,8 @@ describe.each(KINDS)("the schema of %s", (kind) => {
       places.set(path, schema);
       return map;
     });
-    for (const [place, { required }] of places) {
+    for (const [place, schema] of places) {
+      const required = [...schema.required, ...(schema.anyOf?.[0]?.required ?? [])];
       const without = filled(schemaOf(kind), "", (map, path) =>
         path === place ? (path === "" ? { kind } : {}) : map,
       );

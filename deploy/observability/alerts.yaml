@@ -213,6 +213,13 @@ groups:
         annotations:
           summary: "The routes to {{ $value }} services have too few healthy endpoints, and use others"
           runbook: docs/runbook.md#ringwallroutepanicking
+      - alert: RingwallRouteOnFallback
+        expr: max(ringwall_routes_unhealthy{state="fallback"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The calls to {{ $value }} services go to a fallback"
+          runbook: docs/runbook.md#ringwallrouteonfallback
       - alert: RingwallRefusedRows
         expr: sum by (reason) (max by (reason, job) (ringwall_refused_rows)) > 0
         for: 10m

@@ -11,6 +11,7 @@ export const ALERT_EVENTS = [
   "certificate-expiring",
   "route-empty",
   "route-panicking",
+  "route-fallback",
   "server-unhealthy",
   "quorum-lost",
 ] as const;

@@ -7,12 +7,15 @@ import type { RendererContext } from "./context.ts";
 /** Keeps the problems well below the message size limit. */
 const MAX_SERVICES = 1000;
 const NOTICE_INTERVAL_MS = 1000;
+const STATES = ["empty", "panicking", "fallback"] as const;
 
-/** Lists the routes that are empty or panic after the engine's last flush. */
+/** Lists the routes that are empty, panic or use a fallback after the engine's last flush. */
 export function routeProblems({ routes }: Engine): RouteProblems {
   return create(RouteProblemsSchema, {
     empty: routes.empty.slice(0, MAX_SERVICES),
     panicking: routes.panicking.slice(0, MAX_SERVICES),
+    refusing: routes.refusing.slice(0, MAX_SERVICES),
+    fallback: routes.fallback.slice(0, MAX_SERVICES),
   });
 }
 
@@ -32,8 +35,8 @@ export class RouteMonitor {
     const notice = new OwnersNotice(tasks, names.routeProblems);
     const encode = () => toBinary(RouteProblemsSchema, routeProblems(this.#engine));
     tasks.every(NOTICE_INTERVAL_MS, () => {
-      const { empty, panicking } = this.#engine.routes;
-      if (isReporter()) notice.update(empty.length + panicking.length > 0, encode);
+      const hasProblem = STATES.some((state) => this.#engine.routes[state].length > 0);
+      if (isReporter()) notice.update(hasProblem, encode);
     });
   }
 
@@ -41,7 +44,7 @@ export class RouteMonitor {
   measure(): void {
     const { outbox } = this.#context;
     const { routes, endpoints } = this.#engine;
-    for (const state of ["empty", "panicking"] as const)
+    for (const state of STATES)
       outbox.gauge("ringwall_routes_unhealthy", routes[state].length, { state });
     for (const [health, count] of Object.entries(endpoints))
       outbox.gauge("ringwall_endpoints", count, { health });

@@ -9,12 +9,16 @@ export function routeChecks(services: readonly ServiceStatusResponse[]): Check[]
   const summary = latestRenderSummary(services);
   if (summary === undefined) return [];
   const { routes, weightedServices, endpointProblems, endpointProblemCount } = summary;
-  const { empty = [], panicking = [] } = routes ?? {};
+  const { empty = [], panicking = [], refusing = [], fallback = [] } = routes ?? {};
+  const unserved = empty.filter((service) => !refusing.includes(service));
   const invalid = `${count(endpointProblemCount, "workload")}, such as ${endpointProblems[0]?.workload}`;
   return [
-    empty.length > 0 && warn("routes", `no endpoint: ${listed(empty)}`, ENDPOINTS),
+    unserved.length > 0 && warn("routes", `no endpoint: ${listed(unserved)}`, ENDPOINTS),
+    refusing.length > 0 &&
+      warn("routes", `no healthy endpoint, calls refused: ${listed(refusing)}`, ENDPOINTS),
     panicking.length > 0 &&
       warn("routes", `too few healthy endpoints: ${listed(panicking)}`, ENDPOINTS),
+    fallback.length > 0 && warn("routes", `on a fallback: ${listed(fallback)}`, ENDPOINTS),
     endpointProblemCount > 0 &&
       warn("annotations", `problems on ${invalid}`, "`ringwall status` shows them"),
     weightedServices.length > 0 &&

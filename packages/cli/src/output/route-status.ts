@@ -6,10 +6,14 @@ const MAX_MESSAGES = 5;
 
 /** The part of `ringwall status` about routes. Each field is absent if there is nothing to report. */
 export interface RouteStatus {
-  /** The called services whose route has no endpoint for some caller. */
+  /** The called services whose route has no endpoint that it may use for some caller. */
   readonly emptyRoutes?: readonly string[];
   /** Those whose route uses endpoints that are not healthy. */
   readonly panickingRoutes?: readonly string[];
+  /** Those of `emptyRoutes` whose route has endpoints, but refuses calls because they are failing or expired. */
+  readonly refusingRoutes?: readonly string[];
+  /** Those whose calls have moved to a fallback. */
+  readonly fallbackRoutes?: readonly string[];
   /** Up to 100 of the workloads whose services or annotations have a problem, and how many there are. */
   readonly annotations?: {
     readonly count: number;
@@ -18,7 +22,7 @@ export interface RouteStatus {
 }
 
 export function routeStatus({ rendered }: FleetSummary): RouteStatus {
-  const { empty = [], panicking = [] } = rendered?.routes ?? {};
+  const { empty = [], panicking = [], refusing = [], fallback = [] } = rendered?.routes ?? {};
   const count = rendered?.endpointProblemCount ?? 0;
   const problems = (rendered?.endpointProblems ?? [])
     .map(({ workload, message }) => ({ id: workload, message }))
@@ -26,21 +30,27 @@ export function routeStatus({ rendered }: FleetSummary): RouteStatus {
   return {
     ...(empty.length > 0 && { emptyRoutes: empty }),
     ...(panicking.length > 0 && { panickingRoutes: panicking }),
+    ...(refusing.length > 0 && { refusingRoutes: refusing }),
+    ...(fallback.length > 0 && { fallbackRoutes: fallback }),
     ...(count > 0 && { annotations: { count, problems } }),
   };
 }
 
 /** Returns a title and a text for each problem. */
 export function routeStatusLines(
-  { emptyRoutes, panickingRoutes, annotations }: RouteStatus,
+  { emptyRoutes, panickingRoutes, refusingRoutes, fallbackRoutes, annotations }: RouteStatus,
   paint: Paint,
 ): (readonly [title: string, text: string])[] {
   const groups = [...groupBy(annotations?.problems ?? [], ({ message }) => message)];
   const shown = groups.slice(0, MAX_MESSAGES);
   const more = (annotations?.count ?? 0) - shown.flatMap(([, group]) => group).length;
+  const unserved = emptyRoutes?.filter((service) => !refusingRoutes?.includes(service)) ?? [];
   const routes = [
-    emptyRoutes && paint.red(`no endpoint: ${formatIdList(emptyRoutes)}`),
+    unserved.length > 0 && paint.red(`no endpoint: ${formatIdList(unserved)}`),
+    refusingRoutes &&
+      paint.red(`no healthy endpoint, calls refused: ${formatIdList(refusingRoutes)}`),
     panickingRoutes && paint.yellow(`too few healthy endpoints: ${formatIdList(panickingRoutes)}`),
+    fallbackRoutes && paint.yellow(`on a fallback: ${formatIdList(fallbackRoutes)}`),
   ];
   const problems = [
     ...shown.map(([message, group]) => `${formatIdList(group.map(({ id }) => id))}: ${message}`),

@@ -44,6 +44,7 @@ export const EVENTS: Readonly<Record<EventName, EventTraits>> = {
     severity: "warning",
     listsIds: true,
   },
+  "route-fallback": { title: "Route uses a fallback", severity: "warning", listsIds: true },
   "server-unhealthy": { title: "Server unhealthy", severity: "critical" },
   "quorum-lost": { title: "Quorum lost", severity: "critical" },
   test: { title: "Test notification", severity: "info", isOneOff: true },

@@ -44,11 +44,18 @@ export function* observe(deps: ObserverDeps, fleet: FleetObserver): Task<Observa
       ["certificate-expiring", expiring(expiries, moment().wallMs)],
       // Without a report, a firing alert is neither repeated nor resolved.
       ...(servers ? [["server-unhealthy", serverSubjects(servers)] as const] : []),
-      ["route-empty", byService(routes?.empty, "no endpoint; calls are rejected")],
+      [
+        "route-empty",
+        new Map([
+          ...byService(routes?.empty, "no endpoint; calls are rejected"),
+          ...byService(routes?.refusing, "no healthy endpoint; calls are rejected"),
+        ]),
+      ],
       [
         "route-panicking",
         byService(routes?.panicking, "calls go to endpoints that are not healthy"),
       ],
+      ["route-fallback", byService(routes?.fallback, "calls go to a fallback")],
     ]),
     driftCounts: new Map(agents.map(({ workload, driftCount }) => [workload, driftCount])),
     rollback: lastRollback(config.log),

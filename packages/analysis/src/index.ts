@@ -127,12 +127,10 @@ export {
   suggestNetworkPolicies,
 } from "./network-policies/suggest-network-policies.ts";
 export { type ObservedShare, observedShares } from "./routes/observed-shares.ts";
+export type { ResolvedRoute, RoutedEndpoint, RoutedPort } from "./routes/resolved-route.ts";
 export { RouteDenials } from "./routes/route-denials.ts";
 export {
   dataplaneOf,
-  type ResolvedRoute,
-  type RoutedEndpoint,
-  type RoutedPort,
   RouteModel,
 } from "./routes/route-model.ts";
 export {

@@ -167,12 +167,14 @@ function findUnservedReferences(
     }
     const shares = splitShares(spec.split, serving);
     const empty = new Set(shares.flatMap(({ key, endpoints }) => (endpoints === 0 ? [key] : [])));
-    for (const [at, { tags }] of spec.split.entries()) {
+    for (const [at, { tags, fallback }] of spec.split.entries()) {
       if (!empty.has(tagsText(tags))) continue;
       const then =
         empty.size === shares.length
           ? `calls ${spec.clusterIP ? "of pods stay with kube-proxy" : "are refused"}`
-          : "its traffic goes to the route's other splits";
+          : fallback
+            ? "this fallback cannot take over"
+            : "its traffic goes to the route's other splits";
       const message = `no endpoint has ${tagsText(tags)} now: ${then}`;
       ends.push({ unit, path: `split[${at}].tags`, rule: "split-unserved", message });
     }

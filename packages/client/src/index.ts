@@ -156,7 +156,7 @@ export { readSelector } from "./read-selector.ts";
 export { readVerdict } from "./read-verdict.ts";
 export { listWorkloads, type Registry } from "./registry.ts";
 export { revisionText } from "./revision-text.ts";
-export { alikePorts, type RouteView, rankText, routeView } from "./route-view.ts";
+export { alikePorts, failoverNotes, type RouteView, rankText, routeView } from "./route-view.ts";
 export { authoredRuleName, isClosingRule, ruleNames, withRuleNames } from "./rule-names.ts";
 export { sanitizeControlCharacters } from "./sanitize.ts";
 export { adviceForHold, latestServerReport } from "./servers.ts";

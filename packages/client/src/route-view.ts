@@ -17,6 +17,7 @@ import { groupBy, OperatorError } from "@ringwall/basics";
 import { explainRoute, type Route, type RouteVerdict, type SplitShare } from "@ringwall/routes";
 import { withSizeLimitError } from "./connection-effect.ts";
 import { type FleetSnapshot, findWorkload } from "./fleet.ts";
+import { formatIdList } from "./id-list.ts";
 
 /** Where the calls to one port of one virtual address go. */
 export interface PortView extends RoutedPort {
@@ -25,7 +26,8 @@ export interface PortView extends RoutedPort {
 }
 
 /** Which route a workload takes to a service, and why. */
-export interface RouteView extends Pick<ResolvedRoute, "state" | "excluded"> {
+export interface RouteView
+  extends Pick<ResolvedRoute, "state" | "excluded" | "refusedPorts" | "fallbackPorts"> {
   readonly outbounds: readonly string[];
   readonly isDeclared: boolean;
   /** Undefined for the implicit route. */
@@ -35,6 +37,8 @@ export interface RouteView extends Pick<ResolvedRoute, "state" | "excluded"> {
   /** False if the splits' shares differ between such ports. */
   readonly isUniform: boolean;
   readonly ports: readonly PortView[];
+  /** The endpoints that get no calls now, but may after a failover. */
+  readonly standby: readonly PortView[];
   /** The ClusterIPs at which a pod takes the route. */
   readonly clusterIps: readonly string[];
   readonly verdicts: readonly RouteVerdict[];
@@ -66,19 +70,25 @@ export function routeView(
   const denied = new Set(denials.flatMap(({ endpoints }) => endpoints));
   const primary = route.ports.filter(({ isSecondary }) => !isSecondary);
   const first = primary[0]?.shares ?? [];
+  const viewOf = (port: RoutedPort): PortView => ({
+    ...port,
+    endpoints: port.endpoints.map((each) => ({ ...each, denied: denied.has(each) })),
+  });
   return {
     outbounds: caller.outbounds,
     isDeclared: caller.outbounds.includes(service),
     selected,
-    shares: (selected === undefined ? [] : route.splits).map(({ families: _, ...split }, at) => ({
-      ...split,
-      share: first[at] ?? 0,
-    })),
+    shares: (selected === undefined ? [] : route.splits).map((split, at) => {
+      const { key, weight, tags, level, endpoints, candidates } = split;
+      // A fallback that is not needed uses no endpoint, so all that it has are counted.
+      const fallback = level !== undefined && { level, endpoints: endpoints || candidates };
+      return { key, weight, tags, endpoints, share: first[at] ?? 0, ...fallback };
+    }),
     isUniform: primary.every(({ shares }) => shares.join() === first.join()),
-    ports: route.ports.map((port) => ({
-      ...port,
-      endpoints: port.endpoints.map((each) => ({ ...each, denied: denied.has(each) })),
-    })),
+    ports: route.ports.map(viewOf),
+    standby: route.standby.map(viewOf),
+    refusedPorts: route.refusedPorts,
+    fallbackPorts: route.fallbackPorts,
     clusterIps: [...new Set(route.cluster?.ports.map(({ virtualAddress }) => virtualAddress))],
     verdicts,
     state: route.state,
@@ -89,6 +99,16 @@ export function routeView(
       ...denialWarnings(route, denials),
     ],
   };
+}
+
+/** Says what a route does when an endpoint fails. Empty for a route without such options. */
+export function failoverNotes({ selected, standby }: RouteView): string[] {
+  const waiting = standby.flatMap(({ endpoints }) => endpoints.map(({ workload }) => workload));
+  return [
+    waiting.length > 0 && `standing by: ${formatIdList([...new Set(waiting)].sort())}`,
+    selected?.refuseFailing && "refuses calls instead of using failing or expired endpoints",
+    selected?.resetConnections && "resets the connections to an endpoint that it stops using",
+  ].filter((note) => typeof note === "string");
 }
 
 /** Groups the ports on which the same workloads get the same shares. */

@@ -11,7 +11,12 @@ export type {
 export { Engine } from "./engine.ts";
 export type { EngineSizes } from "./engine-sizes.ts";
 export { LabelIndex } from "./labels/label-index.ts";
-export { EndpointGroups, endpointsOf, portsMissingIn } from "./routes/endpoint-groups.ts";
+export {
+  countWorkloads,
+  EndpointGroups,
+  endpointsOf,
+  portsMissingIn,
+} from "./routes/endpoint-groups.ts";
 export { planRoute, type RouteState } from "./routes/plan-route.ts";
 export {
   localAddressesOf,

@@ -1,3 +1,5 @@
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NO_BROWSER } from "../../support/browser/browser.ts";
 import { type OpenShop, openShop } from "./open-shop.ts";
@@ -87,6 +89,37 @@ describe.skipIf(NO_BROWSER !== "")("the Services screen", () => {
     for (const [at, cells] of rows.entries())
       expect(Number.parseFloat(cells[2] ?? "")).toBeCloseTo((100 * (counts[at] ?? 0)) / total, 0);
   }, 240_000);
+
+  it("shows a route's fallbacks, and says when one has the calls", async () => {
+    const { page, dev, directory } = shop;
+    const to = (version: string) => ({ service: "shop/payments", version });
+    const route = {
+      kind: "TrafficRoute",
+      namespace: "shop",
+      name: "payments-cart-stable",
+      refuseFailing: true,
+      sources: [{ service: "shop/cart" }],
+      destinations: [{ service: "shop/payments" }],
+      split: [
+        { weight: 1, tags: to("v3") },
+        ...["v2", "v1"].map((each) => ({ fallback: true, tags: to(each) })),
+      ],
+    };
+    await writeFile(join(directory, "route.json"), JSON.stringify(route));
+    await dev.read("apply", "-f", join(directory, "route.json"));
+    await openScreen(page, "services");
+    await expect
+      .poll(async () => (await rowsOf(".services"))[0]?.slice(0, 2), LIVE)
+      .toEqual(["shop/payments", "2 of 2 healthy: calls go to a fallback"]);
+    await openScreen(page, "service");
+    const own = card("shop/payments-cart-stable");
+    expect((await rowsOf(own)).map((cells) => cells.slice(0, 2))).toEqual([
+      ["version=v3", "0 %"],
+      ["version=v2 (fallback 1)", "100 %"],
+      ["version=v1 (fallback 2)", "0 %"],
+    ]);
+    expect(await page.locator(`${own} .why`).textContent()).toContain("Standing by: payments-1.");
+  });
 
   it("follows an endpoint that leaves", async () => {
     await shop.dev.read("quarantine", "payments-2", "--override", "a drill", "--wait=60");

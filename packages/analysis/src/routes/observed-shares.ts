@@ -2,7 +2,8 @@ import { servedPorts } from "@ringwall/engine";
 import { serviceOf } from "@ringwall/routes";
 import { FlowAnswer } from "@ringwall/wire";
 import type { ObservedFlow } from "../flows/stored-day.ts";
-import { isInSplit, type ResolvedRoute, type RouteModel } from "./route-model.ts";
+import type { ResolvedRoute } from "./resolved-route.ts";
+import { isInSplit, type RouteModel } from "./route-model.ts";
 import { splitName } from "./route-warnings.ts";
 
 const IP_PROTOCOLS = { tcp: 6, udp: 17 } as const;
@@ -31,7 +32,10 @@ export function observedShares(
   const partOf = (name: string, declared: number) =>
     parts.get(name) ?? parts.set(name, { name, declared, connections: 0 }).get(name);
   const ofSplits = route.route
-    ? splits.map((split, at) => partOf(splitName(service, split), port?.shares[at] ?? 0))
+    ? splits.map((split, at) => {
+        const name = `${splitName(service, split)}${split.level ? ` (fallback ${split.level})` : ""}`;
+        return partOf(name, port?.shares[at] ?? 0);
+      })
     : [];
   const shares = new Map<string, number>();
   for (const { workload, share } of port?.endpoints ?? [])

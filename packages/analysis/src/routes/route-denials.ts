@@ -5,7 +5,7 @@ import type { RecordedCaller } from "../connections/recorded-callers.ts";
 import { RecordedConnections } from "../connections/recorded-connections.ts";
 import { overlaps } from "../fleet/agent-report.ts";
 import { type FleetModel, RULES_ONLY } from "../fleet/fleet-model.ts";
-import type { ResolvedRoute, RoutedEndpoint, RoutedPort } from "./route-model.ts";
+import type { ResolvedRoute, RoutedEndpoint, RoutedPort } from "./resolved-route.ts";
 
 /** The endpoints of one port that the rules keep a caller from reaching. */
 export interface DeniedEndpoints {
@@ -24,8 +24,8 @@ export interface DenialScope {
 }
 
 /**
- * Finds the endpoints to which a route sends calls that an enforced end denies. Callers that the rules treat
- * alike are judged once. Throws FleetTooLargeError.
+ * Finds the endpoints to which a route sends calls that an enforced end denies, now or after a failover.
+ * Callers that the rules treat alike are judged once. Throws FleetTooLargeError.
  */
 export class RouteDenials {
   readonly #model: FleetModel;
@@ -55,14 +55,17 @@ export class RouteDenials {
     for (const { id, addresses } of callers.flatMap((caller) => [caller, ...this.#natOf(caller)])) {
       for (const address of addresses) add(id, address);
     }
-    for (const { endpoints } of [...routes].flatMap(({ ports }) => ports)) {
+    for (const { endpoints } of [...routes].flatMap(({ ports, standby }) => [
+      ...ports,
+      ...standby,
+    ])) {
       for (const endpoint of endpoints) add(this.#dialledAt(endpoint), endpoint.address);
     }
     this.#rules = new RecordedConnections(before, configuration, workloads, parties, weakened);
   }
 
-  denied(caller: WorkloadSpec, { ports }: ResolvedRoute): DeniedEndpoints[] {
-    return ports.flatMap((port) => {
+  denied(caller: WorkloadSpec, { ports, standby }: ResolvedRoute): DeniedEndpoints[] {
+    return [...ports, ...standby].flatMap((port) => {
       // A host always reaches itself and its guests.
       const endpoints = this.#deniedOn(caller, port).filter(
         ({ workload }) => ![workload, this.#hostOf(workload)].includes(caller.id),

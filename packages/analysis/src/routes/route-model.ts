@@ -1,9 +1,10 @@
 import {
+  countWorkloads,
   EndpointGroups,
   endpointsOf,
   localAddressesOf,
   planRoute,
-  type RouteState,
+  portsMissingIn,
   readServed,
   type ServedRow,
   withoutTaken,
@@ -31,7 +32,6 @@ import {
   callerInbounds,
   clusterPortShares,
   type Dataplane,
-  type Family,
   formatEndpoint,
   implicit,
   inboundTags,
@@ -39,7 +39,6 @@ import {
   levelledSplits,
   type PortShares,
   portShares,
-  type Route,
   RouteIndex,
   routeName,
   type Selection,
@@ -49,70 +48,17 @@ import {
   type Tags,
   type VirtualAddresses,
 } from "@ringwall/routes";
-
-/** An endpoint, with the fraction of one port's new connections that it gets. */
-export interface RoutedEndpoint {
-  readonly workload: string;
-  readonly address: string;
-  readonly port: number;
-  readonly share: number;
-  /** Present if `address` and `port` are those of the workload's host, and lead to this socket. */
-  readonly container?: { readonly address: string; readonly port: number };
-}
+import type {
+  ExcludedEndpoint,
+  ResolvedRoute,
+  RoutedEndpoint,
+  RoutedPort,
+  RoutedSplit,
+} from "./resolved-route.ts";
+import { portText } from "./route-warnings.ts";
 
 /** The workload behind an endpoint. */
 type Owner = Pick<RoutedEndpoint, "workload" | "container">;
-
-/** Where the new connections to one port of one virtual address go. */
-export interface RoutedPort extends Omit<PortShares, "splits"> {
-  /** The share of each of the route's splits. */
-  readonly shares: readonly number[];
-  readonly endpoints: readonly RoutedEndpoint[];
-  /**
-   * True if some split does not serve the port, but a port that every split serves leads to all its
-   * endpoints. An example is one version's own port behind a mapped one. Callers hardly dial it.
-   */
-  readonly isSecondary: boolean;
-}
-
-/** An address that matches a route, but to which the route sends no calls. */
-export interface ExcludedEndpoint {
-  readonly workload: string;
-  readonly address: string;
-  readonly reason: EndpointState;
-}
-
-/** A split, and the endpoints that the route uses for it. */
-export interface RoutedSplit extends LevelledSplit {
-  /** The number of their workloads. */
-  readonly endpoints: number;
-  readonly families: readonly Family[];
-}
-
-/** What a route with `clusterIP` does for pods. */
-export interface ClusterRouting {
-  /** Undefined if the cluster has no such Service. */
-  readonly service: ClusterServiceSpec | undefined;
-  /** The ports that it takes over, at their ClusterIPs. All others stay with kube-proxy. */
-  readonly ports: readonly RoutedPort[];
-}
-
-/** A route as the renderer renders it. All callers that take the same route share one object. */
-export interface ResolvedRoute {
-  readonly service: string;
-  /** Undefined for the implicit route. */
-  readonly route: Route | undefined;
-  readonly state: RouteState;
-  /** The families that the route offers. */
-  readonly families: readonly Family[];
-  /** True if no family reaches every split. */
-  readonly isMixed: boolean;
-  readonly splits: readonly RoutedSplit[];
-  readonly ports: readonly RoutedPort[];
-  readonly excluded: readonly ExcludedEndpoint[];
-  /** Set if the callers are pods, and the route has `clusterIP`. */
-  readonly cluster?: ClusterRouting;
-}
 
 /** Describes a calling workload as routes match it. */
 export function dataplaneOf({ workload, labels, outbounds }: EffectiveWorkload): Dataplane {
@@ -209,19 +155,16 @@ export class RouteModel {
       ...each,
       groups: this.#groupsOf(each.tags, site, owners),
     }));
-    const {
-      splits: planned,
-      families,
-      isMixed,
-      state,
-      ambiguousPorts,
-    } = planRoute(candidates, route);
+    const plan = planRoute(candidates, route);
+    const { splits: planned, families, isMixed, state, failsOver, ambiguousPorts } = plan;
     const virtual = this.addresses.get(service) ?? assignVirtualAddresses([service]).get(service);
-    const rendered = portShares({
-      virtualAddressV4: (families.includes(4) && virtual?.v4) || "",
-      virtualAddressV6: (families.includes(6) && virtual?.v6) || "",
-      splits: planned.map((each) => ({ ...each, endpoints: endpointsOf(each.groups).sort() })),
-    });
+    const sharesOf = (splits: readonly Omit<(typeof planned)[number], "candidate">[]) =>
+      portShares({
+        virtualAddressV4: (families.includes(4) && virtual?.v4) || "",
+        virtualAddressV6: (families.includes(6) && virtual?.v6) || "",
+        splits: splits.map((each) => ({ ...each, endpoints: endpointsOf(each.groups).sort() })),
+      });
+    const rendered = sharesOf(planned);
     const positions = new Map(
       planned.map((each) => [each.key, candidates.indexOf(each.candidate)]),
     );
@@ -233,20 +176,42 @@ export class RouteModel {
       }
       return { ...port, shares: shares.map(rounded), endpoints: mergeEndpoints(splits, owners) };
     });
-    const splits = candidates.map((candidate) => {
-      const { key, weight, tags } = candidate;
+    const splits = candidates.map((candidate, at): RoutedSplit => {
+      const { groups: all, ...declared } = candidate;
       const groups = planned.flatMap((each) => (each.candidate === candidate ? each.groups : []));
-      const workloads = new Set(groups.flatMap((group) => [...group.workloads.keys()]));
-      const own = new Set(groups.map(({ family }) => family));
-      return { key, weight, tags, endpoints: workloads.size, families: [...own].sort() };
+      const earlier = candidates.slice(0, at).flatMap((each) => each.groups);
+      return {
+        ...declared,
+        endpoints: countWorkloads(groups),
+        families: [...new Set(groups.map(({ family }) => family))].sort(),
+        candidates: countWorkloads(all),
+        candidatePorts: failsOver ? [...new Set(all.map(({ port }) => port))] : [],
+        missingPorts: declared.level === undefined ? [] : portsMissingIn(earlier, all),
+      };
     });
-    const ports = markSecondary(dialled, splits);
+    const possible = failsOver ? sharesOf(candidates.map((each) => ({ ...each, weight: 1 }))) : [];
+    const standby = standbyPorts(possible, dialled, owners);
+    const ports = markSecondary(dialled, standby, splits);
     const excluded = this.#excluded(candidates, ports, site);
-    const resolved = { service, state, families, isMixed, splits, ports, excluded };
+    const { refusedPorts, fallbackPorts } = plan;
+    const resolved = {
+      service,
+      state,
+      families,
+      isMixed,
+      splits,
+      ports,
+      excluded,
+      failsOver,
+      standby,
+      refusedPorts,
+      fallbackPorts,
+    };
     if (!takesClusterIp) return resolved;
     const known = this.#clusterServices.get(service);
     const taken = clusterPortShares(ports, clusterTakeover(known, ambiguousPorts));
-    return { ...resolved, cluster: { service: known, ports: taken } };
+    const hasPods = this.serversOf(service).some(({ workload }) => isHostedPod(workload));
+    return { ...resolved, cluster: { service: known, ports: taken, hasPods } };
   }
 
   /** Returns a server's rows as the callers on a site reach them. */
@@ -321,16 +286,38 @@ export function isInSplit(tags: Tags, { labels }: EffectiveWorkload, row: RowSpe
   );
 }
 
+/** Returns the `possible` endpoints of each port, without the workloads that get its calls now. */
+function standbyPorts(
+  possible: readonly PortShares[],
+  dialled: readonly Omit<RoutedPort, "isSecondary">[],
+  owners: ReadonlyMap<string, Owner>,
+): RoutedPort[] {
+  return possible.flatMap(({ splits, ...port }) => {
+    const same = dialled.filter((each) => portText(each) === portText(port));
+    const used = new Set(same.flatMap(({ endpoints }) => endpoints.map((each) => each.workload)));
+    const endpoints = mergeEndpoints(splits, owners)
+      .filter(({ workload }) => !used.has(workload))
+      .map((each) => ({ ...each, share: 0 }));
+    return endpoints.length === 0 ? [] : { ...port, shares: [], endpoints, isSecondary: false };
+  });
+}
+
 function markSecondary(
   ports: readonly Omit<RoutedPort, "isSecondary">[],
+  standby: readonly RoutedPort[],
   splits: readonly RoutedSplit[],
 ): RoutedPort[] {
   type Port = (typeof ports)[number];
-  const isCommon = ({ shares }: Port) =>
-    splits.every(({ endpoints }, at) => endpoints === 0 || shares[at] !== 0);
+  const isCommon = (port: Port) =>
+    splits.every(
+      ({ endpoints, candidatePorts }, at) =>
+        endpoints === 0 || port.shares[at] !== 0 || candidatePorts.includes(portText(port)),
+    );
   const socketsOf = ({ protocol, endpoints }: Port) =>
     endpoints.map(({ address, port }) => `${protocol} ${address} ${port}`);
-  const common = new Set(ports.filter(isCommon).flatMap(socketsOf));
+  const shared = ports.filter(isCommon);
+  const waiting = standby.filter((port) => shared.some((one) => portText(one) === portText(port)));
+  const common = new Set([...shared, ...waiting].flatMap(socketsOf));
   return ports.map((port) => ({
     ...port,
     isSecondary: !isCommon(port) && socketsOf(port).every((socket) => common.has(socket)),

@@ -1,4 +1,4 @@
-import type { Configuration, SplitSpec, WorkloadSpec } from "@ringwall/policy";
+import type { Configuration, SplitSpec, TrafficRouteSpec, WorkloadSpec } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { routeEffect } from "./route-moves.ts";
@@ -150,6 +150,13 @@ describe("the preview of a route with clusterIP", () => {
     expect(warnings(before, after({}), PODS)).toEqual([]);
   });
 
+  it("warns that kube-proxy does not refuse calls", () => {
+    const routes = after({}).routes.map((route) => ({ ...route, refuseFailing: true }));
+    expect(routeEffect(after({}), { ...after({}), routes }, PODS).routeWarnings).toMatchObject([
+      { message: expect.stringContaining("kube-proxy sends calls to any ready pod") },
+    ]);
+  });
+
   it.each([
     [undefined, "the cluster has no Service shop/payments"],
     [{ addresses: [] }, "the Service is headless"],
@@ -161,6 +168,85 @@ describe("the preview of a route with clusterIP", () => {
   ])("warns of the Service %j", (service, message) => {
     expect(routeEffect(before, after(service), PODS).routeWarnings).toMatchObject([
       { callers: ["cart-1"], message: expect.stringContaining(message) },
+    ]);
+  });
+});
+
+describe("the preview of a route that fails over", () => {
+  const stable = tree(["v1", 1]);
+  const having = (options: Partial<TrafficRouteSpec>, ...fallbacks: string[]): Configuration => ({
+    ...stable,
+    routes: stable.routes.map((route) => ({
+      ...route,
+      split: [
+        ...route.split,
+        ...fallbacks.map((version) => ({
+          weight: 0,
+          fallback: true,
+          tags: { service: PAY, version },
+        })),
+      ],
+      ...options,
+    })),
+  });
+  const backed = having({}, "v2");
+  const messages = (...args: Parameters<typeof routeEffect>) =>
+    routeEffect(...args).routeWarnings.map(({ message }) => message);
+  const standby = (more: Partial<WorkloadSpec>, port = 80) =>
+    withCanary({ ...host("pay-2", PAY, { version: "v2" }, port), ...more });
+  const failing = (id: string) =>
+    ESTATE.map((spec) => (spec.id === id ? { ...spec, passing: [] } : spec));
+
+  it("shows a new fallback and a new order of fallbacks, and warns of no sound one", () => {
+    expect(routeMoves(stable, backed, ESTATE)).toMatchObject([
+      { after: [{ share: 1 }, { tags: { version: "v2" }, share: 0, fallback: true }] },
+    ]);
+    expect(messages(stable, backed, failing("pay-2"))).toEqual([]);
+    expect(routeMoves(having({}, "v2", "v3"), having({}, "v3", "v2"), ESTATE)).toHaveLength(1);
+  });
+
+  it("names a standby that the rules deny, although it gets no calls", () => {
+    const inventory = [{ name: "closed", workload: "pay-2", mode: "enforced" as const }];
+    const refusing = having({
+      refuseFailing: true,
+      split: [{ weight: 1, tags: { service: PAY } }],
+    });
+    for (const route of [backed, refusing]) {
+      expect(messages(route, { ...route, inventory }, failing("pay-2"))).toContain(
+        "the rules deny pay-2, so after a failover, calls to tcp/80 fail",
+      );
+    }
+  });
+
+  it("names a fallback that lacks a port, unless it maps the port", () => {
+    expect(messages(stable, backed, standby({ passing: [] }, 90))).toContainEqual(
+      expect.stringContaining("the fallback to version=v2 cannot take over tcp/80"),
+    );
+    const servicePorts = [{ protocol: Protocol.TCP, servicePort: 80, port: 90 }];
+    const rows = host("pay-2", PAY, { version: "v2" }, 90).rows.map((row) => ({
+      ...row,
+      servicePorts,
+    }));
+    expect(routeEffect(stable, backed, standby({ rows }))).toEqual(
+      routeEffect(stable, backed, ESTATE),
+    );
+    const refusing = having({ refuseFailing: true }, "v2");
+    expect(messages(stable, refusing, standby({ rows, passing: [] }))).toEqual([]);
+  });
+
+  it("names a fallback without endpoints, one in use, and refused calls", () => {
+    expect(warnings(stable, having({}, "v3"), ESTATE)).toEqual(["cart-1 fallback-empty"]);
+    expect(warnings(stable, backed, failing("pay-1"))).toEqual(["cart-1 on-fallback"]);
+    expect(messages(stable, having({ refuseFailing: true }), failing("pay-1"))).toEqual([
+      "every endpoint for tcp/80 is failing or expired, so calls are refused",
+    ]);
+  });
+
+  it("says whose connections a change resets", () => {
+    const split = [{ weight: 1, tags: { service: PAY, version: "v2" } }];
+    expect(messages(stable, having({ resetConnections: true }), ESTATE)).toEqual([]);
+    expect(messages(stable, having({ resetConnections: true, split }), ESTATE)).toEqual([
+      "open connections to pay-1 are reset",
     ]);
   });
 });

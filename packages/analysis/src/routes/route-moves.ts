@@ -16,8 +16,9 @@ import {
   type Tags,
   WILDCARD,
 } from "@ringwall/routes";
+import type { ResolvedRoute } from "./resolved-route.ts";
 import { type DenialScope, RouteDenials } from "./route-denials.ts";
-import { type ResolvedRoute, RouteModel } from "./route-model.ts";
+import { RouteModel } from "./route-model.ts";
 import {
   denialWarnings,
   endpointWarnings,
@@ -25,6 +26,7 @@ import {
   podWarnings,
   portText,
   type RouteWarning,
+  resetWarnings,
 } from "./route-warnings.ts";
 
 /** The fraction of a caller's connections that goes to the endpoints with certain tags. */
@@ -33,6 +35,8 @@ export interface RouteShare {
   readonly tags: Tags;
   /** From 0 to 1; 0 if no endpoint has the tags, whatever the weight is. */
   readonly share: number;
+  /** Present for a fallback, whose share is also 0 while it is not needed. */
+  readonly fallback?: true;
 }
 
 /** Some callers of a service. */
@@ -108,7 +112,9 @@ export function routeEffect(
     const shifts = was === undefined ? [] : shiftsOf(was, now);
     const former = was && shifts.length === 0 ? was : undefined;
     const shared = [
-      ...(was === undefined || !was.cluster !== !now.cluster ? [] : lostPorts(was, now)),
+      ...(was === undefined || !was.cluster !== !now.cluster
+        ? []
+        : [...lostPorts(was, now), ...resetWarnings(was, now)]),
       ...without(endpointWarnings(now), () => (former ? endpointWarnings(former) : [])),
     ];
     for (const { caller } of alike) {
@@ -168,9 +174,14 @@ function shiftsOf(was: ResolvedRoute, now: ResolvedRoute): Shift[] {
     `${portText(port)}${byFamily ? ` over IPv${port.family}` : ""}`;
   const sharesOn = ({ service, splits, ports }: ResolvedRoute, name: string) => {
     const port = ports.find((each) => nameOf(each) === name);
-    return splits.map(({ tags }, at) => {
+    return splits.map(({ tags, level }, at) => {
       const { [SERVICE_TAG]: own, ...rest } = tags;
-      return { tags: own === service ? rest : tags, share: port?.shares[at] ?? 0 };
+      const share = port?.shares[at] ?? 0;
+      return {
+        tags: own === service ? rest : tags,
+        share,
+        ...(level !== undefined && { fallback: true as const }),
+      };
     });
   };
   const all = [...was.ports, ...now.ports];

@@ -3,15 +3,20 @@
 import { isIpv6 } from "@ringwall/addresses";
 import { essentialServiceMessage, isHostedPod, type WorkloadSpec } from "@ringwall/policy";
 import { routeName, SERVICE_TAG, tagsText } from "@ringwall/routes";
+import type { ResolvedRoute, RoutedPort, RoutedSplit } from "./resolved-route.ts";
 import type { DeniedEndpoints } from "./route-denials.ts";
-import type { ResolvedRoute, RoutedPort, RoutedSplit } from "./route-model.ts";
 
 const NAMES_SHOWN = 3;
+const MAP_PORT = "map it with endpoint.ringwall.io/service-ports";
 
 export interface RouteWarning {
   readonly kind:
     | "empty"
     | "panicking"
+    | "refusing"
+    | "on-fallback"
+    | "fallback-empty"
+    | "connections-reset"
     | "denied"
     | "port-lost"
     | "port-unserved"
@@ -43,11 +48,13 @@ export function portText({
 export function endpointWarnings(route: ResolvedRoute): RouteWarning[] {
   if (route.state === "empty") {
     const effect = route.cluster ? "calls stay with kube-proxy" : "calls fail";
-    return [{ kind: "empty", message: `the route has no endpoint, so ${effect}` }];
+    const empty = { kind: "empty", message: `the route has no endpoint, so ${effect}` } as const;
+    return route.refusedPorts.length > 0 ? failoverWarnings(route) : [empty];
   }
   const panic = "too few endpoints are healthy, so the route also uses others";
   return [
     ...(route.state === "panicking" ? [{ kind: "panicking", message: panic } as const] : []),
+    ...failoverWarnings(route),
     ...unservedPorts(route),
     ...familyWarnings(route),
     ...clusterWarnings(route),
@@ -62,7 +69,10 @@ export function denialWarnings(
   const described = denied.map(({ port, endpoints }) => {
     const names = listed([...new Set(endpoints.map(({ workload }) => workload))]);
     const share = percentText(endpoints.reduce((sum, each) => sum + each.share, 0));
-    return { port, text: `the rules deny ${names}, so ${share} of the calls to ${portText(port)}` };
+    const calls = route.standby.includes(port)
+      ? "after a failover, calls"
+      : `${share} of the calls`;
+    return { port, text: `the rules deny ${names}, so ${calls} to ${portText(port)}` };
   });
   const messages = described.map(({ port, text }) => {
     const isAlike = described.filter((each) => each.text === text).length >= route.families.length;
@@ -84,6 +94,24 @@ export function lostPorts(before: ResolvedRoute, after: ResolvedRoute): RouteWar
   ];
 }
 
+/** Names the endpoints that a change takes out of a route with `resetConnections`. */
+export function resetWarnings(before: ResolvedRoute, after: ResolvedRoute): RouteWarning[] {
+  if (!after.route?.resetConnections) return [];
+  const socketsOf = ({ ports }: ResolvedRoute) =>
+    ports.flatMap((each) =>
+      each.endpoints.map(
+        ({ workload, address, port }) =>
+          [`${portText(each)} ${address} ${port}`, workload] as const,
+      ),
+    );
+  const kept = new Map(socketsOf(after));
+  const left = socketsOf(before).flatMap(([socket, workload]) =>
+    kept.has(socket) ? [] : workload,
+  );
+  const message = `open connections to ${listed([...new Set(left)])} are reset`;
+  return left.length === 0 ? [] : [{ kind: "connections-reset", message }];
+}
+
 /** Warns of a route that a pod takes only if it dials the virtual address, which pods rarely do. */
 export function podWarnings(
   caller: WorkloadSpec,
@@ -92,6 +120,37 @@ export function podWarnings(
   if (route === undefined || cluster !== undefined || !isHostedPod(caller)) return [];
   const message = `calls to the Service stay with kube-proxy, because ${routeName(route)} lacks clusterIP: true`;
   return [{ kind: "kube-proxy", message }];
+}
+
+/** Says where a route has failed over, and which fallbacks could not take its calls. */
+function failoverWarnings(route: ResolvedRoute): RouteWarning[] {
+  const { service, splits, refusedPorts, fallbackPorts, cluster } = route;
+  const warnings: RouteWarning[] = [];
+  const warn = (kind: RouteWarning["kind"], message: string) => warnings.push({ kind, message });
+  if (refusedPorts.length > 0) {
+    const effect = cluster ? "stay with kube-proxy" : "are refused";
+    const ports = listed(refusedPorts);
+    warn("refusing", `every endpoint for ${ports} is failing or expired, so calls ${effect}`);
+  }
+  if (fallbackPorts.length > 0) {
+    const reason = "no split before it has a healthy endpoint";
+    warn("on-fallback", `calls to ${listed(fallbackPorts)} go to a fallback, because ${reason}`);
+  }
+  for (const split of splits.filter(({ level }) => level !== undefined)) {
+    const name = `the fallback to ${splitName(service, split)}`;
+    const ports = listed(split.missingPorts);
+    if (split.candidates === 0) warn("fallback-empty", `${name} has no endpoint`);
+    else if (ports !== "")
+      warn(
+        "port-unserved",
+        `${name} cannot take over ${ports}, which it does not serve; ${MAP_PORT}`,
+      );
+  }
+  if (route.failsOver && cluster?.service && cluster.hasPods) {
+    const when = "while the route has no endpoint or Ringwall is down";
+    warn("kube-proxy", `${when}, kube-proxy sends calls to any ready pod of the Service`);
+  }
+  return warnings;
 }
 
 function clusterWarnings({ service: name, cluster, families }: ResolvedRoute): RouteWarning[] {
@@ -129,18 +188,21 @@ function unservedPorts({ service, splits, ports: all }: ResolvedRoute): RouteWar
   const ports = all.filter(({ isSecondary }) => !isSecondary);
   return splits.flatMap((split, at) => {
     const served = new Set(ports.filter(({ shares }) => shares[at] !== 0).map(portText));
-    const missing = [...new Set(ports.map(portText))].filter((port) => !served.has(port));
-    if (split.endpoints === 0 || missing.length === 0) return [];
-    const fix = "map it with endpoint.ringwall.io/service-ports";
-    const message = `the split ${splitName(service, split)} gets no calls to ${listed(missing)}, which it does not serve; ${fix}`;
+    const missing = [...new Set(ports.map(portText))].filter(
+      (port) => !served.has(port) && !split.candidatePorts.includes(port),
+    );
+    if (split.level !== undefined || split.endpoints === 0 || missing.length === 0) return [];
+    const message = `the split ${splitName(service, split)} gets no calls to ${listed(missing)}, which it does not serve; ${MAP_PORT}`;
     return { kind: "port-unserved", message };
   });
 }
 
-function familyWarnings({ service, splits, families, isMixed }: ResolvedRoute): RouteWarning[] {
+function familyWarnings(route: ResolvedRoute): RouteWarning[] {
+  const { service, splits, families, isMixed, failsOver } = route;
   if (isMixed) {
-    const message =
-      "neither IPv4 nor IPv6 reaches every split, so a caller's shares depend on which it uses";
+    const message = failsOver
+      ? "neither IPv4 nor IPv6 reaches every endpoint, so calls in one of them may be refused"
+      : "neither IPv4 nor IPv6 reaches every split, so a caller's shares depend on which it uses";
     return [{ kind: "families-mixed", message }];
   }
   return ([4, 6] as const).flatMap((family) => {
@@ -148,7 +210,10 @@ function familyWarnings({ service, splits, families, isMixed }: ResolvedRoute): 
     const lacking = serving.filter((split) => !split.families.includes(family));
     if (families.includes(family) || lacking.length === serving.length) return [];
     const names = listed(lacking.map((split) => splitName(service, split))) || "one of its ports";
-    const message = `the route does not offer IPv${family}, because ${names} has no IPv${family} endpoint`;
+    const reason = failsOver
+      ? "an endpoint to which it may fail over lacks it"
+      : `${names} has no IPv${family} endpoint`;
+    const message = `the route does not offer IPv${family}, because ${reason}`;
     return { kind: "family-withheld", message };
   });
 }

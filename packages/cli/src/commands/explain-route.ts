@@ -4,6 +4,7 @@ import {
   alikePorts,
   count,
   ENDPOINT_STATE_TEXTS,
+  failoverNotes,
   type RouteView,
   rankText,
   readFleet,
@@ -57,6 +58,9 @@ async function explain(session: Session, id: string, service: string): Promise<v
     served: state !== "empty",
     state,
     ports: view.ports,
+    ...(view.standby.length > 0 && { standby: view.standby.map(standbyJson) }),
+    ...(view.refusedPorts.length > 0 && { refusedPorts: view.refusedPorts }),
+    ...(view.fallbackPorts.length > 0 && { fallbackPorts: view.fallbackPorts }),
     ...(view.clusterIps.length > 0 && { clusterIPs: view.clusterIps }),
     excluded,
     warnings,
@@ -72,6 +76,9 @@ async function explain(session: Session, id: string, service: string): Promise<v
       `${paint.bold(id)} reaches ${service} by ${routeText(view, service, out)}`,
       ...(selected === undefined ? [] : descriptionLines([[routeName(selected), description]])),
       ...portLines(view, out),
+      ...[...fallbackTexts(view), ...failoverNotes(view)].flatMap((text) =>
+        foldLine(`  ${text}`, out.columns, 2),
+      ),
       ...(view.clusterIps.length === 0
         ? []
         : foldLine(`  instead of kube-proxy at ${view.clusterIps.join(", ")}`, out.columns, 2)),
@@ -141,9 +148,10 @@ function portLines({ ports }: RouteView, { paint, columns }: Out): string[] {
   });
 }
 
-/** Formats each split's effective traffic share. A split without endpoints gets 0 %. */
+/** Formats each weighted split's effective traffic share. A split without endpoints gets 0 %. */
 function splitText(shares: readonly SplitShare[]): string {
   return shares
+    .filter(({ level }) => level === undefined)
     .map(({ key, share, endpoints, weight }) => {
       const found =
         endpoints === 0 ? `no endpoint, weight ${weight}` : count(endpoints, "endpoint");
@@ -152,9 +160,29 @@ function splitText(shares: readonly SplitShare[]): string {
     .join(", ");
 }
 
+function fallbackTexts({ shares, isUniform }: RouteView): string[] {
+  return shares.flatMap(({ level, key, share, endpoints }) => {
+    const found = endpoints === 0 ? "no endpoint" : count(endpoints, "endpoint");
+    const percent = isUniform ? `${percentText(share)} ` : "";
+    return level === undefined ? [] : `fallback ${level}: ${percent}${key} (${found})`;
+  });
+}
+
 function routeJson(route: Route, shares: readonly SplitShare[]) {
   return {
     route: routeName(route),
-    split: shares.map(({ tags, weight, endpoints, share }) => ({ tags, weight, endpoints, share })),
+    split: shares.map(({ tags, weight, endpoints, share, level }) => ({
+      tags,
+      weight,
+      endpoints,
+      share,
+      ...(level !== undefined && { fallback: true }),
+    })),
+    ...(route.refuseFailing && { refuseFailing: true }),
+    ...(route.resetConnections && { resetConnections: true }),
   };
+}
+
+function standbyJson({ family, protocol, servicePort, endpoints }: RouteView["standby"][number]) {
+  return { family, protocol, servicePort, endpoints: endpoints.map(({ share: _, ...own }) => own) };
 }

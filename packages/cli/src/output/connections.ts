@@ -168,8 +168,9 @@ function warningText(
   return `${nameText(names.ofWorkloads(callers))} to ${service}: ${message}`;
 }
 
-function shareText({ tags, share }: RouteShare): string {
+function shareText({ tags, share, fallback }: RouteShare): string {
   const who = tagsText(tags) || "any endpoint";
+  if (fallback) return `${who} ${percentText(share)} (fallback)`;
   return `${who} ${percentText(share)}${share === 0 ? " (no endpoint)" : ""}`;
 }
 

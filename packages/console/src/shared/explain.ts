@@ -60,6 +60,8 @@ export interface RouteAnswer {
   }[];
   /** Each workload's share of the calls, with one entry for the ports that are alike. */
   readonly ports: readonly { readonly title: string; readonly endpoints: string }[];
+  /** What the route does when an endpoint fails. */
+  readonly notes: readonly string[];
   readonly warnings: readonly string[];
   readonly candidates: readonly RouteCandidate[];
 }

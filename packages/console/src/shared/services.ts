@@ -11,7 +11,7 @@ export interface ServiceRow {
   /** The routes that its callers take. An empty name is the implicit route. */
   readonly routes: readonly string[];
   /** The worst state of those routes. */
-  readonly state: "healthy" | "panicking" | "empty";
+  readonly state: "healthy" | "fallback" | "panicking" | "refusing" | "empty";
 }
 
 export interface ServicesAnswer {
@@ -42,7 +42,8 @@ export interface ShareRow {
 }
 
 /** The callers that take one route. */
-export interface CallerGroup extends Pick<RouteAnswer, "selected" | "warnings" | "candidates"> {
+export interface CallerGroup
+  extends Pick<RouteAnswer, "selected" | "notes" | "warnings" | "candidates"> {
   /** The first few. `candidates` and `warnings` are those of the first. */
   readonly callers: readonly string[];
   readonly callerCount: number;

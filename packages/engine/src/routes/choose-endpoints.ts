@@ -1,7 +1,7 @@
 /** Chooses by health which endpoints get the calls to one dialled port. */
 
 import type { Health } from "@ringwall/policy";
-import { type EndpointGroup, hasFamily } from "./endpoint-groups.ts";
+import { countWorkloads, type EndpointGroup, hasFamily } from "./endpoint-groups.ts";
 
 /** The endpoints that one split has on one port. */
 export interface PortPart {
@@ -63,8 +63,4 @@ export function chooseEndpoints(
 
 function having(parts: readonly PortPart[], healths: readonly Health[]): EndpointGroup[] {
   return parts.flatMap(({ groups }) => groups.filter(({ health }) => healths.includes(health)));
-}
-
-function countWorkloads(groups: readonly EndpointGroup[]): number {
-  return new Set(groups.flatMap(({ workloads }) => [...workloads.keys()])).size;
 }

@@ -75,6 +75,10 @@ export function endpointsOf(groups: readonly EndpointGroup[]): string[] {
   return [...new Set(groups.flatMap(({ endpoints }) => [...endpoints.keys()]))];
 }
 
+export function countWorkloads(groups: readonly EndpointGroup[]): number {
+  return new Set(groups.flatMap(({ workloads }) => [...workloads.keys()])).size;
+}
+
 export function hasFamily(groups: readonly EndpointGroup[], wanted: Family): boolean {
   return groups.some(({ family }) => family === wanted);
 }

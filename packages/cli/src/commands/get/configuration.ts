@@ -118,12 +118,17 @@ function splitText({ split, destinations }: TrafficRouteSpec): string {
   const sum = split.reduce((all, { weight }) => all + weight, 0);
   const [called] = destinations.map((tags) => tags[SERVICE_TAG]);
   return split
-    .map(({ weight, tags: { [SERVICE_TAG]: service = "", ...others } }) => {
+    .map(({ weight, fallback, tags: { [SERVICE_TAG]: service = "", ...others } }) => {
       const own = destinations.length === 1 && service === called ? {} : { [SERVICE_TAG]: service };
-      const share = Math.round((weight / sum) * 100);
-      return `${share}% ${tagText({ ...own, ...others }) || "any"}`;
+      const share = fallback ? "else" : `${Math.round((weight / sum) * 100)}%`;
+      return `${share} ${tagText({ ...own, ...others }) || "any"}`;
     })
     .join(", ");
+}
+
+function optionsText(spec: TrafficRouteSpec): string {
+  const set = (["refuseFailing", "resetConnections"] as const).filter((option) => spec[option]);
+  return set.length === 0 ? "" : ` (${set.join(", ")})`;
 }
 
 const routeKey = ({ namespace, name }: TrafficRouteSpec) =>
@@ -145,7 +150,7 @@ const ROUTES: Listing<TrafficRouteSpec> = {
         `${spec.destinations.map(tagText).join(", ")}${spec.clusterIP ? " (ClusterIP)" : ""}`,
       flexible: true,
     },
-    { title: "SPLIT", cell: splitText, flexible: true },
+    { title: "SPLIT", cell: (spec) => `${splitText(spec)}${optionsText(spec)}`, flexible: true },
   ],
 };
 

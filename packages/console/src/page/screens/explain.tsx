@@ -224,7 +224,7 @@ function RouteResult({
   readonly answer: RouteAnswer;
   readonly service: string;
 }) {
-  const { selected, isDeclared, shares, ports, warnings, candidates } = answer;
+  const { selected, isDeclared, shares, ports, notes, warnings, candidates } = answer;
   return (
     <div class="verdict-card" role="status">
       <p class="big">
@@ -241,6 +241,11 @@ function RouteResult({
       {ports.map(({ title, endpoints }) => (
         <p key={title} class="caption">
           {title}: {endpoints}
+        </p>
+      ))}
+      {notes.map((note) => (
+        <p key={note} class="caption">
+          {note}
         </p>
       ))}
       {warnings.map((warning) => (

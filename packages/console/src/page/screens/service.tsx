@@ -79,7 +79,7 @@ interface RouteProps {
 }
 
 function Route({ service, group, flows }: RouteProps) {
-  const { selected, callers, callerCount, clusterIps, candidates, warnings } = group;
+  const { selected, callers, callerCount, clusterIps, candidates, notes, warnings } = group;
   return (
     <div class="card route">
       <div class="head">
@@ -107,6 +107,9 @@ function Route({ service, group, flows }: RouteProps) {
           <li key={name}>
             {isSelected ? `It wins as the ${reason}.` : `${name} loses: ${reason}.`}
           </li>
+        ))}
+        {notes.map((note) => (
+          <li key={note}>{note}</li>
         ))}
       </ul>
       {warnings.map((warning) => (

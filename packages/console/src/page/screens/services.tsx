@@ -7,7 +7,12 @@ import { QueryResult } from "../components/problem.tsx";
 import { ViewLink } from "../components/view-link.tsx";
 import { updateViewState, viewState } from "../view-state.ts";
 
-const PROBLEMS = { empty: "no endpoint is left", panicking: "its route panics" } as const;
+const PROBLEMS = {
+  empty: "no endpoint is left",
+  refusing: "its route refuses calls",
+  panicking: "its route panics",
+  fallback: "calls go to a fallback",
+} as const;
 
 /** Lists the services that workloads serve or call. */
 export function ServicesScreen() {
@@ -85,8 +90,9 @@ function ServiceTable({
 
 function Endpoints({ row: { endpoints, healthy, state } }: { readonly row: ServiceRow }) {
   const isWell = state === "healthy" && healthy === endpoints;
+  const isServed = state === "healthy" || state === "fallback";
   return (
-    <span class={`state ${isWell ? "good" : state === "healthy" ? "warn" : "bad"}`}>
+    <span class={`state ${isWell ? "good" : isServed ? "warn" : "bad"}`}>
       <span class="sign" aria-hidden="true">
         {isWell ? "●" : "▲"}
       </span>

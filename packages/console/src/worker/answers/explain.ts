@@ -13,6 +13,7 @@ import {
   alikePorts,
   checkConnectionEnds,
   type FleetSnapshot,
+  failoverNotes,
   formatIdList,
   parseConnectionTarget,
   rankText,
@@ -135,8 +136,8 @@ export function routeAnswer(
   return {
     selected: selected === undefined ? "" : routeName(selected),
     isDeclared,
-    shares: (isUniform ? shares : []).map(({ key, share, endpoints }) => ({
-      tags: key,
+    shares: (isUniform ? shares : []).map(({ key, share, endpoints, level }) => ({
+      tags: level === undefined ? key : `${key} (fallback ${level})`,
       percent: percentText(share),
       endpoints,
     })),
@@ -144,9 +145,8 @@ export function routeAnswer(
       title,
       endpoints: formatIdList(endpoints.map(({ workload: id, percent }) => `${id} ${percent}`)),
     })),
-    warnings: warnings.map(
-      ({ message }) => `${message.charAt(0).toUpperCase()}${message.slice(1)}.`,
-    ),
+    notes: failoverNotes(view).map(toSentence),
+    warnings: warnings.map(({ message }) => toSentence(message)),
     candidates: verdicts.map((verdict) => ({
       name: routeName(verdict.route),
       isSelected: verdict.outcome === "selected",
@@ -154,6 +154,10 @@ export function routeAnswer(
       reason: verdict.reason,
     })),
   };
+}
+
+function toSentence(text: string): string {
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }
 
 const NAMES_SHOWN = 30;

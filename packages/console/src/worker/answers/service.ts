@@ -45,6 +45,7 @@ export function serviceAnswer(
       .filter(({ day }) => day === today);
     return {
       selected: explained.selected,
+      notes: explained.notes,
       warnings: explained.warnings,
       // The routes that do not match the first caller say nothing about the others.
       candidates: explained.candidates.filter(({ rank }) => rank !== "-"),

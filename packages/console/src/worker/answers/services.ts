@@ -8,7 +8,13 @@ import type { ServiceRow, ServicesAnswer } from "../../shared/services.ts";
 import type { FleetView } from "../fleet-view.ts";
 
 const MAX_LISTED = 300;
-const STATES: readonly ServiceRow["state"][] = ["empty", "panicking", "healthy"];
+const STATES: readonly ServiceRow["state"][] = [
+  "empty",
+  "refusing",
+  "panicking",
+  "fallback",
+  "healthy",
+];
 
 /** The fleet's services. */
 export interface ServiceIndex {
@@ -62,7 +68,8 @@ export function servicesAnswer(fleetView: FleetView, filter: string): ServicesAn
         healthy: countWorkloads(endpoints.filter(({ health }) => health === "healthy")),
         callers: routes.reduce((sum, [, callers]) => sum + callers.length, 0),
         routes: [...new Set(routes.map(([{ route }]) => (route ? routeName(route) : "")))],
-        state: STATES.find((state) => routes.some(([route]) => route.state === state)) ?? "healthy",
+        state:
+          STATES.find((state) => routes.some(([route]) => stateOf(route) === state)) ?? "healthy",
       };
     })
     .sort(
@@ -72,4 +79,9 @@ export function servicesAnswer(fleetView: FleetView, filter: string): ServicesAn
         compareBytes(a.service, b.service),
     );
   return { rows: rows.slice(0, MAX_LISTED), total: rows.length };
+}
+
+function stateOf({ state, refusedPorts, fallbackPorts }: ResolvedRoute): ServiceRow["state"] {
+  if (refusedPorts.length > 0) return "refusing";
+  return state === "healthy" && fallbackPorts.length > 0 ? "fallback" : state;
 }

@@ -1,0 +1,81 @@
+/** What `RouteModel` says about a route. */
+import type { RouteState } from "@ringwall/engine";
+import type { ClusterServiceSpec, EndpointState } from "@ringwall/policy";
+import type { Family, LevelledSplit, PortShares, Route } from "@ringwall/routes";
+
+/** An endpoint, with the fraction of one port's new connections that it gets. */
+export interface RoutedEndpoint {
+  readonly workload: string;
+  readonly address: string;
+  readonly port: number;
+  readonly share: number;
+  /** Present if `address` and `port` are those of the workload's host, and lead to this socket. */
+  readonly container?: { readonly address: string; readonly port: number };
+}
+
+/** Where the new connections to one port of one virtual address go. */
+export interface RoutedPort extends Omit<PortShares, "splits"> {
+  /** The share of each of the route's splits. */
+  readonly shares: readonly number[];
+  readonly endpoints: readonly RoutedEndpoint[];
+  /**
+   * True if some split does not serve the port, but a port that every split serves leads to all its
+   * endpoints. An example is one version's own port behind a mapped one. Callers hardly dial it.
+   */
+  readonly isSecondary: boolean;
+}
+
+/** An address that matches a route, but to which the route sends no calls. */
+export interface ExcludedEndpoint {
+  readonly workload: string;
+  readonly address: string;
+  readonly reason: EndpointState;
+}
+
+/** A split, and the endpoints that the route uses for it. */
+export interface RoutedSplit extends LevelledSplit {
+  /** The number of their workloads. */
+  readonly endpoints: number;
+  readonly families: readonly Family[];
+  /** The number of workloads with its tags that the route uses or may come to use. */
+  readonly candidates: number;
+  /** In a route that fails over: the ports of those workloads, such as `tcp/80`. Otherwise empty. */
+  readonly candidatePorts: readonly string[];
+  /** For a fallback: the ports of the splits before it that it could not take over. */
+  readonly missingPorts: readonly string[];
+}
+
+/** What a route with `clusterIP` does for pods. */
+export interface ClusterRouting {
+  /** Undefined if the cluster has no such Service. */
+  readonly service: ClusterServiceSpec | undefined;
+  /** The ports that it takes over, at their ClusterIPs. All others stay with kube-proxy. */
+  readonly ports: readonly RoutedPort[];
+  /** True if pods serve it, to which kube-proxy would send calls. */
+  readonly hasPods: boolean;
+}
+
+/** A route as the renderer renders it. All callers that take the same route share one object. */
+export interface ResolvedRoute {
+  readonly service: string;
+  /** Undefined for the implicit route. */
+  readonly route: Route | undefined;
+  readonly state: RouteState;
+  /** The families that the route offers. */
+  readonly families: readonly Family[];
+  /** True if no family reaches every split. */
+  readonly isMixed: boolean;
+  /** The weighted splits, and then the fallbacks in their order. */
+  readonly splits: readonly RoutedSplit[];
+  readonly ports: readonly RoutedPort[];
+  /** True if the route has a fallback or `refuseFailing`. */
+  readonly failsOver: boolean;
+  /** In such a route, the endpoints that get no calls now, but may after a failover. Their shares are 0. */
+  readonly standby: readonly RoutedPort[];
+  /** The ports whose calls `refuseFailing` refuses, and those whose calls have moved to a fallback. */
+  readonly refusedPorts: readonly string[];
+  readonly fallbackPorts: readonly string[];
+  readonly excluded: readonly ExcludedEndpoint[];
+  /** Set if the callers are pods, and the route has `clusterIP`. */
+  readonly cluster?: ClusterRouting;
+}

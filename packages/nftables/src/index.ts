@@ -9,6 +9,7 @@ export {
   readPortFlows,
 } from "./conntrack/conntrack.ts";
 export { type PortlessFlow, readPortlessFlows } from "./conntrack/portless-flows.ts";
+export * from "./conntrack/tcp-entries.ts";
 export type { NftLister } from "./driver/nftables-lister.ts";
 export type { NftResponse } from "./driver/nftables-session.ts";
 export * from "./driver/refusal-classifier.ts";
@@ -17,6 +18,7 @@ export * from "./driver/table-driver.ts";
 export { adaptVerdictMaps } from "./driver/verdict-maps.ts";
 export type { Casualty } from "./kernel/kernel-options.ts";
 export { KernelSupport } from "./kernel/kernel-support.ts";
+export { findLabelled } from "./netlink/labelled-connections.ts";
 export { canReadNetlink } from "./netlink/requests.ts";
 export * from "./planner/plan-reload.ts";
 export * from "./planner/plan-update.ts";

@@ -22,6 +22,7 @@ const PREFIXES: ReadonlyMap<StatusReason, string> = new Map([
   [StatusReason.NOT_ROUTED, "not routed:"],
   [StatusReason.CONTAINERS_NOT_FOLLOWED, "containers not followed:"],
   [StatusReason.CONTAINERS_WAITING, "containers waiting:"],
+  [StatusReason.CONNECTIONS_NOT_RESET, "connections not reset:"],
 ]);
 
 /** The reason that each problem of an agent is shown as, most serious first. */
@@ -36,6 +37,7 @@ export const PROBLEM_REASONS: ReadonlyMap<ProblemKind, StatusReason> = new Map([
   [ProblemKind.NOT_ROUTED, StatusReason.NOT_ROUTED],
   [ProblemKind.SOCKETS_NOT_MOVED, StatusReason.SOCKETS_NOT_MOVED],
   [ProblemKind.GUESTS_NOT_ROUTED, StatusReason.GUESTS_NOT_ROUTED],
+  [ProblemKind.CONNECTIONS_NOT_RESET, StatusReason.CONNECTIONS_NOT_RESET],
 ]);
 
 /** The reasons of a DEGRADED workload that denies every new connection that its latest policy does. */
@@ -46,6 +48,7 @@ const WHOLLY_IN_FORCE: ReadonlySet<StatusReason | undefined> = new Set([
   StatusReason.SOCKETS_NOT_MOVED,
   StatusReason.GUESTS_NOT_ROUTED,
   StatusReason.NOT_ROUTED,
+  StatusReason.CONNECTIONS_NOT_RESET,
 ]);
 
 /** True if a problem lets through new connections that the policy denies. That holds up a rollout. */

@@ -21,6 +21,8 @@ const TALKER = `
     setInterval(() => socket.write("old "), 20);
   }).listen(7000, "0.0.0.0", () => console.log("ready"));
 `;
+/** Refuses the table of resets, as a kernel without `reject` does. A cut connection then stays open. */
+const WITHOUT_RESETS = ["sh", "-c", '[ "$*" != "nft -f -" ] && exec "$@"', "sh"];
 const FLIP_SECONDS = process.env.RINGWALL_FLIP_SECONDS?.split(",").map(Number) ?? [8, 60];
 
 /**
@@ -48,6 +50,7 @@ kernelSuite("a policy change", () => {
     cutter = await Machine.add(lab, "cutter", {
       addresses: ["10.1.0.9/16", "fd00:1::9/64"],
       ports,
+      launcher: WITHOUT_RESETS,
       backend: {
         cutEstablished: true,
         listening: () => Promise.resolve(new Set([80, 7000])),
@@ -148,6 +151,7 @@ kernelSuite("a policy change", () => {
   it("cuts off a flow that is older than the host's first rules", async () => {
     const old = await Machine.add(lab, "old", {
       addresses: ["10.1.0.20/16"],
+      launcher: WITHOUT_RESETS,
       backend: { cutEstablished: true, listening: () => Promise.resolve(new Set([7000])) },
     });
     const [ip = "ip", ...args] = inNetns(old.host.netns, [process.execPath, "-e", TALKER]);

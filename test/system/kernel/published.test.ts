@@ -138,7 +138,7 @@ kernelSuite("ports that a host publishes for a container", () => {
       await stranger.peer.hold(`cut${family}`, to(8080, family));
       await server.enforce(enforced([{ to: "tcp 8080", from: [friend.cidr(family)] }]));
       expect(await friend.peer.echo(`kept${family}`, ANSWER_MS)).toBe("open");
-      expect(await stranger.peer.echo(`cut${family}`)).toBe("silent");
+      expect(await stranger.peer.echo(`cut${family}`)).not.toBe("open");
     },
   );
 

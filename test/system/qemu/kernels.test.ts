@@ -6,6 +6,7 @@ import { ownEndpointCases } from "../../support/kernel/own-endpoint-cases.ts";
 import { bridgePortCases } from "./cases/bridge-ports.ts";
 import { ipvsCases } from "./cases/ipvs.ts";
 import { layoutCases } from "./cases/layouts.ts";
+import { resetCases } from "./cases/resets.ts";
 import { sourceCheckCases } from "./cases/source-checks.ts";
 import { openVirtualLab } from "./machine/virtual-lab.ts";
 import { DEBIAN_KERNELS, VirtualMachine } from "./machine/virtual-machine.ts";
@@ -16,6 +17,7 @@ const LAB_CASES = {
   NodeLocal: nodeLocalDnsCases,
   OwnEndpoint: ownEndpointCases,
   Ports: bridgePortCases,
+  Resets: resetCases,
   Sources: sourceCheckCases,
 };
 

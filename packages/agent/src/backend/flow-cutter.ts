@@ -10,9 +10,12 @@ import {
 } from "@ringwall/nftables";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import type { OwnHostCalls } from "../guests/routes/own-host-calls.ts";
+import { ConnectionResetter, type ResetterOptions } from "../resets/connection-resetter.ts";
+import { cutEndings } from "../resets/cut-endings.ts";
+import { RESET_KINDS } from "../resets/reset-table.ts";
 import { cutScript, flowsToCut, portlessFlowsToCut } from "./nftables-cut.ts";
 
-export interface FlowCutterOptions {
+export interface FlowCutterOptions extends ResetterOptions {
   /** Command that runs conntrack. */
   readonly conntrack: readonly string[];
   readonly alwaysAccept: readonly AlwaysAccept[];
@@ -27,18 +30,26 @@ export interface FlowCutterOptions {
 /**
  * Cuts off established flows that the installed policy would deny as new connections. They stay cut
  * off for as long as conntrack tracks them, even if they are idle or the table is reloaded.
+ * TCP connections are then reset.
  */
 export class FlowCutter {
   readonly #options: FlowCutterOptions;
+  readonly #resetter: ConnectionResetter;
   #flows: readonly Flow[] = [];
 
   constructor(options: FlowCutterOptions) {
     this.#options = options;
+    this.#resetter = new ConnectionResetter(RESET_KINDS.cut, options);
   }
 
-  /** True while any flow is cut off. */
+  /** True while any flow is cut off, or a reset must be repeated. */
   get isCutting(): boolean {
-    return this.#flows.length > 0;
+    return this.#flows.length > 0 || this.#resetter.hasFailed;
+  }
+
+  /** Why connections that are cut off have not been reset. */
+  get problem(): string | undefined {
+    return this.#resetter.problem;
   }
 
   /**
@@ -51,10 +62,10 @@ export class FlowCutter {
 
   /**
    * Cuts off the established connections that `policy` denies, by updating the cut sets. Rejects
-   * with `backend-unavailable` if conntrack cannot list them.
+   * with `backend-unavailable` if conntrack cannot list them. `retries` repeats the resets that have failed.
    */
-  async cut(policy: WorkloadPolicy): Promise<void> {
-    const { conntrack, alwaysAccept, localAddresses } = this.#options;
+  async cut(policy: WorkloadPolicy, retries = false): Promise<void> {
+    const { conntrack, alwaysAccept, localAddresses, nft = ["nft"] } = this.#options;
     const { listening = async () => (await listeningPorts()).tcp } = this.#options;
     const tracked = await listFlows(conntrack).catch((thrown: unknown) => {
       const { code, message } = AgentError.from(thrown, "backend-unavailable");
@@ -62,11 +73,24 @@ export class FlowCutter {
     });
     const local = new Set(localAddresses());
     const calls = this.#options.ownHostCalls?.();
-    const flows = readPortFlows(tracked, local, await listening(), (each) => calls?.portOf(each));
-    await this.#fillCutSets(flowsToCut(policy, alwaysAccept, flows));
+    const ports = await listening();
+    const flows = tracked
+      .split("\n")
+      .flatMap((line) =>
+        readPortFlows(line, local, ports, (each) => calls?.portOf(each)).map((flow) => ({
+          ...flow,
+          line,
+        })),
+      );
+    const cut = flowsToCut(policy, alwaysAccept, flows);
+    await this.#fillCutSets(cut);
     // The cut sets are keyed by ports, so they cannot hold these flows.
     const portless = portlessFlowsToCut(policy, alwaysAccept, readPortlessFlows(tracked, local));
     for (const flow of portless) await forgetFlow(conntrack, flow);
+    await this.#resetter.reset(
+      await cutEndings(policy, cut, { nft, alwaysAccept, local }),
+      retries,
+    );
   }
 
   async #fillCutSets(cut: readonly Flow[]): Promise<void> {

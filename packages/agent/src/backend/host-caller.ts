@@ -1,14 +1,13 @@
 /** The host as the only caller that its own `SocketMover`s know. */
 import { packetCidr } from "@ringwall/addresses";
 import type { OutboundRoute, WorkloadPolicy } from "@ringwall/wire";
+import { followedRoutes } from "../resets/route-resetter.ts";
 import { interfaceAddresses } from "./interface-addresses.ts";
 
 const HOST = "host";
 
-export function ofHost({
-  outboundRoutes,
-}: WorkloadPolicy): ReadonlyMap<string, readonly OutboundRoute[]> {
-  return new Map([[HOST, outboundRoutes]]);
+export function ofHost(policy: WorkloadPolicy): ReadonlyMap<string, readonly OutboundRoute[]> {
+  return new Map([[HOST, followedRoutes(policy)]]);
 }
 
 /** Guests dial the same virtual addresses as their host, but can have other routes. */

@@ -7,7 +7,6 @@ import {
   fullScript,
   type NftResponse,
   overwriteScript,
-  planFullLoad,
   planUpdate,
   RefusalClassifier,
   type TableUpdate,
@@ -18,11 +17,14 @@ import { bodyDigest, type Canonical } from "@ringwall/rendered";
 import { ProblemKind, type WorkloadPolicy } from "@ringwall/wire";
 import type { CompileOptions } from "../host-table/compile.ts";
 import { compileRuleset, NO_RULES } from "../host-table/compile.ts";
-import { planIncrementalUpdate } from "../host-table/incremental-update.ts";
+import { planCreation, planIncrementalUpdate } from "../host-table/incremental-update.ts";
 import { holdsPolicyRules, type Ruleset, TABLE } from "../host-table/ruleset.ts";
 import { BridgeQuarantine } from "../quarantine/bridge-table.ts";
 import { quarantineAgentChains } from "../quarantine/exemptions.ts";
 import { hostReleases } from "../quarantine/released-connections.ts";
+import { removeResetTables } from "../resets/connection-resetter.ts";
+import { RESET_KINDS } from "../resets/reset-table.ts";
+import { RouteResetter } from "../resets/route-resetter.ts";
 import { Semaphore } from "../runtime/semaphore.ts";
 import type {
   BackendResult,
@@ -77,6 +79,7 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #udp: SocketMover;
   /** Its failure is no problem of the host, because the entries expire by themselves. */
   readonly #tcp: SocketMover;
+  readonly #resets: RouteResetter;
   readonly #boot: DerivedFile;
   /** Undefined unless `cutEstablished` is set. */
   readonly #cutter: FlowCutter | undefined;
@@ -93,7 +96,8 @@ export class NftablesBackend implements EnforcementBackend {
   #persisted: { readonly body: string; readonly bridges: string } | undefined;
 
   constructor(options: NftablesBackendOptions) {
-    const { directory, nft, localAddresses = interfaceAddresses } = options;
+    const { directory, nft, warn, localAddresses = interfaceAddresses } = options;
+    const { conntrack = ["conntrack"] } = options;
     this.#releases = new PendingReleases({ ...options, localAddresses });
     this.#localAddresses = localAddresses;
     this.#bridges = new BridgeQuarantine(options);
@@ -108,16 +112,16 @@ export class NftablesBackend implements EnforcementBackend {
     const hasContainers = (): boolean => [...(options.guestAddresses?.() ?? [])].length > 0;
     const identify = () => identifyHost(options.compile.hasGuests || hasContainers());
     const own = () => this.#compile.ownAddresses ?? [];
-    this.#udp = new SocketMover(options.conntrack ?? ["conntrack"], "udp", identify, own);
-    this.#tcp = new SocketMover(options.conntrack ?? ["conntrack"], "tcp", identify, own);
+    this.#udp = new SocketMover(conntrack, "udp", identify, own);
+    this.#tcp = new SocketMover(conntrack, "tcp", identify, own);
+    this.#resets = new RouteResetter(RESET_KINDS.routes, { nft, conntrack, identify, own, warn });
     this.#boot = new DerivedFile(join(directory, BOOT_FILE));
     if (options.cutEstablished === true) {
       this.#cutter = new FlowCutter({
-        conntrack: options.conntrack ?? ["conntrack"],
+        ...options,
+        conntrack,
         alwaysAccept: options.compile.alwaysAccept ?? [],
         localAddresses,
-        ownHostCalls: options.ownHostCalls,
-        ...(options.listening && { listening: options.listening }),
         load: (script) => this.#driver.run(script),
       });
     }
@@ -163,8 +167,12 @@ export class NftablesBackend implements EnforcementBackend {
       await this.#udp.follow(ofHost(policy));
       await this.#tcp.follow(ofHost(policy));
       await this.#endDeniedSockets(policy);
-      await this.#collectProblems();
-      await this.#cutter?.cut(policy);
+      try {
+        await this.#cutter?.cut(policy);
+      } finally {
+        await this.#resets.follow(ofHost(policy), false);
+        await this.#collectProblems();
+      }
       return { ok, detail: LOAD_DETAILS[scope] };
     });
   }
@@ -210,6 +218,7 @@ export class NftablesBackend implements EnforcementBackend {
     this.#persisted = undefined;
     await this.#driver.remove();
     await this.#bridges.remove();
+    await removeResetTables(this.#options.nft);
     await this.#boot.remove();
     await this.#names.remove();
   }
@@ -246,10 +255,11 @@ export class NftablesBackend implements EnforcementBackend {
       await this.#followOwnAddresses(expected);
       if (report.repaired > 0 || this.#socketProblem) await this.#endDeniedSockets(expected);
       // Disallowed connections may have been established while rules were missing.
-      if (report.repaired > 0 || this.#cutter?.isCutting) await this.#cutter?.cut(expected);
+      if (report.repaired > 0 || this.#cutter?.isCutting) await this.#cutter?.cut(expected, true);
       const bridges = await this.#bridges.repair(expected);
       await this.#endReleased(expected);
       await this.#udp.follow(ofHost(expected), report.repaired > 0);
+      await this.#resets.follow(ofHost(expected), true);
       await this.#names.repeat();
       await this.#collectProblems();
       if (this.#isBootScriptOutdated(expected, report)) await this.persist(expected);
@@ -302,10 +312,13 @@ export class NftablesBackend implements EnforcementBackend {
       [ProblemKind.BRIDGES_NOT_CUT, this.#bridges.problem],
       [ProblemKind.CONNECTIONS_NOT_ENDED, this.#releases.problem ?? this.#socketProblem],
       [ProblemKind.SOCKETS_NOT_MOVED, this.#udp.problem],
+      [ProblemKind.CONNECTIONS_NOT_RESET, this.#resets.problem ?? this.#cutter?.problem],
       [ProblemKind.NOT_ROUTED, notRouted],
     ]);
     for (const [kind, cause] of this.#problems) {
-      if (cause !== undefined && cause !== before.get(kind)) this.#options.warn?.(cause);
+      // A resetter has logged its first failure, before that became a problem.
+      const isLogged = cause === before.get(kind) || kind === ProblemKind.CONNECTIONS_NOT_RESET;
+      if (cause !== undefined && !isLogged) this.#options.warn?.(cause);
     }
   }
 
@@ -382,9 +395,4 @@ export class NftablesBackend implements EnforcementBackend {
     await this.#classifier.confirm(errorText, () => [{ key: body }]);
     return { ok: false, detail: errorText };
   }
-}
-
-/** Plans a full load that fails if another process has created the table in the meantime. */
-function planCreation(ruleset: Ruleset): TableUpdate {
-  return planFullLoad(ruleset, `create table ${TABLE}\n${fullScript(ruleset)}`);
 }

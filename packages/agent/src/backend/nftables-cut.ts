@@ -7,11 +7,11 @@ import { CUT_SETS, TABLE } from "../host-table/ruleset.ts";
 import { withAddressRulesOnly } from "./address-rules.ts";
 
 /** Returns the flows that an enforced policy would deny as new connections, on some interface. */
-export function flowsToCut(
+export function flowsToCut<Item extends Flow>(
   policy: WorkloadPolicy,
   alwaysAccept: readonly AlwaysAccept[],
-  flows: readonly Flow[],
-): readonly Flow[] {
+  flows: readonly Item[],
+): readonly Item[] {
   const candidates = flows.filter((flow) => !isDhcpClientFlow(flow));
   return denied(policy, alwaysAccept, candidates, (flow) => ({
     ...flow,

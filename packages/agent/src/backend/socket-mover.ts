@@ -9,7 +9,7 @@ import { clusterPortsOf, portsOf } from "../host-table/route-shares.ts";
  * The conntrack entries that must not outlast their endpoint.
  * - UDP: all. Each datagram renews its socket's entry, so the socket would stay with its endpoint for ever.
  * - TCP: the unanswered ones. For two minutes they would catch new connections from the same source port.
- *   An open connection cannot move, and ends by itself.
+ *   An open connection cannot move. It ends by itself, or by a `RouteResetter`.
  */
 const STATES = { udp: [], tcp: ["--state", "SYN_SENT"] } as const;
 
@@ -17,6 +17,9 @@ type Routes = readonly OutboundRoute[];
 
 /** For each address and port that a caller can dial, the addresses and ports that it may lead to. */
 type Paths = ReadonlyMap<string, ReadonlySet<string>>;
+
+/** Returns the function that maps a source address to the name of its caller. */
+export type Identify = () => (address: string) => string | undefined;
 
 /** How many paths that have left are remembered while conntrack fails. */
 const MAX_DEPARTED = 65_536;
@@ -27,7 +30,7 @@ const NO_PATHS: Paths = new Map();
 export class SocketMover {
   readonly #conntrack: readonly string[];
   readonly #protocol: keyof typeof STATES;
-  readonly #identify: () => (address: string) => string | undefined;
+  readonly #identify: Identify;
   readonly #pathsOf = memoize((routes: Routes) => this.#listPaths(routes));
   #paths: ReadonlyMap<string, Paths> = new Map();
   /** By caller: the addresses and ports that it can no longer dial, and whose entries may be left. */
@@ -45,7 +48,7 @@ export class SocketMover {
   constructor(
     conntrack: readonly string[],
     protocol: keyof typeof STATES,
-    identify: () => (address: string) => string | undefined = () => packetCidr,
+    identify: Identify = () => packetCidr,
     ownAddresses: ReadOwnAddresses = () => [],
   ) {
     this.#ownAddresses = ownAddresses;
@@ -155,6 +158,7 @@ function pathKey(caller: string, dialled: string, socket: string): string {
   return `${caller} ${dialled} ${socket}`;
 }
 
-function socketOf(address: string, port: number): string {
+/** Formats an address and a port, so that equal ones have equal text. */
+export function socketOf(address: string, port: number): string {
   return `${packetCidr(address)} ${port}`;
 }

@@ -1,8 +1,10 @@
 /** Chooses the names of the next ruleset's sets, so that the update to it is small and safe. */
 import {
   countElements,
+  fullScript,
   isCheaperToRefill,
   isSameChain,
+  planFullLoad,
   planUpdate,
   type TableUpdate,
   toScript,
@@ -68,4 +70,9 @@ function isSameStructure(from: Ruleset, to: Ruleset): boolean {
     to.addressSets.every(({ name }, index) => name === from.addressSets[index]?.name) &&
     to.chains.every((chain, index) => isSameChain(from.chains[index], chain))
   );
+}
+
+/** Plans a full load that fails if another process has created the table in the meantime. */
+export function planCreation(ruleset: Ruleset): TableUpdate {
+  return planFullLoad(ruleset, `create table ${TABLE}\n${fullScript(ruleset)}`);
 }

@@ -99,3 +99,10 @@ function ownAgentRules(agent: AgentTraffic): string[] {
     ...spare("agent", ...received.map((match) => `ct direction reply ${match}`)),
   ];
 }
+
+/**
+ * Matches the reset that this host sends to a route's caller. It comes from the host's own `reject`, which
+ * alone makes a reset related, so nothing passes between the caller and a quarantined endpoint.
+ */
+export const ROUTE_RESET =
+  "ct state related ct direction reply ct status dnat tcp flags & rst == rst";

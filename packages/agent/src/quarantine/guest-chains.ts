@@ -15,7 +15,7 @@ import {
 } from "@ringwall/nftables";
 import { RuleAction } from "@ringwall/wire";
 import type { GuestTable } from "../guests/guest-backend.ts";
-import { checkAddress, GUEST_SETS } from "../guests/table/bindings.ts";
+import { boundMatch, checkAddress, GUEST_SETS } from "../guests/table/bindings.ts";
 import {
   connectionEnd,
   DENIAL_KINDS,
@@ -23,7 +23,7 @@ import {
   deniedMatches,
   deniedPeers,
 } from "./denied-peers.ts";
-import { DROP, DROP_PICKUP, NATS_CHAIN, natsChain, spare } from "./exemptions.ts";
+import { DROP, DROP_PICKUP, NATS_CHAIN, natsChain, ROUTE_RESET, spare } from "./exemptions.ts";
 
 /** The addresses of the guests that deny the same peers. Most guests of a host do. */
 interface Group extends DeniedPeers {
@@ -45,6 +45,9 @@ export function guestQuarantine(
     regularChain("quarantine_cut", [
       ...FAMILIES.flatMap((family) =>
         spare("the guest itself", `${family} saddr . ${family} daddr @${GUEST_SETS[family]}`),
+      ),
+      ...FAMILIES.flatMap((family) =>
+        spare("route reset", `${ROUTE_RESET} ${boundMatch(family, "daddr")}`),
       ),
       ...essential.flatMap(({ match, why }) => spare(why, match)),
       DROP,

@@ -33,6 +33,7 @@ import {
   NATS_CHAIN,
   OWN_AGENT_CHAIN,
   quarantineAgentChains,
+  ROUTE_RESET,
   SERVED_PORT,
   spare,
   trafficMatches,
@@ -76,6 +77,7 @@ export function hostQuarantineChains(
     ...directionChains("outbound", denials, [
       `meta l4proto 6 ${SERVED_PORT} >= ${FIRST_EPHEMERAL_PORT} ct state established jump quarantine_reversed comment "reversed"`,
       ...spare("always send", ...trafficMatches(alwaysSend, SERVED_PORT)),
+      ...spare("route reset", ROUTE_RESET),
       ...tunnel("outbound"),
       ...(hasGuests
         ? [`${TO_GUEST.match} ${DROP_PICKUP}`, ...spare("guests", TO_GUEST.match)]

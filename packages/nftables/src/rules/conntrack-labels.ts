@@ -44,12 +44,13 @@ const LABELS = {
 
 /** A conntrack label, as an nft match and as the statement that sets it. */
 export interface ConntrackLabel {
+  readonly bit: number;
   readonly match: string;
   readonly set: string;
 }
 
 function label(bit: number): ConntrackLabel {
-  return { match: `ct label ${bit}`, set: `ct label set ${bit}` };
+  return { bit, match: `ct label ${bit}`, set: `ct label set ${bit}` };
 }
 
 /** The labels of connections that a guest's rules have evaluated, by direction. */

@@ -4,6 +4,9 @@ import type { LiveTable, TableDriver } from "@ringwall/nftables";
 import { memoize, type OutboundRoute } from "@ringwall/wire";
 import { SocketMover } from "../../backend/socket-mover.ts";
 import { findUnreachableEndpoint } from "../../backend/unreachable-endpoints.ts";
+import type { ResetterOptions } from "../../resets/connection-resetter.ts";
+import { RESET_KINDS } from "../../resets/reset-table.ts";
+import { followedRoutes, RouteResetter } from "../../resets/route-resetter.ts";
 import type { GuestBody } from "../guest.ts";
 import type { CompiledTable } from "../table/compile-table.ts";
 import { ClusterLease } from "./cluster-lease.ts";
@@ -20,16 +23,16 @@ const hasClusterRoutes = memoize(({ policy }: GuestBody) =>
 );
 
 const withoutClusterIps = memoize(({ policy }: GuestBody): readonly OutboundRoute[] =>
-  policy.outboundRoutes.map((route) => ({ ...route, clusterService: undefined })),
+  followedRoutes(policy).map((route) => ({ ...route, clusterService: undefined })),
 );
 
-interface GuestRouterDeps {
+interface GuestRouterDeps extends ResetterOptions {
   readonly conntrack: readonly string[];
   /** The driver of the guests' table. */
   readonly driver: Pick<TableDriver<CompiledTable>, "run" | "kernel">;
 }
 
-/** Does what guests' routes need besides their chains: the lease, and moving sockets. Calls must not overlap. */
+/** Does what guests' routes need besides their chains: the lease, moving sockets and resets. Calls must not overlap. */
 export class GuestRouter {
   /** Why a guest cannot call itself. */
   hairpinProblem: string | undefined;
@@ -37,6 +40,7 @@ export class GuestRouter {
   readonly #deps: GuestRouterDeps;
   readonly #lease = new ClusterLease();
   readonly #movers: readonly SocketMover[];
+  readonly #resets: RouteResetter;
   /** The guests with routes, by address. */
   #callers: readonly (readonly [address: string, body: GuestBody])[] = [];
   /** Since when a bound guest has had a route for a ClusterIP. Undefined if none has. */
@@ -48,9 +52,11 @@ export class GuestRouter {
 
   constructor(deps: GuestRouterDeps) {
     this.#deps = deps;
+    const own = () => this.#ownAddresses;
     this.#movers = (["udp", "tcp"] as const).map(
-      (protocol) => new SocketMover(deps.conntrack, protocol, undefined, () => this.#ownAddresses),
+      (protocol) => new SocketMover(deps.conntrack, protocol, undefined, own),
     );
+    this.#resets = new RouteResetter(RESET_KINDS.guests, { ...deps, own });
   }
 
   /** The commands that restore the lease in a table that is replaced. */
@@ -62,7 +68,13 @@ export class GuestRouter {
     const [udp] = this.#movers;
     const sockets =
       udp?.problem && `UDP sockets stay with endpoints that have left: ${udp.problem}`;
-    return this.#leaseProblem() ?? this.hairpinProblem ?? this.#unreachable ?? sockets;
+    return (
+      this.#leaseProblem() ??
+      this.hairpinProblem ??
+      this.#unreachable ??
+      sockets ??
+      this.#resets.problem
+    );
   }
 
   inherit(live: LiveTable): void {
@@ -95,6 +107,11 @@ export class GuestRouter {
     if (hadCallers || callers.length > 0) await this.#moveSockets(wasMissing);
   }
 
+  /** Repeats the resets that have failed. */
+  retryResets(): Promise<void> {
+    return this.#resets.follow(this.#routesByCaller(), true);
+  }
+
   async #writeLease(): Promise<void> {
     const { script } = this.#lease;
     if (this.#isWritten || this.#neededMs === undefined || script === "") return;
@@ -113,12 +130,15 @@ export class GuestRouter {
   }
 
   async #moveSockets(wasMissing: boolean): Promise<void> {
-    const routesOf = (body: GuestBody) =>
-      this.#lease.isValid ? body.policy.outboundRoutes : withoutClusterIps(body);
-    const callers = new Map(
-      this.#callers.map(([address, body]) => [packetCidr(address), routesOf(body)]),
-    );
+    const callers = this.#routesByCaller();
     this.ownHostCalls.follow(callers, this.#ownAddresses);
     for (const mover of this.#movers) await mover.follow(callers, wasMissing);
+    await this.#resets.follow(callers, false);
+  }
+
+  #routesByCaller(): Map<string, readonly OutboundRoute[]> {
+    const routesOf = (body: GuestBody) =>
+      this.#lease.isValid ? followedRoutes(body.policy) : withoutClusterIps(body);
+    return new Map(this.#callers.map(([address, body]) => [packetCidr(address), routesOf(body)]));
   }
 }

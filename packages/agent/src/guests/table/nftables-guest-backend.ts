@@ -101,7 +101,7 @@ export class NftablesGuestBackend implements GuestBackend {
       options.names,
     );
     const { nft = ["nft"], conntrack = ["conntrack"], warn } = options;
-    this.#router = new GuestRouter({ conntrack, driver: this.#driver });
+    this.#router = new GuestRouter({ nft, conntrack, warn, driver: this.#driver });
     this.ownHostCalls = this.#router.ownHostCalls;
     const commandOf = (program: string) => [...nft.slice(0, -1), program];
     this.#ip = options.ip ?? commandOf("ip");
@@ -291,6 +291,7 @@ export class NftablesGuestBackend implements GuestBackend {
     await this.#install(table.source, await this.#tableOptions(table.source, true));
     await this.#connections?.retry();
     await this.#router.follow(this.#table ?? table, report.repaired > 0);
+    await this.#router.retryResets();
     await this.#endReleased(table.source);
     const ports = await this.#ports.repair();
     const detail = [report.detail, ports.detail].filter(Boolean).join("; ");

@@ -12,6 +12,7 @@ it.each([
   [`{"shop/db": {"${PORT}": "5432"}}`, 0, "1 set of annotations"],
   [`note="a: b"\n${PORT}=80`, 0, "1 set of annotations"],
   [`metadata:\n  annotations:\n    ${PORT}: x`, 3, `${PORT}: "x" is not valid`],
+  ["kind: Pod\nmetadata: { name: a }", 3, "expected a map of annotations"],
   [`shop/db:\n  ${PORT}: x`, 3, `shop/db: ${PORT}`],
   [`[db]\n${PORT}=5432`, 3, "write <namespace>/<service>"],
   ["[shop/db]", 3, "or an empty one"],

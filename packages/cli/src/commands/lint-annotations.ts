@@ -100,8 +100,7 @@ function readAnnotationSets({ file, bytes }: InputFile): AnnotationSet[] {
       annotations,
     }));
   }
-  const nested = isMapping(value) && isMapping(value.metadata) && value.metadata.annotations;
-  const given = nested || value;
+  const given = isMapping(value) && isMapping(value.metadata) ? value.metadata.annotations : value;
   if (!isMapping(given))
     throw new OperatorError("invalid", `${file}: expected a map of annotations`);
   const annotations = readAnnotationValues(given, (error) => {

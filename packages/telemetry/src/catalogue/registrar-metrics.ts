@@ -18,6 +18,7 @@ export const REGISTRAR_METRICS: readonly MetricDescription[] = [
   counter("ringwall_rejected_rows_total", "Rows and annotations rejected from workload reports", {
     code: [
       "address_not_allowed",
+      "check",
       "no_port_protocols",
       "outbound",
       "port",
@@ -31,7 +32,9 @@ export const REGISTRAR_METRICS: readonly MetricDescription[] = [
       "primary-retyped",
       "protocol",
       "service-key",
+      "service-ports",
       "service_not_allowed",
+      "service_not_described",
       "service_not_listed",
       "unknown-annotation",
       "weight",

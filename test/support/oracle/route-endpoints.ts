@@ -43,7 +43,9 @@ export function candidatesAt(
     published,
   }: { readonly listed: string; readonly address: string; readonly published?: PublishedPortSpec },
 ): Candidate[] {
-  const { id, presence, mayReturn, passing, silence } = workload;
+  const { id, presence, mayReturn, silence } = workload;
+  const passing = row.passing ?? workload.passing;
+  if (row.isDrained) return [];
   if (row.weight === 0 || presence === "draining" || (presence === "expired" && !mayReturn))
     return [];
   let health: Candidate["health"] = silence ?? "healthy";

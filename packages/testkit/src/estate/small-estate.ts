@@ -71,7 +71,7 @@ export function randomWorkload(
   chance: SeededRandom,
 ): WorkloadSpec {
   const own = Array.from({ length: chance.between(0, 3) }, () => chance.pick(addresses));
-  return {
+  const workload: WorkloadSpec = {
     id,
     labels: randomLabels(chance),
     addresses: own,
@@ -82,6 +82,17 @@ export function randomWorkload(
     ...(chance.happens(0.5) && { mayReturn: true }),
     ...(chance.happens(0.3) && { silence: chance.pick(["stopped", "silent"] as const) }),
     ...(chance.happens(0.3) && { passing: own.filter(() => chance.happens(0.5)) }),
+  };
+  const { passing, rows, ...rest } = workload;
+  const [first, second] = rows;
+  if (first === undefined || second === undefined) return workload;
+  // Of two services, the first has the check to itself, and the second is sometimes drained.
+  return {
+    ...rest,
+    rows: [
+      { ...first, ...(passing && { passing }) },
+      { ...second, ...(own.length === 2 && { isDrained: true }) },
+    ],
   };
 }
 

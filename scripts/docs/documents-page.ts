@@ -2,6 +2,7 @@ import {
   CHECK_ANNOTATION,
   DEFAULT_PORT,
   DEFAULT_WEIGHT,
+  MAX_CHECKED_SERVICES,
   METADATA_PREFIX,
   PORT_ANNOTATION,
   PORT_SUFFIXES,
@@ -177,6 +178,12 @@ function annotations(): string[] {
     "",
     `The protocol is \`http\`, \`tcp\` or \`udp\`. A port's suffix is one of ${PORT_SUFFIXES.map((suffix) => `\`${suffix}\``).join(", ")}.`,
     `\`${PORTS_ANNOTATION}: "5432=tcp"\` adds to the primary port, so ${DEFAULT_PORT} is served too unless you set another.`,
+    "A check without a port uses the primary one, and HTTPS verifies no certificate.",
+    "",
+    "All services of a workload share its annotations, unless each has its own. In the agent's file, put those below a heading such as",
+    '`[shop/db]`, or write JSON such as `{"shop/db": {…}, "shop/api": {…}}`. The guests file takes the same map. One file or guest cannot mix',
+    "both forms. A served service with no entry or an empty one gets no endpoint, nor does an entry for a service that is not served.",
+    `\`ringwall status\` reports both. At most ${MAX_CHECKED_SERVICES} services of a workload have their own check, and further ones count as failing.`,
     "",
   ];
 }

@@ -2,10 +2,7 @@ import type { Annotations } from "./annotations.ts";
 import { EndpointError } from "./errors.ts";
 import { readPort } from "./numbers.ts";
 
-/**
- * How the workload's agent probes the service: `tcp`, `http:/<path>` or `https:/<path>`. It uses the primary
- * port unless the check names one, as in `tcp:8008` or `http:8008/<path>`. HTTPS verifies no certificate.
- */
+/** How the agent probes the service: `tcp[:<port>]`, `http:[<port>]/<path>` or `https:[<port>]/<path>`. */
 export const CHECK_ANNOTATION = "endpoint.ringwall.io/check";
 
 /** An agent probes at most this many of a workload's addresses. The others count as failing. */

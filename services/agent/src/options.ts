@@ -14,7 +14,10 @@ export const AGENT_OPTIONS = ownOptions("RINGWALL_", {
     BACKENDS,
     "where policies take effect: nftables, or file, which enforces nothing",
   ),
-  annotations: text("", "file of endpoint annotations (JSON or key=value)"),
+  annotations: text(
+    "",
+    "file of endpoint annotations (JSON or key=value), shared or for each service",
+  ),
   addresses: text("", "addresses, comma-separated (default: the host's own)"),
   services: text("", "services that this host provides (namespace/name), comma-separated"),
   outbounds: text("", "services that this host calls (namespace/name), comma-separated"),

@@ -27,6 +27,8 @@ export interface HostInventory extends Description {
   readonly serviceChecks?: readonly (readonly [service: string, outcome: CheckOutcome])[];
   /** Asks the gateway to confirm that callers have the routes that follow from this inventory. */
   readonly confirmId?: number | undefined;
+  /** The services that must have an endpoint for that confirmation. */
+  readonly confirmServices?: readonly string[];
 }
 
 /** Builds an inventory report, with defaults for missing fields. */
@@ -41,6 +43,7 @@ export function inventoryReport(parts: HostInventory): InventoryReport {
     draining: parts.draining === true || drainedServices.length > 0,
     drainedServices,
     ...(parts.confirmId !== undefined && { confirmId: BigInt(parts.confirmId) }),
+    confirmServices: [...(parts.confirmServices ?? [])],
   });
 }
 

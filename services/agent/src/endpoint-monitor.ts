@@ -27,7 +27,7 @@ interface EndpointMonitorDeps {
 /** The fields that complete an inventory. */
 type EndpointFields = Pick<
   HostInventory,
-  "draining" | "drainedServices" | "check" | "serviceChecks" | "confirmId"
+  "draining" | "drainedServices" | "check" | "serviceChecks" | "confirmId" | "confirmServices"
 >;
 
 /** Follows which services of one workload should get calls: their health checks, and `ringwall agent drain`. */
@@ -61,16 +61,18 @@ export class EndpointMonitor {
         this.#checks.restart(service);
     this.#drain = drain;
     await this.#checks.follow(own);
-    // A report carries one id, so requests are confirmed in turn.
-    const request = pending.find(
+    // A report carries one id, so requests are confirmed in turn. One that is refused must not hold up later ones.
+    const request = pending.findLast(
       (each) => this.#answered.get(each.service) !== each.id && this.#isSettled(each, own),
     );
     this.#awaitConfirmation(request, own);
+    const concerned = request ? [...portsByService(request, own).keys()] : [];
     return {
       draining: drain.isDraining || own.draining === true,
       drainedServices: drain.services,
       ...this.#checks.results,
       confirmId: request?.id,
+      confirmServices: concerned.filter((service) => !isDrained(drain, service)),
     };
   }
 

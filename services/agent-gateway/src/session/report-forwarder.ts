@@ -39,6 +39,8 @@ interface Answer {
   readonly code: string;
   readonly problem: string;
   readonly revision: bigint;
+  /** True if a service in the report's `confirmServices` got no row. */
+  readonly lacksService?: boolean;
 }
 
 /** Receives the outcomes of reports. */
@@ -178,10 +180,13 @@ export class ReportForwarder {
       code: error?.code ?? "",
       problem: error?.message ?? refusing?.message ?? "",
       revision,
+      lacksService: problems.some(
+        ({ refused, service }) => refused && inventory.confirmServices.includes(service),
+      ),
     };
   }
 
-  #handleAnswer(report: Report, { code, problem, revision }: Answer): void {
+  #handleAnswer(report: Report, { code, problem, revision, lacksService }: Answer): void {
     const { workload } = report.member.agent;
     const { outbox, tasks } = this.#context;
     if (TRANSIENT_CODES.has(code)) {
@@ -207,7 +212,7 @@ export class ReportForwarder {
     }
     this.#listener.settled(member);
     const { confirmId } = report.inventory;
-    if (code === "" && confirmId !== undefined && member.link === undefined)
+    if (code === "" && !lacksService && confirmId !== undefined && member.link === undefined)
       this.#listener.awaitsConfirmation(member, confirmId, revision);
   }
 

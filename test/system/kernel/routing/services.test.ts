@@ -105,6 +105,14 @@ kernelSuite("a host with two services", () => {
     expect(await reached()).toEqual({ api: ["one"], db: ["one", "vm"] });
   });
 
+  it("does not report a service as back that the host may not serve", async () => {
+    await fleet.ringwall(`workload admit one --services ${API}`);
+    expect(await agent(`drain ${DB} --undo --wait=5`)).toContain("exit 7");
+    expect(await agent(`drain ${API} --undo --wait=100`)).toContain("exit 0");
+    await fleet.ringwall("workload admit one --services any");
+    expect(await agent("drain --undo --wait=100")).toContain("exit 0");
+  });
+
   it("stays drained under an older agent, which cannot drain one service", async () => {
     const root = await unpackRelease(PREVIOUS_RELEASE);
     onTestFinished(() => rm(root, { recursive: true, force: true }));

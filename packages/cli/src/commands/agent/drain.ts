@@ -145,7 +145,9 @@ function unconfirmedError(
   const what = isDraining
     ? `${subject} is marked as draining, but callers may still route to it`
     : `${subject} has stopped draining, but callers may not route to it yet`;
-  const check = isDraining ? "" : "the annotations must be valid and each health check must pass; ";
+  const check = isDraining
+    ? ""
+    : "each service must be allowed, have valid annotations and pass its check; ";
   return new OperatorError(isInterrupted ? "interrupted" : "not-converged", what, {
     hint: `${check}the agent must be running and connected; see \`ringwall get endpoints\``,
   });

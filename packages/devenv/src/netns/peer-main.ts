@@ -111,6 +111,7 @@ async function hammer(request: PeerRequest & { kind: "hammer" }) {
 function echo(key: string, timeoutMs: number): Promise<AttemptResult> {
   const socket = held.get(key);
   if (socket === undefined) throw new Error(`no connection is held under the key ${key}`);
+  if (socket.destroyed) return Promise.resolve({ outcome: "refused", name: "" });
   return new Promise((resolve) => {
     const end = (outcome: AttemptResult["outcome"]) => {
       clearTimeout(timer);

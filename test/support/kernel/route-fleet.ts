@@ -50,10 +50,20 @@ export function canaryRoute(weights: Readonly<Record<string, number>>): string {
   });
 }
 
+/** Returns a call to the virtual address of a service. */
+export function serviceCall(
+  service: string,
+  port: number,
+  protocol: "tcp" | "udp" = "tcp",
+  family: 4 | 6 = 4,
+): Attempt {
+  const address = assignVirtualAddresses([service]).get(service)?.[`v${family}`] ?? "";
+  return { protocol, address, port };
+}
+
 /** Returns a call to the virtual address of `shop/api`. */
 export function apiCall(port: number, protocol: "tcp" | "udp" = "tcp", family: 4 | 6 = 4): Attempt {
-  const address = assignVirtualAddresses([API]).get(API)?.[`v${family}`] ?? "";
-  return { protocol, address, port };
+  return serviceCall(API, port, protocol, family);
 }
 
 /**
@@ -174,21 +184,33 @@ export class RouteFleet implements AsyncDisposable {
 
   /** Returns each workload's share of a call, by `explain route`. */
   async explained(caller: RouteHost | RouteGuest, call: Attempt): Promise<Record<string, number>> {
-    const text = await this.ringwall(`explain route ${caller.name} ${API} --json`);
+    return (await this.explain(caller, API))(call);
+  }
+
+  /** Runs `explain route` once. The result gives each workload's share of any call to the service. */
+  async explain(
+    caller: RouteHost | RouteGuest,
+    service: string,
+  ): Promise<(call: Attempt) => Record<string, number>> {
+    const text = await this.ringwall(`explain route ${caller.name} ${service} --json`);
     const ports: readonly {
       virtualAddress: string;
       protocol: string;
       servicePort: number;
       endpoints: readonly { workload: string; share: number }[];
     }[] = JSON.parse(text).ports;
-    const dialled = ports.find(
-      ({ virtualAddress, protocol, servicePort }) =>
-        virtualAddress === call.address && protocol === call.protocol && servicePort === call.port,
-    );
-    const shares: Record<string, number> = {};
-    for (const { workload, share } of dialled?.endpoints ?? [])
-      shares[workload] = (shares[workload] ?? 0) + share;
-    return shares;
+    return (call) => {
+      const dialled = ports.find(
+        ({ virtualAddress, protocol, servicePort }) =>
+          virtualAddress === call.address &&
+          protocol === call.protocol &&
+          servicePort === call.port,
+      );
+      const shares: Record<string, number> = {};
+      for (const { workload, share } of dialled?.endpoints ?? [])
+        shares[workload] = (shares[workload] ?? 0) + share;
+      return shares;
+    };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,27 +1,52 @@
-/** Random states of a service, and where its calls should go by the guide. It uses no product code. */
+/** Random states of two services that share their hosts. */
 import type { SeededRandom } from "@ringwall/testkit";
 
+/** Each service has ports of its own. Its primary port is one of `tcp`. */
+export const PORTS = {
+  "shop/api": { tcp: [8080, 9090], udp: 5353 },
+  "shop/db": { tcp: [5432, 6432], udp: 5454 },
+} as const;
+export const SERVICES = ["shop/api", "shop/db"] as const;
 /** No server listens here, so a check of this port fails. */
 export const CLOSED_PORT = 7070;
-export const UDP_PORT = 5353;
 
-export interface Server {
+export type Service = (typeof SERVICES)[number];
+export type Tags = Readonly<Record<string, string>>;
+
+/** One service on one server. */
+export interface Endpoint {
   readonly name: string;
-  readonly version: string;
+  readonly service: Service;
+  readonly tags: Tags;
   readonly weight: number;
   /** Its primary TCP port. */
   readonly port: number;
   /** True if it also serves tcp/80 and udp/53, through mappings. */
   readonly isMapped: boolean;
-  readonly hasV6: boolean;
-  /** A silent server has lost its agent, and still answers. */
-  readonly fault: "none" | "failing" | "silent" | "drained";
+  /** The port that its check probes, if it has one. It answers calls also while that fails. */
+  readonly checkPort: number | undefined;
 }
 
+export interface Route {
+  readonly service: Service;
+  readonly weighted: readonly { readonly weight: number; readonly tags: Tags }[];
+  readonly fallbacks: readonly Tags[];
+  readonly refuseFailing: boolean;
+  readonly resetConnections: boolean;
+}
+
+/** A silent server has lost its agent, and still answers. A drain without a service is of the whole host. */
+export type Event =
+  | { readonly kind: "silence"; readonly name: string }
+  | { readonly kind: "drain"; readonly name: string; readonly service?: Service };
+
 export interface Scene {
-  readonly servers: readonly Server[];
-  /** The route's weight for each version. */
-  readonly weights: Readonly<Record<string, number>>;
+  readonly endpoints: readonly Endpoint[];
+  /** The servers that have an IPv6 address. */
+  readonly withV6: readonly string[];
+  readonly routes: readonly Route[];
+  /** They happen in this order, while connections are open. */
+  readonly events: readonly Event[];
 }
 
 export function drawScene(
@@ -29,75 +54,72 @@ export function drawScene(
   hosts: readonly string[],
   guests: readonly string[],
 ): Scene {
+  const names = [...hosts, ...guests];
   // Most scenes are calm, and some are bad enough for the panic rule.
-  const faulty = random.pick([0.2, 0.3, 0.8]);
-  const dual = random.pick([0.6, 1]);
-  const servers = [...hosts, ...guests].map((name): Server => {
-    // Only a host can be drained.
-    const last = hosts.includes(name) ? "drained" : "none";
-    const fault = random.happens(faulty)
-      ? random.pick(["failing", "silent", "silent", last] as const)
-      : "none";
-    return {
-      name,
-      version: random.pick(["v1", "v1", "v2", "v2", "v3"]),
-      weight: random.happens(0.1) ? 0 : random.pick([100, 100, 300, 900]),
-      port: fault === "failing" ? CLOSED_PORT : random.pick([8080, 8080, 9090]),
-      isMapped: random.happens(0.85),
-      hasV6: random.happens(dual),
-      fault,
-    };
+  const [silent, dual] = [random.pick([0.1, 0.15, 0.4]), random.pick([0.6, 1])];
+  const endpoints = SERVICES.flatMap((service) => {
+    const failing = random.pick([0.1, 0.3, 0.8]);
+    // A few servers list the database without describing it.
+    return names
+      .filter(() => service === "shop/api" || random.happens(0.9))
+      .map((name) => drawEndpoint(random, name, service, failing));
   });
-  const weights = {
-    v1: random.pick([1, 50, 90]),
-    v2: random.pick([10, 50]),
-    ...(random.happens(0.6) && { v3: 25 }),
+  // Only a host can be drained.
+  const drains = hosts
+    .filter(() => random.happens(0.35))
+    .map((name): Event => {
+      const service = random.pick([...SERVICES, ...SERVICES, undefined]);
+      return { kind: "drain", name, ...(service && { service }) };
+    });
+  const silences = names
+    .filter(() => random.happens(silent))
+    .map((name): Event => ({ kind: "silence", name }));
+  return {
+    endpoints,
+    withV6: names.filter(() => random.happens(dual)),
+    routes: SERVICES.map((service) => drawRoute(random, service)),
+    events: [...drains, ...silences],
   };
-  return { servers, weights };
 }
 
-/** Returns each server's share of the calls to a port such as `tcp/80`. Empty if they are refused. */
-export function expectedShares(scene: Scene, port: string, family: 4 | 6): Map<string, number> {
-  const splitsOn = (dialled: string) =>
-    Object.entries(scene.weights)
-      .map(([version, weight]) => ({
-        weight,
-        members: inUse(scene, dialled).filter((server) => server.version === version),
-      }))
-      .filter(({ members }) => members.length > 0);
-  const offersV6 = scene.servers
-    .flatMap(portsOf)
-    .flatMap(splitsOn)
-    .every(({ members }) => members.some(({ hasV6 }) => hasV6));
-  const shares = new Map<string, number>();
-  const splits = family === 4 || offersV6 ? splitsOn(port) : [];
-  for (const split of splits) {
-    const members = split.members.filter(({ hasV6 }) => family === 4 || hasV6);
-    for (const { name, weight } of members)
-      shares.set(name, ((split.weight / sum(splits)) * weight) / sum(members));
-  }
-  return shares;
+/** Returns the scene as it is after its first `count` events. */
+export function after(scene: Scene, count: number): Scene {
+  return { ...scene, events: scene.events.slice(0, count) };
 }
 
-/** The panic rule. */
-function inUse({ servers, weights }: Scene, port: string): readonly Server[] {
-  const all = servers.filter(
-    (server) =>
-      server.version in weights &&
-      server.weight > 0 &&
-      server.fault !== "drained" &&
-      portsOf(server).includes(port),
-  );
-  const healthy = all.filter(({ fault }) => fault === "none");
-  const silent = all.filter(({ fault }) => fault === "silent");
-  if (healthy.length === 0) return silent.length > 0 ? silent : all;
-  return silent.length > all.length / 2 ? [...healthy, ...silent] : healthy;
+function drawEndpoint(
+  random: SeededRandom,
+  name: string,
+  service: Service,
+  failing: number,
+): Endpoint {
+  const [usual, other] = PORTS[service].tcp;
+  const port = random.pick([usual, usual, other]);
+  return {
+    name,
+    service,
+    tags: { version: random.pick(["v1", "v1", "v2", "v2", "v3"]), zone: random.pick(["a", "b"]) },
+    weight: random.happens(0.1) ? 0 : random.pick([100, 100, 300, 900]),
+    port,
+    isMapped: random.happens(0.85),
+    checkPort: random.happens(failing) ? CLOSED_PORT : random.pick([port, other, undefined]),
+  };
 }
 
-function portsOf({ port, isMapped }: Server): string[] {
-  return [`tcp/${port}`, ...(isMapped ? ["tcp/80", "udp/53"] : [])];
-}
-
-function sum(weighted: readonly { readonly weight: number }[]): number {
-  return weighted.reduce((total, { weight }) => total + weight, 0);
+function drawRoute(random: SeededRandom, service: Service): Route {
+  const canary = [
+    { weight: random.pick([1, 50, 90]), tags: { version: "v1" } },
+    { weight: random.pick([10, 50]), tags: { version: "v2" } },
+    ...(random.happens(0.6) ? [{ weight: 25, tags: { version: "v3" } }] : []),
+  ];
+  // A narrow first level often has no healthy endpoint. Levels may share some endpoints, but not all.
+  const isCanary = random.happens(0.5);
+  const fallbacks: Tags[] = [{ zone: "a", ...(!isCanary && { version: "v2" }) }, { zone: "b" }, {}];
+  return {
+    service,
+    weighted: isCanary ? canary : [{ weight: 100, tags: { version: "v1", zone: "a" } }],
+    fallbacks: fallbacks.filter(() => random.happens(isCanary ? 0.2 : 0.7)),
+    refuseFailing: random.happens(0.5),
+    resetConnections: random.happens(0.5),
+  };
 }

@@ -5,6 +5,7 @@ const SLOWEST = [
   "limited-restart",
   "sequences",
   "routing/seeded",
+  "routing/database",
   "enforced-stays",
   "restore",
   "routing/health",

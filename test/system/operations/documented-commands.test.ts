@@ -103,6 +103,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "routes=web-1": ROUTES,
   "routes=api-2": ROUTES,
   "routes=api-3": ROUTES,
+  "routes-database=admin": "test/system/kernel/routing/database.test.ts runs them with PostgreSQL",
   "upgrade=routes": "needs a cluster; `.ci/run kubernetes` checks its files",
   "kubectl get ns,pods,svc,netpol -A -o json > cluster.json":
     "needs a cluster; test/system/e2e/kubernetes-policies.test.ts runs the ringwall commands",

@@ -1,15 +1,18 @@
 /**
- * What a route costs and how fast it reacts. Needs root, and installs Debian's haproxy, wrk and iperf3.
- * RINGWALL_BENCH_PARTS selects some of `datapath`, `failures` and `heartbeats`.
+ * What a route costs and how fast it reacts. Needs root, and installs Debian's haproxy, wrk, iperf3,
+ * postgresql and nginx. RINGWALL_BENCH_PARTS selects some of `datapath`, `failures`, `promotion` and
+ * `heartbeats`.
  */
 import { reportMachine } from "./harness.ts";
 import { measureDatapath } from "./routes/datapath.ts";
 import { measureFailures } from "./routes/failures.ts";
 import { measureHeartbeats } from "./routes/heartbeats.ts";
+import { measurePromotion } from "./routes/promotion.ts";
 
 const PARTS = {
   datapath: measureDatapath,
   failures: measureFailures,
+  promotion: measurePromotion,
   heartbeats: measureHeartbeats,
 };
 

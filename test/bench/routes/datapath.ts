@@ -2,15 +2,15 @@
  * New connections a second, and the throughput of one: direct, through a route, and through HAProxy in TCP
  * mode on the caller. The caller has the same table in all three. One server has all endpoints' addresses.
  */
-import { execFileSync, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { inNetns, Netlab } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced } from "../../support/kernel/policies.ts";
-import { ROOT } from "../../support/plane/paths.ts";
 import { report } from "../harness.ts";
+import { installServers } from "./install-servers.ts";
 
 const ROUNDS = 7;
 const SECONDS = 2;
@@ -32,9 +32,7 @@ const MEASURES = {
 };
 
 export async function measureDatapath(): Promise<void> {
-  const install = `import("./scripts/ci/system-packages.mjs").then((m) =>
-    process.exit(m.installSystemPackages(["haproxy", "wrk", "iperf3"]) ? 0 : 1))`;
-  execFileSync(process.execPath, ["--eval", install], { cwd: ROOT, stdio: ["ignore", 2, 2] });
+  installServers("haproxy", "wrk", "iperf3");
   for (const size of [2, 1000]) await measureSize(size);
 }
 

@@ -54,7 +54,7 @@ async function drain(
 ): Promise<void> {
   const draining = undo !== true;
   const subject = service === undefined ? "this host" : `${service} on this host`;
-  const print = (fields: object, ...lines: string[]) =>
+  const print = (fields: { confirmed: boolean; connections?: number }, ...lines: string[]) =>
     session.out.result({ draining, ...(service && { service }), ...fields }, () => lines);
   await prepareStateDirectory(stateDir);
   const isServed =

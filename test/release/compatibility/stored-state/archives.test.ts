@@ -15,6 +15,7 @@ import {
   reportRoutes,
   reportRules,
   reportState,
+  SERVICES_FIXTURE,
   TAKEOVERS_FIXTURE,
   unpackFixture,
 } from "./fixture.ts";
@@ -23,6 +24,7 @@ import { KEEP_HISTORY, openFixture } from "./open-fixture.ts";
 
 /** Fixtures, each with a backup of it. */
 const ARCHIVES = [
+  [SERVICES_FIXTURE, join(FIXTURES, SERVICES_FIXTURE, BACKUP_FILE)],
   [CONTAINERS_FIXTURE, join(FIXTURES, CONTAINERS_FIXTURE, BACKUP_FILE)],
   [TAKEOVERS_FIXTURE, join(FIXTURES, TAKEOVERS_FIXTURE, BACKUP_FILE)],
   [ROUTES_FIXTURE, join(FIXTURES, ROUTES_FIXTURE, BACKUP_FILE)],

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { keysIn } from "@ringwall/keys";
 import { eventually } from "@ringwall/testkit";
 import { cleanEnvironment } from "../../../support/cli/command.ts";
-import { CONTAINER_HOST } from "./fixture.ts";
+import { CONTAINER_HOST, SERVICES_HOST } from "./fixture.ts";
 import { apply } from "./history.ts";
 import type { Release } from "./release.ts";
 
@@ -15,6 +15,12 @@ const DEADLINE_MS = 120_000;
 
 /** An invalid check always fails, and sends no packet. */
 const ANNOTATIONS = { "endpoint.aether.io/port": "5432", "endpoint.ringwall.io/check": "invalid" };
+
+const SERVICE_ANNOTATIONS = {
+  "shop/ledger": ANNOTATIONS,
+  "shop/reports": { "endpoint.aether.io/port": "8080" },
+  "shop/vault": { "endpoint.aether.io/port": "8200" },
+};
 
 const SUBNET = "172.18.0.0/16";
 const CONTAINER_LIST = {
@@ -62,6 +68,32 @@ export async function startFailingEndpoint(writer: Writer): Promise<AsyncDisposa
   await eventually("the check fails", list, ({ endpoints }) =>
     endpoints.some(({ health }) => health === "failing"),
   );
+  return stack.move();
+}
+
+/** Runs a host whose services are failing, drained and not listed. Its own route is on its fallback. */
+export async function startServicesHost(writer: Writer): Promise<AsyncDisposable> {
+  const { stateDir, release } = writer;
+  const annotations = join(stateDir, "services.json");
+  await writeFile(annotations, JSON.stringify(SERVICE_ANNOTATIONS));
+  await release.read(...apply("fallback"));
+  const admission = [
+    "role=ledger",
+    "--namespace",
+    "shop",
+    "--services",
+    "shop/ledger,shop/reports",
+  ];
+  const args = [
+    ...["--backend", "file", "--addresses", "192.0.2.23", "--annotations", annotations],
+    ...["--services", Object.keys(SERVICE_ANNOTATIONS).join(), "--outbounds", "shop/ledger"],
+  ];
+  await using stack = new AsyncDisposableStack();
+  stack.use(await startAgent(writer, SERVICES_HOST, admission, args));
+  const list = () => release.read("get", "endpoints").then(JSON.stringify);
+  await eventually("it serves", list, (text) => text.includes("shop/reports"), DEADLINE_MS);
+  const directory = join(stateDir, SERVICES_HOST);
+  await release.read("agent", "drain", "shop/reports", "--state-dir", directory, "--wait=120");
   return stack.move();
 }
 

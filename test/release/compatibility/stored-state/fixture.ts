@@ -31,6 +31,10 @@ export const TAKEOVERS_FIXTURE = "format-2-takeovers";
 export const CONTAINERS_FIXTURE = "format-2-containers";
 export const CONTAINER_HOST = "hv-1";
 
+/** The latest fixture of 0.7.0. It also has a host with several services, a list of them and a fallback. */
+export const SERVICES_FIXTURE = "format-2-services";
+export const SERVICES_HOST = "ledger-1";
+
 /** What a release reports about its state. */
 export interface StateReport {
   readonly commits: readonly object[];

@@ -8,7 +8,7 @@ import { parseArgs } from "node:util";
 import { TOMBSTONE_TTL_MS } from "@ringwall/streams";
 import { eventually } from "@ringwall/testkit";
 import { churnPods, FORGOTTEN_JOB } from "./deleted-pods.ts";
-import { startContainerHost, startFailingEndpoint } from "./extra-agents.ts";
+import { startContainerHost, startFailingEndpoint, startServicesHost } from "./extra-agents.ts";
 import {
   ARCHIVE_FILE,
   BACKUP_FILE,
@@ -19,6 +19,7 @@ import {
   reportRoutes,
   reportRules,
   reportState,
+  SERVICES_HOST,
   type StateReport,
 } from "./fixture.ts";
 import { startFixtureCluster } from "./fixture-cluster.ts";
@@ -33,6 +34,7 @@ const KEPT = [
   "agents/*/guests/**",
   "agents/*/guests.watermark",
   `${CONTAINER_HOST}/{policy*,containers,guests.watermark,guests/**}`,
+  `${SERVICES_HOST}/{policy*,draining,drain.request*}`,
   "keys/root/keys.json",
   "keys/agents/*.{creds,pem}",
   "keys/registrar/revocations.*",
@@ -76,6 +78,7 @@ async function writeState(
   await release.read("backup", join(stateDir, EARLY_BACKUP_FILE));
   await writeHistory(release, confirms);
   const deleted = await churnPods(release, cluster.server);
+  await using _services = await startServicesHost(writer);
   await using _containers = await startContainerHost(writer);
   const report = {
     ...(await reportState(release)),

@@ -19,6 +19,7 @@ import {
   ROUTES_FIXTURE,
   reportRules,
   reportState,
+  SERVICES_FIXTURE,
   type StateReport,
   TAKEOVERS_FIXTURE,
   UNCONFIRMED_FIXTURE,
@@ -40,6 +41,7 @@ const WITH_NAMES = [
   ROUTES_FIXTURE,
   TAKEOVERS_FIXTURE,
   CONTAINERS_FIXTURE,
+  SERVICES_FIXTURE,
 ];
 
 let stateDir: string;

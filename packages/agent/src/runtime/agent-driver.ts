@@ -9,7 +9,7 @@ import {
   SampleRecorder,
   type SampleSource,
 } from "@ringwall/flow-recorder";
-import type { ContainerNote, InventoryReport, ProblemKind } from "@ringwall/wire";
+import type { ContainerNote, InventoryReport, ProblemKind, WorkloadPolicy } from "@ringwall/wire";
 import { applyPolicy } from "../apply.ts";
 import type { EnforcementBackend } from "../backend/backend.ts";
 import { type BootState, boot } from "../boot.ts";
@@ -25,6 +25,7 @@ import type { Contact } from "../session/link.ts";
 import type { SessionStatus } from "../session/phase.ts";
 import { AgentSession } from "../session/session.ts";
 import type { AgentDeps } from "./agent-deps.ts";
+import { coalesce } from "./coalesce.ts";
 import { GuestDriver, type GuestLink, type HostedGuests } from "./guest-driver.ts";
 import { Semaphore } from "./semaphore.ts";
 import type { AgentTransport } from "./transport.ts";
@@ -37,6 +38,7 @@ export class AgentDriver {
   readonly #timers = new Map<string, () => void>();
   /** A mutex, because calls to a backend must not overlap. */
   readonly #hostMutex = new Semaphore(1);
+  readonly #requestCheck = coalesce((policy: WorkloadPolicy) => this.#checkDrift(policy));
   #transport: AgentTransport | undefined;
   #unsubscribe: (() => void) | undefined;
   #unwatch: (() => void) | undefined;
@@ -295,25 +297,16 @@ export class AgentDriver {
         break;
       case "check-drift":
         for (const loop of this.#recordingLoops) loop.checkDrift();
-        this.#runOnBackend(
-          async () => {
-            if (this.#session.inForce?.policy === effect.policy) {
-              const { repaired, detail } = await backend.repairDrift(effect.policy);
-              this.#reportBackendProblems();
-              this.#step({ kind: "drift", repaired, detail });
-            }
-          },
-          (detail) => this.#step({ kind: "drift-failed", detail }),
-        );
+        this.#requestCheck(effect.policy);
         break;
       case "read-validator-version":
-        this.#runOnBackend(async () => {
+        void this.#runOnBackend(async () => {
           const name = await backend.validatorVersion?.();
           if (name !== undefined) this.#step({ kind: "validator", name });
         });
         break;
       case "read-counters":
-        this.#runOnBackend(async () => {
+        void this.#runOnBackend(async () => {
           this.#step({ kind: "counters", reading: await backend.counters() });
         });
         break;
@@ -336,8 +329,20 @@ export class AgentDriver {
     }
   }
 
-  #runOnBackend(work: () => Promise<void>, failed?: (detail: string) => void): void {
-    this.#hostMutex.run(work).catch((thrown: unknown) => {
+  #checkDrift(policy: WorkloadPolicy): Promise<void> {
+    return this.#runOnBackend(
+      async () => {
+        if (this.#stopped || this.#session.inForce?.policy !== policy) return;
+        const { repaired, detail } = await this.#deps.backend.repairDrift(policy);
+        this.#reportBackendProblems();
+        this.#step({ kind: "drift", repaired, detail });
+      },
+      (detail) => this.#step({ kind: "drift-failed", detail }),
+    );
+  }
+
+  #runOnBackend(work: () => Promise<void>, failed?: (detail: string) => void): Promise<void> {
+    return this.#hostMutex.run(work).catch((thrown: unknown) => {
       const detail = this.#logError("cannot query the enforcement backend", thrown);
       if (failed !== undefined) failed(detail);
       else this.#deps.count("agent_host_faults_total", 1, { part: "kernel" });

@@ -33,6 +33,21 @@ describe("an agent with guests", () => {
     expect(sent()).toBe(before + 1);
   });
 
+  it("queues no further checks behind a slow one, and makes up for them once", async () => {
+    const node = await GuestBench.with({ a: WIDE });
+    const finishers = [];
+    node.enforcer.check = () => new Promise((resolve) => finishers.push(resolve));
+    const finish = () => {
+      finishers.at(-1)({ repaired: 0, detail: "", error: undefined, hasRefused: false });
+      return settle();
+    };
+    for (let round = 0; round < 4; round += 1) await node.advance(30_000);
+    expect(finishers).toHaveLength(1);
+    await finish();
+    await finish();
+    expect(finishers).toHaveLength(2);
+  });
+
   it("installs a push with one call, answers once and claims the guests", async () => {
     const node = await GuestBench.with({ a: WIDE, b: OTHER });
     expect(node.enforcer.calls.map((list) => list.guests.size)).toEqual([0, 2]);

@@ -18,6 +18,7 @@ import type { PolicyRecord } from "../record.ts";
 import { type AgentMessage, GUEST_TIMERS, type GuestMessage } from "../session/contract.ts";
 import type { AgentSession } from "../session/session.ts";
 import type { GuestStore } from "../store/guest-store.ts";
+import { coalesce } from "./coalesce.ts";
 
 /** The longest time for which restoring the guests may delay the host's own session. */
 const RESTORE_TIMEOUT_MS = 10_000;
@@ -59,6 +60,13 @@ export class GuestDriver implements GuestLink {
   #unsaved: GuestState | undefined;
   #closed: Promise<void> | undefined;
   #unwatch: readonly (() => void)[] = [];
+  readonly #requestCheck = coalesce(
+    (retriesRefused: boolean) =>
+      this.#enforcer
+        .check(retriesRefused)
+        .then((result) => this.#step({ kind: "guests-checked", ...result })),
+    (earlier, later) => earlier || later,
+  );
 
   constructor(guests: HostedGuests, session: AgentSession, step: (message: AgentMessage) => void) {
     this.#enforcer = guests.enforcer;
@@ -90,8 +98,7 @@ export class GuestDriver implements GuestLink {
 
   perform(effect: GuestEffect): void {
     if (effect.kind === "check-guests") {
-      const checked = this.#enforcer.check(effect.retriesRefused);
-      void checked.then((result) => this.#step({ kind: "guests-checked", ...result }));
+      this.#requestCheck(effect.retriesRefused);
     } else if (effect.kind === "read-guests-validator") {
       const read = this.#enforcer.validatorVersion();
       void read.then((version) => this.#step({ kind: "guests-validator", version }));

@@ -162,7 +162,7 @@ kernelSuite("calls go where explain route says", () => {
     await two.annotate(annotations("v2", mapped("80=8080")));
     await one.annotate(annotations("v1", { "endpoint.ringwall.io/check": "http://example.org/" }));
     for (const [host, hint] of [
-      [one, "as in http:/healthz"],
+      [one, "write tcp, tcp:8008"],
       [two, "write DIALLED:SERVED"],
     ] as const) {
       const lint = await runAsAdmin(fleet.plane, ["lint", "annotations", host.annotationsFile]);

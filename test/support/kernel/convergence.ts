@@ -7,8 +7,8 @@ import { renderPolicies } from "@ringwall/engine/testing";
 import { bodyDigest } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
 import { toHex, type WorkloadStatus } from "@ringwall/wire";
-import { BusOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import type { ControlPlane } from "../plane/control-plane.ts";
+import { PatientOperator } from "../plane/patient-operator.ts";
 
 const DEADLINE_MS = 120_000;
 
@@ -26,7 +26,7 @@ export function findOutdated(
 
 /** Waits until these workloads enforce the latest commit and registry. From then on, no packet may leak. */
 export async function awaitConvergence(plane: ControlPlane, ids: readonly string[]): Promise<void> {
-  const operator = new BusOperator(plane.bus);
+  const operator = new PatientOperator(plane.bus);
   const outdated = async () =>
     findOutdated(await readFleet(operator), await listStatus(operator), ids);
   await eventually(

@@ -3,11 +3,11 @@ import { type FleetSnapshot, readFleet } from "@ringwall/client";
 import { type Attempt, BusRelay, type Counts, Netlab } from "@ringwall/devenv";
 import { assignVirtualAddresses } from "@ringwall/routes";
 import { eventually } from "@ringwall/testkit";
-import { BusOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { MAIN, NODE } from "../cli/command.ts";
 import { runAsAdmin } from "../cli/run-as-admin.ts";
 import { ControlPlane, type PlaneOptions } from "../plane/control-plane.ts";
 import { ADMITTED } from "../plane/estate.ts";
+import { PatientOperator } from "../plane/patient-operator.ts";
 import { awaitConvergence } from "./convergence.ts";
 import { EDITION_TAG } from "./route-annotations.ts";
 import { RouteGuest, type RouteGuestOptions } from "./route-guest.ts";
@@ -141,7 +141,7 @@ export class RouteFleet implements AsyncDisposable {
   }
 
   snapshot(): Promise<FleetSnapshot> {
-    return readFleet(new BusOperator(this.plane.bus));
+    return readFleet(new PatientOperator(this.plane.bus));
   }
 
   /** Waits until the registry has the annotations of every running agent, and each has its policy. */

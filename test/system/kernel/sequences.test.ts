@@ -1,7 +1,7 @@
 import { BusRelay } from "@ringwall/devenv";
 import { expect, it, onTestFailed } from "vitest";
-import { BusOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { PatientOperator } from "../../support/plane/patient-operator.ts";
 import { SEED } from "../../support/seed.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 import { Checker } from "./sequences/checker.ts";
@@ -28,7 +28,7 @@ kernelSuite("random sequences of changes on a real fleet", () => {
     const { url } = plane.nats;
     using _bus = await BusRelay.open(network.lab, plane.directory, Number(new URL(url).port));
     await using fleet = new Fleet(plane, network);
-    const operator = new BusOperator(plane.bus);
+    const operator = new PatientOperator(plane.bus);
     const checker = new Checker(fleet, operator);
     await fleet.start();
     const done = [];

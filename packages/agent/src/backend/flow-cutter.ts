@@ -74,14 +74,12 @@ export class FlowCutter {
     const local = new Set(localAddresses());
     const calls = this.#options.ownHostCalls?.();
     const ports = await listening();
-    const flows = tracked
-      .split("\n")
-      .flatMap((line) =>
-        readPortFlows(line, local, ports, (each) => calls?.portOf(each)).map((flow) => ({
-          ...flow,
-          line,
-        })),
-      );
+    const flows = tracked.split("\n").flatMap((line) =>
+      readPortFlows(line, local, ports, (each) => calls?.portOf(each)).map((flow) => ({
+        ...flow,
+        line,
+      })),
+    );
     const cut = flowsToCut(policy, alwaysAccept, flows);
     await this.#fillCutSets(cut);
     // The cut sets are keyed by ports, so they cannot hold these flows.

@@ -9,10 +9,11 @@ import {
   SampleRecorder,
   type SampleSource,
 } from "@ringwall/flow-recorder";
-import type { ContainerNote, InventoryReport, ProblemKind, WorkloadPolicy } from "@ringwall/wire";
+import type { ContainerNote, InventoryReport, ProblemKind } from "@ringwall/wire";
 import { applyPolicy } from "../apply.ts";
 import type { EnforcementBackend } from "../backend/backend.ts";
 import { type BootState, boot } from "../boot.ts";
+import type { PolicyRecord } from "../record.ts";
 import {
   type AgentEffect,
   type AgentMessage,
@@ -38,7 +39,7 @@ export class AgentDriver {
   readonly #timers = new Map<string, () => void>();
   /** A mutex, because calls to a backend must not overlap. */
   readonly #hostMutex = new Semaphore(1);
-  readonly #requestCheck = coalesce((policy: WorkloadPolicy) => this.#checkDrift(policy));
+  readonly #requestCheck = coalesce((policy: PolicyRecord["policy"]) => this.#checkDrift(policy));
   #transport: AgentTransport | undefined;
   #unsubscribe: (() => void) | undefined;
   #unwatch: (() => void) | undefined;
@@ -329,7 +330,7 @@ export class AgentDriver {
     }
   }
 
-  #checkDrift(policy: WorkloadPolicy): Promise<void> {
+  #checkDrift(policy: PolicyRecord["policy"]): Promise<void> {
     return this.#runOnBackend(
       async () => {
         if (this.#stopped || this.#session.inForce?.policy !== policy) return;

@@ -32,6 +32,7 @@ describe("RecordInterner", () => {
       enforcedAt: { generation: 1n },
       silence: 1,
       check: {},
+      hasRowChecks: true,
       endpointProblem: "x",
       confirmId: 1n,
       allowedServices: { patterns: ["shop/*"] },

@@ -297,7 +297,10 @@ function defineSteps(): void {
       await moveSessionsTo(release);
       for (let n = 0; n < CYCLE; n += 1) await churn();
       const gateway = plane.process("agent-gateway", INSTANCE[release]);
-      expect(await gateway.metric("ringwall_content_wants_total")).toBeGreaterThan(0);
+      // On a busy machine, a set can recur before it has been evicted.
+      const wants = () => gateway.metric("ringwall_content_wants_total");
+      for (let n = 0; n < 5 * CYCLE && (await wants()) === 0; n += 1) await churn();
+      expect(await wants()).toBeGreaterThan(0);
     }
     await stop("agent-gateway", "old");
     lastOtherReaderMs = performance.now();

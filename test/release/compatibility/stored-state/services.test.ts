@@ -25,7 +25,10 @@ describe("the state of a host with several services", { timeout: 600_000 }, () =
     });
     const { record } = await new FileStore(SERVICES_HOST, directory).load();
     expect(record?.policy.outboundRoutes).toMatchObject([
-      { resetConnections: true, splits: [{ endpoints: ["tcp/192.0.2.21:5432@5432"] }] },
+      {
+        resetConnections: true,
+        splits: [{ endpoints: ["tcp/192.0.2.21:5432@5432"] }, { endpoints: [] }],
+      },
     ]);
   });
 

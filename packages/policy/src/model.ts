@@ -3,6 +3,7 @@
  * objects here (AND over keys, OR over values); `packages/labels` interns them.
  */
 import type { ServicePortMapping } from "@ringwall/endpointmeta";
+import type { Route } from "@ringwall/routes";
 import type { PublishedPort } from "@ringwall/wire";
 
 /** Authored selector. `@ringwall/labels` describes its keys. Empty matches nothing. */
@@ -157,6 +158,9 @@ export interface TrafficRouteSpec {
   readonly resetConnections?: boolean;
 }
 
+/** A TrafficRouteSpec, or a followed route that `withClusterPolicies` added. */
+export type RouteSpec = Route & Pick<TrafficRouteSpec, "description">;
+
 /** A Service of the Kubernetes cluster that the registrar follows. */
 export interface ClusterServiceSpec {
   /** `namespace/service`. */
@@ -267,7 +271,7 @@ export interface Configuration {
   readonly rulesets: readonly RulesetSpec[];
   readonly services: readonly ServiceSpec[];
   readonly addressGroups: readonly AddressGroupSpec[];
-  readonly routes: readonly TrafficRouteSpec[];
+  readonly routes: readonly RouteSpec[];
   readonly inventory: readonly InventorySpec[];
   readonly containers?: readonly ContainersSpec[];
   /** They take effect through `withClusterPolicies`. */

@@ -23,6 +23,7 @@ export {
   type Route,
   routeName,
   type Split,
+  type SplitPort,
 } from "./model.ts";
 export {
   type ClusterTakeover,

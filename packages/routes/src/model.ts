@@ -4,6 +4,18 @@ import { type Tags, tagsText } from "./tags.ts";
 /** The mesh of routes and dataplanes that do not specify one. */
 export const DEFAULT_MESH = "default";
 
+/** Limits a split of a followed route to one port of the called Service. */
+export interface SplitPort {
+  /** The port that callers dial, such as `tcp/80`. */
+  readonly dialled: string;
+  /** A port of the Service in the split's tags. The split's endpoints are those behind it. */
+  readonly backend: number;
+  /** The object that decides the dialled port, such as `TCPRoute pay/payments`. */
+  readonly object: string;
+  /** Why the reference to the backend is invalid. The split then has no endpoints. */
+  readonly invalid?: string;
+}
+
 /** One part of a route: a weighted share of its calls, or a fallback. */
 export interface Split {
   /** Relative weight, a uint32. A weight of 0 gets no traffic. A fallback has the weight 0. */
@@ -11,9 +23,11 @@ export interface Split {
   readonly tags: Tags;
   /** If true, the split gets calls only while the splits before it have no healthy endpoint. */
   readonly fallback?: boolean;
+  /** Set in every split of a followed route, and in no other. */
+  readonly port?: SplitPort;
 }
 
-/** An authored traffic route. */
+/** A traffic route. */
 export interface Route {
   /** Defaults to `default`. */
   readonly mesh?: string;
@@ -31,6 +45,14 @@ export interface Route {
   readonly refuseFailing?: boolean;
   /** If true, open connections to an endpoint are reset when the route stops using it. */
   readonly resetConnections?: boolean;
+  /**
+   * Set for a route that is translated from a cluster's TCPRoutes and UDPRoutes. It also has `clusterIP`,
+   * one destination, and a name with a colon, which no authored route has. It matches only pods, and loses
+   * to every authored route that matches. Among followed routes the usual rank decides, so a source with
+   * one namespace wins over a source with `*` for the namespace. Each dialled port shares its calls among
+   * its own splits. The share of a split without endpoints is refused, as is a port whose weights are all 0.
+   */
+  readonly followed?: true;
 }
 
 /** One service that a dataplane serves. */

@@ -10,8 +10,16 @@ import { testKeys } from "./test-keys.ts";
 
 interface Stored {
   readonly kind: string;
-  readonly metadata: { readonly namespace?: string; readonly name: string; readonly uid?: string };
+  readonly metadata: {
+    readonly namespace?: string;
+    readonly name: string;
+    readonly uid?: string;
+    readonly labels?: Readonly<Record<string, string>>;
+  };
 }
+
+/** True for the objects that a list or a watch asks for. */
+type Filter = (object: Stored) => boolean;
 
 interface PatchStep {
   readonly op: "test" | "remove";
@@ -21,9 +29,9 @@ interface PatchStep {
 
 interface LoggedEvent {
   readonly version: number;
-  readonly kind: string;
-  readonly type: string;
-  readonly object: object;
+  readonly before: Stored | undefined;
+  readonly object: Stored;
+  readonly isDeletion: boolean;
 }
 
 /** A minimal kubeconfig. It can be written as JSON, which is valid YAML. */
@@ -38,6 +46,7 @@ export interface Kubeconfig {
 const KINDS: Readonly<Record<string, string>> = {
   "/api/v1/pods": "Pod",
   "/api/v1/services": "Service",
+  "/apis/discovery.k8s.io/v1/endpointslices": "EndpointSlice",
   "/api/v1/nodes": "Node",
   "/api/v1/namespaces": "Namespace",
   "/apis/networking.k8s.io/v1/networkpolicies": "NetworkPolicy",
@@ -66,7 +75,7 @@ const NODE = /^\/api\/v1\/nodes\/([^/]+)$/;
 export class ClusterServer {
   readonly #objects = new Map<string, Stored>();
   readonly #events: LoggedEvent[] = [];
-  readonly #watchers = new Map<ServerResponse, { readonly kind: string; readonly from: number }>();
+  readonly #watchers = new Map<ServerResponse, { filter: Filter; from: number }>();
   /** By continue token. As in Kubernetes, all pages of a list come from one snapshot. */
   readonly #continuations = new Map<string, { all: Stored[]; version: number; start: number }>();
   #server: Server | undefined;
@@ -148,7 +157,8 @@ export class ClusterServer {
       const pod = this.#pod(namespace, name);
       send(response, pod ? 200 : 404, pod ?? { kind: "Status", code: 404, reason: "NotFound" });
     } else if (searchParams.get("watch") === "true") {
-      this.#watch(kind, Number(searchParams.get("resourceVersion")), response);
+      const from = Number(searchParams.get("resourceVersion"));
+      this.#watch(filterOf(kind, searchParams), from, response);
     } else {
       this.#list(kind, searchParams, response);
     }
@@ -195,16 +205,17 @@ export class ClusterServer {
   put(object: object): void {
     const stored = this.#versioned(object);
     const key = keyOf(stored);
-    const type = this.#objects.has(key) ? "MODIFIED" : "ADDED";
+    const before = this.#objects.get(key);
     this.#objects.set(key, stored);
-    this.#tell(type, stored);
+    this.#tell({ version: this.#version, before, object: stored, isDeletion: false });
   }
 
   /** Deletes an object and notifies watchers. */
   delete(object: object): void {
     const stored = this.#versioned(object);
+    const before = this.#objects.get(keyOf(stored)) ?? stored;
     this.#objects.delete(keyOf(stored));
-    this.#tell("DELETED", stored);
+    this.#tell({ version: this.#version, before, object: stored, isDeletion: true });
   }
 
   /** Deletes every object without notifying watchers, as an etcd restore would. */
@@ -297,18 +308,15 @@ export class ClusterServer {
     return stored;
   }
 
-  #tell(type: string, object: Stored): void {
-    const event = { version: this.#version, kind: object.kind, type, object };
+  #tell(event: LoggedEvent): void {
     this.#events.push(event);
-    for (const [response, { kind, from }] of this.#watchers) {
+    for (const [response, { filter, from }] of this.#watchers) {
       // A watch from a future resource version gets no events until that version is passed.
-      if (kind === object.kind && this.#version > from) {
-        response.write(`${JSON.stringify({ type, object })}\n`);
-      }
+      if (event.version > from) sendEvent(response, filter, event);
     }
   }
 
-  #watch(kind: string, from: number, response: ServerResponse): void {
+  #watch(filter: Filter, from: number, response: ServerResponse): void {
     response.writeHead(200, { "content-type": "application/json" });
     if (from < this.#oldest) {
       const object = { kind: "Status", code: 410, reason: "Expired" };
@@ -317,18 +325,16 @@ export class ClusterServer {
     }
     response.flushHeaders();
     for (const event of this.#events) {
-      if (event.version > from && event.kind === kind) {
-        response.write(`${JSON.stringify({ type: event.type, object: event.object })}\n`);
-      }
+      if (event.version > from) sendEvent(response, filter, event);
     }
-    this.#watchers.set(response, { kind, from });
+    this.#watchers.set(response, { filter, from });
     response.on("close", () => this.#watchers.delete(response));
   }
 
   #list(kind: string, query: URLSearchParams, response: ServerResponse): void {
     const token = query.get("continue");
     const { all, version, start } = this.#continuations.get(token ?? "") ?? {
-      all: [...this.#objects.values()].filter((each) => each.kind === kind),
+      all: [...this.#objects.values()].filter(filterOf(kind, query)),
       version: this.#version,
       start: 0,
     };
@@ -347,6 +353,24 @@ export class ClusterServer {
     const metadata = { resourceVersion: String(version), continue: next };
     send(response, 200, { kind: `${kind}List`, apiVersion: "v1", metadata, items });
   }
+}
+
+/** Supports label selectors of the form `key!=value`. */
+function filterOf(kind: string, query: URLSearchParams): Filter {
+  const [key = "", excluded] = query.get("labelSelector")?.split("!=") ?? [];
+  return (object) =>
+    object.kind === kind && (excluded === undefined || object.metadata.labels?.[key] !== excluded);
+}
+
+/** As in Kubernetes, an object that stops matching a watch is deleted from it. */
+function sendEvent(response: ServerResponse, filter: Filter, event: LoggedEvent): void {
+  const { before, object, isDeletion } = event;
+  const [matched, matches] = [
+    before !== undefined && filter(before),
+    !isDeletion && filter(object),
+  ];
+  const type = !matches ? "DELETED" : matched ? "MODIFIED" : "ADDED";
+  if (matched || matches) response.write(`${JSON.stringify({ type, object })}\n`);
 }
 
 function send(response: ServerResponse, status: number, body: object): void {

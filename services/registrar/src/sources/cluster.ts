@@ -6,6 +6,7 @@ import type { PolicyReference } from "@ringwall/kubernetes/policies";
 const PATHS = {
   Pod: "/api/v1/pods",
   Service: "/api/v1/services",
+  EndpointSlice: "/apis/discovery.k8s.io/v1/endpointslices",
   Node: "/api/v1/nodes",
   Namespace: "/api/v1/namespaces",
   NetworkPolicy: "/apis/networking.k8s.io/v1/networkpolicies",
@@ -16,6 +17,13 @@ const PATHS = {
 } as const;
 
 export type Kind = keyof typeof PATHS;
+
+/** Limits the lists and watches of a kind. The slices of Kubernetes' own controller repeat the pods. */
+const FILTERS: Partial<Record<Kind, { readonly labelSelector: string }>> = {
+  EndpointSlice: {
+    labelSelector: "endpointslice.kubernetes.io/managed-by!=endpointslice-controller.k8s.io",
+  },
+};
 
 /** Returns the parts of the path of a kind outside the core group. */
 export function resourceOf(kind: Kind): { group: string; version: string; plural: string } {
@@ -128,7 +136,7 @@ export async function createClusterClient(
   const pageOf = (kind: Kind, request: PageRequest, signal: AbortSignal) =>
     withDeadline(requestTimeoutMs, signal, async (deadline): Promise<Page> => {
       const { items, metadata } = await groups.listClusterCustomObject(
-        { ...request, ...ANY_KIND },
+        { ...request, ...FILTERS[kind], ...ANY_KIND },
         optionsFor(deadline, PATHS[kind]),
       );
       if (!Array.isArray(items)) throw new Error(`the list at ${PATHS[kind]} has no items`);
@@ -194,7 +202,7 @@ export async function createClusterClient(
     watch: (kind, resourceVersion, signal, onEvent) =>
       watchOnce(
         (callback, done) => {
-          const query = { resourceVersion, allowWatchBookmarks: true };
+          const query = { resourceVersion, allowWatchBookmarks: true, ...FILTERS[kind] };
           return watch.watch(PATHS[kind], query, callback, done);
         },
         { kind, resourceVersion, signal, onEvent },

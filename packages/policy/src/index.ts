@@ -31,6 +31,12 @@ export {
 } from "./cluster/merge.ts";
 export { NewPodDecider } from "./cluster/new-pods.ts";
 export {
+  followedRoute,
+  readFollowedRoutes,
+  routePages,
+  withEditedRoutes,
+} from "./cluster/routes.ts";
+export {
   clusterTakeover,
   essentialServiceMessage,
   hasClusterRoutes,

@@ -4,6 +4,7 @@ import {
   followsCluster,
   type WorkloadSpec,
   withClusterPolicies,
+  withEditedRoutes,
   workloadSpec,
 } from "@ringwall/policy";
 import {
@@ -79,7 +80,8 @@ export class Fleet {
   *merge(configuration: Configuration): Task<Configuration> {
     if (!followsCluster(configuration)) return configuration;
     yield* this.#catchUp();
-    return withClusterPolicies(configuration, this.#cluster);
+    // Admission must not depend on the routes of a cluster's tenants, which have their own budgets.
+    return withClusterPolicies(configuration, withEditedRoutes(this.#cluster, []));
   }
 
   #catchUp(): Task<void> {

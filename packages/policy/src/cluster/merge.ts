@@ -7,6 +7,7 @@ import type { Configuration, KubernetesPoliciesSpec, RulesetSpec, SelectorSpec }
 import { authoredRuleId } from "../rule-id.ts";
 import { withoutDomainRules } from "./domain-rules.ts";
 import { NAMESPACE_LABEL } from "./labels.ts";
+import { withFollowedRoutes } from "./routes.ts";
 import { hasClusterRoutes, withClusterServices } from "./services.ts";
 import { readClusterRulesets, type StoredClusterPolicies } from "./stored-rulesets.ts";
 
@@ -69,7 +70,7 @@ export function followsCluster({ kubernetesPolicies = [] }: Configuration): bool
   return kubernetesPolicies.length > 0;
 }
 
-/** True if `withClusterPolicies` adds anything to a configuration. */
+/** True if a configuration asks `withClusterPolicies` for anything. Followed routes need no document. */
 export function readsCluster(configuration: Configuration): boolean {
   return followsCluster(configuration) || hasClusterRoutes(configuration);
 }
@@ -81,8 +82,9 @@ export function isClusterRuleset({ name }: Pick<RulesetSpec, "name">): boolean {
 
 /**
  * Adds a cluster's rulesets and Kubernetes' default for the pods in the scope of each
- * KubernetesPolicies document, and the Services of routes with `clusterIP`, replacing those of an
- * earlier call. If there is nothing to add, it returns `configuration` itself. If the cluster's policies are unavailable, it also adds a ruleset
+ * KubernetesPolicies document, the followed routes, and the Services of routes with `clusterIP`,
+ * replacing those of an earlier call. If there is nothing to add, it returns `configuration` itself.
+ * If the cluster's policies are unavailable, it also adds a ruleset
  * with a `holdReasonOf`. The result is for rendering and analysis: admission would refuse it.
  * A ruleset that did not change stays the same object, so readers find an edit with `diffLists`.
  */
@@ -90,7 +92,7 @@ export function withClusterPolicies(
   given: Configuration,
   stored: StoredClusterPolicies,
 ): Configuration {
-  const configuration = withClusterServices(given, stored);
+  const configuration = withClusterServices(withFollowedRoutes(given, stored), stored);
   if (!followsCluster(configuration)) return configuration;
   const { rulesets, unavailable } = readClusterRulesets(stored);
   const isUpdating = stored.index?.updating === true;

@@ -45,9 +45,13 @@ export function storedText(text: string): StoredRuleset {
   return { digest: digestOf(text), text };
 }
 
-/** Returns the digests of all texts that an index lists: rulesets, and pages of Services. */
+/** Returns the digests of all texts that an index lists: rulesets, and pages of Services and routes. */
 export function listedDigests(index: StoredClusterPolicies["index"]): string[] {
-  return [...(index?.rulesets ?? []), ...(index?.servicePages?.digests ?? [])];
+  return [
+    ...(index?.rulesets ?? []),
+    ...(index?.servicePages?.digests ?? []),
+    ...(index?.followedRoutes?.digests ?? []),
+  ];
 }
 
 /** Decodes the rulesets that the index lists. */

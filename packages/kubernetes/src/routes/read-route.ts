@@ -1,0 +1,150 @@
+/** Reads the Gateway API's TCPRoutes and UDPRoutes. */
+import { LIMITS } from "@ringwall/policy";
+import { memoize } from "@ringwall/wire";
+import {
+  attempt,
+  invalid,
+  readFields,
+  readInteger,
+  readList,
+  readText,
+  UntranslatableError,
+} from "../policies/fields.ts";
+import { asArray, asObject, asString, type Json } from "../workloads/json.ts";
+import { readMeta } from "../workloads/meta.ts";
+
+/** The API group of routes and ReferenceGrants. */
+export const GATEWAY_GROUP = "gateway.networking.k8s.io";
+
+/** The limits of the CustomResourceDefinitions, which a manifest in a preview has not passed. */
+export const PARENTS_MAX = 32;
+const BACKENDS_MAX = 16;
+const WEIGHT_MAX = 1_000_000;
+
+/** A parentRef that names a Service. */
+export interface ParentRef {
+  /** As it is in the object. The status repeats it. */
+  readonly written: Json;
+  readonly namespace: string;
+  /** `namespace/name`. */
+  readonly service: string;
+  readonly port: number | undefined;
+  /** The name of a port; empty for all. */
+  readonly section: string;
+}
+
+/** One entry of `backendRefs`. */
+export interface BackendRef {
+  readonly isService: boolean;
+  readonly namespace: string;
+  /** `namespace/name`. */
+  readonly service: string;
+  readonly port: number | undefined;
+  readonly weight: number;
+}
+
+/** The parts of a route's spec that concern Services. */
+interface RouteRefs {
+  readonly parents: readonly ParentRef[];
+  readonly backends: readonly BackendRef[];
+}
+
+/** A TCPRoute or UDPRoute. */
+export interface RouteObject {
+  readonly kind: "TCPRoute" | "UDPRoute";
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+  /** Such as `TCPRoute pay/payments`. */
+  readonly title: string;
+  /** 0 if the cluster does not have the object yet. */
+  readonly generation: number;
+  /** Unix milliseconds. An object that the cluster does not have yet is the newest. */
+  readonly createdUnixMs: number;
+  /** The parentRefs that name a Service, even if the spec is malformed. Others are not Ringwall's. */
+  readonly serviceParents: readonly Json[];
+  /** True if a parentRef has the kind Service, but the default group, in which that kind does not exist. */
+  readonly lacksGroup: boolean;
+  readonly refs: RouteRefs | UntranslatableError;
+}
+
+/** True for a reference to the kind Service. The specification's examples write its group as "core" too. */
+export function isServiceKind(group: unknown, kind: unknown): boolean {
+  return (group === "" || group === "core") && kind === "Service";
+}
+
+/** Returns undefined for an object of another kind, or without a name. */
+export const readRoute = memoize((value: Json): RouteObject | undefined => {
+  const { kind } = value;
+  const meta = readMeta(value);
+  if (meta === undefined || (kind !== "TCPRoute" && kind !== "UDPRoute")) return undefined;
+  const { namespace, name, uid } = meta;
+  const { generation, creationTimestamp } = asObject(value.metadata);
+  const parents = asArray(asObject(value.spec).parentRefs).map(asObject);
+  const serviceParents = parents.filter((each) => isServiceKind(each.group, each.kind));
+  return {
+    kind,
+    namespace,
+    name,
+    uid,
+    title: `${kind} ${namespace}/${name}`,
+    generation: typeof generation === "number" ? generation : 0,
+    createdUnixMs: Date.parse(asString(creationTimestamp)) || Number.MAX_SAFE_INTEGER,
+    serviceParents,
+    lacksGroup: parents.some(
+      (each) => each.kind === "Service" && (each.group ?? GATEWAY_GROUP) === GATEWAY_GROUP,
+    ),
+    refs: attempt(() => readRefs(value.spec, serviceParents, namespace)),
+  };
+});
+
+function readRefs(value: unknown, parents: readonly Json[], namespace: string): RouteRefs {
+  // `useDefaultGateways` adds only Gateways as parents.
+  const spec = readFields(value, "spec", ["parentRefs", "rules", "useDefaultGateways"]);
+  const rules = readList(spec.rules, "rules");
+  // v1alpha2 allows several rules, but has no way to choose between them.
+  if (rules.length !== 1) {
+    throw new UntranslatableError(`a route must have 1 rule, but this one has ${rules.length}`);
+  }
+  const rule = readFields(rules[0], "rules", ["name", "backendRefs"]);
+  const backends = readList(rule.backendRefs, "backendRefs");
+  refuseMore("parentRefs", parents.length, PARENTS_MAX);
+  refuseMore("backendRefs", backends.length, BACKENDS_MAX);
+  return {
+    parents: parents.map((each) => readParent(each, namespace)),
+    backends: backends.map((each) => readBackend(each, namespace)),
+  };
+}
+
+function refuseMore(field: string, count: number, max: number): void {
+  if (count > max) throw new UntranslatableError(`${count} ${field}, but the limit is ${max}`);
+}
+
+function readParent(written: Json, own: string): ParentRef {
+  const known = ["group", "kind", "namespace", "name", "port", "sectionName"];
+  const ref = readFields(written, "parentRefs", known);
+  return { written, ...readTarget(ref, own), section: readText(ref.sectionName, "sectionName") };
+}
+
+function readBackend(value: unknown, own: string): BackendRef {
+  const known = ["group", "kind", "namespace", "name", "port", "weight"];
+  const ref = readFields(value, "backendRefs", known);
+  return {
+    ...readTarget(ref, own),
+    isService: isServiceKind(readText(ref.group, "group"), readText(ref.kind ?? "Service", "kind")),
+    weight: readInteger(ref.weight ?? 1, "weight", 0, WEIGHT_MAX),
+  };
+}
+
+function readTarget(ref: Json, own: string): Pick<ParentRef, "namespace" | "service" | "port"> {
+  const namespace = readText(ref.namespace, "namespace") || own;
+  if (!/^[a-z0-9-]{1,63}$/.test(namespace)) throw invalid("namespace", namespace);
+  const name = readText(ref.name, "name");
+  if (name === "") throw invalid("name", ref.name);
+  return {
+    namespace,
+    // The API server allows any text as a name. No Service's name has a question mark.
+    service: `${namespace}/${name.slice(0, 64).replace(/[^\w.-]/g, "?")}`,
+    port: ref.port === undefined ? undefined : readInteger(ref.port, "port", 1, LIMITS.port),
+  };
+}

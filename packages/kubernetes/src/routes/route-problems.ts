@@ -1,0 +1,37 @@
+import { groupBy } from "@ringwall/basics";
+import type { RouteObject } from "./read-route.ts";
+import { type Failure, fail } from "./resolve-refs.ts";
+import type { RouteVerdict } from "./translate-routes.ts";
+
+/** Something that keeps a route from working as it is written. */
+export interface RouteProblem extends Failure {
+  readonly route: RouteObject;
+}
+
+const LACKS_GROUP = fail("NoMatchingParent", 'a parentRef to a Service needs group: ""');
+
+/**
+ * Returns each distinct problem with its effect. The namespaces take turns, so that every namespace
+ * has its first problem in a shortened list.
+ */
+export function routeProblems(verdicts: readonly RouteVerdict[]): RouteProblem[] {
+  const byNamespace = groupBy(verdicts.flatMap(problemsOf), ({ route }) => route.namespace);
+  return [...byNamespace.values()]
+    .flatMap((problems) => problems.map((problem, turn) => ({ problem, turn })))
+    .sort((a, b) => a.turn - b.turn)
+    .map(({ problem }) => problem);
+}
+
+function problemsOf({ route, parents }: RouteVerdict): RouteProblem[] {
+  const withEffect = (failure: Failure | undefined, effect: string): RouteProblem[] =>
+    failure ? [{ route, reason: failure.reason, message: `${effect}: ${failure.message}` }] : [];
+  const problems = [
+    ...withEffect(route.lacksGroup ? LACKS_GROUP : undefined, "ignored"),
+    ...parents.flatMap(({ rejected, unresolved, lost }) =>
+      rejected
+        ? withEffect(rejected, "not accepted")
+        : [...withEffect(unresolved, "a share is refused"), ...withEffect(lost, "partly accepted")],
+    ),
+  ];
+  return [...new Map(problems.map((each) => [each.message, each])).values()];
+}

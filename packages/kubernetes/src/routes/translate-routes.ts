@@ -1,0 +1,218 @@
+/** Translates the TCPRoutes and UDPRoutes whose parent is a Service into followed routes. */
+import { groupBy } from "@ringwall/basics";
+import { followedRoute, type RouteSpec } from "@ringwall/policy";
+import { UntranslatableError } from "../policies/fields.ts";
+import type { Json } from "../workloads/json.ts";
+import { type ParentRef, type RouteObject, readRoute } from "./read-route.ts";
+import { ReferenceGrants } from "./reference-grants.ts";
+import {
+  type Backend,
+  type Failure,
+  fail,
+  resolveBackend,
+  resolveParent,
+  type ServiceLookup,
+} from "./resolve-refs.ts";
+import { type Claim, findExcess, ROUTE_BUDGETS, type RouteBudgets } from "./route-budgets.ts";
+
+/** Everything that a translation depends on. */
+export interface RouteInputs {
+  /** TCPRoutes, UDPRoutes and ReferenceGrants. An object must not be changed in place. */
+  readonly objects: readonly Json[];
+  readonly services: ServiceLookup;
+}
+
+/** What became of a route for one of its parentRefs. */
+export interface ParentVerdict {
+  readonly parentRef: Json;
+  /** Undefined if the route is accepted. */
+  readonly rejected: Failure | undefined;
+  /** Undefined if all backends are valid, or were not looked up. */
+  readonly unresolved: Failure | undefined;
+  /** False if the route was rejected before its backends were looked up. */
+  readonly isResolved: boolean;
+  /** Says which ports an accepted route has lost to an older one. */
+  readonly lost: Failure | undefined;
+}
+
+/** What became of a route object. */
+export interface RouteVerdict {
+  readonly route: RouteObject;
+  /** Empty if no parent is a Service. */
+  readonly parents: readonly ParentVerdict[];
+}
+
+/** The result of `translateRoutes`. */
+export interface RouteTranslation {
+  /** A consumer route has only its own ports. `withClusterPolicies` adds the producer's others. */
+  readonly routes: readonly RouteSpec[];
+  /** One for each route object, oldest first. */
+  readonly verdicts: readonly RouteVerdict[];
+}
+
+/** A route object's attachment to one Service. */
+interface Attachment extends Claim {
+  readonly route: RouteObject;
+  readonly service: string;
+  /** The ports that no older route has. */
+  readonly ports: readonly string[];
+  readonly backends: readonly Backend[];
+  /** The verdicts, as they are if the attachment is within the budgets. */
+  readonly parents: readonly ParentVerdict[];
+}
+
+const NO_BACKENDS = fail("BackendNotFound", "the route has no backends");
+
+/** The result does not depend on the order of the objects. */
+export function translateRoutes(
+  { objects, services }: RouteInputs,
+  budgets: RouteBudgets = ROUTE_BUDGETS,
+): RouteTranslation {
+  const all = objects.flatMap((object) => readRoute(object) ?? []).sort(byPrecedence);
+  const attacher = new Attacher(services, new ReferenceGrants(objects), budgets.objects);
+  const results = all.map((route) => ({ route, result: attacher.attach(route) }));
+  const claims = results
+    .flatMap(({ result }) => (Array.isArray(result) ? result : []))
+    .filter(({ ports }) => ports.length > 0);
+  const excess = findExcess(claims, budgets);
+  const verdictsOf = (attachment: Attachment) => {
+    const message = excess.get(attachment);
+    if (message === undefined) return attachment.parents;
+    const rejected = fail("OverBudget", message);
+    return attachment.parents.map((each) => ({ ...each, rejected: each.rejected ?? rejected }));
+  };
+  const admitted = claims.filter((claim) => !excess.has(claim));
+  return {
+    routes: Array.from(groupBy(admitted, audienceOf).values(), routeOf).flat(),
+    verdicts: results.map(({ route, result }) => ({
+      route,
+      parents: Array.isArray(result)
+        ? result.flatMap(verdictsOf)
+        : route.serviceParents.map((parentRef) => ({ ...UNREAD, parentRef, rejected: result })),
+    })),
+  };
+}
+
+const UNREAD = { unresolved: undefined, isResolved: false, lost: undefined } as const;
+
+/** Attaches routes in the order of their precedence. */
+class Attacher {
+  readonly #services: ServiceLookup;
+  readonly #grants: ReferenceGrants;
+  readonly #objectsMax: number;
+  readonly #objectCounts = new Map<string, number>();
+  /**
+   * The route that decides each port for each audience. It keeps the port while it is over budget,
+   * so that more replicas of a backend never put a newer route in force.
+   */
+  readonly #owners = new Map<string, RouteObject>();
+
+  constructor(services: ServiceLookup, grants: ReferenceGrants, objectsMax: number) {
+    this.#services = services;
+    this.#grants = grants;
+    this.#objectsMax = objectsMax;
+  }
+
+  /** Returns a Failure if the whole object is rejected. */
+  attach(route: RouteObject): Attachment[] | Failure {
+    const { namespace, refs } = route;
+    if (route.serviceParents.length === 0) return [];
+    const count = (this.#objectCounts.get(namespace) ?? 0) + 1;
+    this.#objectCounts.set(namespace, count);
+    if (count > this.#objectsMax) {
+      return fail("OverBudget", `${namespace} has ${this.#objectsMax} older routes, the limit`);
+    }
+    if (refs instanceof UntranslatableError) return fail("UnsupportedValue", refs.message);
+    return Array.from(
+      groupBy(refs.parents, ({ service }) => service),
+      ([service, parents]) => {
+        const backends = refs.backends.map((ref) =>
+          resolveBackend(route, service, ref, this.#services, this.#grants),
+        );
+        return this.#attachTo(route, service, parents, backends);
+      },
+    );
+  }
+
+  #attachTo(
+    route: RouteObject,
+    service: string,
+    refs: readonly ParentRef[],
+    backends: readonly Backend[],
+  ): Attachment {
+    const { namespace } = route;
+    const unresolved =
+      backends.length === 0 ? NO_BACKENDS : backends.find(({ failure }) => failure)?.failure;
+    const won = new Set<string>();
+    const parents = refs.map((ref): ParentVerdict => {
+      const verdict = { parentRef: ref.written, unresolved, isResolved: true, lost: undefined };
+      const ports = resolveParent(route, ref, this.#services);
+      if (!Array.isArray(ports)) return { ...verdict, rejected: ports };
+      let lost: Failure | undefined;
+      for (const port of ports) {
+        const key = `${audienceOf({ namespace, service })} ${port}`;
+        const owner = this.#owners.get(key) ?? route;
+        this.#owners.set(key, owner);
+        if (owner === route) won.add(port);
+        else lost ??= fail("Conflicted", `${owner.title} goes first for ${port} of ${service}`);
+      }
+      const isAttached = ports.some((port) => won.has(port));
+      return isAttached
+        ? { ...verdict, rejected: undefined, lost }
+        : { ...verdict, rejected: lost };
+    });
+    return {
+      route,
+      namespace,
+      service,
+      isProducer: refs[0]?.namespace === namespace,
+      ports: [...won],
+      backends,
+      parents,
+      shares: won.size * Math.max(backends.length, 1),
+      // A backend without weight counts too, so that a new weight never exceeds the budget.
+      endpoints: won.size * backends.reduce((sum, { endpoints }) => sum + endpoints, 0),
+    };
+  }
+}
+
+/** The oldest route goes first, and then the first by namespace and name. */
+function byPrecedence(a: RouteObject, b: RouteObject): number {
+  return a.createdUnixMs - b.createdUnixMs || (a.title < b.title ? -1 : 1);
+}
+
+/** Routes compete only with those that have the same namespace and parent. */
+function audienceOf({ namespace, service }: Pick<Attachment, "namespace" | "service">): string {
+  return `${namespace} ${service}`;
+}
+
+function routeOf(attachments: readonly Attachment[]): RouteSpec[] {
+  const [first] = attachments;
+  return first
+    ? [followedRoute(first.namespace, first.service, attachments.flatMap(splitsOf))]
+    : [];
+}
+
+function splitsOf({ route, service, ports, backends }: Attachment): RouteSpec["split"] {
+  const none = { service, port: undefined, weight: 0, failure: NO_BACKENDS };
+  // A backend that is listed twice gets the sum of its weights.
+  const distinct = groupBy<string, Pick<Backend, keyof typeof none>>(
+    backends.length === 0 ? [none] : backends,
+    (each) => `${each.service} ${each.port} ${each.failure?.reason}`,
+  );
+  return ports.flatMap((dialled) =>
+    Array.from(distinct.values(), (equal) => {
+      const [{ service: name, port = 0, failure } = none] = equal;
+      return {
+        weight: equal.reduce((sum, { weight }) => sum + weight, 0),
+        tags: { service: name },
+        port: {
+          dialled,
+          backend: port,
+          object: route.title,
+          ...(failure && { invalid: failure.message }),
+        },
+      };
+    }),
+  );
+}

@@ -23,12 +23,15 @@ export function clusterRoutesOf<Own extends Route>(routes: readonly Own[]): Own[
   return routes.filter(({ clusterIP, mesh = DEFAULT_MESH }) => clusterIP && mesh === DEFAULT_MESH);
 }
 
-/** Returns the outbounds that a pod gets from `clusterRoutesOf`. It may repeat some. */
+/**
+ * Returns the outbounds that a pod gets from `clusterRoutesOf`. It may repeat some. A followed route adds
+ * none, because an outbound has a name and a virtual address.
+ */
 export function clusterOutbounds(
-  routes: readonly Pick<Route, "sources" | "destinations">[],
+  routes: readonly Pick<Route, "sources" | "destinations" | "followed">[],
   inbounds: readonly Inbound[],
 ): string[] {
   return routes
-    .filter(({ sources }) => sourceRank(sources, inbounds) !== undefined)
+    .filter(({ sources, followed }) => !followed && sourceRank(sources, inbounds) !== undefined)
     .flatMap(({ destinations }) => destinations.flatMap((tags) => serviceOf(tags) ?? []));
 }

@@ -37,3 +37,11 @@ export function parseEndpoint(text: string): Endpoint {
   }
   return { protocol, family: address6 ? 6 : 4, address: address6 ?? address4, port, servicePort };
 }
+
+/** Parses a port such as `tcp/80`. Throws RangeError for any other text. */
+export function parseDialledPort(text: string): Pick<Endpoint, "protocol" | "servicePort"> {
+  const [, protocol, number] = /^(tcp|udp)\/(\d{1,5})$/.exec(text) ?? [];
+  if ((protocol !== "tcp" && protocol !== "udp") || Number(number) > MAX_PORT)
+    throw new RangeError(`port "${text}" can't be read`);
+  return { protocol, servicePort: Number(number) };
+}

@@ -1,5 +1,5 @@
 import { sourceRank } from "./dataplane-matches.ts";
-import { compareRoutes, type Dataplane, DEFAULT_MESH, type Route, routeName } from "./model.ts";
+import { compareRoutes, type Dataplane, DEFAULT_MESH, type Route, routeTitle } from "./model.ts";
 import { combineRank, compareRank, type Rank } from "./rank.ts";
 import { destinationRank } from "./route-index.ts";
 
@@ -8,6 +8,7 @@ import { destinationRank } from "./route-index.ts";
  * - `selected`: the route won
  * - `less-specific`: it has a lower rank than the winner
  * - `later-name`: it has the same rank, but sorts later by namespace and name
+ * - `authored-first`: it is a followed route, and an authored route matches
  * - `no-source`: no source matches the dataplane
  * - `no-destination`: no destination matches the service
  * - `other-mesh`: it belongs to a different mesh
@@ -16,6 +17,7 @@ export type RouteOutcome =
   | "selected"
   | "less-specific"
   | "later-name"
+  | "authored-first"
   | "no-source"
   | "no-destination"
   | "other-mesh";
@@ -46,6 +48,7 @@ const ORDER: Readonly<Record<RouteOutcome, number>> = {
   selected: 0,
   "less-specific": 0,
   "later-name": 0,
+  "authored-first": 0,
   "no-source": 1,
   "no-destination": 2,
   "other-mesh": 3,
@@ -53,10 +56,10 @@ const ORDER: Readonly<Record<RouteOutcome, number>> = {
 
 /**
  * Explains the route selection for one outbound service: returns every route with its rank and why
- * it lost. Always agrees with `select`. It scans all routes, so use it for single queries only.
+ * it lost. Always agrees with `select`, and for a pod with `FollowedRoutes`. It scans all routes, so use it for single queries only.
  */
 export function explainRoute(
-  dataplane: Pick<Dataplane, "mesh" | "inbounds">,
+  dataplane: Omit<Dataplane, "outbounds">,
   service: string,
   routes: Iterable<Route>,
 ): RouteExplanation {
@@ -79,7 +82,7 @@ function hasRank(verdict: RouteVerdict): verdict is Ranked {
 }
 
 function evaluateRoute(
-  dataplane: Pick<Dataplane, "mesh" | "inbounds">,
+  dataplane: Omit<Dataplane, "outbounds">,
   service: string,
   route: Route,
 ): RouteVerdict {
@@ -94,6 +97,8 @@ function evaluateRoute(
     const reason = `no destination selector matches service ${service}`;
     return { route, outcome: "no-destination", reason };
   }
+  if (route.followed && !dataplane.isPod)
+    return { route, outcome: "no-source", reason: "it applies only to pods on the pod network" };
   const source = sourceRank(route.sources, dataplane.inbounds);
   if (source === undefined) {
     const reason = "no source selector fully matches the caller";
@@ -105,7 +110,11 @@ function evaluateRoute(
 
 function compare(verdict: Ranked, winner: Ranked): RouteVerdict {
   if (verdict.route === winner.route) return verdict;
-  const name = routeName(winner.route);
+  const name = routeTitle(winner.route);
+  if (verdict.route.followed && !winner.route.followed) {
+    const reason = `the TrafficRoute ${name} matches, and comes before the cluster's routes`;
+    return { ...verdict, outcome: "authored-first", reason };
+  }
   if (compareRank(verdict.rank, winner.rank) === 0) {
     const reason = `as specific as ${name}, which comes first by namespace and name`;
     return { ...verdict, outcome: "later-name", reason };
@@ -115,7 +124,8 @@ function compare(verdict: Ranked, winner: Ranked): RouteVerdict {
 }
 
 function byRank(a: Ranked, b: Ranked): number {
-  return compareRank(b.rank, a.rank) || compareRoutes(a.route, b.route);
+  const authoredFirst = Number(a.route.followed === true) - Number(b.route.followed === true);
+  return authoredFirst || compareRank(b.rank, a.rank) || compareRoutes(a.route, b.route);
 }
 
 function verdictOrder(a: RouteVerdict, b: RouteVerdict): number {

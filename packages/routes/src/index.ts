@@ -5,6 +5,7 @@ export {
   type Endpoint,
   type Family,
   formatEndpoint,
+  parseDialledPort,
   parseEndpoint,
   socketText,
 } from "./endpoint-text.ts";
@@ -15,6 +16,7 @@ export {
   type RouteOutcome,
   type RouteVerdict,
 } from "./explain-route.ts";
+export { type Audience, FollowedRoutes } from "./followed-routes.ts";
 export {
   compareRoutes,
   type Dataplane,
@@ -22,6 +24,8 @@ export {
   type Inbound,
   type Route,
   routeName,
+  routeObjects,
+  routeTitle,
   type Split,
   type SplitPort,
 } from "./model.ts";
@@ -29,6 +33,7 @@ export {
   type ClusterTakeover,
   clusterPortShares,
   type EndpointShare,
+  followedPortShares,
   type PortShares,
   portShares,
   type RenderedRoute,
@@ -38,6 +43,7 @@ export { RouteIndex, servicesReached } from "./route-index.ts";
 export { IMPLICIT_WEIGHT, implicit, type Selection, select } from "./select.ts";
 export { type SplitShare, splitShares } from "./split-shares.ts";
 export {
+  backendText,
   type EffectiveSplit,
   effectiveSplits,
   type LevelledSplit,

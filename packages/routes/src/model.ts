@@ -70,11 +70,23 @@ export interface Dataplane {
   readonly inbounds: readonly Inbound[];
   /** Services that the workload calls. Duplicates share one result. */
   readonly outbounds: readonly string[];
+  /** True for a pod whose node routes its calls. Only then can a followed route match. */
+  readonly isPod?: boolean;
 }
 
 /** Returns `<namespace>/<name>`, which identifies the route in rendered policies. */
 export function routeName(route: Route): string {
   return `${route.namespace ?? ""}/${route.name}`;
+}
+
+/** Names a route for people. A followed route is named by the objects that decide its ports. */
+export function routeTitle(route: Route): string {
+  return routeObjects(route).join(", ") || routeName(route);
+}
+
+/** Returns the objects that a followed route is translated from. Empty for an authored route. */
+export function routeObjects({ split }: Route): string[] {
+  return [...new Set(split.flatMap(({ port }) => port?.object ?? []))];
 }
 
 /**

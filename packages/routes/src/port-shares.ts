@@ -1,5 +1,5 @@
 import { isIpv6 } from "@ringwall/addresses";
-import { type Endpoint, type Family, parseEndpoint } from "./endpoint-text.ts";
+import { type Endpoint, type Family, parseDialledPort, parseEndpoint } from "./endpoint-text.ts";
 
 /** A route as a policy holds it. */
 export interface RenderedRoute {
@@ -10,6 +10,8 @@ export interface RenderedRoute {
     readonly key: string;
     readonly weight: number;
     readonly endpoints: readonly string[];
+    /** Set in a split of a followed route, which applies only to this port of the ClusterIPs. */
+    readonly port?: string | undefined;
   }[];
 }
 
@@ -28,7 +30,10 @@ export interface EndpointShare extends Endpoint {
 /** Where the new connections to one port of one virtual address go. */
 export interface PortShares extends Pick<Endpoint, "family" | "protocol" | "servicePort"> {
   readonly virtualAddress: string;
-  /** The splits that have an endpoint here, in the route's order. Their shares add up to 1. */
+  /**
+   * The splits that get calls here, in the route's order. Their shares add up to 1. One without
+   * endpoints belongs to a followed route, and its share is refused.
+   */
   readonly splits: readonly {
     readonly key: string;
     readonly weight: number;
@@ -45,7 +50,7 @@ export interface PortShares extends Pick<Endpoint, "family" | "protocol" | "serv
 export function portShares(route: RenderedRoute): PortShares[] {
   const addresses = { 4: route.virtualAddressV4, 6: route.virtualAddressV6 };
   const ports = new Map<string, { first: Endpoint; members: Map<Split, Endpoint[]> }>();
-  for (const split of route.splits.filter(({ weight }) => weight > 0)) {
+  for (const split of route.splits.filter(({ weight, port }) => weight > 0 && port === undefined)) {
     for (const endpoint of split.endpoints.map(parseEndpoint)) {
       if (addresses[endpoint.family] === "") continue;
       const key = `${endpoint.family} ${endpoint.protocol} ${endpoint.servicePort}`;
@@ -81,6 +86,30 @@ export function clusterPortShares<Port extends Omit<PortShares, "splits">>(
       .filter(({ protocol, servicePort }) => takeover?.ports.includes(`${protocol}/${servicePort}`))
       .map((port) => ({ ...port, virtualAddress: address })),
   );
+}
+
+/**
+ * Computes the shares of a followed route at each ClusterIP and port that it decides. A split keeps its
+ * share even if it has no endpoint in the address's family. Throws RangeError for an invalid endpoint or port.
+ */
+export function followedPortShares(
+  { splits }: Pick<RenderedRoute, "splits">,
+  takeover: ClusterTakeover | undefined,
+): PortShares[] {
+  return (takeover?.ports ?? []).flatMap((dialled) => {
+    const members = splits
+      .filter(({ weight, port }) => weight > 0 && port === dialled)
+      .map((split) => [split, split.endpoints.map(parseEndpoint)] as const);
+    if (members.length === 0) return [];
+    const { protocol, servicePort } = parseDialledPort(dialled);
+    return (takeover?.addresses ?? []).map((virtualAddress): PortShares => {
+      const family = isIpv6(virtualAddress) ? 6 : 4;
+      const fits = (each: Endpoint) =>
+        each.family === family && each.protocol === protocol && each.servicePort === servicePort;
+      const own = new Map(members.map(([split, endpoints]) => [split, endpoints.filter(fits)]));
+      return { family, protocol, servicePort, virtualAddress, splits: shareOut(own) };
+    });
+  });
 }
 
 type Split = RenderedRoute["splits"][number];

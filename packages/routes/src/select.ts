@@ -23,7 +23,7 @@ export interface Selection {
  *
  * Outbounds keep their order, and duplicates share one result. The result does not depend on the
  * order of routes, sources, destinations or inbounds. Pass a RouteIndex when querying many
- * dataplanes.
+ * dataplanes. Followed routes are ignored: `FollowedRoutes` selects those.
  */
 export function select(
   dataplane: Dataplane,
@@ -40,6 +40,17 @@ export function select(
   return selected;
 }
 
+/** Returns the followed route that wins for a pod. Undefined if an authored route matches, or none. */
+export function selectFollowed(
+  inbounds: readonly Inbound[],
+  service: string,
+  index: RouteIndex,
+): Route | undefined {
+  const sources = new SourceRanks(inbounds);
+  if (mostSpecific(index, undefined, service, sources) !== undefined) return undefined;
+  return mostSpecific(index, undefined, service, sources, true);
+}
+
 /** Returns the default selection for a service that no route matches. */
 export function implicit(service: string): Selection {
   return { split: [{ weight: IMPLICIT_WEIGHT, tags: { [SERVICE_TAG]: service } }] };
@@ -50,12 +61,13 @@ function mostSpecific(
   mesh: string | undefined,
   service: string,
   sources: SourceRanks,
+  followed?: true,
 ): Route | undefined {
   let best: { readonly route: Route; readonly rank: Rank } | undefined;
   for (const list of index.candidates(mesh, service)) {
     for (const { route, destination, bound } of list) {
       if (best !== undefined && compareRank(bound, best.rank) < 0) break;
-      const source = sources.of(route);
+      const source = route.followed === followed ? sources.of(route) : undefined;
       if (source === undefined) continue;
       const rank = combineRank(source, destination);
       const order = best === undefined ? 1 : compareRank(rank, best.rank);

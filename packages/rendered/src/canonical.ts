@@ -58,7 +58,7 @@ export function empty(): Canonical<WorkloadPolicy> {
  * - Rules are sorted by id and routes by outbound, in byte order. Of duplicates, the last one wins.
  * - Peers are normalised. Peers, endpoints, ports and ICMP types are sorted and deduplicated.
  * - Splits are sorted by key. Splits with equal keys are merged: their weights add up (capped at
- *   2^32 - 1) and their endpoints are combined.
+ *   2^32 - 1), their endpoints are combined, and the first one's port counts.
  *
  * Nothing else is merged, and only ordered rules are validated. A `Canonical` policy is returned as
  * is. Any other is copied, never modified; if it is already in canonical form, that takes one pass
@@ -220,7 +220,7 @@ export function withEndpoints(
     outbound: route.outbound,
     route: route.route,
     splits: route.splits.map((split) =>
-      split.key === splitKey ? splitOf(split.key, split.weight, endpoints) : split,
+      split.key === splitKey ? splitOf(split, endpoints) : split,
     ),
     virtualAddressV4: route.virtualAddressV4,
     virtualAddressV6: route.virtualAddressV6,
@@ -229,8 +229,17 @@ export function withEndpoints(
   });
 }
 
-function splitOf(key: string, weight: number, endpoints: Canonical<string[]>) {
-  return sealMessage<RouteSplit>({ $typeName: "ringwall.v1.RouteSplit", key, weight, endpoints });
+function splitOf(
+  { key, weight, port }: Pick<RouteSplit, "key" | "weight" | "port">,
+  endpoints: Canonical<string[]>,
+): Canonical<RouteSplit> {
+  return sealMessage<RouteSplit>({
+    $typeName: "ringwall.v1.RouteSplit",
+    key,
+    weight,
+    endpoints,
+    ...(port !== undefined && { port: wellFormed(port) }),
+  });
 }
 
 function canonicalSplits(splits: readonly RouteSplit[]): Canonical<RouteSplit>[] {
@@ -241,10 +250,9 @@ function canonicalSplits(splits: readonly RouteSplit[]): Canonical<RouteSplit>[]
     const same = byKey.get(key);
     const joined =
       same === undefined
-        ? splitOf(key, split.weight, endpoints)
+        ? splitOf({ ...split, key }, endpoints)
         : splitOf(
-            key,
-            Math.min(same.weight + split.weight, U32_MAX),
+            { ...same, weight: Math.min(same.weight + split.weight, U32_MAX) },
             union(endpointSet(same.endpoints), endpoints, "endpoints"),
           );
     byKey.set(key, joined);

@@ -173,10 +173,11 @@ function plainManifest(body: WorkloadPolicy): Uint8Array {
       })),
       routes: body.outboundRoutes.map(({ splits, $typeName, ...head }) => ({
         ...head,
-        splits: splits.map(({ key, weight, endpoints }) => ({
+        splits: splits.map(({ key, weight, endpoints, port }) => ({
           key,
           weight,
           endpoints: ends(endpoints),
+          ...(port !== undefined && { port }),
         })),
       })),
     }),

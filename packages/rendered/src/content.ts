@@ -7,6 +7,7 @@ import {
   type OutboundRoute,
   PeerSetSchema,
   type ResolvedRule,
+  type RouteManifest,
   type RuleManifest,
   toHex,
   type WorkloadPolicy,
@@ -162,6 +163,18 @@ export function assembleManifest(
     };
     return pool?.intern(rule) ?? rule;
   };
+  const readRoute = (entry: RouteManifest): OutboundRoute => {
+    const route: OutboundRoute = {
+      ...entry,
+      $typeName: "ringwall.v1.OutboundRoute",
+      splits: entry.splits.map((split) => ({
+        ...split,
+        $typeName: "ringwall.v1.RouteSplit",
+        endpoints: getSet(toHex(split.endpoints), "endpoints"),
+      })),
+    };
+    return pool?.internRoute(route) ?? route;
+  };
   const policy = canonical({
     $typeName: "ringwall.v1.WorkloadPolicy",
     version,
@@ -172,23 +185,7 @@ export function assembleManifest(
       const rule: OrderedRule = { ...entry, $typeName: "ringwall.v1.OrderedRule", match };
       return pool?.internOrdered(rule) ?? rule;
     }),
-    outboundRoutes: manifest.routes.map(
-      (route): OutboundRoute => ({
-        $typeName: "ringwall.v1.OutboundRoute",
-        outbound: route.outbound,
-        route: route.route,
-        splits: route.splits.map((split) => ({
-          $typeName: "ringwall.v1.RouteSplit",
-          key: split.key,
-          weight: split.weight,
-          endpoints: getSet(toHex(split.endpoints), "endpoints"),
-        })),
-        virtualAddressV4: route.virtualAddressV4,
-        virtualAddressV6: route.virtualAddressV6,
-        ...(route.clusterService && { clusterService: route.clusterService }),
-        resetConnections: route.resetConnections,
-      }),
-    ),
+    outboundRoutes: manifest.routes.map(readRoute),
   });
   if (bodyDigest(policy) !== wanted) {
     throw new RenderedError(

@@ -99,7 +99,9 @@ function portText({ start, end }: PortRange): string {
 
 function describeRoute(route: OutboundRoute): string {
   const via = route.route === "" ? "(implicit)" : route.route;
-  const weights = route.splits.map((split) => split.weight).join(",");
+  const weights = route.splits
+    .map(({ weight, port }) => (port ? `${port}:${weight}` : weight))
+    .join(",");
   const endpoints = route.splits.reduce((sum, split) => sum + split.endpoints.length, 0);
   const cluster = route.clusterService ? ` clusterIP=${route.clusterService.addresses.join()}` : "";
   const resets = route.resetConnections ? " resetConnections" : "";

@@ -39,7 +39,7 @@ const BODY = { mode: 0x08, rule: 0x12, route: 0x1a, orderedRule: 0x22 };
 const ORDERED = { match: 0x0a };
 const RULE = { id: 0x0a, protocol: 0x10, port: 0x1a, peers: 0x22 };
 const ROUTE = { outbound: 0x0a, route: 0x12, addressV4: 0x1a, addressV6: 0x22, split: 0x2a };
-const SPLIT = { key: 0x0a, weight: 0x10, endpoints: 0x1a };
+const SPLIT = { key: 0x0a, weight: 0x10, endpoints: 0x1a, port: 0x22 };
 
 /** Two writers, because set digests are computed while the manifest is being written. */
 const writer = new WireWriter();
@@ -164,6 +164,7 @@ function writeRoute(route: OutboundRoute | RouteManifest): void {
     if (split.key !== "") writer.text(SPLIT.key, split.key);
     if (split.weight !== 0) writer.uint32(SPLIT.weight, split.weight);
     writeSetDigest(SPLIT.endpoints, split.endpoints, "endpoints");
+    if (split.port !== undefined) writer.text(SPLIT.port, split.port);
     writer.end(inner);
   }
   writeClusterService(writer, route.clusterService);

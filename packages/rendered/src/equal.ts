@@ -57,7 +57,11 @@ export function sameRouteHead(a: OutboundRoute, b: OutboundRoute): boolean {
     a.virtualAddressV6 === b.virtualAddressV6 &&
     a.resetConnections === b.resetConnections &&
     sameService(a.clusterService, b.clusterService) &&
-    sameList(a.splits, b.splits, (x, y) => x.key === y.key && x.weight === y.weight)
+    sameList(
+      a.splits,
+      b.splits,
+      (x, y) => x.key === y.key && x.weight === y.weight && x.port === y.port,
+    )
   );
 }
 
@@ -74,7 +78,8 @@ function sameOrderedRule(a: OrderedRule, b: OrderedRule): boolean {
   return sameOrderedRuleHead(a, b) && sameSet(matchOf(a).peerCidrs, matchOf(b).peerCidrs);
 }
 
-function sameRoute(a: OutboundRoute, b: OutboundRoute): boolean {
+/** True if two canonical routes are equal. */
+export function sameRoute(a: OutboundRoute, b: OutboundRoute): boolean {
   return (
     sameRouteHead(a, b) && sameList(a.splits, b.splits, (x, y) => sameSet(x.endpoints, y.endpoints))
   );

@@ -39,7 +39,9 @@ export { marshal, type Ordering, unmarshal, writeOrdering } from "./marshal.ts";
 export { writeResetConnections } from "./reset-connections.ts";
 export { RulePool } from "./rule-pool.ts";
 export {
+  FOLLOWED_ROUTES_LEVEL,
   hasOrderedRules,
+  isFollowedRoute,
   schemaLevelOf,
 } from "./schema-level.ts";
 export { knownDifference, setDifference } from "./set-difference.ts";

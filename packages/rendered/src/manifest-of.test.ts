@@ -25,7 +25,7 @@ it("describes and hashes a policy as the generated codec does", () => {
   fc.assert(property, { numRuns: 300 });
 });
 
-it("assembles equal policies with a pool of rules, and shares the rules", () => {
+it("assembles equal policies with a pool of rules, and shares the rules and routes", () => {
   const pool = new RulePool();
   const sets = new Map<string, Canonical<string[]>>();
   const getSet = (digest: string) => sets.get(digest) ?? peerSet([]);
@@ -37,7 +37,7 @@ it("assembles equal policies with a pool of rules, and shares the rules", () => 
       assembleManifest(manifestOf(whole), content(whole).digest, getSet, whole.version, pool);
     const [one, other] = [build(), build()];
     expect(one).toEqual(whole);
-    for (const list of ["inboundRules", "orderedRules"] as const) {
+    for (const list of ["inboundRules", "orderedRules", "outboundRoutes"] as const) {
       for (const [at, rule] of one[list].entries()) expect(other[list][at]).toBe(rule);
     }
   });

@@ -1,9 +1,12 @@
 import {
   type BodyManifest,
   fromHex,
+  memoize,
   type OrderedRule,
   type OrderedRuleManifest,
+  type OutboundRoute,
   type ResolvedRule,
+  type RouteManifest,
   type RuleManifest,
   type WorkloadPolicy,
 } from "@ringwall/wire";
@@ -14,24 +17,28 @@ import { matchOf } from "./ordered-rule.ts";
 const rules = new WeakMap<ResolvedRule, RuleManifest>();
 const orderedRules = new WeakMap<OrderedRule, OrderedRuleManifest>();
 
-/** Returns a policy's manifest. Do not modify it: policies that share a rule share its entry. */
+/** Returns a policy's manifest. Do not modify it: policies that share a rule or route share its entry. */
 export function manifestOf(policy: Canonical<WorkloadPolicy>): BodyManifest {
   return {
     $typeName: "ringwall.v1.BodyManifest",
     mode: policy.mode,
     rules: policy.inboundRules.map(describeRule),
     orderedRules: policy.orderedRules.map(describeOrderedRule),
-    routes: policy.outboundRoutes.map((route) => ({
-      ...route,
-      $typeName: "ringwall.v1.RouteManifest",
-      splits: route.splits.map((split) => ({
-        ...split,
-        $typeName: "ringwall.v1.SplitManifest",
-        endpoints: fromHex(digestOfSet(split.endpoints, "endpoints")),
-      })),
-    })),
+    routes: policy.outboundRoutes.map(describeRoute),
   };
 }
+
+const describeRoute = memoize(
+  (route: OutboundRoute): RouteManifest => ({
+    ...route,
+    $typeName: "ringwall.v1.RouteManifest",
+    splits: route.splits.map((split) => ({
+      ...split,
+      $typeName: "ringwall.v1.SplitManifest",
+      endpoints: fromHex(digestOfSet(split.endpoints, "endpoints")),
+    })),
+  }),
+);
 
 function describeRule(rule: ResolvedRule): RuleManifest {
   const known = rules.get(rule);

@@ -26,7 +26,7 @@ const NAMES = { interface: 0x42, domain: 0x4a };
 const RULE = { id: 0x0a, peer: 0x12, protocol: 0x18, port: 0x22 };
 const PORT = { start: 0x08, end: 0x10 };
 const ROUTE = { outbound: 0x0a, route: 0x12, split: 0x1a, addressV4: 0x22, addressV6: 0x2a };
-const SPLIT = { key: 0x0a, weight: 0x10, endpoint: 0x1a };
+const SPLIT = { key: 0x0a, weight: 0x10, endpoint: 0x1a, port: 0x22 };
 
 const writer = new WireWriter();
 
@@ -130,5 +130,6 @@ function writeSplit(split: RouteSplit): void {
   if (split.key !== "") writer.text(SPLIT.key, split.key);
   if (split.weight !== 0) writer.uint32(SPLIT.weight, split.weight);
   writer.texts(SPLIT.endpoint, split.endpoints);
+  if (split.port !== undefined) writer.text(SPLIT.port, split.port);
   writer.end(begun);
 }

@@ -97,8 +97,9 @@ const split = fc
     key: fc.constantFrom("service=demo/redis", "service=demo/redis,version=2", ""),
     weight: fc.constantFrom(0, 10, 90, 0xffff_ffff),
     endpoints: fc.array(endpointText, { maxLength: 25 }),
+    port: fc.constantFrom("", "", "", "tcp/80", "udp/53"),
   })
-  .map((init) => create(RouteSplitSchema, init));
+  .map(({ port, ...init }) => create(RouteSplitSchema, { ...init, ...(port && { port }) }));
 
 /** A route, rarely in canonical form. */
 export const route: fc.Arbitrary<OutboundRoute> = fc

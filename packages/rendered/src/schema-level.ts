@@ -1,8 +1,9 @@
+import type { OutboundRoute } from "@ringwall/wire";
 import type { PolicyInput } from "./canonical.ts";
 import type { DecisionRule } from "./decide/decide.ts";
 
 /** The highest schema level that this library reads. */
-export const SCHEMA_LEVEL = 5;
+export const SCHEMA_LEVEL = 6;
 
 /** The schema level of a policy with a route that takes over a ClusterIP. */
 export const CLUSTER_ROUTES_LEVEL = 4;
@@ -10,16 +11,26 @@ export const CLUSTER_ROUTES_LEVEL = 4;
 /** The schema level of a policy with a route that resets connections. */
 export const RESET_ROUTES_LEVEL = 5;
 
+/** The schema level of a policy with a split that is limited to one port. */
+export const FOLLOWED_ROUTES_LEVEL = 6;
+
 /**
- * Returns the schema level that a reader of this policy needs: 5 with a route that resets connections,
- * 4 with a route for a ClusterIP, 3 with interfaces or domains, 2 with other ordered rules, else 1.
+ * Returns the schema level that a reader of this policy needs: 6 with a followed route, 5 with a route that
+ * resets connections, 4 with a route for a ClusterIP, 3 with interfaces or domains, 2 with other ordered
+ * rules, else 1.
  */
 export function schemaLevelOf(policy: PolicyInput | undefined): number {
   const routes = policy?.outboundRoutes ?? [];
+  if (routes.some(isFollowedRoute)) return FOLLOWED_ROUTES_LEVEL;
   if (routes.some(({ resetConnections }) => resetConnections)) return RESET_ROUTES_LEVEL;
   if (routes.some(({ clusterService }) => clusterService !== undefined))
     return CLUSTER_ROUTES_LEVEL;
   return schemaLevelOfRules(policy?.orderedRules ?? []);
+}
+
+/** True if a route has splits that are translated from a cluster's TCPRoutes or UDPRoutes. */
+export function isFollowedRoute({ splits }: OutboundRoute): boolean {
+  return splits.some(({ port }) => port !== undefined);
 }
 
 /** Like `schemaLevelOf`, for the ordered rules of a policy, a manifest or a compiled ruleset. */

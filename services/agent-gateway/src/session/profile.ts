@@ -1,3 +1,4 @@
+import { FOLLOWED_ROUTES_LEVEL } from "@ringwall/rendered";
 import { GenerationalCache } from "@ringwall/streams";
 import { type EnforcedQuarantine, type Hello, NODE_ATTRIBUTE } from "@ringwall/wire";
 import { FACTS_LIMIT, QUARANTINES_LIMIT } from "../limits.ts";
@@ -5,6 +6,8 @@ import { FACTS_LIMIT, QUARANTINES_LIMIT } from "../limits.ts";
 /** The build and host information from an agent's Hello. */
 export interface Profile {
   readonly schemaLevel: number;
+  /** True if the agent takes guests, but the cluster's routes would freeze their policies. */
+  readonly isOldHost?: true;
   readonly version: string;
   /** True for the agent of a node that can join again by itself. */
   readonly rejoins: boolean;
@@ -31,7 +34,15 @@ export function profileOf(hello: Hello): Profile {
     .map(({ $typeName, ruleId, prefix }) => ({ $typeName, ruleId, prefix }));
   const facts = JSON.stringify(said).length > FACTS_LIMIT ? essentialFacts(said) : said;
   const rejoins = inventory?.attributes[NODE_ATTRIBUTE.rejoins] === "true";
-  const profile = { schemaLevel, version: agentVersion.slice(0, 64), rejoins, facts, quarantines };
+  const isOldHost = hello.guests !== undefined && schemaLevel < FOLLOWED_ROUTES_LEVEL;
+  const profile = {
+    schemaLevel,
+    version: agentVersion.slice(0, 64),
+    rejoins,
+    facts,
+    quarantines,
+    ...(isOldHost && { isOldHost }),
+  };
   const text = JSON.stringify(profile);
   const known = profiles.get(text);
   if (known === undefined) profiles.set(text, profile);

@@ -170,6 +170,7 @@ export class ReportForwarder {
       existingOnly: registered === undefined,
       ...(namespace !== undefined && { container: inventory.container, namespace }),
       host: member.link?.agent.workload ?? "",
+      ...(member.link === undefined && member.agent.profile.isOldHost && { hasOldAgent: true }),
     };
     const answer = yield* attempt(callService(names, "workload.report", report, { partition }));
     if (answer instanceof EffectFailed) return { code: "unavailable", problem: "", revision: 0n };

@@ -33,6 +33,7 @@ describe("RecordInterner", () => {
       silence: 1,
       check: {},
       hasRowChecks: true,
+      hasOldAgent: true,
       endpointProblem: "x",
       confirmId: 1n,
       allowedServices: { patterns: ["shop/*"] },

@@ -206,6 +206,7 @@ function applyInventory(
     record.allowedServices = existing.allowedServices;
   if (leased && existing?.silence !== undefined) record.silence = existing.silence;
   if (fromAgent && request.confirmId !== undefined) record.confirmId = request.confirmId;
+  if (fromAgent ? request.hasOldAgent : existing?.hasOldAgent) record.hasOldAgent = true;
   return { record, problems: [...services.problems, ...addresses.problems] };
 }
 
@@ -221,6 +222,7 @@ function applyLiveness(
     presence: presenceOf(Presence.LIVE, request.draining),
     draining: request.draining,
     confirmId: request.confirmId,
+    hasOldAgent: request.hasOldAgent,
     leased: true,
     timeUnixMs: BigInt(context.wallMs),
   };

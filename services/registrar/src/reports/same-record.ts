@@ -37,6 +37,7 @@ export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
     a.silence === b.silence &&
     a.endpointProblem === b.endpointProblem &&
     a.confirmId === b.confirmId &&
+    a.hasOldAgent === b.hasOldAgent &&
     a.hasRowChecks === b.hasRowChecks &&
     a.check?.failure === b.check?.failure &&
     a.check?.passing.join() === b.check?.passing.join() &&

@@ -26,12 +26,21 @@ const MAX_DEPARTED = 65_536;
 
 const NO_PATHS: Paths = new Map();
 
+/** The sockets of one set that a later set lacks. */
+const departures = memoize((was: ReadonlySet<string>) =>
+  memoize((now: ReadonlySet<string>) => [...was].filter((socket) => !now.has(socket))),
+);
+
 /** Keeps the sockets of one protocol from sending to endpoints that have left. Calls must not overlap. */
 export class SocketMover {
   readonly #conntrack: readonly string[];
   readonly #protocol: keyof typeof STATES;
   readonly #identify: Identify;
-  readonly #pathsOf = memoize((routes: Routes) => this.#listPaths(routes));
+  /** Callers share their equal routes, and so the sets of sockets. */
+  readonly #pathsOfRoute = memoize((route: OutboundRoute) => this.#listPaths(route));
+  readonly #pathsOf = memoize(
+    (routes: Routes): Paths => new Map(routes.flatMap((route) => [...this.#pathsOfRoute(route)])),
+  );
   #paths: ReadonlyMap<string, Paths> = new Map();
   /** By caller: the addresses and ports that it can no longer dial, and whose entries may be left. */
   readonly #lost = new Map<string, Set<string>>();
@@ -124,7 +133,8 @@ export class SocketMover {
         const kept = now.get(dialled);
         if (kept === undefined)
           this.#lost.set(name, (this.#lost.get(name) ?? new Set<string>()).add(dialled));
-        for (const socket of [...sockets].filter((each) => !kept?.has(each))) {
+        if (kept === sockets) continue;
+        for (const socket of kept ? departures(sockets)(kept) : sockets) {
           this.#departed.add(pathKey(name, dialled, socket));
           this.#isDue = true;
         }
@@ -133,23 +143,22 @@ export class SocketMover {
     this.#paths = next;
   }
 
-  #listPaths(routes: Routes): Paths {
-    const isOwn = (endpoint: string) => endpoint.startsWith(`${this.#protocol}/`);
-    const ports = routes
-      .filter(({ splits }) => splits.some(({ endpoints }) => endpoints.some(isOwn)))
-      .flatMap((route) => {
-        const own = portsOf(route).filter(({ protocol }) => protocol === this.#protocol);
-        return [...own, ...clusterPortsOf(route, own)];
-      });
+  #listPaths(route: OutboundRoute): Paths {
+    const isOwn = (text = "") => text.startsWith(`${this.#protocol}/`);
+    if (!route.splits.some(({ endpoints, port }) => isOwn(port) || endpoints.some(isOwn)))
+      return NO_PATHS;
+    const virtual = portsOf(route);
     return new Map(
-      ports.map(({ virtualAddress, servicePort, splits }) => [
-        socketOf(virtualAddress, servicePort),
-        new Set(
-          splits
-            .flatMap(({ endpoints }) => endpoints)
-            .map(({ address, port }) => socketOf(address, port)),
-        ),
-      ]),
+      [...virtual, ...clusterPortsOf(route, virtual)]
+        .filter(({ protocol }) => protocol === this.#protocol)
+        .map(({ virtualAddress, servicePort, splits }) => [
+          socketOf(virtualAddress, servicePort),
+          new Set(
+            splits
+              .flatMap(({ endpoints }) => endpoints)
+              .map(({ address, port }) => socketOf(address, port)),
+          ),
+        ]),
     );
   }
 }

@@ -1,6 +1,6 @@
 /** The chains of one route. Hosts and guests share them, and differ in how packets get there. */
 import { parseV4, parseV6 } from "@ringwall/addresses";
-import { type Chain, inexpressible, L4, toNftComment } from "@ringwall/nftables";
+import { type Chain, inexpressible, L4, regularChain, toNftComment } from "@ringwall/nftables";
 import { type Endpoint, type PortShares, socketText } from "@ringwall/routes";
 import type { OutboundRoute } from "@ringwall/wire";
 import { handOver, ownEndpointsOf } from "./own-endpoints.ts";
@@ -27,20 +27,26 @@ export interface RouteChains {
 }
 
 /**
- * Compiles the chains that DNAT new connections to an endpoint, with the shares of `portShares`. Their
+ * Compiles the chains that DNAT new connections to an endpoint, with the shares of `ports`. Their
  * names start with `prefix`. Throws AgentError `policy-not-expressible`.
  *
  * Only a connection's first packet traverses these chains and conntrack handles the rest, so a
  * route change does not affect existing connections.
  */
-export function compileRoute(prefix: string, route: OutboundRoute, host: OwnHost): RouteChains {
+export function compileRoute(
+  prefix: string,
+  route: OutboundRoute,
+  host: OwnHost,
+  ports: readonly PortShares[] = portsOf(route),
+): RouteChains {
   checkVirtualAddresses(route);
-  const ports = portsOf(route);
   const nameOf = ({ protocol, servicePort, family }: Omit<PortShares, "splits">) =>
     `${prefix}_${protocol}_${servicePort}_${NFT_FAMILY[family]}`;
+  // ClusterIPs of one family share their chains.
+  const distinct = new Map(ports.map((port) => [nameOf(port), port]));
   return {
     ports,
-    chains: ports.flatMap((port) => portChains(nameOf(port), port, host)),
+    chains: [...distinct].flatMap(([name, port]) => portChains(name, port, host)),
     ownEndpoints: ownEndpointsOf(ports, host.isOwn),
     entry(port) {
       const { virtualAddress, protocol, servicePort, family } = port;
@@ -57,6 +63,9 @@ export function rejections(match: string): string[] {
     `${match} counter reject with icmpx type port-unreachable comment "no endpoint"`,
   ];
 }
+
+/** The rules that refuse every call. */
+export const REJECTIONS: readonly string[] = rejections("").map((rule) => rule.trim());
 
 /** Any other address could belong to a real host, and a route must not capture its traffic. */
 function checkVirtualAddresses(route: OutboundRoute): void {
@@ -81,6 +90,7 @@ function portChains(name: string, { splits }: PortShares, host: OwnHost): Chain[
 }
 
 function endpointChains(name: string, endpoints: readonly Endpoint[], host: OwnHost): Chain[] {
+  if (endpoints.length === 0) return [regularChain(name, REJECTIONS)];
   const translation = (endpoint: Endpoint) =>
     host.isOwn(endpoint.address)
       ? handOver(endpoint, host.label?.(endpoint))

@@ -8,14 +8,15 @@ import {
   GUEST_HOOKS,
   regularChain,
 } from "@ringwall/nftables";
+import { isFollowedRoute } from "@ringwall/rendered";
 import { type Endpoint, VIRTUAL_V6_CIDR } from "@ringwall/routes";
-import { memoize, type OutboundRoute, toHex } from "@ringwall/wire";
+import { memoize, type OutboundRoute, type RouteManifest, toHex } from "@ringwall/wire";
 import { ownAddressTest } from "../../host-table/own-endpoints.ts";
 import {
   compileRoute,
   type OwnHost,
+  REJECTIONS,
   type RouteChains,
-  rejections,
 } from "../../host-table/route-chains.ts";
 import { clusterPortsOf } from "../../host-table/route-shares.ts";
 import type { GuestBody } from "../guest.ts";
@@ -24,10 +25,7 @@ import { UNLESS_LEASED } from "./cluster-lease.ts";
 import { labelForHost, OWN_HOST_CHAINS } from "./own-host.ts";
 
 const HASH_LENGTH = 16;
-const UNROUTED = regularChain(
-  "unrouted",
-  rejections("").map((rule) => rule.trim()),
-);
+const UNROUTED = regularChain("unrouted", REJECTIONS);
 
 const BASE_CHAINS = [
   natChain(
@@ -44,16 +42,26 @@ const BASE_CHAINS = [
   ),
 ];
 
+/** Bodies share their equal routes, so each is hashed once. */
+const routeKey = memoize(({ splits, ...route }: RouteManifest): string =>
+  digestOf([
+    route,
+    splits.map(({ key, weight, endpoints, port }) => [key, weight, toHex(endpoints), port]),
+  ]),
+);
+
 /** For each of a body's routes, a key that is equal only for equal routes. */
 export const routeKeys = memoize(({ manifest }: GuestBody): readonly string[] =>
-  manifest.routes.map(({ splits, ...route }) =>
-    digestOf([route, splits.map(({ key, weight, endpoints }) => [key, weight, toHex(endpoints)])]),
-  ),
+  manifest.routes.map(routeKey),
 );
 
 /** A route's chains, and their common prefix. */
-interface NamedRoute extends RouteChains {
+interface NamedRoute extends Pick<RouteChains, "chains" | "ownEndpoints"> {
   readonly name: string;
+  readonly virtualAddresses: readonly string[];
+  /** The rules that lead into the chains from the virtual addresses, and from the ClusterIPs. */
+  readonly virtualRules: readonly string[];
+  readonly clusterRules: readonly string[];
 }
 
 /**
@@ -88,12 +96,11 @@ export class CallerChains {
    */
   add(body: GuestBody): string | undefined {
     const keys = routeKeys(body);
-    const routes = body.policy.outboundRoutes.map((route, at) => ({
-      route,
-      compiled: this.#compile(keys[at] ?? "", route),
-    }));
+    const routes = body.policy.outboundRoutes.map((route, at) =>
+      this.#compile(keys[at] ?? "", route),
+    );
     if (routes.length === 0) return undefined;
-    const name = `caller_${digestOf(routes.map(({ compiled }) => compiled.name))}`;
+    const name = `caller_${digestOf(routes.map((route) => route.name))}`;
     if (!this.#callers.has(name)) this.#callers.set(name, regularChain(name, callerRules(routes)));
     return name;
   }
@@ -115,23 +122,37 @@ export class CallerChains {
     for (let version = 2; this.#names.has(name); version += 1)
       name = `${name.split("_v")[0]}_v${version}`;
     const former = this.#former?.get(key);
-    const compiled =
-      former?.name === name ? former : { ...compileRoute(name, route, this.#host), name };
+    const compiled = former?.name === name ? former : compileNamed(name, route, this.#host);
     this.#names.add(name);
     this.#routes.set(key, compiled);
     return compiled;
   }
 }
 
+/** The splits of a followed route get chains of their own, because they do not apply to its name. */
+function compileNamed(name: string, route: OutboundRoute, host: OwnHost): NamedRoute {
+  const virtual = compileRoute(name, route, host);
+  const taken = clusterPortsOf(route, virtual.ports);
+  const followed = isFollowedRoute(route)
+    ? compileRoute(`${name}_cluster`, route, host, taken)
+    : undefined;
+  return {
+    name,
+    chains: [...virtual.chains, ...(followed?.chains ?? [])],
+    ownEndpoints: [...virtual.ownEndpoints, ...(followed?.ownEndpoints ?? [])],
+    virtualAddresses: [route.virtualAddressV4, route.virtualAddressV6].filter(Boolean),
+    virtualRules: virtual.ports.map(virtual.entry),
+    clusterRules: taken.map((followed ?? virtual).entry),
+  };
+}
+
 /** A call to a ClusterIP that no rule takes leaves the chain, and is kube-proxy's. */
-function callerRules(routes: readonly { route: OutboundRoute; compiled: RouteChains }[]): string[] {
-  const virtual = routes.flatMap(({ route }) => [route.virtualAddressV4, route.virtualAddressV6]);
-  const cluster = routes.flatMap(({ route, compiled }) =>
-    clusterPortsOf(route, compiled.ports).map(compiled.entry),
-  );
+function callerRules(routes: readonly NamedRoute[]): string[] {
+  const virtual = routes.flatMap(({ virtualAddresses }) => virtualAddresses);
+  const cluster = routes.flatMap(({ clusterRules }) => clusterRules);
   return [
-    ...routes.flatMap(({ compiled }) => compiled.ports.map(compiled.entry)),
-    ...[...virtual.filter(Boolean), VIRTUAL_V6_CIDR].map(
+    ...routes.flatMap(({ virtualRules }) => virtualRules),
+    ...[...virtual, VIRTUAL_V6_CIDR].map(
       (address) =>
         `${familyOf(address)} daddr ${address} goto ${UNROUTED.name} comment "no endpoint"`,
     ),

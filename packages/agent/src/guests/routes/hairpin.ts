@@ -1,20 +1,18 @@
 import { parseEndpoint } from "@ringwall/routes";
-import { memoize } from "@ringwall/wire";
+import { memoize, type OutboundRoute } from "@ringwall/wire";
 import { prefixMatcher } from "../bindings.ts";
 import type { HostNetwork } from "../gaps/link-gaps.ts";
-import type { GuestBody } from "../guest.ts";
 import type { GuestBinding, GuestTable } from "../guest-backend.ts";
 import { isGuestPort, type Link, listLinks, turnOnHairpin } from "../ports/ip-tool.ts";
 
-const endpointAddresses = memoize(({ policy }: GuestBody): ReadonlySet<string> => {
-  const endpoints = policy.outboundRoutes.flatMap(({ splits }) =>
-    splits.flatMap((split) => split.endpoints),
-  );
+const endpointAddresses = memoize(({ splits }: OutboundRoute): ReadonlySet<string> => {
+  const endpoints = splits.flatMap((split) => split.endpoints);
   return new Set(endpoints.map((text) => parseEndpoint(text).address));
 });
 
 function picksItself(address: string, { rules }: GuestBinding): boolean {
-  return typeof rules === "object" && endpointAddresses(rules).has(address);
+  const routes = typeof rules === "object" ? rules.policy.outboundRoutes : [];
+  return routes.some((route) => endpointAddresses(route).has(address));
 }
 
 /**

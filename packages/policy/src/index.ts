@@ -18,6 +18,7 @@ export {
   NODE_LABEL,
   NODE_LABEL_PREFIX,
   OVERFLOW_LABEL,
+  ZONE_LABEL,
 } from "./cluster/labels.ts";
 export { projectsRuleset, withNewPodDecision } from "./cluster/marker-ruleset.ts";
 export {
@@ -41,9 +42,17 @@ export {
   essentialServiceMessage,
   hasClusterRoutes,
   isHostedPod,
+  readClusterServices,
   storedServices,
   WELL_KNOWN_SERVICES,
 } from "./cluster/services.ts";
+export {
+  isReservedAddress,
+  type SliceRow,
+  sliceRows,
+  unknownSlicesMessage,
+} from "./cluster/slice-rows.ts";
+export type { EndpointSliceSpec, SliceEndpointSpec } from "./cluster/slice-spec.ts";
 export {
   CLUSTER_FORMAT,
   isIntact,

@@ -5,6 +5,7 @@
 import type { ServicePortMapping } from "@ringwall/endpointmeta";
 import type { Route } from "@ringwall/routes";
 import type { PublishedPort } from "@ringwall/wire";
+import type { EndpointSliceSpec, UnknownSlices } from "./cluster/slice-spec.ts";
 
 /** Authored selector. `@ringwall/labels` describes its keys. Empty matches nothing. */
 export type SelectorSpec = Readonly<Record<string, readonly string[]>>;
@@ -171,6 +172,13 @@ export interface ClusterServiceSpec {
   readonly ports: readonly string[];
   readonly hasSessionAffinity?: true;
   readonly hasLocalTrafficPolicy?: true;
+  /** From `trafficDistribution`. A Service that prefers the node prefers the zone next. */
+  readonly prefers?: "node" | "zone";
+  /** Set if kube-proxy may follow hints that do not come from `trafficDistribution`. */
+  readonly hasTopologyHints?: true;
+  /** Its hand-written slices. A Service without a selector has this field or `unknownSlices`. */
+  readonly slices?: readonly EndpointSliceSpec[];
+  readonly unknownSlices?: UnknownSlices;
   /** Set if Ringwall depends on the Service, so that no route may take it over. */
   readonly essential?: "api-server" | "dns" | "ringwall";
 }
@@ -303,6 +311,8 @@ export interface RowSpec {
   readonly passing?: readonly string[];
   /** Set while this service is drained by itself. */
   readonly isDrained?: true;
+  /** Set for a pod that is being deleted but still serves. */
+  readonly isTerminating?: true;
 }
 
 /** A port of a host that leads to one of its guests. */
@@ -335,6 +345,8 @@ export interface WorkloadSpec {
   readonly local?: LocalSpec;
   /** The id of the workload that this one runs on, if it is a guest. */
   readonly host?: string;
+  /** The id of a serving pod's node, if that is not its `host`. */
+  readonly node?: string;
   /** Set if the guest stands for containers. `namespace` is the one that its rows were accepted for. */
   readonly container?: { readonly project: string; readonly namespace: string };
   readonly rows: readonly RowSpec[];

@@ -1,4 +1,4 @@
-import type { ServicePortMapping } from "@ringwall/endpointmeta";
+import { DEFAULT_WEIGHT, type ServicePortMapping } from "@ringwall/endpointmeta";
 import {
   type ClusterPort,
   type EndpointRow,
@@ -54,6 +54,9 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
     presence: presenceName(record.presence),
     enforced: record.enforced,
     ...(record.host !== "" && { host: record.host }),
+    ...(record.rows.length > 0 &&
+      record.host === "" &&
+      record.node !== "" && { node: record.node }),
     ...(container && { container: { project: container.project, namespace } }),
     ...(bridgeAddresses.length > 0 && { bridgeAddresses }),
     ...(record.rows.length > 0 && healthOf(record)),
@@ -92,9 +95,19 @@ function rowSpecs({ rows, clusterPorts }: WorkloadRecord): WorkloadSpec["rows"] 
       ...servicePortsOf(row, mapped),
       ...(row.check && { passing: row.check.passing.slice() }),
       ...(row.drainedWeight !== undefined && { isDrained: true as const }),
+      ...terminationOf(row, mapped),
     }));
   const hasAddress = rows.some(({ address, check }) => address !== "" || check !== undefined);
   return hasAddress ? convert() : rowLists.get(JSON.stringify([rows, mapped]), convert);
+}
+
+/** A pod that another Service publishes is not draining, so its row is withheld by the weight 0. */
+function terminationOf(
+  { service, weight }: EndpointRow,
+  clusterPorts: readonly ClusterPort[],
+): Partial<Pick<RowSpec, "isTerminating" | "weight">> {
+  const serves = clusterPorts.some((each) => each.service === service && each.terminatingPort);
+  return serves ? { isTerminating: true, weight: weight || DEFAULT_WEIGHT } : {};
 }
 
 /** Adds to a pod's own mappings the ports of its Service, unless the pod itself serves that number. */
@@ -105,9 +118,10 @@ function servicePortsOf(
   const serves = (protocol: Protocol, port: number) =>
     port in row.portClasses &&
     protocol === (row.portClasses[port] === PortClass.UDP ? Protocol.UDP : Protocol.TCP);
-  const own = clusterPorts.filter(
-    ({ service, targetPort }) => service === row.service && targetPort,
-  );
+  const own = clusterPorts
+    .filter(({ service }) => service === row.service)
+    .map((each) => ({ ...each, targetPort: each.terminatingPort ?? each.targetPort }))
+    .filter(({ port, targetPort }) => targetPort !== 0 && targetPort !== port);
   const ambiguousPorts = own.flatMap(({ protocol, port }) => (serves(protocol, port) ? port : []));
   // Of two mappings for one port, the later one counts.
   const servicePorts: ServicePortMapping[] = [

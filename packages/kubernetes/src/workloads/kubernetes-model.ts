@@ -8,6 +8,7 @@ import { type Pod, readPod } from "./pod.ts";
 import { podLabels } from "./pod-labels.ts";
 import { podReport } from "./pod-report.ts";
 import { readService, type Service, selects } from "./service.ts";
+import { ServiceSlices } from "./service-slices.ts";
 import { hasTruncatedId, nodeWorkloadId, podWorkloadId } from "./workload-id.ts";
 
 /** Maximum tombstones per kind. They stop a late event from resurrecting a deleted object. */
@@ -58,6 +59,7 @@ export class KubernetesModel {
   readonly #reports = new Map<string, ReportWorkloadRequest>();
   readonly #dirty = new Set<string>();
   readonly #problems = new Map<string, KubernetesProblem>();
+  readonly #slices = new ServiceSlices();
   #routing: readonly ClusterServiceSpec[] | undefined;
 
   constructor(options: ModelOptions = {}) {
@@ -125,6 +127,18 @@ export class KubernetesModel {
     for (const item of items) this.put(item);
   }
 
+  /** Takes the list of hand-written EndpointSlices. `undefined`, as at first, means that they are unread. */
+  replaceSlices(items: readonly unknown[] | undefined): void {
+    this.#slices.replace(items);
+    this.#routing = undefined;
+  }
+
+  /** Applies a change of one EndpointSlice after that list. */
+  updateSlice(value: unknown, isDeleted: boolean): void {
+    this.#slices.update(value, isDeleted);
+    this.#routing = undefined;
+  }
+
   /** True if `takeChanges` has workloads left to check. */
   get hasChanges(): boolean {
     return this.#dirty.size > 0;
@@ -171,7 +185,7 @@ export class KubernetesModel {
 
   /** Returns all services. It is the same list until one of them changes. */
   services(): readonly ClusterServiceSpec[] {
-    this.#routing ??= Array.from(this.#services.values(), ({ routing }) => routing);
+    this.#routing ??= this.#slices.describe([...this.#services.values()]);
     return this.#routing;
   }
 

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { isServiceKey } from "@ringwall/endpointmeta";
+import { isServiceKey, WEIGHT_ANNOTATION } from "@ringwall/endpointmeta";
 import {
   type ClusterPort,
   ClusterPortSchema,
@@ -34,9 +34,10 @@ const latestShared = new WeakMap<PodLabels, SharedReport>();
 /**
  * Builds the report for an unfinished pod, given the services that select it. A pod that is not ready
  * or is being deleted stays a peer, but is an endpoint only of services that set
- * `publishNotReadyAddresses`; without such a service it is draining. A host-network pod serves at
- * its node's address but is not a peer, because allowing that address would allow everything on
- * the node. It is not a guest either: the node's own policy covers it.
+ * `publishNotReadyAddresses`; without such a service it is draining. While it is being deleted but
+ * still ready, its `clusterPorts` say so, and routes use it as a last resort. A host-network pod
+ * serves at its node's address but is not a peer, because allowing that address would allow everything
+ * on the node. It is not a guest either: the node's own policy covers it.
  *
  * The reports of replicas share their lists and maps, so they must not be modified.
  */
@@ -47,7 +48,7 @@ export function podReport(
 ): ReportWorkloadRequest {
   const isReady = pod.ready && !pod.deleting;
   const labels = podLabels(pod);
-  const state = JSON.stringify([isReady, options.strict, ownAnnotations(pod)]);
+  const state = JSON.stringify([pod.ready, pod.deleting, options.strict, ownAnnotations(pod)]);
   let shared = latestShared.get(labels);
   if (shared?.state !== state || !isSameList(shared.services, services)) {
     shared = { state, services, report: sharedReport(pod, services, isReady, options.strict) };
@@ -127,15 +128,20 @@ function serviceKeys(pod: Pod, services: readonly Service[]): string[] {
 function clusterPorts(pod: Pod, service: Service, isReady: boolean): ClusterPort[] {
   if (service.clusterIps.length === 0) return [];
   const valid = (port = 0) => (Number.isInteger(port) && port > 0 && port <= 65_535 ? port : 0);
-  return service.ports.map((port) =>
-    create(ClusterPortSchema, {
+  const isPublished = isReady || service.publishesNotReady;
+  const hasWeight = Number(pod.annotations[WEIGHT_ANNOTATION] ?? 1) > 0;
+  const isTerminating = !isPublished && pod.ready && hasWeight;
+  return service.ports.map((port) => {
+    const target = valid(targetOf(port, pod));
+    return create(ClusterPortSchema, {
       service: keyOf(service),
       addresses: [...service.clusterIps],
       protocol: parseProtocol(port.protocol) ?? Protocol.UNSPECIFIED,
       port: valid(port.port),
-      targetPort: isReady || service.publishesNotReady ? valid(targetOf(port, pod)) : 0,
-    }),
-  );
+      targetPort: isPublished ? target : 0,
+      ...(isTerminating && target > 0 && port.protocol !== "SCTP" && { terminatingPort: target }),
+    });
+  });
 }
 
 function keyOf({ namespace, name }: Service): string {

@@ -63,9 +63,24 @@ export function readService(value: Json): Service | undefined {
         .sort(),
       ...(spec.sessionAffinity === "ClientIP" && { hasSessionAffinity: true }),
       ...(spec.internalTrafficPolicy === "Local" && { hasLocalTrafficPolicy: true }),
+      ...topologyOf(spec, stringMap(asObject(value.metadata).annotations)),
       ...(essential && { essential }),
     },
   };
+}
+
+/** As in Kubernetes, the annotation wins over the field, and its older name over its newer one. */
+function topologyOf(
+  { trafficDistribution }: Json,
+  annotations: Readonly<Record<string, string>>,
+): Pick<ClusterServiceSpec, "prefers" | "hasTopologyHints"> {
+  const mode =
+    annotations["service.kubernetes.io/topology-aware-hints"] ??
+    annotations["service.kubernetes.io/topology-mode"];
+  if (mode === "Auto" || mode === "auto") return { hasTopologyHints: true };
+  if (trafficDistribution === "PreferSameNode") return { prefers: "node" };
+  const isZone = trafficDistribution === "PreferSameZone" || trafficDistribution === "PreferClose";
+  return isZone ? { prefers: "zone" } : {};
 }
 
 function essentialOf(

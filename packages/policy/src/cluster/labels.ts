@@ -17,3 +17,6 @@ export const NODE_LABEL = "kubernetes.io/role/node";
  * such as `app=db`, so without the prefix it could match rules that are meant for other workloads.
  */
 export const NODE_LABEL_PREFIX = "kubernetes.io/node/";
+
+/** Label that carries a node's zone. */
+export const ZONE_LABEL: string = `${NODE_LABEL_PREFIX}topology.kubernetes.io/zone`;

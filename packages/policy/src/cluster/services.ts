@@ -45,20 +45,35 @@ export function storedServices(services: readonly ClusterServiceSpec[]): StoredR
   return storedText(JSON.stringify(services));
 }
 
-/** Adds the stored Services that routes with `clusterIP` name. */
+/** Adds the stored Services that routes with `clusterIP` name, as a destination or in a split. */
 export function withClusterServices(
   configuration: Configuration,
-  { index, rulesets }: StoredClusterPolicies,
+  stored: StoredClusterPolicies,
 ): Configuration {
   if (!hasClusterRoutes(configuration)) return configuration;
-  const pages = (index?.servicePages?.digests ?? []).map((digest) => decode(rulesets.get(digest)));
-  const names = clusterRoutesOf(configuration.routes).flatMap(({ destinations }) =>
-    destinations.flatMap((tags) => serviceOf(tags) ?? []),
+  const names = clusterRoutesOf(configuration.routes)
+    .flatMap(({ destinations, split }) => [...destinations, ...split.map(({ tags }) => tags)])
+    .flatMap((tags) => serviceOf(tags) ?? []);
+  return { ...configuration, clusterServices: readClusterServices(stored, new Set(names)) };
+}
+
+/** Returns the stored Services with these names, or all of them. */
+export function readClusterServices(
+  { index, rulesets }: StoredClusterPolicies,
+  names?: Iterable<string>,
+): ClusterServiceSpec[] {
+  const digests = index?.servicePages?.digests ?? [];
+  const pages = digests.flatMap((digest) => decode(rulesets.get(digest)) ?? []);
+  const services = names
+    ? [...names].flatMap((name) => pages.flatMap((page) => page.get(name) ?? []))
+    : pages.flatMap((page) => [...page.values()]);
+  // An older registrar reads no slices, and says only in the index which Services may have some.
+  const selectorless = new Set(Object.values(index?.selectorlessServices ?? {}));
+  return services.map((service) =>
+    selectorless.has(service.name) && !service.slices && !service.unknownSlices
+      ? { ...service, unknownSlices: "unread" }
+      : service,
   );
-  const clusterServices = [...new Set(names)].flatMap((name) =>
-    pages.flatMap((page) => page?.get(name) ?? []),
-  );
-  return { ...configuration, clusterServices };
 }
 
 /** Returns what a route may take over from kube-proxy, if anything. */

@@ -4,9 +4,17 @@ import { type EndpointExclusion, Isolation } from "../quarantine/isolation.ts";
 import type { EffectiveWorkload } from "./effective.ts";
 
 /** The states in which routes may use an endpoint, from the most to the least likely to work. */
-export const HEALTHS = ["healthy", "stopped", "silent", "failing", "expired"] as const;
+export const HEALTHS = [
+  "healthy",
+  "terminating",
+  "stopped",
+  "silent",
+  "failing",
+  "expired",
+] as const;
 
 /**
+ * - `terminating`: its pod is being deleted, but still serves.
  * - `stopped`: its agent has just stopped, as it does for a restart.
  * - `silent`: its agent sends no heartbeats.
  * - `failing`: its health check fails.
@@ -26,6 +34,7 @@ export type EndpointState =
   | Health
   | EndpointExclusion
   | LocalExclusion
+  | "reserved-address"
   | "weight-zero"
   | "draining"
   | "removed";
@@ -49,6 +58,7 @@ export function endpointState(
   const exclusion = isolation.exclusion(spec, row, address);
   if (exclusion !== undefined) return exclusion;
   if (row.weight === 0) return "weight-zero";
+  if (row.isTerminating && spec.presence !== "expired") return "terminating";
   if (spec.presence === "draining" || row.isDrained) return "draining";
   if (spec.presence === "expired") return spec.mayReturn ? "expired" : "removed";
   if ((row.passing ?? spec.passing)?.includes(address) === false) return "failing";

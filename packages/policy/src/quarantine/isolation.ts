@@ -62,7 +62,12 @@ export class Isolation {
     if (this.workloads.size === 0) return undefined;
     if (this.workloads.has(spec.id)) return "quarantined";
     if (spec.host !== undefined && this.workloads.has(spec.host)) return "host-quarantined";
-    return this.addresses.has(packetCidr(address)) ? "address-quarantined" : undefined;
+    return this.denies(address) ? "address-quarantined" : undefined;
+  }
+
+  /** True if all hosts deny a bare address. */
+  denies(address: string): boolean {
+    return this.addresses.has(packetCidr(address));
   }
 }
 

@@ -458,7 +458,7 @@ describe("pods that a list lacks", () => {
     cluster.forbidden.clear();
     cluster.put({ kind: "Namespace", metadata: { name: "lab" } });
     await startAdapter();
-    await eventually("the first list", () => reads() === 1 && cluster.watches === 5);
+    await eventually("the first list", () => reads() === 1 && cluster.watches === 6);
     // This report waits for its namespace. The next pod shows that the adapter has read it.
     cluster.put(pod("a"));
     cluster.put(podJson({ namespace: "lab", name: "x", labels: {}, ips: [] }));

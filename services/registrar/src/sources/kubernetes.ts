@@ -17,6 +17,7 @@ import {
   readLocalRegistered,
 } from "./registered-workloads.ts";
 import { RegistryWriter, type WriteResult } from "./registry-writer.ts";
+import { SliceFeed } from "./slice-feed.ts";
 import type { StartupTaintDeps } from "./startup-taint.ts";
 import { UnchangedPods } from "./unchanged-pods.ts";
 
@@ -98,6 +99,7 @@ class KubernetesSync {
   /** Every write of a pod goes through it, so that pods and policies change in a safe order. */
   readonly #writer: PolicySync;
   readonly #quarantines: QuarantineEvents;
+  readonly #slices: SliceFeed;
   readonly #unlisted = new Set<Kind>(KINDS);
   readonly #unwatched = new Set<Kind>(KINDS);
   readonly #registry: RegistryWriter;
@@ -114,6 +116,7 @@ class KubernetesSync {
     this.#deps = deps;
     this.#signal = signal;
     this.#quarantines = new QuarantineEvents(deps);
+    this.#slices = new SliceFeed(this.#model, deps.log);
     this.#identity = new ClusterIdentity(deps.cluster);
     this.#unchanged = new UnchangedPods(deps.registry, (report) => this.#identity.stamp(report));
     const onWritten = ({ id, error, problems }: WriteResult): void => {
@@ -131,9 +134,10 @@ class KubernetesSync {
     this.#writer = new PolicySync(deps, { writer, takePods: () => this.#takePods() }, signal);
   }
 
-  /** True while pods and Services are watched, and their changes are written. */
+  /** True while pods, Services and slices are watched, and their changes are written. */
   get isFollowing(): boolean {
-    return this.#unwatched.size === 0 && this.#writer.isCurrent && !this.#registry.isStuck;
+    const isWatching = this.#unwatched.size === 0 && !this.#slices.isBehind;
+    return isWatching && this.#writer.isCurrent && !this.#registry.isStuck;
   }
 
   /** Runs until the signal aborts. Calls `end` if the sync must start over. */
@@ -146,6 +150,7 @@ class KubernetesSync {
     await Promise.all([
       nodes.run(),
       this.#readPods(),
+      this.#slices.run(this.#deps.cluster, () => this.#writer.wake(), this.#signal),
       this.#writer.read(),
       this.#quarantines.run(
         () => (this.#unlisted.size > 0 ? undefined : this.#model),
@@ -156,7 +161,7 @@ class KubernetesSync {
   }
 
   #takePods(): KubernetesModel | undefined {
-    if (this.#unlisted.size > 0) return undefined;
+    if (this.#unlisted.size > 0 || this.#slices.isStarting) return undefined;
     this.#flush();
     return this.#model;
   }

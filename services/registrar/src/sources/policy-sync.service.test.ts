@@ -2,6 +2,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { KubeConfig } from "@kubernetes/client-node";
 import { api, recordStore } from "@ringwall/bus";
 import { DEFAULT_BUDGETS } from "@ringwall/kubernetes";
+import { readClusterServices } from "@ringwall/policy";
 import { ClusterServer, eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { ClusterPolicyIndexSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
@@ -189,7 +190,7 @@ it("marks policies that cannot be read as unavailable before it writes a new pod
   await eventually(
     "the watches",
     async () => cluster.watches,
-    (count) => count >= 5,
+    (count) => count >= 6,
   );
   cluster.put(pod("shop", "web"));
   expect(await until(/shop_web/)).toEqual([
@@ -223,7 +224,7 @@ it("does not take a kind for absent while API discovery fails", async () => {
   await eventually(
     "the watches",
     async () => cluster.watches,
-    (count) => count >= 5,
+    (count) => count >= 6,
   );
   cluster.put(pod("shop", "web"));
   expect(await until(/shop_web/)).toEqual([
@@ -297,4 +298,42 @@ it("closes a policy together with the pod that takes it over a budget, and write
 
   cluster.put(manyRules(2));
   await eventually("the recovery", problems, ({ length }) => length === 0);
+});
+
+it("stores hand-written slices, and says so while it may not read them", async () => {
+  const slice = (name: string, address: string, labels = {}) => ({
+    kind: "EndpointSlice",
+    metadata: {
+      namespace: "shop",
+      name,
+      labels: { "kubernetes.io/service-name": "db", ...labels },
+    },
+    addressType: "IPv4",
+    endpoints: [{ addresses: [address] }],
+  });
+  const { cluster, query } = await start((server) => {
+    grant(server);
+    server.forbidden.add("EndpointSlice");
+    const spec = { clusterIP: "10.96.0.7", ports: [{ port: 80 }] };
+    server.put({ kind: "Service", metadata: { namespace: "shop", name: "db" }, spec });
+    server.put(slice("a", "10.1.0.1"));
+  });
+  const stored = async () => {
+    const index = (await query([]))?.index;
+    const pages = (await query(index?.servicePages?.digests ?? []))?.rulesets ?? [];
+    const rulesets = new Map(pages.map((page) => [page.digest, page]));
+    const [db] = readClusterServices({ index, rulesets });
+    return db?.unknownSlices ?? db?.slices?.map(({ endpoints }) => endpoints[0]?.address).join();
+  };
+  const reaches = (text: string) => eventually(text, stored, (found) => found === text);
+  await reaches("unread");
+  cluster.forbidden.clear();
+  await reaches("10.1.0.1");
+  const mirrored = "endpointslicemirroring-controller.k8s.io";
+  cluster.put(slice("b", "10.1.0.2", { "endpointslice.kubernetes.io/managed-by": mirrored }));
+  cluster.delete(slice("a", "10.1.0.1"));
+  await reaches("10.1.0.2");
+  cluster.forbidden.add("EndpointSlice");
+  cluster.closeWatches();
+  await reaches("unread");
 });

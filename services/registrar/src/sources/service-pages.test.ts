@@ -1,5 +1,7 @@
 import { KubernetesModel } from "@ringwall/kubernetes";
+import { readClusterServices } from "@ringwall/policy";
 import { describe, expect, it } from "vitest";
+import { policyIndex } from "./policy-store.ts";
 import { servicePages } from "./service-pages.ts";
 
 function service(key: string, spec: object = {}, labels: object = {}) {
@@ -36,6 +38,38 @@ describe("the stored Services", () => {
       hasSessionAffinity: true,
       hasLocalTrafficPolicy: true,
     });
+  });
+
+  it("lose their slices, and say so, before a page overflows", () => {
+    const endpoints = Array.from({ length: 1_000 }, () => ({ address: "10.1.0.1" }));
+    const slices = [{ name: "a", labels: {}, ports: {}, endpoints }];
+    const pages = servicePages(
+      Array.from({ length: 500 }, (_, at) => ({
+        name: `n${at}/a`,
+        addresses: [],
+        ports: [],
+        slices,
+      })),
+    );
+    const all: Record<string, unknown>[] = pages.flatMap(({ text }) => JSON.parse(text));
+    expect(all).toHaveLength(500);
+    expect(new Set(all.map((each) => each.unknownSlices ?? each.slices !== undefined))).toEqual(
+      new Set([true, "too-large"]),
+    );
+    expect(Math.max(...pages.map(({ text }) => text.length))).toBeLessThan(384 * 1024);
+  });
+
+  it("have unread slices if they lack a selector and an older registrar stored them", () => {
+    const pages = servicePages(
+      ["a/db", "a/web"].map((name) => ({ name, addresses: [], ports: [] })),
+    );
+    const index = policyIndex({
+      selectorlessServices: { "10.96.0.7": "a/db" },
+      servicePages: { digests: pages.map(({ digest }) => digest) },
+    });
+    const rulesets = new Map(pages.map((page) => [page.digest, page]));
+    const found = readClusterServices({ index, rulesets }, ["a/db", "a/web"]);
+    expect(found.map(({ unknownSlices }) => unknownSlices)).toEqual(["unread", undefined]);
   });
 
   const DNS = { ports: [{ port: 53, protocol: "UDP" }] };

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { kubernetesReports } from "@ringwall/kubernetes";
+import { endpointState, workloadSpec } from "@ringwall/policy";
 import {
   PortClass,
   Presence,
@@ -34,7 +35,7 @@ function register(pod: object, ...services: object[]): WorkloadRecord {
   const [report] = kubernetesReports({ items: [podJson({ ...POD, ...pod }), ...services] }).reports;
   const verdict = report && evaluate(report);
   if (verdict?.kind !== "record") throw new Error("the pod was not registered");
-  return verdict.record;
+  return { ...verdict.record, clusterPorts: report?.clusterPorts ?? [] };
 }
 
 function rowsOf({ rows }: WorkloadRecord): unknown[] {
@@ -85,6 +86,34 @@ describe("the rows of a pod", () => {
       expect(register({}, peers, clients).rows.every(({ weight }) => weight > 0)).toBe(true);
     },
   );
+});
+
+describe("a pod that is being deleted", () => {
+  const web = service("web", [{ port: 80, targetPort: 8080 }], { clusterIP: "10.96.0.7" });
+  const peers = service("peers", [{ port: 7000 }], { publishNotReadyAddresses: true });
+  const statesOf = (record: WorkloadRecord) => {
+    const spec = workloadSpec(record);
+    return spec.rows.map((row) => endpointState(spec, row, "10.0.0.1"));
+  };
+
+  it("is terminating while it is ready, and an older renderer leaves it out", () => {
+    const record = register({ deleting: true }, web);
+    expect(statesOf(record)).toEqual(["terminating"]);
+    expect(workloadSpec(record).rows[0]?.servicePorts).toMatchObject([
+      { servicePort: 80, port: 8080 },
+    ]);
+    expect([record.presence, record.clusterPorts[0]?.targetPort]).toEqual([Presence.DRAINING, 0]);
+  });
+
+  it("is terminating only for the Services that do not publish it", () => {
+    expect(statesOf(register({ deleting: true }, peers, web))).toEqual(["healthy", "terminating"]);
+  });
+
+  it("serves no more once it is not ready, or with the weight 0", () => {
+    expect(statesOf(register({ deleting: true, ready: false }, web))).toEqual(["draining"]);
+    const annotations = { "endpoint.aether.io/weight": "0" };
+    expect(statesOf(register({ deleting: true, annotations }, web))).toEqual(["weight-zero"]);
+  });
 });
 
 describe("a report with annotations for single services", () => {

@@ -155,6 +155,7 @@ export class Engine {
     }
     yield* state.fleet.applyQuarantines(WORKLOADS_PER_STEP);
     yield* state.fleet.applySites(WORKLOADS_PER_STEP);
+    yield* state.fleet.applyPlaces(WORKLOADS_PER_STEP);
     state.rulesetStore.defineRoutable(state.sites.hasRoutable);
     const rerouted = yield* state.routes.applyEdits(CALLERS_PER_STEP);
     yield* this.#classify(rerouted);

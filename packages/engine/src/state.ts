@@ -15,6 +15,7 @@ import { PeerSources } from "./peers/peer-sources.ts";
 import { SitePeers } from "./peers/site-peers.ts";
 import { EndpointBuckets } from "./routes/buckets.ts";
 import { ClusterCallers } from "./routes/cluster-callers.ts";
+import { ClusterView } from "./routes/cluster-view.ts";
 import { RouteDecisions } from "./routes/decisions.ts";
 import { RouteStore } from "./routes/route-store.ts";
 import { VirtualNames } from "./routes/virtual-names.ts";
@@ -45,6 +46,7 @@ export class EngineState {
   /** Scratch writer, shared by the peer and endpoint sets for encoding. */
   readonly writer = new WireWriter();
   readonly inventory = new Inventory(this.labels);
+  readonly cluster = new ClusterView();
   readonly clusterCallers = new ClusterCallers(this.labels);
   readonly quarantines = new Quarantines();
   readonly sites = new Sites(this.texts);

@@ -1,4 +1,4 @@
-import { type Health, type Isolation, siteOf, type WorkloadSpec } from "@ringwall/policy";
+import { type Health, Isolation, siteOf, sliceRows, type WorkloadSpec } from "@ringwall/policy";
 import type { WireWriter } from "@ringwall/rendered";
 import { inboundTags, SERVICE_TAG, selectorMatches, type Tags, tagsText } from "@ringwall/routes";
 import type { LabelIndex } from "../labels/label-index.ts";
@@ -7,16 +7,29 @@ import { SetMultimap } from "../store/set-multimap.ts";
 import type { StringInterner } from "../store/string-interner.ts";
 import { StringSets } from "../store/string-sets.ts";
 import type { Sites } from "../workloads/sites.ts";
-import { type EndpointGroup, EndpointGroups, endpointsOf } from "./endpoint-groups.ts";
+import type { ClusterView } from "./cluster-view.ts";
+import { type EndpointGroup, EndpointGroups, endpointsOf, type Place } from "./endpoint-groups.ts";
 import { LocalServers, type Viewpoint } from "./local-servers.ts";
-import { healthOf, localAddressesOf, readServed, type ServedRow } from "./served.ts";
+import { healthOf, localAddressesOf, readServed, type ServedRow, servedSlice } from "./served.ts";
+
+/**
+ * What a bucket knows of its endpoints.
+ * - `workloads`: only the registered ones.
+ * - `cluster`: also the addresses of the Service's hand-written EndpointSlices.
+ * - `places`: all of those, sorted by their nodes and zones.
+ */
+export type BucketScope = "workloads" | "cluster" | "places";
 
 /** The endpoints that match one set of tags, whatever their health. */
 export interface Bucket extends Viewpoint {
   readonly id: number;
   readonly tags: Tags;
   readonly service: string;
-  readonly groups: EndpointGroups<number>;
+  readonly scope: BucketScope;
+  /** An address of a slice counts as a workload of its own. */
+  readonly groups: EndpointGroups<number | string>;
+  /** The rows of slices that `groups` has. */
+  slices: readonly ServedRow[];
   /** The endpoints that were added or removed since the last update. */
   readonly touched: Set<string>;
 }
@@ -37,6 +50,7 @@ export type EndpointCounts = Readonly<Record<Health | "excluded", number>>;
 const ENDPOINT_SET_TYPE = 2;
 
 interface EndpointBucketsDeps {
+  readonly cluster: ClusterView;
   readonly labels: LabelIndex;
   readonly texts: StringInterner;
   readonly writer: WireWriter;
@@ -64,9 +78,19 @@ export class EndpointBuckets {
   readonly #byBucket = new SetMultimap<Bucket, Selection>();
   /** Workloads that serve a service. */
   readonly #servers = new SetMultimap<string, number>();
-  readonly #counts = { healthy: 0, stopped: 0, silent: 0, failing: 0, expired: 0, excluded: 0 };
+  readonly #counts = {
+    healthy: 0,
+    terminating: 0,
+    stopped: 0,
+    silent: 0,
+    failing: 0,
+    expired: 0,
+    excluded: 0,
+  };
   #dirty = new Set<Bucket>();
   #skipped = 0;
+  /** The isolation that the rows of slices reflect. */
+  #isolation = Isolation.NONE;
 
   constructor(deps: EndpointBucketsDeps) {
     this.#deps = deps;
@@ -92,8 +116,9 @@ export class EndpointBuckets {
   }
 
   /** Takes a reference to the bucket of these tags for the callers on a site. */
-  hold(tags: Tags, site: string): Bucket {
-    return this.#buckets.hold(`${site} ${tagsText(tags)}`, (id) => this.#create(id, tags, site));
+  hold(tags: Tags, site: string, scope: BucketScope = "workloads"): Bucket {
+    const key = `${site} ${scope} ${tagsText(tags)}`;
+    return this.#buckets.hold(key, (id) => this.#create(id, tags, site, scope));
   }
 
   release({ id }: Bucket): void {
@@ -103,7 +128,7 @@ export class EndpointBuckets {
   /** Takes a reference to the set of some of a bucket's groups. Call it after `update`. */
   holdSet(bucket: Bucket, groups: readonly EndpointGroup[]): number {
     const keys = groups.map(({ key }) => key).sort();
-    return this.#selections.hold(`${bucket.id} ${keys.join()}`, (set) => {
+    return this.#selections.hold(`${bucket.id} ${JSON.stringify(keys)}`, (set) => {
       const selection = { set, bucket, keys, members: new Map() };
       this.#byBucket.add(bucket, selection);
       this.#recheck(selection, endpointsOf(groups));
@@ -151,16 +176,27 @@ export class EndpointBuckets {
       for (const bucket of this.#byService.of(service)) {
         if (!isIn(bucket, served, labels)) continue;
         const seen = this.local.seenFrom(bucket, workload, at, served);
-        this.#touch(bucket, bucket.groups.count(workload, seen, by));
+        this.#touch(bucket, bucket.groups.count(workload, seen, by, this.#placeIn(bucket, spec)));
       }
     }
     if (spec.local !== undefined && by === -1) this.local.delete(workload);
+  }
+
+  /** Sorts the endpoints by their places again. Call it as soon as a node has another zone. */
+  followZones(): void {
+    for (const bucket of this.#buckets.values()) {
+      if (bucket.scope !== "places") continue;
+      this.#touch(bucket, bucket.groups.clear());
+      bucket.slices = [];
+      this.#touch(bucket, this.#fill(bucket));
+    }
   }
 
   /** Brings the endpoint sets up to date. Returns the touched buckets, and the sets that changed. */
   update(): { readonly buckets: ReadonlySet<Bucket>; readonly sets: ReadonlySet<number> } {
     this.#followHosts();
     this.#followSites();
+    this.#followServices();
     const [buckets, sets] = [this.#dirty, new Set<number>()];
     this.#dirty = new Set();
     for (const bucket of buckets) {
@@ -195,6 +231,44 @@ export class EndpointBuckets {
     }
   }
 
+  /** Counts the slices of changed Services again, or all of them after a change of quarantines. */
+  #followServices(): void {
+    const { cluster, quarantines } = this.#deps;
+    const changed = [...cluster.takeChangedServices()];
+    const services = quarantines.isolation === this.#isolation ? changed : this.#byService.keys();
+    this.#isolation = quarantines.isolation;
+    for (const service of services) {
+      for (const bucket of this.#byService.of(service))
+        if (bucket.scope !== "workloads") this.#touch(bucket, this.#countSlices(bucket));
+    }
+  }
+
+  /** Replaces a bucket's rows of slices. Returns the former and the new endpoints. */
+  #countSlices(bucket: Bucket): string[] {
+    const { cluster, quarantines } = this.#deps;
+    const count = (by: 1 | -1) =>
+      bucket.slices.flatMap((served) => bucket.groups.count(served.row.address ?? "", served, by));
+    const former = count(-1);
+    const service = bucket.scope === "workloads" ? undefined : cluster.service(bucket.service);
+    bucket.slices = (service ? sliceRows(service, quarantines.isolation) : [])
+      .map(servedSlice)
+      .filter((served) => isIn(bucket, served, {}));
+    return [...former, ...count(1)];
+  }
+
+  /** Adds all endpoints to an empty bucket, and returns them. */
+  #fill(bucket: Bucket): string[] {
+    const servers = [...this.#servers.of(bucket.service)];
+    return [
+      ...servers.flatMap((workload) => this.#countIn(bucket, workload, 1)),
+      ...this.#countSlices(bucket),
+    ];
+  }
+
+  #placeIn({ scope }: Bucket, spec: WorkloadSpec | undefined): Place | undefined {
+    return scope === "places" && spec ? this.#deps.cluster.placeOf(spec) : undefined;
+  }
+
   #touch(bucket: Bucket, endpoints: readonly string[]): void {
     for (const text of endpoints) bucket.touched.add(text);
     this.#dirty.add(bucket);
@@ -210,14 +284,20 @@ export class EndpointBuckets {
     const { labels, quarantines } = this.#deps;
     const spec = this.#deps.specOf(workload);
     const own = labels.labels(this.#deps.labelSetOf(workload));
+    const place = this.#placeIn(bucket, spec);
     return (spec ? readServed(spec, quarantines.isolation).rows : []).flatMap((served, at) =>
       isIn(bucket, served, own)
-        ? bucket.groups.count(workload, this.local.seenFrom(bucket, workload, at, served), by)
+        ? bucket.groups.count(
+            workload,
+            this.local.seenFrom(bucket, workload, at, served),
+            by,
+            place,
+          )
         : [],
     );
   }
 
-  #create(id: number, tags: Tags, site: string): Bucket {
+  #create(id: number, tags: Tags, site: string, scope: BucketScope): Bucket {
     const service = tags[SERVICE_TAG] ?? "";
     const bucket: Bucket = {
       id,
@@ -225,12 +305,14 @@ export class EndpointBuckets {
       service,
       site,
       taken: this.#takenOn(site),
+      scope,
       groups: new EndpointGroups(),
+      slices: [],
       touched: new Set(),
     };
     this.#byService.add(service, bucket);
     if (site !== "") this.#bySite.add(site, bucket);
-    for (const workload of this.#servers.of(service)) this.#countIn(bucket, workload, 1);
+    this.#fill(bucket);
     return bucket;
   }
 

@@ -28,10 +28,11 @@ export interface PortChoice extends PortPart {
  * undefined if the port refuses its calls.
  */
 export function chooseEndpoints(
-  parts: readonly PortPart[],
+  candidates: readonly PortPart[],
   { refusesFailing, keepsStopped }: HealthRules,
 ): PortChoice | undefined {
-  const good: readonly Health[] = keepsStopped ? ["healthy", "stopped"] : ["healthy"];
+  const parts = candidates.map(withoutReplaced);
+  const good: Health[] = ["healthy", "terminating", ...(keepsStopped ? ["stopped" as const] : [])];
   const unheard: readonly Health[] = keepsStopped ? ["silent"] : ["stopped", "silent"];
   const count = (healths: readonly Health[]) => countWorkloads(having(parts, healths));
   const firstLevel = (healths: readonly Health[]): PortChoice | undefined => {
@@ -59,6 +60,15 @@ export function chooseEndpoints(
     return having([part], ["stopped"]).filter(({ family }) => !hasFamily(others, family));
   });
   return { ...best, groups: [...best.groups, ...restarting] };
+}
+
+/** As in kube-proxy, terminating pods stand in only while no endpoint of their family is ready. */
+function withoutReplaced(part: PortPart): PortPart {
+  const ready = having([part], ["healthy"]);
+  const groups = part.groups.filter(
+    ({ health, family }) => health !== "terminating" || !hasFamily(ready, family),
+  );
+  return { ...part, groups };
 }
 
 function having(parts: readonly PortPart[], healths: readonly Health[]): EndpointGroup[] {

@@ -14,6 +14,7 @@ import { Links } from "../store/links.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
 import type { FlushPhase } from "../store/string-sets.ts";
 import type { Bucket, EndpointBuckets } from "./buckets.ts";
+import type { ClusterView } from "./cluster-view.ts";
 import { planRoute, type RouteOptions, type RouteState } from "./plan-route.ts";
 import type { VirtualNames } from "./virtual-names.ts";
 
@@ -63,6 +64,7 @@ const NO_CONTENT: RouteContent = { v4: "", v6: "", splits: [] };
 
 interface RouteDecisionsDeps {
   readonly buckets: EndpointBuckets;
+  readonly cluster: ClusterView;
   readonly names: VirtualNames;
 }
 
@@ -75,7 +77,6 @@ export class RouteDecisions {
   readonly #byBucket = new Links();
   #dirty = new Set<Decision>();
   #replanned = new Set<Decision>();
-  readonly #services = new Map<string, ClusterServiceSpec>();
   readonly #notable = new Set<Decision>();
   readonly #lists = new Interner<RouteList>();
   /** Reverse index from decisions to the lists that contain them. */
@@ -92,8 +93,7 @@ export class RouteDecisions {
 
   /** Sets or removes a Kubernetes Service. */
   defineService(name: string, service: ClusterServiceSpec | undefined): void {
-    if (service === undefined) this.#services.delete(name);
-    else this.#services.set(name, service);
+    this.#deps.cluster.defineService(name, service);
     for (const decision of this.#byOutbound.of(name)) this.#dirty.add(decision);
   }
 
@@ -226,7 +226,7 @@ export class RouteDecisions {
         set: buckets.holdSet(candidate.bucket, groups),
       })),
       cluster: decision.takesClusterIp
-        ? clusterTakeover(this.#services.get(decision.outbound), ambiguousPorts)
+        ? clusterTakeover(this.#deps.cluster.service(decision.outbound), ambiguousPorts)
         : undefined,
     };
     for (const { set } of former.splits) buckets.releaseSet(set);

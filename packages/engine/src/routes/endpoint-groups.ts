@@ -3,10 +3,24 @@ import type { Health } from "@ringwall/policy";
 import { type Family, formatEndpoint } from "@ringwall/routes";
 import { type ServedRow, servedPorts } from "./served.ts";
 
-/** The endpoints of a split that a route treats alike. */
-export interface EndpointGroup<Workload = unknown> {
-  /** Identifies the group among those of its split. */
+/** The id of a pod's node, and that node's zone, as far as they are known. */
+export interface Place {
+  readonly node?: string | undefined;
+  readonly zone?: string | undefined;
+}
+
+/** A group, or those of its endpoints that are on one node or in one zone. */
+interface Members<Workload> {
+  /** Identifies them among those of their split. */
   readonly key: string;
+  /** The endpoints as a rendered split lists them, each with the number of rows that provide it. */
+  readonly endpoints: Map<string, number>;
+  /** The number of endpoints that each workload provides. */
+  readonly workloads: Map<Workload, number>;
+}
+
+/** The endpoints of a split that a route treats alike. */
+export interface EndpointGroup<Workload = unknown> extends Members<Workload> {
   /** The port that callers dial, such as `tcp/80`. */
   readonly port: string;
   readonly family: Family;
@@ -14,27 +28,38 @@ export interface EndpointGroup<Workload = unknown> {
   readonly weight: number;
   /** True if the endpoints' Kubernetes Service leads the dialled port to another one. */
   readonly isAmbiguous?: boolean;
-  /** The endpoints as a rendered split lists them, each with the number of rows that provide it. */
-  readonly endpoints: Map<string, number>;
-  /** The number of endpoints that each workload provides. */
-  readonly workloads: Map<Workload, number>;
+  /** The endpoints by their node and by their zone, if they were counted with those. */
+  readonly parts?: { readonly [Level in keyof Place]?: Map<string, Members<Workload>> };
 }
+
+const LEVELS = ["node", "zone"] as const;
 
 /** Sorts the endpoints of one split into groups. No group is empty. */
 export class EndpointGroups<Workload> {
   readonly #groups = new Map<string, EndpointGroup<Workload>>();
+  readonly #parts = new Map<string, Members<Workload>>();
 
   get all(): EndpointGroup<Workload>[] {
     return [...this.#groups.values()];
   }
 
-  get(key: string): EndpointGroup<Workload> | undefined {
-    return this.#groups.get(key);
+  /** Returns the group with this key, or the part of a group. */
+  get(key: string): Members<Workload> | undefined {
+    return this.#groups.get(key) ?? this.#parts.get(key);
+  }
+
+  /** Removes all endpoints, and returns them. */
+  clear(): string[] {
+    const endpoints = endpointsOf(this.all);
+    this.#groups.clear();
+    this.#parts.clear();
+    return endpoints;
   }
 
   /** Adds (`by` = 1) or removes (-1) the endpoints of a workload's row, and returns them. */
-  count(workload: Workload, { row, addresses }: ServedRow, by: 1 | -1): string[] {
+  count(workload: Workload, { row, addresses }: ServedRow, by: 1 | -1, place?: Place): string[] {
     const { weight, ambiguousPorts = [] } = row;
+    const levels = place ? LEVELS.filter((level) => place[level] !== undefined) : [];
     return servedPorts(row).flatMap((served) =>
       addresses.flatMap(({ address, health, published }) => {
         if (published && (published.protocol !== served.protocol || published.port !== served.port))
@@ -43,16 +68,15 @@ export class EndpointGroups<Workload> {
         const port = `${served.protocol}/${served.servicePort}`;
         const isAmbiguous =
           served.port === served.servicePort && ambiguousPorts.includes(served.port);
-        const key = `${port}/ipv${family}/${weight}/${health}${isAmbiguous ? "/ambiguous" : ""}`;
+        const key = `${port}/ipv${family}/${weight}/${health}${isAmbiguous ? "/ambiguous" : ""}/${levels.join("+")}`;
         const group: EndpointGroup<Workload> = this.#groups.get(key) ?? {
-          key,
+          ...noMembers<Workload>(key),
           port,
           family,
           health,
           weight,
           isAmbiguous,
-          endpoints: new Map(),
-          workloads: new Map(),
+          parts: Object.fromEntries(levels.map((level) => [level, new Map()])),
         };
         const text = formatEndpoint({
           ...served,
@@ -60,10 +84,15 @@ export class EndpointGroups<Workload> {
           address,
           port: published?.hostPort ?? served.port,
         });
-        adjust(group.endpoints, text, by);
-        adjust(group.workloads, workload, by);
-        if (group.endpoints.size === 0) this.#groups.delete(key);
-        else this.#groups.set(key, group);
+        adjustMembers(group, text, workload, by);
+        keepIfFilled(this.#groups, key, group);
+        for (const level of levels) {
+          const [name = "", byName] = [place?.[level], group.parts?.[level]];
+          const part = byName?.get(name) ?? noMembers<Workload>(`${key} ${level} ${name}`);
+          adjustMembers(part, text, workload, by);
+          if (byName !== undefined) keepIfFilled(byName, name, part);
+          keepIfFilled(this.#parts, part.key, part);
+        }
         return text;
       }),
     );
@@ -99,6 +128,29 @@ export function portsMissingIn(
   const reached = new Set(socketsOf(groups.filter(({ port }) => served.has(port))));
   const lost = missing.filter((group) => socketsOf([group]).some((one) => !reached.has(one)));
   return [...new Set(lost.map(({ port }) => port))].sort();
+}
+
+function noMembers<Workload>(key: string): Members<Workload> {
+  return { key, endpoints: new Map(), workloads: new Map() };
+}
+
+function adjustMembers<Workload>(
+  { endpoints, workloads }: Members<Workload>,
+  endpoint: string,
+  workload: Workload,
+  by: 1 | -1,
+): void {
+  adjust(endpoints, endpoint, by);
+  adjust(workloads, workload, by);
+}
+
+function keepIfFilled<Some extends Members<unknown>>(
+  index: Map<string, Some>,
+  key: string,
+  members: Some,
+): void {
+  if (members.endpoints.size === 0) index.delete(key);
+  else index.set(key, members);
 }
 
 function adjust<Key>(counts: Map<Key, number>, key: Key, by: 1 | -1): void {

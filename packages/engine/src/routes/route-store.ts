@@ -124,6 +124,11 @@ export class RouteStore {
     };
   }
 
+  /** Has the routes of all pods selected again. */
+  touchPods(): void {
+    for (const caller of this.#callers.values()) if (caller.isPod) this.#touched.add(caller);
+  }
+
   /** The route list of a workload. */
   listOf(workload: number): RouteList {
     return this.#callers.get(this.#members.of(workload))?.list ?? this.#none;

@@ -10,6 +10,7 @@ import {
   publishedAddresses,
   type RowSpec,
   rowAddresses,
+  type SliceRow,
   type WorkloadSpec,
 } from "@ringwall/policy";
 import type { Endpoint } from "@ringwall/routes";
@@ -80,6 +81,11 @@ export function readServed(
     rows.push({ row, addresses });
   }
   return { rows, skipped };
+}
+
+/** Returns the row of an EndpointSlice's address, without that address if no route may use it. */
+export function servedSlice({ row, state }: SliceRow): ServedRow {
+  return { row, addresses: isHealth(state) ? [{ address: row.address, health: state }] : [] };
 }
 
 /** Returns the host's sockets that lead to a row's ports at one local address. */

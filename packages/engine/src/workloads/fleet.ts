@@ -4,9 +4,12 @@ import {
   siteOf,
   type WorkloadSpec,
   withinGrants,
+  ZONE_LABEL,
 } from "@ringwall/policy";
 import type { EndpointBuckets } from "../routes/buckets.ts";
 import type { ClusterCallers } from "../routes/cluster-callers.ts";
+import type { ClusterView } from "../routes/cluster-view.ts";
+import type { RouteStore } from "../routes/route-store.ts";
 import { Column } from "../store/column.ts";
 import { deepEqual } from "../store/deep-equal.ts";
 import { IdAllocator } from "../store/id-allocator.ts";
@@ -26,11 +29,13 @@ const ID_LENGTH = 64;
 
 interface FleetDeps {
   readonly buckets: EndpointBuckets;
+  readonly cluster: ClusterView;
   readonly clusterCallers: ClusterCallers;
   readonly containers: Containers;
   readonly inventory: Inventory;
   readonly quarantines: Quarantines;
   readonly roles: Roles;
+  readonly routes: RouteStore;
   readonly sites: Sites;
   readonly texts: StringInterner;
   /** Called when addresses join or leave a label set. */
@@ -224,6 +229,23 @@ export class Fleet {
     }
   }
 
+  /** Re-evaluates the pods whose routes may prefer other endpoints, after a change of zones or Services. */
+  *applyPlaces(perStep: number): Generator<void, void> {
+    const { buckets, cluster, roles, routes } = this.#deps;
+    const change = cluster.takePlaceChange();
+    if (change === undefined) return;
+    buckets.followZones();
+    if (change.hasNewPreference) routes.touchPods();
+    const pause = new YieldBudget(perStep);
+    for (let workload = 0; workload < this.#ids.bound; workload++) {
+      const spec = this.#presentSpec(workload);
+      if (spec === undefined || !isHostedPod(spec)) continue;
+      if (!change.hasNewPreference && !change.nodes.has(siteOf(spec))) continue;
+      roles.assign(workload, spec);
+      if (pause.isDue(1)) yield;
+    }
+  }
+
   #presentSpec(workload: number): WorkloadSpec | undefined {
     return this.#departed.has(workload) ? undefined : itemAt(this.#specs, workload);
   }
@@ -236,7 +258,8 @@ export class Fleet {
 
   /** Applies one workload's change, and marks the peer sets and buckets that it may affect. */
   #applyChange(workload: number, former?: WorkloadSpec, spec?: WorkloadSpec): void {
-    const { containers, quarantines, roles, sites } = this.#deps;
+    const { cluster, containers, quarantines, roles, sites } = this.#deps;
+    cluster.defineZone(this.name(workload), spec?.labels[ZONE_LABEL]);
     containers.touch(former);
     containers.touch(spec);
     const before = roles.sets.of(workload);
@@ -288,6 +311,8 @@ function isSameToOthers(former?: WorkloadSpec, spec?: WorkloadSpec): boolean {
     deepEqual(former?.passing, spec?.passing) &&
     deepEqual(former?.addresses, spec?.addresses) &&
     former?.host === spec?.host &&
+    former?.node === spec?.node &&
+    (former && isHostedPod(former)) === (spec && isHostedPod(spec)) &&
     deepEqual(former?.bridgeAddresses, spec?.bridgeAddresses) &&
     deepEqual(former?.local, spec?.local) &&
     deepEqual(former?.rows, spec?.rows)

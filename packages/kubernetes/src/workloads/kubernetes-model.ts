@@ -199,6 +199,20 @@ export class KubernetesModel {
     return services.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
+  /** Returns all services with their selectors and the names of their ports. */
+  serviceObjects(): Service[] {
+    return [...this.#services.values()];
+  }
+
+  /** Counts the results of `pods` that a service selects. */
+  countSelected(service: Service): number {
+    return [...(this.#podsByNamespace.get(service.namespace) ?? [])].filter((uid) => {
+      const pod = this.#pods.get(uid);
+      const isSelected = pod !== undefined && selects(service, pod.labels);
+      return isSelected && this.#newest(podWorkloadId(pod.namespace, pod.name)) === pod;
+    }).length;
+  }
+
   /** Returns each ClusterIP of the services without a selector, with the service's key. */
   selectorlessServices(): [address: string, service: string][] {
     // Callers may truncate the list, and the API server's service is the one that everybody dials.

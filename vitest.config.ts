@@ -20,7 +20,7 @@ const SLOW = [
   "test/system/e2e/!(shop).test.ts",
   "services/*/src/**/*.{sim,simulation,process}.test.ts",
   "services/*/src/main.test.ts",
-  "services/registrar/src/sources/{kubernetes-estate,kubernetes.service}.test.ts",
+  "services/registrar/src/sources/{kubernetes-estate,kubernetes.service,route-sync.service}.test.ts",
   "services/version-keeper/src/{checkpoints,content,held,versions}/*.integration.test.ts",
   "services/registrar/src/registry/record-size.test.ts",
   "packages/agent/src/store/guest-crashes.test.ts",

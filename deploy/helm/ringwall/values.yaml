@@ -39,6 +39,10 @@ storageClass: ""
 # removes it once the node enforces: see docs/kubernetes/nodes.md.
 startupTaint: ""
 
+# Follows the Gateway API's TCPRoutes and UDPRoutes whose parent is a Service. Leave it off if a
+# service mesh owns those objects. See docs/kubernetes/routes.md.
+gatewayRoutes: false
+
 nats:
   image: nats:2.15.1
   # The size of each server's volume. The store may use 80% of it, and flows take up to 2 GiB.

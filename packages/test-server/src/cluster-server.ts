@@ -5,6 +5,7 @@ import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { GATEWAY_GROUP, GATEWAY_KINDS, readGatewayPath } from "./gateway-paths.ts";
 import { PodTokens } from "./pod-tokens.ts";
 import { testKeys } from "./test-keys.ts";
 
@@ -14,6 +15,7 @@ interface Stored {
     readonly namespace?: string;
     readonly name: string;
     readonly uid?: string;
+    readonly resourceVersion?: string;
     readonly labels?: Readonly<Record<string, string>>;
   };
 }
@@ -60,16 +62,15 @@ const CUSTOM_KINDS = ["ClusterNetworkPolicy", "AdminNetworkPolicy", "BaselineAdm
 
 const MAX_CONTINUATIONS = 256;
 
-const CUSTOM_GROUP = "policy.networking.k8s.io";
 const EVENT = /^\/api\/v1\/namespaces\/[^/]+\/events(?:\/([^/]+))?$/;
-const DISCOVERY = /^\/apis(?:\/policy\.networking\.k8s\.io\/(\w+))?\/?$/;
+const DISCOVERY = /^\/apis(?:\/([\w.]+\/\w+))?\/?$/;
 
 const POD = /^\/api\/v1\/namespaces\/([^/]+)\/pods\/([^/]+)$/;
 const NODE = /^\/api\/v1\/nodes\/([^/]+)$/;
 
 /**
- * A fake Kubernetes API server over HTTPS. It lists and watches pods, services, nodes, namespaces
- * and network policies, and reviews tokens. It has resource versions, pagination, closed and expired
+ * A fake Kubernetes API server over HTTPS. It lists and watches pods, services, nodes, namespaces,
+ * network policies and routes, and reviews tokens. It has resource versions, pagination, closed and expired
  * watches, and injected failures.
  */
 export class ClusterServer {
@@ -91,6 +92,12 @@ export class ClusterServer {
   readonly absent = new Set<string>(CUSTOM_KINDS);
   /** Custom kinds that are served only in another API version, which cannot be listed here. */
   readonly otherVersions = new Map<string, string>();
+  /** The API versions of each kind of the Gateway API. At first, none is installed. */
+  readonly gatewayVersions = new Map<string, readonly string[]>();
+  /** Namespaces in which a write of a status is forbidden. */
+  readonly readOnlyNamespaces = new Set<string>();
+  /** Number of statuses that were written. */
+  statusWrites = 0;
   /** Kinds for which every request fails with status 500. "discovery" stands for API discovery. */
   readonly failing = new Set<string>();
   /** If set, requests for single pods get this status and an empty object, as from a proxy. */
@@ -131,7 +138,10 @@ export class ClusterServer {
     const [, namespace = "", name = ""] = POD.exec(pathname) ?? [];
     const discovery = DISCOVERY.exec(pathname);
     const [, node] = NODE.exec(pathname) ?? [];
-    const kind = discovery === null ? (KINDS[pathname] ?? (node ? "Node" : "")) : "discovery";
+    const gateway = readGatewayPath(pathname);
+    const listed = gateway?.kind ?? KINDS[pathname] ?? (node ? "Node" : "");
+    const kind = discovery === null ? listed : "discovery";
+    const isUnserved = gateway && !this.gatewayVersions.get(kind)?.includes(gateway.version);
     if (this.isUnresponsive) return;
     if (this.failures > 0) {
       this.failures -= 1;
@@ -146,8 +156,11 @@ export class ClusterServer {
       send(response, 500, { kind: "Status", code: 500, message: "on purpose" });
     } else if (discovery !== null) {
       send(response, 200, this.#discover(discovery[1]));
-    } else if (this.absent.has(kind) || this.otherVersions.has(kind)) {
+    } else if (this.absent.has(kind) || this.otherVersions.has(kind) || isUnserved) {
       send(response, 404, { kind: "Status", code: 404, reason: "NotFound" });
+    } else if (gateway?.status !== undefined) {
+      const target = { kind, metadata: gateway.status };
+      send(response, this.#writeStatus(target, JSON.parse(await text(request))), {});
     } else if (node !== undefined) {
       const patch = request.method === "PATCH" ? JSON.parse(await text(request)) : undefined;
       this.#answerForNode(node, patch, response);
@@ -162,6 +175,22 @@ export class ClusterServer {
     } else {
       this.#list(kind, searchParams, response);
     }
+  }
+
+  /** Returns the stored object with the kind, namespace and name of `object`. */
+  get(object: object): object | undefined {
+    return this.#objects.get(keyOf(object as Stored));
+  }
+
+  /** Returns the HTTP status. As in Kubernetes, the request must have the object's resource version. */
+  #writeStatus(target: Stored, { metadata, status }: Stored & { status: unknown }): number {
+    if (this.readOnlyNamespaces.has(target.metadata.namespace ?? "")) return 403;
+    const stored = this.#objects.get(keyOf(target));
+    if (stored === undefined) return 404;
+    if (stored.metadata.resourceVersion !== metadata.resourceVersion) return 409;
+    this.statusWrites += 1;
+    this.put({ ...stored, status });
+    return 200;
   }
 
   /** Returns the Node of this name. */
@@ -259,23 +288,31 @@ export class ClusterServer {
     this.#oldest = this.#version;
   }
 
-  /** Returns the list of API groups, or the resources of one version of the custom kinds' group. */
+  /** Returns the list of API groups, or the resources of one `group/version`. */
   #discover(asked: string | undefined): object {
-    const served = Object.entries(KINDS)
+    const policies = Object.entries(KINDS)
       .filter(([, kind]) => CUSTOM_KINDS.includes(kind) && !this.absent.has(kind))
       .map(([path, kind]) => {
-        const [version, name] = path.split("/").slice(3);
-        return { kind, name, version: this.otherVersions.get(kind) ?? version };
+        const [group = "", version, name] = path.split("/").slice(2);
+        return { kind, name, group, version: this.otherVersions.get(kind) ?? version };
       });
+    const routes = Object.entries(GATEWAY_KINDS).flatMap(([name, kind]) =>
+      (this.gatewayVersions.get(kind) ?? []).map((version) => {
+        return { kind, name, group: GATEWAY_GROUP, version };
+      }),
+    );
+    const served = [...policies, ...routes];
     if (asked !== undefined) {
-      const resources = served.filter(({ version }) => version === asked);
-      return { kind: "APIResourceList", groupVersion: `${CUSTOM_GROUP}/${asked}`, resources };
+      const resources = served.filter(({ group, version }) => `${group}/${version}` === asked);
+      return { kind: "APIResourceList", groupVersion: asked, resources };
     }
-    const versions = [...new Set(served.map(({ version }) => version))].map((version) => ({
-      groupVersion: `${CUSTOM_GROUP}/${version}`,
-      version,
-    }));
-    const groups = versions.length === 0 ? [] : [{ name: CUSTOM_GROUP, versions }];
+    const groups = [...new Set(served.map(({ group }) => group))].map((name) => {
+      const own = served.filter(({ group }) => group === name).map(({ version }) => version);
+      const versions = [...new Set(own)].map((version) => {
+        return { groupVersion: `${name}/${version}`, version };
+      });
+      return { name, versions };
+    });
     return { kind: "APIGroupList", groups };
   }
 

@@ -50,6 +50,11 @@ export const OWN_OPTIONS = ownOptions("RINGWALL_", {
     ["on", "off"],
     "register Kubernetes pods as workloads, using KUBECONFIG or the pod's service account",
   ),
+  gatewayRoutes: choice(
+    "off",
+    ["on", "off"],
+    "follow the Gateway API's TCPRoutes and UDPRoutes whose parent is a Service",
+  ),
   startupTaint: text(
     "",
     "key of a taint to remove from each Kubernetes node once its agent protects new pods",
@@ -69,7 +74,9 @@ export interface Scope {
 
 /** Settings of a registrar. */
 export interface RegistrarOptions
-  extends Partial<Omit<RegistrarFlags, "scopes" | "revocationsDir" | "startupTaint">> {
+  extends Partial<
+    Omit<RegistrarFlags, "scopes" | "revocationsDir" | "startupTaint" | "gatewayRoutes">
+  > {
   /** Scopes by namespace; a namespace without one has the defaults. */
   readonly scopes?: Readonly<Record<string, Scope>>;
 }

@@ -47,6 +47,14 @@ rules:
   - apiGroups: [""]
     resources: ["events"]
     verbs: ["create", "patch"]
+  {{- if .Values.gatewayRoutes }}
+  - apiGroups: ["gateway.networking.k8s.io"]
+    resources: ["tcproutes", "udproutes", "referencegrants"]
+    verbs: ["list", "watch"]
+  - apiGroups: ["gateway.networking.k8s.io"]
+    resources: ["tcproutes/status", "udproutes/status"]
+    verbs: ["update"]
+  {{- end }}
   {{- if .Values.startupTaint }}
   - apiGroups: [""]
     resources: ["nodes"]

@@ -22,6 +22,9 @@
 {{- end }}
 {{- if $isRegistrar }}
 {{- $_ := set $env "RINGWALL_KUBERNETES" "on" }}
+{{- if $.Values.gatewayRoutes }}
+{{- $_ := set $env "RINGWALL_GATEWAY_ROUTES" "on" }}
+{{- end }}
 {{- with $.Values.startupTaint }}
 {{- $_ := set $env "RINGWALL_STARTUP_TAINT" . }}
 {{- end }}

@@ -3,6 +3,7 @@ export type { Failure, ServiceLookup } from "./resolve-refs.ts";
 export { objectTitle, ROUTE_KINDS, RouteObjects } from "./route-objects.ts";
 export { type RouteProblem, routeProblems } from "./route-problems.ts";
 export { CONTROLLER_NAME, wantedParents } from "./route-status.ts";
+export { ServiceIndex, type ServiceSource } from "./service-index.ts";
 export {
   type ParentVerdict,
   type RouteInputs,

@@ -44,6 +44,7 @@ describe("the registrar's options", () => {
     ["--kubernetes", "yes", "must be on or off"],
     ["--startup-taint", "new:NoSchedule", "only the taint's key"],
     ["--startup-taint", "example.com/new", "needs --kubernetes on"],
+    ["--gateway-routes", "on", "needs --kubernetes on"],
   ])("%s %s is refused", (flag, value, words) => {
     expect(() => read(flag, value)).toThrow(words);
   });

@@ -44,6 +44,7 @@ export async function runAdapter(
       owners: recordStore(bus, "OWNERS"),
       names: bus.names,
       startupTaint: options.own.startupTaint,
+      gatewayRoutes: options.own.gatewayRoutes === "on",
       servePreviews: (translate: EditTranslator) => answerEditRequests(bus, translate),
       isActive: () => registrar.status().slots.includes(LEASE_SLOT),
       incarnation: () => registrar.registryIncarnation,

@@ -14,6 +14,9 @@ const PATHS = {
   AdminNetworkPolicy: "/apis/policy.networking.k8s.io/v1alpha1/adminnetworkpolicies",
   BaselineAdminNetworkPolicy:
     "/apis/policy.networking.k8s.io/v1alpha1/baselineadminnetworkpolicies",
+  TCPRoute: "/apis/gateway.networking.k8s.io/v1/tcproutes",
+  UDPRoute: "/apis/gateway.networking.k8s.io/v1/udproutes",
+  ReferenceGrant: "/apis/gateway.networking.k8s.io/v1/referencegrants",
 } as const;
 
 export type Kind = keyof typeof PATHS;
@@ -25,8 +28,20 @@ const FILTERS: Partial<Record<Kind, { readonly labelSelector: string }>> = {
   },
 };
 
+/** The API versions to try, in this order, if the one in a kind's path is not served. */
+const OLDER_VERSIONS: Partial<Record<Kind, readonly string[]>> = {
+  TCPRoute: ["v1alpha2"],
+  UDPRoute: ["v1alpha2"],
+  ReferenceGrant: ["v1beta1", "v1alpha2"],
+};
+
+/** Returns the API versions in which a kind outside the core group can be read. */
+export function readableVersions(kind: Kind): string[] {
+  return [resourceOf(kind).version, ...(OLDER_VERSIONS[kind] ?? [])];
+}
+
 /** Returns the parts of the path of a kind outside the core group. */
-export function resourceOf(kind: Kind): { group: string; version: string; plural: string } {
+function resourceOf(kind: Kind): { group: string; version: string; plural: string } {
   const [group = "", version = "", plural = ""] = PATHS[kind].split("/").slice(2);
   return { group, version, plural };
 }
@@ -93,6 +108,12 @@ export interface Cluster {
   servedVersions(kind: Kind, signal: AbortSignal): Promise<string[]>;
   /** Creates an Event, or renews the one with that name. Rejects if the request fails. */
   writeEvent(event: ObjectEvent, signal: AbortSignal): Promise<void>;
+  /** Replaces an object's status. Rejects with 409 unless `object` has the current resource version. */
+  writeStatus(
+    target: { readonly kind: Kind; readonly namespace: string; readonly name: string },
+    object: object,
+    signal: AbortSignal,
+  ): Promise<unknown>;
   /** Calls `onEvent` for each change after `resourceVersion`, until the watch ends. */
   watch(
     kind: Kind,
@@ -122,6 +143,14 @@ export async function createClusterClient(
   const groups = config.makeApiClient(CustomObjectsApi);
   const discovery = config.makeApiClient(ApisApi);
   const watch = new Watch(config);
+  /** The API version of each kind that was last listed in an older one. */
+  const versions = new Map<Kind, string>();
+  const servedAs = (kind: Kind) => {
+    const resource = resourceOf(kind);
+    return { ...resource, version: versions.get(kind) ?? resource.version };
+  };
+  const pathOf = (kind: Kind) =>
+    versions.has(kind) ? PATHS[kind].replace("/v1/", `/${versions.get(kind)}/`) : PATHS[kind];
   const optionsFor = (deadline: AbortSignal, path?: string) => {
     const abortable: ObservableMiddleware = {
       pre: (context) => {
@@ -137,12 +166,32 @@ export async function createClusterClient(
     withDeadline(requestTimeoutMs, signal, async (deadline): Promise<Page> => {
       const { items, metadata } = await groups.listClusterCustomObject(
         { ...request, ...FILTERS[kind], ...ANY_KIND },
-        optionsFor(deadline, PATHS[kind]),
+        optionsFor(deadline, pathOf(kind)),
       );
-      if (!Array.isArray(items)) throw new Error(`the list at ${PATHS[kind]} has no items`);
+      if (!Array.isArray(items)) throw new Error(`the list at ${pathOf(kind)} has no items`);
       return { items, metadata: { ...metadata, _continue: metadata?.continue } };
     });
+  /** Also chooses the API version for the later requests. */
+  const firstPageOf = async (kind: Kind, signal: AbortSignal) => {
+    versions.delete(kind);
+    for (const older of OLDER_VERSIONS[kind] ?? []) {
+      try {
+        return await pageOf(kind, { limit: PAGE }, signal);
+      } catch (error) {
+        if (statusOf(error) !== 404) throw error;
+        versions.set(kind, older);
+      }
+    }
+    return pageOf(kind, { limit: PAGE }, signal);
+  };
   return {
+    writeStatus: ({ kind, namespace, name }, object, signal) =>
+      withDeadline(requestTimeoutMs, signal, (deadline) => {
+        const resource = servedAs(kind);
+        const body = { ...object, apiVersion: `${resource.group}/${resource.version}` };
+        const request = { ...resource, namespace, name, body };
+        return groups.replaceNamespacedCustomObjectStatus(request, optionsFor(deadline));
+      }),
     pod: (namespace, name, signal) =>
       withDeadline(requestTimeoutMs, signal, (deadline) =>
         api.readNamespacedPod({ namespace, name }, optionsFor(deadline)).catch((error: unknown) => {
@@ -171,7 +220,8 @@ export async function createClusterClient(
     writeEvent: (wanted, signal) =>
       withDeadline(requestTimeoutMs, signal, async (deadline) => {
         const options = optionsFor(deadline);
-        const event = eventOf(wanted, new Date());
+        // The cast is safe: only objects that were read from these paths are referred to.
+        const event = eventOf(wanted, servedAs(wanted.object.kind as Kind), new Date());
         // The Events of a cluster-wide object belong in the namespace `default`.
         const { namespace = "default" } = wanted.object;
         try {
@@ -189,8 +239,9 @@ export async function createClusterClient(
       const items: unknown[] = [];
       let next: string | undefined;
       for (;;) {
-        const request = { limit: PAGE, ...(next === undefined ? {} : { _continue: next }) };
-        const page = await pageOf(kind, request, signal);
+        const page: Page = await (next === undefined
+          ? firstPageOf(kind, signal)
+          : pageOf(kind, { limit: PAGE, _continue: next }, signal));
         // The items of a list have no `kind`.
         for (const item of page.items) items.push(Object.assign({ kind }, item));
         next = page.metadata?._continue;
@@ -203,16 +254,18 @@ export async function createClusterClient(
       watchOnce(
         (callback, done) => {
           const query = { resourceVersion, allowWatchBookmarks: true, ...FILTERS[kind] };
-          return watch.watch(PATHS[kind], query, callback, done);
+          return watch.watch(pathOf(kind), query, callback, done);
         },
         { kind, resourceVersion, signal, onEvent },
       ),
   };
 }
 
-function eventOf({ name, object, type, reason, message }: ObjectEvent, now: Date): CoreV1Event {
-  // The cast is safe: only objects that were read from these paths are referred to.
-  const { group, version } = resourceOf(object.kind as Kind);
+function eventOf(
+  { name, object, type, reason, message }: ObjectEvent,
+  { group, version }: { group: string; version: string },
+  now: Date,
+): CoreV1Event {
   return {
     metadata: { name },
     involvedObject: { ...object, apiVersion: object.kind === "Pod" ? "v1" : `${group}/${version}` },

@@ -9,7 +9,7 @@ import { type ClusterPolicyIndex, ClusterPolicyIndexSchema } from "@ringwall/wir
 const MAX_BATCH_RECORDS = 128;
 const MAX_BATCH_BYTES = 512 * 1024;
 
-/** An index, and the rulesets and pages of Services that it needs if they may not be stored yet. */
+/** An index, and the rulesets and pages of Services and routes that it needs if they may not be stored yet. */
 export interface PolicyState {
   readonly index: ClusterPolicyIndex;
   readonly rulesets: readonly StoredRuleset[];

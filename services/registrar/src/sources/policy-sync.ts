@@ -6,6 +6,7 @@ import type { RecordStore } from "@ringwall/bus";
 import type { Budgets, KubernetesModel } from "@ringwall/kubernetes";
 import { type PolicyEdit, type TranslatedEdit, translateEdit } from "@ringwall/kubernetes/edits";
 import type { ClusterTranslation, PolicyModel } from "@ringwall/kubernetes/policies";
+import type { ServiceSource } from "@ringwall/kubernetes/routes";
 import {
   hasDomainRules,
   type RulesetSpec,
@@ -22,6 +23,7 @@ import { policyEvents } from "./policy-events.ts";
 import { type Log, PolicyFeed } from "./policy-feed.ts";
 import { type PolicyState, PolicyStore, policyIndex } from "./policy-store.ts";
 import type { RegistryWriter } from "./registry-writer.ts";
+import { outdatedRoutes, type RouteState, RouteSync } from "./route-sync.ts";
 import { servicePages } from "./service-pages.ts";
 
 /** Policy changes within this time are written together. */
@@ -53,13 +55,15 @@ export interface PolicySyncDeps {
   readonly names: Names;
   readonly log: Log;
   readonly budgets?: Budgets;
+  /** If true, TCPRoutes and UDPRoutes are followed too. */
+  readonly gatewayRoutes?: boolean;
   /** Starts to answer previews of edits, and returns a function that stops it. */
   readonly servePreviews?: (translate: EditTranslator) => () => void;
   /** Overrides `POD_WAIT_MS`. */
   readonly podWaitMs?: number;
 }
 
-type ClusterObjects = Pick<KubernetesModel, "pods" | "services" | "selectorlessServices">;
+type ClusterObjects = Pick<KubernetesModel, "pods" | "selectorlessServices"> & ServiceSource;
 
 /** The adapter's side for pods. */
 interface PodSource {
@@ -80,6 +84,7 @@ export class PolicySync {
   readonly #signal: AbortSignal;
   readonly #feed: PolicyFeed;
   readonly #events: EventWriter;
+  readonly #routes: RouteSync | undefined;
   /** The pods that wait for their turn: a report, or undefined for a removal. */
   readonly #queue = new Map<string, ReportWorkloadRequest | undefined>();
   readonly #encoded = new WeakMap<RulesetSpec, StoredRuleset>();
@@ -98,11 +103,14 @@ export class PolicySync {
     this.#signal = signal;
     this.#feed = new PolicyFeed(deps.log, deps.budgets);
     this.#events = new EventWriter(deps.log);
+    this.#routes = deps.gatewayRoutes ? new RouteSync(deps, () => this.wake(), signal) : undefined;
   }
 
-  /** True unless pods wait for the cluster's policies, or for a write that has failed. */
+  /** True unless pods wait for the cluster's policies, a write has failed, or routes are out of date. */
   get isCurrent(): boolean {
-    return this.#feed.state.kind === "current" && !this.#hasFailed;
+    return (
+      this.#feed.state.kind === "current" && this.#routes?.isCurrent !== false && !this.#hasFailed
+    );
   }
 
   /** Queues a pod's report. */
@@ -120,6 +128,7 @@ export class PolicySync {
   /** Must be called at once for each change of a pod, even one that needs no write. */
   podChanged(...change: Parameters<PolicyModel["podChanged"]>): void {
     this.#feed.model.podChanged(...change);
+    this.#routes?.podChanged(...change);
   }
 
   /** Requests another round of writes. */
@@ -141,6 +150,7 @@ export class PolicySync {
     await Promise.all([
       this.#feed.run(cluster, changed, this.#signal),
       this.#events.run(cluster, this.#signal),
+      this.#routes?.read(),
     ]).finally(stopPreviews);
     clearTimeout(this.#timer);
     this.wake();
@@ -229,6 +239,24 @@ export class PolicySync {
     } else {
       this.#release(this.#take(() => false));
     }
+    if (state.kind !== "current" && store.index !== undefined) {
+      // Routes are stored with the Services, which wait for the policies.
+      const routes = this.#routes && outdatedRoutes(store.index.followedRoutes, state.reason);
+      await this.#write(store, { index: store.index, rulesets: [] }, routes);
+    }
+  }
+
+  /** Writes a state with these routes. Without any, those of an earlier registrar are withdrawn. */
+  async #write(
+    store: PolicyStore,
+    state: PolicyState,
+    routes: RouteState | undefined,
+  ): Promise<void> {
+    await store.write({
+      index: { ...state.index, followedRoutes: routes?.followedRoutes },
+      rulesets: [...state.rulesets, ...(routes?.pages ?? [])],
+    });
+    if (routes !== undefined) this.#routes?.onStored(routes);
   }
 
   /** Translating many large policies at once would block the process until its lease ends. */
@@ -265,27 +293,28 @@ export class PolicySync {
     objects: ClusterObjects,
   ): Promise<void> {
     const { length } = translation.rulesets;
+    const pages = servicePages(objects.services());
+    const listedPages = create(ServicePagesSchema, { digests: pages.map(({ digest }) => digest) });
+    const routes = this.#routes?.next(store.index?.followedRoutes, objects);
     if (length > RULESETS_MAX) {
-      return this.#declareUnavailable(
-        store,
-        `they need ${length} rulesets, but the limit is ${RULESETS_MAX}`,
-      );
+      const reason = `they need ${length} rulesets, but the limit is ${RULESETS_MAX}`;
+      const index = { ...unavailable(store, reason, false).index, servicePages: listedPages };
+      await this.#write(store, { index, rulesets: pages }, routes);
+      return this.#release(this.#take(() => true));
     }
     const state = this.#encode(translation);
     const selectorless = objects.selectorlessServices().slice(0, SERVICE_ADDRESSES_LISTED);
     state.index.selectorlessServices = Object.fromEntries(selectorless);
-    const pages = servicePages(objects.services());
     const { writer } = this.#pods;
     // Namespace selectors cannot account for a pod whose namespace has not been read yet.
     const pods = this.#take(({ namespace }) => this.#feed.model.hasNamespace(namespace));
-    // The lists of namespaces and Services decide no pod's rules, so pods need not wait for them.
+    // The lists of namespaces, Services and routes decide no pod's rules, so pods need not wait for them.
     state.index.namespaces = store.index?.namespaces ?? [];
     state.index.servicePages = store.index?.servicePages;
+    state.index.followedRoutes = store.index?.followedRoutes;
     const hasSameRules = store.has(state);
     state.index.namespaces = listedNamespaces(translation);
-    state.index.servicePages = create(ServicePagesSchema, {
-      digests: pages.map(({ digest }) => digest),
-    });
+    state.index.servicePages = listedPages;
     if (hasSameRules) this.#release(pods);
     else if (pods.size > 0 || !writer.isIdle) {
       try {
@@ -298,7 +327,7 @@ export class PolicySync {
       await writer.idle();
     }
     if (!this.#signal.aborted)
-      await store.write({ ...state, rulesets: [...state.rulesets, ...pages] });
+      await this.#write(store, { ...state, rulesets: [...state.rulesets, ...pages] }, routes);
   }
 
   /** Takes all removals from the queue, and the reports that `isReady` accepts. */

@@ -32,6 +32,7 @@ const CUSTOM = [
   "image.tag=test,image.pullSecrets={registry},storageClass=fast,nats.serviceType=NodePort",
   "controlPlane.env.RINGWALL_GUARD=7d,controlPlane.nodeSelector.pool=system",
   "controlPlane.tolerations[0].operator=Exists,revocations.persistent=false",
+  "gatewayRoutes=true",
   "setup.enabled=true,agent.seLinuxOptions.type=spc_t,startupTaint=ringwall.io/agent-not-ready",
   "alerts.hosts={chat.example.org,10.0.0.9:8080},alerts.secret=alert-urls",
   "agent.pods=off,agent.env.RINGWALL_CUT_ESTABLISHED=yes,agent.nodeSelector.pool=web",

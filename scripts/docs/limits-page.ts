@@ -112,6 +112,10 @@ const POLICIES = section(
     ["`peersPerPolicy`: peers over all rules of a workload", count(LIMITS.peersPerPolicy)],
     ["`rulesPerPolicy`: rules of a workload, one for each protocol", count(LIMITS.rulesPerPolicy)],
     ["`policyBytes`: size of a workload's policy", size(LIMITS.policyBytes)],
+    [
+      "Further backends and endpoints of a pod, for TCPRoutes and UDPRoutes",
+      count(LIMITS.followedEndpoints),
+    ],
   ],
 );
 

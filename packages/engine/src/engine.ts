@@ -39,7 +39,15 @@ export class Engine {
   readonly #rescopedSets = new MarkSet();
   readonly #placed = new MarkSet();
   #width: ChangeWidth = { bytes: 0, workloads: 0 };
-  #routes: RouteReport = { empty: [], panicking: [], refusing: [], fallback: [], weighted: [] };
+  #routes: RouteReport = {
+    empty: [],
+    panicking: [],
+    refusing: [],
+    fallback: [],
+    weighted: [],
+    oversized: [],
+    oldNodes: [],
+  };
 
   /** The state of the routes after the last flush. */
   get routes(): RouteReport {
@@ -220,7 +228,7 @@ export class Engine {
       workloads = Math.max(workloads, classes.peersChanged(source));
     }
     for (const list of decisions.update()) {
-      workloads = Math.max(workloads, classes.routesChanged(list));
+      workloads = Math.max(workloads, classes.routesChanged(list.index));
     }
     for (const site of sites.changed) classes.siteChanged(site);
     const bytes = Math.max(peers.sets.largestChange(), buckets.sets.largestChange());
@@ -235,7 +243,8 @@ export class Engine {
       const policyClass = classes.get(index);
       if (policyClass === undefined || !classes.hasWorkloads(policyClass)) continue;
       if (bodies.render(policyClass)) this.#steps.rendered(policyClass);
-      if (pause.isDue(1 + policyClass.list.rules.length)) yield;
+      if (pause.isDue(1 + policyClass.list.rules.length + policyClass.routes.decisions.length))
+        yield;
     }
   }
 }

@@ -11,12 +11,15 @@ export type {
 export { Engine } from "./engine.ts";
 export type { EngineSizes } from "./engine-sizes.ts";
 export { LabelIndex } from "./labels/label-index.ts";
+export { portsOfSplit } from "./routes/backend-ports.ts";
 export {
   countWorkloads,
   EndpointGroups,
   endpointsOf,
   portsMissingIn,
 } from "./routes/endpoint-groups.ts";
+export { oversizedNamespaces } from "./routes/followed-limit.ts";
+export { followedTakeover, planFollowedRoute } from "./routes/plan-followed.ts";
 export { planRoute, type RouteState } from "./routes/plan-route.ts";
 export {
   localAddressesOf,

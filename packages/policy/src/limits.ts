@@ -28,6 +28,8 @@ export const LIMITS = {
   rulesPerPolicy: 8_192,
   /** Marshalled size of one rendered policy. */
   policyBytes: 32 * 1024 * 1024,
+  /** Splits and endpoints of one pod's followed routes, which do not count towards `policyBytes`. */
+  followedEndpoints: 100_000,
   /** Peers of one rendered policy over all of its rules. */
   peersPerPolicy: 2_000_000,
   /** Highest port. */

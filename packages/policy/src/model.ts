@@ -307,6 +307,8 @@ export interface RowSpec {
   readonly servicePorts?: readonly ServicePortMapping[];
   /** Those of a pod's `ports` whose number its Kubernetes Service leads to another port. */
   readonly ambiguousPorts?: readonly number[];
+  /** The ports that a pod's Kubernetes Service leads elsewhere than the fields above do. Port 0 is nowhere. */
+  readonly backendPorts?: readonly ServicePortMapping[];
   /** The addresses at which this service's own health check passes. Absent without one. */
   readonly passing?: readonly string[];
   /** Set while this service is drained by itself. */
@@ -347,6 +349,8 @@ export interface WorkloadSpec {
   readonly host?: string;
   /** The id of a serving pod's node, if that is not its `host`. */
   readonly node?: string;
+  /** Set for a node whose agent is too old for followed routes. Its pods get none. */
+  readonly hasOldAgent?: true;
   /** Set if the guest stands for containers. `namespace` is the one that its rows were accepted for. */
   readonly container?: { readonly project: string; readonly namespace: string };
   readonly rows: readonly RowSpec[];

@@ -57,6 +57,7 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
     ...(record.rows.length > 0 &&
       record.host === "" &&
       record.node !== "" && { node: record.node }),
+    ...(record.hasOldAgent && { hasOldAgent: true }),
     ...(container && { container: { project: container.project, namespace } }),
     ...(bridgeAddresses.length > 0 && { bridgeAddresses }),
     ...(record.rows.length > 0 && healthOf(record)),
@@ -82,7 +83,6 @@ function healthOf(record: WorkloadRecord): Pick<WorkloadSpec, "mayReturn" | "sil
 
 /** Replicas share one list, unless a row has an address or a check of its own. */
 function rowSpecs({ rows, clusterPorts }: WorkloadRecord): WorkloadSpec["rows"] {
-  const mapped = clusterPorts.filter(({ port, targetPort }) => port !== targetPort);
   const convert = () =>
     rows.map((row) => ({
       service: row.service,
@@ -92,13 +92,13 @@ function rowSpecs({ rows, clusterPorts }: WorkloadRecord): WorkloadSpec["rows"] 
       portClasses: shared(portClasses, row.portClasses),
       weight: row.drainedWeight ?? row.weight,
       metadata: shared(stringMaps, row.metadata),
-      ...servicePortsOf(row, mapped),
+      ...servicePortsOf(row, clusterPorts),
       ...(row.check && { passing: row.check.passing.slice() }),
       ...(row.drainedWeight !== undefined && { isDrained: true as const }),
-      ...terminationOf(row, mapped),
+      ...terminationOf(row, clusterPorts),
     }));
   const hasAddress = rows.some(({ address, check }) => address !== "" || check !== undefined);
-  return hasAddress ? convert() : rowLists.get(JSON.stringify([rows, mapped]), convert);
+  return hasAddress ? convert() : rowLists.get(JSON.stringify([rows, clusterPorts]), convert);
 }
 
 /** A pod that another Service publishes is not draining, so its row is withheld by the weight 0. */
@@ -114,14 +114,14 @@ function terminationOf(
 function servicePortsOf(
   row: EndpointRow,
   clusterPorts: readonly ClusterPort[],
-): Pick<RowSpec, "servicePorts" | "ambiguousPorts"> {
+): Pick<RowSpec, "servicePorts" | "ambiguousPorts" | "backendPorts"> {
   const serves = (protocol: Protocol, port: number) =>
     port in row.portClasses &&
     protocol === (row.portClasses[port] === PortClass.UDP ? Protocol.UDP : Protocol.TCP);
-  const own = clusterPorts
+  const listed = clusterPorts
     .filter(({ service }) => service === row.service)
-    .map((each) => ({ ...each, targetPort: each.terminatingPort ?? each.targetPort }))
-    .filter(({ port, targetPort }) => targetPort !== 0 && targetPort !== port);
+    .map((each) => ({ ...each, targetPort: each.terminatingPort ?? each.targetPort }));
+  const own = listed.filter(({ port, targetPort }) => targetPort !== 0 && targetPort !== port);
   const ambiguousPorts = own.flatMap(({ protocol, port }) => (serves(protocol, port) ? port : []));
   // Of two mappings for one port, the later one counts.
   const servicePorts: ServicePortMapping[] = [
@@ -130,7 +130,14 @@ function servicePortsOf(
       .map(({ protocol, port, targetPort }) => ({ protocol, servicePort: port, port: targetPort })),
     ...row.servicePorts.map(({ protocol, servicePort, port }) => ({ protocol, servicePort, port })),
   ];
+  const leadsTo = ({ protocol, port }: ClusterPort) =>
+    servicePorts.findLast((each) => each.protocol === protocol && each.servicePort === port)
+      ?.port ?? (serves(protocol, port) ? port : 0);
+  const backendPorts = listed
+    .filter((each) => each.protocol !== Protocol.SCTP && each.targetPort !== leadsTo(each))
+    .map(({ protocol, port, targetPort }) => ({ protocol, servicePort: port, port: targetPort }));
   return {
+    ...(backendPorts.length > 0 && { backendPorts }),
     ...(servicePorts.length > 0 && { servicePorts }),
     ...(ambiguousPorts.length > 0 && { ambiguousPorts }),
   };

@@ -16,6 +16,8 @@ export function routeProblems({ routes }: Engine): RouteProblems {
     panicking: routes.panicking.slice(0, MAX_SERVICES),
     refusing: routes.refusing.slice(0, MAX_SERVICES),
     fallback: routes.fallback.slice(0, MAX_SERVICES),
+    oversized: routes.oversized.slice(0, MAX_SERVICES),
+    oldNodes: routes.oldNodes.slice(0, MAX_SERVICES),
   });
 }
 

@@ -21,7 +21,7 @@ export interface ExceededLimit {
   readonly allowed: number;
 }
 
-/** Returns the first limit that the policy exceeds, or undefined. Quarantines do not count. */
+/** Returns the first limit that the policy exceeds, or undefined. Quarantines and followed routes do not count. */
 export function refusalOf(
   mode: EnforcementMode,
   all: readonly OracleRule[],
@@ -42,9 +42,16 @@ export function refusalOf(
       new Set(rules.flatMap(({ ordered }) => ordered?.domains ?? [])).size,
     ) ??
     ((total + endpoints) * TEXT_BYTES > MOST.policyBytes
-      ? above("policyBytes", policyBytes(mode, rules, routes))
+      ? above("policyBytes", policyBytes(mode, rules, routes.flatMap(withoutFollowed)))
       : undefined)
   );
+}
+
+function withoutFollowed(route: OracleRoute): OracleRoute[] {
+  const { outbound, v4, v6 } = route;
+  const splits = route.splits.filter(({ port }) => port === undefined);
+  if (splits.length === route.splits.length) return [route];
+  return splits.length === 0 ? [] : [{ outbound, provenance: "", v4, v6, splits }];
 }
 
 function above(limit: keyof typeof MOST, actual: number): ExceededLimit | undefined {

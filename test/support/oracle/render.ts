@@ -136,9 +136,8 @@ class Encoder {
         route: provenance,
         virtualAddressV4: v4,
         virtualAddressV6: v6,
-        splits: splits.map(({ key, weight, endpoints }) => ({
-          key,
-          weight,
+        splits: splits.map(({ endpoints, ...rest }) => ({
+          ...rest,
           endpoints: store(this.#endpoints(endpoints)),
         })),
       })),

@@ -1,5 +1,6 @@
 /** Which endpoints a route uses, written straight from docs/policies/routes.md. */
 import type { PublishedPortSpec, RowSpec, WorkloadSpec } from "@ringwall/policy";
+import type { SplitPort } from "@ringwall/routes";
 import { byBytes } from "./inventory.ts";
 
 /** One port of one address of one workload, as a candidate of one split. */
@@ -20,6 +21,7 @@ interface Split {
   readonly key: string;
   readonly weight: number;
   readonly level: number;
+  readonly port?: SplitPort | undefined;
 }
 
 /** What a route's document says about failures. */
@@ -34,7 +36,7 @@ export interface Options {
  * `published`, callers dial that port at `address`, which is the host's.
  */
 export function candidatesAt(
-  { key: split, level }: Split,
+  { key: split, level, port: limit }: Split,
   workload: WorkloadSpec,
   row: RowSpec,
   {
@@ -59,12 +61,27 @@ export function candidatesAt(
     targets[`${protocol === 2 ? "udp" : "tcp"}/${servicePort}`] = port;
   const family = address.includes(":") ? 6 : 4;
   const host = family === 6 ? `[${address}]` : address;
-  return Object.entries(targets).flatMap(([dialled, port]) => {
+  const served = limit ? behindBackend(limit, row, targets) : targets;
+  return Object.entries(served).flatMap(([dialled, port]) => {
     const protocol = dialled.startsWith("udp") ? 2 : 1;
     if (published && (published.port !== port || published.protocol !== protocol)) return [];
     const text = dialled.replace("/", `/${host}:${published?.hostPort ?? port}@`);
     return { split, level, workload: id, dialled, family, weight: row.weight, health, text };
   });
+}
+
+/** A followed split leads its dialled port to wherever the backend's Service leads its own port. */
+function behindBackend(
+  { dialled, backend, invalid }: SplitPort,
+  { backendPorts = [] }: RowSpec,
+  targets: Readonly<Record<string, number>>,
+): Record<string, number> {
+  const name = dialled.slice(0, 3);
+  const listed = backendPorts.find(
+    ({ protocol, servicePort }) => protocol === (name === "udp" ? 2 : 1) && servicePort === backend,
+  );
+  const target = listed ? listed.port : targets[`${name}/${backend}`];
+  return target && invalid === undefined ? { [dialled]: target } : {};
 }
 
 /** Applies the order of the fallbacks, and the panic rule. */

@@ -1,13 +1,8 @@
 import { createHash } from "node:crypto";
-import type {
-  Configuration,
-  RowSpec,
-  Tags,
-  TrafficRouteSpec,
-  WorkloadSpec,
-} from "@ringwall/policy";
+import type { Configuration, RouteSpec, RowSpec, Tags, WorkloadSpec } from "@ringwall/policy";
 import { bareAddressText, v6Text } from "./addresses.ts";
 import { localAround, type Member } from "./authored.ts";
+import { followedPart } from "./followed-routes.ts";
 import { byBytes, type Labels } from "./inventory.ts";
 import { type Quarantined, withoutBridges } from "./quarantines.ts";
 import {
@@ -28,6 +23,7 @@ export interface OracleRoute {
     readonly key: string;
     readonly weight: number;
     readonly endpoints: readonly string[];
+    readonly port?: string;
   }[];
   readonly clusterService?: { addresses: string[]; ports: string[] };
   readonly resetConnections?: true;
@@ -35,10 +31,12 @@ export interface OracleRoute {
 
 /** Returns a function that renders a workload's routes, sorted by outbound in byte order. */
 export function routesOf(
-  { routes, clusterServices = [] }: Configuration,
+  { routes: all, clusterServices = [] }: Configuration,
   members: readonly Member[],
   quarantined: Quarantined,
 ): (member: Member) => OracleRoute[] {
+  const routes = all.filter(({ followed }) => !followed);
+  const followed = all.filter((route) => route.followed);
   const names = [...new Set(members.flatMap((each) => outboundsOf(each, routes)))].sort(byBytes);
   const virtual = virtualAddresses(names);
   const known = new Map<string, OracleRoute>();
@@ -47,7 +45,7 @@ export function routesOf(
   );
   const routeTo = (
     outbound: string,
-    route: TrafficRouteSpec | undefined,
+    route: RouteSpec | undefined,
     caller: WorkloadSpec,
   ): OracleRoute => {
     const provenance = route === undefined ? "" : `${route.namespace ?? ""}/${route.name}`;
@@ -61,9 +59,9 @@ export function routesOf(
       refuseFailing: route?.refuseFailing === true,
       resetConnections: route?.resetConnections === true,
     };
-    const all = splits.flatMap((split) => candidatesOf(split, members, quarantined, caller));
-    const used = inUse(all, options);
-    const families = familiesOf(all, used, options);
+    const candidates = splits.flatMap((split) => candidatesOf(split, members, quarantined, caller));
+    const used = inUse(candidates, options);
+    const families = familiesOf(candidates, used, options);
     const { v4 = "", v6 = "" } = virtual.get(outbound) ?? {};
     const rendered = {
       outbound,
@@ -76,7 +74,7 @@ export function routesOf(
     known.set(key, rendered);
     return rendered;
   };
-  return (member) =>
+  const ownRoutes = (member: Member): OracleRoute[] =>
     outboundsOf(member, routes).map((outbound) => {
       const route = choose(member, outbound, routes);
       const service = clusterServices.find(
@@ -90,6 +88,34 @@ export function routesOf(
         ...(isTaken && { clusterService: { addresses, ports } }),
       };
     });
+  return (member) => {
+    const { workload } = member;
+    const found = new Map(ownRoutes(member).map((route) => [route.outbound, route]));
+    const node = members.find((each) => each.workload.id === workload.host)?.workload;
+    for (const service of isPod(member) && !node?.hasOldAgent ? clusterServices : []) {
+      const outbound = service.name;
+      const route = choose(member, outbound, routes)
+        ? undefined
+        : choose(member, outbound, followed);
+      const part =
+        route &&
+        followedPart(route, service, (share) =>
+          candidatesOf(share, members, quarantined, workload),
+        );
+      if (route === undefined || part === undefined) continue;
+      const { v4 = "", v6 = "", splits = [] } = found.get(outbound) ?? {};
+      const provenance = `${route.namespace ?? ""}/${route.name}`;
+      found.set(outbound, {
+        outbound,
+        provenance,
+        v4,
+        v6,
+        ...part,
+        splits: [...splits, ...part.splits],
+      });
+    }
+    return [...found.values()].sort((a, b) => byBytes(a.outbound, b.outbound));
+  };
 }
 
 function isPod({ workload }: Member): boolean {
@@ -97,7 +123,7 @@ function isPod({ workload }: Member): boolean {
 }
 
 /** A pod also calls the destinations of every route with `clusterIP` whose source it matches. */
-function outboundsOf(member: Member, routes: readonly TrafficRouteSpec[]): string[] {
+function outboundsOf(member: Member, routes: readonly RouteSpec[]): string[] {
   const inbounds = inboundsOf(member, member.workload.rows);
   const added = routes
     .filter(({ clusterIP, mesh = "default" }) => clusterIP && mesh === "default" && isPod(member))
@@ -129,8 +155,8 @@ export function skippedRows(members: readonly Member[]): number {
 function choose(
   member: Member,
   outbound: string,
-  routes: readonly TrafficRouteSpec[],
-): TrafficRouteSpec | undefined {
+  routes: readonly RouteSpec[],
+): RouteSpec | undefined {
   const candidates = routes.flatMap((route) => {
     const inbounds = inboundsOf(member, member.workload.rows.filter(isUsable));
     const source = best(
@@ -175,7 +201,7 @@ function tagsOf(row: RowSpec, labels: Labels): Tags {
   return { ...row.metadata, ...labels, service: row.service };
 }
 
-function splitsOf(split: TrafficRouteSpec["split"]) {
+function splitsOf(split: RouteSpec["split"]) {
   const keyed = split
     .filter(({ tags }) => tags.service !== undefined)
     .map((each) => {

@@ -21,6 +21,8 @@ const BODY_TYPE = 3;
 /** Number of leading hex digits of a digest that the lookup table hashes. Collisions are rare. */
 const DIGITS_HASHED = 12;
 
+const NO_ROUTES: BodyParts["routes"] = { rendered: { before: [], now: [] } };
+
 interface BodiesDeps {
   readonly buckets: EndpointBuckets;
   readonly classes: PolicyClasses;
@@ -93,7 +95,7 @@ export class Bodies {
         isQuarantine || (ordering !== undefined && resemblesForensicsRule(ordering, protocol)),
     );
     return {
-      objects: this.unlimitedObjects({ list: { rules }, mode, site, routes: { decisions: [] } }),
+      objects: this.unlimitedObjects({ list: { rules }, mode, site, routes: NO_ROUTES }),
       ruleIds: rules.filter(({ isQuarantine }) => isQuarantine).map(renderedRuleId),
     };
   }
@@ -120,7 +122,7 @@ export class Bodies {
     };
     const objects: ContentObject[] = [{ digest, encode }];
     for (const { source } of policyClass.list.rules) objects.push(peers.object(source, moment));
-    for (const { content } of policyClass.routes.decisions) {
+    for (const { content } of policyClass.routes.rendered[moment]) {
       for (const { set } of content[moment].splits) objects.push(endpoints.object(set, moment));
     }
     return objects;

@@ -1,6 +1,7 @@
 import type { ModeName } from "@ringwall/policy";
 import type { SitePeers } from "../peers/site-peers.ts";
-import type { RouteDecisions, RouteList } from "../routes/decisions.ts";
+import type { RouteDecisions } from "../routes/decisions.ts";
+import type { RouteList } from "../routes/route-lists.ts";
 import type { RouteStore } from "../routes/route-store.ts";
 import type { RuleList, RuleLists } from "../rules/rule-lists.ts";
 import type { RulesetStore } from "../rules/ruleset-store.ts";
@@ -184,7 +185,7 @@ export class PolicyClasses {
     };
     this.#classes[index] = policyClass;
     this.#deps.lists.keep(list);
-    this.#deps.decisions.keepList(routes);
+    this.#deps.decisions.lists.keep(routes);
     for (const ruleset of list.rulesets) this.#byRuleset.link(ruleset.index, index);
     if (routes.decisions.length > 0) this.#byRoutes.link(routes.index, index);
     if (site !== undefined) this.#bySite.link(site.index, index);
@@ -199,7 +200,7 @@ export class PolicyClasses {
     if (policyClass.site !== undefined) this.#bySite.dropRight(index);
     this.#deps.sitePeers.count(policyClass, -1);
     this.#deps.lists.release(list);
-    this.#deps.decisions.releaseList(routes);
+    this.#deps.decisions.lists.release(routes);
     this.#classes[index] = undefined;
     this.#keys.remove(index);
   }

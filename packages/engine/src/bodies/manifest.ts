@@ -5,7 +5,7 @@ import {
   writeOrdering,
   writeResetConnections,
 } from "@ringwall/rendered";
-import type { Decision } from "../routes/decisions.ts";
+import type { Decision, RouteContent } from "../routes/decision.ts";
 import { type CompiledRule, renderedRuleId } from "../rules/ruleset.ts";
 import type { FlushPhase } from "../store/string-sets.ts";
 import { MODES } from "./modes.ts";
@@ -17,14 +17,14 @@ const BODY = { mode: 0x08, rule: 0x12, route: 0x1a, orderedRule: 0x22 };
 const ORDERED = { match: 0x0a };
 const RULE = { id: 0x0a, protocol: 0x10, port: 0x1a, peers: 0x22 };
 const ROUTE = { outbound: 0x0a, route: 0x12, addressV4: 0x1a, addressV6: 0x22, split: 0x2a };
-const SPLIT = { key: 0x0a, weight: 0x10, endpoints: 0x1a };
+const SPLIT = { key: 0x0a, weight: 0x10, endpoints: 0x1a, port: 0x22 };
 const PORT = { start: 0x08, end: 0x10 };
 
 /** What a body is made of. A policy class has this shape. */
 export interface BodyParts {
   readonly list: Pick<PolicyClass["list"], "rules">;
   readonly mode: PolicyClass["mode"];
-  readonly routes: Pick<PolicyClass["routes"], "decisions">;
+  readonly routes: Pick<PolicyClass["routes"], "rendered">;
   readonly site: PolicyClass["site"];
 }
 
@@ -41,7 +41,7 @@ export function writeManifest(
     if (rule.ordering !== undefined) hasOrdered = true;
     else writeRule(rule, sets.peers.digest(rule.source, moment), writer);
   }
-  for (const decision of routes.decisions) writeRoute(decision, moment, sets, writer);
+  writeRoutes(routes.rendered[moment], moment, sets, writer);
   if (!hasOrdered) return;
   for (const rule of list.rules) {
     if (rule.ordering !== undefined)
@@ -92,6 +92,29 @@ function writeMatch(tag: number, rule: CompiledRule, peers: string, writer: Wire
   writer.end(begun);
 }
 
+/** A policy has one route for each outbound, so a followed route joins the implicit one that serves the name. */
+function writeRoutes(
+  decisions: readonly Decision[],
+  moment: FlushPhase,
+  sets: BodySets,
+  writer: WireWriter,
+): void {
+  let previous: Decision | undefined;
+  for (const decision of decisions) {
+    if (previous?.outbound === decision.outbound) {
+      const [named, followed] = [previous.content[moment], decision.content[moment]];
+      // The keys stay in order: `service=` comes before `tcp/` and `udp/`.
+      const splits = [...named.splits, ...followed.splits];
+      encodeRoute(decision, { ...named, splits, cluster: followed.cluster }, moment, sets, writer);
+      previous = undefined;
+    } else {
+      if (previous !== undefined) writeRoute(previous, moment, sets, writer);
+      previous = decision;
+    }
+  }
+  if (previous !== undefined) writeRoute(previous, moment, sets, writer);
+}
+
 function writeRoute(
   decision: Decision,
   moment: FlushPhase,
@@ -99,10 +122,10 @@ function writeRoute(
   writer: WireWriter,
 ): void {
   if (moment === "before") {
-    encodeRoute(decision, moment, sets, writer);
+    encodeRoute(decision, decision.content.before, moment, sets, writer);
   } else if (decision.encoded === undefined) {
     const start = writer.length;
-    encodeRoute(decision, moment, sets, writer);
+    encodeRoute(decision, decision.content.now, moment, sets, writer);
     decision.encoded = writer.copy(start);
   } else {
     writer.fields(decision.encoded);
@@ -110,27 +133,27 @@ function writeRoute(
 }
 
 function encodeRoute(
-  decision: Decision,
+  { outbound, provenance, options }: Decision,
+  { v4, v6, splits, cluster }: RouteContent,
   moment: FlushPhase,
   sets: BodySets,
   writer: WireWriter,
 ): void {
-  const { outbound, provenance, content } = decision;
-  const { v4, v6, splits, cluster } = content[moment];
   const begun = writer.begin(BODY.route);
   writeText(ROUTE.outbound, outbound, writer);
   writeText(ROUTE.route, provenance, writer);
   writeText(ROUTE.addressV4, v4, writer);
   writeText(ROUTE.addressV6, v6, writer);
-  for (const { key, weight, set } of splits) {
+  for (const { key, weight, set, port = "" } of splits) {
     const inner = writer.begin(ROUTE.split);
     writeText(SPLIT.key, key, writer);
     writer.uint32(SPLIT.weight, weight);
     writer.hex(SPLIT.endpoints, sets.endpoints.digest(set, moment));
+    writeText(SPLIT.port, port, writer);
     writer.end(inner);
   }
   writeClusterService(writer, cluster);
-  writeResetConnections(writer, decision.options.resetConnections);
+  writeResetConnections(writer, options.resetConnections);
   writer.end(begun);
 }
 

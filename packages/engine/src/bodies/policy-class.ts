@@ -1,6 +1,6 @@
 import type { ModeName } from "@ringwall/policy";
 import type { Head } from "../body-source.ts";
-import type { RouteList } from "../routes/decisions.ts";
+import type { RouteList } from "../routes/route-lists.ts";
 import type { RuleList } from "../rules/rule-lists.ts";
 import type { Site } from "../workloads/sites.ts";
 

@@ -10,7 +10,7 @@ import {
   writeResetConnections,
 } from "@ringwall/rendered";
 import type { PeerView } from "../peers/site-peers.ts";
-import type { Decision, RouteContent } from "../routes/decisions.ts";
+import type { Decision, RouteContent } from "../routes/decision.ts";
 import { type CompiledRule, renderedRuleId } from "../rules/ruleset.ts";
 import type { StringSets } from "../store/string-sets.ts";
 import type { PolicyClass } from "./policy-class.ts";
@@ -70,7 +70,7 @@ export function sizeRefusal(
   // Cheap upper bound: replacing a digest with its set adds at most the size of the set.
   let most = manifestBytes;
   for (const { source } of policyClass.list.rules) most += sets.peers.bytes(source);
-  for (const { content } of policyClass.routes.decisions) {
+  for (const { content } of policyClass.routes.rendered.now) {
     for (const { set } of content.now.splits) most += sets.endpoints.bytes(set);
   }
   return most <= LIMITS.policyBytes
@@ -78,12 +78,14 @@ export function sizeRefusal(
     : refuseIfAbove("policyBytes", policyBytes(policyClass, sets));
 }
 
-/** Bytes of the marshalled policy, with version 0 and without quarantines. */
+/** Bytes of the marshalled policy, with version 0, and without quarantines and followed routes. */
 function policyBytes({ list, routes }: PolicyClass, sets: BodySets): number {
   const mode = 2;
   return (
     list.counted.reduce((sum, rule) => sum + framed(ruleBytes(rule, sets)), mode) +
-    routes.decisions.reduce((sum, decision) => sum + framed(routeBytes(decision, sets)), 0)
+    routes.decisions
+      .filter(({ followedIn }) => followedIn === undefined)
+      .reduce((sum, decision) => sum + framed(routeBytes(decision, sets)), 0)
   );
 }
 

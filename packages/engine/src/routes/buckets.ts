@@ -1,12 +1,20 @@
 import { type Health, Isolation, siteOf, sliceRows, type WorkloadSpec } from "@ringwall/policy";
 import type { WireWriter } from "@ringwall/rendered";
-import { inboundTags, SERVICE_TAG, selectorMatches, type Tags, tagsText } from "@ringwall/routes";
+import {
+  inboundTags,
+  SERVICE_TAG,
+  type SplitPort,
+  selectorMatches,
+  type Tags,
+  tagsText,
+} from "@ringwall/routes";
 import type { LabelIndex } from "../labels/label-index.ts";
 import { Interner } from "../store/interner.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
 import type { StringInterner } from "../store/string-interner.ts";
 import { StringSets } from "../store/string-sets.ts";
 import type { Sites } from "../workloads/sites.ts";
+import { splitPortKey } from "./backend-ports.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import { type EndpointGroup, EndpointGroups, endpointsOf, type Place } from "./endpoint-groups.ts";
 import { LocalServers, type Viewpoint } from "./local-servers.ts";
@@ -116,9 +124,9 @@ export class EndpointBuckets {
   }
 
   /** Takes a reference to the bucket of these tags for the callers on a site. */
-  hold(tags: Tags, site: string, scope: BucketScope = "workloads"): Bucket {
-    const key = `${site} ${scope} ${tagsText(tags)}`;
-    return this.#buckets.hold(key, (id) => this.#create(id, tags, site, scope));
+  hold(tags: Tags, site: string, scope: BucketScope = "workloads", port?: SplitPort): Bucket {
+    const key = `${site} ${scope} ${splitPortKey(port)} ${tagsText(tags)}`;
+    return this.#buckets.hold(key, (id) => this.#create(id, tags, site, scope, port));
   }
 
   release({ id }: Bucket): void {
@@ -297,7 +305,13 @@ export class EndpointBuckets {
     );
   }
 
-  #create(id: number, tags: Tags, site: string, scope: BucketScope): Bucket {
+  #create(
+    id: number,
+    tags: Tags,
+    site: string,
+    scope: BucketScope,
+    port: SplitPort | undefined,
+  ): Bucket {
     const service = tags[SERVICE_TAG] ?? "";
     const bucket: Bucket = {
       id,
@@ -306,7 +320,7 @@ export class EndpointBuckets {
       site,
       taken: this.#takenOn(site),
       scope,
-      groups: new EndpointGroups(),
+      groups: new EndpointGroups(port),
       slices: [],
       touched: new Set(),
     };

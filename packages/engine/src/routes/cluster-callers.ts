@@ -1,15 +1,24 @@
-import { isHostedPod, type TrafficRouteSpec, type WorkloadSpec } from "@ringwall/policy";
-import { callerInbounds, clusterOutbounds, clusterRoutesOf } from "@ringwall/routes";
+import { isHostedPod, type RouteSpec, siteOf, type WorkloadSpec } from "@ringwall/policy";
+import {
+  callerInbounds,
+  clusterOutbounds,
+  clusterRoutesOf,
+  FollowedRoutes,
+} from "@ringwall/routes";
 import type { LabelIndex } from "../labels/label-index.ts";
 import { deepEqual } from "../store/deep-equal.ts";
 
 const NONE: readonly string[] = [];
 
-/** Gives pods the outbounds that follow from routes with `clusterIP`. */
+/** Gives pods the outbounds that follow from routes with `clusterIP`, and decides which take followed routes. */
 export class ClusterCallers {
   readonly #labels: LabelIndex;
-  #routes: readonly Pick<TrafficRouteSpec, "sources" | "destinations">[] = [];
+  #routes: readonly Pick<RouteSpec, "sources" | "destinations">[] = [];
+  #followed = new FollowedRoutes([]);
   #hasChanged = false;
+  /** The nodes whose agents are too old for followed routes, and those that have become so or ceased to be. */
+  readonly #oldNodes = new Set<string>();
+  #toggledNodes: string[] = [];
   /** By label set and rows. Cleared at every flush. */
   readonly #known = new Map<string, readonly string[]>();
 
@@ -17,12 +26,27 @@ export class ClusterCallers {
     this.#labels = labels;
   }
 
+  /** Another object whenever the selection of followed routes may differ. */
+  get followed(): FollowedRoutes {
+    return this.#followed;
+  }
+
+  /** The nodes whose pods lack the followed routes, in byte order. */
+  get oldNodes(): string[] {
+    return this.#followed.isEmpty ? [] : [...this.#oldNodes].sort();
+  }
+
   /** Takes all routes of a configuration. */
-  configure(all: readonly TrafficRouteSpec[]): void {
-    const routes = clusterRoutesOf(all).map(({ sources, destinations }) => ({
-      sources,
-      destinations,
-    }));
+  configure(all: readonly RouteSpec[]): void {
+    const followed = new FollowedRoutes(all);
+    this.#hasChanged ||= followed.isEmpty !== this.#followed.isEmpty;
+    if (!followed.isEmpty || !this.#followed.isEmpty) this.#followed = followed;
+    const routes = clusterRoutesOf(all)
+      .filter((route) => !route.followed)
+      .map(({ sources, destinations }) => ({
+        sources,
+        destinations,
+      }));
     this.#hasChanged ||= !deepEqual(routes, this.#routes);
     this.#routes = routes;
   }
@@ -32,6 +56,25 @@ export class ClusterCallers {
     const hasChanged = this.#hasChanged;
     this.#hasChanged = false;
     return hasChanged;
+  }
+
+  /** Takes a workload whose `hasOldAgent` has changed. */
+  defineNode(id: string, hasOldAgent: boolean): void {
+    if (hasOldAgent) this.#oldNodes.add(id);
+    else this.#oldNodes.delete(id);
+    if (!this.#followed.isEmpty) this.#toggledNodes.push(id);
+  }
+
+  /** Returns the nodes whose pods may have started or stopped taking followed routes since the last call. */
+  takeToggledNodes(): readonly string[] {
+    const toggled = this.#toggledNodes;
+    this.#toggledNodes = [];
+    return toggled;
+  }
+
+  /** True if a workload takes followed routes. On an old agent, they would freeze its firewall policy. */
+  follows(spec: WorkloadSpec): boolean {
+    return !this.#followed.isEmpty && isHostedPod(spec) && !this.#oldNodes.has(siteOf(spec));
   }
 
   /** `set` is the workload's effective label set. */

@@ -1,64 +1,16 @@
 import { type ClusterServiceSpec, clusterTakeover } from "@ringwall/policy";
-import {
-  type ClusterTakeover,
-  type LevelledSplit,
-  levelledSplits,
-  routeName,
-  type Selection,
-  serviceOf,
-  type Tags,
-} from "@ringwall/routes";
+import { levelledSplits, routeName, type Selection, serviceOf, type Tags } from "@ringwall/routes";
 import { deepEqual } from "../store/deep-equal.ts";
 import { Interner } from "../store/interner.ts";
 import { Links } from "../store/links.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
-import type { FlushPhase } from "../store/string-sets.ts";
-import type { Bucket, EndpointBuckets } from "./buckets.ts";
+import type { EndpointBuckets } from "./buckets.ts";
 import type { ClusterView } from "./cluster-view.ts";
-import { planRoute, type RouteOptions, type RouteState } from "./plan-route.ts";
+import type { Decision, RouteContent } from "./decision.ts";
+import { followedTakeover, planFollowedRoute } from "./plan-followed.ts";
+import { planRoute } from "./plan-route.ts";
+import { type RouteList, RouteLists } from "./route-lists.ts";
 import type { VirtualNames } from "./virtual-names.ts";
-
-/** The part of a rendered route that follows its endpoints. */
-export interface RouteContent {
-  /** The virtual addresses. Empty for a family that the route does not offer. */
-  readonly v4: string;
-  readonly v6: string;
-  /** In byte order of their keys. `set` is the id of an endpoint set. */
-  readonly splits: readonly {
-    readonly key: string;
-    readonly weight: number;
-    readonly set: number;
-  }[];
-  readonly cluster?: ClusterTakeover | undefined;
-}
-
-/** The route selected for one outbound service. Shared by all callers with the same selection. */
-export interface Decision {
-  readonly index: number;
-  readonly outbound: string;
-  /** `<namespace>/<name>` of the route; empty for the implicit one. */
-  readonly provenance: string;
-  /** True if the callers are pods, and the route has `clusterIP`. */
-  readonly takesClusterIp: boolean;
-  readonly options: Required<RouteOptions>;
-  /** The splits as they are declared. */
-  readonly declared: readonly (Omit<LevelledSplit, "tags"> & { readonly bucket: Bucket })[];
-  readonly content: Record<FlushPhase, RouteContent>;
-  state: RouteState;
-  isWeighted: boolean;
-  /** True if `refuseFailing` refuses the calls to some port. */
-  isRefusing: boolean;
-  /** True if the calls to some port have moved to a fallback. */
-  isOnFallback: boolean;
-  /** Cached encoding of the route as a BodyManifest field. Cleared when the route changes. */
-  encoded: Uint8Array | undefined;
-}
-
-/** An interned list of a caller's decisions, in byte order of their outbounds. */
-export interface RouteList {
-  readonly index: number;
-  readonly decisions: readonly Decision[];
-}
 
 const NO_CONTENT: RouteContent = { v4: "", v6: "", splits: [] };
 
@@ -68,19 +20,17 @@ interface RouteDecisionsDeps {
   readonly names: VirtualNames;
 }
 
-/** Interns decisions and route lists, and propagates bucket and virtual address changes to them. */
+/** Interns decisions, and propagates bucket and virtual address changes to them and to their lists. */
 export class RouteDecisions {
   readonly #deps: RouteDecisionsDeps;
   readonly #decisions = new Interner<Decision>();
+  readonly lists: RouteLists = new RouteLists(this.#decisions);
   readonly #byOutbound = new SetMultimap<string, Decision>();
   /** Reverse index from buckets to the decisions that use them. */
   readonly #byBucket = new Links();
   #dirty = new Set<Decision>();
   #replanned = new Set<Decision>();
   readonly #notable = new Set<Decision>();
-  readonly #lists = new Interner<RouteList>();
-  /** Reverse index from decisions to the lists that contain them. */
-  readonly #byDecision = new Links();
 
   constructor(deps: RouteDecisionsDeps) {
     this.#deps = deps;
@@ -111,12 +61,14 @@ export class RouteDecisions {
         outbound,
         provenance,
         takesClusterIp,
+        followedIn: route?.followed && (route.namespace ?? ""),
         options: { refuseFailing, resetConnections },
         declared: levelledSplits(split).map(({ tags, ...declared }) => ({
           ...declared,
-          bucket: buckets.hold(tags, siteFor(tags)),
+          bucket: buckets.hold(tags, siteFor(tags), "workloads", declared.port),
         })),
         content: { before: NO_CONTENT, now: NO_CONTENT },
+        size: 0,
         state: "healthy",
         isWeighted: false,
         isRefusing: false,
@@ -130,31 +82,8 @@ export class RouteDecisions {
     });
   }
 
-  /** Takes a reference to the list of these decisions, consuming one reference to each decision. */
-  holdList(decisions: readonly Decision[]): RouteList {
-    const key = decisions.map((decision) => decision.index).join();
-    const list = this.#lists.hold(key, (index) => {
-      for (const decision of decisions) {
-        this.#decisions.keep(decision.index);
-        this.#byDecision.link(decision.index, index);
-      }
-      return { index, decisions };
-    });
-    for (const decision of decisions) this.#decisions.release(decision.index);
-    return list;
-  }
-
-  /** Takes one more reference to a list. */
-  keepList(list: RouteList): void {
-    this.#lists.keep(list.index);
-  }
-
-  releaseList(list: RouteList): void {
-    this.#lists.release(list.index);
-  }
-
   /** Applies bucket and virtual address changes. Returns the lists that may need re-rendering. */
-  update(): ReadonlySet<number> {
+  update(): ReadonlySet<RouteList> {
     const { buckets, sets } = this.#deps.buckets.update();
     for (const { id } of buckets) {
       for (let index = this.#byBucket.countOfLeft(id) - 1; index >= 0; index--) {
@@ -170,15 +99,15 @@ export class RouteDecisions {
         this.#replan(decision) || decision.content.now.splits.some(({ set }) => sets.has(set)),
     );
     this.#dirty = new Set();
-    const lists = new Set<number>();
     for (const decision of changed) {
-      const { index } = decision;
       decision.encoded = undefined;
-      for (let at = this.#byDecision.countOfLeft(index) - 1; at >= 0; at--) {
-        lists.add(this.#byDecision.rightAt(index, at));
-      }
+      const { splits } = decision.content.now;
+      decision.size = splits.reduce(
+        (sum, { set }) => sum + 1 + this.#deps.buckets.sets.size(set),
+        0,
+      );
     }
-    return lists;
+    return this.lists.update(changed);
   }
 
   /**
@@ -187,10 +116,7 @@ export class RouteDecisions {
   sweep(): void {
     for (const { content } of this.#replanned) content.before = content.now;
     this.#replanned = new Set();
-    for (const { index, decisions } of this.#lists.sweep()) {
-      this.#byDecision.dropRight(index);
-      for (const decision of decisions) this.#decisions.release(decision.index);
-    }
+    this.lists.sweep();
     for (const decision of this.#decisions.sweep()) {
       this.#byOutbound.delete(decision.outbound, decision);
       this.#byBucket.dropRight(decision.index);
@@ -203,10 +129,16 @@ export class RouteDecisions {
   /** Returns true if the decision gets other addresses, splits or sets. */
   #replan(decision: Decision): boolean {
     const { buckets, names } = this.#deps;
-    const plan = planRoute(
-      decision.declared.map((split) => ({ ...split, groups: split.bucket.groups.all })),
-      decision.options,
-    );
+    const service = this.#deps.cluster.service(decision.outbound);
+    const candidates = decision.declared.map((split) => ({
+      ...split,
+      groups: split.bucket.groups.all,
+    }));
+    const isFollowed = decision.followedIn !== undefined;
+    const followed = isFollowed ? followedTakeover(candidates, service) : undefined;
+    const plan = isFollowed
+      ? planFollowedRoute(candidates, followed)
+      : planRoute(candidates, decision.options);
     const { splits, families, state, isWeighted, ambiguousPorts } = plan;
     decision.state = state;
     decision.isWeighted = isWeighted;
@@ -224,10 +156,12 @@ export class RouteDecisions {
         key,
         weight,
         set: buckets.holdSet(candidate.bucket, groups),
+        port: candidate.port?.dialled,
       })),
-      cluster: decision.takesClusterIp
-        ? clusterTakeover(this.#deps.cluster.service(decision.outbound), ambiguousPorts)
-        : undefined,
+      cluster:
+        decision.takesClusterIp && !isFollowed
+          ? clusterTakeover(service, ambiguousPorts)
+          : followed,
     };
     for (const { set } of former.splits) buckets.releaseSet(set);
     if (deepEqual(former, next)) return false;

@@ -1,7 +1,8 @@
 import { isIpv6 } from "@ringwall/addresses";
 import type { Health } from "@ringwall/policy";
-import { type Family, formatEndpoint } from "@ringwall/routes";
-import { type ServedRow, servedPorts } from "./served.ts";
+import { type Family, formatEndpoint, type SplitPort } from "@ringwall/routes";
+import { portsOfSplit } from "./backend-ports.ts";
+import type { ServedRow } from "./served.ts";
 
 /** The id of a pod's node, and that node's zone, as far as they are known. */
 export interface Place {
@@ -38,6 +39,12 @@ const LEVELS = ["node", "zone"] as const;
 export class EndpointGroups<Workload> {
   readonly #groups = new Map<string, EndpointGroup<Workload>>();
   readonly #parts = new Map<string, Members<Workload>>();
+  readonly #port: SplitPort | undefined;
+
+  /** `port` is that of a followed route's split. */
+  constructor(port?: SplitPort) {
+    this.#port = port;
+  }
 
   get all(): EndpointGroup<Workload>[] {
     return [...this.#groups.values()];
@@ -60,7 +67,7 @@ export class EndpointGroups<Workload> {
   count(workload: Workload, { row, addresses }: ServedRow, by: 1 | -1, place?: Place): string[] {
     const { weight, ambiguousPorts = [] } = row;
     const levels = place ? LEVELS.filter((level) => place[level] !== undefined) : [];
-    return servedPorts(row).flatMap((served) =>
+    return portsOfSplit(row, this.#port).flatMap((served) =>
       addresses.flatMap(({ address, health, published }) => {
         if (published && (published.protocol !== served.protocol || published.port !== served.port))
           return [];

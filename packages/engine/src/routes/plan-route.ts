@@ -2,7 +2,7 @@
 
 import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
-import type { Route } from "@ringwall/routes";
+import type { Route, SplitPort } from "@ringwall/routes";
 import { chooseEndpoints, type PortPart } from "./choose-endpoints.ts";
 import { type EndpointGroup, endpointsOf, portsMissingIn } from "./endpoint-groups.ts";
 import { familiesOfSplits, familiesOfWorkloads, type OfferedFamilies } from "./offered-families.ts";
@@ -13,11 +13,12 @@ export interface CandidateSplit {
   readonly weight: number;
   /** A fallback's position, from 1. Absent for a weighted split. */
   readonly level?: number;
+  readonly port?: SplitPort;
   readonly groups: readonly EndpointGroup[];
 }
 
 /** A split as it is rendered: a candidate's endpoints that are in use, or a part of them. */
-export interface PlannedSplit<Candidate> extends Omit<CandidateSplit, "level"> {
+export interface PlannedSplit<Candidate> extends Omit<CandidateSplit, "level" | "port"> {
   readonly candidate: Candidate;
 }
 
@@ -34,7 +35,7 @@ export interface RoutePlan<Candidate> extends OfferedFamilies {
   readonly state: RouteState;
   /** True if the route has a fallback or `refuseFailing`, so that some endpoints may stand by. */
   readonly failsOver: boolean;
-  /** The ports whose calls `refuseFailing` refuses now, such as `tcp/80`. */
+  /** The ports, such as `tcp/80`, at which `refuseFailing` refuses calls now, or a followed route a share. */
   readonly refusedPorts: readonly string[];
   /** The ports whose calls have moved to a fallback. */
   readonly fallbackPorts: readonly string[];

@@ -1,7 +1,9 @@
 import { rowProblem } from "@ringwall/endpointmeta";
-import { isHostedPod, type TrafficRouteSpec, type WorkloadSpec } from "@ringwall/policy";
+import { isHostedPod, type RouteSpec, type WorkloadSpec } from "@ringwall/policy";
 import {
+  type Audience,
   callerInbounds,
+  type FollowedRoutes,
   type Inbound,
   RouteIndex,
   routeName,
@@ -14,7 +16,11 @@ import { Membership, NO_LIST } from "../store/membership.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
 import { YieldBudget } from "../store/yield-budget.ts";
 import type { EndpointBuckets } from "./buckets.ts";
-import type { Decision, RouteDecisions, RouteList } from "./decisions.ts";
+import type { ClusterCallers } from "./cluster-callers.ts";
+import type { Decision } from "./decision.ts";
+import type { RouteDecisions } from "./decisions.ts";
+import { FollowedLists } from "./followed-lists.ts";
+import type { RouteList } from "./route-lists.ts";
 import type { VirtualNames } from "./virtual-names.ts";
 
 /** A class of workloads that are routed identically: same labels, service rows and outbounds. */
@@ -24,6 +30,10 @@ interface Caller {
   /** In byte order. */
   readonly outbounds: readonly string[];
   readonly isPod: boolean;
+  /** True if they take followed routes. */
+  readonly follows: boolean;
+  /** Their audience, once it is needed. */
+  audience: Audience | undefined;
   /** Their host's id if it has local addresses; otherwise empty. */
   readonly site: string;
   /** Undefined until routes have been selected. */
@@ -35,16 +45,21 @@ export interface RouteReport {
   /** The route has no endpoint that it may use. Includes `refusing`. */
   readonly empty: readonly string[];
   readonly panicking: readonly string[];
-  /** The route's `refuseFailing` refuses the calls to a port. */
+  /** The route's `refuseFailing` refuses the calls to a port, or a followed route refuses a share. */
   readonly refusing: readonly string[];
   /** The calls to a port have moved to a fallback. */
   readonly fallback: readonly string[];
   /** The route follows unequal weights of endpoints. */
   readonly weighted: readonly string[];
+  /** The route is a followed one, and is left out for its size. */
+  readonly oversized: readonly string[];
+  /** Not services, but the nodes whose agents are too old for the followed routes. */
+  readonly oldNodes: readonly string[];
 }
 
 interface RouteStoreDeps {
   readonly buckets: EndpointBuckets;
+  readonly clusterCallers: ClusterCallers;
   readonly decisions: RouteDecisions;
   readonly labels: LabelIndex;
   readonly names: VirtualNames;
@@ -54,23 +69,29 @@ interface RouteStoreDeps {
 export class RouteStore {
   readonly #deps: RouteStoreDeps;
   readonly #index = new RouteIndex();
-  readonly #routes = new Map<string, TrafficRouteSpec>();
+  readonly #routes = new Map<string, RouteSpec>();
   readonly #callers = new Interner<Caller>();
   /** Workloads by their caller. */
   readonly #members = new Membership();
   readonly #byOutbound = new SetMultimap<string, Caller>();
   #touched = new Set<Caller>();
   readonly #none: RouteList;
+  readonly #followedLists: FollowedLists;
+  /** The followed routes that the callers have. */
+  #followed: FollowedRoutes;
 
   constructor(deps: RouteStoreDeps) {
     this.#deps = deps;
-    this.#none = deps.decisions.holdList([]);
+    this.#none = deps.decisions.lists.hold([]);
+    this.#followedLists = new FollowedLists(deps.decisions);
+    this.#followed = deps.clusterCallers.followed;
   }
 
-  /** Adds or replaces a route. */
-  put(route: TrafficRouteSpec): void {
+  /** Adds or replaces a route. Followed routes come through `ClusterCallers` instead. */
+  put(route: RouteSpec): void {
     const name = routeName(route);
     this.remove(name);
+    if (route.followed) return;
     this.#routes.set(name, route);
     this.#index.add(route);
     this.#touch(route);
@@ -91,8 +112,12 @@ export class RouteStore {
    * workloads whose route list changed.
    */
   *applyEdits(perStep: number): Generator<void, readonly number[]> {
-    for (const caller of this.#callers.sweep()) this.#dropCaller(caller);
+    const gone = this.#callers.sweep();
+    for (const caller of gone) this.#dropCaller(caller);
+    if (gone.length > 0) this.#followedLists.sweep();
+    this.#takeFollowed();
     if (this.#deps.buckets.local.takeChange()) {
+      this.#followedLists.clear();
       for (const caller of this.#callers.values()) if (caller.site) this.#touched.add(caller);
     }
     const touched = this.#touched;
@@ -100,7 +125,7 @@ export class RouteStore {
     const workloads: number[] = [];
     const pause = new YieldBudget(perStep);
     for (const caller of touched) {
-      if (pause.isDue(caller.outbounds.length)) yield;
+      if (pause.isDue(caller.outbounds.length + Number(caller.follows))) yield;
       const before = caller.list;
       this.#decide(caller);
       for (let at = this.#members.count(caller.id) - 1; caller.list !== before && at >= 0; at--) {
@@ -112,7 +137,8 @@ export class RouteStore {
 
   /** Describes the routes that are in use. Call it once the decisions are up to date. */
   report(): RouteReport {
-    const used = [...this.#deps.decisions.notable].filter((decision) => this.#isUsed(decision));
+    const { notable, lists } = this.#deps.decisions;
+    const used = [...notable].filter((decision) => lists.isUsed(decision));
     const services = (test: (decision: Decision) => boolean) =>
       [...new Set(used.filter(test).map(({ outbound }) => outbound))].sort();
     return {
@@ -121,11 +147,14 @@ export class RouteStore {
       refusing: services(({ isRefusing }) => isRefusing),
       fallback: services(({ isOnFallback }) => isOnFallback),
       weighted: services(({ isWeighted }) => isWeighted),
+      oversized: [...new Set(lists.oversized.map(({ outbound }) => outbound))].sort(),
+      oldNodes: this.#deps.clusterCallers.oldNodes,
     };
   }
 
   /** Has the routes of all pods selected again. */
   touchPods(): void {
+    this.#followedLists.clear();
     for (const caller of this.#callers.values()) if (caller.isPod) this.#touched.add(caller);
   }
 
@@ -143,7 +172,8 @@ export class RouteStore {
     site: string,
   ): boolean {
     const former = this.#members.of(workload);
-    if (outbounds.length === 0) {
+    const follows = this.#deps.clusterCallers.follows(spec);
+    if (outbounds.length === 0 && !follows) {
       this.leave(workload);
       return former !== NO_LIST;
     }
@@ -151,10 +181,19 @@ export class RouteStore {
       .filter((row) => rowProblem(row) === "")
       .map(({ service, metadata }) => ({ service, metadata }));
     const isPod = isHostedPod(spec);
-    const key = `${set} ${site} ${JSON.stringify([outbounds, usable, isPod])}`;
+    const key = `${set} ${site} ${JSON.stringify([outbounds, usable, isPod, follows])}`;
     const { id } = this.#callers.hold(key, (made) => {
       const inbounds = callerInbounds(this.#deps.labels.labels(set), usable);
-      return this.#createCaller({ id: made, inbounds, outbounds, isPod, site, list: undefined });
+      return this.#createCaller({
+        id: made,
+        inbounds,
+        outbounds,
+        isPod,
+        follows,
+        site,
+        audience: undefined,
+        list: undefined,
+      });
     });
     this.leave(workload);
     this.#members.move(workload, id);
@@ -169,13 +208,6 @@ export class RouteStore {
     this.#callers.release(caller);
   }
 
-  #isUsed(decision: Decision): boolean {
-    for (const { list } of this.#byOutbound.of(decision.outbound)) {
-      if (list?.decisions.includes(decision)) return true;
-    }
-    return false;
-  }
-
   #createCaller(caller: Caller): Caller {
     this.#touched.add(caller);
     for (const outbound of caller.outbounds) {
@@ -187,7 +219,7 @@ export class RouteStore {
 
   #dropCaller(caller: Caller): void {
     this.#touched.delete(caller);
-    if (caller.list !== undefined) this.#deps.decisions.releaseList(caller.list);
+    this.#setList(caller, undefined);
     for (const outbound of caller.outbounds) {
       this.#deps.names.release(outbound);
       this.#byOutbound.delete(outbound, caller);
@@ -199,12 +231,37 @@ export class RouteStore {
     const selected = Array.from(select(caller, this.#index), ([outbound, selection]) =>
       decisions.hold(outbound, selection, caller.isPod, caller.site),
     );
-    const list = decisions.holdList(selected);
-    if (caller.list !== undefined) decisions.releaseList(caller.list);
+    if (caller.follows) caller.audience ??= this.#followed.audienceOf(caller.inbounds);
+    const followed =
+      caller.audience && this.#followedLists.hold(this.#followed, caller.audience, caller.site);
+    this.#setList(caller, decisions.lists.hold(selected, followed));
+    if (followed !== undefined) decisions.lists.release(followed);
+  }
+
+  /** Takes over a reference to `list`. */
+  #setList(caller: Caller, list: RouteList | undefined): void {
+    if (list !== undefined) list.callers += 1;
+    if (caller.list !== undefined) {
+      caller.list.callers -= 1;
+      this.#deps.decisions.lists.release(caller.list);
+    }
     caller.list = list;
   }
 
-  #touch(route: TrafficRouteSpec): void {
+  /** Has the followed routes selected again if they have changed. */
+  #takeFollowed(): void {
+    const { followed } = this.#deps.clusterCallers;
+    if (followed === this.#followed) return;
+    const keepsAudiences = followed.audiencesKey === this.#followed.audiencesKey;
+    this.#followed = followed;
+    this.#followedLists.clear();
+    for (const caller of this.#callers.values()) {
+      if (caller.follows) this.#touched.add(caller);
+      if (!keepsAudiences) caller.audience = undefined;
+    }
+  }
+
+  #touch(route: RouteSpec): void {
     const services = servicesReached(route);
     if (services === undefined) {
       for (const caller of this.#callers.values()) this.#touched.add(caller);

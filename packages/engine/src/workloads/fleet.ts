@@ -215,10 +215,10 @@ export class Fleet {
     }
   }
 
-  /** Re-evaluates the workloads of the hosts that start or stop having local addresses. */
+  /** Re-evaluates the workloads of the hosts that start or stop having local addresses, or an old agent. */
   *applySites(perStep: number): Generator<void, void> {
-    const { roles, sites } = this.#deps;
-    const toggled = sites.takeToggled();
+    const { clusterCallers, roles, sites } = this.#deps;
+    const toggled = new Set([...sites.takeToggled(), ...clusterCallers.takeToggledNodes()]);
     const pause = new YieldBudget(perStep);
     // A scan spares every fleet an index of guests by host.
     for (let workload = 0; toggled.size > 0 && workload < this.#ids.bound; workload++) {
@@ -260,6 +260,8 @@ export class Fleet {
   #applyChange(workload: number, former?: WorkloadSpec, spec?: WorkloadSpec): void {
     const { cluster, containers, quarantines, roles, sites } = this.#deps;
     cluster.defineZone(this.name(workload), spec?.labels[ZONE_LABEL]);
+    if (former?.hasOldAgent !== spec?.hasOldAgent)
+      this.#deps.clusterCallers.defineNode(this.name(workload), spec?.hasOldAgent === true);
     containers.touch(former);
     containers.touch(spec);
     const before = roles.sets.of(workload);

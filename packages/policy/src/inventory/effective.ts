@@ -89,7 +89,7 @@ export function indexInventory(
     if (unit.workload !== undefined && !own.has(unit.workload)) own.set(unit.workload, unit);
   }
   const selecting = sorted.filter((unit) => unit.workload === undefined);
-  const clusterRoutes = clusterRoutesOf(configuration.routes);
+  const clusterRoutes = clusterRoutesOf(configuration.routes).filter(({ followed }) => !followed);
   const containers = groupBy(sortedContainers(configuration), ({ project }) => project);
   return { own, selecting, clusterRoutes, containers, findHost };
 }

@@ -1,11 +1,12 @@
 import {
   hasOrderedRules,
+  isFollowedRoute,
   marshal,
   rulesInOrder,
   withProjectMarkers,
   withRules,
 } from "@ringwall/rendered";
-import { RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
+import { type OutboundRoute, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import { addDenials, SizeBudget } from "./add-denials.ts";
 import { MemberSets } from "./member-sets.ts";
 import { narrowRules } from "./narrow-rules.ts";
@@ -32,13 +33,25 @@ export function narrowPolicy(last: WorkloadPolicy, wanted: WorkloadPolicy): Work
   return withProjectMarkers(denying, wanted);
 }
 
+/**
+ * Leaves the ClusterIPs of followed routes to kube-proxy. A policy that is only narrowed would lose their
+ * endpoints one by one, and refuse calls.
+ */
+export function withoutFollowed(routes: readonly OutboundRoute[]): OutboundRoute[] {
+  return routes.flatMap((route) => {
+    if (!isFollowedRoute(route)) return route;
+    const splits = route.splits.filter(({ port }) => port === undefined);
+    return splits.length === 0 ? [] : { ...route, route: "", splits, clusterService: undefined };
+  });
+}
+
 function narrowRoutes(
   last: WorkloadPolicy,
   wanted: WorkloadPolicy,
   members: MemberSets,
 ): WorkloadPolicy["outboundRoutes"] {
   const routes = new Map(wanted.outboundRoutes.map((route) => [route.outbound, route]));
-  return last.outboundRoutes.flatMap((route) => {
+  return withoutFollowed(last.outboundRoutes).flatMap((route) => {
     const allowed = routes.get(route.outbound)?.splits.map(({ endpoints }) => endpoints);
     if (allowed === undefined) return [];
     const splits = route.splits.map((split) => ({

@@ -1,0 +1,46 @@
+import type { ClusterTakeover, LevelledSplit } from "@ringwall/routes";
+import type { FlushPhase } from "../store/string-sets.ts";
+import type { Bucket } from "./buckets.ts";
+import type { RouteOptions, RouteState } from "./plan-route.ts";
+
+/** The part of a rendered route that follows its endpoints. */
+export interface RouteContent {
+  /** The virtual addresses. Empty for a family that the route does not offer. */
+  readonly v4: string;
+  readonly v6: string;
+  /** In byte order of their keys. `set` is the id of an endpoint set. */
+  readonly splits: readonly {
+    readonly key: string;
+    readonly weight: number;
+    readonly set: number;
+    /** The dialled port, in a followed route. */
+    readonly port?: string | undefined;
+  }[];
+  readonly cluster?: ClusterTakeover | undefined;
+}
+
+/** The route selected for one outbound service. Shared by all callers with the same selection. */
+export interface Decision {
+  readonly index: number;
+  readonly outbound: string;
+  /** `<namespace>/<name>` of the route; empty for the implicit one. */
+  readonly provenance: string;
+  /** True if the callers are pods, and the route has `clusterIP`. */
+  readonly takesClusterIp: boolean;
+  /** The namespace of a followed route. Undefined for any other. */
+  readonly followedIn: string | undefined;
+  readonly options: Required<RouteOptions>;
+  /** The splits as they are declared. */
+  readonly declared: readonly (Omit<LevelledSplit, "tags"> & { readonly bucket: Bucket })[];
+  readonly content: Record<FlushPhase, RouteContent>;
+  /** The number of rendered splits and endpoints. */
+  size: number;
+  state: RouteState;
+  isWeighted: boolean;
+  /** True if the route refuses calls to some port. */
+  isRefusing: boolean;
+  /** True if the calls to some port have moved to a fallback. */
+  isOnFallback: boolean;
+  /** Cached encoding of the route as a BodyManifest field. Cleared when the route changes. */
+  encoded: Uint8Array | undefined;
+}

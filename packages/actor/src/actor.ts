@@ -155,7 +155,9 @@ export class Actor implements Inbox {
   #setTimer(effect: TimerEffect): void {
     this.#cancelTimer(effect.id);
     if (this.#closed) return;
-    const cancel = this.#deps.clock.after(effect.delayMs, () => {
+    const { clock } = this.#deps;
+    const alignedMs = effect.isPeriodic && clock.alignDelay?.(effect.delayMs);
+    const cancel = clock.after(alignedMs ?? effect.delayMs, () => {
       this.#timers.delete(effect.id);
       this.deliver({ kind: "timer", id: effect.id });
     });

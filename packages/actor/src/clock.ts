@@ -1,3 +1,5 @@
+import { delayToTick } from "./tick.ts";
+
 /** An actor's source of time and randomness: real in production, virtual in simulation. */
 export interface Clock {
   /** Wall clock, Unix milliseconds; may jump. */
@@ -8,6 +10,8 @@ export interface Clock {
   random(): number;
   /** Calls `call` once after `delayMs`. Returns a function that cancels the timer. */
   after(delayMs: number, call: () => void): () => void;
+  /** Shortens the delay of a periodic timer, so that it fires together with the others. */
+  alignDelay?(periodMs: number): number;
   /** Calls `call` once after other pending work has run, like `setImmediate`. */
   soon(call: () => void): void;
 }
@@ -21,6 +25,7 @@ export const systemClock: Clock = {
     const timer = setTimeout(call, delayMs);
     return () => clearTimeout(timer);
   },
+  alignDelay: (periodMs) => delayToTick(periodMs, performance.now()),
   soon: (call) => {
     setImmediate(call);
   },

@@ -211,6 +211,8 @@ export interface TimerEffect {
   readonly kind: "timer";
   readonly id: string;
   readonly delayMs: number;
+  /** Lets the timer fire up to a second early, together with the process's other periodic timers. */
+  readonly isPeriodic?: true;
 }
 
 /** Cancels a timer. Unknown ids are ignored. */

@@ -19,9 +19,18 @@ export { Outbox } from "./tasks/outbox.ts";
 export { parallel } from "./tasks/parallel.ts";
 export * from "./tasks/reads.ts";
 export { scan } from "./tasks/scan.ts";
-export { ask, chain, pause, type Task, waitForSignal, yieldToMailbox } from "./tasks/task.ts";
+export {
+  ask,
+  chain,
+  pause,
+  pauseUntilTick,
+  type Task,
+  waitForSignal,
+  yieldToMailbox,
+} from "./tasks/task.ts";
 export { TaskQueue } from "./tasks/task-queue.ts";
 export { Tasks } from "./tasks/tasks.ts";
+export { delayToTick, repeatOnTick } from "./tick.ts";
 export * from "./trace.ts";
 export { type CoalescedTraces, SPAN_LINKS_LIMIT, TraceCoalescer } from "./trace-coalescer.ts";
 export { urgent } from "./urgent.ts";

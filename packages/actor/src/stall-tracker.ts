@@ -24,9 +24,10 @@ export class StallTracker {
     this.#intervalMs = intervalMs;
   }
 
-  tick(nowMs: number): void {
+  /** `intervalMs` is the time until the next tick, for a timer whose interval varies. */
+  tick(nowMs: number, intervalMs: number = this.#intervalMs): void {
     this.add(0, nowMs);
-    this.#dueMs = nowMs + this.#intervalMs + TOLERANCE_MS;
+    this.#dueMs = nowMs + intervalMs + TOLERANCE_MS;
   }
 
   /** Records a stall that ends now and that the ticks do not show, such as that of a relay. */

@@ -1,3 +1,4 @@
+import { repeatOnTick } from "@ringwall/actor";
 import type { Bus, BusLog } from "./connect.ts";
 import { respondToInbox } from "./inbox.ts";
 
@@ -67,8 +68,7 @@ export class ClockCheck {
           respondToInbox(message, String(Date.now()));
       },
     });
-    const timer = setInterval(() => void this.#compare(changed), INTERVAL_MS).unref();
-    void nc.closed().then(() => clearInterval(timer));
+    void nc.closed().then(repeatOnTick(INTERVAL_MS, () => void this.#compare(changed)));
   }
 
   async #compare(changed: () => void): Promise<void> {

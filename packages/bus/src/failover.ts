@@ -1,3 +1,4 @@
+import { repeatOnTick } from "@ringwall/actor";
 import { isClustered, isCutOff } from "./cluster-info.ts";
 import type { Bus, BusLog } from "./connect.ts";
 import { FailoverPolicy, type Outage } from "./failover-policy.ts";
@@ -49,10 +50,16 @@ export function startFailover(bus: Bus, { log, outage, pings = false }: Failover
     log.warn({}, `leaving NATS server ${nc.info?.server_name}: ${reason}`);
     bus.reconnect();
   };
+  let stop: (() => void) | undefined;
+  // A server joins a cluster only by a restart, so a client of a single server needs no timer.
+  const startIfClustered = () => {
+    if (nc.info === undefined || isClustered(nc)) stop ??= repeatOnTick(TICK_MS, tick);
+  };
   bus.onReconnect(() => {
     policy.onConnected(performance.now());
     silentTicks = 0;
+    startIfClustered();
   });
-  const timer = setInterval(tick, TICK_MS).unref();
-  void nc.closed().then(() => clearInterval(timer));
+  startIfClustered();
+  void nc.closed().then(() => stop?.());
 }

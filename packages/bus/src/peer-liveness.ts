@@ -18,6 +18,11 @@ export class PeerLiveness {
   readonly #renewedMs = new Map<string, number>();
   readonly #probing = new Set<string>();
 
+  /** True if no other instance is known. */
+  get isEmpty(): boolean {
+    return this.#renewedMs.size === 0;
+  }
+
   /** Returns the instances whose leases have not expired. */
   live(now: number): string[] {
     return [...this.#renewedMs].flatMap(([id, movedMs]) => (now - movedMs <= LEASE_MS ? [id] : []));

@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
 import { create, toBinary } from "@bufbuild/protobuf";
-import { type RunningActor, runActor, systemClock } from "@ringwall/actor";
+import { type RunningActor, repeatOnTick, runActor, systemClock } from "@ringwall/actor";
 import { deferred, messageOf } from "@ringwall/basics";
 import type { AccountName } from "@ringwall/keys";
 import { names } from "@ringwall/streams";
@@ -108,7 +108,7 @@ class Service<Own extends object> implements RunningService {
   #discovery: Discovery | undefined;
   #actor: RunningActor | undefined;
   #reducer: ServiceReducer | undefined;
-  #gauges: NodeJS.Timeout | undefined;
+  #stopGauges: (() => void) | undefined;
   #stopping: Promise<void> | undefined;
   #topology: Promise<boolean> | undefined;
   readonly #stopped = new AbortController();
@@ -174,7 +174,7 @@ class Service<Own extends object> implements RunningService {
     // Before connecting, so that alerts also see an instance that never reaches NATS.
     const labels = { name: service };
     this.telemetry.metrics.gauge({ name: "ringwall_service_info", value: 1, labels });
-    this.#gauges = setInterval(() => this.#updateGauges(), GAUGES_MS);
+    this.#stopGauges = repeatOnTick(GAUGES_MS, () => this.#updateGauges());
     this.#bus = await this.#connect("control", options.natsUrl);
     const streams = new StreamAccess(this.#bus);
     this.#streams = streams;
@@ -217,7 +217,7 @@ class Service<Own extends object> implements RunningService {
   }
 
   async #stop(): Promise<void> {
-    clearInterval(this.#gauges);
+    this.#stopGauges?.();
     this.#stopped.abort();
     void this.#setReadiness({ ready: false, reason: "stopping" });
     const rested = await this.#actor?.stop(STOP_DEADLINE_MS);

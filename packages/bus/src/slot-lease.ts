@@ -39,7 +39,7 @@ export class SlotLease {
   }
 
   /** True while the lease is recent enough for the other instances to consider this one alive. */
-  isFresh({ monotonicMs: now }: StepClock): boolean {
+  isFresh({ monotonicMs: now }: Pick<StepClock, "monotonicMs">): boolean {
     return now - this.#renewedMs <= OWN_LEASE_MS;
   }
 

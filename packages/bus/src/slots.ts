@@ -6,6 +6,7 @@ import {
   type Message,
   Outbox,
   pause,
+  pauseUntilTick,
   request,
   StallTracker,
   type StepClock,
@@ -22,6 +23,8 @@ import { planRebalance } from "./slot-rebalance.ts";
 export const SLOTS_CONTEXT: string = urgent("slots");
 
 const POLL_INTERVAL_MS = 500;
+/** The interval while nothing can fall due before it ends. */
+const IDLE_POLL_INTERVAL_MS = 1000;
 const REFOLLOW_DELAY_MS = 200;
 /** If the record that beat a claim has not arrived within this time, OWNERS is read again. */
 const CONFLICT_TIMEOUT_MS = 5000;
@@ -162,14 +165,13 @@ export class Slots {
   }
 
   #start(): void {
-    this.#stalls.tick(this.#moment.monotonicMs);
     this.#tasks.listen(this.#subjectOf(this.#deps.instance), ({ replyTo }) => {
       if (replyTo !== undefined)
         this.#outbox.add({ kind: "reply", to: replyTo, payload: EMPTY_PAYLOAD });
     });
     this.#renew();
     this.#tasks.every(RENEW_MS, () => this.#renew());
-    this.#tasks.every(POLL_INTERVAL_MS, () => this.#poll());
+    this.#tasks.start(this.#keepPolling());
   }
 
   /** Returns the subject on which an instance answers liveness probes. */
@@ -262,6 +264,18 @@ export class Slots {
     this.#conflicts.clear();
     this.#peers.clear();
     this.#stopReading(REFOLLOW_DELAY_MS);
+  }
+
+  *#keepPolling(): Task<never> {
+    for (;;) {
+      const nowMs = this.#moment.monotonicMs;
+      const isAlone = this.#peers.isEmpty && this.#owned.size === this.#known.size;
+      const isIdle = isAlone && this.#lease.isFresh({ monotonicMs: nowMs + IDLE_POLL_INTERVAL_MS });
+      const intervalMs = isIdle ? IDLE_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
+      this.#stalls.tick(nowMs, intervalMs);
+      yield* pauseUntilTick(intervalMs);
+      this.#poll();
+    }
   }
 
   #poll(): void {

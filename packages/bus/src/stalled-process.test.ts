@@ -1,5 +1,5 @@
 import type { Message } from "@ringwall/actor";
-import { eventually, type NatsServer, startNats } from "@ringwall/test-server";
+import { type NatsServer, startNats } from "@ringwall/test-server";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { ACK_TIMEOUT_MS } from "./acknowledgements.ts";
 import { Readers } from "./driver/readers.ts";
@@ -36,12 +36,11 @@ describe("a process that was stalled", () => {
   });
 
   it("keeps the consumers of its readers", async () => {
-    vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
-    const seen: Message[] = [];
-    const deliver = (message: Message) => seen.push(message);
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    const { promise: caughtUp, resolve: deliver } = Promise.withResolvers<Message>();
     const readers = new Readers(bus, { full: false, deliver, whenRoom: (call) => call() }, "test");
     readers.follow({ kind: "follow", reader: "r", stream: "CONFIG", filters: [], from: "all" });
-    await eventually("the end of the stream", () => seen.length > 0);
+    await caughtUp;
     const deleted = vi.spyOn(bus.jsm.consumers, "delete");
     stall();
     expect(deleted).not.toHaveBeenCalled();

@@ -2,7 +2,7 @@ import type { FollowEffect, SpanEffect } from "../effect.ts";
 import type { Message, StoredRecord } from "../message.ts";
 import type { StepClock } from "../reducer.ts";
 import type { Outbox } from "./outbox.ts";
-import { pause, type Task } from "./task.ts";
+import { pause, pauseUntilTick, type Task } from "./task.ts";
 import { Tasks } from "./tasks.ts";
 
 /** Delay before a recreated or rolled-back stream is read again. */
@@ -88,14 +88,14 @@ export class Context extends Tasks {
     open();
   }
 
-  /** Calls `call` every `delayMs`, indefinitely. The first call is after one delay. */
+  /** Calls `call` every `delayMs`, indefinitely. A call can be early, as `pauseUntilTick` says. */
   every(delayMs: number, call: () => void): void {
     this.start(this.#repeat(delayMs, call));
   }
 
   *#repeat(delayMs: number, call: () => void): Task<never> {
     for (;;) {
-      yield* pause(delayMs);
+      yield* pauseUntilTick(delayMs);
       call();
     }
   }

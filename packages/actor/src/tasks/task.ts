@@ -14,7 +14,7 @@ export type Wait =
   /** The processing of all messages that are in the mailbox now. */
   | { readonly kind: "slice" }
   /** A delay. */
-  | { readonly kind: "pause"; readonly delayMs: number }
+  | { readonly kind: "pause"; readonly delayMs: number; readonly isPeriodic?: true }
   /** A named signal, or a timeout. */
   | { readonly kind: "signal"; readonly name: string; readonly timeoutMs: number };
 
@@ -45,6 +45,11 @@ export function* yieldToMailbox(): Task<void> {
 /** Waits for at least `delayMs`. */
 export function* pause(delayMs: number): Task<void> {
   yield { kind: "pause", delayMs };
+}
+
+/** Waits between two rounds of periodic work: for `periodMs`, or until the process's tick before that. */
+export function* pauseUntilTick(periodMs: number): Task<void> {
+  yield { kind: "pause", delayMs: periodMs, isPeriodic: true };
 }
 
 /** Default timeout of `waitForSignal`, after which the waiting task rechecks its condition. */

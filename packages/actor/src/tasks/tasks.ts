@@ -154,7 +154,7 @@ export class Tasks {
         this.#outbox.add({ kind: "again", tag });
         break;
       case "pause":
-        this.#outbox.add({ kind: "timer", id: tag, delayMs: wait.delayMs });
+        this.#outbox.add({ ...wait, kind: "timer", id: tag });
         break;
       case "signal": {
         this.#outbox.add({ kind: "timer", id: tag, delayMs: wait.timeoutMs });

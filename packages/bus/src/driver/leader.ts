@@ -1,5 +1,6 @@
 import type { StreamInfo } from "@nats-io/jetstream";
 import { nanos } from "@nats-io/nats-core";
+import { isClustered } from "../cluster-info.ts";
 import type { Bus } from "../connect.ts";
 
 /** The shortest election timeout of nats-server: followers silent for longer may have a new leader. */
@@ -28,6 +29,14 @@ export async function leaderInfo(bus: Bus, stream: string): Promise<StreamInfo> 
 /** True if a consumer of the stream may be placed on a server other than the leader. */
 export function isReplicated({ config, cluster }: StreamInfo): boolean {
   return config.num_replicas > 1 || (cluster?.replicas?.length ?? 0) > 0;
+}
+
+/**
+ * True if the stream is on the connected server, and that server is in no cluster. A server joins one
+ * only by a restart, so the stream cannot be replicated or moved without a reconnect.
+ */
+export function isLocal({ nc }: Bus, { cluster }: StreamInfo): boolean {
+  return nc.info !== undefined && !isClustered(nc) && cluster?.leader === nc.info.server_name;
 }
 
 /**

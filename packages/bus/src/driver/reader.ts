@@ -1,30 +1,25 @@
-import { AckPolicy, type ConsumerConfig, DeliverPolicy } from "@nats-io/jetstream";
-import { createInbox, type Msg, nanos, type Subscription } from "@nats-io/nats-core";
+import { type ConsumerConfig, DeliverPolicy } from "@nats-io/jetstream";
+import type { Msg } from "@nats-io/nats-core";
 import type { FollowEffect, Inbox, StoredRecord, StreamState } from "@ringwall/actor";
 import { Backoff, messageOf } from "@ringwall/basics";
 import { HEADER } from "@ringwall/streams";
 import type { Bus } from "../connect.ts";
 import { isDenied, isStreamNotFound } from "../errors.ts";
-import { parseDeliveryInfo } from "./delivery-info.ts";
+import type { DeliveryInfo } from "./delivery-info.ts";
 import { GapTracker } from "./gap-tracker.ts";
 import { fromWire } from "./headers.ts";
-import { hasMessageFrom, isReplicated, leaderInfo } from "./leader.ts";
+import { hasMessageFrom, isLocal, isReplicated, leaderInfo } from "./leader.ts";
+import { type ConsumerCheck, PushConsumer } from "./push-consumer.ts";
 import { toStreamState } from "./read.ts";
 import { RecordClock } from "./record-clock.ts";
 import { RollbackDetector } from "./rollback-detector.ts";
 
-const HEARTBEAT_MS = 1000;
-const INACTIVE_MS = 30_000;
 const RETRY_MIN_MS = 100;
 const RETRY_MAX_MS = 2000;
 /** Delay before a denied request is retried. Permissions can be fixed without a restart. */
 const DENIED_RETRY_MS = 5000;
-
-/**
- * Prefix of the server's flow control subjects. The reader replies to no others, so a forged
- * message in its inbox cannot make it publish elsewhere.
- */
-const FLOW_CONTROL = "$JS.FC.";
+/** A consumer that may be quiet is replaced by a quiet one after this many idle heartbeats. */
+const QUIET_AFTER_HEARTBEATS = 5;
 
 /** A reader's dependencies other than the connection. */
 interface ReaderHost {
@@ -39,14 +34,15 @@ interface ReaderHost {
 
 type State =
   | { readonly kind: "starting" }
-  | { readonly kind: "following"; readonly consumer: string; readonly subscription: Subscription }
+  | { readonly kind: "following"; readonly consumer: PushConsumer }
   | { readonly kind: "ended" };
 
 /**
  * Delivers a stream's messages in order and exactly once, across connection, server and consumer
  * failures. Uses one push consumer at a time, without acknowledgements. A gap in the delivery
  * count, missed heartbeats or a reconnect replace the consumer with one that starts after the last
- * delivered message.
+ * delivered message. On a single server, a reader that has caught up and is idle changes to a quiet
+ * consumer. It cannot start with one, because it may need a heartbeat to learn that it has caught up.
  *
  * Before resuming, the reader verifies that the stream was not recreated or rolled back: it has the
  * same creation time, is no shorter, and still holds the last delivered messages.
@@ -75,16 +71,15 @@ export class OrderedReader {
    * "new".
    */
   #next: number | undefined;
-  #deliveryCount = 0;
+  #idleHeartbeats = 0;
   #caughtUp = false;
   #isReplicated = false;
+  #isLocal = false;
   #isConfirming = false;
-  #lastReceivedMs = 0;
   readonly #backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
   #timer: NodeJS.Timeout | undefined;
   /** Incremented on each start, so that a superseded start can detect it and stop. */
   #startCount = 0;
-  #isFlowControlPending = false;
   #problem: string | undefined;
 
   constructor(bus: Bus, effect: FollowEffect, host: ReaderHost) {
@@ -102,19 +97,28 @@ export class OrderedReader {
   }
 
   /** Replaces the consumer, resuming after the last delivered message. */
-  restart(): void {
+  restart({ isQuiet } = { isQuiet: false }): void {
     if (this.#state.kind !== "ended") {
       this.#deleteConsumer();
       clearTimeout(this.#timer);
       this.#state = { kind: "starting" };
       this.#backoff.reset();
-      void this.#start();
+      void this.#start(isQuiet);
     }
   }
 
-  /** Replaces the consumer if it has been silent since before `sinceMs`. */
-  restartIfSilent(sinceMs: number): void {
-    if (this.#state.kind === "following" && this.#lastReceivedMs < sinceMs) this.restart();
+  /** True if the reader has a quiet consumer, which needs fewer checks. */
+  get isQuiet(): boolean {
+    return this.#state.kind === "following" && this.#state.consumer.isQuiet;
+  }
+
+  /** Replaces the consumer if it is broken. */
+  check(round: ConsumerCheck): void {
+    if (this.#state.kind !== "following") return;
+    const { consumer } = this.#state;
+    // Stands in for the heartbeats that a quiet consumer leaves out.
+    if (consumer.isQuiet && consumer.isDrained) this.#clock?.noteDrained(performance.now());
+    consumer.check(round);
   }
 
   /** Ends the reader without notifying the actor. */
@@ -124,12 +128,12 @@ export class OrderedReader {
     this.#state = { kind: "ended" };
   }
 
-  async #start(): Promise<void> {
+  async #start(isQuiet = false): Promise<void> {
     this.#startCount += 1;
     const life = this.#startCount;
     const overtaken = () => this.#state.kind === "ended" || this.#startCount !== life;
     try {
-      const problem = await this.#open(overtaken);
+      const problem = await this.#open(overtaken, isQuiet);
       if (overtaken()) return;
       this.#problem = undefined;
       if (problem !== undefined) this.#reportLost(problem);
@@ -157,34 +161,33 @@ export class OrderedReader {
   }
 
   /** Opens a consumer. Returns a reason if the stream was recreated or rolled back. */
-  async #open(overtaken: () => boolean): Promise<string | undefined> {
+  async #open(overtaken: () => boolean, isQuiet: boolean): Promise<string | undefined> {
     const { state: before, problem } = await this.#checkStream();
     if (problem !== undefined || overtaken()) return problem;
     const first = this.#origin === undefined;
     this.#origin ??= before;
     if (this.#effect.from === "new") this.#next ??= before.lastSequence + 1;
     const name = this.#host.consumerName();
-    const deliver = createInbox(this.#bus.inboxPrefix);
-    this.#deliveryCount = 0;
-    this.#lastReceivedMs = performance.now();
-    const subscription = this.#bus.nc.subscribe(deliver, {
-      callback: (error, message) => {
-        if (this.#state.kind === "ended" || subscription.isClosed()) return;
-        if (error === null) {
-          this.#handleMessage(message);
-        } else {
-          this.#handleDenied(error);
-        }
-      },
+    const options = {
+      stream: this.#stream,
+      name,
+      selection: this.#selection(),
+      isQuiet: isQuiet && this.#isLocal,
+    };
+    const consumer = new PushConsumer(this.#bus, this.#host.inbox, options, {
+      message: (message, place) => this.#handleMessage(message, place),
+      idle: () => this.#handleIdle(),
+      broken: () => this.restart(),
+      denied: (error) => this.#handleDenied(error),
     });
-    this.#state = { kind: "following", consumer: name, subscription };
-    const added = this.#bus.jsm.consumers.add(this.#stream, this.#config(name, deliver));
+    this.#state = { kind: "following", consumer };
+    this.#idleHeartbeats = 0;
     // If NATS names no server, each consumer counts as one, so that no gap blocks the reader for ever.
-    this.#server = added.then(
+    this.#server = consumer.created.then(
       ({ cluster }) => cluster?.leader ?? name,
       () => "",
     );
-    const info = await added;
+    const info = await consumer.created;
     if (overtaken()) return undefined;
     this.#backoff.reset();
     if (info.num_pending === 0 && info.delivered.consumer_seq === 0) this.#handleDrained();
@@ -203,6 +206,7 @@ export class OrderedReader {
     const wanted = (this.#next ?? 1) - 1;
     const info = await leaderInfo(this.#bus, this.#stream);
     this.#isReplicated = isReplicated(info);
+    this.#isLocal = isLocal(this.#bus, info);
     this.#replicas = info.config.num_replicas;
     const state = toStreamState(info);
     const unixMs = info.ts === undefined ? Date.now() : Date.parse(info.ts);
@@ -210,18 +214,9 @@ export class OrderedReader {
     return { state, problem: await this.#detectRollback(state, wanted) };
   }
 
-  #config(name: string, deliver: string): Partial<ConsumerConfig> {
+  #selection(): Partial<ConsumerConfig> {
     const { filters, from } = this.#effect;
     return {
-      name,
-      deliver_subject: deliver,
-      ack_policy: AckPolicy.None,
-      max_deliver: 1,
-      mem_storage: true,
-      num_replicas: 1,
-      flow_control: true,
-      idle_heartbeat: nanos(HEARTBEAT_MS),
-      inactive_threshold: nanos(INACTIVE_MS),
       ...(this.#next !== undefined
         ? { deliver_policy: DeliverPolicy.StartSequence, opt_start_seq: this.#next }
         : deliverPolicyFor(from)),
@@ -255,19 +250,7 @@ export class OrderedReader {
     return problem === undefined ? undefined : `stream ${this.#stream}: ${problem}`;
   }
 
-  #handleMessage(message: Msg): void {
-    this.#lastReceivedMs = performance.now();
-    const status = message.headers?.code ?? 0;
-    if (status !== 0) {
-      this.#handleStatus(message, status);
-      return;
-    }
-    const place = parseDeliveryInfo(message.reply);
-    if (place === undefined) return;
-    if (place.delivery !== this.#deliveryCount + 1) {
-      this.restart();
-      return;
-    }
+  #handleMessage(message: Msg, place: DeliveryInfo): void {
     if (place.delivery === 1 && this.#rollbackDetector.isDoubtful(place.unixMs)) {
       this.#reportLost(
         `stream ${this.#stream}: message ${place.sequence} is older than the last one read`,
@@ -275,7 +258,7 @@ export class OrderedReader {
       return;
     }
     if (this.#avoidGap(place.sequence)) return;
-    this.#deliveryCount = place.delivery;
+    const nowMs = performance.now();
     const record: StoredRecord = {
       subject: message.subject,
       sequence: place.sequence,
@@ -283,9 +266,9 @@ export class OrderedReader {
       payload: message.data.slice(),
       headers: fromWire(message.headers),
       timeUnixMs: place.unixMs,
-      storedAtMs: this.#clock?.storedAtMs(place.sequence, place.unixMs, this.#lastReceivedMs),
+      storedAtMs: this.#clock?.storedAtMs(place.sequence, place.unixMs, nowMs),
     };
-    if (place.pending === 0) this.#clock?.noteDrained(this.#lastReceivedMs);
+    if (place.pending === 0) this.#clock?.noteDrained(nowMs);
     this.#delivered = place.sequence;
     this.#rollbackDetector.add({
       sequence: place.sequence,
@@ -317,32 +300,12 @@ export class OrderedReader {
     return true;
   }
 
-  #handleStatus(message: Msg, status: number): void {
-    if (status !== 100) {
-      // The consumer was deleted, or its server is shutting down.
-      this.restart();
-      return;
-    }
-    const headers = message.headers;
-    const last = Number(headers?.get("Nats-Last-Consumer") || "-1");
-    if (last > this.#deliveryCount) {
-      this.restart();
-      return;
-    }
-    const respondTo = message.reply || headers?.get("Nats-Consumer-Stalled");
-    if (respondTo?.startsWith(FLOW_CONTROL)) {
-      // Backpressure: the server resumes sending only after this reply, so delay the reply while
-      // the mailbox is full.
-      if (this.#isFlowControlPending) return;
-      this.#isFlowControlPending = true;
-      this.#host.inbox.whenRoom(() => {
-        this.#isFlowControlPending = false;
-        if (this.#bus.connected) this.#bus.nc.publish(respondTo);
-      });
-    } else if (last === this.#deliveryCount) {
-      this.#clock?.noteDrained(this.#lastReceivedMs);
-      this.#handleDrained({ isIdle: true });
-    }
+  #handleIdle(): void {
+    this.#clock?.noteDrained(performance.now());
+    this.#handleDrained({ isIdle: true });
+    this.#idleHeartbeats += 1;
+    if (this.#isLocal && !this.isQuiet && this.#idleHeartbeats >= QUIET_AFTER_HEARTBEATS)
+      this.restart({ isQuiet: true });
   }
 
   /**
@@ -422,13 +385,7 @@ export class OrderedReader {
   }
 
   #deleteConsumer(): void {
-    if (this.#state.kind !== "following") return;
-    const { consumer, subscription } = this.#state;
-    subscription.unsubscribe();
-    if (this.#bus.connected) {
-      // Best effort: the server deletes an abandoned consumer after its inactivity threshold.
-      this.#bus.jsm.consumers.delete(this.#stream, consumer).catch(() => undefined);
-    }
+    if (this.#state.kind === "following") this.#state.consumer.delete();
   }
 }
 

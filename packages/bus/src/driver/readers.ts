@@ -1,10 +1,10 @@
-import { type FollowEffect, type Inbox, StallTracker } from "@ringwall/actor";
+import { delayToTick, type FollowEffect, type Inbox, StallTracker } from "@ringwall/actor";
 import type { Bus } from "../connect.ts";
 import { OrderedReader } from "./reader.ts";
 
-const SILENCE_CHECK_MS = 500;
-/** A consumer is recreated after this long without a message or heartbeat. */
-const SILENCE_MS = 3500;
+const CHECK_INTERVAL_MS = 500;
+/** The interval while all consumers are quiet. Every second check probes them. */
+const QUIET_CHECK_INTERVAL_MS = 1000;
 
 /** What the owner of the readers is told besides their messages. */
 interface ReaderEvents {
@@ -21,7 +21,9 @@ export class Readers {
   readonly #consumerPrefix: string;
   readonly #events: ReaderEvents;
   readonly #readers = new Map<string, OrderedReader>();
-  readonly #check: NodeJS.Timeout;
+  readonly #stalls = new StallTracker(CHECK_INTERVAL_MS);
+  #timer: NodeJS.Timeout;
+  #checks = 0;
   #consumers = 0;
 
   /** `owner` (service and instance) becomes part of each consumer's name. */
@@ -30,14 +32,7 @@ export class Readers {
     this.#events = events;
     this.#inbox = inbox;
     this.#consumerPrefix = `${bus.names.prefix}-${owner}`.replace(/[^A-Za-z0-9_-]/g, "_");
-    const stalls = new StallTracker(SILENCE_CHECK_MS);
-    stalls.tick(performance.now());
-    this.#check = setInterval(() => {
-      const nowMs = performance.now();
-      stalls.tick(nowMs);
-      const sinceMs = nowMs - stalls.extend(SILENCE_MS, nowMs);
-      for (const reader of this.#readers.values()) reader.restartIfSilent(sinceMs);
-    }, SILENCE_CHECK_MS);
+    this.#timer = this.#scheduleCheck();
   }
 
   /** The distinct error messages of the readers that the server denies. */
@@ -77,7 +72,27 @@ export class Readers {
 
   /** Ends all readers. */
   close(): void {
-    clearInterval(this.#check);
+    clearTimeout(this.#timer);
     for (const id of [...this.#readers.keys()]) this.unfollow(id);
+  }
+
+  #scheduleCheck(): NodeJS.Timeout {
+    const isQuiet = [...this.#readers.values()].every((reader) => reader.isQuiet);
+    const intervalMs = isQuiet ? QUIET_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS;
+    const nowMs = performance.now();
+    this.#stalls.tick(nowMs, intervalMs);
+    return setTimeout(() => this.#check(), delayToTick(intervalMs, nowMs));
+  }
+
+  #check(): void {
+    this.#timer = this.#scheduleCheck();
+    this.#checks += 1;
+    const nowMs = performance.now();
+    const round = {
+      isOverdue: (sinceMs: number, timeoutMs: number) =>
+        nowMs - sinceMs > this.#stalls.extend(timeoutMs, nowMs),
+      probes: this.#checks % 2 === 0,
+    };
+    for (const reader of this.#readers.values()) reader.check(round);
   }
 }

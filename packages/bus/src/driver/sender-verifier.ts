@@ -1,4 +1,4 @@
-import type { Sender } from "@ringwall/actor";
+import { repeatOnTick, type Sender } from "@ringwall/actor";
 import { DONE, failure, messageOf, type Result } from "@ringwall/basics";
 import {
   ACCOUNT_LOOKUP,
@@ -37,7 +37,7 @@ export class SenderVerifier {
   readonly #clock: ClockCheck | undefined;
   #senders: RequestAuthenticator | undefined;
   #newest: { readonly senders: RequestAuthenticator; readonly issuedS: number } | undefined;
-  #poller: NodeJS.Timeout | undefined;
+  #stopPoller: (() => void) | undefined;
   #fetchedMs = Number.NEGATIVE_INFINITY;
   #fetching: Promise<Result> | undefined;
 
@@ -57,15 +57,15 @@ export class SenderVerifier {
 
   /** Polls the account, so that a revocation is seen even if no signed request follows it. */
   startPolling(): void {
-    this.#poller ??= setInterval(() => {
+    this.#stopPoller ??= repeatOnTick(POLL_INTERVAL_MS, () => {
       if (this.#bus.nc.isClosed()) this.stopPolling();
       else if (this.#bus.connected) void this.#fetchAccount();
-    }, POLL_INTERVAL_MS).unref();
+    });
   }
 
   stopPolling(): void {
-    clearInterval(this.#poller);
-    this.#poller = undefined;
+    this.#stopPoller?.();
+    this.#stopPoller = undefined;
   }
 
   /**

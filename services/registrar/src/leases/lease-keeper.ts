@@ -1,5 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { pause, StallTracker, type Task } from "@ringwall/actor";
+import { pauseUntilTick, StallTracker, type Task } from "@ringwall/actor";
 import { OwnersNotice } from "@ringwall/streams";
 import {
   type GetLeasesResponse,
@@ -96,7 +96,7 @@ export class LeaseKeeper {
 
   *#watch(): Task<never> {
     for (;;) {
-      yield* pause(TICK_MS);
+      yield* pauseUntilTick(TICK_MS);
       this.tick(this.#settings.context.moment().monotonicMs);
     }
   }

@@ -1,4 +1,4 @@
-import { attempt, EffectFailed, pause, streamState, type Task } from "@ringwall/actor";
+import { attempt, EffectFailed, pauseUntilTick, streamState, type Task } from "@ringwall/actor";
 import {
   append,
   encodeCheckpointParts,
@@ -57,7 +57,7 @@ export class CheckpointWriter {
   *#run(): Task<never> {
     const { options, outbox } = this.#context;
     for (;;) {
-      yield* pause(options.checkpointLookMs);
+      yield* pauseUntilTick(options.checkpointLookMs);
       const failure = yield* attempt(this.#runPass());
       if (failure instanceof EffectFailed) {
         outbox.count("ringwall_checkpoints_failed_total");

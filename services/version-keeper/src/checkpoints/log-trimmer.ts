@@ -6,6 +6,17 @@ import type { KeeperPartition } from "../versions/keeper-partition.ts";
 /** Fraction of the size limit to trim down to, so that the next trim is not due immediately. */
 const TRIM_TARGET = 0.75;
 
+/** Fraction of the age limit by which a record may outlive it, because each search opens a consumer. */
+const AGE_TOLERANCE = 0.01;
+
+/** The result of a search for the first record within the age limit. */
+interface AgeSearch {
+  readonly sequence: number;
+  readonly wallMs: number;
+  /** The stream's state when the result was last used. */
+  readonly stream: StreamState;
+}
+
 /**
  * Trims VERSIONS and RENDERED. VERSIONS loses records that are too old or exceed the size limit,
  * but only below the older of a partition's two checkpoints. RENDERED is trimmed at most up to the
@@ -22,6 +33,7 @@ export class LogTrimmer {
   #sizeCut = 0;
   /** VERSIONS sequence below which records exceed the age limit, or 0 if none do. */
   #ageCut = 0;
+  #search: AgeSearch | undefined;
 
   constructor(context: KeeperLogs) {
     this.#context = context;
@@ -39,21 +51,39 @@ export class LogTrimmer {
 
   /** Computes the size and age cut-offs for the following `trim` calls, and prunes the history index. */
   *measure(): Task<void> {
-    const { options, tasks, moment, versions } = this.#context;
+    const { options, versions } = this.#context;
     const state = yield* streamState("VERSIONS");
     this.#sizeCut = this.#needsRoom
       ? Number.POSITIVE_INFINITY
       : sizeCut(state, options.versionsBytes);
     this.#needsRoom = false;
-    const from = { sinceUnixMs: moment().wallMs - options.trimAfterMs };
-    const young = { stream: "VERSIONS", from, headersOnly: true } as const;
-    const first = yield* scan(tasks, young, () => true);
+    const first = yield* this.#firstYoung(state);
     this.#ageCut = first > state.firstSequence ? first : 0;
     for (const [partition, log] of versions.partitions.entries()) {
       // Another instance may have trimmed already, and an idle partition holds back the stream's start.
       const cut = this.#versionsCut(this.#olderCheckpoint(partition, log));
       log.history.forgetRemovedBefore(Math.max(state.firstSequence, cut));
     }
+  }
+
+  /** Returns the sequence of the first record that was within the age limit at the last search. */
+  *#firstYoung(stream: StreamState): Task<number> {
+    const { options, tasks, moment } = this.#context;
+    const { wallMs } = moment();
+    const last = this.#search;
+    this.#search = undefined;
+    if (
+      last?.stream.createdUnixNs === stream.createdUnixNs &&
+      last.stream.lastSequence <= stream.lastSequence &&
+      Math.abs(wallMs - last.wallMs) < options.trimAfterMs * AGE_TOLERANCE
+    ) {
+      this.#search = { ...last, stream };
+    } else {
+      const from = { sinceUnixMs: wallMs - options.trimAfterMs };
+      const young = { stream: "VERSIONS", from, headersOnly: true } as const;
+      this.#search = { sequence: yield* scan(tasks, young, () => true), wallMs, stream };
+    }
+    return this.#search.sequence;
   }
 
   /** Removes the records that a partition does not need. */

@@ -1,0 +1,42 @@
+import { eventually } from "@ringwall/testkit";
+import { expect, it } from "vitest";
+import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { Ring } from "../../support/ring.ts";
+
+/** The gateway sends a beacon every second. Unlike a timer of the test, it slows down with the services. */
+const BEACONS_PER_MINUTE = 60;
+/** The readers' change to quiet consumers, and the first search for old versions, end before this. */
+const SETTLING_BEACONS = 15;
+
+it("an idle minute creates no consumer, and has at most 200 consumer heartbeats", async () => {
+  await using plane = await ControlPlane.start();
+  const ring = new Ring(60, 3);
+  await plane.operator.commit(ring.tree(), "the tree");
+  await plane.operator.reportAll(ring.hosts());
+  await plane.operator.reportAll(ring.workloads());
+  await plane.ready();
+
+  const { nc, names } = plane.bus;
+  const beacons = nc.subscribe(names.gatewaySession, { callback: () => undefined });
+  const creations = nc.subscribe("$JS.API.CONSUMER.CREATE.>", { callback: () => undefined });
+  const awaitBeacons = (count: number) => {
+    const wanted = beacons.getReceived() + count;
+    return eventually("the beacons", () => beacons.getReceived() >= wanted, Boolean, 140_000);
+  };
+  await awaitBeacons(SETTLING_BEACONS);
+
+  const created = creations.getReceived();
+  let heartbeats = 0;
+  nc.subscribe("_INBOX.>", {
+    callback: (_, { headers }) => {
+      if (headers?.code === 100) heartbeats += 1;
+    },
+  });
+  const sinceMs = performance.now();
+  await awaitBeacons(BEACONS_PER_MINUTE);
+  const minutes = Math.max(1, (performance.now() - sinceMs) / 60_000);
+
+  expect(creations.getReceived() - created).toBe(0);
+  expect(heartbeats).toBeGreaterThan(0);
+  expect(heartbeats / minutes).toBeLessThanOrEqual(200);
+}, 300_000);

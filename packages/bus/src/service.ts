@@ -19,6 +19,7 @@ import { ExpiryGauge } from "./expiry-gauge.ts";
 import { startFailover } from "./failover.ts";
 import { type HealthServer, startHealth } from "./health.ts";
 import { respondToInbox } from "./inbox.ts";
+import { extendTimeoutsByStalls } from "./request-timeouts.ts";
 import { BallastKeeper } from "./reserve/ballast-keeper.ts";
 import { ServerWatch } from "./servers/server-watch.ts";
 import type { ServiceDefinition, ServiceReducer } from "./service-definition.ts";
@@ -235,13 +236,13 @@ class Service<Own extends object> implements RunningService {
     this.#ended.resolve();
   }
 
-  #connect(account: AccountName, url: string): Promise<Bus> {
+  async #connect(account: AccountName, url: string): Promise<Bus> {
     const { options, service, signal } = this.#definition;
     // A user belongs to one account, so --nats-creds cannot serve the gateway's second connection.
     const natsCreds = account === "control" ? options.natsCreds : "";
     const access = resolveAccess(options.keys, account, { ...options, natsUrl: url, natsCreds });
     this.#expiry.add(access);
-    return connectBus({
+    const bus = await connectBus({
       ...access,
       onExpired: (cause) => {
         this.#expired.set(account, cause);
@@ -253,6 +254,8 @@ class Service<Own extends object> implements RunningService {
       log: this.telemetry.log,
       ...(signal === undefined ? {} : { signal }),
     });
+    extendTimeoutsByStalls(bus.nc);
+    return bus;
   }
 
   /** Retries until all streams exist. Warns of missing streams after `graceMs`, and of other errors at once. */

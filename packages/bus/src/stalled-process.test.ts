@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest
 import { ACK_TIMEOUT_MS } from "./acknowledgements.ts";
 import { Readers } from "./driver/readers.ts";
 import { type Bus, connectBus, ensureTopology } from "./index.ts";
+import { extendTimeoutsByStalls } from "./request-timeouts.ts";
 
 let nats: NatsServer;
 let bus: Bus;
@@ -11,6 +12,7 @@ beforeAll(async () => {
   nats = await startNats();
   bus = await connectBus({ ...nats.access, name: "test" });
   await ensureTopology(bus);
+  extendTimeoutsByStalls(bus.nc);
 });
 afterEach(() => {
   vi.useRealTimers();
@@ -24,7 +26,7 @@ afterAll(async () => {
 /** Moves the clock on, and runs the timers before the socket is read, as Node does. */
 function stall(): void {
   vi.spyOn(performance, "now").mockReturnValue(performance.now() + 4 * ACK_TIMEOUT_MS);
-  vi.runOnlyPendingTimers();
+  vi.advanceTimersToNextTimer();
 }
 
 describe("a process that was stalled", () => {
@@ -33,6 +35,22 @@ describe("a process that was stalled", () => {
     const answer = bus.acknowledgements.publish(bus.names.version(0), new Uint8Array(1), {});
     stall();
     expect((await answer).json()).toMatchObject({ seq: 1 });
+  });
+
+  it("still accepts the answer to its read", async () => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    const answer = bus.streamInfo("rw-CONFIG");
+    stall();
+    expect((await answer).config.name).toBe("rw-CONFIG");
+  });
+
+  it("gives up an unanswered request once it runs normally again", async () => {
+    bus.nc.subscribe("silent", { callback: () => undefined });
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    const answer = bus.nc.request("silent", "", { timeout: 100 });
+    stall();
+    vi.advanceTimersToNextTimer();
+    await expect(answer).rejects.toThrow("timeout");
   });
 
   it("keeps the consumers of its readers", async () => {

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { commitId, names, partitionOf } from "@ringwall/streams";
+import { commitId, names, PARTITIONS, partitionOf } from "@ringwall/streams";
 import {
   ConfigCommitSchema,
   ConfigRecordSchema,
@@ -62,6 +62,46 @@ const batchesOf = (bus: ScriptedBus, partition: number): RenderBatch[] =>
     .filter((append) => isBatch(append) && append.subject === NAMES.rendered(partition))
     .map(({ payload }) => fromBinary(RenderBatchSchema, payload));
 const workloadsOf = ({ set }: RenderBatch) => set.flatMap(({ workloads }) => workloads).sort();
+
+describe("a renderer that takes over all partitions from another", () => {
+  function takeOver(keeperDelayMs: number): ScriptedBus {
+    const batches = begin().appends.filter(isBatch);
+    return begin((bus) => {
+      storeCommit(bus);
+      storeWorkload(bus, "db");
+      for (const { stream, subject, payload, headers } of batches)
+        bus.store(stream, subject, payload, headers);
+      bus.keeperDelayMs = keeperDelayMs;
+    });
+  }
+  const served = (bus: ScriptedBus) =>
+    new Set(bus.appends.filter(isBatch).map(({ subject }) => subject)).size;
+  const queries = (bus: ScriptedBus) =>
+    bus.effects.filter((each) => each.kind === "request" && each.subject.endsWith(".held")).length;
+
+  it("waits for a slow version-keeper, and does not send it every query again", () => {
+    const bus = takeOver(22_000);
+    bus.advance(50_000);
+    expect(served(bus)).toBeGreaterThanOrEqual(PARTITIONS);
+    expect(queries(bus)).toBeLessThanOrEqual(1 + PARTITIONS + 10);
+  });
+
+  it("finishes even if each answer takes minutes", () => {
+    const bus = takeOver(200_000);
+    bus.advance(900_000);
+    expect(served(bus)).toBeGreaterThanOrEqual(PARTITIONS);
+  });
+
+  it("repeats all queries after 5 s if the version-keeper has lost them", () => {
+    const bus = takeOver(2_000);
+    bus.keeperDelayMs = Number.POSITIVE_INFINITY;
+    bus.advance(2_000);
+    expect([queries(bus), served(bus)]).toEqual([1 + PARTITIONS, 0]);
+    bus.keeperDelayMs = 0;
+    bus.advance(5_000);
+    expect(served(bus)).toBeGreaterThanOrEqual(PARTITIONS);
+  });
+});
 
 describe("Renderer", () => {
   it("renders nothing after a skipped registry record until its reader has caught up", () => {

@@ -204,6 +204,43 @@ function seedsOf(usual: number): number[] {
     : [Number(only)];
 }
 
+describe("a query whether the control plane is held", () => {
+  function ask() {
+    const world = new World(1, 1);
+    const { bus, keepers, feeders } = world;
+    const { generation } = world.commit();
+    for (const feeder of feeders) feeder.changes = false;
+    bus.run(15_000);
+    const read = { generation, configSequence: 9n, registryRevision: 5n, registryTimeUnixMs: 1n };
+    const query = requestBytes("plane.held", { read });
+    const send = () => bus.request(bus.names.internal("plane.held"), query, 600_000);
+    return { bus, keeper: keepers[0], send };
+  }
+
+  it("is answered by a starved keeper, which takes seconds for each read", () => {
+    const { bus, keeper, send } = ask();
+    bus.onStep((actor, kind) => {
+      if (actor !== keeper || (kind !== "read" && kind !== "stream-info")) return;
+      actor.freeze();
+      bus.after(6_000, () => actor.thaw());
+    });
+    const answer = send();
+    bus.runUntil("an answer", () => answer.payload !== undefined, 300_000);
+    expect(answer.payload && answerOf("plane.held", answer.payload).reason).toContain("commit 9");
+  });
+
+  it("is dropped while the streams have no leader, so that queries do not pile up", () => {
+    const { bus, send } = ask();
+    bus.setLeaderless(["CONFIG"]);
+    const dropped = send();
+    bus.run(60_000);
+    bus.setLeaderless([]);
+    const next = send();
+    bus.runUntil("an answer", () => next.payload !== undefined);
+    expect(dropped.payload).toBeUndefined();
+  });
+});
+
 describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
   it.each(seedsOf(4))(
     "keeps every log correct despite lost, late and duplicated messages and crashes, seed %i",

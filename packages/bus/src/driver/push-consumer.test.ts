@@ -24,7 +24,11 @@ beforeEach(async () => {
   nats = await startNats();
   admin = await connectBus({ ...nats.access, name: "admin" });
   await ensureTopology(admin);
-  bus = await connectBus({ url: nats.url, keys: keysIn(nats.keysOf("renderer")), name: "renderer" });
+  bus = await connectBus({
+    url: nats.url,
+    keys: keysIn(nats.keysOf("renderer")),
+    name: "renderer",
+  });
   seen = [];
 });
 

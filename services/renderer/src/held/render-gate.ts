@@ -1,9 +1,10 @@
 import { attempt, EffectFailed, pause, type Task, waitForSignal } from "@ringwall/actor";
-import { callService, STARTUP_GRACE_MS } from "@ringwall/bus";
+import { STARTUP_GRACE_MS } from "@ringwall/bus";
 import type { HeadTree } from "@ringwall/config-tree";
 import { CONFIG_SIGNAL, type ConfigReader } from "@ringwall/streams";
-import type { CallRequestInit, Inputs } from "@ringwall/wire";
+import type { Inputs } from "@ringwall/wire";
 import type { RendererContext } from "../context.ts";
+import { HoldQueries } from "./hold-queries.ts";
 
 /** State kept across render runs, to distinguish a wiped store from a new installation. */
 export interface RendererHistory {
@@ -45,6 +46,8 @@ const RETRY_DELAY_MS = 50;
  */
 export class RenderGate {
   readonly #deps: RenderGateDeps;
+  /** Each query carries this renderer's inputs, because a keeper may not have noticed a rollback yet. */
+  readonly #queries: HoldQueries;
   /** True once the keepers have confirmed this run's inputs. Stays true for the rest of the run. */
   #isConfirmed = false;
   /** The keepers' description of what was lost, if anything. */
@@ -55,6 +58,7 @@ export class RenderGate {
 
   constructor(deps: RenderGateDeps) {
     this.#deps = deps;
+    this.#queries = new HoldQueries(deps.context);
   }
 
   /** The reason why rendering and emitting are blocked, or undefined if they are allowed. */
@@ -122,7 +126,7 @@ export class RenderGate {
     const { read, changed } = this.#deps;
     const inputs = read();
     if (inputs === undefined) return;
-    this.#lost = yield* this.#queryLoss({ read: inputs });
+    this.#lost = yield* this.#queries.ask({ read: inputs });
     this.#isConfirmed ||= this.#lost === undefined;
     if (this.#isConfirmed) changed();
   }
@@ -135,7 +139,7 @@ export class RenderGate {
   *confirmPartition(partition: number, rendered: Inputs): Task<boolean> {
     const { context, read, changed } = this.#deps;
     const inputs = read();
-    const lost = yield* this.#queryLoss({ rendered, ...(inputs && { read: inputs }) });
+    const lost = yield* this.#queries.ask({ rendered, ...(inputs && { read: inputs }) });
     if (lost === undefined) {
       this.clearHold(partition);
       return true;
@@ -144,16 +148,6 @@ export class RenderGate {
     changed();
     yield* waitForSignal(CONFIG_SIGNAL, context.options.heldCheckMs);
     return false;
-  }
-
-  /**
-   * Returns what the keepers consider lost, if anything. The request carries this renderer's
-   * inputs, because a keeper may not have noticed a rollback yet. Throws EffectFailed if no keeper
-   * answers, in which case the caller must wait.
-   */
-  *#queryLoss(read: CallRequestInit<"plane.held">): Task<string | undefined> {
-    const { reason } = yield* callService(this.#deps.context.names, "plane.held", read);
-    return reason || undefined;
   }
 
   /** Clears a partition's hold, because its log is valid again or another instance owns it. */

@@ -28,6 +28,10 @@ export class ScriptedBus {
   runSlices = true;
   /** While true, `read-last` effects fail as unavailable. */
   isStoreDown = false;
+  /** How long the version-keeper takes to answer `plane.held`. */
+  keeperDelayMs = 0;
+  /** The messages that timers of the bus itself deliver, by timer id. */
+  readonly #delayed = new Map<string, Message>();
   nowMs = 1_000;
   #slices: Message[] = [];
 
@@ -97,7 +101,7 @@ export class ScriptedBus {
       const [id, atMs] = first;
       this.#timers.delete(id);
       this.nowMs = Math.max(this.nowMs, atMs);
-      this.deliver({ kind: "timer", id });
+      this.deliver(this.#delayed.get(id) ?? { kind: "timer", id });
     }
     this.nowMs = until;
   }
@@ -193,8 +197,7 @@ export class ScriptedBus {
       }
       case "request":
         if (effect.subject.endsWith(".plane.held")) {
-          // An empty response means that the control plane is not held.
-          this.#mailbox.push({ kind: "response", tag: effect.tag, payload: new Uint8Array() });
+          this.#answerHoldQuery(effect);
           break;
         }
         this.#mailbox.push({
@@ -206,6 +209,24 @@ export class ScriptedBus {
         });
         break;
     }
+  }
+
+  #answerHoldQuery({ tag, timeoutMs }: { readonly tag: string; readonly timeoutMs: number }): void {
+    // An empty response means that the control plane is not held.
+    const response: Message = { kind: "response", tag, payload: new Uint8Array() };
+    if (this.keeperDelayMs === 0) {
+      this.#mailbox.push(response);
+      return;
+    }
+    const timeout: Message = {
+      kind: "failed",
+      tag,
+      effect: "request",
+      code: "timeout",
+      detail: "",
+    };
+    this.#delayed.set(tag, this.keeperDelayMs < timeoutMs ? response : timeout);
+    this.#timers.set(tag, this.nowMs + Math.min(this.keeperDelayMs, timeoutMs));
   }
 
   #append(effect: Append): boolean {

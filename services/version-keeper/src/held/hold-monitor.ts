@@ -22,7 +22,7 @@ const RETRY_MS = 1_000;
 /** Delay between a new record and re-evaluation, so that evaluation does not slow a rollout. */
 const DEBOUNCE_MS = 100;
 
-/** How long a query waits for the stream leaders before it fails. */
+/** How long a query waits before it fails, if an attempt to consult the leaders has failed meanwhile. */
 const ANSWER_MS = 5_000;
 
 /** The initial verdict while the head commit is still loading. */
@@ -59,6 +59,7 @@ export class HoldMonitor {
   /** True while a deferred re-evaluation is scheduled. */
   #isTouchDue = false;
   readonly #queries = new Set<HoldQuery>();
+  #failedRounds = 0;
   readonly #positions: RegistryPositionVerifier;
   /** References the commits that changed no policy and therefore have no VERSIONS record. */
   readonly #unchanged = new UnchangedLog();
@@ -152,16 +153,19 @@ export class HoldMonitor {
   /**
    * Queries the stream leaders again, then checks the states that the logs reference plus the
    * caller's `named` states. Returns a description of what is lost, or undefined if nothing is.
-   * Throws EffectFailed on timeout.
+   * Throws EffectFailed if the leaders cannot be consulted. A slow round is awaited however long it
+   * takes, because a repeated query would need a whole round again.
    */
   *answer(named: readonly StateReference[]): Task<string | undefined> {
     const question: HoldQuery = { named, answer: undefined };
     // A query that arrives while the leaders are being consulted waits for the next round.
     this.#queries.add(question);
+    const failedRounds = this.#failedRounds;
     this.pollNow();
     try {
       while (question.answer === undefined) {
-        if (!(yield* waitForSignal(ANSWERED, ANSWER_MS))) {
+        const isLate = !(yield* waitForSignal(ANSWERED, ANSWER_MS));
+        if (isLate && this.#failedRounds > failedRounds) {
           throw new EffectFailed("stream-info", "timeout", "the stream check timed out");
         }
       }
@@ -256,7 +260,7 @@ export class HoldMonitor {
   }
 
   *#poll(): Task<void> {
-    const { options, outbox } = this.#context;
+    const { options, outbox, tasks } = this.#context;
     for (;;) {
       const questions = [...this.#queries];
       const said = this.#positions.isRead && (yield* attempt(this.#queryLeaders(questions)));
@@ -264,12 +268,14 @@ export class HoldMonitor {
         outbox.log("debug", "could not query the streams", { reason: said.message });
       }
       if (said !== true) {
+        this.#failedRounds += 1;
         yield* this.#positions.isRead
           ? pause(RETRY_MS)
           : waitForSignal(SIGNAL, options.heldCheckMs);
         continue;
       }
       for (const question of questions) this.#answer(question);
+      tasks.signal(ANSWERED);
       if (this.#queries.size === 0) yield* waitForSignal(SIGNAL, options.heldCheckMs);
     }
   }
@@ -310,7 +316,6 @@ export class HoldMonitor {
       const isLost = verdict.kind === "held" && !verdict.byCommit;
       question.answer = { reason: isLost ? verdict.reason : undefined };
       this.#queries.delete(question);
-      this.#context.tasks.signal(ANSWERED);
     }
   }
 }

@@ -270,6 +270,7 @@ export class Registrar implements Reducer {
     for (const slot of this.#slots.owned) this.#releaseSlot(slot);
     this.#reads.close();
     this.#watches.operations.close();
+    this.#followsCluster = false;
     this.#registry.reset();
     this.#registry.beginScan(this.#moment.wallMs);
     this.#revocations.lost();

@@ -1,4 +1,5 @@
 import { KubeConfig } from "@kubernetes/client-node";
+import { deferred } from "@ringwall/basics";
 import { type Api, api, recordStore } from "@ringwall/bus";
 import { kubernetesReports } from "@ringwall/kubernetes";
 import { ClusterServer, eventually, type NatsServer, startNats } from "@ringwall/testkit";
@@ -26,6 +27,7 @@ let service: RunningRegistrar;
 let adapters: { stop: AbortController; running: Promise<void> }[];
 let lines: string[];
 let reasons: unknown[];
+let onFollowing: (isFollowing: boolean) => void;
 beforeEach(async () => {
   cluster = new ClusterServer();
   kubeconfig = JSON.stringify(await cluster.start());
@@ -33,6 +35,7 @@ beforeEach(async () => {
   adapters = [];
   lines = [];
   reasons = [];
+  onFollowing = () => undefined;
 });
 afterEach(async () => {
   await stopAdapters();
@@ -55,6 +58,7 @@ async function startAdapter(
     names: service.bus.names,
     registry: service.registry,
     isActive,
+    onFollowing: (isFollowing: boolean) => onFollowing(isFollowing),
     startupTaint: "starting",
     log: (level: string, message: string, fields?: { reason?: unknown }) => {
       lines.push(`${level}: ${message}`);
@@ -111,6 +115,24 @@ describe("the Kubernetes adapter", () => {
     await settled(["shop_a", "shop_b"]);
     cluster.delete(pod("a"));
     await settled(["shop_b"]);
+  });
+
+  it("says that it follows the cluster only once its first list is written", async () => {
+    cluster.put(pod("a"));
+    const samples: boolean[] = [];
+    onFollowing = (isFollowing) => samples.push(isFollowing);
+    const adapterApi = await startAdapter();
+    const call = adapterApi.call.bind(adapterApi);
+    const released = deferred<void>();
+    vi.spyOn(adapterApi, "call").mockImplementation(async (...args) => {
+      if (args[0] === "workload.report") await released.promise;
+      return call(...args);
+    });
+    await eventually("four samples", () => samples.length >= 4);
+    released.resolve();
+    expect(samples).not.toContain(true);
+    await eventually("the adapter to follow", () => samples.includes(true));
+    expect(await ids()).toEqual(["shop_a"]);
   });
 
   it("reports a pod that is new after a restart first, then a changed one, and no other", async () => {

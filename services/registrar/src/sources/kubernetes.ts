@@ -19,6 +19,7 @@ import {
 import { RegistryWriter, type WriteResult } from "./registry-writer.ts";
 import { SliceFeed } from "./slice-feed.ts";
 import type { StartupTaintDeps } from "./startup-taint.ts";
+import { SyncProgress } from "./sync-progress.ts";
 import { UnchangedPods } from "./unchanged-pods.ts";
 
 /** Changes within this time are written together. */
@@ -66,7 +67,7 @@ export async function runKubernetes(
       const sync = new KubernetesSync(deps, ended);
       const running = sync.run(() => turn.abort());
       while (!ended.aborted && deps.isActive() && deps.incarnation?.() === incarnation) {
-        deps.onFollowing?.(sync.isFollowing);
+        deps.onFollowing?.(sync.checkFollowing());
         await pause(POLL_INTERVAL_MS, ended);
       }
       deps.onFollowing?.(false);
@@ -103,6 +104,7 @@ class KubernetesSync {
   readonly #unlisted = new Set<Kind>(KINDS);
   readonly #unwatched = new Set<Kind>(KINDS);
   readonly #registry: RegistryWriter;
+  readonly #progress = new SyncProgress();
   readonly #identity: ClusterIdentity;
   readonly #unchanged: UnchangedPods;
   /** The reports from a list whose pods are registered already, but differ or have problems. */
@@ -134,10 +136,15 @@ class KubernetesSync {
     this.#writer = new PolicySync(deps, { writer, takePods: () => this.#takePods() }, signal);
   }
 
-  /** True while pods, Services and slices are watched, and their changes are written. */
-  get isFollowing(): boolean {
-    const isWatching = this.#unwatched.size === 0 && !this.#slices.isBehind;
-    return isWatching && this.#writer.isCurrent && !this.#registry.isStuck;
+  /** Returns true if all kinds are watched, and their lists and changes are written. Call it periodically. */
+  checkFollowing(): boolean {
+    const isWatching = this.#unwatched.size + this.#unlisted.size === 0 && !this.#slices.isBehind;
+    return this.#progress.update({
+      nowMs: performance.now(),
+      isReading: isWatching && this.#writer.isCurrent && this.#missing?.keepsAny !== true,
+      untranslatedSinceMs: this.#writer.untranslatedSinceMs,
+      unwrittenSinceMs: this.#registry.unwrittenSinceMs,
+    });
   }
 
   /** Runs until the signal aborts. Calls `end` if the sync must start over. */

@@ -58,6 +58,11 @@ export class MissingPods {
     this.#onRemove = onRemove;
   }
 
+  /** True while a pod that the list lacks is still registered. */
+  get keepsAny(): boolean {
+    return this.#ids.size > 0;
+  }
+
   /** Compares the registry with the list. Any confirmation continues in the background. */
   start(registered: RegisteredWorkloads, listed: readonly ReportWorkloadRequest[]): void {
     const listedIds = new Set(listed.map(({ id }) => id));

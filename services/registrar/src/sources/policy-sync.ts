@@ -94,6 +94,8 @@ export class PolicySync {
   #waitingSinceMs: number | undefined;
   #woken = deferred<void>();
   #isDue = true;
+  /** When the first change was noted for the next round, and for the one that is running. */
+  #dueSinceMs = { next: 0, running: Number.POSITIVE_INFINITY };
   #hasFailed = false;
   #timer: NodeJS.Timeout | undefined;
 
@@ -111,6 +113,11 @@ export class PolicySync {
     return (
       this.#feed.state.kind === "current" && this.#routes?.isCurrent !== false && !this.#hasFailed
     );
+  }
+
+  /** The monotonic time of the oldest change that no round has finished; Infinity if there is none. */
+  get untranslatedSinceMs(): number {
+    return Math.min(this.#dueSinceMs.next, this.#dueSinceMs.running);
   }
 
   /** Queues a pod's report. */
@@ -134,6 +141,7 @@ export class PolicySync {
   /** Requests another round of writes. */
   wake(): void {
     this.#isDue = true;
+    this.#dueSinceMs.next = Math.min(this.#dueSinceMs.next, performance.now());
     this.#woken.resolve();
   }
 
@@ -170,6 +178,7 @@ export class PolicySync {
         }
         if (this.#isDue || this.#waitingSinceMs !== undefined) await this.#round();
         this.#hasFailed = false;
+        this.#dueSinceMs.running = Number.POSITIVE_INFINITY;
         await this.#waitForChange();
       } catch (error) {
         if (!(error instanceof EffectFailed)) throw error;
@@ -224,6 +233,7 @@ export class PolicySync {
     const { state } = this.#feed;
     const pods = state.kind === "current" ? this.#pods.takePods() : undefined;
     this.#isDue = false;
+    this.#dueSinceMs = { next: Number.POSITIVE_INFINITY, running: this.untranslatedSinceMs };
     if (state.kind !== "behind") this.#waitingSinceMs = undefined;
     if (state.kind === "current") {
       if (pods === undefined) return;

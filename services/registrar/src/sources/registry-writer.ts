@@ -56,6 +56,8 @@ export class RegistryWriter {
   readonly #changes = new WriteQueue();
   readonly #resyncs = new WriteQueue();
   readonly #busy = new Set<number>();
+  /** When each workload's oldest unanswered write was queued, oldest first. */
+  readonly #queuedMs = new Map<string, number>();
   #batchLimit = MAX_BATCH_REPORTS;
   #failures = 0;
   #running = 0;
@@ -73,9 +75,9 @@ export class RegistryWriter {
     this.#onWritten = onWritten;
   }
 
-  /** True while the registrar keeps failing to answer. */
-  get isStuck(): boolean {
-    return this.#failures >= STUCK_AFTER_REQUESTS;
+  /** The monotonic time at which the oldest unanswered write was queued; Infinity if there is none. */
+  get unwrittenSinceMs(): number {
+    return this.#queuedMs.values().next().value ?? Number.POSITIVE_INFINITY;
   }
 
   /** True if every write has been answered. */
@@ -105,6 +107,7 @@ export class RegistryWriter {
   #enqueue(id: string, state: DesiredState): void {
     const isResync = state && this.#options.isResync?.(state) && !this.#changes.has(id);
     if (!isResync) this.#resyncs.delete(id);
+    if (!this.#queuedMs.has(id)) this.#queuedMs.set(id, performance.now());
     (isResync ? this.#resyncs : this.#changes).add(id, state);
     if (this.#running < CONCURRENCY) {
       this.#running += 1;
@@ -133,6 +136,7 @@ export class RegistryWriter {
       this.#adapt(written.length);
       for (const each of written) {
         taken.delete(each.id);
+        if (!this.#isQueued(each.id)) this.#queuedMs.delete(each.id);
         this.#onWritten(each);
       }
       if (taken.size > 0) {

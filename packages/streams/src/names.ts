@@ -65,6 +65,9 @@ export function names(prefix: string = DEFAULT_PREFIX) {
     routeProblems: `${bucket("OWNERS")}.route-problems`,
     /** Subject of the OWNERS key that a registrar refreshes while it follows a cluster's pods. */
     clusterWatch: `${bucket("OWNERS")}.cluster-watch`,
+    /** Subject of the OWNERS key under which a partition's renderer says how far it has rendered. */
+    renderProgress: (partition: number) => `${bucket("OWNERS")}.render-progress.${partition}`,
+    renderProgressAll: `${bucket("OWNERS")}.render-progress.*`,
     /** Subject of the OWNERS key under which a flow-keeper lists the fleet's public prefixes. */
     fleetNetworks: `${bucket("OWNERS")}.fleet-networks`,
     /** Subject of the OWNERS key under which a version-keeper lists quarantines and recent releases. */

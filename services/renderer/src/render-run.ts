@@ -14,7 +14,7 @@ import {
 import { groupBy } from "@ringwall/basics";
 import { Admission, HeadTree } from "@ringwall/config-tree";
 import { Engine } from "@ringwall/engine";
-import { type Configuration, POLICY_MODULE } from "@ringwall/policy";
+import { type Configuration, hasClusterRoutes, POLICY_MODULE } from "@ringwall/policy";
 import {
   ALL_PARTITIONS,
   ConfigReader,
@@ -33,6 +33,7 @@ import { EarlyMarks } from "./partition/early-marks.ts";
 import { EnforcementMarks } from "./partition/enforcement-marks.ts";
 import { Heads } from "./partition/heads.ts";
 import { PartitionWriter } from "./partition/partition-writer.ts";
+import { ProgressNotice } from "./partition/progress-notice.ts";
 import { UnchangedWriter } from "./partition/unchanged-writer.ts";
 import { RefusedWorkloads } from "./refused/refused-workloads.ts";
 import { ClusterInput } from "./registry/cluster-input.ts";
@@ -71,6 +72,7 @@ export class RenderRun {
   readonly #pace: RenderPace;
   readonly #writers: readonly PartitionWriter[];
   readonly #unchanged: UnchangedWriter;
+  readonly #progress: ProgressNotice;
   #applied: Configuration | undefined;
   /** Traces of the changes that are not rendered yet. */
   readonly #traces = new TraceCoalescer();
@@ -141,6 +143,8 @@ export class RenderRun {
     };
     this.#writers = ALL_PARTITIONS.map((each) => new PartitionWriter(host, each));
     this.#unchanged = new UnchangedWriter({ ...host, writers: this.#writers });
+    const isWanted = () => this.#applied !== undefined && hasClusterRoutes(this.#applied);
+    this.#progress = new ProgressNotice({ ...host, writers: this.#writers, isWanted });
   }
 
   /** True once the records that existed at startup have been read. */
@@ -167,6 +171,7 @@ export class RenderRun {
     this.#follower.start();
     this.#context.tasks.start(this.#run());
     this.#unchanged.start();
+    this.#progress.start();
     this.#routes.start(() => this.#writers[0]?.isOpen === true);
     this.#reportReadiness();
   }

@@ -1,4 +1,4 @@
-import { create, toBinary } from "@bufbuild/protobuf";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import {
   api,
   type Bus,
@@ -16,6 +16,7 @@ import {
   EnforcementMode,
   FullBatchWantSchema,
   type HeldRequest,
+  RenderBatchSchema,
 } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { rendererService } from "./index.ts";
@@ -71,6 +72,14 @@ const RULESET = "policy/ruleset/to-db/ruleset.yaml";
 const rules = (port: number) =>
   `kind: Ruleset\nname: to-db\nscope: app=db\nrules:\n  - name: sql\n    peers:\n` +
   `      - workloads: app=web\n    entries:\n      - {protocol: tcp, ports: [${port}]}\n`;
+const ROUTE = `kind: TrafficRoute
+namespace: pay
+name: payments
+clusterIP: true
+sources: [{ kubernetes.io/namespace: pay }]
+destinations: [{ service: pay/payments }]
+split: [{ weight: 1, tags: { service: pay/payments } }]
+`;
 const MODE = "policy/inventory/db/inventory.yaml";
 const mode = (text: string) => `kind: Inventory\nname: db\nworkload: db\nmode: ${text}\n`;
 
@@ -147,6 +156,33 @@ describe("renderer", () => {
           (reached) => reached === sequence,
         );
       }
+    }
+  });
+
+  it("says how far every partition is rendered, but only while a route has clusterIP", async () => {
+    const notices = async () => {
+      const stream = bus.names.stream("OWNERS");
+      const filter = { subjects_filter: bus.names.renderProgressAll };
+      const { subjects = {} } = (await bus.jsm.streams.info(stream, filter)).state;
+      const read = (last_by_subj: string) => bus.jsm.streams.getMessage(stream, { last_by_subj });
+      const records = await Promise.all(Object.keys(subjects).map(read));
+      return records.flatMap((each) =>
+        each ? fromBinary(RenderBatchSchema, each.data).unchanged : [],
+      );
+    };
+    await plane.commit({ [RULESET]: rules(5432) });
+    await Promise.all([await start("one"), await start("two")].map(ready));
+    await plane.workload("db", { labels: { app: "db" } });
+    await batchesOf("db", (each) => lastBody(each, "db") !== undefined);
+    expect(await notices()).toEqual([]);
+
+    await plane.commit({ "policy/traffic-route/pay/payments/traffic-route.yaml": ROUTE });
+    for (const change of [() => plane.workload("web"), () => plane.workload("api")]) {
+      const revision = BigInt(await change());
+      await eventually("a notice for every partition", notices, (all) => {
+        const current = all.filter(({ inputs }) => inputs?.registryRevision === revision);
+        return new Set(current.flatMap(({ partitions }) => partitions)).size === 64;
+      });
     }
   });
 

@@ -95,7 +95,7 @@ export interface GuestBackend {
   readonly unlistedNeighbours?: readonly string[];
   /** Returns what the source checks have dropped lately. */
   findDrops?(): Promise<readonly SourceDrops[]>;
-  /** Lets routes take over ClusterIPs for this long from now. Never rejects. */
+  /** Lets routes take over ClusterIPs for this long from now; 0 ends that. Never rejects. */
   extendClusterLease?(durationMs: number): Promise<void>;
   /** Why some calls of guests do not follow their routes, from what it already knows. */
   readonly routeProblem?: string | undefined;

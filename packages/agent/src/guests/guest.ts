@@ -95,6 +95,7 @@ export interface GuestCheck extends DriftReport {
 
 /** A gateway's permission to go on taking over ClusterIPs. */
 export interface ClusterLeaseGrant {
+  /** 0 withdraws the permission. */
   readonly durationMs: number;
 }
 

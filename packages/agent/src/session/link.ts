@@ -8,6 +8,7 @@ import {
   type HelloAck,
 } from "@ringwall/wire";
 import { firstDelayMs, HEALTHY_MS, helloDelayMs } from "./backoff.ts";
+import { followClusterLease } from "./cluster-grants.ts";
 import {
   type AgentEffect,
   type AgentEnv,
@@ -278,13 +279,11 @@ export class Link {
 
   #onSessionMessage(phase: OpenPhase, down: Down, trace: string | undefined): void {
     const { body } = down;
+    followClusterLease(phase, down, this.#moment.monotonicMs);
     phase.lastSeenMs = this.#moment.monotonicMs;
     this.#listener.onContact(down);
     if (body.case === "pulse") {
       phase.confirmedId = Number(body.value.confirmedId);
-      if (body.value.followsCluster) {
-        phase.clusterLease = { durationMs: phase.pulseIntervalMs * DEAD_INTERVALS };
-      }
       const cidrs = body.value.fleetNetworks?.cidrs;
       if (cidrs !== undefined) this.#out.push({ kind: "fleet-networks", cidrs });
       if (body.value.lastSeq > phase.lastSeq) this.#onGap();

@@ -18,8 +18,10 @@ export interface OpenPhase {
   readonly pulseIntervalMs: number;
   /** The latest InventoryReport.confirm_id that the gateway has confirmed; 0 if none. */
   confirmedId: number;
-  /** A new object for each pulse that confirms the routes for ClusterIPs. */
+  /** A new object for each pulse that confirms or ends the routes for ClusterIPs. */
   clusterLease?: ClusterLeaseGrant;
+  /** Monotonic time of the first message after the last long silence. */
+  resumedMs?: number;
   /** Monotonic time at which the session opened. */
   readonly sinceMs: number;
   /** Sequence number of the last Down message accepted. */

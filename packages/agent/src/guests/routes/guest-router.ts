@@ -9,7 +9,7 @@ import { RESET_KINDS } from "../../resets/reset-table.ts";
 import { followedRoutes, RouteResetter } from "../../resets/route-resetter.ts";
 import type { GuestBody } from "../guest.ts";
 import type { CompiledTable } from "../table/compile-table.ts";
-import { ClusterLease } from "./cluster-lease.ts";
+import { ClusterLease, END_LEASE } from "./cluster-lease.ts";
 import { OwnHostCalls } from "./own-host-calls.ts";
 
 /** A gateway confirms a new session at once, and then with every pulse. */
@@ -81,13 +81,15 @@ export class GuestRouter {
     this.#lease.inherit(live);
   }
 
-  /** Extends the lease. The kernel gets it only while a route needs it. */
+  /** Extends the lease, or ends it if the duration is 0. */
   async extendLease(durationMs: number): Promise<void> {
-    const wasValid = this.#lease.isValid;
-    this.#lease.extend(durationMs);
-    this.#isWritten = false;
+    const wasValid = this.#lease.isValid === true;
+    const isValid = durationMs > 0;
+    if (isValid) this.#lease.extend(durationMs);
+    else this.#lease.end();
+    if (isValid || wasValid) this.#isWritten = false;
     await this.#writeLease();
-    if (!wasValid) await this.#moveSockets(false);
+    if (isValid !== wasValid) await this.#moveSockets(false);
   }
 
   /** Follows the table that is in force. `wasMissing` means that calls may have bypassed it. */
@@ -112,21 +114,24 @@ export class GuestRouter {
     return this.#resets.follow(this.#routesByCaller(), true);
   }
 
+  /** A grant is written only while a route needs it. An end always is, for a table that was inherited. */
   async #writeLease(): Promise<void> {
-    const { script } = this.#lease;
-    if (this.#isWritten || this.#neededMs === undefined || script === "") return;
+    if (this.#isWritten || (this.#lease.isValid && this.#neededMs === undefined)) return;
+    const script = this.#lease.script || END_LEASE;
     const { ok, errorText } = await this.#deps.driver.run(script).catch((thrown: unknown) => ({
       ok: false,
       errorText: AgentError.from(thrown, "backend-unavailable").message,
     }));
     this.#isWritten = ok;
-    this.#leaseError = ok ? undefined : `cannot renew the routes for ClusterIPs: ${errorText}`;
+    this.#leaseError = ok
+      ? undefined
+      : `cannot update the lease of the routes for ClusterIPs: ${errorText}`;
   }
 
   #leaseProblem(): string | undefined {
     if (this.#neededMs === undefined) return undefined;
     const isInForce = this.#lease.isValid ?? performance.now() - this.#neededMs < FIRST_GRANT_MS;
-    return isInForce ? this.#leaseError : NOT_LEASED;
+    return this.#leaseError ?? (isInForce ? undefined : NOT_LEASED);
   }
 
   async #moveSockets(wasMissing: boolean): Promise<void> {

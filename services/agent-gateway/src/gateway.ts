@@ -67,7 +67,10 @@ class Gateway implements ServiceReducer {
     const stalls = new StallTracker(STALL_TICK_MS);
     const context = { names, instance, heartbeatMs, outbox, tasks, keepalives, stalls, moment };
     const logs = new Logs(context, environment, {
-      moved: () => sessions.queue.addAll(sessions.reconciler.blocked),
+      moved: () => {
+        sessions.queue.addAll(sessions.reconciler.blocked);
+        sessions.cluster.onLogsMoved();
+      },
       registered: (workload) => changes.onRegistryChange(workload),
       readdressed: () => sessions.guests.reviewAddresses(),
       registryLost: () => changes.onRegistryLost(),

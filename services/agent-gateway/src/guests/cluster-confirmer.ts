@@ -1,83 +1,155 @@
+import { pause, type Task } from "@ringwall/actor";
+import type { BodyCache } from "../content/body-cache.ts";
 import type { GatewayContext } from "../context.ts";
+import { DEAD_INTERVALS } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { DownSender } from "../session/down-sender.ts";
-import type { Guest } from "../session/session.ts";
+import { EndpointCheck, isHeld } from "./endpoint-check.ts";
 import type { HostedGuests } from "./hosted-guests.ts";
 
-/** How old the registrar's notice, or a pod's change that is not rendered, may be. */
-const MAX_AGE_MS = 15_000;
+/** How old the registrar's notice may be, and how long a check may take. */
+const RENEWAL = { noticeMs: 15_000, checkMs: 15_000 } as const;
+/** The limits for a node whose lease may have lapsed. The registrar writes a notice every 5 s. */
+const RETURN = { noticeMs: 7000, checkMs: 3000 } as const;
+
+/** An agent's lease lasts for `DEAD_INTERVALS` pulses, and at least this long. */
+const MIN_LEASE_MS = 30_000;
+
+/** A node that comes from a faster gateway looks held until this one has read as far. */
+const HOLD_GRACE_MS = 2000;
+
+const POLL_INTERVAL_MS = 250;
+
+interface ClusterConfirmerDeps {
+  readonly context: GatewayContext;
+  readonly logs: Logs;
+  readonly bodies: BodyCache;
+  readonly downs: DownSender;
+  /** Returns the guests of each open session that has any. */
+  readonly nodes: () => Iterable<HostedGuests>;
+}
+
+/** What a session knows about its node's lease. Times are monotonic. */
+interface Lease {
+  /** When the last confirmation ends. A new session assumes that the lease has lapsed. */
+  endMs: number;
+  heldSinceMs: number | undefined;
+  check: EndpointCheck | undefined;
+}
 
 /**
- * Tells nodes that their pods' routes still follow the cluster. Without that, an agent leaves ClusterIPs to
- * kube-proxy, because pods come and go while Ringwall is down. It needs every step to work: the registrar's
- * watch, the renderer and the version-keeper, and the delivery to each pod with such a route.
+ * Grants and ends the lease under which a node routes ClusterIPs. Each confirmation needs a recent
+ * notice that REGISTRY follows the cluster, and an `EndpointCheck` that the node follows REGISTRY.
+ * See docs/adr/0037-cluster-routes-have-a-lease.md.
  */
 export class ClusterConfirmer {
-  readonly #context: GatewayContext;
-  readonly #logs: Logs;
-  readonly #downs: DownSender;
-  #noticeMs = Number.NEGATIVE_INFINITY;
-  readonly #confirmed = new WeakSet<HostedGuests>();
-  /** The guests with such routes that were behind at their host's last pulse, with the body that they had. */
-  readonly #behind = new WeakMap<Guest, string | undefined>();
+  readonly #deps: ClusterConfirmerDeps;
+  readonly #leases = new WeakMap<HostedGuests, Lease>();
+  /** The nodes whose check or grace period is running. */
+  readonly #undecided = new Set<HostedGuests>();
+  #isPolling = false;
+  #wasHeld = false;
 
-  constructor(context: GatewayContext, logs: Logs, downs: DownSender) {
-    this.#context = context;
-    this.#logs = logs;
-    this.#downs = downs;
+  constructor(deps: ClusterConfirmerDeps) {
+    this.#deps = deps;
   }
 
   start(): void {
-    const { tasks, names, moment } = this.#context;
-    tasks.keepFollowing(
-      { stream: "OWNERS", filters: [names.clusterWatch], from: "last-per-subject" },
-      {
-        record: ({ payload }) => {
-          if (payload.length > 0) this.#noticeMs = moment().monotonicMs;
-        },
-      },
-    );
+    this.#deps.logs.cluster.start(() => {
+      for (const hosted of this.#deps.nodes()) this.onProgress(hosted);
+    });
   }
 
-  /** Sends a host its regular pulse with the confirmation. Returns false, and sends nothing, if there is none. */
-  confirm(hosted: HostedGuests | undefined): boolean {
-    if (!hosted?.members.size || !this.#isCurrent()) return false;
-    // `#isStuck` also records each guest's progress, so it must run for all of them.
-    if ([...hosted.members.values()].filter((guest) => this.#isStuck(guest)).length > 0)
+  /** Call when a node's regular pulse is due. Returns true if it has sent one. */
+  renew(hosted: HostedGuests | undefined): boolean {
+    return hosted !== undefined && this.#decide(hosted);
+  }
+
+  /** Call when a node may have become current. A lapsed lease does not wait for the next pulse. */
+  onProgress(hosted: HostedGuests): void {
+    if (this.#undecided.has(hosted) || !this.#isLeased(hosted)) this.#decide(hosted);
+  }
+
+  /** Call when a hold of the control plane may have begun. */
+  onLogsMoved(): void {
+    const wasHeld = this.#wasHeld;
+    this.#wasHeld = this.#deps.logs.held !== "";
+    if (this.#wasHeld && !wasHeld) for (const hosted of this.#deps.nodes()) this.#decide(hosted);
+  }
+
+  /** Confirms or ends the lease, now or once that is decided. Returns true if it has sent a pulse. */
+  #decide(hosted: HostedGuests): boolean {
+    this.#undecided.delete(hosted);
+    if (!hosted.takesGuests || !hosted.link.presence.isOpen) return false;
+    const lease = this.#leaseOf(hosted);
+    if (isHeld(hosted, this.#deps.logs)) return this.#endAfterGrace(hosted, lease);
+    lease.heldSinceMs = undefined;
+    return this.#confirmIfCurrent(hosted, lease);
+  }
+
+  #endAfterGrace(hosted: HostedGuests, lease: Lease): boolean {
+    const nowMs = this.#nowMs;
+    lease.check = undefined;
+    lease.heldSinceMs ??= nowMs;
+    if (nowMs - lease.heldSinceMs < HOLD_GRACE_MS) {
+      this.#decideLater(hosted);
       return false;
-    this.#send(hosted);
+    }
+    lease.endMs = nowMs;
+    this.#deps.downs.sendPulse(hosted.link, 0, "end");
     return true;
   }
 
-  /** Confirms a new session without waiting for its first regular pulse. */
-  confirmOnce(hosted: HostedGuests): void {
-    if (!this.#confirmed.has(hosted) && this.#isCurrent()) this.#send(hosted);
+  #confirmIfCurrent(hosted: HostedGuests, lease: Lease): boolean {
+    const { context, logs, bodies, downs } = this.#deps;
+    const nowMs = this.#nowMs;
+    const { noticeMs, checkMs } = this.#isLeased(hosted) ? RENEWAL : RETURN;
+    const knowsCluster = logs.loading === "" && nowMs - logs.cluster.noticeMs <= noticeMs;
+    const knowsGuests = hosted.claimsDue === 0 && hosted.members.size > 0;
+    if (!knowsCluster || !knowsGuests) {
+      lease.check = undefined;
+      return false;
+    }
+    if (lease.check === undefined || nowMs - lease.check.beganMs > checkMs) {
+      lease.check = new EndpointCheck(hosted, logs, bodies, nowMs);
+    }
+    if (!lease.check.advance()) {
+      this.#decideLater(hosted);
+      return false;
+    }
+    lease.check = undefined;
+    lease.endMs = nowMs + Math.max(MIN_LEASE_MS, context.heartbeatMs * DEAD_INTERVALS);
+    downs.sendPulse(hosted.link, 0, "confirm");
+    return true;
   }
 
-  #send(hosted: HostedGuests): void {
-    this.#confirmed.add(hosted);
-    this.#downs.sendPulse(hosted.link, 0, true);
+  #decideLater(hosted: HostedGuests): void {
+    this.#undecided.add(hosted);
+    if (!this.#isPolling) this.#deps.context.tasks.start(this.#poll());
   }
 
-  #isCurrent(): boolean {
-    const logs = this.#logs;
-    const oldestMs = this.#context.moment().monotonicMs - MAX_AGE_MS;
-    if (this.#noticeMs < oldestMs || logs.loading !== "" || logs.held !== "") return false;
-    const reached = (partition: number) =>
-      logs.partition(partition).reached?.registryRevision ?? 0n;
-    return logs.podLag.waitingSinceMs(reached) >= oldestMs;
+  *#poll(): Task<void> {
+    this.#isPolling = true;
+    while (this.#undecided.size > 0) {
+      yield* pause(POLL_INTERVAL_MS);
+      for (const hosted of [...this.#undecided]) this.#decide(hosted);
+    }
+    this.#isPolling = false;
   }
 
-  /** True if a guest with a route for a ClusterIP has been behind since the last pulse, without any progress. */
-  #isStuck(guest: Guest): boolean {
-    const { agent, placement } = guest;
-    if (!placement.hasClusterRoutes) return false;
-    const { heads, refused } = this.#logs.partition(agent.partition);
-    const held = placement.held?.digest;
-    const isBehind = refused.has(agent.workload) || held !== heads.get(agent.workload)?.digest;
-    const isStuck = isBehind && this.#behind.has(guest) && this.#behind.get(guest) === held;
-    if (isBehind) this.#behind.set(guest, held);
-    else this.#behind.delete(guest);
-    return isStuck;
+  #isLeased(hosted: HostedGuests): boolean {
+    return this.#nowMs < this.#leaseOf(hosted).endMs;
+  }
+
+  #leaseOf(hosted: HostedGuests): Lease {
+    const known = this.#leases.get(hosted);
+    if (known !== undefined) return known;
+    const lease = { endMs: Number.NEGATIVE_INFINITY, heldSinceMs: undefined, check: undefined };
+    this.#leases.set(hosted, lease);
+    return lease;
+  }
+
+  get #nowMs(): number {
+    return this.#deps.context.moment().monotonicMs;
   }
 }

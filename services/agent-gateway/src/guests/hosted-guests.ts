@@ -133,7 +133,6 @@ export class HostedGuests {
     this.setReady(guest, undefined);
     this.held.replace(guest.placement.held, body);
     guest.placement.held = body;
-    if (body !== undefined) guest.placement.hasClusterRoutes = body.hasClusterRoutes;
     guest.placement.claimed = "";
   }
 }

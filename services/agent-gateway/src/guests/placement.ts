@@ -16,8 +16,6 @@ export interface GuestPlacement {
   claimed: string;
   /** The objects that the host is known to hold for the guest. */
   held: BodyObjects | undefined;
-  /** True if the last body that the host was known to hold has a route for a ClusterIP. */
-  hasClusterRoutes?: boolean;
   /** `GuestHead.number`; 0 before the first head, or if the agent takes no steps. */
   number: number;
   /** True if this gateway has read the record that removes the guest. */

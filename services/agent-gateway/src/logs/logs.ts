@@ -9,7 +9,6 @@ import {
   type AppliedVersionRecord,
   Checkpoints,
   ConfigLog,
-  HEADER,
   type HistoryVerdict,
   RegistryFollower,
   UnchangedLog,
@@ -18,10 +17,10 @@ import {
 } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
+import { ClusterProgress } from "./cluster-progress.ts";
 import { FleetAddresses } from "./fleet-addresses.ts";
 import { HoldStatusPoller } from "./hold-status-poller.ts";
 import { Partition } from "./partition.ts";
-import { PodLag } from "./pod-lag.ts";
 import { RegistryHistory } from "./registry-history.ts";
 import { WorkloadKeyIndex } from "./workload-key-index.ts";
 
@@ -48,7 +47,7 @@ interface LogEvents {
  */
 export class Logs {
   readonly registry = new WorkloadKeyIndex();
-  readonly podLag = new PodLag();
+  readonly cluster: ClusterProgress;
   readonly addresses: FleetAddresses;
   readonly #follower: RegistryFollower;
   readonly #history: RegistryHistory;
@@ -94,10 +93,8 @@ export class Logs {
         if (key?.kind === "workload" && this.registry.apply(key.id, record))
           events.registered(key.id);
         if (key?.kind === "workload") this.addresses.apply(key.id, record);
-        if (key?.kind === "workload" && record.headers[HEADER.guestInstance]) {
-          const write = { revision: record.sequence, readMs: context.moment().monotonicMs };
-          this.podLag.add(key.partition, write);
-        }
+        if (key?.kind === "workload" || record.subject === context.names.clusterIndex)
+          this.cluster.noteChange(record.sequence);
         this.#history.advance();
         // Guests wait until the gateway has read the revision that their heads are from.
         if (this.#isRegistryBehind && this.registryRevision >= this.#renderedRevision) {
@@ -116,12 +113,13 @@ export class Logs {
         // The OWNER keys that it has read may be unchanged, so their reader can miss the rollback.
         this.#rereadOwners?.(detail);
         this.registry.clear();
-        this.podLag.clear();
+        this.cluster.clear();
         this.addresses.clear();
         this.#isRegistryBehind = true;
         events.registryLost();
       },
     });
+    this.cluster = new ClusterProgress(context, this.#follower);
     this.#history = new RegistryHistory(context.names, this.#follower, () => {
       this.#discontinuities += 1;
       events.moved();

@@ -41,6 +41,11 @@ export class Partition extends PartitionLog {
     return isBelow(batch, said) ? said : batch;
   }
 
+  /** The inputs of the last complete batch. */
+  get lastBatch(): Inputs | undefined {
+    return super.reached;
+  }
+
   /** The last record's inputs, protobuf-encoded and cached. */
   get inputsBytes(): Uint8Array {
     const { inputs } = this;

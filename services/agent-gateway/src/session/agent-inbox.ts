@@ -309,7 +309,7 @@ export class AgentInbox {
     }
     if (body.case === "guestsAck") {
       this.#guestAcks.handleAck(hosted, body.value);
-      cluster.confirmOnce(hosted);
+      cluster.onProgress(hosted);
     }
     if (body.case === "heartbeat") this.#guestAcks.handleHeartbeat(hosted);
     if (body.case === "guestClaims" && hosted.claimsDue > 0) guests.addClaims(hosted, body.value);

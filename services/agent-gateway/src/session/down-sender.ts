@@ -10,6 +10,9 @@ import type { Session } from "./session.ts";
 
 const NO_BYTES = new Uint8Array();
 
+/** The encoded field `Pulse.ends_cluster_lease`. */
+const ENDS_CLUSTER_LEASE = Uint8Array.of(0x28, 1);
+
 const PUSHES: ReadonlySet<keyof typeof BODY_FIELDS> = new Set(["snapshot", "delta", "chunk"]);
 
 /** Encodes and publishes Down messages, which go from the gateway to an agent. */
@@ -56,16 +59,17 @@ export class DownSender {
   }
 
   /** Sends a pulse: a keepalive that carries the session's last sequence number. */
-  sendPulse(session: Session, ackedVersion = 0, followsCluster = false): void {
+  sendPulse(session: Session, ackedVersion = 0, clusterLease?: "confirm" | "end"): void {
     const { seq } = session.sync;
     const body = encodeVarintFields(
       seq,
       ackedVersion,
       session.presence.confirmedId,
-      Number(followsCluster),
+      Number(clusterLease === "confirm"),
     );
     session.presence.recordPulse(this.#context.moment().monotonicMs);
-    this.send(session, "pulse", body, NO_BYTES, undefined, seq);
+    const rest = clusterLease === "end" ? ENDS_CLUSTER_LEASE : NO_BYTES;
+    this.send(session, "pulse", body, rest, undefined, seq);
   }
 
   /** Sends a pulse with the fleet's networks, if they are due. `sessions` is the number of all sessions. */

@@ -100,7 +100,7 @@ export class LivenessMonitor {
         } else {
           table.forget(agent.workload);
         }
-      } else if (!cluster.confirm(guests.of(session))) {
+      } else if (!cluster.renew(guests.of(session))) {
         const isDue =
           Math.abs(wallMs - sync.ackedUnixMs) > heartbeatMs / 2 || sync.pending.length > 0;
         if (isDue) downs.sendPulse(session);

@@ -163,7 +163,13 @@ export function createSessions(
     listings,
   });
   const flows = new FlowForwarder(context, downs);
-  const cluster = new ClusterConfirmer(context, logs, downs);
+  const cluster = new ClusterConfirmer({
+    context,
+    logs,
+    bodies: content.bodies,
+    downs,
+    nodes: () => table.sessions.flatMap((session) => guests.of(session) ?? []),
+  });
   return {
     table,
     guests,

@@ -1,0 +1,99 @@
+import { AgentState, type Inputs } from "@ringwall/wire";
+import type { BodyCache } from "../content/body-cache.ts";
+import { objectsOf } from "../content/body-objects.ts";
+import type { Logs } from "../logs/logs.ts";
+import { decideAction } from "../session/decision.ts";
+import type { Guest } from "../session/session.ts";
+import type { HostedGuests } from "./hosted-guests.ts";
+
+/**
+ * Waits until a node's routes for ClusterIPs have every change that the gateway had read when the
+ * check began. Later changes do not count, so a check ends under steady churn too.
+ */
+export class EndpointCheck {
+  /** Monotonic. */
+  readonly beganMs: number;
+  readonly #hosted: HostedGuests;
+  readonly #logs: Logs;
+  readonly #bodies: BodyCache;
+  readonly #revision: number;
+  /** The guests that have not passed yet. */
+  readonly #waiting: Guest[];
+
+  constructor(hosted: HostedGuests, logs: Logs, bodies: BodyCache, nowMs: number) {
+    this.beganMs = nowMs;
+    this.#hosted = hosted;
+    this.#logs = logs;
+    this.#bodies = bodies;
+    this.#revision = logs.cluster.revision;
+    this.#waiting = [...hosted.all];
+  }
+
+  /** Checks guests until one is behind, and returns true if none is. No guest passes twice. */
+  advance(): boolean {
+    for (let guest = this.#waiting.pop(); guest !== undefined; guest = this.#waiting.pop()) {
+      if (this.#passes(guest)) continue;
+      this.#waiting.push(guest);
+      return false;
+    }
+    return true;
+  }
+
+  #passes(guest: Guest): boolean {
+    const { members, unassigned } = this.#hosted;
+    const { workload } = guest.agent;
+    // A guest that the registry does not assign to the node gets no updates.
+    if (members.get(workload) !== guest)
+      return unassigned.get(workload) !== guest || !mayRoute(guest);
+    return mayRoute(guest) ? this.#hasEndpoints(guest) : this.#getsNoOldEndpoints(guest);
+  }
+
+  #hasEndpoints(guest: Guest): boolean {
+    const { agent, placement, sync } = guest;
+    if (this.#logs.partition(agent.partition).refused.has(agent.workload)) return false;
+    if (decideAction(guest, this.#logs).kind === "synced") return this.#isRendered(agent.partition);
+    // Its newest policy is on the way, but the one that it has acknowledged may be new enough.
+    const isAcknowledged = placement.delivered !== undefined && placement.held !== undefined;
+    return isAcknowledged && this.#covers(sync.inputs);
+  }
+
+  /** A guest without such routes may be stuck at no cost, unless its next policy has old ones. */
+  #getsNoOldEndpoints({ agent, placement }: Guest): boolean {
+    const { heads, refused } = this.#logs.partition(agent.partition);
+    const digest = heads.get(agent.workload)?.digest ?? "";
+    if (digest === placement.held?.digest) return true;
+    const body = digest === "" ? undefined : this.#bodies.get(digest);
+    if (body !== undefined && !objectsOf(body).hasClusterRoutes) return true;
+    return refused.has(agent.workload) ? digest === "" : this.#isRendered(agent.partition);
+  }
+
+  #isRendered(partition: number): boolean {
+    const { reached, lastBatch } = this.#logs.partition(partition);
+    if (this.#covers(reached)) return true;
+    const unchanged = this.#logs.cluster.unchangedUpTo(partition, lastBatch);
+    // The notice may be from before a rollback of REGISTRY.
+    const isRead = (unchanged?.registryRevision ?? 0n) <= this.#logs.registryRevision;
+    return isRead && this.#covers(unchanged);
+  }
+
+  #covers(inputs: Inputs | undefined): boolean {
+    if (inputs?.generation !== this.#logs.config.generation) return false;
+    return inputs.registryRevision >= this.#revision && this.#logs.hasInputs(inputs);
+  }
+}
+
+/** True if the control plane, the node, or one of its pods with routes for ClusterIPs is held. */
+export function isHeld({ link, members }: HostedGuests, logs: Logs): boolean {
+  const decision = decideAction(link, logs);
+  if (decision.kind === "silent" && decision.state === AgentState.HELD) return true;
+  for (const guest of members.values()) {
+    if (guest.status.state === AgentState.HELD && mayRoute(guest)) return true;
+  }
+  return false;
+}
+
+/** True unless the policy in the node's kernel is known to have no route for a ClusterIP. */
+function mayRoute({ placement, sync }: Guest): boolean {
+  if (sync.pending.length > 0) return true;
+  return placement.held?.hasClusterRoutes ?? (sync.has.version > 0 || sync.misses > 0);
+}

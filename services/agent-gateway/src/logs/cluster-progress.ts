@@ -1,0 +1,101 @@
+import { attempt, EffectFailed, type StoredRecord, type Task } from "@ringwall/actor";
+import { type RegistryFollower, readBatch, sameInputs } from "@ringwall/streams";
+import type { Inputs, UnchangedPartitions } from "@ringwall/wire";
+import type { GatewayContext } from "../context.ts";
+
+/** A notice that took longer than this to arrive was retained or replayed. */
+const MAX_DELAY_MS = 2000;
+
+/** When a notice was stored, by the server's clock, and when it was read, by the monotonic one. */
+interface Arrival {
+  readonly storedUnixMs: number;
+  readonly readMs: number;
+}
+
+/** Tracks how far a cluster's changes have come: into REGISTRY, and through the renderers. */
+export class ClusterProgress {
+  readonly #context: GatewayContext;
+  readonly #follower: Pick<RegistryFollower, "catchUp">;
+  /** The renderers' last statement about each partition. */
+  readonly #unchanged = new Map<number, UnchangedPartitions>();
+  #lastArrival: Arrival | undefined;
+  #noticeMs = Number.NEGATIVE_INFINITY;
+  #clearedMs = Number.NEGATIVE_INFINITY;
+  #revision = 0;
+
+  constructor(context: GatewayContext, follower: Pick<RegistryFollower, "catchUp">) {
+    this.#context = context;
+    this.#follower = follower;
+  }
+
+  /** The last monotonic time at which `revision` is known to have covered the whole cluster. */
+  get noticeMs(): number {
+    return this.#noticeMs;
+  }
+
+  /** The REGISTRY sequence of the last record that can change a route's endpoints. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Follows the notices of the registrar and the renderers. Calls `noticed` when `noticeMs` advances. */
+  start(noticed: () => void): void {
+    const { tasks, names } = this.#context;
+    const filters = [names.clusterWatch, names.renderProgressAll];
+    tasks.keepFollowing(
+      { stream: "OWNERS", filters, from: "last-per-subject" },
+      {
+        record: (record) => {
+          if (record.subject !== names.clusterWatch) this.#noteUnchanged(record);
+          else if (record.payload.length > 0) tasks.start(this.#takeNotice(record, noticed));
+        },
+      },
+    );
+  }
+
+  /** Call for each REGISTRY record that makes the renderers render. */
+  noteChange(revision: number): void {
+    this.#revision = Math.max(this.#revision, revision);
+  }
+
+  /** Returns newer inputs that give a partition the same policies as its batch from `batch`. */
+  unchangedUpTo(partition: number, batch: Inputs | undefined): Inputs | undefined {
+    const said = this.#unchanged.get(partition);
+    return sameInputs(said?.batch, batch) ? said?.inputs : undefined;
+  }
+
+  /** Call when REGISTRY was recreated or rolled back. */
+  clear(): void {
+    this.#unchanged.clear();
+    this.#noticeMs = Number.NEGATIVE_INFINITY;
+    this.#clearedMs = this.#context.moment().monotonicMs;
+    this.#revision = 0;
+  }
+
+  #noteUnchanged(record: StoredRecord): void {
+    for (const said of readBatch(record)?.unchanged ?? []) {
+      for (const partition of said.partitions) this.#unchanged.set(partition, said);
+    }
+  }
+
+  /** A notice can overtake the records that it vouches for, so it counts once those are read. */
+  *#takeNotice({ timeUnixMs }: StoredRecord, noticed: () => void): Task<void> {
+    const { monotonicMs, wallMs } = this.#context.moment();
+    const arrival = { storedUnixMs: timeUnixMs, readMs: monotonicMs };
+    const isLive =
+      Math.abs(wallMs - timeUnixMs) <= MAX_DELAY_MS || keepsPace(this.#lastArrival, arrival);
+    this.#lastArrival = arrival;
+    if (!isLive || (yield* attempt(this.#follower.catchUp())) instanceof EffectFailed) return;
+    if (monotonicMs <= Math.max(this.#noticeMs, this.#clearedMs)) return;
+    this.#noticeMs = monotonicMs;
+    noticed();
+  }
+}
+
+/** True if two notices were read as far apart as they were stored. It needs no synchronized clocks. */
+function keepsPace(last: Arrival | undefined, next: Arrival): boolean {
+  if (last === undefined) return false;
+  const storedGapMs = next.storedUnixMs - last.storedUnixMs;
+  const readGapMs = next.readMs - last.readMs;
+  return storedGapMs > MAX_DELAY_MS && Math.abs(readGapMs - storedGapMs) <= MAX_DELAY_MS;
+}

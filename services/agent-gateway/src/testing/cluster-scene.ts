@@ -1,0 +1,238 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import { bodyDigest, canonical, SCHEMA_LEVEL } from "@ringwall/rendered";
+import { partitionOf, UnchangedLog } from "@ringwall/streams";
+import {
+  AckStatus,
+  type Down,
+  type GuestHead,
+  type GuestPush,
+  HeldResponseSchema,
+  type Inputs,
+  toHex,
+  type WorkloadPolicy,
+  WorkloadPolicySchema,
+} from "@ringwall/wire";
+import { GuestScene, HOST } from "./guest-scene.ts";
+import { body, inputsAt } from "./records.ts";
+
+/** The pods of the node. They lie in different partitions. */
+export const CALLERS = ["pod-0", "pod-1"] as const;
+
+export const TICK_MS = 500;
+const LEASE_MS = 30_000;
+
+/** Stands for a policy without routes, in place of the number of an endpoint. */
+export const UNROUTED = -1;
+
+/** A pulse that confirmed or ended the lease. */
+export interface LeaseEvent {
+  readonly kind: "confirm" | "end";
+  /** True if the node had no lease before. */
+  readonly wasLapsed: boolean;
+}
+
+function policyOf(endpoint: number): WorkloadPolicy {
+  if (endpoint === UNROUTED) return body();
+  const endpoints = [`10.1.${endpoint >> 8}.${endpoint & 255}:80/tcp`];
+  const route = {
+    outbound: "shop/pay",
+    virtualAddressV4: "240.0.0.1",
+    splits: [{ key: "a", weight: 1, endpoints }],
+    clusterService: { addresses: ["10.96.0.7"], ports: ["tcp/80"] },
+  };
+  return canonical(create(WorkloadPolicySchema, { outboundRoutes: [route] }));
+}
+
+/**
+ * A real gateway between models of the other services and of a node, whose pods call a Service with
+ * one endpoint. The endpoints are numbered in the order in which they replace each other.
+ */
+export class ClusterScene {
+  /** When each endpoint was created in the cluster, and when it reached REGISTRY. */
+  readonly createdMs = [0];
+  readonly registeredMs = [0];
+  readonly events: LeaseEvent[] = [];
+  nowMs = 0;
+  isRegistrarUp = true;
+  /** For how long the renderers take to render a change, by pod. Infinity stops one. */
+  readonly renderMs = new Map<string, number>(CALLERS.map((pod) => [pod, 0]));
+  /** The pods that get a policy without routes. */
+  readonly unrouted = new Set<string>();
+  /** What the agent does with a push. */
+  agent: "installs" | "waits" | "fails" = "installs";
+  /** The pods whose new policies the host refuses. */
+  readonly refusing = new Set<string>();
+  /** The version-keepers' reason for a hold. */
+  hold = "";
+  /** Added to the NATS server's clock. */
+  skewMs = 0;
+  /** Called for each event, before the lease changes. */
+  onEvent: (event: LeaseEvent) => void = () => undefined;
+  #scene = new GuestScene();
+  /** The streams, as the calls that feed them to a gateway. */
+  readonly #history: ((scene: GuestScene) => void)[] = [];
+  readonly #revisions: { revision: number; endpoint: number; atMs: number }[] = [];
+  readonly #batches = new Map<string, { endpoint: number; inputs: Inputs }>();
+  readonly #endpoints = new Map<string, number>();
+  readonly #installed = new Map<string, { head: GuestHead; inputs: Inputs }>();
+  #push: { seq: bigint; value: GuestPush } | undefined;
+  #leaseEndMs = 0;
+
+  constructor(unrouted: readonly string[] = []) {
+    for (const pod of unrouted) this.unrouted.add(pod);
+    for (const pod of CALLERS) this.#write((scene) => scene.admit(pod, { instance: pod }));
+    this.touchRegistry();
+    this.#render();
+    this.connect();
+  }
+
+  get isLeased(): boolean {
+    return this.nowMs < this.#leaseEndMs;
+  }
+
+  /** The gateway's scene, for records that need not outlive the gateway. */
+  get scene(): GuestScene {
+    return this.#scene;
+  }
+
+  /** The endpoints that the node's kernel routes to, one for each pod with a route. */
+  get routed(): number[] {
+    const all = [...this.#installed.values()].map(({ head }) => toHex(head.digest));
+    return all.map((digest) => this.#endpoints.get(digest) ?? UNROUTED).filter((at) => at >= 0);
+  }
+
+  replaceEndpoint(): void {
+    this.createdMs.push(this.nowMs);
+  }
+
+  /** Writes the record of a pod on another node, which changes no route by itself. */
+  touchRegistry(): void {
+    this.#write((scene) => scene.admit("other", { host: "node-2", instance: "other" }));
+    const endpoint = this.registeredMs.length - 1;
+    this.#revisions.push({ revision: this.#scene.revision, endpoint, atMs: this.nowMs });
+  }
+
+  /** Opens a new session. With `lostCommit`, the host or the pods have a commit that a restore lost. */
+  connect(lostCommit?: "host" | "pods"): void {
+    const claims = [...this.#installed].map(([workload, { head, inputs }]) => ({
+      workload,
+      instance: head.instance,
+      claim: {
+        epoch: head.epoch,
+        appliedVersion: head.version,
+        digest: head.digest,
+        inputs: lostCommit === "pods" ? inputsAt(9) : inputs,
+      },
+    }));
+    this.#push = undefined;
+    const inputs = inputsAt(lostCommit === "host" ? 9 : 1);
+    this.#scene.hello({ claims }, HOST, { schemaLevel: SCHEMA_LEVEL, inputs });
+    this.#scene.up({ case: "guestsAck", value: {} });
+    this.#exchange();
+  }
+
+  /** Replaces the gateway. The node has no session until `connect`. */
+  restartGateway(): void {
+    this.#scene = new GuestScene();
+    for (const feed of this.#history) feed(this.#scene);
+  }
+
+  /** Delivers a notice of the registrar that was stored `ageMs` ago. */
+  notice(ageMs = 0): void {
+    const { bench } = this.#scene;
+    const timeUnixMs = bench.wallMs + this.skewMs - ageMs;
+    const payload = Uint8Array.of(1);
+    bench.record("OWNERS", { subject: bench.names.clusterWatch, payload, timeUnixMs });
+    this.#exchange();
+  }
+
+  /** Lets time pass, and calls `each` before every tick. */
+  run(ms: number, each?: () => void): void {
+    for (const untilMs = this.nowMs + ms; this.nowMs < untilMs; ) {
+      each?.();
+      this.nowMs += TICK_MS;
+      this.#scene.bench.wait(TICK_MS);
+      this.#exchange();
+      if (this.isRegistrarUp) this.#register();
+      if (this.hold === "") this.#render();
+      if (this.nowMs % 10_000 === 0) this.#scene.up({ case: "heartbeat", value: {} });
+      this.#exchange();
+    }
+  }
+
+  #write(feed: (scene: GuestScene) => void): void {
+    this.#history.push(feed);
+    feed(this.#scene);
+  }
+
+  #register(): void {
+    if (this.registeredMs.length < this.createdMs.length) {
+      while (this.registeredMs.length < this.createdMs.length) this.registeredMs.push(this.nowMs);
+      this.touchRegistry();
+    }
+    if (this.nowMs % 5000 === 0) this.notice();
+  }
+
+  #render(): void {
+    const { bench } = this.#scene;
+    for (const [pod, delayMs] of this.renderMs) {
+      const read = this.#revisions.findLast(({ atMs }) => atMs + delayMs <= this.nowMs);
+      const last = this.#batches.get(pod);
+      if (read === undefined || read.revision < (last?.inputs.registryRevision ?? 0n)) continue;
+      const endpoint = this.unrouted.has(pod) ? UNROUTED : read.endpoint;
+      const inputs = inputsAt(1, read.revision);
+      if (last?.endpoint !== endpoint) {
+        const policy = policyOf(endpoint);
+        this.#endpoints.set(bodyDigest(policy), endpoint);
+        this.#batches.set(pod, { endpoint, inputs });
+        this.#write((scene) => scene.render(policy, [pod], read.revision));
+      } else if (this.unrouted.size < CALLERS.length) {
+        const partition = partitionOf(pod);
+        const batches = new Map([[partition, last.inputs]]);
+        const payload = new UnchangedLog().encodeRecord(inputs, batches);
+        bench.record("OWNERS", { subject: bench.names.renderProgress(partition), payload });
+      }
+    }
+  }
+
+  /** Plays the version-keepers and the agent until the gateway has nothing more to say. */
+  #exchange(): void {
+    const scene = this.#scene;
+    const { bench } = scene;
+    do {
+      const downs = bench.downs(HOST);
+      const held = bench.names.internal("plane.held");
+      const polls = bench.all("request").filter(({ subject }) => subject === held);
+      scene.clear();
+      for (const down of downs) this.#receive(down);
+      const answer = create(HeldResponseSchema, { reason: this.hold });
+      for (const { tag } of polls)
+        bench.step({ kind: "response", tag, payload: toBinary(HeldResponseSchema, answer) });
+      if (this.#push !== undefined && this.agent !== "waits") this.#install(this.#push);
+    } while (bench.effects.length > 0);
+  }
+
+  #receive({ seq, body }: Down): void {
+    if (body.case === "guests") this.#push = { seq, value: body.value };
+    if (body.case !== "pulse" || !(body.value.followsCluster || body.value.endsClusterLease))
+      return;
+    const kind = body.value.endsClusterLease ? "end" : "confirm";
+    const event = { kind, wasLapsed: !this.isLeased } as const;
+    this.events.push(event);
+    this.onEvent(event);
+    this.#leaseEndMs = this.nowMs + (kind === "end" ? 0 : LEASE_MS);
+  }
+
+  #install({ seq, value }: { seq: bigint; value: GuestPush }): void {
+    this.#push = undefined;
+    const status = this.agent === "fails" ? AckStatus.OUT_OF_STEP : AckStatus.REFUSED;
+    const exceptions = value.heads.flatMap((head) => {
+      const { workload, inputsIndex } = head;
+      if (this.agent === "fails" || this.refusing.has(workload))
+        return { workload, ack: { status } };
+      this.#installed.set(workload, { head, inputs: value.inputs[inputsIndex] ?? inputsAt(1) });
+      return [];
+    });
+    this.#scene.up({ case: "guestsAck", value: { seq, exceptions } });
+  }
+}

@@ -36,14 +36,21 @@ export const GUESTS_PER_PUSH = 500;
 /** A push takes no further guest once its manifests and sets have reached this size. */
 export const GUEST_PUSH_BYTES = 8 * 1024 * 1024;
 
-/** A push stops waiting for the rest of a change once no batch of it has arrived for this long. */
+/** The shortest and the longest time for which a push waits for the next batch of a change. */
 export const BATCH_GAP_MS = 200;
+export const MAX_BATCH_GAP_MS = 3000;
 
-/** Longest time for which a push waits for later changes, or for the bodies of other guests. */
+/** Longest time for which a push waits for later changes. */
 export const GATHER_MS = 100;
 
+/** Longest time for which a push waits for the bodies of other guests, once it has the whole change. */
+export const BODY_GATHER_MS = 1000;
+
 /** Longest time for which a push waits for a change whose batches keep arriving. */
-export const MAX_GATHER_MS = 1000;
+export const MAX_GATHER_MS = 10_000;
+
+/** Replaces `MAX_GATHER_MS` for a push that a starting guest waits for. */
+export const MAX_STARTING_GATHER_MS = 1000;
 
 /** Highest session number. Keeps session numbers exactly representable as JavaScript numbers. */
 export const SESSION_LIMIT = 2 ** 52;

@@ -1,4 +1,4 @@
-import { type ContentSet, contentSets } from "@ringwall/rendered";
+import { type ContentSet, contentSets, quarantineRole } from "@ringwall/rendered";
 import { fromHex } from "@ringwall/wire";
 import type { Body } from "./body.ts";
 
@@ -15,6 +15,8 @@ export interface BodyObjects {
   readonly digests: ReadonlySet<string>;
   /** True if a route takes over a ClusterIP. */
   readonly hasClusterRoutes: boolean;
+  /** A text that changes with the quarantines' rules and their peers; empty if there are none. */
+  readonly quarantines: string;
 }
 
 const cache = new WeakMap<Body, BodyObjects>();
@@ -34,7 +36,16 @@ export function objectsOf(body: Body): BodyObjects {
     sets,
     digests,
     hasClusterRoutes,
+    quarantines: describeQuarantines(body),
   };
   cache.set(body, objects);
   return objects;
+}
+
+function describeQuarantines({ policy }: Body): string {
+  return policy.orderedRules
+    .flatMap(({ match }) =>
+      match && quarantineRole({ id: match.ruleId }) ? [match.ruleId, ...match.peerCidrs] : [],
+    )
+    .join();
 }

@@ -45,6 +45,7 @@ export class GuestPusher {
   /** Evaluates a host's dirty guests, and sends the next push if it is due. */
   serve(hosted: HostedGuests): void {
     if (!hosted.link.presence.isOpen || hosted.claimsDue > 0) return;
+    const { gatherer } = this.#deps;
     const evaluated = new Set<Guest>();
     for (const guest of hosted.dirty) {
       if (this.#hasAdvanced(hosted, guest)) {
@@ -54,9 +55,9 @@ export class GuestPusher {
         this.#evaluate(hosted, guest);
         evaluated.add(guest);
       }
+      gatherer.noteGuest(hosted, guest);
       hosted.dirty.delete(guest);
     }
-    const { gatherer } = this.#deps;
     if (!this.#maySend(hosted)) {
       for (const guest of hosted.advanced) this.#evaluate(hosted, guest);
       gatherer.forget(hosted);

@@ -152,7 +152,7 @@ export function createSessions(
     enforcementReporter: new EnforcementReporter(context),
     headLoaded: (session, body, isSynced) => containers.handleHead(session, body, isSynced),
   });
-  const gatherer = new Gatherer(context, logs, queue.addGuestsOf);
+  const gatherer = new Gatherer(context, logs, content.bodies, queue.addGuestsOf);
   const pusher: GuestPusher = new GuestPusher({
     context,
     logs,

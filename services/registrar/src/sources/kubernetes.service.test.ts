@@ -118,6 +118,8 @@ describe("the Kubernetes adapter", () => {
   });
 
   it("says that it follows the cluster only once its first list is written", async () => {
+    cluster.forbidden.clear();
+    cluster.put({ kind: "Namespace", metadata: { name: "shop" } });
     cluster.put(pod("a"));
     const samples: boolean[] = [];
     onFollowing = (isFollowing) => samples.push(isFollowing);

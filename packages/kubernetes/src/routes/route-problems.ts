@@ -1,4 +1,5 @@
 import { groupBy } from "@ringwall/basics";
+import { memoize } from "@ringwall/wire";
 import type { RouteObject } from "./read-route.ts";
 import { type Failure, fail } from "./resolve-refs.ts";
 import type { RouteVerdict } from "./translate-routes.ts";
@@ -16,13 +17,15 @@ const LACKS_GROUP = fail("NoMatchingParent", 'a parentRef to a Service needs gro
  */
 export function routeProblems(verdicts: readonly RouteVerdict[]): RouteProblem[] {
   const byNamespace = groupBy(verdicts.flatMap(problemsOf), ({ route }) => route.namespace);
-  return [...byNamespace.values()]
-    .flatMap((problems) => problems.map((problem, turn) => ({ problem, turn })))
-    .sort((a, b) => a.turn - b.turn)
-    .map(({ problem }) => problem);
+  const problems: RouteProblem[] = [];
+  for (let lists = [...byNamespace.values()], turn = 0; lists.length > 0; turn++) {
+    lists = lists.filter(({ length }) => length > turn);
+    for (const list of lists) problems.push(...list.slice(turn, turn + 1));
+  }
+  return problems;
 }
 
-function problemsOf({ route, parents }: RouteVerdict): RouteProblem[] {
+const problemsOf = memoize(({ route, parents }: RouteVerdict): RouteProblem[] => {
   const withEffect = (failure: Failure | undefined, effect: string): RouteProblem[] =>
     failure ? [{ route, reason: failure.reason, message: `${effect}: ${failure.message}` }] : [];
   const problems = [
@@ -34,4 +37,4 @@ function problemsOf({ route, parents }: RouteVerdict): RouteProblem[] {
     ),
   ];
   return [...new Map(problems.map((each) => [each.message, each])).values()];
-}
+});

@@ -240,8 +240,15 @@ describe("the budgets of routes", () => {
     { cluster: { shares: 100, endpoints: 29 } },
   ])("reject only the newest route of the namespace that uses the most: %j", (budgets) => {
     const { shares, reasons } = translate(objects, budgets);
-    expect(reasons).toEqual(["ok", "OverBudget", "ok"]);
+    expect(reasons.sort()).toEqual(["OverBudget", "ok", "ok"]);
     expect(shares).toEqual(["tcp/80 1 pay/stable:80", "tcp/80 1 shop/mock:80"]);
+  });
+
+  it("list one problem of each namespace before the second of any", () => {
+    const late = route("shop/d", [parent("gone")], [STABLE], 4);
+    const broken = ["a", "b", "c"].map((name) => route(`pay/${name}`, [parent("gone")]));
+    const problems = routeProblems(translate([...broken, late], { objects: 2 }).verdicts);
+    expect(problems.map((each) => each.route.name)).toEqual(["a", "d", "b", "c"]);
   });
 
   it("let no consumer route displace a producer route", () => {

@@ -1,6 +1,7 @@
 /** Translates the TCPRoutes and UDPRoutes whose parent is a Service into followed routes. */
 import { groupBy } from "@ringwall/basics";
 import { followedRoute, type RouteSpec } from "@ringwall/policy";
+import { memoize } from "@ringwall/wire";
 import { UntranslatableError } from "../policies/fields.ts";
 import type { Json } from "../workloads/json.ts";
 import { type ParentRef, type RouteObject, readRoute } from "./read-route.ts";
@@ -17,7 +18,7 @@ import { type Claim, findExcess, ROUTE_BUDGETS, type RouteBudgets } from "./rout
 
 /** Everything that a translation depends on. */
 export interface RouteInputs {
-  /** TCPRoutes, UDPRoutes and ReferenceGrants. An object must not be changed in place. */
+  /** TCPRoutes, UDPRoutes and ReferenceGrants. Neither the list nor an object may be changed in place. */
   readonly objects: readonly Json[];
   readonly services: ServiceLookup;
 }
@@ -46,7 +47,7 @@ export interface RouteVerdict {
 export interface RouteTranslation {
   /** A consumer route has only its own ports. `withClusterPolicies` adds the producer's others. */
   readonly routes: readonly RouteSpec[];
-  /** One for each route object, oldest first. */
+  /** One for each route object. */
   readonly verdicts: readonly RouteVerdict[];
 }
 
@@ -68,60 +69,77 @@ export function translateRoutes(
   { objects, services }: RouteInputs,
   budgets: RouteBudgets = ROUTE_BUDGETS,
 ): RouteTranslation {
-  const all = objects.flatMap((object) => readRoute(object) ?? []).sort(byPrecedence);
-  const attacher = new Attacher(services, new ReferenceGrants(objects), budgets.objects);
-  const results = all.map((route) => ({ route, result: attacher.attach(route) }));
+  const { counted, surplus, grants } = sortObjects(budgets)(objects);
+  const attacher = new Attacher(services, grants);
+  const results = counted.map((route) => ({ route, result: attacher.attach(route) }));
   const claims = results
     .flatMap(({ result }) => (Array.isArray(result) ? result : []))
     .filter(({ ports }) => ports.length > 0);
   const excess = findExcess(claims, budgets);
-  const verdictsOf = (attachment: Attachment) => {
+  const parentsOf = (attachment: Attachment) => {
     const message = excess.get(attachment);
     if (message === undefined) return attachment.parents;
     const rejected = fail("OverBudget", message);
     return attachment.parents.map((each) => ({ ...each, rejected: each.rejected ?? rejected }));
   };
+  const verdicts = results.map(({ route, result }) =>
+    Array.isArray(result) ? { route, parents: result.flatMap(parentsOf) } : reject(route, result),
+  );
   const admitted = claims.filter((claim) => !excess.has(claim));
   return {
     routes: Array.from(groupBy(admitted, audienceOf).values(), routeOf).flat(),
-    verdicts: results.map(({ route, result }) => ({
-      route,
-      parents: Array.isArray(result)
-        ? result.flatMap(verdictsOf)
-        : route.serviceParents.map((parentRef) => ({ ...UNREAD, parentRef, rejected: result })),
-    })),
+    verdicts: verdicts.concat(surplus),
   };
 }
 
-const UNREAD = { unresolved: undefined, isResolved: false, lost: undefined } as const;
+/**
+ * Sorts routes by precedence, and sets aside those beyond a namespace's number. Nothing bounds how many
+ * those are, so each is judged only once.
+ */
+const sortObjects = memoize(({ objects: max }: RouteBudgets) => {
+  const rejectSurplus = memoize((route: RouteObject) =>
+    reject(route, fail("OverBudget", `${route.namespace} has ${max} older routes, the limit`)),
+  );
+  return memoize((objects: readonly Json[]) => {
+    const counted: RouteObject[] = [];
+    const surplus: RouteVerdict[] = [];
+    const counts = new Map<string, number>();
+    const routes = objects.map(readRoute).filter((route) => route !== undefined);
+    for (const route of routes.sort(byPrecedence)) {
+      const count = route.serviceParents.length > 0 ? (counts.get(route.namespace) ?? 0) + 1 : 0;
+      if (count > 0) counts.set(route.namespace, count);
+      if (count > max) surplus.push(rejectSurplus(route));
+      else counted.push(route);
+    }
+    return { counted, surplus, grants: new ReferenceGrants(objects) };
+  });
+});
+
+/** Rejects a whole object, without looking up its backends. */
+function reject(route: RouteObject, rejected: Failure): RouteVerdict {
+  const verdict = { rejected, unresolved: undefined, isResolved: false, lost: undefined };
+  return { route, parents: route.serviceParents.map((parentRef) => ({ ...verdict, parentRef })) };
+}
 
 /** Attaches routes in the order of their precedence. */
 class Attacher {
   readonly #services: ServiceLookup;
   readonly #grants: ReferenceGrants;
-  readonly #objectsMax: number;
-  readonly #objectCounts = new Map<string, number>();
   /**
    * The route that decides each port for each audience. It keeps the port while it is over budget,
    * so that more replicas of a backend never put a newer route in force.
    */
   readonly #owners = new Map<string, RouteObject>();
 
-  constructor(services: ServiceLookup, grants: ReferenceGrants, objectsMax: number) {
+  constructor(services: ServiceLookup, grants: ReferenceGrants) {
     this.#services = services;
     this.#grants = grants;
-    this.#objectsMax = objectsMax;
   }
 
   /** Returns a Failure if the whole object is rejected. */
   attach(route: RouteObject): Attachment[] | Failure {
-    const { namespace, refs } = route;
+    const { refs } = route;
     if (route.serviceParents.length === 0) return [];
-    const count = (this.#objectCounts.get(namespace) ?? 0) + 1;
-    this.#objectCounts.set(namespace, count);
-    if (count > this.#objectsMax) {
-      return fail("OverBudget", `${namespace} has ${this.#objectsMax} older routes, the limit`);
-    }
     if (refs instanceof UntranslatableError) return fail("UnsupportedValue", refs.message);
     return Array.from(
       groupBy(refs.parents, ({ service }) => service),

@@ -4,6 +4,7 @@ import type { TelemetryOptions } from "@ringwall/telemetry";
 import type {
   AlertStatus,
   EnforcedQuarantine,
+  FollowedRoutes,
   Inputs,
   MissingPodsStatus,
   RenderSummary,
@@ -49,6 +50,7 @@ export interface ServiceReducer extends Reducer {
     readonly inputs?: Inputs | undefined;
     readonly alerts?: AlertStatus | undefined;
     readonly missingPods?: MissingPodsStatus | undefined;
+    readonly followedRoutes?: FollowedRoutes | undefined;
     readonly marksQuarantines?: boolean;
     readonly renderSummary?: RenderSummary | undefined;
     readonly heldQuarantines?: EnforcedQuarantine[];

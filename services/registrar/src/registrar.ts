@@ -14,6 +14,7 @@ import {
   type RegistryKey,
 } from "@ringwall/streams";
 import {
+  type FollowedRoutes,
   type Inputs,
   InputsSchema,
   type MissingPodsStatus,
@@ -27,6 +28,7 @@ import { LeaseKeeper } from "./leases/lease-keeper.ts";
 import { leaseOperations } from "./leases/lease-operations.ts";
 import { EXPIRE_AFTER_MS, type RegistrarEnv, STALE_AFTER_MS } from "./options.ts";
 import { Readiness } from "./readiness.ts";
+import { summarizeRoutes } from "./reads/cluster-policies.ts";
 import { REGISTRY_ADVANCED, readOperations } from "./reads/read-operations.ts";
 import { WorkloadWatches } from "./reads/workload-watches.ts";
 import { type LocalRegistry, localRegistry } from "./registry/local-registry.ts";
@@ -178,12 +180,16 @@ export class Registrar implements Reducer {
     readonly slots: readonly string[];
     readonly inputs: Inputs;
     readonly missingPods: MissingPodsStatus | undefined;
+    readonly followedRoutes: FollowedRoutes | undefined;
     readonly journalProblem: string;
   } {
     return {
       slots: [...this.#slots.owned].sort(),
       inputs: create(InputsSchema, { registryRevision: BigInt(this.#registry.revision) }),
       missingPods: this.#missingPods(),
+      followedRoutes: this.#slots.owned.has(LEASE_SLOT)
+        ? summarizeRoutes(this.#registry.cluster, this.#followsCluster)
+        : undefined,
       journalProblem: this.#journals.find(({ problem }) => problem !== undefined)?.problem ?? "",
     };
   }

@@ -34,6 +34,11 @@ import {
 } from "../output/cluster-policies.ts";
 import { countedNoun } from "../output/counted-noun.ts";
 import { foldLine } from "../output/fold-line.ts";
+import {
+  type FollowedRouteStatus,
+  followedRouteLines,
+  followedRouteStatus,
+} from "../output/followed-routes.ts";
 import { notEnforcingLines } from "../output/not-enforcing.ts";
 import { type RouteStatus, routeStatus, routeStatusLines } from "../output/route-status.ts";
 import { serverLines, serversJson } from "../output/server-status.ts";
@@ -101,6 +106,7 @@ async function showStatus(session: Session, found: Survey): Promise<void> {
     ]);
   const { copied, frozen, unfiltered } = degraded;
   const alerts = alertsJson(services, tree.hasAlertSinks);
+  const gatewayRoutes = followedRouteStatus(services);
   const document = {
     environment: tree.environment,
     services: services.map(serviceJson),
@@ -138,6 +144,7 @@ async function showStatus(session: Session, found: Survey): Promise<void> {
     ...routes,
     kept,
     ...(kubernetes && { kubernetes }),
+    ...(gatewayRoutes && { gatewayRoutes }),
     ...(alerts && { alerts }),
     ...unconfirmed,
   };
@@ -237,6 +244,8 @@ interface StatusDocument extends UnconfirmedPeers, RouteStatus {
   readonly kept: readonly { readonly id: string; readonly keptThough: string }[] | undefined;
   /** Absent without a KubernetesPolicies document. */
   readonly kubernetes?: ClusterStatus;
+  /** Absent unless the registrar follows TCPRoutes and UDPRoutes. */
+  readonly gatewayRoutes?: FollowedRouteStatus;
   /** Absent without an AlertSink document. */
   readonly alerts?: AlertsJson;
 }
@@ -256,6 +265,7 @@ function formatStatus(
     notEnforcing = [],
     kept,
     kubernetes,
+    gatewayRoutes,
     alerts,
     ...rest
   }: StatusDocument,
@@ -300,6 +310,11 @@ function formatStatus(
   for (const [at, line] of (kubernetes ? clusterStatusLines(out, kubernetes) : []).entries()) {
     lines.push(`${at === 0 ? "kubernetes" : "          "}     ${line}`);
   }
+  for (const [at, line] of (gatewayRoutes
+    ? followedRouteLines(gatewayRoutes, paint)
+    : []
+  ).entries())
+    lines.push((at === 0 ? "gateway routes" : "").padEnd(TITLE_WIDTH) + line);
   lines.push(...unconfirmedPeerLines(out, rest));
   for (const [title, line] of routeStatusLines(rest, paint))
     lines.push(title.padEnd(TITLE_WIDTH) + line);

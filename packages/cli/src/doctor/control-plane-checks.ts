@@ -18,7 +18,7 @@ import { type Check, fail, ok, warn } from "./check.ts";
 import { checkClusterPolicies } from "./cluster-policy-checks.ts";
 import { enforcementChecks } from "./enforcement-checks.ts";
 import { readGuestChecks } from "./guest-checks.ts";
-import { routeChecks } from "./route-checks.ts";
+import { followedRouteChecks, routeChecks } from "./route-checks.ts";
 import { serviceListChecks } from "./service-list-check.ts";
 
 /** The only optional service of a control plane. */
@@ -47,6 +47,7 @@ export async function controlPlaneChecks(
     checkFlowKeeper(survey, isClustered),
     checkEnvironments(services, expected.environment),
     ...services.flatMap(checkMissingPods),
+    ...followedRouteChecks(services),
     ...services.flatMap(checkJournals),
   ];
   checks.push(await checkVersions(operator, expected.version));

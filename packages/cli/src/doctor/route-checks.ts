@@ -1,8 +1,22 @@
 import { count, latestRenderSummary } from "@ringwall/client";
 import type { ServiceStatusResponse } from "@ringwall/wire";
-import { type Check, listed, ok, warn } from "./check.ts";
+import { followedRouteStatus } from "../output/followed-routes.ts";
+import { type Check, fail, listed, ok, warn } from "./check.ts";
 
 const ENDPOINTS = "`ringwall get endpoints` shows the reasons";
+
+/** Checks the TCPRoutes and UDPRoutes, if the registrar follows them. */
+export function followedRouteChecks(services: readonly ServiceStatusResponse[]): Check[] {
+  const subject = "gateway routes";
+  const status = followedRouteStatus(services);
+  if (status === undefined) return [];
+  const { accepted, unavailable, problemCount } = status;
+  if (unavailable !== "")
+    return [fail(subject, unavailable, "kube-proxy takes their calls; see the registrar's log")];
+  return problemCount === 0
+    ? [ok(subject, `${accepted} followed`)]
+    : [warn(subject, count(problemCount, "problem"), "`ringwall status` lists them")];
+}
 
 /** Checks what a renderer knows about routes. Returns no check for a fleet without such findings. */
 export function routeChecks(services: readonly ServiceStatusResponse[]): Check[] {

@@ -4,6 +4,7 @@ import {
   type ClusterPolicyQuery,
   type ClusterPolicyRecords,
   ClusterPolicyRecordsSchema,
+  type FollowedRoutes,
 } from "@ringwall/wire";
 import { PAGE_BYTES } from "./page.ts";
 
@@ -27,4 +28,16 @@ export function answerClusterQuery(
     return at > 0 && bytes > PAGE_BYTES;
   });
   return create(ClusterPolicyRecordsSchema, { rulesets: end < 0 ? found : found.slice(0, end) });
+}
+
+/** Describes the followed routes for `service.status`. `isFollowing` is what the nodes' lease depends on. */
+export function summarizeRoutes(
+  { index }: ClusterRecords,
+  isFollowing: boolean,
+): FollowedRoutes | undefined {
+  const routes = index?.followedRoutes;
+  if (routes === undefined) return undefined;
+  const isBehind = !isFollowing && routes.digests.length > 0;
+  const behind = isBehind ? "the registrar is not up to date with the cluster" : "";
+  return { ...routes, digests: [], unavailable: routes.unavailable || behind };
 }

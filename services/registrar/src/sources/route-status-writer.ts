@@ -140,5 +140,5 @@ function isSameVerdict(a: RouteVerdict | undefined, b: RouteVerdict): boolean {
     (["rejected", "unresolved", "lost"] as const).every(
       (field) => parent[field]?.message === a.parents[at]?.[field]?.message,
     );
-  return a?.route === b.route && b.parents.every(isSame);
+  return a === b || (a?.route === b.route && b.parents.every(isSame));
 }

@@ -10,7 +10,7 @@ import {
 import { mapParallel } from "./blobs.ts";
 import { textOf } from "./bytes.ts";
 import type { Change } from "./change.ts";
-import { clusterMerger } from "./cluster-policies.ts";
+import { clusterMerger, type KnownWorkloads } from "./cluster-policies.ts";
 import { readFleetModel } from "./fleet.ts";
 import type { LiveFile } from "./live-file.ts";
 import type { Operator } from "./operator.ts";
@@ -40,9 +40,10 @@ export async function readBeforeAfter(
   change: Pick<Change, "puts" | "removals">,
   withModel = false,
 ): Promise<BeforeAfter> {
+  const listing = listWorkloads(operator);
   const [configurations, { workloads }] = await Promise.all([
-    readConfigurations(operator, change),
-    listWorkloads(operator),
+    readConfigurations(operator, change, listing),
+    listing,
   ]);
   const sides = { ...configurations, workloads: workloads.map(workloadSpec) };
   if (!withModel) return sides;
@@ -53,6 +54,7 @@ export async function readBeforeAfter(
 export async function readConfigurations(
   operator: Operator,
   change: Pick<Change, "puts" | "removals">,
+  workloads?: KnownWorkloads,
 ): Promise<Omit<BeforeAfter, "workloads" | "model">> {
   const { files } = await readLiveTree(operator);
   const texts = (await mapParallel(files, (file) => readTextIfStored(operator, file))).flat();
@@ -60,15 +62,17 @@ export async function readConfigurations(
   const documents = new PolicyTree();
   for (const { layer, path, text } of texts) documents.put(layer, path, text);
   const lost = files.map(({ layer, path }) => `${layer}/${path}`).filter((name) => !held.has(name));
-  return { ...(await mergeBeforeAfter(operator, computeBeforeAfter(documents, change))), lost };
+  const sides = computeBeforeAfter(documents, change);
+  return { ...(await mergeBeforeAfter(operator, sides, workloads)), lost };
 }
 
 /** Adds the Kubernetes policies that each side follows. */
 export async function mergeBeforeAfter(
   operator: Operator,
   sides: Pick<BeforeAfter, "before" | "after" | "tree">,
+  workloads?: KnownWorkloads,
 ): Promise<Pick<BeforeAfter, "before" | "after" | "tree">> {
-  const merge = await clusterMerger(operator, sides.before, sides.after);
+  const merge = await clusterMerger(operator, [sides.before, sides.after], workloads);
   const after = merge(sides.after);
   return { before: merge(sides.before), after, tree: { ...sides.tree, configuration: after } };
 }

@@ -5,18 +5,27 @@ import {
   CLUSTER_FORMAT,
   type Configuration,
   listedDigests,
+  NAMESPACE_LABEL,
   readsCluster,
   type StoredClusterPolicies,
   type StoredRuleset,
+  type WorkloadSpec,
   withClusterPolicies,
 } from "@ringwall/policy";
 import { type ClusterPolicyIndex, ClusterPolicyIndexSchema } from "@ringwall/wire";
-import { type Operator, unwrapResponse } from "./operator.ts";
+import { type CallOptions, type Operator, unwrapResponse } from "./operator.ts";
 
 const DIGESTS_PER_REQUEST = 2_000;
 
 /** Rulesets can be replaced while they are fetched. The read then starts over this many times. */
 const READS_MAX = 3;
+
+interface Workloads {
+  readonly workloads: readonly Pick<WorkloadSpec, "labels">[];
+}
+
+/** The workloads that a caller reads anyway. Only among pods can there be followed routes. */
+export type KnownWorkloads = Workloads | Promise<Workloads>;
 
 /** The rulesets that each connection fetched last. Their content never changes. */
 const fetched = new WeakMap<Operator, ReadonlyMap<string, StoredRuleset>>();
@@ -53,14 +62,19 @@ export async function readClusterPolicies(operator: Operator): Promise<StoredClu
 
 /**
  * Returns a function that adds the cluster's policies to any of these configurations. They are read
- * only if one has a KubernetesPolicies document or a route with `clusterIP`. If the read fails, they count as unavailable, so
- * that the configuration can still be inspected and changed without a registrar.
+ * if one has a KubernetesPolicies document or a route with `clusterIP`. If that read fails, they count as unavailable, so
+ * that the configuration can still be inspected and changed without a registrar. For the same reason, followed
+ * routes, which no document announces, are otherwise looked for only if `known` has a pod.
  */
 export async function clusterMerger(
   operator: Operator,
-  ...configurations: readonly Configuration[]
+  configurations: readonly Configuration[],
+  known?: KnownWorkloads,
 ): Promise<(configuration: Configuration) => Configuration> {
-  if (!configurations.some(readsCluster)) return (configuration) => configuration;
+  if (!configurations.some(readsCluster)) {
+    const hasPods = (await known)?.workloads.some(({ labels }) => NAMESPACE_LABEL in labels);
+    return hasPods ? followedRouteMerger(operator) : (configuration) => configuration;
+  }
   const stored = await readClusterPolicies(operator).catch((error: unknown) => {
     if (!(error instanceof OperatorError)) throw error;
     const index = create(ClusterPolicyIndexSchema, {
@@ -72,12 +86,25 @@ export async function clusterMerger(
   return (configuration) => withClusterPolicies(configuration, stored);
 }
 
+/** Like `clusterMerger`, but reads the cluster's records only if they have followed routes. Throws OperatorError. */
+export async function followedRouteMerger(
+  operator: Operator,
+  options?: CallOptions,
+): Promise<(configuration: Configuration) => Configuration> {
+  const summary = await query(operator, [], true, options);
+  if (!summary?.index?.followedRoutes?.digests.length) return (configuration) => configuration;
+  const stored = await readClusterPolicies(operator);
+  return (configuration) => withClusterPolicies(configuration, stored);
+}
+
 /** Adds the cluster's policies to the configuration of a parsed or live tree. */
 export async function withLivePolicies<Tree extends { readonly configuration: Configuration }>(
   operator: Operator,
   tree: Tree,
+  workloads?: KnownWorkloads,
 ): Promise<Tree> {
-  const configuration = (await clusterMerger(operator, tree.configuration))(tree.configuration);
+  const merge = await clusterMerger(operator, [tree.configuration], workloads);
+  const configuration = merge(tree.configuration);
   return configuration === tree.configuration ? tree : { ...tree, configuration };
 }
 
@@ -97,11 +124,20 @@ async function fetchRulesets(
   }
 }
 
-async function query(operator: Operator, digests: string[], summary = false) {
+async function query(
+  operator: Operator,
+  digests: string[],
+  summary = false,
+  options?: CallOptions,
+) {
   // An older registrar ignores the query and lists workloads, so the limit keeps its answer small.
-  const answer = await operator.call("workload.list", {
-    clusterPolicies: { digests, summary },
-    limit: 1,
-  });
+  const answer = await operator.call(
+    "workload.list",
+    {
+      clusterPolicies: { digests, summary },
+      limit: 1,
+    },
+    options,
+  );
   return unwrapResponse("workload.list", answer).clusterPolicies;
 }

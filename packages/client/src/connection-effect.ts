@@ -119,7 +119,7 @@ export async function pastEffect(
   const { workloads } = await listWorkloads(operator);
   const specs = workloads.map((record) => ({ ...workloadSpec(record), enforced: false }));
   const [older, newer] = [readTree(before).configuration, readTree(after).configuration];
-  const merge = await clusterMerger(operator, older, newer);
+  const merge = await clusterMerger(operator, [older, newer]);
   return effectOf(merge(older), merge(newer), specs, new FleetModel(workloads));
 }
 

@@ -22,9 +22,10 @@ export async function readFleet(
   operator: Operator,
   known?: LiveConfiguration,
 ): Promise<FleetSnapshot> {
+  const listing = listWorkloads(operator);
   const [{ tree, configuration, findings }, registry] = await Promise.all([
-    readConfiguration(operator, known),
-    listWorkloads(operator),
+    readConfiguration(operator, known, listing),
+    listing,
   ]);
   return {
     tree,

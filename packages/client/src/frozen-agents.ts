@@ -120,7 +120,8 @@ function needsOf(
   const namingScopes = scopes.filter(({ level }) => level > GUESTS_LEVEL);
   const documents = (configuration.kubernetesPolicies ?? []).filter((each) => each.domainNames);
   const specs = records.map(workloadSpec);
-  const clusterRoutes = clusterRoutesOf(configuration.routes);
+  // An agent that is too old for a followed route gets its pods' policies without it.
+  const clusterRoutes = clusterRoutesOf(configuration.routes).filter(({ followed }) => !followed);
   const resetting = resettingCallers(configuration, specs);
   return workloadRoles(configuration, specs).map(({ labels }, at) => {
     const spec = specs[at];

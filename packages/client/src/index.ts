@@ -15,6 +15,7 @@ export type { Change, FrozenAgents, ModeEffect, Put, Removal } from "./change.ts
 export { type ClosedConnections, closedByCommit } from "./closed-by-commit.ts";
 export { type ClusterEdit, type ClusterEditSides, readClusterEdit } from "./cluster-edit.ts";
 export {
+  followedRouteMerger,
   readClusterIndex,
   readClusterPolicies,
   readClusterSummary,

@@ -2,7 +2,7 @@ import { type Configuration, type Finding, readTree } from "@ringwall/policy";
 import { type CommitSummary, toHex, type WaitingCommit } from "@ringwall/wire";
 import { getBlob, mapParallel } from "./blobs.ts";
 import { textOf } from "./bytes.ts";
-import { withLivePolicies } from "./cluster-policies.ts";
+import { type KnownWorkloads, withLivePolicies } from "./cluster-policies.ts";
 import { readConfigTree } from "./config-tree.ts";
 import type { LayerName, LiveFile } from "./live-file.ts";
 import type { Operator } from "./operator.ts";
@@ -66,16 +66,17 @@ export interface LiveConfiguration {
 
 /**
  * Reads the effective configuration at the head, with the Kubernetes policies that it follows.
- * Reuses the documents in `known` if the head has not changed.
+ * Reuses the documents in `known` if the head has not changed. Pass `workloads` to get followed routes too.
  */
 export async function readConfiguration(
   operator: Operator,
   known?: LiveConfiguration,
+  workloads?: KnownWorkloads,
 ): Promise<LiveConfiguration> {
   const tree = await readLiveTree(operator);
   if (known !== undefined && headId(tree) === headId(known.tree)) {
-    return withLivePolicies(operator, { ...known, tree });
+    return withLivePolicies(operator, { ...known, tree }, workloads);
   }
   const { configuration, findings } = readTree(await readTexts(operator, tree.files));
-  return withLivePolicies(operator, { tree, configuration, findings });
+  return withLivePolicies(operator, { tree, configuration, findings }, workloads);
 }

@@ -35,6 +35,6 @@ export async function planBeforeAfter(
   const { workloads } = await listWorkloads(operator);
   const model = await readFleetModel(operator, workloads);
   const documents = parseLiveTree({ repo, reading });
-  const sides = await mergeBeforeAfter(operator, computeBeforeAfter(documents, change));
+  const sides = await mergeBeforeAfter(operator, computeBeforeAfter(documents, change), model);
   return { ...sides, workloads: model.workloads, lost: [], model };
 }

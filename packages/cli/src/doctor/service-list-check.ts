@@ -33,7 +33,7 @@ async function findUnlimitedEndpoints(operator: Operator): Promise<string[]> {
       serviceListOf(record, records) === undefined,
   );
   if (unlimited.length === 0) return [];
-  const { configuration } = await readConfiguration(operator);
+  const { configuration } = await readConfiguration(operator, undefined, { workloads });
   const model = new RouteModel(configuration, workloads.map(workloadSpec));
   const routes = new Set(model.fleet.flatMap((caller) => model.routesOf(caller)));
   const endpoints = new Set(

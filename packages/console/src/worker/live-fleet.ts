@@ -60,6 +60,7 @@ export class LiveFleet {
   #head: CommitSummary | undefined;
   /** True if the Kubernetes policies may have changed since the configuration was read. */
   #hasClusterChanged = false;
+  #hasFollowedRoutes = false;
   /** Current delay between polls of the rollout progress. */
   #rolloutPollMs = COMMIT_MS;
   /**
@@ -152,9 +153,16 @@ export class LiveFleet {
     const states = new StateReader(this.#operator, this.states, this.#signal);
     void this.#poll(this.workloads, async () => {
       const take = (records: Records) => this.workloads.set(records);
-      await followWorkloads(this.#operator, this.workloads.value, take, this.#signal, () => {
-        this.#hasClusterChanged = true;
-      });
+      await followWorkloads(
+        this.#operator,
+        this.workloads.value,
+        take,
+        this.#signal,
+        (hasRoutes) => {
+          this.#hasClusterChanged = true;
+          this.#hasFollowedRoutes = hasRoutes ?? this.#hasFollowedRoutes;
+        },
+      );
       return 0;
     });
     void this.#poll(this.states, () => states.read());
@@ -166,11 +174,14 @@ export class LiveFleet {
     void this.#poll(this.configuration, async () => {
       const { value } = this.configuration;
       const isOutdated =
-        this.#hasClusterChanged && value !== undefined && readsCluster(value.configuration);
+        this.#hasClusterChanged &&
+        value !== undefined &&
+        (this.#hasFollowedRoutes || readsCluster(value.configuration));
       if ((await this.#hasNewCommit()) || isOutdated) {
         this.#hasClusterChanged = false;
-        const live = await withLivePolicies(this.#operator, await reader.read(this.#operator));
-        this.configuration.set(live);
+        const authored = await reader.read(this.#operator);
+        const workloads = [...(this.workloads.value?.byId.values() ?? [])];
+        this.configuration.set(await withLivePolicies(this.#operator, authored, { workloads }));
       }
       return COMMIT_MS;
     });

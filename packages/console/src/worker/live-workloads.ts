@@ -20,7 +20,7 @@ export async function followWorkloads(
   known: Records | undefined,
   take: (records: Records) => void,
   signal: AbortSignal,
-  clusterChanged: () => void = () => undefined,
+  clusterChanged: (hasRoutes?: boolean) => void = () => undefined,
 ): Promise<void> {
   let byId = new Map(known?.byId);
   let isWhole = known !== undefined;
@@ -39,9 +39,9 @@ export async function followWorkloads(
     }
     if (body.case === "endOfSnapshot") clusterChanged();
     if (body.case === "workloads") {
-      if (body.value.clusterPolicies !== undefined) clusterChanged();
-      selectorlessServices =
-        body.value.clusterPolicies?.index?.selectorlessServices ?? selectorlessServices;
+      const { clusterPolicies } = body.value;
+      if (clusterPolicies) clusterChanged(!!clusterPolicies.index?.followedRoutes?.digests.length);
+      selectorlessServices = clusterPolicies?.index?.selectorlessServices ?? selectorlessServices;
       for (const record of body.value.upserts) byId.set(record.id, record);
       for (const id of body.value.removes) byId.delete(id);
     }

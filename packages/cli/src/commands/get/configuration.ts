@@ -27,6 +27,7 @@ import type { Out } from "../../output/out.ts";
 import { entryText, needsOrder, rulesetLines } from "../../output/rulesets.ts";
 import type { Column } from "../../output/table.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
+import { followedRouteListing } from "./followed-routes.ts";
 
 interface DocumentSpec {
   readonly description?: string;
@@ -53,6 +54,11 @@ interface Listing<Spec> {
     specs: readonly Spec[],
     layer: (spec: Spec) => string,
   ) => string[] | undefined;
+  /** Adds entries that are not documents to a listing of all, in fields and lines of their own. */
+  readonly appendix?: (
+    session: Session,
+    configuration: Configuration,
+  ) => Promise<{ readonly fields: object; readonly lines: readonly string[] } | undefined>;
 }
 
 const selector = (spec: SelectorSpec) => formatSelector(spec);
@@ -138,7 +144,8 @@ const ROUTES: Listing<TrafficRouteSpec> = {
   name: "routes",
   command: "traffic-routes",
   summary: "traffic routes with sources, destinations and split",
-  pick: (configuration) => configuration.routes,
+  pick: (configuration) => configuration.routes.filter(({ followed }) => !followed),
+  appendix: followedRouteListing,
   key: routeKey,
   path: (key) => `policy/traffic-route/${key}/traffic-route.yaml`,
   columns: [
@@ -232,9 +239,12 @@ async function list<Spec extends DocumentSpec>(
   }
   const chosen = all.filter((spec) => names.length === 0 || names.includes(listing.key(spec)));
   const layer = (spec: Spec) => layerOf(tree, listing.path(listing.key(spec)));
+  const appendix =
+    names.length === 0 ? await listing.appendix?.(session, configuration) : undefined;
   const document = {
     commit: tree.head?.inputs?.configSequence ?? 0n,
     [listing.name]: chosen.map((spec) => ({ ...spec, layer: layer(spec) })),
+    ...appendix?.fields,
   };
   const descriptions = descriptionLines(
     chosen.flatMap((spec): Described[] => [
@@ -247,6 +257,7 @@ async function list<Spec extends DocumentSpec>(
       out.table([...listing.columns, { title: "LAYER", cell: layer }], chosen)),
     ...(descriptions.length === 0 ? [] : ["", ...descriptions, ""]),
     out.paint.dim(count(chosen.length, listing.noun ?? listing.name.slice(0, -1))),
+    ...(appendix?.lines ?? []),
   ]);
 }
 

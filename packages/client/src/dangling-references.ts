@@ -2,17 +2,22 @@ import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { LabelIndex } from "@ringwall/engine";
 import {
   authoredRules,
+  type ClusterServiceSpec,
   type Configuration,
+  hasClusterRoutes,
   isClusterRuleset,
+  isHealth,
   isHostedPod,
   pathOf,
   readTree,
   type SelectorSpec,
   servingTags,
+  sliceRows,
 } from "@ringwall/policy";
 import {
   callerInbounds,
   dataplaneMatches,
+  inboundTags,
   SERVICE_TAG,
   splitShares,
   type Tags,
@@ -22,6 +27,7 @@ import {
 import { memoize } from "@ringwall/wire";
 import { textOf } from "./bytes.ts";
 import type { Put } from "./change.ts";
+import { listClusterServices } from "./endpoint-views.ts";
 import { type FleetSnapshot, readFleet } from "./fleet.ts";
 import type { Operator } from "./operator.ts";
 import { unmatchedText } from "./unmatched.ts";
@@ -59,14 +65,6 @@ export async function findDanglingReferences(
   puts: readonly Put[],
   locate: LocateUnit,
 ): Promise<FindingLine[]> {
-  let estate: FleetSnapshot;
-  try {
-    estate = await readFleet(operator);
-  } catch (error) {
-    if (!(error instanceof OperatorError)) throw error;
-    const message = `the applied documents were not checked against the registry: ${error.message}`;
-    return [{ file: "registry", line: 0, path: "", rule: "unchecked", message, warning: true }];
-  }
   const { configuration } = readTree(
     puts.map(({ layer, path, bytes }) => ({
       layer,
@@ -74,9 +72,19 @@ export async function findDanglingReferences(
       text: textOf(bytes),
     })),
   );
+  let estate: FleetSnapshot;
+  let services: readonly ClusterServiceSpec[];
+  try {
+    estate = await readFleet(operator);
+    services = hasClusterRoutes(configuration) ? await listClusterServices(operator) : [];
+  } catch (error) {
+    if (!(error instanceof OperatorError)) throw error;
+    const message = `the applied documents were not checked against the registry: ${error.message}`;
+    return [{ file: "registry", line: 0, path: "", rule: "unchecked", message, warning: true }];
+  }
   const found = [
     ...unmatchedSelectors(configuration, estate),
-    ...findUnservedReferences(configuration, estate),
+    ...findUnservedReferences(configuration, estate, services),
   ];
   return found.map(({ unit, path, rule, message }) => {
     const { file, line } = locate(unit, path) ?? { file: unit, line: 0 };
@@ -126,9 +134,16 @@ function matchesAny(callers: FleetSnapshot["workloads"], source: Tags): boolean 
 function findUnservedReferences(
   configuration: Configuration,
   estate: FleetSnapshot,
+  services: readonly ClusterServiceSpec[],
 ): DanglingReference[] {
   const ends: DanglingReference[] = [];
   const serving = servingTags(estate.workloads);
+  const inSlices = services
+    .flatMap((service) => sliceRows(service))
+    .flatMap(({ row, state }) =>
+      isHealth(state) ? inboundTags(row.service, {}, row.metadata) : [],
+    );
+  const unknown = services.flatMap(({ name, unknownSlices }) => (unknownSlices ? name : []));
   const served = new Set(serving.map((tags) => tags[SERVICE_TAG]));
   // After a dry run, the fleet lacks the outbounds that the same documents add.
   const callers = [
@@ -165,13 +180,19 @@ function findUnservedReferences(
       const message = `no workload has ${tags[SERVICE_TAG]} among its outbound services now`;
       ends.push({ unit, path: `destinations[${at}]`, rule: "service-uncalled", message });
     }
-    const shares = splitShares(spec.split, serving);
+    const usable = spec.clusterIP ? [...serving, ...inSlices] : serving;
+    const shares = splitShares(spec.split, usable);
+    const hasOthers = usable.some((own) =>
+      spec.destinations.some((tags) => own[SERVICE_TAG] === tags[SERVICE_TAG]),
+    );
     const empty = new Set(shares.flatMap(({ key, endpoints }) => (endpoints === 0 ? [key] : [])));
     for (const [at, { tags, fallback }] of spec.split.entries()) {
-      if (!empty.has(tagsText(tags))) continue;
+      // The preview says what happens to a split whose slices are unknown.
+      const isUnknown = spec.clusterIP && unknown.includes(tags[SERVICE_TAG] ?? "");
+      if (isUnknown || !empty.has(tagsText(tags))) continue;
       const then =
         empty.size === shares.length
-          ? `calls ${spec.clusterIP ? "of pods stay with kube-proxy" : "are refused"}`
+          ? `calls ${spec.clusterIP && !hasOthers ? "of pods stay with kube-proxy" : "are refused"}`
           : fallback
             ? "this fallback cannot take over"
             : "its traffic goes to the route's other splits";

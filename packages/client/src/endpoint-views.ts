@@ -1,22 +1,32 @@
 import {
+  type ClusterServiceSpec,
   type EndpointState,
   endpointState,
   HEALTHS,
   Isolation,
   isLocalAddress,
   type RowSpec,
+  readClusterServices,
   rowAddresses,
+  type SliceRow,
+  sliceRows,
+  unknownSlicesMessage,
   type WorkloadSpec,
 } from "@ringwall/policy";
 import { PortClass, protocolName, type WorkloadRecord } from "@ringwall/wire";
+import { readClusterPolicies } from "./cluster-policies.ts";
 import { ENDPOINT_STATE_TEXTS } from "./endpoint-states.ts";
 import { enumName } from "./enum-name.ts";
 import type { FleetSnapshot } from "./fleet.ts";
+import type { Operator } from "./operator.ts";
 
 /** One row of one service, with its health. */
 export interface EndpointView {
   readonly service: string;
+  /** A workload's id, or `slice/NAME`. */
   readonly workload: string;
+  /** The name of the hand-written EndpointSlice that has the address, if it is no workload's. */
+  readonly slice?: string;
   readonly addresses: readonly string[];
   readonly port: number;
   readonly ports: Readonly<Record<string, string>>;
@@ -35,8 +45,28 @@ export interface EndpointView {
   readonly refused: string;
 }
 
-/** Lists the endpoints of all services, followed by the stored rows that were rejected. */
-export function endpointViews(fleet: FleetSnapshot): EndpointView[] {
+/** Reads all Services of the cluster that the registrar follows. Throws OperatorError. */
+export async function listClusterServices(operator: Operator): Promise<ClusterServiceSpec[]> {
+  return readClusterServices(await readClusterPolicies(operator));
+}
+
+/** Names the Services whose hand-written endpoints are missing from `endpointViews`. */
+export function unknownEndpoints(
+  services: readonly ClusterServiceSpec[],
+): { readonly service: string; readonly message: string }[] {
+  return services.flatMap(({ name, unknownSlices }) =>
+    unknownSlices ? { service: name, message: unknownSlicesMessage(name, unknownSlices) } : [],
+  );
+}
+
+/**
+ * Lists the endpoints of all workloads and those in the slices of `services`, followed by the stored rows
+ * that were rejected.
+ */
+export function endpointViews(
+  fleet: FleetSnapshot,
+  services: readonly ClusterServiceSpec[] = fleet.configuration.clusterServices ?? [],
+): EndpointView[] {
   const { registry, records } = fleet;
   const specs = fleet.workloads.map(({ workload }) => workload);
   const isolation = Isolation.of(fleet.configuration, specs);
@@ -49,7 +79,8 @@ export function endpointViews(fleet: FleetSnapshot): EndpointView[] {
   const refused = registry.refused.flatMap(({ workload, row, reason }) =>
     row === undefined ? [] : [{ ...endpointView(workload, row, []), refused: reason }],
   );
-  return [...used, ...refused];
+  const slices = services.flatMap((service) => sliceRows(service, isolation).map(sliceView));
+  return [...used, ...slices, ...refused];
 }
 
 /** Formats the served ports, with `*` for the main one, and then the mapped ports. */
@@ -88,6 +119,11 @@ function endpointView(workload: string, row: RowSpec, addresses: readonly string
     checked: false,
     refused: "",
   };
+}
+
+function sliceView({ slice, owner, row, state }: SliceRow): EndpointView {
+  const reason = state === "healthy" ? "" : `${row.address}: ${ENDPOINT_STATE_TEXTS[state]}`;
+  return { ...endpointView(owner, row, []), slice, health: state, reason };
 }
 
 /** Returns why the check that applies to a row fails. */

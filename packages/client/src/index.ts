@@ -53,7 +53,13 @@ export { convergenceOf } from "./convergence.ts";
 export { count } from "./count.ts";
 export { findDanglingReferences, unmatchedSelectors } from "./dangling-references.ts";
 export { ENDPOINT_STATE_TEXTS } from "./endpoint-states.ts";
-export { type EndpointView, endpointPortsText, endpointViews } from "./endpoint-views.ts";
+export {
+  type EndpointView,
+  endpointPortsText,
+  endpointViews,
+  listClusterServices,
+  unknownEndpoints,
+} from "./endpoint-views.ts";
 export { enumName } from "./enum-name.ts";
 export { refuseEssentialServices } from "./essential-services.ts";
 export {

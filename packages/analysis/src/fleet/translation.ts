@@ -68,18 +68,20 @@ function addressOfServiceName(
 
 function throughClusterIp(fleet: FleetModel, query: ConnectionQuery): Translation | undefined {
   let service: string | undefined;
-  const endpoints: ServiceTarget[] = [];
+  const [ready, terminating]: [ServiceTarget[], ServiceTarget[]] = [[], []];
   for (const { id: workload, clusterPorts, addresses, rows } of fleet.records.values()) {
     for (const each of clusterPorts) {
       if (!each.addresses.some((address) => hostRoute(address) === query.to)) continue;
       service = each.service;
-      const port = each.targetPort;
+      const port = each.terminatingPort ?? each.targetPort;
       if (port === 0 || each.port !== query.port || each.protocol !== query.protocol) continue;
       // A host-network pod has its node's addresses only in its rows.
       const serving = [...addresses, ...rows.flatMap(({ address }) => address || [])];
-      endpoints.push(...serving.map((address) => ({ workload, address, port })));
+      const list = each.terminatingPort === undefined ? ready : terminating;
+      list.push(...serving.map((address) => ({ workload, address, port })));
     }
   }
+  const endpoints = ready.length > 0 ? ready : terminating;
   return service === undefined ? undefined : { service, endpoints, isThroughKubeProxy: true };
 }
 

@@ -24,6 +24,8 @@ export interface ServicesAnswer {
 /** One workload as an endpoint. */
 export interface EndpointRow {
   readonly workload: string;
+  /** Set for an address of an EndpointSlice, which has no workload's page. */
+  readonly isSlice?: true;
   readonly addresses: readonly string[];
   readonly ports: string;
   readonly tags: readonly string[];

@@ -10,8 +10,9 @@ import type { UnknownSlices } from "./slice-spec.ts";
 
 /** One address of a slice. It is no workload, so it is never a peer and has no policy. */
 export interface SliceRow {
-  /** The slice's name. */
   readonly slice: string;
+  /** `slice/NAME`, which stands where views name a workload. No workload's id has a slash. */
+  readonly owner: string;
   /** It serves only the Service's ports, and has the slice's labels as its metadata. */
   readonly row: RowSpec & { readonly address: string };
   readonly state: EndpointState;
@@ -48,6 +49,7 @@ export function sliceRows(
     return endpoints.map(
       ({ address, state }): SliceRow => ({
         slice: name,
+        owner: `slice/${name}`,
         row: { ...row, address, metadata: labels, servicePorts },
         state: isolation.denies(address) ? "address-quarantined" : (state ?? "healthy"),
       }),

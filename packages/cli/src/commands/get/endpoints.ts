@@ -7,8 +7,11 @@ import {
   endpointPortsText,
   endpointViews,
   type FleetSnapshot,
+  listClusterServices,
   readFleet,
+  unknownEndpoints,
 } from "@ringwall/client";
+import type { ClusterServiceSpec } from "@ringwall/policy";
 import { Command } from "commander";
 import { foldLine } from "../../output/fold-line.ts";
 import type { Out } from "../../output/out.ts";
@@ -29,16 +32,24 @@ export function getEndpointsCommand(context: CommandContext): Command {
     )
     .action((services: string[], options: { readonly hosts?: boolean }, command: Command) =>
       withSession(context, command, async (session) => {
-        const fleet = await readFleet(await session.operator());
-        (options.hosts === true ? printHosts : printEndpoints)(session, fleet, services);
+        const operator = await session.operator();
+        const fleet = await readFleet(operator);
+        if (options.hosts === true) printHosts(session, fleet, services);
+        else printEndpoints(session, fleet, await listClusterServices(operator), services);
       }),
     );
 }
 
-function printEndpoints({ out }: Session, fleet: FleetSnapshot, services: readonly string[]): void {
+function printEndpoints(
+  { out }: Session,
+  fleet: FleetSnapshot,
+  cluster: readonly ClusterServiceSpec[],
+  services: readonly string[],
+): void {
   const { registry } = fleet;
-  const all = endpointViews(fleet);
-  const isListed = (row: EndpointView) => services.length === 0 || services.includes(row.service);
+  const all = endpointViews(fleet, cluster);
+  const isListed = (row: Pick<EndpointView, "service">) =>
+    services.length === 0 || services.includes(row.service);
   const rows = all
     .filter(isListed)
     .sort((a, b) => (`${a.service} ${a.workload}` < `${b.service} ${b.workload}` ? -1 : 1));
@@ -50,7 +61,11 @@ function printEndpoints({ out }: Session, fleet: FleetSnapshot, services: readon
       ? { workload: id, message: endpointProblem }
       : [],
   );
-  const problemLines = problems.map(({ workload, message }) => `${workload}: ${message}`);
+  const unknown = unknownEndpoints(cluster).filter(isListed);
+  const problemLines = [
+    ...problems.map(({ workload, message }) => `${workload}: ${message}`),
+    ...unknown.map(({ message }) => message),
+  ];
   const missing = services.filter((name) => !all.some(({ service }) => service === name));
   if (missing.length > 0) {
     throw new OperatorError("refused", `no workload serves ${missing.join(", ")}`, {
@@ -58,7 +73,8 @@ function printEndpoints({ out }: Session, fleet: FleetSnapshot, services: readon
       hint: "`ringwall get endpoints` lists the services",
     });
   }
-  out.result({ revision: registry.revision, endpoints: rows, problems }, () => [
+  const document = { revision: registry.revision, endpoints: rows, problems };
+  out.result({ ...document, ...(unknown.length > 0 && { unknownSlices: unknown }) }, () => [
     ...table(
       out,
       rows,

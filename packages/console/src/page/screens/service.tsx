@@ -212,11 +212,9 @@ function Endpoints({ rows }: { readonly rows: readonly EndpointRow[] }) {
         </tr>
       </thead>
       <tbody>
-        {rows.map(({ workload, health, reason, addresses, ports, weight, tags }) => (
+        {rows.map(({ workload, isSlice, health, reason, addresses, ports, weight, tags }) => (
           <tr key={`${workload} ${addresses} ${ports}`}>
-            <th scope="row">
-              <WorkloadLink id={workload} />
-            </th>
+            <th scope="row">{isSlice ? workload : <WorkloadLink id={workload} />}</th>
             <td>
               <span class={`state ${health === "healthy" ? "good" : "warn"}`}>
                 <span class="sign" aria-hidden="true">

@@ -109,6 +109,7 @@ function endpointRows({ endpoints, model }: ServiceIndex, service: string): Endp
       const texts = Object.entries(tags).map(([key, value]) => `${key}=${value}`);
       return {
         workload,
+        ...(view.slice !== undefined && { isSlice: true as const }),
         addresses,
         weight,
         health,

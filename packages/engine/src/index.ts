@@ -16,9 +16,12 @@ export {
   countWorkloads,
   EndpointGroups,
   endpointsOf,
+  type Place,
   portsMissingIn,
 } from "./routes/endpoint-groups.ts";
 export { oversizedNamespaces } from "./routes/followed-limit.ts";
+export { mayHaveUnknownEndpoints, planClusterIps } from "./routes/kube-proxy.ts";
+export { placeOf, preferenceOf, preferredPlace } from "./routes/nearest.ts";
 export { followedTakeover, planFollowedRoute } from "./routes/plan-followed.ts";
 export { planRoute, type RouteState } from "./routes/plan-route.ts";
 export {
@@ -26,5 +29,6 @@ export {
   readServed,
   type ServedRow,
   servedPorts,
+  servedSlice,
   withoutTaken,
 } from "./routes/served.ts";

@@ -48,6 +48,7 @@ export {
   effectiveSplits,
   type LevelledSplit,
   levelledSplits,
+  refusingKey,
 } from "./splits.ts";
 export {
   inboundTags,

@@ -29,6 +29,11 @@ export function backendText({ tags, port }: Pick<Split, "tags" | "port">): strin
   return service ? `${service}:${port?.backend}` : NO_BACKEND;
 }
 
+/** Returns the key of the split that refuses all calls to a dialled port. */
+export function refusingKey(dialled: string): string {
+  return `${dialled} ${NO_BACKEND}`;
+}
+
 /**
  * Normalises splits for rendering and sorts them by key in byte order. Fallbacks, and splits with
  * weight 0 or without a service tag, are dropped. Weights of equal keys are summed. If a sum overflows
@@ -50,7 +55,7 @@ export function effectiveSplits(split: readonly Split[]): EffectiveSplit[] {
   const shared = new Set(Array.from(sums.values(), ({ port }) => port?.dialled));
   for (const { port } of split) {
     if (port === undefined || shared.has(port.dialled)) continue;
-    const key = `${port.dialled} ${NO_BACKEND}`;
+    const key = refusingKey(port.dialled);
     const invalid = port.invalid ?? "all weights are 0";
     sums.set(key, { key, weight: 1, tags: {}, port: { ...port, invalid } });
   }

@@ -1,6 +1,7 @@
 /** What a TCPRoute or UDPRoute means, written straight from docs/kubernetes/routes.md. */
 import type { ClusterServiceSpec, RouteSpec, Tags } from "@ringwall/policy";
 import type { SplitPort } from "@ringwall/routes";
+import { isUnknown } from "./cluster-endpoints.ts";
 import { byBytes } from "./inventory.ts";
 import { type Candidate, inUse } from "./route-endpoints.ts";
 
@@ -25,17 +26,26 @@ export function followedPart(
   route: RouteSpec,
   service: ClusterServiceSpec | undefined,
   candidatesOf: (share: Share) => Candidate[],
+  services: readonly ClusterServiceSpec[],
+  keepNearest: (share: Share, used: readonly Candidate[]) => Candidate[],
 ): FollowedPart | undefined {
   if (service === undefined || service.essential || service.addresses.length === 0)
     return undefined;
-  const shares = sharesOf(route).filter(({ port }) => service.ports.includes(port.dialled));
+  const unknown = sharesOf(route).flatMap((share) => {
+    const { tags, port } = share;
+    const backend = services.find(({ name }) => name === tags.service && !port.invalid);
+    return isUnknown(backend, candidatesOf(share), port.dialled) ? port.dialled : [];
+  });
+  const shares = sharesOf(route).filter(
+    ({ port }) => service.ports.includes(port.dialled) && !unknown.includes(port.dialled),
+  );
   if (shares.length === 0) return undefined;
   const splits = shares.map((share) => {
     const used = service.addresses.flatMap((address) => {
       const own = candidatesOf(share).filter(
         ({ family }) => (family === 6) === address.includes(":"),
       );
-      return inUse(own, OPTIONS);
+      return keepNearest(share, inUse(own, OPTIONS));
     });
     const endpoints = [...new Set(used.map(({ text }) => text))].sort(byBytes);
     return { key: share.key, weight: share.weight, endpoints, port: share.port.dialled };

@@ -14,6 +14,10 @@ export interface Candidate {
   readonly family: 4 | 6;
   readonly weight: number;
   readonly health: "healthy" | "stopped" | "silent" | "failing" | "expired";
+  /** Its `health` is then healthy. */
+  readonly isTerminating: boolean;
+  /** Set if it counts as healthy, although its agent has stopped. */
+  readonly isRestarting?: true;
   readonly text: string;
 }
 
@@ -47,13 +51,14 @@ export function candidatesAt(
 ): Candidate[] {
   const { id, presence, mayReturn, silence } = workload;
   const passing = row.passing ?? workload.passing;
-  if (row.isDrained) return [];
-  if (row.weight === 0 || presence === "draining" || (presence === "expired" && !mayReturn))
-    return [];
+  const isTerminating = row.isTerminating === true && presence !== "expired";
+  if ((row.isDrained || presence === "draining") && !isTerminating) return [];
+  if (row.weight === 0 || (presence === "expired" && !mayReturn)) return [];
   let health: Candidate["health"] = silence ?? "healthy";
   if (presence === "stale") health = "silent";
   if (passing !== undefined && !passing.includes(listed)) health = "failing";
   if (presence === "expired") health = "expired";
+  if (isTerminating) health = "healthy";
   const targets: Record<string, number> = {};
   for (const port of [row.port, ...row.ports].filter((each) => each > 0))
     targets[`${row.portClasses[port] === 3 ? "udp" : "tcp"}/${port}`] = port;
@@ -66,7 +71,17 @@ export function candidatesAt(
     const protocol = dialled.startsWith("udp") ? 2 : 1;
     if (published && (published.port !== port || published.protocol !== protocol)) return [];
     const text = dialled.replace("/", `/${host}:${published?.hostPort ?? port}@`);
-    return { split, level, workload: id, dialled, family, weight: row.weight, health, text };
+    return {
+      split,
+      level,
+      workload: id,
+      dialled,
+      family,
+      weight: row.weight,
+      health,
+      isTerminating,
+      text,
+    };
   });
 }
 
@@ -84,12 +99,33 @@ function behindBackend(
   return target && invalid === undefined ? { [dialled]: target } : {};
 }
 
+/** Returns the candidates that a call picks among, together with this one. */
+export function rivalsOf(one: Candidate, all: readonly Candidate[]): Candidate[] {
+  return all.filter(
+    ({ split, dialled, family }) =>
+      split === one.split && dialled === one.dialled && family === one.family,
+  );
+}
+
+/** A terminating pod counts as healthy, unless its split has a healthy endpoint for the same port and family. */
+function withoutReplaced(all: readonly Candidate[]): Candidate[] {
+  return all.filter(
+    (one) =>
+      !one.isTerminating ||
+      !rivalsOf(one, all).some(
+        ({ health, isTerminating }) => health === "healthy" && !isTerminating,
+      ),
+  );
+}
+
 /** Applies the order of the fallbacks, and the panic rule. */
 export function inUse(candidates: readonly Candidate[], options: Options): Candidate[] {
   const ignoresRestarts = options.hasFallback || options.resetConnections;
-  const all = candidates.map(
+  const all = withoutReplaced(candidates).map(
     (one): Candidate =>
-      ignoresRestarts && one.health === "stopped" ? { ...one, health: "healthy" } : one,
+      ignoresRestarts && one.health === "stopped"
+        ? { ...one, health: "healthy", isRestarting: true }
+        : one,
   );
   const isUnheard = ({ health }: Candidate) => health === "stopped" || health === "silent";
   const count = (some: readonly Candidate[]) => new Set(some.map((each) => each.workload)).size;
@@ -139,11 +175,7 @@ export function familiesOf(
 export function renderedSplits(splits: readonly Split[], used: readonly Candidate[]) {
   const texts = (some: readonly Candidate[]) =>
     [...new Set(some.map(({ text }) => text))].sort(byBytes);
-  const rivals = (one: Candidate) =>
-    used.filter(
-      ({ split, dialled, family }) =>
-        split === one.split && dialled === one.dialled && family === one.family,
-    );
+  const rivals = (one: Candidate) => rivalsOf(one, used);
   const isUneven = (one: Candidate) => rivals(one).some(({ weight }) => weight !== one.weight);
   const isScaled = used.some(isUneven);
   const rendered = new Map<string, Omit<Split, "level"> & { endpoints: string[] }>();

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import type { Configuration, RouteSpec, RowSpec, Tags, WorkloadSpec } from "@ringwall/policy";
 import { bareAddressText, v6Text } from "./addresses.ts";
 import { localAround, type Member } from "./authored.ts";
+import { isUnknown, nearest, sliceMembers } from "./cluster-endpoints.ts";
 import { followedPart } from "./followed-routes.ts";
 import { byBytes, type Labels } from "./inventory.ts";
 import { type Quarantined, withoutBridges } from "./quarantines.ts";
@@ -43,6 +44,21 @@ export function routesOf(
   const withLocal = new Set(
     members.flatMap(({ workload }) => (workload.local ? workload.host : [])),
   );
+  const slices = sliceMembers(clusterServices);
+  const serviceOf = (key: string | undefined) => clusterServices.find(({ name }) => name === key);
+  const hasOldAgent = ({ host }: WorkloadSpec) =>
+    members.some(({ workload }) => workload.id === host && workload.hasOldAgent);
+  const keepNearest = (
+    outbound: string,
+    splits: readonly { readonly key: string; readonly tags: Tags }[],
+    used: readonly Candidate[],
+    caller: WorkloadSpec,
+  ) => {
+    const prefers = (split: string) =>
+      serviceOf(splits.find(({ key }) => key === split)?.tags.service)?.prefers ??
+      serviceOf(outbound)?.prefers;
+    return nearest(used, prefers, caller, members);
+  };
   const routeTo = (
     outbound: string,
     route: RouteSpec | undefined,
@@ -50,7 +66,8 @@ export function routesOf(
   ): OracleRoute => {
     const provenance = route === undefined ? "" : `${route.namespace ?? ""}/${route.name}`;
     const host = caller.host ?? caller.id;
-    const key = `${outbound} ${provenance} ${withLocal.has(host) ? host : ""}`;
+    const takesClusterIp = route?.clusterIP === true && isPod({ workload: caller });
+    const key = `${outbound} ${provenance} ${withLocal.has(host) || takesClusterIp ? host : ""} ${takesClusterIp}`;
     const found = known.get(key);
     if (found !== undefined) return found;
     const splits = splitsOf(route?.split ?? [{ weight: 100, tags: { service: outbound } }]);
@@ -59,48 +76,67 @@ export function routesOf(
       refuseFailing: route?.refuseFailing === true,
       resetConnections: route?.resetConnections === true,
     };
-    const candidates = splits.flatMap((split) => candidatesOf(split, members, quarantined, caller));
-    const used = inUse(candidates, options);
+    const endpointsOf = (split: (typeof splits)[number]) =>
+      candidatesOf(split, members, quarantined, caller, route?.clusterIP ? slices : []);
+    const candidates = splits.flatMap(endpointsOf);
+    const usable = inUse(candidates, options);
+    const used = takesClusterIp ? keepNearest(outbound, splits, usable, caller) : usable;
     const families = familiesOf(candidates, used, options);
     const { v4 = "", v6 = "" } = virtual.get(outbound) ?? {};
+    const service = takesClusterIp ? serviceOf(outbound) : undefined;
+    const addresses = service?.essential ? [] : [...(service?.addresses ?? [])];
+    const ports = (service?.ports ?? []).filter(
+      (port) =>
+        addresses.length > 0 &&
+        !port.startsWith("sctp") &&
+        !splits.some(
+          (split) =>
+            split.level === 0 && isUnknown(serviceOf(split.tags.service), endpointsOf(split), port),
+        ),
+    );
+    const withholds =
+      used.length === 0 &&
+      !hasOldAgent(caller) &&
+      splits.every(({ tags }) => !serviceOf(tags.service)?.unknownSlices);
+    const selected = endpointsOf({ key: "", weight: 1, level: 0, tags: { service: outbound } });
+    const refusing = ports
+      .filter(
+        (port) =>
+          withholds && selected.some((each) => each.dialled === port && each.health === "healthy"),
+      )
+      .map((port) => ({ key: `${port} no backend`, weight: 1, endpoints: [], port }));
     const rendered = {
       outbound,
       provenance,
       v4: families.includes(4) ? v4 : "",
       v6: families.includes(6) ? v6 : "",
-      splits: renderedSplits(splits, used),
+      splits: [...renderedSplits(splits, used), ...refusing],
       ...(options.resetConnections && { resetConnections: true as const }),
+      ...(ports.length > 0 && { clusterService: { addresses, ports } }),
     };
     known.set(key, rendered);
     return rendered;
   };
   const ownRoutes = (member: Member): OracleRoute[] =>
-    outboundsOf(member, routes).map((outbound) => {
-      const route = choose(member, outbound, routes);
-      const service = clusterServices.find(
-        ({ name, essential }) => name === outbound && !essential,
-      );
-      const addresses = [...(service?.addresses ?? [])];
-      const ports = service?.ports.filter((port) => !port.startsWith("sctp")) ?? [];
-      const isTaken = route?.clusterIP && isPod(member) && addresses.length * ports.length > 0;
-      return {
-        ...routeTo(outbound, route, member.workload),
-        ...(isTaken && { clusterService: { addresses, ports } }),
-      };
-    });
+    outboundsOf(member, routes).map((outbound) =>
+      routeTo(outbound, choose(member, outbound, routes), member.workload),
+    );
   return (member) => {
     const { workload } = member;
     const found = new Map(ownRoutes(member).map((route) => [route.outbound, route]));
-    const node = members.find((each) => each.workload.id === workload.host)?.workload;
-    for (const service of isPod(member) && !node?.hasOldAgent ? clusterServices : []) {
+    for (const service of isPod(member) && !hasOldAgent(workload) ? clusterServices : []) {
       const outbound = service.name;
       const route = choose(member, outbound, routes)
         ? undefined
         : choose(member, outbound, followed);
       const part =
         route &&
-        followedPart(route, service, (share) =>
-          candidatesOf(share, members, quarantined, workload),
+        followedPart(
+          route,
+          service,
+          (share) => candidatesOf(share, members, quarantined, workload, slices),
+          clusterServices,
+          (share, used) => keepNearest(outbound, [share], used, workload),
         );
       if (route === undefined || part === undefined) continue;
       const { v4 = "", v6 = "", splits = [] } = found.get(outbound) ?? {};
@@ -118,7 +154,7 @@ export function routesOf(
   };
 }
 
-function isPod({ workload }: Member): boolean {
+function isPod({ workload }: Pick<Member, "workload">): boolean {
   return workload.host !== undefined && "kubernetes.io/namespace" in workload.labels;
 }
 
@@ -226,10 +262,16 @@ function candidatesOf(
   members: readonly Member[],
   quarantined: Quarantined,
   caller: WorkloadSpec,
+  slices: ReturnType<typeof sliceMembers>,
 ): Candidate[] {
   const { tags } = split;
   const taken = localAround(caller, members).map(bareAddressText);
-  const found: Candidate[] = [];
+  const found: Candidate[] = slices.flatMap(({ workload, row }) => {
+    const address = workload.id;
+    const isIn = row.service === tags.service && satisfies(tagsOf(row, {}), tags);
+    if (!isIn || quarantined.addresses.includes(address)) return [];
+    return candidatesAt(split, workload, row, { listed: address, address });
+  });
   for (const { workload, labels } of members) {
     if (quarantined.ids.some((id) => id === workload.id || id === workload.host)) continue;
     for (const row of workload.rows) {

@@ -124,7 +124,7 @@ export class EndpointBuckets {
   }
 
   /** Takes a reference to the bucket of these tags for the callers on a site. */
-  hold(tags: Tags, site: string, scope: BucketScope = "workloads", port?: SplitPort): Bucket {
+  hold(tags: Tags, site: string, scope: BucketScope, port?: SplitPort): Bucket {
     const key = `${site} ${scope} ${splitPortKey(port)} ${tagsText(tags)}`;
     return this.#buckets.hold(key, (id) => this.#create(id, tags, site, scope, port));
   }

@@ -62,7 +62,7 @@ export class ClusterCallers {
   defineNode(id: string, hasOldAgent: boolean): void {
     if (hasOldAgent) this.#oldNodes.add(id);
     else this.#oldNodes.delete(id);
-    if (!this.#followed.isEmpty) this.#toggledNodes.push(id);
+    if (!this.#followed.isEmpty || this.#routes.length > 0) this.#toggledNodes.push(id);
   }
 
   /** Returns the nodes whose pods may have started or stopped taking followed routes since the last call. */
@@ -74,7 +74,12 @@ export class ClusterCallers {
 
   /** True if a workload takes followed routes. On an old agent, they would freeze its firewall policy. */
   follows(spec: WorkloadSpec): boolean {
-    return !this.#followed.isEmpty && isHostedPod(spec) && !this.#oldNodes.has(siteOf(spec));
+    return !this.#followed.isEmpty && this.canRefuse(spec);
+  }
+
+  /** True for a pod whose agent can refuse calls to a ClusterIP. */
+  canRefuse(spec: WorkloadSpec): boolean {
+    return isHostedPod(spec) && !this.#oldNodes.has(siteOf(spec));
   }
 
   /** `set` is the workload's effective label set. */

@@ -1,6 +1,7 @@
 import type { ClusterTakeover, LevelledSplit } from "@ringwall/routes";
 import type { FlushPhase } from "../store/string-sets.ts";
 import type { Bucket } from "./buckets.ts";
+import type { Place } from "./endpoint-groups.ts";
 import type { RouteOptions, RouteState } from "./plan-route.ts";
 
 /** The part of a rendered route that follows its endpoints. */
@@ -13,10 +14,21 @@ export interface RouteContent {
     readonly key: string;
     readonly weight: number;
     readonly set: number;
-    /** The dialled port, in a followed route. */
+    /** The dialled port, in a followed route or in a split that refuses its calls. */
     readonly port?: string | undefined;
   }[];
   readonly cluster?: ClusterTakeover | undefined;
+}
+
+/** What a decision needs to know of its callers. */
+export interface CallerView {
+  readonly isPod: boolean;
+  /** Their host's id if it has local addresses; otherwise empty. */
+  readonly site: string;
+  /** Their node and zone, as far as any Service prefers those. */
+  readonly place: Place;
+  /** True if their agent can refuse calls to a ClusterIP. */
+  readonly canRefuse: boolean;
 }
 
 /** The route selected for one outbound service. Shared by all callers with the same selection. */
@@ -31,7 +43,12 @@ export interface Decision {
   readonly followedIn: string | undefined;
   readonly options: Required<RouteOptions>;
   /** The splits as they are declared. */
-  readonly declared: readonly (Omit<LevelledSplit, "tags"> & { readonly bucket: Bucket })[];
+  readonly declared: readonly (Omit<LevelledSplit, "tags"> & {
+    readonly bucket: Bucket;
+    readonly near: Place;
+  })[];
+  /** All endpoints of the dialled Service, if the route refuses calls that kube-proxy would give to them. */
+  readonly selected: Bucket | undefined;
   readonly content: Record<FlushPhase, RouteContent>;
   /** The number of rendered splits and endpoints. */
   size: number;

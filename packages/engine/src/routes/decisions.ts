@@ -1,18 +1,31 @@
-import { type ClusterServiceSpec, clusterTakeover } from "@ringwall/policy";
-import { levelledSplits, routeName, type Selection, serviceOf, type Tags } from "@ringwall/routes";
+import type { ClusterServiceSpec } from "@ringwall/policy";
+import {
+  levelledSplits,
+  refusingKey,
+  routeName,
+  SERVICE_TAG,
+  type Selection,
+  serviceOf,
+  type Tags,
+} from "@ringwall/routes";
 import { deepEqual } from "../store/deep-equal.ts";
 import { Interner } from "../store/interner.ts";
 import { Links } from "../store/links.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
-import type { EndpointBuckets } from "./buckets.ts";
+import type { Bucket, BucketScope, EndpointBuckets } from "./buckets.ts";
 import type { ClusterView } from "./cluster-view.ts";
-import type { Decision, RouteContent } from "./decision.ts";
+import type { CallerView, Decision, RouteContent } from "./decision.ts";
+import { planClusterIps } from "./kube-proxy.ts";
+import { preferenceOf, preferredPlace } from "./nearest.ts";
 import { followedTakeover, planFollowedRoute } from "./plan-followed.ts";
 import { planRoute } from "./plan-route.ts";
 import { type RouteList, RouteLists } from "./route-lists.ts";
 import type { VirtualNames } from "./virtual-names.ts";
 
 const NO_CONTENT: RouteContent = { v4: "", v6: "", splits: [] };
+
+/** Enough to reach a caller's node and zone, in which thousands of decisions may differ. */
+const KEY_CHARACTERS_HASHED = 1_024;
 
 interface RouteDecisionsDeps {
   readonly buckets: EndpointBuckets;
@@ -23,7 +36,7 @@ interface RouteDecisionsDeps {
 /** Interns decisions, and propagates bucket and virtual address changes to them and to their lists. */
 export class RouteDecisions {
   readonly #deps: RouteDecisionsDeps;
-  readonly #decisions = new Interner<Decision>();
+  readonly #decisions = new Interner<Decision>(KEY_CHARACTERS_HASHED);
   readonly lists: RouteLists = new RouteLists(this.#decisions);
   readonly #byOutbound = new SetMultimap<string, Decision>();
   /** Reverse index from buckets to the decisions that use them. */
@@ -47,14 +60,26 @@ export class RouteDecisions {
     for (const decision of this.#byOutbound.of(name)) this.#dirty.add(decision);
   }
 
-  /** Takes a reference to the decision for an outbound. `site` is as in a Viewpoint. */
-  hold(outbound: string, { route, split }: Selection, isPod: boolean, site: string): Decision {
-    const { buckets } = this.#deps;
-    const siteFor = (tags: Tags) => (buckets.local.isLocal(serviceOf(tags) ?? "") ? site : "");
+  /** Takes a reference to the decision for an outbound. */
+  hold(outbound: string, { route, split }: Selection, caller: CallerView): Decision {
+    const { buckets, cluster } = this.#deps;
     const provenance = route === undefined ? "" : routeName(route);
-    const takesClusterIp = isPod && route?.clusterIP === true;
+    const takesClusterIp = caller.isPod && route?.clusterIP === true;
+    const mayWithhold = takesClusterIp && !route?.followed && caller.canRefuse;
+    const viewOf = (tags: Tags) => {
+      const name = serviceOf(tags) ?? "";
+      const prefers = takesClusterIp
+        ? preferenceOf(cluster.service(name), cluster.service(outbound))
+        : undefined;
+      const scope: BucketScope = prefers ? "places" : route?.clusterIP ? "cluster" : "workloads";
+      const site = buckets.local.isLocal(name) ? caller.site : "";
+      return { site, scope, near: preferredPlace(caller.place, prefers) };
+    };
+    const whole = { [SERVICE_TAG]: outbound };
+    const wholeSite = mayWithhold && viewOf(whole).site;
     const { refuseFailing = false, resetConnections = false } = route ?? {};
-    const key = `${outbound} ${provenance} ${takesClusterIp} ${refuseFailing} ${resetConnections} ${split.map(({ tags }) => siteFor(tags))} ${JSON.stringify(split)}`;
+    const views = JSON.stringify([split.map(({ tags }) => viewOf(tags)), wholeSite]);
+    const key = `${outbound} ${provenance} ${views} ${takesClusterIp} ${refuseFailing} ${resetConnections} ${JSON.stringify(split)}`;
     return this.#decisions.hold(key, (index) => {
       const decision: Decision = {
         index,
@@ -63,10 +88,11 @@ export class RouteDecisions {
         takesClusterIp,
         followedIn: route?.followed && (route.namespace ?? ""),
         options: { refuseFailing, resetConnections },
-        declared: levelledSplits(split).map(({ tags, ...declared }) => ({
-          ...declared,
-          bucket: buckets.hold(tags, siteFor(tags), "workloads", declared.port),
-        })),
+        declared: levelledSplits(split).map(({ tags, ...declared }) => {
+          const { site, scope, near } = viewOf(tags);
+          return { ...declared, near, bucket: buckets.hold(tags, site, scope, declared.port) };
+        }),
+        selected: wholeSite === false ? undefined : buckets.hold(whole, wholeSite, "cluster"),
         content: { before: NO_CONTENT, now: NO_CONTENT },
         size: 0,
         state: "healthy",
@@ -76,7 +102,7 @@ export class RouteDecisions {
         encoded: undefined,
       };
       this.#byOutbound.add(outbound, decision);
-      for (const { bucket } of decision.declared) this.#byBucket.link(bucket.id, index);
+      for (const bucket of bucketsOf(decision)) this.#byBucket.link(bucket.id, index);
       this.#dirty.add(decision);
       return decision;
     });
@@ -122,27 +148,33 @@ export class RouteDecisions {
       this.#byBucket.dropRight(decision.index);
       this.#notable.delete(decision);
       for (const { set } of decision.content.now.splits) this.#deps.buckets.releaseSet(set);
-      for (const { bucket } of decision.declared) this.#deps.buckets.release(bucket);
+      for (const bucket of bucketsOf(decision)) this.#deps.buckets.release(bucket);
     }
   }
 
   /** Returns true if the decision gets other addresses, splits or sets. */
   #replan(decision: Decision): boolean {
-    const { buckets, names } = this.#deps;
-    const service = this.#deps.cluster.service(decision.outbound);
+    const { buckets, cluster, names } = this.#deps;
+    const { selected } = decision;
+    const service = cluster.service(decision.outbound);
     const candidates = decision.declared.map((split) => ({
       ...split,
       groups: split.bucket.groups.all,
+      hasUnknownSlices: cluster.service(split.bucket.service)?.unknownSlices !== undefined,
     }));
     const isFollowed = decision.followedIn !== undefined;
     const followed = isFollowed ? followedTakeover(candidates, service) : undefined;
     const plan = isFollowed
       ? planFollowedRoute(candidates, followed)
       : planRoute(candidates, decision.options);
-    const { splits, families, state, isWeighted, ambiguousPorts } = plan;
+    const { splits, families, state, isWeighted } = plan;
+    const { takeover, withheldPorts } =
+      decision.takesClusterIp && !isFollowed
+        ? planClusterIps(candidates, plan, service, selected && (() => selected.groups.all))
+        : { takeover: followed, withheldPorts: [] };
     decision.state = state;
     decision.isWeighted = isWeighted;
-    decision.isRefusing = plan.refusedPorts.length > 0;
+    decision.isRefusing = plan.refusedPorts.length + withheldPorts.length > 0;
     decision.isOnFallback = plan.fallbackPorts.length > 0;
     if (state !== "healthy" || isWeighted || decision.isRefusing || decision.isOnFallback)
       this.#notable.add(decision);
@@ -152,16 +184,21 @@ export class RouteDecisions {
     const next = {
       v4: families.includes(4) ? v4 : "",
       v6: families.includes(6) ? v6 : "",
-      splits: splits.map(({ key, weight, candidate, groups }) => ({
-        key,
-        weight,
-        set: buckets.holdSet(candidate.bucket, groups),
-        port: candidate.port?.dialled,
-      })),
-      cluster:
-        decision.takesClusterIp && !isFollowed
-          ? clusterTakeover(service, ambiguousPorts)
-          : followed,
+      splits: [
+        ...splits.map(({ key, weight, candidate, groups }) => ({
+          key,
+          weight,
+          set: buckets.holdSet(candidate.bucket, groups),
+          port: candidate.port?.dialled,
+        })),
+        // These keys come last: the others start with a tag, which is `service` at the latest.
+        ...withheldPorts.flatMap((port) =>
+          selected
+            ? { key: refusingKey(port), weight: 1, set: buckets.holdSet(selected, []), port }
+            : [],
+        ),
+      ],
+      cluster: takeover,
     };
     for (const { set } of former.splits) buckets.releaseSet(set);
     if (deepEqual(former, next)) return false;
@@ -169,4 +206,8 @@ export class RouteDecisions {
     this.#replanned.add(decision);
     return true;
   }
+}
+
+function bucketsOf({ declared, selected }: Decision): Bucket[] {
+  return [...declared.map(({ bucket }) => bucket), ...(selected ? [selected] : [])];
 }

@@ -1,9 +1,10 @@
 import type { Audience, FollowedRoutes } from "@ringwall/routes";
+import type { CallerView } from "./decision.ts";
 import type { RouteDecisions } from "./decisions.ts";
 import type { RouteList } from "./route-lists.ts";
 
 /**
- * Caches the list of followed routes for each audience and site, so that the work for a caller does not
+ * Caches the list of followed routes for each audience, site and place, so that the work for a caller does not
  * grow with the cluster's routes. The cache holds no reference: the callers' own lists keep its lists alive.
  */
 export class FollowedLists {
@@ -15,9 +16,9 @@ export class FollowedLists {
   }
 
   /** Takes a reference to a list. `routes` must be the same object since the last `clear`. */
-  hold(routes: FollowedRoutes, audience: Audience, site: string): RouteList {
+  hold(routes: FollowedRoutes, audience: Audience, caller: CallerView): RouteList {
     const decisions = this.#decisions;
-    const key = `${site} ${audience.key}`;
+    const key = `${caller.site} ${JSON.stringify(caller.place)} ${audience.key}`;
     const known = this.#lists.get(key);
     if (known !== undefined && decisions.lists.has(known)) {
       decisions.lists.keep(known);
@@ -25,7 +26,7 @@ export class FollowedLists {
     }
     const list = decisions.lists.hold(
       Array.from(routes.select(audience), ([service, route]) =>
-        decisions.hold(service, { route, split: route.split }, true, site),
+        decisions.hold(service, { route, split: route.split }, caller),
       ),
     );
     this.#lists.set(key, list);

@@ -4,6 +4,8 @@ import { isIpv6 } from "@ringwall/addresses";
 import { type ClusterServiceSpec, clusterTakeover } from "@ringwall/policy";
 import type { ClusterTakeover, Family } from "@ringwall/routes";
 import { chooseEndpoints } from "./choose-endpoints.ts";
+import { mayHaveUnknownEndpoints } from "./kube-proxy.ts";
+import { nearestGroups } from "./nearest.ts";
 import type { CandidateSplit, RoutePlan } from "./plan-route.ts";
 
 /** A backend's health is Kubernetes' business, so no agent's restart changes a followed route. */
@@ -11,12 +13,15 @@ const RULES = { refusesFailing: true, keepsStopped: true };
 
 /** Returns the Service's ports that a followed route takes over. Undefined if there is none. */
 export function followedTakeover(
-  splits: readonly Pick<CandidateSplit, "port">[],
+  splits: readonly CandidateSplit[],
   service: ClusterServiceSpec | undefined,
 ): ClusterTakeover | undefined {
   const dialled = new Set(splits.map(({ port }) => port?.dialled));
   const ports = service?.ports.filter((port) => dialled.has(port)) ?? [];
-  return clusterTakeover(service && { ...service, ports }, []);
+  const unknown = ports.filter((port) =>
+    splits.some((split) => mayHaveUnknownEndpoints(split, port)),
+  );
+  return clusterTakeover(service && { ...service, ports }, unknown);
 }
 
 /**
@@ -45,7 +50,10 @@ export function planFollowedRoute<Candidate extends CandidateSplit>(
       candidate,
       key: candidate.key,
       weight: candidate.weight,
-      groups: choices.flatMap((choice) => choice?.groups ?? []),
+      groups: nearestGroups(
+        choices.flatMap((choice) => choice?.groups ?? []),
+        candidate.near,
+      ),
     })),
     families: [],
     isMixed: refused.some(({ choices }) => choices.some((choice) => choice !== undefined)),

@@ -4,7 +4,8 @@ import { groupBy } from "@ringwall/basics";
 import { compareBytes } from "@ringwall/byte-order";
 import type { Route, SplitPort } from "@ringwall/routes";
 import { chooseEndpoints, type PortPart } from "./choose-endpoints.ts";
-import { type EndpointGroup, endpointsOf, portsMissingIn } from "./endpoint-groups.ts";
+import { type EndpointGroup, endpointsOf, type Place, portsMissingIn } from "./endpoint-groups.ts";
+import { nearestGroups } from "./nearest.ts";
 import { familiesOfSplits, familiesOfWorkloads, type OfferedFamilies } from "./offered-families.ts";
 
 /** A split with all endpoints that match its tags. */
@@ -14,11 +15,15 @@ export interface CandidateSplit {
   /** A fallback's position, from 1. Absent for a weighted split. */
   readonly level?: number;
   readonly port?: SplitPort;
+  /** The caller's node or zone, if the split prefers endpoints there. */
+  readonly near?: Place;
+  /** True if its Service may have hand-written endpoints that `groups` lacks. */
+  readonly hasUnknownSlices?: boolean;
   readonly groups: readonly EndpointGroup[];
 }
 
 /** A split as it is rendered: a candidate's endpoints that are in use, or a part of them. */
-export interface PlannedSplit<Candidate> extends Omit<CandidateSplit, "level" | "port"> {
+export interface PlannedSplit<Candidate> extends Pick<CandidateSplit, "key" | "weight" | "groups"> {
   readonly candidate: Candidate;
 }
 
@@ -63,7 +68,10 @@ export function planRoute<Candidate extends CandidateSplit>(
     candidate,
     key: candidate.key,
     weight: candidate.level === undefined ? candidate.weight : FALLBACK_WEIGHT,
-    groups: candidate.groups.filter((group) => used.has(group)),
+    groups: nearestGroups(
+      candidate.groups.filter((group) => used.has(group)),
+      candidate.near,
+    ),
   }));
   const isWeighted = splits.some(hasUnequalWeights);
   const isPanicking = choices.some(({ isPanic }) => isPanic);

@@ -17,25 +17,24 @@ import { SetMultimap } from "../store/set-multimap.ts";
 import { YieldBudget } from "../store/yield-budget.ts";
 import type { EndpointBuckets } from "./buckets.ts";
 import type { ClusterCallers } from "./cluster-callers.ts";
-import type { Decision } from "./decision.ts";
+import type { ClusterView } from "./cluster-view.ts";
+import type { CallerView, Decision } from "./decision.ts";
 import type { RouteDecisions } from "./decisions.ts";
 import { FollowedLists } from "./followed-lists.ts";
+import { NOWHERE } from "./nearest.ts";
 import type { RouteList } from "./route-lists.ts";
 import type { VirtualNames } from "./virtual-names.ts";
 
 /** A class of workloads that are routed identically: same labels, service rows and outbounds. */
-interface Caller {
+interface Caller extends CallerView {
   readonly id: number;
   readonly inbounds: readonly Inbound[];
   /** In byte order. */
   readonly outbounds: readonly string[];
-  readonly isPod: boolean;
   /** True if they take followed routes. */
   readonly follows: boolean;
   /** Their audience, once it is needed. */
   audience: Audience | undefined;
-  /** Their host's id if it has local addresses; otherwise empty. */
-  readonly site: string;
   /** Undefined until routes have been selected. */
   list: RouteList | undefined;
 }
@@ -45,7 +44,7 @@ export interface RouteReport {
   /** The route has no endpoint that it may use. Includes `refusing`. */
   readonly empty: readonly string[];
   readonly panicking: readonly string[];
-  /** The route's `refuseFailing` refuses the calls to a port, or a followed route refuses a share. */
+  /** The route's `refuseFailing` refuses the calls to a port, or it refuses calls to a ClusterIP. */
   readonly refusing: readonly string[];
   /** The calls to a port have moved to a fallback. */
   readonly fallback: readonly string[];
@@ -59,6 +58,7 @@ export interface RouteReport {
 
 interface RouteStoreDeps {
   readonly buckets: EndpointBuckets;
+  readonly cluster: ClusterView;
   readonly clusterCallers: ClusterCallers;
   readonly decisions: RouteDecisions;
   readonly labels: LabelIndex;
@@ -181,7 +181,9 @@ export class RouteStore {
       .filter((row) => rowProblem(row) === "")
       .map(({ service, metadata }) => ({ service, metadata }));
     const isPod = isHostedPod(spec);
-    const key = `${set} ${site} ${JSON.stringify([outbounds, usable, isPod, follows])}`;
+    const place = isPod ? this.#deps.cluster.callerPlaceOf(spec) : NOWHERE;
+    const canRefuse = this.#deps.clusterCallers.canRefuse(spec);
+    const key = `${set} ${site} ${JSON.stringify([place, outbounds, usable, isPod, follows, canRefuse])}`;
     const { id } = this.#callers.hold(key, (made) => {
       const inbounds = callerInbounds(this.#deps.labels.labels(set), usable);
       return this.#createCaller({
@@ -191,6 +193,8 @@ export class RouteStore {
         isPod,
         follows,
         site,
+        place,
+        canRefuse,
         audience: undefined,
         list: undefined,
       });
@@ -229,11 +233,11 @@ export class RouteStore {
   #decide(caller: Caller): void {
     const { decisions } = this.#deps;
     const selected = Array.from(select(caller, this.#index), ([outbound, selection]) =>
-      decisions.hold(outbound, selection, caller.isPod, caller.site),
+      decisions.hold(outbound, selection, caller),
     );
     if (caller.follows) caller.audience ??= this.#followed.audienceOf(caller.inbounds);
     const followed =
-      caller.audience && this.#followedLists.hold(this.#followed, caller.audience, caller.site);
+      caller.audience && this.#followedLists.hold(this.#followed, caller.audience, caller);
     this.#setList(caller, decisions.lists.hold(selected, followed));
     if (followed !== undefined) decisions.lists.release(followed);
   }

@@ -76,15 +76,15 @@ export function readClusterServices(
   );
 }
 
-/** Returns what a route may take over from kube-proxy, if anything. */
+/** Returns what a route may take over from kube-proxy, if anything, apart from the ports that it leaves. */
 export function clusterTakeover(
   service: ClusterServiceSpec | undefined,
-  ambiguousPorts: readonly string[],
+  leftPorts: readonly string[],
 ): ClusterTakeover | undefined {
   if (service === undefined || service.essential !== undefined) return undefined;
   const { addresses } = service;
   const ports = service.ports.filter(
-    (port) => /^(tcp|udp)\//.test(port) && !ambiguousPorts.includes(port),
+    (port) => /^(tcp|udp)\//.test(port) && !leftPorts.includes(port),
   );
   return addresses.length > 0 && ports.length > 0 ? { addresses, ports } : undefined;
 }

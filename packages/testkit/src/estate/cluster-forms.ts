@@ -1,26 +1,61 @@
 /** Random pods, Kubernetes Services, and routes that take over their ClusterIPs. */
 import {
   type ClusterServiceSpec,
+  type EndpointSliceSpec,
   NAMESPACE_LABEL,
   type RouteSpec,
   type RowSpec,
   type WorkloadSpec,
+  ZONE_LABEL,
 } from "@ringwall/policy";
 import type { SeededRandom } from "./seeded-random.ts";
 import { LABELS, OUTBOUNDS, randomRoute } from "./small-estate.ts";
 
 const NAMESPACES = ["shop", "ops"] as const;
-/** One node is a workload, and so may have an old agent. */
-const NODES = ["node", "w0"] as const;
+/** Two nodes are workloads, and so may have a zone or an old agent. */
+const NODES = ["node", "w0", "w0", "w1", "w1"] as const;
 
 /** Makes most workloads pods, of which a few are on their node's network. */
 export function asPod(given: WorkloadSpec, chance: SeededRandom): WorkloadSpec {
-  const { host: _, hasOldAgent: __, ...rest } = given;
-  const spec: WorkloadSpec = { ...rest, ...(chance.happens(0.4) && { hasOldAgent: true }) };
+  const { host: _, hasOldAgent: __, node: ___, ...rest } = given;
+  const spec: WorkloadSpec = {
+    ...rest,
+    labels: {
+      ...rest.labels,
+      ...(chance.happens(0.8) && { [ZONE_LABEL]: chance.pick(["a", "b"]) }),
+    },
+    ...(chance.happens(0.3) && { hasOldAgent: true }),
+  };
   if (chance.happens(0.3)) return spec;
   const labels = { ...spec.labels, [NAMESPACE_LABEL]: chance.pick(NAMESPACES) };
+  const node = chance.pick(NODES);
+  const pod = { ...spec, labels, ...(chance.happens(0.9) ? { host: node } : { node }) };
   const rows = spec.rows.map((row) => (chance.happens(0.3) ? withBackendPort(row, chance) : row));
-  return { ...spec, labels, rows, ...(chance.happens(0.9) && { host: chance.pick(NODES) }) };
+  if (chance.happens(0.4)) return { ...pod, rows };
+  // Most pods are alike, because only then is one nearer than another.
+  const { silence: _silence, passing: _passing, ...heard } = pod;
+  const isTerminating = chance.happens(0.3);
+  const row: RowSpec = {
+    ...{ service: chance.pick(OUTBOUNDS), metadata: {}, weight: chance.pick([1_024, 1_024, 1]) },
+    ...{ port: 80, ports: [80], portClasses: { 80: 1 } },
+    ...(isTerminating && { isTerminating }),
+  };
+  return { ...heard, rows: [row], presence: isTerminating ? "draining" : "live" };
+}
+
+function randomSlice(name: string, chance: SeededRandom): EndpointSliceSpec {
+  const endpoints = chance
+    .some(["10.0.0.1", "10.0.0.2", "10.7.0.1", "fd00::1"], 3)
+    .map((address) => ({
+      address,
+      ...(chance.happens(0.4) && { state: chance.pick(["terminating", "draining"] as const) }),
+    }));
+  return {
+    name,
+    labels: chance.happens(0.5) ? { track: "canary", service: chance.pick(OUTBOUNDS) } : {},
+    ports: chance.happens(0.7) ? { "tcp/80": 5_432 } : { "tcp/80": 80, "udp/53": 53 },
+    endpoints,
+  };
 }
 
 function withBackendPort(row: RowSpec, chance: SeededRandom): RowSpec {
@@ -72,5 +107,11 @@ export function randomClusterServices(chance: SeededRandom): ClusterServiceSpec[
     addresses: [`10.96.0.${at}`, `fd96::${at + 1}`].filter(() => chance.happens(0.7)),
     ports: ["sctp/9", "tcp/80", "udp/53"].filter(() => chance.happens(0.7)),
     ...(chance.happens(0.1) && { essential: "dns" as const }),
+    ...(chance.happens(0.5) && { prefers: chance.pick(["node", "zone"] as const) }),
+    ...(chance.happens(0.15)
+      ? { unknownSlices: "unread" as const }
+      : chance.happens(0.3) && {
+          slices: chance.some(["a", "b"], 2).map((slice) => randomSlice(slice, chance)),
+        }),
   }));
 }

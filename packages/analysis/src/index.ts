@@ -136,9 +136,9 @@ export {
 export {
   type RouteEffect,
   type RouteMove,
-  type RouteShare,
   routeEffect,
 } from "./routes/route-moves.ts";
+export type { RouteShare } from "./routes/route-shifts.ts";
 export {
   denialWarnings,
   endpointWarnings,

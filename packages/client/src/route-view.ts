@@ -14,7 +14,13 @@ import {
   type RouteWarning,
 } from "@ringwall/analysis";
 import { groupBy, OperatorError } from "@ringwall/basics";
-import { explainRoute, type Route, type RouteVerdict, type SplitShare } from "@ringwall/routes";
+import {
+  explainRoute,
+  type Route,
+  type RouteVerdict,
+  type SplitShare,
+  servicesReached,
+} from "@ringwall/routes";
 import { withSizeLimitError } from "./connection-effect.ts";
 import { type FleetSnapshot, findWorkload } from "./fleet.ts";
 import { formatIdList } from "./id-list.ts";
@@ -29,10 +35,11 @@ export interface PortView extends RoutedPort {
 export interface RouteView
   extends Pick<ResolvedRoute, "state" | "excluded" | "refusedPorts" | "fallbackPorts"> {
   readonly outbounds: readonly string[];
+  /** True if the caller's policy has a route to the service: an outbound's, or a followed one. */
   readonly isDeclared: boolean;
   /** Undefined for the implicit route. */
   readonly selected: Route | undefined;
-  /** Each split's share of the calls to the first port that is not secondary. Empty for the implicit route. */
+  /** Each split's share of the calls to the first port that is not secondary, or in a followed route, to its own port. Empty for the implicit route. */
   readonly shares: readonly SplitShare[];
   /** False if the splits' shares differ between such ports. */
   readonly isUniform: boolean;
@@ -47,20 +54,26 @@ export interface RouteView
 
 /**
  * Evaluates every route for a calling workload and a service. Throws OperatorError if either is
- * unknown.
+ * unknown. With `byName`, it is for calls to the service's name, which no followed route takes.
  */
 export function routeView(
   estate: FleetSnapshot,
   model: FleetModel,
   id: string,
   service: string,
+  byName = false,
 ): RouteView {
   const caller = findWorkload(estate, id);
   checkService(estate, service);
   const { configuration } = estate;
   const workloads = estate.workloads.map(({ workload }) => workload);
-  const { selected, verdicts } = explainRoute(dataplaneOf(caller), service, configuration.routes);
-  const route = new RouteModel(configuration, workloads).routeOf(caller, service);
+  // A cluster can have thousands of followed routes to other Services.
+  const routes = configuration.routes.filter(
+    (each) => !each.followed || (!byName && servicesReached(each)?.has(service)),
+  );
+  const { selected, verdicts } = explainRoute(dataplaneOf(caller), service, routes);
+  const resolver = new RouteModel(configuration, workloads);
+  const route = byName ? resolver.namedRouteOf(caller, service) : resolver.routeOf(caller, service);
   const denials = withSizeLimitError(() =>
     new RouteDenials({ configuration, workloads, model }, [caller.workload], [route]).denied(
       caller.workload,
@@ -76,15 +89,20 @@ export function routeView(
   });
   return {
     outbounds: caller.outbounds,
-    isDeclared: caller.outbounds.includes(service),
+    isDeclared: caller.outbounds.includes(service) || selected?.followed === true,
     selected,
     shares: (selected === undefined ? [] : route.splits).map((split, at) => {
-      const { key, weight, tags, level, endpoints, candidates } = split;
+      const { key, weight, tags, level, endpoints, candidates, port } = split;
+      if (port !== undefined) {
+        const own = route.ports.find((each) => portText(each) === port.dialled);
+        return { key, weight, tags, port, endpoints, share: own?.shares[at] ?? 0 };
+      }
       // A fallback that is not needed uses no endpoint, so all that it has are counted.
       const fallback = level !== undefined && { level, endpoints: endpoints || candidates };
       return { key, weight, tags, endpoints, share: first[at] ?? 0, ...fallback };
     }),
-    isUniform: primary.every(({ shares }) => shares.join() === first.join()),
+    isUniform:
+      selected?.followed === true || primary.every(({ shares }) => shares.join() === first.join()),
     ports: route.ports.map(viewOf),
     standby: route.standby.map(viewOf),
     refusedPorts: route.refusedPorts,
@@ -115,7 +133,9 @@ export function failoverNotes({ selected, standby }: RouteView): string[] {
 export function alikePorts(
   ports: readonly PortView[],
 ): { readonly title: string; readonly endpoints: readonly WorkloadShare[] }[] {
-  const described = ports.map((port) => ({ port, endpoints: workloadShares(port) }));
+  const described = ports
+    .filter(({ endpoints }) => endpoints.length > 0)
+    .map((port) => ({ port, endpoints: workloadShares(port) }));
   const familiesOf = (some: readonly PortView[], name: string) =>
     some.filter((port) => portText(port) === name).map(({ family }) => family);
   return Array.from(
@@ -152,13 +172,16 @@ function workloadShares({ endpoints }: PortView): WorkloadShare[] {
 }
 
 /** Rejects an unknown service, because a typo would otherwise appear to use the implicit route. */
-function checkService({ workloads }: FleetSnapshot, service: string): void {
-  const known = new Set(
-    workloads.flatMap(({ workload, outbounds }) => [
+function checkService({ workloads, configuration }: FleetSnapshot, service: string): void {
+  const known = new Set([
+    ...workloads.flatMap(({ workload, outbounds }) => [
       ...workload.rows.map((row) => row.service),
       ...outbounds,
     ]),
-  );
+    ...configuration.routes.flatMap((route) =>
+      route.followed ? [...(servicesReached(route) ?? [])] : [],
+    ),
+  ]);
   if (known.has(service)) return;
   const name = service.slice(service.indexOf("/") + 1);
   const near = [...known].filter((each) => each.includes(name) || each.startsWith(service));

@@ -1,6 +1,7 @@
 import type { Configuration } from "@ringwall/policy";
 import { GuestGapKind } from "@ringwall/wire";
 import type { ConnectionQuery } from "../explain/connection-paths.ts";
+import { percentText } from "../routes/route-warnings.ts";
 import { withClusterSources } from "./cluster-sources.ts";
 import { verdictOfEnds } from "./end-verdict.ts";
 import type { FleetModel } from "./fleet-model.ts";
@@ -22,7 +23,7 @@ export function connectionVerdict(
 ): ConnectionVerdict {
   const translation = translate(configuration, fleet, query);
   if (translation === undefined) return directVerdict(configuration, fleet, query);
-  const { service, isThroughKubeProxy } = translation;
+  const { service, isThroughKubeProxy, refusedShare } = translation;
   const all = translation.endpoints.map((target) => ({
     target,
     ...directVerdict(configuration, fleet, {
@@ -39,11 +40,13 @@ export function connectionVerdict(
     ...verdict,
     ...(mayPass && { mayPass }),
     service,
+    ...(refusedShare && { refusedShare }),
     endpoints: all.map(({ target, allowed, by }) => ({ ...target, allowed, by })),
     ...distinctCaveats(
       [
         `the service ${service} sends it to ${target.workload}, port ${target.port}`,
         ...(all.length > 1 ? [`it passes to ${passing} of the ${all.length} endpoints`] : []),
+        ...(refusedShare ? [`its route refuses ${percentText(refusedShare)} of the calls`] : []),
         ...verdict.notes,
       ],
       all.flatMap(({ gaps }) => gaps),

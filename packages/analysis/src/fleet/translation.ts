@@ -18,6 +18,8 @@ interface Translation {
   readonly service: string;
   readonly endpoints: readonly ServiceTarget[];
   readonly isThroughKubeProxy?: true;
+  /** The fraction of the calls that a followed route refuses. Absent if it refuses none. */
+  readonly refusedShare?: number;
 }
 
 /**
@@ -43,6 +45,8 @@ export function translate(
     throw refuse(service, "which has no selector; ask about an endpoint's address and port");
   }
   const usable = found.endpoints.filter(({ address }) => isIpv6(address) === isIpv6(to));
+  if (usable.length === 0 && found.refusedShare !== undefined)
+    throw refuse(found.service, "whose route refuses all calls to this port");
   if (usable.length === 0) throw refuse(found.service, "which has no ready endpoint for this port");
   const distinct = groupBy(usable, (each) => JSON.stringify(each));
   return { ...found, endpoints: [...distinct.values()].flatMap((same) => same.slice(0, 1)) };
@@ -98,18 +102,25 @@ function throughRoute(
   if (!isVirtual && dialled === undefined) return undefined;
   const routes = new RouteModel(configuration, fleet.workloads);
   const caller = routes.fleet.find(({ workload }) => workload.id === id);
-  const service = caller?.outbounds.find(
-    (name) =>
-      name === dialled?.name ||
-      hostRoute(routes.addresses.get(name)?.[isIpv6(to) ? "v6" : "v4"] ?? "") === to,
-  );
+  const followed = caller && dialled && routes.followedOf(caller).get(dialled.name);
+  const service =
+    followed?.service ??
+    caller?.outbounds.find(
+      (name) =>
+        name === dialled?.name ||
+        hostRoute(routes.addresses.get(name)?.[isIpv6(to) ? "v6" : "v4"] ?? "") === to,
+    );
   if (caller === undefined || service === undefined) return undefined;
-  const route = routes.routeOf(caller, service);
-  const endpoints = (isVirtual ? route.ports : (route.cluster?.ports ?? []))
+  const route = followed ?? routes.namedRouteOf(caller, service);
+  const ports = (isVirtual ? route.ports : (route.cluster?.ports ?? []))
     .filter((each) => each.servicePort === port && each.protocol === protocolName(protocol))
-    .filter(({ family }) => (family === 6) === isIpv6(to))
+    .filter(({ family }) => (family === 6) === isIpv6(to));
+  const endpoints = ports
     .flatMap((each) => each.endpoints)
     .map(({ share: _, ...target }) => target);
+  const { refusedSplits, shares = [] } = ports[0] ?? {};
+  const refusedShare = refusedSplits?.reduce((sum, at) => sum + (shares[at] ?? 0), 0);
+  if (refusedShare !== undefined) return { service, endpoints, refusedShare };
   // What a route does not take over stays with kube-proxy.
   return isVirtual || endpoints.length > 0 ? { service, endpoints } : undefined;
 }

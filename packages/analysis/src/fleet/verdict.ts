@@ -65,6 +65,8 @@ export interface ConnectionVerdict extends Omit<ConnectionExplanation, "by"> {
   readonly notes: readonly string[];
   /** Present if a service's address was dialled. The other fields describe its least open endpoint. */
   readonly service?: string;
+  /** The fraction of the calls to that address that its route refuses, whatever the rules say. Absent if none. */
+  readonly refusedShare?: number;
   readonly endpoints?: readonly (ServiceTarget & Pick<ConnectionVerdict, "allowed" | "by">)[];
 }
 

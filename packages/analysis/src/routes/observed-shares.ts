@@ -1,10 +1,10 @@
-import { servedPorts } from "@ringwall/engine";
+import { portsOfSplit, servedPorts } from "@ringwall/engine";
 import { serviceOf } from "@ringwall/routes";
 import { FlowAnswer } from "@ringwall/wire";
 import type { ObservedFlow } from "../flows/stored-day.ts";
 import type { ResolvedRoute } from "./resolved-route.ts";
 import { isInSplit, type RouteModel } from "./route-model.ts";
-import { splitName } from "./route-warnings.ts";
+import { portText, splitName } from "./route-warnings.ts";
 
 const IP_PROTOCOLS = { tcp: 6, udp: 17 } as const;
 const OTHERS = "other endpoints";
@@ -14,6 +14,12 @@ export interface ObservedShare {
   readonly name: string;
   readonly declared: number;
   connections: number;
+}
+
+/** A route's parts, and the part of each `workload protocol port`. */
+interface Parts {
+  readonly parts: readonly ObservedShare[];
+  readonly bySocket: ReadonlyMap<string, ObservedShare | undefined>;
 }
 
 /**
@@ -26,6 +32,37 @@ export function observedShares(
   route: ResolvedRoute,
   flows: Iterable<ObservedFlow>,
 ): ObservedShare[] {
+  const { parts, bySocket } = route.route?.followed
+    ? backendParts(model, route)
+    : splitParts(model, route);
+  for (const { source, protocol, port, answer, connections } of flows) {
+    const part = bySocket.get(`${source.party.workload} ${protocol} ${port}`);
+    // Of an unanswered flow, every packet is counted.
+    if (part !== undefined && answer !== FlowAnswer.UNANSWERED) part.connections += connections;
+  }
+  return parts.filter(({ name, connections }) => name !== OTHERS || connections > 0);
+}
+
+/** Each split of a followed route has a share of its own port. */
+function backendParts(model: RouteModel, { splits, ports }: ResolvedRoute): Parts {
+  const bySocket = new Map<string, ObservedShare>();
+  const parts = splits.map((split, at) => {
+    const port = ports.find((each) => portText(each) === split.port?.dialled);
+    const name = `${split.key}${port?.refusedSplits?.includes(at) ? " (refused)" : ""}`;
+    const part = { name, declared: port?.shares[at] ?? 0, connections: 0 };
+    for (const server of model.serversOf(serviceOf(split.tags) ?? "")) {
+      const rows = server.workload.rows.filter((row) => isInSplit(split.tags, server, row));
+      for (const served of rows.flatMap((row) => portsOfSplit(row, split.port))) {
+        const socket = `${server.workload.id} ${IP_PROTOCOLS[served.protocol]} ${served.port}`;
+        if (!bySocket.has(socket)) bySocket.set(socket, part);
+      }
+    }
+    return part;
+  });
+  return { parts, bySocket };
+}
+
+function splitParts(model: RouteModel, route: ResolvedRoute): Parts {
   const { service, splits } = route;
   const port = route.ports.find(({ isSecondary }) => !isSecondary);
   const parts = new Map<string, ObservedShare>();
@@ -55,10 +92,5 @@ export function observedShares(
       }
     }
   }
-  for (const { source, protocol, port: number, answer, connections } of flows) {
-    const part = bySocket.get(`${source.party.workload} ${protocol} ${number}`);
-    // Of an unanswered flow, every packet is counted.
-    if (part !== undefined && answer !== FlowAnswer.UNANSWERED) part.connections += connections;
-  }
-  return [...parts.values()].filter(({ name, connections }) => name !== OTHERS || connections > 0);
+  return { parts: [...parts.values()], bySocket };
 }

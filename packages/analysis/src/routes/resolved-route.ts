@@ -17,6 +17,8 @@ export interface RoutedEndpoint {
 export interface RoutedPort extends Omit<PortShares, "splits"> {
   /** The share of each of the route's splits. */
   readonly shares: readonly number[];
+  /** The positions of the splits whose shares a followed route refuses here. Absent if there are none. */
+  readonly refusedSplits?: readonly number[];
   readonly endpoints: readonly RoutedEndpoint[];
   /**
    * True if some split does not serve the port, but a port that every split serves leads to all its
@@ -53,6 +55,10 @@ export interface ClusterRouting {
   readonly ports: readonly RoutedPort[];
   /** True if pods serve it, to which kube-proxy would send calls. */
   readonly hasPods: boolean;
+  /** For a followed route, the number of its rendered splits and endpoints. Otherwise 0. */
+  readonly size: number;
+  /** Why the callers' policies lack a followed route, which then has no ports. */
+  readonly withheld: "old-agent" | "too-large" | undefined;
 }
 
 /** A route as the renderer renders it. All callers that take the same route share one object. */
@@ -67,12 +73,13 @@ export interface ResolvedRoute {
   readonly isMixed: boolean;
   /** The weighted splits, and then the fallbacks in their order. */
   readonly splits: readonly RoutedSplit[];
+  /** At the virtual addresses, or for a followed route, at the ClusterIPs. */
   readonly ports: readonly RoutedPort[];
   /** True if the route has a fallback or `refuseFailing`. */
   readonly failsOver: boolean;
   /** In such a route, the endpoints that get no calls now, but may after a failover. Their shares are 0. */
   readonly standby: readonly RoutedPort[];
-  /** The ports whose calls `refuseFailing` refuses, and those whose calls have moved to a fallback. */
+  /** The ports that refuse some or all calls, and those whose calls have moved to a fallback. */
   readonly refusedPorts: readonly string[];
   readonly fallbackPorts: readonly string[];
   readonly excluded: readonly ExcludedEndpoint[];

@@ -2,7 +2,10 @@ import {
   countWorkloads,
   EndpointGroups,
   endpointsOf,
+  followedTakeover,
   localAddressesOf,
+  oversizedNamespaces,
+  planFollowedRoute,
   planRoute,
   portsMissingIn,
   readServed,
@@ -32,12 +35,12 @@ import {
   callerInbounds,
   clusterPortShares,
   type Dataplane,
-  formatEndpoint,
+  FollowedRoutes,
+  followedPortShares,
   implicit,
   inboundTags,
   type LevelledSplit,
   levelledSplits,
-  type PortShares,
   portShares,
   RouteIndex,
   routeName,
@@ -49,20 +52,31 @@ import {
   type VirtualAddresses,
 } from "@ringwall/routes";
 import type {
+  ClusterRouting,
   ExcludedEndpoint,
   ResolvedRoute,
-  RoutedEndpoint,
   RoutedPort,
   RoutedSplit,
 } from "./resolved-route.ts";
-import { portText } from "./route-warnings.ts";
+import {
+  markSecondary,
+  mergeEndpoints,
+  type Owner,
+  rounded,
+  standbyPorts,
+} from "./routed-ports.ts";
 
-/** The workload behind an endpoint. */
-type Owner = Pick<RoutedEndpoint, "workload" | "container">;
+type Withheld = ClusterRouting["withheld"];
+
+const NO_ROUTES: ReadonlyMap<string, ResolvedRoute> = new Map();
 
 /** Describes a calling workload as routes match it. */
 export function dataplaneOf({ workload, labels, outbounds }: EffectiveWorkload): Dataplane {
-  return { inbounds: callerInbounds(labels, workload.rows), outbounds };
+  return {
+    inbounds: callerInbounds(labels, workload.rows),
+    outbounds,
+    isPod: isHostedPod(workload),
+  };
 }
 
 /**
@@ -82,11 +96,14 @@ export class RouteModel {
   readonly #localGuests = new Map<string, WorkloadSpec[]>();
   readonly #localServices = new Set<string | undefined>();
   readonly #routes = new Map<string, ResolvedRoute>();
+  readonly #followed: FollowedRoutes;
+  readonly #followedLists = new Map<string, ReadonlyMap<string, ResolvedRoute>>();
 
   constructor(configuration: Configuration, workloads: readonly WorkloadSpec[]) {
     this.fleet = effectiveWorkloads(configuration, workloads);
     this.addresses = assignVirtualAddresses(this.fleet.flatMap(({ outbounds }) => outbounds));
     this.#index = new RouteIndex(configuration.routes);
+    this.#followed = new FollowedRoutes(configuration.routes);
     this.#isolation = Isolation.of(configuration, workloads);
     this.#clusterServices = new Map(
       configuration.clusterServices?.map((each) => [each.name, each]),
@@ -116,8 +133,48 @@ export class RouteModel {
     );
   }
 
-  /** Returns the route that a caller takes to a service, or would take if that were an outbound. */
+  /** Returns a pod's followed routes by their services. Pods with the same routes share the map. */
+  followedOf(caller: EffectiveWorkload): ReadonlyMap<string, ResolvedRoute> {
+    const { workload, labels } = caller;
+    if (this.#followed.isEmpty || !isHostedPod(workload)) return NO_ROUTES;
+    const audience = this.#followed.audienceOf(callerInbounds(labels, workload.rows));
+    const host = siteOf(workload);
+    const isOld = this.#specs.get(host)?.hasOldAgent === true;
+    // It must have all that `#resolved` reads of a caller.
+    const key = `${isOld} ${this.#localGuests.has(host) ? host : ""} ${audience.key}`;
+    const known = this.#followedLists.get(key);
+    if (known !== undefined) return known;
+    const selected = [...this.#followed.select(audience)];
+    const resolve = ([service, route]: (typeof selected)[number], withheld?: Withheld) =>
+      this.#resolved(
+        service,
+        { route, split: route.split },
+        caller,
+        isOld ? "old-agent" : withheld,
+      );
+    const oversized = oversizedNamespaces(
+      selected.map((each) => ({
+        namespace: each[1].namespace ?? "",
+        size: resolve(each).cluster?.size ?? 0,
+      })),
+    );
+    const routes = new Map(
+      selected.map((each) => [
+        each[0],
+        resolve(each, oversized.has(each[1].namespace ?? "") ? "too-large" : undefined),
+      ]),
+    );
+    this.#followedLists.set(key, routes);
+    return routes;
+  }
+
+  /** Returns a caller's followed route to a service, or else its `namedRouteOf`. */
   routeOf(caller: EffectiveWorkload, service: string): ResolvedRoute {
+    return this.followedOf(caller).get(service) ?? this.namedRouteOf(caller, service);
+  }
+
+  /** Returns the route that a caller takes to a service's name, or would take if that were an outbound. */
+  namedRouteOf(caller: EffectiveWorkload, service: string): ResolvedRoute {
     const selected = select({ ...dataplaneOf(caller), outbounds: [service] }, this.#index);
     return this.#resolved(service, selected.get(service) ?? implicit(service), caller);
   }
@@ -127,17 +184,22 @@ export class RouteModel {
     return this.#resolved(service, implicit(service));
   }
 
-  #resolved(service: string, selection: Selection, caller?: EffectiveWorkload): ResolvedRoute {
+  #resolved(
+    service: string,
+    selection: Selection,
+    caller?: EffectiveWorkload,
+    withheld?: Withheld,
+  ): ResolvedRoute {
     const { route, split } = selection;
     const takesClusterIp =
       route?.clusterIP === true && caller !== undefined && isHostedPod(caller.workload);
     const host = caller === undefined ? "" : siteOf(caller.workload);
     const isLocal = split.some(({ tags }) => this.#localServices.has(serviceOf(tags)));
     const site = isLocal && this.#localGuests.has(host) ? host : "";
-    const key = `${service} ${route && routeName(route)} ${takesClusterIp} ${site}`;
+    const key = `${service} ${route && routeName(route)} ${takesClusterIp} ${site} ${withheld}`;
     const resolved = this.#routes.get(key) ?? {
       route,
-      ...this.#resolve(service, selection, takesClusterIp, site),
+      ...this.#resolve(service, selection, takesClusterIp, site, withheld),
     };
     this.#routes.set(key, resolved);
     return resolved;
@@ -148,14 +210,20 @@ export class RouteModel {
     { route, split }: Selection,
     takesClusterIp: boolean,
     site: string,
+    withheld: Withheld,
   ): Omit<ResolvedRoute, "route"> {
     /** The workload behind each endpoint: the healthiest, if several have its address. */
     const owners = new Map<string, Owner>();
     const candidates = levelledSplits(split).map((each) => ({
       ...each,
-      groups: this.#groupsOf(each.tags, site, owners),
+      groups: this.#groupsOf(each, site, owners),
     }));
-    const plan = planRoute(candidates, route);
+    const known = this.#clusterServices.get(service);
+    const isFollowed = route?.followed === true;
+    const takeover = isFollowed && !withheld ? followedTakeover(candidates, known) : undefined;
+    const plan = isFollowed
+      ? planFollowedRoute(candidates, takeover)
+      : planRoute(candidates, route);
     const { splits: planned, families, isMixed, state, failsOver, ambiguousPorts } = plan;
     const virtual = this.addresses.get(service) ?? assignVirtualAddresses([service]).get(service);
     const sharesOf = (splits: readonly Omit<(typeof planned)[number], "candidate">[]) =>
@@ -164,7 +232,14 @@ export class RouteModel {
         virtualAddressV6: (families.includes(6) && virtual?.v6) || "",
         splits: splits.map((each) => ({ ...each, endpoints: endpointsOf(each.groups).sort() })),
       });
-    const rendered = sharesOf(planned);
+    const limited = (isFollowed ? planned : []).map(({ candidate, groups, ...each }) => ({
+      ...each,
+      port: candidate.port?.dialled,
+      endpoints: endpointsOf(groups).sort(),
+    }));
+    const rendered = isFollowed
+      ? followedPortShares({ splits: limited }, takeover)
+      : sharesOf(planned);
     const positions = new Map(
       planned.map((each) => [each.key, candidates.indexOf(each.candidate)]),
     );
@@ -174,7 +249,15 @@ export class RouteModel {
         const at = positions.get(key) ?? 0;
         shares[at] = (shares[at] ?? 0) + share;
       }
-      return { ...port, shares: shares.map(rounded), endpoints: mergeEndpoints(splits, owners) };
+      const refusedSplits = splits.flatMap(({ key, endpoints }) =>
+        endpoints.length === 0 ? (positions.get(key) ?? []) : [],
+      );
+      return {
+        ...port,
+        shares: shares.map(rounded),
+        endpoints: mergeEndpoints(splits, owners),
+        ...(refusedSplits.length > 0 && { refusedSplits }),
+      };
     });
     const splits = candidates.map((candidate, at): RoutedSplit => {
       const { groups: all, ...declared } = candidate;
@@ -191,13 +274,17 @@ export class RouteModel {
     });
     const possible = failsOver ? sharesOf(candidates.map((each) => ({ ...each, weight: 1 }))) : [];
     const standby = standbyPorts(possible, dialled, owners);
-    const ports = markSecondary(dialled, standby, splits);
-    const excluded = this.#excluded(candidates, ports, site);
+    const ports = markSecondary(dialled, standby, isFollowed ? [] : splits);
+    const excluded = this.#excluded(
+      isFollowed ? planned.map((each) => each.candidate) : candidates,
+      ports,
+      site,
+    );
     const { refusedPorts, fallbackPorts } = plan;
     const resolved = {
       service,
       state,
-      families,
+      families: isFollowed ? [...new Set(ports.map(({ family }) => family))] : families,
       isMixed,
       splits,
       ports,
@@ -208,10 +295,12 @@ export class RouteModel {
       fallbackPorts,
     };
     if (!takesClusterIp) return resolved;
-    const known = this.#clusterServices.get(service);
-    const taken = clusterPortShares(ports, clusterTakeover(known, ambiguousPorts));
+    const taken = isFollowed
+      ? ports
+      : clusterPortShares(ports, clusterTakeover(known, ambiguousPorts));
+    const size = limited.reduce((sum, { endpoints }) => sum + 1 + endpoints.length, 0);
     const hasPods = this.serversOf(service).some(({ workload }) => isHostedPod(workload));
-    return { ...resolved, cluster: { service: known, ports: taken, hasPods } };
+    return { ...resolved, cluster: { service: known, ports: taken, hasPods, size, withheld } };
   }
 
   /** Returns a server's rows as the callers on a site reach them. */
@@ -222,8 +311,8 @@ export class RouteModel {
     return rows.map((served) => withoutTaken(served, taken));
   }
 
-  #groupsOf(tags: Tags, site: string, owners: Map<string, Owner>) {
-    const groups = new EndpointGroups<string>();
+  #groupsOf({ tags, port }: LevelledSplit, site: string, owners: Map<string, Owner>) {
+    const groups = new EndpointGroups<string>(port);
     for (const server of this.serversOf(serviceOf(tags) ?? "")) {
       const { id } = server.workload;
       for (const served of this.#servedTo(site, server.workload)) {
@@ -253,7 +342,7 @@ export class RouteModel {
       ),
     );
     const found = new Map<string, ExcludedEndpoint>();
-    for (const { tags } of splits) {
+    for (const { tags } of splits.filter(({ port }) => port?.invalid === undefined)) {
       for (const server of this.serversOf(serviceOf(tags) ?? "")) {
         const { workload } = server;
         for (const row of workload.rows.filter((each) => isInSplit(tags, server, each))) {
@@ -284,62 +373,4 @@ export function isInSplit(tags: Tags, { labels }: EffectiveWorkload, row: RowSpe
     row.service === serviceOf(tags) &&
     selectorMatches(tags, inboundTags(row.service, labels, row.metadata))
   );
-}
-
-/** Returns the `possible` endpoints of each port, without the workloads that get its calls now. */
-function standbyPorts(
-  possible: readonly PortShares[],
-  dialled: readonly Omit<RoutedPort, "isSecondary">[],
-  owners: ReadonlyMap<string, Owner>,
-): RoutedPort[] {
-  return possible.flatMap(({ splits, ...port }) => {
-    const same = dialled.filter((each) => portText(each) === portText(port));
-    const used = new Set(same.flatMap(({ endpoints }) => endpoints.map((each) => each.workload)));
-    const endpoints = mergeEndpoints(splits, owners)
-      .filter(({ workload }) => !used.has(workload))
-      .map((each) => ({ ...each, share: 0 }));
-    return endpoints.length === 0 ? [] : { ...port, shares: [], endpoints, isSecondary: false };
-  });
-}
-
-function markSecondary(
-  ports: readonly Omit<RoutedPort, "isSecondary">[],
-  standby: readonly RoutedPort[],
-  splits: readonly RoutedSplit[],
-): RoutedPort[] {
-  type Port = (typeof ports)[number];
-  const isCommon = (port: Port) =>
-    splits.every(
-      ({ endpoints, candidatePorts }, at) =>
-        endpoints === 0 || port.shares[at] !== 0 || candidatePorts.includes(portText(port)),
-    );
-  const socketsOf = ({ protocol, endpoints }: Port) =>
-    endpoints.map(({ address, port }) => `${protocol} ${address} ${port}`);
-  const shared = ports.filter(isCommon);
-  const waiting = standby.filter((port) => shared.some((one) => portText(one) === portText(port)));
-  const common = new Set([...shared, ...waiting].flatMap(socketsOf));
-  return ports.map((port) => ({
-    ...port,
-    isSecondary: !isCommon(port) && socketsOf(port).every((socket) => common.has(socket)),
-  }));
-}
-
-/** An endpoint that matches several splits gets a share through each. */
-function mergeEndpoints(
-  splits: PortShares["splits"],
-  owners: ReadonlyMap<string, Owner>,
-): RoutedEndpoint[] {
-  const merged = new Map<string, RoutedEndpoint>();
-  for (const endpoint of splits.flatMap(({ endpoints }) => endpoints)) {
-    const text = formatEndpoint(endpoint);
-    const { address, port } = endpoint;
-    const share = (merged.get(text)?.share ?? 0) + endpoint.share;
-    merged.set(text, { workload: "", ...owners.get(text), address, port, share });
-  }
-  return [...merged.values()].sort((a, b) => (a.workload < b.workload ? -1 : 1));
-}
-
-/** Rendered weights are rounded to a billionth. That must not make equal shares differ. */
-function rounded(share: number): number {
-  return Number(share.toPrecision(6));
 }

@@ -7,37 +7,20 @@ import {
   isHostedPod,
   type WorkloadSpec,
 } from "@ringwall/policy";
-import {
-  type Route,
-  routeName,
-  SERVICE_TAG,
-  selectorMatches,
-  serviceOf,
-  type Tags,
-  WILDCARD,
-} from "@ringwall/routes";
+import { type Route, routeName, selectorMatches, serviceOf, WILDCARD } from "@ringwall/routes";
+import { memoize } from "@ringwall/wire";
 import type { ResolvedRoute } from "./resolved-route.ts";
-import { type DenialScope, RouteDenials } from "./route-denials.ts";
+import { type DenialScope, type DeniedEndpoints, RouteDenials } from "./route-denials.ts";
 import { RouteModel } from "./route-model.ts";
+import { type Shift, shiftsOf } from "./route-shifts.ts";
 import {
   denialWarnings,
   endpointWarnings,
   lostPorts,
   podWarnings,
-  portText,
   type RouteWarning,
   resetWarnings,
 } from "./route-warnings.ts";
-
-/** The fraction of a caller's connections that goes to the endpoints with certain tags. */
-export interface RouteShare {
-  /** The `service` tag is included only if it differs from the service that was called. */
-  readonly tags: Tags;
-  /** From 0 to 1; 0 if no endpoint has the tags, whatever the weight is. */
-  readonly share: number;
-  /** Present for a fallback, whose share is also 0 while it is not needed. */
-  readonly fallback?: true;
-}
 
 /** Some callers of a service. */
 interface Calls {
@@ -47,12 +30,7 @@ interface Calls {
 }
 
 /** A change in how connections to a service are split between its endpoints. */
-export interface RouteMove extends Calls {
-  /** The ports that it concerns, such as `tcp/80`. Absent if it concerns all of them. */
-  readonly ports?: readonly string[];
-  readonly before: readonly RouteShare[];
-  readonly after: readonly RouteShare[];
-}
+export interface RouteMove extends Calls, Shift {}
 
 /** What a change does to routes. Callers with the same effect are grouped, largest group first. */
 export interface RouteEffect {
@@ -70,7 +48,23 @@ interface Call {
   readonly now: ResolvedRoute;
 }
 
-type Shift = Omit<RouteMove, keyof Calls>;
+type Followed = ReadonlyMap<string, ResolvedRoute>;
+
+/**
+ * The services whose followed routes differ between two pods. Every pod has all producer routes, so a
+ * preview looks only at these. What a change of rules does to the others shows as connections.
+ */
+const changedServices = memoize((were: Followed) =>
+  memoize((are: Followed) =>
+    [...new Set([...were.keys(), ...are.keys()])].filter(
+      (service) => stateText(were.get(service)) !== stateText(are.get(service)),
+    ),
+  ),
+);
+
+function stateText(resolved: ResolvedRoute | undefined): string {
+  return JSON.stringify([resolved?.route, resolved?.refusedPorts, resolved?.cluster?.withheld]);
+}
 
 /** Throws FleetTooLargeError. */
 export function routeEffect(
@@ -96,13 +90,13 @@ export function routeEffect(
     routesOf("now"),
   );
   let formerDenials: RouteDenials | undefined;
-  const wasDenied = (caller: WorkloadSpec, was: ResolvedRoute) => {
+  const deniedBefore = (caller: WorkloadSpec, was: ResolvedRoute) => {
     formerDenials ??= new RouteDenials(
       { ...scope, configuration: before },
       callers,
       routesOf("was"),
     );
-    return denialWarnings(was, formerDenials.denied(caller, was));
+    return formerDenials.denied(caller, was);
   };
   const edited = editedRoutes(before, after);
   const moves = new CallGroups<Shift>();
@@ -112,17 +106,28 @@ export function routeEffect(
     const shifts = was === undefined ? [] : shiftsOf(was, now);
     const former = was && shifts.length === 0 ? was : undefined;
     const shared = [
-      ...(was === undefined || !was.cluster !== !now.cluster
+      ...(was === undefined ||
+      !was.cluster !== !now.cluster ||
+      was.route?.followed ||
+      now.route?.followed
         ? []
         : [...lostPorts(was, now), ...resetWarnings(was, now)]),
       ...without(endpointWarnings(now), () => (former ? endpointWarnings(former) : [])),
     ];
     for (const { caller } of alike) {
-      const denied = denialWarnings(now, denials.denied(caller, now));
+      const found = denials.denied(caller, now);
+      // Most pods that a producer route applies to never call the Service, and may not.
+      const isStranger =
+        [was, now].some((each) => each?.route?.followed) &&
+        isAllDenied(now, found) &&
+        (was === undefined || isAllDenied(was, deniedBefore(caller, was)));
+      const denied = isStranger ? [] : denialWarnings(now, found);
       moves.add(now.service, caller.id, shifts);
       warnings.add(now.service, caller.id, [
         ...shared,
-        ...without(denied, () => (former ? wasDenied(caller, former) : [])),
+        ...without(denied, () =>
+          former ? denialWarnings(former, deniedBefore(caller, former)) : [],
+        ),
         ...(now.route && edited.has(now.route) ? podWarnings(caller, now) : []),
       ]);
     }
@@ -139,8 +144,14 @@ function listCalls(older: RouteModel, newer: RouteModel): Call[] {
     if (caller.presence === "expired") return [];
     const byService = (routes: readonly ResolvedRoute[]) =>
       new Map(routes.map((route) => [route.service, route]));
-    const were = byService(older.routesOf(older.fleet[at] ?? each));
-    const are = byService(newer.routesOf(each));
+    const former = older.fleet[at] ?? each;
+    const [were, are] = [byService(older.routesOf(former)), byService(newer.routesOf(each))];
+    const [wereFollowed, areFollowed] = [older.followedOf(former), newer.followedOf(each)];
+    for (const service of changedServices(wereFollowed)(areFollowed)) {
+      const [was, now] = [wereFollowed.get(service), areFollowed.get(service)];
+      if (was !== undefined) were.set(service, was);
+      if (now !== undefined) are.set(service, now);
+    }
     return [...new Set([...are.keys(), ...were.keys()])].flatMap((service): Call[] => {
       const [was, now] = [were.get(service), are.get(service)];
       if (!was?.cluster && !now?.cluster) return now ? [{ caller, was, now }] : [];
@@ -150,6 +161,13 @@ function listCalls(older: RouteModel, newer: RouteModel): Call[] {
       return [{ caller, was: dialled(older, was), now: dialled(newer, now) }];
     });
   });
+}
+
+function isAllDenied({ ports }: ResolvedRoute, denied: readonly DeniedEndpoints[]): boolean {
+  return ports.every(
+    (port) =>
+      port.endpoints.length === (denied.find((each) => each.port === port)?.endpoints.length ?? 0),
+  );
 }
 
 /** Groups the calls that take the same route before, and the same route after. */
@@ -165,38 +183,6 @@ function without(
 ): readonly RouteWarning[] {
   const messages = new Set(warnings.length === 0 ? [] : known().map(({ message }) => message));
   return warnings.filter(({ message }) => !messages.has(message));
-}
-
-/** Compares the splits' shares on each port. Ports with the same change are listed together. */
-function shiftsOf(was: ResolvedRoute, now: ResolvedRoute): Shift[] {
-  const byFamily = was.isMixed || now.isMixed;
-  const nameOf = (port: ResolvedRoute["ports"][number]) =>
-    `${portText(port)}${byFamily ? ` over IPv${port.family}` : ""}`;
-  const sharesOn = ({ service, splits, ports }: ResolvedRoute, name: string) => {
-    const port = ports.find((each) => nameOf(each) === name);
-    return splits.map(({ tags, level }, at) => {
-      const { [SERVICE_TAG]: own, ...rest } = tags;
-      const share = port?.shares[at] ?? 0;
-      return {
-        tags: own === service ? rest : tags,
-        share,
-        ...(level !== undefined && { fallback: true as const }),
-      };
-    });
-  };
-  const all = [...was.ports, ...now.ports];
-  const secondary = new Set(all.filter(({ isSecondary }) => isSecondary).map(nameOf));
-  const names = [...new Set(all.map(nameOf))].filter((name) => !secondary.has(name));
-  const each = (names.length === 0 ? [""] : names).map((name) => ({
-    name,
-    shift: { before: sharesOn(was, name), after: sharesOn(now, name) },
-  }));
-  const groups = [...groupBy(each, ({ shift }) => JSON.stringify(shift)).values()];
-  return groups.flatMap((same) => {
-    const shift = same[0]?.shift;
-    if (!shift || JSON.stringify(shift.before) === JSON.stringify(shift.after)) return [];
-    return groups.length === 1 ? shift : { ports: same.map(({ name }) => name), ...shift };
-  });
 }
 
 /** Returns the new and changed routes. */

@@ -2,12 +2,21 @@
 
 import { isIpv6 } from "@ringwall/addresses";
 import { essentialServiceMessage, isHostedPod, type WorkloadSpec } from "@ringwall/policy";
-import { routeName, SERVICE_TAG, tagsText } from "@ringwall/routes";
+import { backendText, routeName, SERVICE_TAG, tagsText } from "@ringwall/routes";
 import type { ResolvedRoute, RoutedPort, RoutedSplit } from "./resolved-route.ts";
 import type { DeniedEndpoints } from "./route-denials.ts";
 
 const NAMES_SHOWN = 3;
 const MAP_PORT = "map it with endpoint.ringwall.io/service-ports";
+
+const PANIC: RouteWarning = {
+  kind: "panicking",
+  message: "too few endpoints are healthy, so the route also uses others",
+};
+const WITHHELD_REASONS = {
+  "old-agent": "the agent of the caller's node is too old for the cluster's routes; upgrade it",
+  "too-large": "the routes of this namespace have too many endpoints",
+} as const;
 
 export interface RouteWarning {
   readonly kind:
@@ -46,14 +55,14 @@ export function portText({
 
 /** Returns the warnings that follow from a route's endpoints alone. */
 export function endpointWarnings(route: ResolvedRoute): RouteWarning[] {
+  if (route.route?.followed) return followedWarnings(route);
   if (route.state === "empty") {
     const effect = route.cluster ? "calls stay with kube-proxy" : "calls fail";
     const empty = { kind: "empty", message: `the route has no endpoint, so ${effect}` } as const;
     return route.refusedPorts.length > 0 ? failoverWarnings(route) : [empty];
   }
-  const panic = "too few endpoints are healthy, so the route also uses others";
   return [
-    ...(route.state === "panicking" ? [{ kind: "panicking", message: panic } as const] : []),
+    ...(route.state === "panicking" ? [PANIC] : []),
     ...failoverWarnings(route),
     ...unservedPorts(route),
     ...familyWarnings(route),
@@ -122,6 +131,29 @@ export function podWarnings(
   return [{ kind: "kube-proxy", message }];
 }
 
+/** Says which shares a followed route refuses, and why. */
+function followedWarnings(route: ResolvedRoute): RouteWarning[] {
+  const { cluster, splits, ports, isMixed, state } = route;
+  if (cluster?.withheld) {
+    const message = `calls stay with kube-proxy, because ${WITHHELD_REASONS[cluster.withheld]}`;
+    return [{ kind: "kube-proxy", message }];
+  }
+  const messages = ports.flatMap((port) =>
+    splits.flatMap((split, at) => {
+      if (!port.refusedSplits?.includes(at)) return [];
+      const family = isMixed ? ` over IPv${port.family}` : "";
+      const lack = split.endpoints === 0 ? "no endpoint" : `no IPv${port.family} endpoint`;
+      const reason = split.port?.invalid ?? `${backendText(split)} has ${lack}`;
+      return `${percentText(port.shares[at] ?? 0)} of the calls to ${portText(port)}${family} are refused: ${reason}`;
+    }),
+  );
+  return [
+    ...[...new Set(messages)].map((message): RouteWarning => ({ kind: "refusing", message })),
+    ...(state === "panicking" ? [PANIC] : []),
+    ...clusterWarnings(route),
+  ];
+}
+
 /** Says where a route has failed over, and which fallbacks could not take its calls. */
 function failoverWarnings(route: ResolvedRoute): RouteWarning[] {
   const { service, splits, refusedPorts, fallbackPorts, cluster } = route;
@@ -153,7 +185,12 @@ function failoverWarnings(route: ResolvedRoute): RouteWarning[] {
   return warnings;
 }
 
-function clusterWarnings({ service: name, cluster, families }: ResolvedRoute): RouteWarning[] {
+function clusterWarnings({
+  service: name,
+  route,
+  cluster,
+  families,
+}: ResolvedRoute): RouteWarning[] {
   if (cluster === undefined) return [];
   const { service, ports } = cluster;
   const left = (message: string): RouteWarning[] => [{ kind: "kube-proxy", message }];
@@ -163,7 +200,10 @@ function clusterWarnings({ service: name, cluster, families }: ResolvedRoute): R
   if (service.addresses.length === 0)
     return left("the Service is headless, so pods dial its endpoints directly and miss the route");
   const taken = new Set(ports.map(portText));
-  const missing = service.ports.filter((port) => !taken.has(port));
+  // A followed route leaves the ports that it does not name to kube-proxy on purpose.
+  const isMeant = (port: string) =>
+    !route?.followed || route.split.some((each) => each.port?.dialled === port);
+  const missing = service.ports.filter((port) => !taken.has(port) && isMeant(port));
   const withheld = service.addresses.filter(
     (address) => !families.includes(isIpv6(address) ? 6 : 4),
   );

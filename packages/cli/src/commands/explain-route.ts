@@ -1,4 +1,4 @@
-import { hostOf, percentText } from "@ringwall/analysis";
+import { hostOf, percentText, portText } from "@ringwall/analysis";
 import { groupBy } from "@ringwall/basics";
 import {
   alikePorts,
@@ -11,7 +11,15 @@ import {
   readFleetModel,
   routeView,
 } from "@ringwall/client";
-import { type Route, type RouteVerdict, routeName, type SplitShare } from "@ringwall/routes";
+import {
+  backendText,
+  type Route,
+  type RouteVerdict,
+  routeName,
+  routeObjects,
+  routeTitle,
+  type SplitShare,
+} from "@ringwall/routes";
 import { Command } from "commander";
 import { readWorkloadName } from "../input/workload-name.ts";
 import { descriptionLines } from "../output/descriptions.ts";
@@ -21,6 +29,8 @@ import { titledList } from "../output/titled-list.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
 
 const ENDPOINTS_SHOWN = 10;
+/** The first line has long names, so it is folded in a pipe too. */
+const HEADING_COLUMNS = 80;
 
 /** `ringwall explain route`. */
 export function explainRouteCommand(context: CommandContext): Command {
@@ -66,6 +76,7 @@ async function explain(session: Session, id: string, service: string): Promise<v
     warnings,
     candidates: verdicts.map(({ route, outcome, rank, reason }) => ({
       route: routeName(route),
+      ...(route.followed && { objects: routeObjects(route) }),
       outcome,
       ...(rank === undefined ? {} : { rank }),
       reason,
@@ -73,7 +84,12 @@ async function explain(session: Session, id: string, service: string): Promise<v
   };
   out.result(document, () => {
     const lines = [
-      `${paint.bold(id)} reaches ${service} by ${routeText(view, service, out)}`,
+      ...foldLine(
+        `${paint.bold(id)} reaches ${service} by ${routeText(view, service, out)}`,
+        Math.min(out.columns, HEADING_COLUMNS),
+        2,
+      ),
+      ...backendLines(view, out),
       ...(selected === undefined ? [] : descriptionLines([[routeName(selected), description]])),
       ...portLines(view, out),
       ...[...fallbackTexts(view), ...failoverNotes(view)].flatMap((text) =>
@@ -82,6 +98,9 @@ async function explain(session: Session, id: string, service: string): Promise<v
       ...(view.clusterIps.length === 0
         ? []
         : foldLine(`  instead of kube-proxy at ${view.clusterIps.join(", ")}`, out.columns, 2)),
+      ...(selected?.followed && outbounds.includes(service)
+        ? ["  calls to its name in ringwall.internal keep the implicit route"]
+        : []),
     ];
     for (const [reason, found] of groupBy(excluded, (each) => each.reason)) {
       const names = found.map(({ workload, address }) => `${workload} ${address}`);
@@ -104,7 +123,7 @@ async function explain(session: Session, id: string, service: string): Promise<v
       "",
       ...out.table(
         [
-          { title: "ROUTE", cell: (verdict: RouteVerdict) => routeName(verdict.route) },
+          { title: "ROUTE", cell: (verdict: RouteVerdict) => routeTitle(verdict.route) },
           { title: "RANK", cell: rankText },
           {
             title: "OUTCOME",
@@ -126,8 +145,24 @@ function routeText(
 ): string {
   if (selected === undefined)
     return `the ${paint.bold("implicit")} route${state === "empty" ? "" : `: all of ${service}`}`;
-  const name = paint.bold(routeName(selected));
+  const name = paint.bold(routeTitle(selected));
+  if (selected.followed) return name;
   return isUniform ? `${name}: ${splitText(shares)}` : `${name}, with shares that differ by port`;
+}
+
+/** Names the object that decides each port of a followed route, and lists its backends. */
+function backendLines({ selected, shares, ports }: RouteView, { columns }: Out): string[] {
+  const taken = new Set(ports.map(portText));
+  const own = selected?.followed ? shares.filter(({ port }) => taken.has(port?.dialled ?? "")) : [];
+  return [...groupBy(own, ({ port }) => `${port?.dialled} by ${port?.object}`)]
+    .flatMap(([title, backends]) => [
+      `  ${title}:`,
+      ...backends.map((each) => {
+        const found = each.endpoints === 0 ? "refused" : count(each.endpoints, "endpoint");
+        return `    ${percentText(each.share)} ${backendText(each)} (${found})`;
+      }),
+    ])
+    .flatMap((line) => foldLine(line, columns, 2));
 }
 
 /** Lists each workload's share of the calls, with one entry for the ports that are alike. */
@@ -171,12 +206,14 @@ function fallbackTexts({ shares, isUniform }: RouteView): string[] {
 function routeJson(route: Route, shares: readonly SplitShare[]) {
   return {
     route: routeName(route),
-    split: shares.map(({ tags, weight, endpoints, share, level }) => ({
+    ...(route.followed && { objects: routeObjects(route) }),
+    split: shares.map(({ tags, weight, endpoints, share, level, port }) => ({
       tags,
       weight,
       endpoints,
       share,
       ...(level !== undefined && { fallback: true }),
+      ...(port && { port }),
     })),
     ...(route.refuseFailing && { refuseFailing: true }),
     ...(route.resetConnections && { resetConnections: true }),

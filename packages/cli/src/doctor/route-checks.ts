@@ -24,6 +24,7 @@ export function routeChecks(services: readonly ServiceStatusResponse[]): Check[]
   if (summary === undefined) return [];
   const { routes, weightedServices, endpointProblems, endpointProblemCount } = summary;
   const { empty = [], panicking = [], refusing = [], fallback = [] } = routes ?? {};
+  const { oversized = [], oldNodes = [] } = routes ?? {};
   const unserved = empty.filter((service) => !refusing.includes(service));
   const invalid = `${count(endpointProblemCount, "workload")}, such as ${endpointProblems[0]?.workload}`;
   return [
@@ -33,6 +34,18 @@ export function routeChecks(services: readonly ServiceStatusResponse[]): Check[]
     panicking.length > 0 &&
       warn("routes", `too few healthy endpoints: ${listed(panicking)}`, ENDPOINTS),
     fallback.length > 0 && warn("routes", `on a fallback: ${listed(fallback)}`, ENDPOINTS),
+    oversized.length > 0 &&
+      warn(
+        "routes",
+        `too large, left to kube-proxy: ${listed(oversized)}`,
+        "use fewer backends or ports in that namespace's routes",
+      ),
+    oldNodes.length > 0 &&
+      warn(
+        "routes",
+        `agent too old for the cluster's routes: ${listed(oldNodes)}`,
+        "upgrade these agents; until then, their pods' calls stay with kube-proxy",
+      ),
     endpointProblemCount > 0 &&
       warn("annotations", `problems on ${invalid}`, "`ringwall status` shows them"),
     weightedServices.length > 0 &&

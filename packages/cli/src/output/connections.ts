@@ -168,8 +168,10 @@ function warningText(
   return `${nameText(names.ofWorkloads(callers))} to ${service}: ${message}`;
 }
 
-function shareText({ tags, share, fallback }: RouteShare): string {
-  const who = tagsText(tags) || "any endpoint";
+function shareText({ tags, share, fallback, backendPort, refused }: RouteShare): string {
+  const named = `${tagsText(tags)}${backendPort === undefined ? "" : `:${backendPort}`}`;
+  if (refused) return `${named || "no backend"} ${percentText(share)} (refused)`;
+  const who = named || "any endpoint";
   if (fallback) return `${who} ${percentText(share)} (fallback)`;
   return `${who} ${percentText(share)}${share === 0 ? " (no endpoint)" : ""}`;
 }

@@ -1,6 +1,6 @@
 import { enumName } from "@ringwall/client";
 import type { BodyRule } from "@ringwall/rendered";
-import { portShares } from "@ringwall/routes";
+import { followedPortShares, portShares } from "@ringwall/routes";
 import { type OutboundRoute, Protocol } from "@ringwall/wire";
 import type { Out } from "./out.ts";
 
@@ -33,7 +33,10 @@ export function ruleTable(
 /** The outbound routes of a policy as a table, one line per split. */
 export function routeTable(out: Out, routes: readonly OutboundRoute[]): string[] {
   const lines = routes.flatMap((route) => {
-    const served = portShares(route).flatMap(({ splits }) => splits);
+    const served = [
+      ...portShares(route),
+      ...followedPortShares(route, route.clusterService),
+    ].flatMap(({ splits }) => splits);
     return route.splits.map((split, index) => {
       // A split's share can differ from port to port.
       const shares = served.flatMap(({ key, share }) => (key === split.key ? percent(share) : []));
@@ -67,7 +70,7 @@ export function routeTable(out: Out, routes: readonly OutboundRoute[]): string[]
       { title: "TO", cell: ({ split }) => split.key },
       {
         title: "ENDPOINTS",
-        cell: ({ split }) => split.endpoints.join(" ") || "none",
+        cell: ({ split }) => split.endpoints.join(" ") || (split.port ? "none: refused" : "none"),
         flexible: true,
       },
     ],

@@ -10,10 +10,14 @@ export interface RouteStatus {
   readonly emptyRoutes?: readonly string[];
   /** Those whose route uses endpoints that are not healthy. */
   readonly panickingRoutes?: readonly string[];
-  /** Those of `emptyRoutes` whose route has endpoints, but refuses calls because they are failing or expired. */
+  /** Those of `emptyRoutes` whose route refuses calls because endpoints are failing or expired, or a backend has none. */
   readonly refusingRoutes?: readonly string[];
   /** Those whose calls have moved to a fallback. */
   readonly fallbackRoutes?: readonly string[];
+  /** Those whose route from the cluster is left to kube-proxy, because it is too large. */
+  readonly oversizedRoutes?: readonly string[];
+  /** The nodes whose pods lack the cluster's routes, because their agents are too old. */
+  readonly nodesWithoutRoutes?: readonly string[];
   /** Up to 100 of the workloads whose services or annotations have a problem, and how many there are. */
   readonly annotations?: {
     readonly count: number;
@@ -23,6 +27,7 @@ export interface RouteStatus {
 
 export function routeStatus({ rendered }: FleetSummary): RouteStatus {
   const { empty = [], panicking = [], refusing = [], fallback = [] } = rendered?.routes ?? {};
+  const { oversized = [], oldNodes = [] } = rendered?.routes ?? {};
   const count = rendered?.endpointProblemCount ?? 0;
   const problems = (rendered?.endpointProblems ?? [])
     .map(({ workload, message }) => ({ id: workload, message }))
@@ -32,13 +37,23 @@ export function routeStatus({ rendered }: FleetSummary): RouteStatus {
     ...(panicking.length > 0 && { panickingRoutes: panicking }),
     ...(refusing.length > 0 && { refusingRoutes: refusing }),
     ...(fallback.length > 0 && { fallbackRoutes: fallback }),
+    ...(oversized.length > 0 && { oversizedRoutes: oversized }),
+    ...(oldNodes.length > 0 && { nodesWithoutRoutes: oldNodes }),
     ...(count > 0 && { annotations: { count, problems } }),
   };
 }
 
 /** Returns a title and a text for each problem. */
 export function routeStatusLines(
-  { emptyRoutes, panickingRoutes, refusingRoutes, fallbackRoutes, annotations }: RouteStatus,
+  {
+    emptyRoutes,
+    panickingRoutes,
+    refusingRoutes,
+    fallbackRoutes,
+    oversizedRoutes,
+    nodesWithoutRoutes,
+    annotations,
+  }: RouteStatus,
   paint: Paint,
 ): (readonly [title: string, text: string])[] {
   const groups = [...groupBy(annotations?.problems ?? [], ({ message }) => message)];
@@ -51,6 +66,10 @@ export function routeStatusLines(
       paint.red(`no healthy endpoint, calls refused: ${formatIdList(refusingRoutes)}`),
     panickingRoutes && paint.yellow(`too few healthy endpoints: ${formatIdList(panickingRoutes)}`),
     fallbackRoutes && paint.yellow(`on a fallback: ${formatIdList(fallbackRoutes)}`),
+    oversizedRoutes &&
+      paint.yellow(`too large, left to kube-proxy: ${formatIdList(oversizedRoutes)}`),
+    nodesWithoutRoutes &&
+      paint.yellow(`agent too old for the cluster's routes: ${formatIdList(nodesWithoutRoutes)}`),
   ];
   const problems = [
     ...shown.map(([message, group]) => `${formatIdList(group.map(({ id }) => id))}: ${message}`),

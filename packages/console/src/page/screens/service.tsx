@@ -48,7 +48,7 @@ function Service({
         ) : null}
         {groups.map((group) => (
           <Route
-            key={`${group.selected} ${group.clusterIps}`}
+            key={`${group.selected} ${group.clusterIps} ${group.callers[0]}`}
             service={service}
             group={group}
             flows={flows.state}

@@ -19,7 +19,7 @@ import {
   rankText,
   routeView,
 } from "@ringwall/client";
-import { routeName } from "@ringwall/routes";
+import { routeTitle } from "@ringwall/routes";
 import { WorkloadSource } from "@ringwall/wire";
 import type {
   ConnectionAnswer,
@@ -128,13 +128,14 @@ function matchedRule(rule: RuleVerdict): MatchedRule {
 export function routeAnswer(
   fleetView: FleetView,
   { workload, service }: ExplainQueries["route"]["ask"],
+  byName = false,
 ): RouteAnswer | undefined {
   const estate = fleetView.ruled;
   if (estate === undefined) return undefined;
-  const view = routeView(estate, fleetView.model, workload, service);
+  const view = routeView(estate, fleetView.model, workload, service, byName);
   const { selected, isDeclared, shares, isUniform, ports, warnings, verdicts } = view;
   return {
-    selected: selected === undefined ? "" : routeName(selected),
+    selected: selected === undefined ? "" : routeTitle(selected),
     isDeclared,
     shares: (isUniform ? shares : []).map(({ key, share, endpoints, level }) => ({
       tags: level === undefined ? key : `${key} (fallback ${level})`,
@@ -148,7 +149,7 @@ export function routeAnswer(
     notes: failoverNotes(view).map(toSentence),
     warnings: warnings.map(({ message }) => toSentence(message)),
     candidates: verdicts.map((verdict) => ({
-      name: routeName(verdict.route),
+      name: routeTitle(verdict.route),
       isSelected: verdict.outcome === "selected",
       rank: rankText(verdict),
       reason: verdict.reason,

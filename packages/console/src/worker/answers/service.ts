@@ -12,8 +12,6 @@ import { type ServiceIndex, serviceIndex } from "./services.ts";
 const MAX_ENDPOINTS = 200;
 const MAX_GROUPS = 20;
 const CALLERS_NAMED = 8;
-/** The flows of so many callers of each route are enough to show its shares. */
-const CALLERS_SAMPLED = 50;
 const DAY_MS = 86_400_000;
 
 /** Returns a cache key for the flows of a service's callers, and keeps them loading. */
@@ -36,10 +34,13 @@ export function serviceAnswer(
   }
   const { loaded, state } = readFlows(flows, selectionOf(index, service));
   const today = Math.floor(Date.now() / DAY_MS);
-  const groups = routesOf(index, service).flatMap(([route, callers]) => {
-    const explained = routeAnswer(fleetView, { workload: callers[0] ?? "", service });
+  const groups = routesOf(index, service).flatMap(([route, { first: sampled, count }]) => {
+    const explained = routeAnswer(
+      fleetView,
+      { workload: sampled[0] ?? "", service },
+      !route.route?.followed,
+    );
     if (explained === undefined) return [];
-    const sampled = callers.slice(0, CALLERS_SAMPLED);
     const days = sampled
       .flatMap((id) => loaded?.table.days(id) ?? [])
       .filter(({ day }) => day === today);
@@ -49,8 +50,8 @@ export function serviceAnswer(
       warnings: explained.warnings,
       // The routes that do not match the first caller say nothing about the others.
       candidates: explained.candidates.filter(({ rank }) => rank !== "-"),
-      callers: callers.slice(0, CALLERS_NAMED),
-      callerCount: callers.length,
+      callers: sampled.slice(0, CALLERS_NAMED),
+      callerCount: count,
       sampled: sampled.length,
       clusterIps: [...new Set(route.cluster?.ports.map(({ virtualAddress }) => virtualAddress))],
       shares: observedShares(
@@ -75,9 +76,7 @@ function routesOf(index: ServiceIndex | undefined, service: string) {
 
 /** The callers' own records are read, because each has all endpoints as of one moment. */
 function selectionOf(index: ServiceIndex | undefined, service: string): FlowSelection | undefined {
-  const workloads = routesOf(index, service).flatMap(([, callers]) =>
-    callers.slice(0, CALLERS_SAMPLED),
-  );
+  const workloads = routesOf(index, service).flatMap(([, callers]) => callers.first);
   return workloads.length === 0 ? undefined : { windowMs: DAY_MS, workloads, outbound: true };
 }
 

@@ -141,7 +141,7 @@ function findUnservedReferences(
   const inSlices = services
     .flatMap((service) => sliceRows(service))
     .flatMap(({ row, state }) =>
-      isHealth(state) ? inboundTags(row.service, {}, row.metadata) : [],
+      isHealth(state) ? [inboundTags(row.service, {}, row.metadata)] : [],
     );
   const unknown = services.flatMap(({ name, unknownSlices }) => (unknownSlices ? name : []));
   const served = new Set(serving.map((tags) => tags[SERVICE_TAG]));

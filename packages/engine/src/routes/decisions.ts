@@ -65,7 +65,7 @@ export class RouteDecisions {
     const { buckets, cluster } = this.#deps;
     const provenance = route === undefined ? "" : routeName(route);
     const takesClusterIp = caller.isPod && route?.clusterIP === true;
-    const mayWithhold = takesClusterIp && !route?.followed && caller.canRefuse;
+    const mayRefuse = takesClusterIp && !route?.followed && caller.canRefuse;
     const viewOf = (tags: Tags) => {
       const name = serviceOf(tags) ?? "";
       const prefers = takesClusterIp
@@ -76,7 +76,7 @@ export class RouteDecisions {
       return { site, scope, near: preferredPlace(caller.place, prefers) };
     };
     const whole = { [SERVICE_TAG]: outbound };
-    const wholeSite = mayWithhold && viewOf(whole).site;
+    const wholeSite = mayRefuse && viewOf(whole).site;
     const { refuseFailing = false, resetConnections = false } = route ?? {};
     const views = JSON.stringify([split.map(({ tags }) => viewOf(tags)), wholeSite]);
     const key = `${outbound} ${provenance} ${views} ${takesClusterIp} ${refuseFailing} ${resetConnections} ${JSON.stringify(split)}`;
@@ -168,13 +168,13 @@ export class RouteDecisions {
       ? planFollowedRoute(candidates, followed)
       : planRoute(candidates, decision.options);
     const { splits, families, state, isWeighted } = plan;
-    const { takeover, withheldPorts } =
+    const { takeover, refusedPorts } =
       decision.takesClusterIp && !isFollowed
         ? planClusterIps(candidates, plan, service, selected && (() => selected.groups.all))
-        : { takeover: followed, withheldPorts: [] };
+        : { takeover: followed, refusedPorts: [] };
     decision.state = state;
     decision.isWeighted = isWeighted;
-    decision.isRefusing = plan.refusedPorts.length + withheldPorts.length > 0;
+    decision.isRefusing = plan.refusedPorts.length + refusedPorts.length > 0;
     decision.isOnFallback = plan.fallbackPorts.length > 0;
     if (state !== "healthy" || isWeighted || decision.isRefusing || decision.isOnFallback)
       this.#notable.add(decision);
@@ -192,7 +192,7 @@ export class RouteDecisions {
           port: candidate.port?.dialled,
         })),
         // These keys come last: the others start with a tag, which is `service` at the latest.
-        ...withheldPorts.flatMap((port) =>
+        ...refusedPorts.flatMap((port) =>
           selected
             ? { key: refusingKey(port), weight: 1, set: buckets.holdSet(selected, []), port }
             : [],

@@ -9,7 +9,7 @@ import type { CandidateSplit, RoutePlan } from "./plan-route.ts";
 export interface ClusterPlan {
   readonly takeover: ClusterTakeover | undefined;
   /** The ports whose calls are refused, because kube-proxy would give them to endpoints with no share. */
-  readonly withheldPorts: readonly string[];
+  readonly refusedPorts: readonly string[];
 }
 
 const BROKEN: readonly Health[] = ["failing", "expired"];
@@ -42,10 +42,10 @@ export function planClusterIps(
   const isEmpty = state === "empty" && splits.every((split) => !split.hasUnknownSlices);
   // The route would use any of these that has a share.
   const others = isEmpty ? (selected?.() ?? []).filter(isReady) : [];
-  const withheldPorts = (takeover?.ports ?? []).filter((port) =>
+  const refusedPorts = (takeover?.ports ?? []).filter((port) =>
     others.some((group) => group.port === port),
   );
-  return { takeover, withheldPorts };
+  return { takeover, refusedPorts };
 }
 
 function isReady({ health }: EndpointGroup): boolean {

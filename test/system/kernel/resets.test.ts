@@ -208,6 +208,25 @@ kernelSuite("resets", () => {
       await links.expect(stale, RESET);
     });
 
+    it("spare a ClusterIP once its lease is ended, also by an agent that inherited it", async () => {
+      const clusterService = { addresses: CLUSTER_IPS, ports: [`tcp/${SQL}`] };
+      const listLease = () => lab.nft("node", "list set inet ringwall_guests cluster_lease");
+      guests = lab.backend({ warn });
+      await install(route([OLD], { clusterService }));
+      await guests.extendClusterLease(600_000);
+      const open = await openAll("routed1", CLUSTER_IPS, SQL);
+      guests.close();
+      guests = lab.backend({ warn });
+      await guests.current();
+      expect(await listLease()).toContain("expires");
+      await guests.extendClusterLease(0);
+      expect(await listLease()).not.toContain("expires");
+      await install(route([], { clusterService }));
+      expect(await listLease()).not.toContain("expires");
+      expect(guests.routeProblem).toContain("left to kube-proxy");
+      await links.expect(open, { client: "open", server: "open" });
+    });
+
     it("pass the guest's own stateful firewall", async () => {
       guests = lab.backend({ warn });
       await lab.nft(

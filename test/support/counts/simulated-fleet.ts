@@ -43,14 +43,14 @@ export class SimulatedFleet implements CountedFleet {
     report: (workload) => this.#report([workload]),
     reportAll: (workloads) => this.#report(workloads),
   };
-  readonly #bus = new SimBus({ seed: 1 });
+  readonly bus = new SimBus({ seed: 1 });
   #records: { readonly stream: StreamName; readonly bytes: number }[] = [];
   /** True if an agent was called, so that its promises must run before time advances. */
   #isAgentBusy = false;
 
   constructor(directory: string, { cluster, services = [] }: Partial<CountedEstate> = {}) {
     if (cluster !== undefined) this.#storePolicies(cluster, services);
-    const bus = this.#bus;
+    const bus = this.bus;
     for (const service of SERVICES) {
       bus.spawn(service, { create: () => createService(service, service, bus.names, false) });
     }
@@ -66,7 +66,7 @@ export class SimulatedFleet implements CountedFleet {
   }
 
   connect(host: string): Promise<void> {
-    const bus = this.#bus;
+    const bus = this.bus;
     return this.hosts.add(host, {
       publish: (subject, payload) => bus.publish(subject, payload),
       flush: () => undefined,
@@ -77,19 +77,19 @@ export class SimulatedFleet implements CountedFleet {
   }
 
   async until(what: string, holds: () => boolean): Promise<void> {
-    const untilMs = this.#bus.nowMs + DEADLINE_MS;
+    const untilMs = this.bus.nowMs + DEADLINE_MS;
     while (!holds()) {
-      if (this.#bus.nowMs > untilMs) throw new Error(`timed out waiting for ${what}`);
+      if (this.bus.nowMs > untilMs) throw new Error(`timed out waiting for ${what}`);
       await this.run(POLL_INTERVAL_MS);
     }
   }
 
   async run(forMs: number): Promise<void> {
-    const untilMs = this.#bus.nowMs + forMs;
+    const untilMs = this.bus.nowMs + forMs;
     do {
       await this.hosts.idle();
       this.#isAgentBusy = false;
-    } while (!this.#bus.runTo(untilMs, () => this.#isAgentBusy));
+    } while (!this.bus.runTo(untilMs, () => this.#isAgentBusy));
   }
 
   addRecords(tally: Tally): Promise<void> {
@@ -104,9 +104,9 @@ export class SimulatedFleet implements CountedFleet {
 
   /** Translates and stores a cluster's policies as the registrar does, before any service reads. */
   #storePolicies(objects: readonly object[], services: readonly ClusterServiceSpec[]): void {
-    const { names, wallMs } = this.#bus;
+    const { names, wallMs } = this.bus;
     const append = (subject: string, type: string, payload: Uint8Array) =>
-      this.#bus.stream("REGISTRY").append(subject, payload, { [HEADER.type]: type }, wallMs);
+      this.bus.stream("REGISTRY").append(subject, payload, { [HEADER.type]: type }, wallMs);
     const model = new PolicyModel();
     for (const object of objects) model.put(object);
     const stored = model.translate([]).rulesets.map(storedRuleset);
@@ -131,7 +131,7 @@ export class SimulatedFleet implements CountedFleet {
   async #commit(documents: readonly Document[]): Promise<void> {
     let isCommitted = false;
     const ignore = () => undefined;
-    const operator = new Operator(this.#bus.names, {
+    const operator = new Operator(this.bus.names, {
       asked: ignore,
       declared: ignore,
       deregistered: ignore,
@@ -142,14 +142,14 @@ export class SimulatedFleet implements CountedFleet {
       rejected: ignore,
     });
     operator.wish({ kind: "files", files: documents.map((each) => ({ layer: "core", ...each })) });
-    this.#bus.spawn("operator", { create: () => operator });
+    this.bus.spawn("operator", { create: () => operator });
     await this.until("the answer to a commit", () => operator.idle);
-    this.#bus.remove("operator");
+    this.bus.remove("operator");
     if (!isCommitted) throw new Error("a commit was refused");
   }
 
   async #report(workloads: readonly Reported[]): Promise<void> {
-    const bus = this.#bus;
+    const bus = this.bus;
     const services = [...bus.actors.values()];
     await this.until("the services", () => services.every(({ readiness }) => readiness.ready));
     const answers = workloads.map(({ id, labels, addresses, host, serves }) => {

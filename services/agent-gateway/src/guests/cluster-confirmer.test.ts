@@ -128,10 +128,23 @@ describe("a lapsed lease for ClusterIPs returns", () => {
   it("not on notices that were retained or replayed", () => {
     const cluster = lapsed();
     cluster.restartGateway();
+    cluster.run(2000);
     for (const ageMs of [18_000, 13_000, 8000]) cluster.notice(ageMs);
     cluster.connect();
     cluster.run(15_000);
     expect(cluster.events).toEqual([]);
+  });
+
+  it("not from a new gateway that has yet to learn of a hold", () => {
+    const cluster = lapsed();
+    cluster.restartGateway();
+    cluster.hold = "a commit is lost";
+    cluster.connect();
+    cluster.scene.renderWithout(FIRST);
+    cluster.scene.renderWithout(SECOND);
+    cluster.notice();
+    cluster.run(5000);
+    expect(cluster.events.filter(({ kind }) => kind === "confirm")).toEqual([]);
   });
 
   it("not on a notice from before REGISTRY was recreated", () => {

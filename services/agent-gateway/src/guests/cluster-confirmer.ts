@@ -104,9 +104,10 @@ export class ClusterConfirmer {
     const { context, logs, bodies, downs } = this.#deps;
     const nowMs = this.#nowMs;
     const { noticeMs, checkMs } = this.#isLeased(hosted) ? RENEWAL : RETURN;
-    const knowsCluster = logs.loading === "" && nowMs - logs.cluster.noticeMs <= noticeMs;
+    const knowsLogs = logs.loading === "" && logs.knowsHold;
+    const knowsCluster = nowMs - logs.cluster.noticeMs <= noticeMs;
     const knowsGuests = hosted.claimsDue === 0 && hosted.members.size > 0;
-    if (!knowsCluster || !knowsGuests) {
+    if (!knowsLogs || !knowsCluster || !knowsGuests) {
       lease.check = undefined;
       return false;
     }

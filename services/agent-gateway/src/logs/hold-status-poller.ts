@@ -12,6 +12,7 @@ export class HoldStatusPoller {
   readonly #context: GatewayContext;
   readonly #changed: () => void;
   #reason = "";
+  #hasAnswer = false;
 
   /** `changed` is called when a hold starts, ends or changes its reason. */
   constructor(context: GatewayContext, changed: () => void) {
@@ -24,6 +25,11 @@ export class HoldStatusPoller {
     return this.#reason;
   }
 
+  /** False until a version-keeper has answered, so that an empty `reason` says nothing. */
+  get hasAnswer(): boolean {
+    return this.#hasAnswer;
+  }
+
   /** Starts polling. A poll does not wait for the previous one to be answered. */
   start(): void {
     const { tasks } = this.#context;
@@ -33,7 +39,9 @@ export class HoldStatusPoller {
 
   *#poll(): Task<void> {
     const answer = yield* attempt(callService(this.#context.names, "plane.held", {}));
-    if (!(answer instanceof EffectFailed) && answer.reason !== this.#reason) {
+    if (answer instanceof EffectFailed) return;
+    this.#hasAnswer = true;
+    if (answer.reason !== this.#reason) {
       this.#reason = answer.reason;
       this.#changed();
     }

@@ -221,6 +221,11 @@ export class Logs {
     return this.wrongEnvironment || problem || this.#lostCommits || this.#keepers.reason;
   }
 
+  /** False until a version-keeper has said whether the control plane is held. */
+  get knowsHold(): boolean {
+    return this.#keepers.hasAnswer;
+  }
+
   /**
    * The hold reason if CONFIG has no commit although this is not a new installation; else empty.
    */

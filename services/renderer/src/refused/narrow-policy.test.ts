@@ -69,6 +69,16 @@ describe("narrowPolicy", () => {
     expect(narrowed).toEqual(policy(expected));
   });
 
+  it("leaves a route's ClusterIPs to kube-proxy, and keeps its virtual address", () => {
+    const splits = [{ weight: 1, endpoints: ["tcp/10.0.0.1:80@80"] }];
+    const route = { outbound: "shop/pay", virtualAddressV4: "240.0.0.1", splits };
+    const clusterService = { addresses: ["10.96.0.7"], ports: ["tcp/80"] };
+    const last = create(WorkloadPolicySchema, { outboundRoutes: [{ ...route, clusterService }] });
+    expect(narrowPolicy(last, last)).toEqual(
+      create(WorkloadPolicySchema, { outboundRoutes: [route] }),
+    );
+  });
+
   it("removes endpoints from routes and adds none", () => {
     const routed = (...endpoints: string[]) =>
       create(WorkloadPolicySchema, {

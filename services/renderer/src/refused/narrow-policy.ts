@@ -34,12 +34,12 @@ export function narrowPolicy(last: WorkloadPolicy, wanted: WorkloadPolicy): Work
 }
 
 /**
- * Leaves the ClusterIPs of followed routes to kube-proxy. A policy that is only narrowed would lose their
- * endpoints one by one, and refuse calls.
+ * Leaves the ClusterIPs of routes to kube-proxy. A policy that is only narrowed gets no new endpoints, so
+ * with such a route, its pod would end the lease of its whole node.
  */
-export function withoutFollowed(routes: readonly OutboundRoute[]): OutboundRoute[] {
+export function withoutClusterIps(routes: readonly OutboundRoute[]): OutboundRoute[] {
   return routes.flatMap((route) => {
-    if (!isFollowedRoute(route)) return route;
+    if (!isFollowedRoute(route)) return { ...route, clusterService: undefined };
     const splits = route.splits.filter(({ port }) => port === undefined);
     return splits.length === 0 ? [] : { ...route, route: "", splits, clusterService: undefined };
   });
@@ -51,7 +51,7 @@ function narrowRoutes(
   members: MemberSets,
 ): WorkloadPolicy["outboundRoutes"] {
   const routes = new Map(wanted.outboundRoutes.map((route) => [route.outbound, route]));
-  return withoutFollowed(last.outboundRoutes).flatMap((route) => {
+  return withoutClusterIps(last.outboundRoutes).flatMap((route) => {
     const allowed = routes.get(route.outbound)?.splits.map(({ endpoints }) => endpoints);
     if (allowed === undefined) return [];
     const splits = route.splits.map((split) => ({

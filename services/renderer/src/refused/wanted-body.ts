@@ -20,7 +20,7 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import type { RendererContext } from "../context.ts";
-import { narrowPolicy, withoutFollowed } from "./narrow-policy.ts";
+import { narrowPolicy, withoutClusterIps } from "./narrow-policy.ts";
 import { QuarantineRules } from "./quarantine-rules.ts";
 
 /** Denies everything in both directions, so that a release opens nothing that no policy allowed. */
@@ -89,7 +89,7 @@ export class WantedBody {
     let policy = narrowPolicy(policyOf(base, last), wanted);
     // A release brings its endpoints back into routes. That opens nothing, because rules decide.
     if (this.#quarantines.supersedes(manifest)) {
-      const routed = { ...policy, outboundRoutes: withoutFollowed(wanted.outboundRoutes) };
+      const routed = { ...policy, outboundRoutes: withoutClusterIps(wanted.outboundRoutes) };
       if (marshal(routed).length <= LIMITS.policyBytes) policy = routed;
     }
     const narrowed = content(policy);

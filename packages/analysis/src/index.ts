@@ -139,13 +139,12 @@ export {
   routeEffect,
 } from "./routes/route-moves.ts";
 export type { RouteShare } from "./routes/route-shifts.ts";
+export { portText, type RouteWarning } from "./routes/route-texts.ts";
 export {
   denialWarnings,
   endpointWarnings,
   percentText,
   podWarnings,
-  portText,
-  type RouteWarning,
   splitName,
 } from "./routes/route-warnings.ts";
 export { type ShadowedRule, shadowedRules, shadowFindings } from "./shadowing/shadowed-rules.ts";

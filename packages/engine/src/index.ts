@@ -14,14 +14,21 @@ export { LabelIndex } from "./labels/label-index.ts";
 export { portsOfSplit } from "./routes/backend-ports.ts";
 export {
   countWorkloads,
+  type EndpointGroup,
   EndpointGroups,
   endpointsOf,
   type Place,
   portsMissingIn,
 } from "./routes/endpoint-groups.ts";
 export { oversizedNamespaces } from "./routes/followed-limit.ts";
-export { mayHaveUnknownEndpoints, planClusterIps } from "./routes/kube-proxy.ts";
-export { placeOf, preferenceOf, preferredPlace } from "./routes/nearest.ts";
+export { planClusterIps } from "./routes/kube-proxy.ts";
+export {
+  finestPreference,
+  isPreferenceKept,
+  placeOf,
+  preferenceOf,
+  preferredPlace,
+} from "./routes/nearest.ts";
 export { followedTakeover, planFollowedRoute } from "./routes/plan-followed.ts";
 export { planRoute, type RouteState } from "./routes/plan-route.ts";
 export {

@@ -52,7 +52,7 @@ export {
   sliceRows,
   unknownSlicesMessage,
 } from "./cluster/slice-rows.ts";
-export type { EndpointSliceSpec, SliceEndpointSpec } from "./cluster/slice-spec.ts";
+export type { EndpointSliceSpec, SliceEndpointSpec, UnknownSlices } from "./cluster/slice-spec.ts";
 export {
   CLUSTER_FORMAT,
   isIntact,

@@ -117,7 +117,9 @@ function throughRoute(
     .filter(({ family }) => (family === 6) === isIpv6(to));
   const endpoints = ports
     .flatMap((each) => each.endpoints)
-    .map(({ share: _, ...target }) => target);
+    .map(({ share: _, slice: __, ...target }) => target);
+  if (!isVirtual && route.cluster?.refusedPorts.includes(`${protocolName(protocol)}/${port}`))
+    return { service, endpoints: [], refusedShare: 1 };
   const { refusedSplits, shares = [] } = ports[0] ?? {};
   const refusedShare = refusedSplits?.reduce((sum, at) => sum + (shares[at] ?? 0), 0);
   if (refusedShare !== undefined) return { service, endpoints, refusedShare };

@@ -91,5 +91,5 @@ it("warns of a backend that the rules deny, but only to pods that could call the
   const fleet = [...FLEET, pod("stranger", 4)].map((each) => ({ ...each, enforced: true }));
   const found = messages({ ...tree(), rulesets }, { ...tree({ [CANARY]: 1 }), rulesets }, fleet);
   expect(found.join()).toMatch(/web.*: the rules deny canary, so 100 %/);
-  expect(found.join()).not.toContain("stranger");
+  expect(found.filter((text) => text.includes("deny")).join()).not.toContain("stranger");
 });

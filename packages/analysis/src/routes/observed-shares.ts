@@ -1,10 +1,13 @@
+import { packetCidr } from "@ringwall/addresses";
 import { portsOfSplit, servedPorts } from "@ringwall/engine";
 import { serviceOf } from "@ringwall/routes";
 import { FlowAnswer } from "@ringwall/wire";
 import type { ObservedFlow } from "../flows/stored-day.ts";
 import type { ResolvedRoute } from "./resolved-route.ts";
-import { isInSplit, type RouteModel } from "./route-model.ts";
-import { portText, splitName } from "./route-warnings.ts";
+import type { RouteModel } from "./route-model.ts";
+import { portText } from "./route-texts.ts";
+import { splitName } from "./route-warnings.ts";
+import { isInSplit } from "./split-endpoints.ts";
 
 const IP_PROTOCOLS = { tcp: 6, udp: 17 } as const;
 const OTHERS = "other endpoints";
@@ -35,12 +38,37 @@ export function observedShares(
   const { parts, bySocket } = route.route?.followed
     ? backendParts(model, route)
     : splitParts(model, route);
+  const inSlices = sliceParts(model, route, parts);
   for (const { source, protocol, port, answer, connections } of flows) {
-    const part = bySocket.get(`${source.party.workload} ${protocol} ${port}`);
+    const part =
+      bySocket.get(`${source.party.workload} ${protocol} ${port}`) ??
+      inSlices.get(`${source.cidr} ${protocol} ${port}`);
     // Of an unanswered flow, every packet is counted.
     if (part !== undefined && answer !== FlowAnswer.UNANSWERED) part.connections += connections;
   }
   return parts.filter(({ name, connections }) => name !== OTHERS || connections > 0);
+}
+
+/** Returns the part of each `prefix protocol port` in a hand-written slice. `parts` start with the splits. */
+function sliceParts(
+  model: RouteModel,
+  { route, splits }: ResolvedRoute,
+  parts: Parts["parts"],
+): Parts["bySocket"] {
+  const entries = (route?.clusterIP ? splits : []).flatMap(({ tags, port }, at) =>
+    model.endpoints
+      .slicesIn(tags)
+      .flatMap(({ row }) =>
+        portsOfSplit(row, port).map(
+          (each) =>
+            [
+              `${packetCidr(row.address)} ${IP_PROTOCOLS[each.protocol]} ${each.port}`,
+              parts[at],
+            ] as const,
+        ),
+      ),
+  );
+  return new Map(entries.reverse());
 }
 
 /** Each split of a followed route has a share of its own port. */

@@ -1,11 +1,14 @@
 /** What `RouteModel` says about a route. */
 import type { RouteState } from "@ringwall/engine";
-import type { ClusterServiceSpec, EndpointState } from "@ringwall/policy";
+import type { ClusterServiceSpec, EndpointState, UnknownSlices } from "@ringwall/policy";
 import type { Family, LevelledSplit, PortShares, Route } from "@ringwall/routes";
 
 /** An endpoint, with the fraction of one port's new connections that it gets. */
 export interface RoutedEndpoint {
+  /** A workload's id, or `slice/NAME`. */
   readonly workload: string;
+  /** The name of the hand-written EndpointSlice that has the address, if it is no workload's. */
+  readonly slice?: string;
   readonly address: string;
   readonly port: number;
   readonly share: number;
@@ -53,6 +56,14 @@ export interface ClusterRouting {
   readonly service: ClusterServiceSpec | undefined;
   /** The ports that it takes over, at their ClusterIPs. All others stay with kube-proxy. */
   readonly ports: readonly RoutedPort[];
+  /** The ports that a TrafficRoute without endpoints refuses, instead of leaving them to kube-proxy. */
+  readonly refusedPorts: readonly string[];
+  /** The Service's ready pods and slices that are in no split with a share. */
+  readonly unshared: readonly string[];
+  /** The Services whose topology hints the route does not follow. */
+  readonly hinted: readonly string[];
+  /** The splits' Services for which it cannot follow `trafficDistribution`. */
+  readonly unplaced: readonly string[];
   /** True if pods serve it, to which kube-proxy would send calls. */
   readonly hasPods: boolean;
   /** For a followed route, the number of its rendered splits and endpoints. Otherwise 0. */
@@ -83,6 +94,8 @@ export interface ResolvedRoute {
   readonly refusedPorts: readonly string[];
   readonly fallbackPorts: readonly string[];
   readonly excluded: readonly ExcludedEndpoint[];
+  /** The splits' Services that may have hand-written endpoints which the route lacks. */
+  readonly unknownSlices: readonly { readonly service: string; readonly reason: UnknownSlices }[];
   /** Set if the callers are pods, and the route has `clusterIP`. */
   readonly cluster?: ClusterRouting;
 }

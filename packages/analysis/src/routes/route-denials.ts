@@ -33,6 +33,8 @@ export class RouteDenials {
   /** The index of each workload's address among the parties of `#rules`. */
   readonly #parties = new Map<string, number>();
   readonly #specs: ReadonlyMap<string, WorkloadSpec>;
+  /** The workloads by their visible addresses, once a slice needs them. */
+  #holders: ReadonlyMap<string, string> | undefined;
   readonly #known = new Map<RoutedPort, Map<string, readonly RoutedEndpoint[]>>();
 
   /** `denied` answers for these callers and routes only. */
@@ -45,12 +47,13 @@ export class RouteDenials {
     const specs = new Map(workloads.map((spec) => [spec.id, spec]));
     this.#specs = specs;
     const parties: RecordedCaller[] = [];
-    const add = (id: string, address: string) => {
+    const add = (id: string, address: string, mayBeOutside = false) => {
       const key = `${id} ${address}`;
       const holder = specs.get(model.networkOwnerOf(id));
-      if (holder === undefined || this.#parties.has(key)) return;
+      if ((holder === undefined && !mayBeOutside) || this.#parties.has(key)) return;
       this.#parties.set(key, parties.length);
-      parties.push({ source: packetCidr(address), holders: [holder], mayBeNonWorkload: false });
+      const holders = holder ? [holder] : [];
+      parties.push({ source: packetCidr(address), holders, mayBeNonWorkload: !holder });
     };
     for (const { id, addresses } of callers.flatMap((caller) => [caller, ...this.#natOf(caller)])) {
       for (const address of addresses) add(id, address);
@@ -59,7 +62,8 @@ export class RouteDenials {
       ...ports,
       ...standby,
     ])) {
-      for (const endpoint of endpoints) add(this.#dialledAt(endpoint), endpoint.address);
+      for (const endpoint of endpoints)
+        add(this.#dialledAt(endpoint), endpoint.address, endpoint.slice !== undefined);
     }
     this.#rules = new RecordedConnections(before, configuration, workloads, parties, weakened);
   }
@@ -84,8 +88,20 @@ export class RouteDenials {
     return spec ? [spec] : [];
   }
 
+  /** Returns the workload whose rules judge the calls to an endpoint. A slice may name any workload's address. */
+  #serverOf({ workload, slice, address }: RoutedEndpoint): string {
+    if (slice === undefined) return workload;
+    this.#holders ??= new Map(
+      [...this.#specs.values()].flatMap((spec) =>
+        visibleAddresses(spec).map((each) => [packetCidr(each), spec.id] as const),
+      ),
+    );
+    return this.#holders.get(packetCidr(address)) ?? workload;
+  }
+
   /** Returns the workload that has an endpoint's address. */
-  #dialledAt({ workload, container }: RoutedEndpoint): string {
+  #dialledAt(endpoint: RoutedEndpoint): string {
+    const [workload, { container }] = [this.#serverOf(endpoint), endpoint];
     return (container && this.#specs.get(workload)?.host) ?? workload;
   }
 
@@ -128,7 +144,8 @@ export class RouteDenials {
       );
     };
     const isDenied = (endpoint: RoutedEndpoint) => {
-      const { workload, address, port: number, container } = endpoint;
+      const { address, port: number, container } = endpoint;
+      const workload = this.#serverOf(endpoint);
       const [owner, dialled] = [this.#model.networkOwnerOf(workload), this.#dialledAt(endpoint)];
       const party = this.#parties.get(`${dialled} ${address}`);
       const isNear = siteOf(this.#specs.get(owner) ?? { id: owner }) === siteOf(caller);

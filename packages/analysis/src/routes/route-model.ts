@@ -1,33 +1,23 @@
 import {
   countWorkloads,
-  EndpointGroups,
   endpointsOf,
+  finestPreference,
   followedTakeover,
-  localAddressesOf,
+  isPreferenceKept,
   oversizedNamespaces,
+  type Place,
+  planClusterIps,
   planFollowedRoute,
   planRoute,
   portsMissingIn,
-  readServed,
-  type ServedRow,
-  withoutTaken,
+  preferenceOf,
+  preferredPlace,
 } from "@ringwall/engine";
 import {
-  append,
-  type ClusterServiceSpec,
   type Configuration,
-  clusterTakeover,
   type EffectiveWorkload,
-  type EndpointState,
   effectiveWorkloads,
-  endpointState,
-  Isolation,
-  isHealth,
   isHostedPod,
-  isLocalAddress,
-  type RowSpec,
-  rowAddresses,
-  siteOf,
   type WorkloadSpec,
 } from "@ringwall/policy";
 import {
@@ -38,26 +28,17 @@ import {
   FollowedRoutes,
   followedPortShares,
   implicit,
-  inboundTags,
-  type LevelledSplit,
   levelledSplits,
   portShares,
   RouteIndex,
   routeName,
+  SERVICE_TAG,
   type Selection,
   select,
-  selectorMatches,
   serviceOf,
-  type Tags,
   type VirtualAddresses,
 } from "@ringwall/routes";
-import type {
-  ClusterRouting,
-  ExcludedEndpoint,
-  ResolvedRoute,
-  RoutedPort,
-  RoutedSplit,
-} from "./resolved-route.ts";
+import type { ClusterRouting, ResolvedRoute, RoutedSplit } from "./resolved-route.ts";
 import {
   markSecondary,
   mergeEndpoints,
@@ -65,8 +46,19 @@ import {
   rounded,
   standbyPorts,
 } from "./routed-ports.ts";
+import { type EndpointScope, SplitEndpoints } from "./split-endpoints.ts";
 
 type Withheld = ClusterRouting["withheld"];
+
+/** All that a resolved route depends on about its callers. */
+interface CallerView extends EndpointScope {
+  readonly takesClusterIp: boolean;
+  /** For each split's Service, the part of the callers' place that it prefers. */
+  readonly near: readonly (readonly [service: string | undefined, place: Place])[];
+  /** True if their agent can refuse calls to a ClusterIP. */
+  readonly canRefuse: boolean;
+  readonly withheld: Withheld;
+}
 
 const NO_ROUTES: ReadonlyMap<string, ResolvedRoute> = new Map();
 
@@ -87,14 +79,10 @@ export class RouteModel {
   readonly fleet: readonly EffectiveWorkload[];
   /** The virtual addresses of every service that some workload calls. */
   readonly addresses: ReadonlyMap<string, VirtualAddresses>;
+  readonly endpoints: SplitEndpoints;
   readonly #index: RouteIndex;
-  readonly #isolation: Isolation;
-  readonly #clusterServices: ReadonlyMap<string, ClusterServiceSpec>;
-  readonly #servers = new Map<string, EffectiveWorkload[]>();
-  readonly #specs: ReadonlyMap<string, WorkloadSpec>;
-  /** The guests with local addresses by their host, and the services that any of them serves. */
-  readonly #localGuests = new Map<string, WorkloadSpec[]>();
-  readonly #localServices = new Set<string | undefined>();
+  /** The finest preference of any Service. */
+  readonly #prefers: ReturnType<typeof preferenceOf>;
   readonly #routes = new Map<string, ResolvedRoute>();
   readonly #followed: FollowedRoutes;
   readonly #followedLists = new Map<string, ReadonlyMap<string, ResolvedRoute>>();
@@ -104,24 +92,13 @@ export class RouteModel {
     this.addresses = assignVirtualAddresses(this.fleet.flatMap(({ outbounds }) => outbounds));
     this.#index = new RouteIndex(configuration.routes);
     this.#followed = new FollowedRoutes(configuration.routes);
-    this.#isolation = Isolation.of(configuration, workloads);
-    this.#clusterServices = new Map(
-      configuration.clusterServices?.map((each) => [each.name, each]),
-    );
-    this.#specs = new Map(workloads.map((spec) => [spec.id, spec]));
-    for (const spec of workloads.filter(({ local }) => local !== undefined)) {
-      append(this.#localGuests, siteOf(spec), spec);
-      for (const { service } of spec.rows) this.#localServices.add(service);
-    }
-    for (const each of this.fleet) {
-      for (const service of new Set(each.workload.rows.map((row) => row.service)))
-        append(this.#servers, service, each);
-    }
+    this.endpoints = new SplitEndpoints(configuration, workloads, this.fleet);
+    this.#prefers = finestPreference(configuration.clusterServices ?? []);
   }
 
   /** Returns the workloads that serve a service, whatever their health. */
   serversOf(service: string): readonly EffectiveWorkload[] {
-    return this.#servers.get(service) ?? [];
+    return this.endpoints.serversOf(service);
   }
 
   /** Returns a caller's route to each of its outbounds. */
@@ -138,10 +115,10 @@ export class RouteModel {
     const { workload, labels } = caller;
     if (this.#followed.isEmpty || !isHostedPod(workload)) return NO_ROUTES;
     const audience = this.#followed.audienceOf(callerInbounds(labels, workload.rows));
-    const host = siteOf(workload);
-    const isOld = this.#specs.get(host)?.hasOldAgent === true;
+    const isOld = this.endpoints.hasOldAgent(workload);
+    const place = JSON.stringify(preferredPlace(this.endpoints.placeOf(workload), this.#prefers));
     // It must have all that `#resolved` reads of a caller.
-    const key = `${isOld} ${this.#localGuests.has(host) ? host : ""} ${audience.key}`;
+    const key = `${isOld} ${this.endpoints.siteFor(workload)} ${place} ${audience.key}`;
     const known = this.#followedLists.get(key);
     if (known !== undefined) return known;
     const selected = [...this.#followed.select(audience)];
@@ -191,40 +168,64 @@ export class RouteModel {
     withheld?: Withheld,
   ): ResolvedRoute {
     const { route, split } = selection;
-    const takesClusterIp =
-      route?.clusterIP === true && caller !== undefined && isHostedPod(caller.workload);
-    const host = caller === undefined ? "" : siteOf(caller.workload);
-    const isLocal = split.some(({ tags }) => this.#localServices.has(serviceOf(tags)));
-    const site = isLocal && this.#localGuests.has(host) ? host : "";
-    const key = `${service} ${route && routeName(route)} ${takesClusterIp} ${site} ${withheld}`;
+    const { endpoints } = this;
+    const spec = caller?.workload;
+    const pod = route?.clusterIP === true && spec && isHostedPod(spec) ? spec : undefined;
+    const names = [...new Set(split.map(({ tags }) => serviceOf(tags)))];
+    const view: CallerView = {
+      site: spec ? endpoints.siteFor(spec, names) : "",
+      // Without a caller, the route stands for kube-proxy.
+      usesSlices: route?.clusterIP === true || spec === undefined,
+      takesClusterIp: pod !== undefined,
+      near: names.flatMap((name) => {
+        const prefers = this.#preferenceOf(name, service);
+        return pod && prefers
+          ? [[name, preferredPlace(endpoints.placeOf(pod), prefers)] as const]
+          : [];
+      }),
+      canRefuse: pod !== undefined && !endpoints.hasOldAgent(pod),
+      withheld,
+    };
+    const key = `${service} ${route && routeName(route)} ${JSON.stringify(view)}`;
     const resolved = this.#routes.get(key) ?? {
       route,
-      ...this.#resolve(service, selection, takesClusterIp, site, withheld),
+      ...this.#resolve(service, selection, view),
     };
     this.#routes.set(key, resolved);
     return resolved;
   }
 
+  #preferenceOf(own: string | undefined, dialled: string): ReturnType<typeof preferenceOf> {
+    return preferenceOf(this.endpoints.clusterService(own), this.endpoints.clusterService(dialled));
+  }
+
   #resolve(
     service: string,
     { route, split }: Selection,
-    takesClusterIp: boolean,
-    site: string,
-    withheld: Withheld,
+    view: CallerView,
   ): Omit<ResolvedRoute, "route"> {
+    const { endpoints: found } = this;
+    const { withheld } = view;
     /** The workload behind each endpoint: the healthiest, if several have its address. */
     const owners = new Map<string, Owner>();
+    const near = new Map(view.near);
     const candidates = levelledSplits(split).map((each) => ({
       ...each,
-      groups: this.#groupsOf(each, site, owners),
+      groups: found.groupsOf(each, view, owners),
+      near: near.get(serviceOf(each.tags)) ?? {},
+      hasUnknownSlices: found.clusterService(serviceOf(each.tags))?.unknownSlices !== undefined,
     }));
-    const known = this.#clusterServices.get(service);
+    const known = found.clusterService(service);
+    const valid = candidates.filter(({ port }) => port?.invalid === undefined);
+    const backends = [
+      ...new Set(valid.flatMap(({ tags }) => found.clusterService(serviceOf(tags)) ?? [])),
+    ];
     const isFollowed = route?.followed === true;
     const takeover = isFollowed && !withheld ? followedTakeover(candidates, known) : undefined;
     const plan = isFollowed
       ? planFollowedRoute(candidates, takeover)
       : planRoute(candidates, route);
-    const { splits: planned, families, isMixed, state, failsOver, ambiguousPorts } = plan;
+    const { splits: planned, families, isMixed, state, failsOver } = plan;
     const virtual = this.addresses.get(service) ?? assignVirtualAddresses([service]).get(service);
     const sharesOf = (splits: readonly Omit<(typeof planned)[number], "candidate">[]) =>
       portShares({
@@ -260,7 +261,7 @@ export class RouteModel {
       };
     });
     const splits = candidates.map((candidate, at): RoutedSplit => {
-      const { groups: all, ...declared } = candidate;
+      const { groups: all, near: _near, hasUnknownSlices: _unknown, ...declared } = candidate;
       const groups = planned.flatMap((each) => (each.candidate === candidate ? each.groups : []));
       const earlier = candidates.slice(0, at).flatMap((each) => each.groups);
       return {
@@ -275,10 +276,10 @@ export class RouteModel {
     const possible = failsOver ? sharesOf(candidates.map((each) => ({ ...each, weight: 1 }))) : [];
     const standby = standbyPorts(possible, dialled, owners);
     const ports = markSecondary(dialled, standby, isFollowed ? [] : splits);
-    const excluded = this.#excluded(
+    const excluded = found.excluded(
       isFollowed ? planned.map((each) => each.candidate) : candidates,
       ports,
-      site,
+      view,
     );
     const { refusedPorts, fallbackPorts } = plan;
     const resolved = {
@@ -293,84 +294,37 @@ export class RouteModel {
       standby,
       refusedPorts,
       fallbackPorts,
+      unknownSlices: (route?.clusterIP ? backends : []).flatMap(
+        ({ name, unknownSlices: reason }) => (reason ? { service: name, reason } : []),
+      ),
     };
-    if (!takesClusterIp) return resolved;
-    const taken = isFollowed
-      ? ports
-      : clusterPortShares(ports, clusterTakeover(known, ambiguousPorts));
+    if (!view.takesClusterIp) return resolved;
+    const selected = () => found.groupsOf({ tags: { [SERVICE_TAG]: service } }, view, new Map());
+    const own = isFollowed
+      ? undefined
+      : planClusterIps(candidates, plan, known, view.canRefuse ? selected : undefined);
+    const unplaced = valid.flatMap(({ tags, groups, near: place }) => {
+      const name = serviceOf(tags) ?? "";
+      return isPreferenceKept(groups, place, this.#preferenceOf(name, service)) ? [] : name;
+    });
     const size = limited.reduce((sum, { endpoints }) => sum + 1 + endpoints.length, 0);
     const hasPods = this.serversOf(service).some(({ workload }) => isHostedPod(workload));
-    return { ...resolved, cluster: { service: known, ports: taken, hasPods, size, withheld } };
-  }
-
-  /** Returns a server's rows as the callers on a site reach them. */
-  #servedTo(site: string, spec: WorkloadSpec): readonly ServedRow[] {
-    if (!spec.local || siteOf(spec) === site) return readServed(spec, this.#isolation).rows;
-    const taken = localAddressesOf(this.#localGuests.get(site) ?? []);
-    const { rows } = readServed(spec, this.#isolation, { host: this.#specs.get(siteOf(spec)) });
-    return rows.map((served) => withoutTaken(served, taken));
-  }
-
-  #groupsOf({ tags, port }: LevelledSplit, site: string, owners: Map<string, Owner>) {
-    const groups = new EndpointGroups<string>(port);
-    for (const server of this.serversOf(serviceOf(tags) ?? "")) {
-      const { id } = server.workload;
-      for (const served of this.#servedTo(site, server.workload)) {
-        if (!isInSplit(tags, server, served.row)) continue;
-        const isHealthy = served.addresses.some(({ health }) => health === "healthy");
-        for (const each of served.addresses) {
-          const { published } = each;
-          const container = published && { address: published.address, port: published.port };
-          for (const text of groups.count(id, { ...served, addresses: [each] }, 1)) {
-            if (isHealthy || !owners.has(text))
-              owners.set(text, { workload: id, ...(container && { container }) });
-          }
-        }
-      }
-    }
-    return groups.all;
-  }
-
-  #excluded(
-    splits: readonly LevelledSplit[],
-    ports: readonly RoutedPort[],
-    site: string,
-  ): ExcludedEndpoint[] {
-    const used = new Set(
-      ports.flatMap(({ endpoints }) =>
-        endpoints.map((each) => `${each.workload} ${(each.container ?? each).address}`),
+    const cluster = {
+      service: known,
+      ports: own ? clusterPortShares(ports, own.takeover) : ports,
+      refusedPorts: own?.refusedPorts ?? [],
+      unshared: found.unshared(
+        service,
+        candidates.flatMap(({ groups }) => groups),
       ),
-    );
-    const found = new Map<string, ExcludedEndpoint>();
-    for (const { tags } of splits.filter(({ port }) => port?.invalid === undefined)) {
-      for (const server of this.serversOf(serviceOf(tags) ?? "")) {
-        const { workload } = server;
-        for (const row of workload.rows.filter((each) => isInSplit(tags, server, each))) {
-          for (const address of rowAddresses(workload, row)) {
-            const key = `${workload.id} ${address}`;
-            const reason = this.#stateFor(site, workload, row, address);
-            if (reason !== "healthy" && !used.has(key))
-              found.set(key, { workload: workload.id, address, reason });
-          }
-        }
-      }
-    }
-    return [...found.values()];
+      hinted: [...new Set([known, ...backends])].flatMap((each) =>
+        each?.hasTopologyHints ? each.name : [],
+      ),
+      unplaced: [...new Set(unplaced)],
+      hasPods,
+      size,
+      withheld,
+    };
+    return { ...resolved, cluster };
   }
-
-  #stateFor(site: string, spec: WorkloadSpec, row: RowSpec, address: string): EndpointState {
-    const state = endpointState(spec, row, address, this.#isolation);
-    if (!isHealth(state) || !isLocalAddress(spec, address)) return state;
-    const seen = this.#servedTo(site, spec).find((served) => served.row === row)?.addresses;
-    if (seen?.some((each) => (each.published ?? each).address === address) ?? true) return state;
-    return spec.local?.mayBeRouted ? "address-taken" : "not-published";
-  }
-}
-
-/** True if a row of a workload belongs to the split with these tags. */
-export function isInSplit(tags: Tags, { labels }: EffectiveWorkload, row: RowSpec): boolean {
-  return (
-    row.service === serviceOf(tags) &&
-    selectorMatches(tags, inboundTags(row.service, labels, row.metadata))
-  );
 }

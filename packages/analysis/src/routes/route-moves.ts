@@ -13,12 +13,12 @@ import type { ResolvedRoute } from "./resolved-route.ts";
 import { type DenialScope, type DeniedEndpoints, RouteDenials } from "./route-denials.ts";
 import { RouteModel } from "./route-model.ts";
 import { type Shift, shiftsOf } from "./route-shifts.ts";
+import type { RouteWarning } from "./route-texts.ts";
 import {
   denialWarnings,
   endpointWarnings,
   lostPorts,
   podWarnings,
-  type RouteWarning,
   resetWarnings,
 } from "./route-warnings.ts";
 
@@ -79,8 +79,11 @@ export function routeEffect(
       ({ outbounds }) => outbounds?.length,
     );
   if (!hasCallers) return { moves: [], routeWarnings: [] };
-  const newer = new RouteModel(after, workloads);
-  const calls = listCalls(new RouteModel(before, workloads), newer);
+  // The side without a route needs its Services too, to say what kube-proxy does.
+  const clusterServices = [before, after].flatMap((each) => each.clusterServices ?? []);
+  const modelOf = (side: Configuration) => new RouteModel({ ...side, clusterServices }, workloads);
+  const newer = modelOf(after);
+  const calls = listCalls(modelOf(before), newer);
   const callers = calls.map(({ caller }) => caller);
   const scope = { workloads, model };
   const routesOf = (side: "was" | "now") => new Set(calls.flatMap((call) => call[side] ?? []));

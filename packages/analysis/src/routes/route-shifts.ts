@@ -3,7 +3,7 @@
 import { groupBy } from "@ringwall/basics";
 import { SERVICE_TAG, type Tags } from "@ringwall/routes";
 import type { ResolvedRoute, RoutedPort } from "./resolved-route.ts";
-import { portText } from "./route-warnings.ts";
+import { portText } from "./route-texts.ts";
 
 /** The fraction of a caller's connections that goes to the endpoints with certain tags. */
 export interface RouteShare {

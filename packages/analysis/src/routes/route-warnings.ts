@@ -1,12 +1,12 @@
 /** Says what about a route may surprise its author. */
 
-import { isIpv6 } from "@ringwall/addresses";
-import { essentialServiceMessage, isHostedPod, type WorkloadSpec } from "@ringwall/policy";
+import { isHostedPod, type WorkloadSpec } from "@ringwall/policy";
 import { backendText, routeName, SERVICE_TAG, tagsText } from "@ringwall/routes";
-import type { ResolvedRoute, RoutedPort, RoutedSplit } from "./resolved-route.ts";
+import { clusterWarnings, noShareWarnings, sliceWarnings } from "./cluster-warnings.ts";
+import type { ResolvedRoute, RoutedSplit } from "./resolved-route.ts";
 import type { DeniedEndpoints } from "./route-denials.ts";
+import { listed, portText, type RouteWarning } from "./route-texts.ts";
 
-const NAMES_SHOWN = 3;
 const MAP_PORT = "map it with endpoint.ringwall.io/service-ports";
 
 const PANIC: RouteWarning = {
@@ -18,25 +18,6 @@ const WITHHELD_REASONS = {
   "too-large": "the routes of this namespace have too many endpoints",
 } as const;
 
-export interface RouteWarning {
-  readonly kind:
-    | "empty"
-    | "panicking"
-    | "refusing"
-    | "on-fallback"
-    | "fallback-empty"
-    | "connections-reset"
-    | "denied"
-    | "port-lost"
-    | "port-unserved"
-    | "family-withheld"
-    | "families-mixed"
-    | "caller-unmatched"
-    | "kube-proxy"
-    | "service-setting";
-  readonly message: string;
-}
-
 /** Formats a share as a percentage. A share that is neither all nor nothing never looks like it. */
 export function percentText(share: number): string {
   const percent = share * 100;
@@ -45,23 +26,12 @@ export function percentText(share: number): string {
   return `${percent.toFixed(digits)} %`;
 }
 
-/** Names a dialled port, such as `tcp/80`. */
-export function portText({
-  protocol,
-  servicePort,
-}: Pick<RoutedPort, "protocol" | "servicePort">): string {
-  return `${protocol}/${servicePort}`;
-}
-
 /** Returns the warnings that follow from a route's endpoints alone. */
 export function endpointWarnings(route: ResolvedRoute): RouteWarning[] {
-  if (route.route?.followed) return followedWarnings(route);
-  if (route.state === "empty") {
-    const effect = route.cluster ? "calls stay with kube-proxy" : "calls fail";
-    const empty = { kind: "empty", message: `the route has no endpoint, so ${effect}` } as const;
-    return route.refusedPorts.length > 0 ? failoverWarnings(route) : [empty];
-  }
+  if (route.route?.followed) return [...sliceWarnings(route), ...followedWarnings(route)];
+  if (route.state === "empty") return [...sliceWarnings(route), ...emptyWarnings(route)];
   return [
+    ...sliceWarnings(route),
     ...(route.state === "panicking" ? [PANIC] : []),
     ...failoverWarnings(route),
     ...unservedPorts(route),
@@ -131,6 +101,22 @@ export function podWarnings(
   return [{ kind: "kube-proxy", message }];
 }
 
+function emptyWarnings(route: ResolvedRoute): RouteWarning[] {
+  const { cluster, refusedPorts } = route;
+  const empty = (effect: string): RouteWarning[] => [
+    { kind: "empty", message: `the route has no endpoint, so ${effect}` },
+  ];
+  if (cluster !== undefined && cluster.refusedPorts.length > 0) {
+    const reason = "kube-proxy would send them to endpoints with no share";
+    return empty(`calls to ${listed(cluster.refusedPorts)} are refused; ${reason}`);
+  }
+  const effect = cluster ? "calls stay with kube-proxy" : "calls fail";
+  return [
+    ...(refusedPorts.length > 0 ? failoverWarnings(route) : empty(effect)),
+    ...noShareWarnings(route),
+  ];
+}
+
 /** Says which shares a followed route refuses, and why. */
 function followedWarnings(route: ResolvedRoute): RouteWarning[] {
   const { cluster, splits, ports, isMixed, state } = route;
@@ -185,45 +171,6 @@ function failoverWarnings(route: ResolvedRoute): RouteWarning[] {
   return warnings;
 }
 
-function clusterWarnings({
-  service: name,
-  route,
-  cluster,
-  families,
-}: ResolvedRoute): RouteWarning[] {
-  if (cluster === undefined) return [];
-  const { service, ports } = cluster;
-  const left = (message: string): RouteWarning[] => [{ kind: "kube-proxy", message }];
-  if (service === undefined)
-    return left(`the cluster has no Service ${name}, so clusterIP has no effect`);
-  if (service.essential) return left(essentialServiceMessage(name, service.essential));
-  if (service.addresses.length === 0)
-    return left("the Service is headless, so pods dial its endpoints directly and miss the route");
-  const taken = new Set(ports.map(portText));
-  // A followed route leaves the ports that it does not name to kube-proxy on purpose.
-  const isMeant = (port: string) =>
-    !route?.followed || route.split.some((each) => each.port?.dialled === port);
-  const missing = service.ports.filter((port) => !taken.has(port) && isMeant(port));
-  const withheld = service.addresses.filter(
-    (address) => !families.includes(isIpv6(address) ? 6 : 4),
-  );
-  const overridden = [
-    ...(service.hasSessionAffinity ? ["sessionAffinity"] : []),
-    ...(service.hasLocalTrafficPolicy ? ["internalTrafficPolicy: Local"] : []),
-  ];
-  return [
-    ...[missing, withheld].flatMap((some) =>
-      some.length > 0 ? left(`calls to ${listed(some)} stay with kube-proxy`) : [],
-    ),
-    ...overridden.map(
-      (setting): RouteWarning => ({
-        kind: "service-setting",
-        message: `the route ignores the Service's ${setting}`,
-      }),
-    ),
-  ];
-}
-
 function unservedPorts({ service, splits, ports: all }: ResolvedRoute): RouteWarning[] {
   const ports = all.filter(({ isSecondary }) => !isSecondary);
   return splits.flatMap((split, at) => {
@@ -262,9 +209,4 @@ function familyWarnings(route: ResolvedRoute): RouteWarning[] {
 export function splitName(service: string, { tags }: Pick<RoutedSplit, "tags">): string {
   const { [SERVICE_TAG]: own, ...others } = tags;
   return tagsText(own === service ? others : tags) || "any endpoint";
-}
-
-function listed(names: readonly string[]): string {
-  const more = names.length - NAMES_SHOWN;
-  return `${names.slice(0, NAMES_SHOWN).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
 }

@@ -1,10 +1,10 @@
 /** Turns the shares that a kernel gets into the ports of a `ResolvedRoute`. */
 import { formatEndpoint, type PortShares } from "@ringwall/routes";
 import type { RoutedEndpoint, RoutedPort, RoutedSplit } from "./resolved-route.ts";
-import { portText } from "./route-warnings.ts";
+import { portText } from "./route-texts.ts";
 
 /** The workload behind an endpoint. */
-export type Owner = Pick<RoutedEndpoint, "workload" | "container">;
+export type Owner = Pick<RoutedEndpoint, "workload" | "slice" | "container">;
 
 /** Returns the `possible` endpoints of each port, without the workloads that get its calls now. */
 export function standbyPorts(

@@ -1,6 +1,6 @@
 import type { ClusterServiceSpec, WorkloadSpec } from "@ringwall/policy";
 import type { Place } from "./endpoint-groups.ts";
-import { NOWHERE, type Preference, placeOf, preferredPlace } from "./nearest.ts";
+import { finestPreference, NOWHERE, type Preference, placeOf, preferredPlace } from "./nearest.ts";
 
 /** What has changed for pods' places. */
 export interface PlaceChange {
@@ -15,7 +15,6 @@ export class ClusterView {
   readonly #services = new Map<string, ClusterServiceSpec>();
   #changedServices = new Set<string>();
   #hasNewPreference = false;
-  /** The finest preference of any Service. Callers are told apart only by that part of their place. */
   #finest: Preference;
   readonly #zones = new Map<string, string>();
   /** Takes effect in `takePlaceChange`, so that an endpoint is removed from where it was added. */
@@ -56,10 +55,7 @@ export class ClusterView {
     this.#nextZones.clear();
     const hasNewPreference = this.#hasNewPreference;
     this.#hasNewPreference = false;
-    if (hasNewPreference) {
-      const used = new Set(Array.from(this.#services.values(), ({ prefers }) => prefers));
-      this.#finest = (["node", "zone"] as const).find((each) => used.has(each));
-    }
+    if (hasNewPreference) this.#finest = finestPreference(this.#services.values());
     const matters = hasNewPreference || (nodes.size > 0 && this.#finest !== undefined);
     return matters ? { hasNewPreference, nodes } : undefined;
   }

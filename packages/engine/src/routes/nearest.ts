@@ -22,6 +22,12 @@ export function preferenceOf(
   return own?.prefers ?? dialled?.prefers;
 }
 
+/** Returns the finest preference of some Services. Callers need be told apart only by that part of their place. */
+export function finestPreference(services: Iterable<ClusterServiceSpec>): Preference {
+  const used = new Set(Array.from(services, ({ prefers }) => prefers));
+  return (["node", "zone"] as const).find((each) => used.has(each));
+}
+
 /** Returns the part of a caller's place that a preference depends on. */
 export function preferredPlace(caller: Place, prefers: Preference): Place {
   if (prefers === undefined) return NOWHERE;
@@ -51,6 +57,17 @@ export function nearestGroups<Group extends EndpointGroup>(
     }
     return alike;
   });
+}
+
+/** False if a split cannot follow its preference, because the caller or an endpoint has no known place. */
+export function isPreferenceKept(
+  groups: readonly EndpointGroup[],
+  near: Place,
+  prefers: Preference,
+): boolean {
+  const ready = groups.filter(({ health }) => health === "healthy");
+  if (prefers === undefined || ready.length === 0) return true;
+  return near[prefers] !== undefined && isPlaced(ready, prefers);
 }
 
 function isPlaced(groups: readonly EndpointGroup[], level: keyof Place): boolean {

@@ -17,11 +17,11 @@ export interface RouteBudgets {
   readonly cluster: RouteCost;
 }
 
-/** A producer route is in the policy of every pod, so these keep it far below the limits of a policy. */
+/** A producer route is in every pod's policy. With two addresses a pod, these still fit `LIMITS.followedEndpoints`. */
 export const ROUTE_BUDGETS: RouteBudgets = {
   objects: 100,
   namespace: { shares: 250, endpoints: 5_000 },
-  cluster: { shares: 2_000, endpoints: 50_000 },
+  cluster: { shares: 2_000, endpoints: 40_000 },
 };
 
 /** The ports of one Service that one route object decides. */

@@ -22,6 +22,7 @@ export { findLabelled } from "./netlink/labelled-connections.ts";
 export { canReadNetlink } from "./netlink/requests.ts";
 export * from "./planner/plan-reload.ts";
 export * from "./planner/plan-update.ts";
+export { ADDRESSED_CHAIN, ADDRESSED_NAT_CHAIN, LABEL_BEFORE_NAT } from "./rules/addressed.ts";
 export {
   type AlwaysAccept,
   DNS,
@@ -48,7 +49,6 @@ export {
 } from "./rules/baseline.ts";
 export { toNftComment } from "./rules/comment.ts";
 export {
-  ADDRESSED_CHAIN,
   ADDRESSED_HERE,
   BOUND_TO_INTERFACE,
   connectionRules,
@@ -59,6 +59,7 @@ export {
   OWN_ENDPOINT_LABELS,
   REDIRECTED_HERE,
   REPLY_LABELS,
+  SEEN_BEFORE_NAT,
   SET_ADDRESSED_LABEL,
   SET_EVALUATED_LABEL,
   SET_SENT_LABEL,

@@ -93,6 +93,7 @@ export async function bootAgents(
     alwaysSend,
     agent: parts.agent,
     hasGuests: parts.hasGuests,
+    isNode: parts.isNode,
     exemptCalls: () => findExemptCalls(guests?.enforcer.table),
     names,
     nft: [own.nft],

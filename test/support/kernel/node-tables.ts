@@ -5,7 +5,7 @@ import type { WorkloadPolicy } from "@ringwall/wire";
 import type { TableOptions } from "../../../packages/agent/src/guests/table/compile-table.ts";
 import { compileRuleset } from "../../../packages/agent/src/host-table/compile.ts";
 import { GUEST_FLOW_LAYOUT } from "../../../packages/flow-recorder/src/guests/guest-layout.ts";
-import { INBOUND_LAYOUT_WITH_GUESTS } from "../../../packages/flow-recorder/src/tables/inbound-layout.ts";
+import { INBOUND_LAYOUT_ON_NODE } from "../../../packages/flow-recorder/src/tables/inbound-layout.ts";
 import { outboundTableLayout } from "../../../packages/flow-recorder/src/tables/outbound-layout.ts";
 import { buildTable } from "../../../packages/flow-recorder/src/tables/recording-layout.ts";
 import { type GuestRules, type Machines, NETWORKS } from "./guest-lab.ts";
@@ -44,9 +44,9 @@ export async function loadNode(
   guests: GuestRules,
   ipvs?: TableOptions["ipvs"],
 ): Promise<void> {
-  const flows = [INBOUND_LAYOUT_WITH_GUESTS, outboundTableLayout([], true), GUEST_FLOW_LAYOUT];
+  const flows = [INBOUND_LAYOUT_ON_NODE, outboundTableLayout([], true), GUEST_FLOW_LAYOUT];
   const tables = [
-    compileRuleset(node, { hasGuests: true, logPerSecond: 0 }),
+    compileRuleset(node, { hasGuests: true, isNode: true, logPerSecond: 0 }),
     guestTable(guests, { uplinks: ["eth0"], guestBridges: ["cni0"], ipvs, logPerSecond: 0 }),
     ...flows.map((layout) => buildTable(layout, [], NETWORKS)),
   ];

@@ -14,6 +14,7 @@ import { compileBridgeTable } from "../../../packages/agent/src/quarantine/bridg
 import { GUEST_FLOW_LAYOUT } from "../../../packages/flow-recorder/src/guests/guest-layout.ts";
 import {
   INBOUND_LAYOUT,
+  INBOUND_LAYOUT_ON_NODE,
   INBOUND_LAYOUT_WITH_GUESTS,
 } from "../../../packages/flow-recorder/src/tables/inbound-layout.ts";
 import { outboundTableLayout } from "../../../packages/flow-recorder/src/tables/outbound-layout.ts";
@@ -165,6 +166,10 @@ export const LAYOUTS: readonly Layout[] = [
     dynamic: ["dns_clients4", "10.0.0.1 . 10.0.0.2"],
   },
   {
+    name: "a node",
+    build: (peers) => compileRuleset(ordered(peers), { hasGuests: true, isNode: true }),
+  },
+  {
     name: "guests",
     build: (peers) => guestTable({ routed1: ordered(peers), routed2: "closed" }, ON_IPVS_NODE),
   },
@@ -301,6 +306,10 @@ export const LAYOUTS: readonly Layout[] = [
       const table = buildTable(INBOUND_LAYOUT_WITH_GUESTS, peers, []);
       return optional ? withChain(table, optional) : table;
     },
+  },
+  {
+    name: "inbound flows on a node",
+    build: (peers) => buildTable(INBOUND_LAYOUT_ON_NODE, peers, []),
   },
   {
     name: "outbound flows with guests",

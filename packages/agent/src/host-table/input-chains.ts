@@ -1,7 +1,6 @@
 /** The fixed chains around the inbound rules, for the host's own ports and for published ones. */
 
 import {
-  ADDRESSED_CHAIN,
   ADDRESSED_HERE,
   AFTER_IPVS,
   baselineRules,
@@ -15,7 +14,6 @@ import {
   FAMILIES,
   joinRule,
   L4,
-  LABEL_HANDSHAKE,
   LEFT_TO_GUEST,
   MID_STREAM,
   REDIRECTED_HERE,
@@ -40,6 +38,7 @@ import {
 } from "./denial-rules.ts";
 import { loadGuardRules } from "./load-guard.ts";
 import { MAPPED_INPUT_RULE, mappedCallChains } from "./mapped-calls.ts";
+import { type Labelling, labellingOf } from "./prerouting.ts";
 import { REVERSED_OUTBOUND } from "./reversed-chains.ts";
 import { tierChain } from "./rule-chains.ts";
 import {
@@ -94,6 +93,7 @@ export function inputChains(
   const { alwaysAccept = [], hasGuests, hasContainers = false, logPerSecond } = options;
   const { hasInterfaces } = layout;
   const servesGuests = hasGuests === true && options.ownAddresses !== undefined;
+  const labelling = labellingOf(options);
   const log = logRules("not allowed", logPerSecond);
   const last = modeRule(mode, MODE_COMMENTS, SET_EVALUATED_LABEL);
   const denial = [
@@ -127,6 +127,7 @@ export function inputChains(
       ...(hasContainers
         ? [`${TO_RESOLVER.match} counter accept comment "baseline: resolver"`]
         : []),
+      ...labelling.guards.input,
       redirected,
       `${TO_OWN_CLIENT} jump ${OWN_CLIENT_CHAIN} comment "reversed"`,
       jump(PATHS.input.rules),
@@ -147,10 +148,10 @@ export function inputChains(
     // Tiers match the dialled port themselves, and always-accept ports must precede their denials.
     regularChain(REDIRECTED_CHAIN, dialledAlwaysAccept),
     ownClientChain(options),
-    ...(hasGuests ? deferServiceCalls(input, AFTER_IPVS) : [input]),
-    { ...ADDRESSED_CHAIN, rules: [...ADDRESSED_CHAIN.rules, LABEL_HANDSHAKE] },
+    ...(hasGuests ? deferServiceCalls(input, AFTER_IPVS, labelling.handshake) : [input]),
+    ...labelling.chains,
     regularChain("published", [...EVALUATED_CONNECTION_RULES, ...dialledRules, ...publishedDenial]),
-    ...forwardChains(hasInterfaces, hasContainers),
+    ...forwardChains(hasInterfaces, hasContainers, labelling),
   ];
 }
 
@@ -189,7 +190,11 @@ function ownClientChain({ alwaysSend = DNS }: CompileOptions): Chain {
 }
 
 /** Builds the chains for ports that the host publishes for containers or other machines. */
-function forwardChains(hasInterfaces: boolean, hasContainers: boolean): Chain[] {
+function forwardChains(
+  hasInterfaces: boolean,
+  hasContainers: boolean,
+  { handshake, guards }: Labelling,
+): Chain[] {
   // A chain of its own, so that packets that the host only routes skip it.
   const cut = regularChain(
     "forward_cut",
@@ -203,6 +208,8 @@ function forwardChains(hasInterfaces: boolean, hasContainers: boolean): Chain[] 
     ),
   );
   const rules = [
+    ...handshake,
+    ...guards.published,
     `ct status dnat ct state established jump ${cut.name} comment "translated"`,
     `ct direction original ${ADDRESSED_HERE} jump published comment "published"`,
   ];

@@ -1,6 +1,7 @@
 import {
   ADDRESSED_CHAIN,
   ADDRESSED_HERE,
+  ADDRESSED_NAT_CHAIN,
   AFTER_IPVS,
   baseChain,
   type Chain,
@@ -214,5 +215,20 @@ const withContainers: RecordingLayout = extendLayout(
   }),
 );
 
+/** On a Kubernetes node, an established packet that is only routed meets one rule of this table. */
+const ON_NODE: RecordingLayout = {
+  ...extendLayout(
+    WITH_GUESTS,
+    WITH_GUESTS.chains.flatMap((chain) => {
+      if (chain === ADDRESSED_CHAIN) return ADDRESSED_NAT_CHAIN;
+      if (chain.name !== "forward") return chain;
+      const published = regularChain("published", chain.rules);
+      return [published, { ...chain, rules: [`${ADDRESSED_HERE} goto ${published.name}`] }];
+    }),
+  ),
+  retiredChains: [ADDRESSED_CHAIN.name],
+};
+
 export const INBOUND_LAYOUT: RecordingLayout = { ...PLAIN, withContainers };
 export const INBOUND_LAYOUT_WITH_GUESTS: RecordingLayout = { ...WITH_GUESTS, withContainers };
+export const INBOUND_LAYOUT_ON_NODE: RecordingLayout = { ...ON_NODE, withContainers };

@@ -1,7 +1,11 @@
 import type { LiveTable } from "@ringwall/nftables";
 import { FIRST_EPHEMERAL_PORT, L4, readConnections, readFlows } from "@ringwall/nftables";
 import type { OpenFlow } from "../journal/flow-journal.ts";
-import { INBOUND_LAYOUT, INBOUND_LAYOUT_WITH_GUESTS } from "./inbound-layout.ts";
+import {
+  INBOUND_LAYOUT,
+  INBOUND_LAYOUT_ON_NODE,
+  INBOUND_LAYOUT_WITH_GUESTS,
+} from "./inbound-layout.ts";
 import { balancedUdpPorts, listeningPorts } from "./listening-ports.ts";
 import {
   type FlowKey,
@@ -16,7 +20,8 @@ import { createSourceAggregator } from "./source-aggregation.ts";
 /** Creates and reads the kernel's table of inbound flows, and lists open connections. */
 export class KernelFlowTable extends RecordingTable {
   constructor(options: KernelFlowTableOptions) {
-    super(options, options.hasGuests ? INBOUND_LAYOUT_WITH_GUESTS : INBOUND_LAYOUT);
+    const withGuests = options.isNode ? INBOUND_LAYOUT_ON_NODE : INBOUND_LAYOUT_WITH_GUESTS;
+    super(options, options.hasGuests ? withGuests : INBOUND_LAYOUT);
   }
 
   /**

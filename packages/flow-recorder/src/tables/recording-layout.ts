@@ -76,6 +76,8 @@ export interface RecordingLayout {
   readonly optional?: Chain;
   /** Released layouts whose sets this one declares unchanged, with their numbers of rules and base chains. */
   readonly upgradesFrom?: readonly { hash: string; rules: number; hooks: number }[];
+  /** The chains that all those layouts have, and that an upgrade deletes. Default: none. */
+  readonly retiredChains?: readonly string[];
   /** The layout to upgrade to once the agent learns names, which only single addresses can have. */
   readonly withNames?: RecordingLayout;
   /** The layout to upgrade to once the agent follows a container engine. */

@@ -55,6 +55,8 @@ export interface KernelFlowTableOptions {
   readonly readProc?: ReadProc;
   /** True if the agent enforces guests. Calls that IPVS forwards are then not the host's flows. */
   readonly hasGuests?: boolean;
+  /** True on a Kubernetes node, where NAT is in use anyway. Counts only with `hasGuests`. */
+  readonly isNode?: boolean;
   /**
    * While the agent follows a container engine, returns a test for the calls that the host's rules do not
    * decide. Those are not the host's flows.
@@ -209,7 +211,8 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
     const table = isUpgrade
       ? await this.#withOptionalRules(this.#model(before))
       : this.#model(before);
-    const rewrite = () => driver.load(table, planRewrite(withLostCounts(table, before)));
+    const retired = isUpgrade ? this.#layout.retiredChains : [];
+    const rewrite = () => driver.load(table, planRewrite(withLostCounts(table, before), retired));
     // Giving up costs the recorded flows, so nft must refuse twice.
     if (!(await rewrite()).ok && !(await rewrite()).ok) return false;
     if (!isUpgrade) return driver.adopt(table, before);

@@ -8,6 +8,8 @@ export interface KernelOption {
   readonly name: string;
   /** Matches a line of a script that needs it. */
   readonly line: RegExp;
+  /** Matches a line that nft does not always quote when the kernel refuses it. */
+  readonly unquoted?: RegExp;
   /** The contents of a chain that only this option decides. */
   readonly probe: string;
   readonly casualty: Casualty;
@@ -20,7 +22,7 @@ export interface KernelOption {
 }
 
 export const FIB_OPTION = "CONFIG_NFT_FIB_INET";
-const REVERSE_PATH = /fib saddr \. iif oif missing/;
+const REVERSE_PATH = /fib saddr \. iif oif (missing|exists)/;
 
 /** The statement that hands a call to other NAT rules: `handOver` in the agent's own-endpoints.ts. */
 const HAND_OVER = /(?:\w+ dport set (\d+) )?(ip6?) daddr set (\S+) .*accept/;
@@ -81,6 +83,8 @@ export const KERNEL_OPTIONS: readonly KernelOption[] = [
   {
     name: "CONFIG_NFT_NAT",
     line: /type nat hook| daddr set |\b[ds]nat ip6? to|\bmasquerade comment/,
+    // Older kernels blame the chain's name for its type.
+    unquoted: /type nat hook/,
     probe: "type nat hook output priority 0",
     casualty: "routes",
     replace: (line) =>

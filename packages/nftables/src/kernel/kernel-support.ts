@@ -42,7 +42,8 @@ export class KernelSupport {
       if (answer === undefined || (!answer.ok && this.#missing !== known)) continue;
       if (answer.ok || !UNKNOWN_TO_KERNEL.test(answer.errorText)) return answer;
       for (const option of KERNEL_OPTIONS)
-        if (option.line.test(answer.errorText)) await this.#probe(option);
+        if (option.line.test(answer.errorText) || option.unquoted?.test(script))
+          await this.#probe(option);
       const fatal = this.#missing.find(({ casualty }) => casualty === "firewall");
       if (fatal)
         return { ok: false, errorText: `the kernel lacks ${fatal.name}\n${answer.errorText}` };

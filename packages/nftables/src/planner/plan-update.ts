@@ -42,11 +42,15 @@ export function planFullLoad(table: Table, script = fullScript(table)): TableUpd
   return { scope: "table", transactions: [script], elements, size };
 }
 
-/** Like `planFullLoad`, but deletes no chain or set, so dynamic sets keep their elements. */
-export function planRewrite(table: Table): TableUpdate {
+/** Like `planFullLoad`, but deletes only the chains in `retired`, so dynamic sets keep their elements. */
+export function planRewrite(table: Table, retired: readonly string[] = []): TableUpdate {
   const { name, addressSets } = table;
-  const flush = addressSets.map((set) => `flush set ${name} ${set.name}`);
-  return planFullLoad(table, toScript([`flush table ${name}`, ...flush]) + tableScript(table));
+  const commands = [
+    `flush table ${name}`,
+    ...addressSets.map((set) => `flush set ${name} ${set.name}`),
+    ...retired.map((chain) => `delete chain ${name} ${chain}`),
+  ];
+  return planFullLoad(table, toScript(commands) + tableScript(table));
 }
 
 /**

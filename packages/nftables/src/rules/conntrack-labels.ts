@@ -18,6 +18,7 @@
  * - `ownPicked`: a route picked an endpoint on this host for the connection.
  * - `ownMapped`: a guest opened that connection, and dialled another port than the endpoint's.
  * - `ownUntranslated`: a guest opened that connection, and no other program's rule translated it.
+ * - `seenBeforeNat`: a table has decided whether the connection gets `addressed` (see addressed.ts).
  */
 const LABELS = {
   evaluated: 127,
@@ -40,6 +41,7 @@ const LABELS = {
   ownPicked: 110,
   ownMapped: 109,
   ownUntranslated: 108,
+  seenBeforeNat: 107,
 } as const;
 
 /** A conntrack label, as an nft match and as the statement that sets it. */
@@ -110,14 +112,8 @@ export const SET_ADDRESSED_LABEL: string = label(LABELS.addressed).set;
  */
 export const REDIRECTED_HERE = `ct status dnat ct direction original ${ADDRESSED_HERE}`;
 
-/** Labels connections addressed to this host. Runs right after conntrack and before any NAT. */
-export const ADDRESSED_CHAIN = {
-  name: "addressed",
-  hook: "type filter hook prerouting priority -199; policy accept;",
-  rules: [
-    `ct state new fib daddr type local ${SET_ADDRESSED_LABEL} comment "addressed to this host"`,
-  ],
-} as const;
+/** The label of a connection whose destination a table has checked before NAT. */
+export const SEEN_BEFORE_NAT = label(LABELS.seenBeforeNat);
 
 /** Matches a connection that this table evaluated when it began. */
 export const WAS_EVALUATED = label(LABELS.evaluated).match;

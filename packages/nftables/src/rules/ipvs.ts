@@ -18,11 +18,21 @@ export const AFTER_IPVS = 103;
 /** Matches, on the output hook, a packet that arrived for a local address and now goes to a backend. */
 export const FORWARDED_BY_IPVS = `ct direction original ${ADDRESSED_HERE} fib saddr type != local`;
 
-/** Returns chains that replace `input`, and apply its rules to calls to Services only at `priority`. */
-export function deferServiceCalls(input: Chain, priority: number): Chain[] {
+/**
+ * Returns chains that replace `input`, and apply its rules to calls to Services only at `priority`. The rules
+ * in `first` see every packet at once.
+ */
+export function deferServiceCalls(
+  input: Chain,
+  priority: number,
+  first: readonly string[] = [],
+): Chain[] {
   const target = "service_calls";
   return [
-    { ...input, rules: [`${TO_SERVICE.match} accept comment "to a Service"`, ...input.rules] },
+    {
+      ...input,
+      rules: [...first, `${TO_SERVICE.match} accept comment "to a Service"`, ...input.rules],
+    },
     { name: target, hook: "", rules: input.rules },
     {
       name: "after_ipvs",

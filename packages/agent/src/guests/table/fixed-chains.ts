@@ -13,6 +13,7 @@ import {
   GUEST_LABELS,
   HOST_TRAFFIC,
   inexpressible,
+  LABEL_BEFORE_NAT,
   LABEL_HANDSHAKE,
   regularChain,
   TO_GUEST,
@@ -76,7 +77,7 @@ const MODE_NAMES = new Map<EnforcementMode, string>([
   [EnforcementMode.VISIBILITY, "visibility"],
 ]);
 
-/** The base chain that has rules only in an enforcing table. */
+/** The base chain whose rules have comments only in an enforcing table. Every release tells them apart by that. */
 export const SOURCES_CHAIN = "sources";
 
 /** Returns the name of the chain that handles a denied packet. Throws for an unknown mode. */
@@ -142,7 +143,10 @@ export function fixedChains(
     ...(perimeter.ipvs ? [guestChain("services", serviceRules(perimeter.ipvs.ownAddresses))] : []),
     guestChain("to_host", dispatchRules("outbound", bridges, tunnelRules(sources, "to_host"), [])),
     guestChain("from_host", fromHostRules(perimeter)),
-    guestChain(SOURCES_CHAIN, perimeter.isEnforcing ? sourceRules(perimeter, bindings) : []),
+    guestChain(SOURCES_CHAIN, [
+      LABEL_BEFORE_NAT,
+      ...(perimeter.isEnforcing ? sourceRules(perimeter, bindings) : []),
+    ]),
   ];
 }
 
@@ -287,11 +291,16 @@ function fromHostRules(perimeter: Perimeter): string[] {
  * the kinds of interface that guests have. The second part stops a guest that sends from a foreign
  * address to escape its outbound rules, even before it is bound. Uplinks and shared bridges carry
  * other machines' traffic, whose routes may be asymmetric.
+ *
+ * The first rule accepts only what the others would. It asks the routing table, because a set of
+ * interfaces and addresses would lag behind a route that moves.
  */
 function sourceRules(perimeter: Perimeter, bindings: Bindings): string[] {
   const check = (why: string) => (match: string) => `${match} goto reverse_path comment "${why}"`;
   const hasExempt = [...bindings.values()].some(({ mayUseAnySource }) => mayUseAnySource);
+  const isUnmarked = hasExempt ? `meta mark != ${ANY_SOURCE_MARK} ` : "";
   return [
+    `${isUnmarked}ip saddr != 0.0.0.0 fib saddr . iif oif exists accept comment "route back"`,
     'iif "lo" accept comment "loopback"',
     `meta mark ${TO_HOST_MARK} meta mark set 0 goto link_local comment "unlisted address"`,
     ...(hasExempt

@@ -5,7 +5,7 @@ import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { GATEWAY_GROUP, GATEWAY_KINDS, readGatewayPath } from "./gateway-paths.ts";
+import { CUSTOM_KINDS, discover, KINDS, readGatewayPath } from "./api-paths.ts";
 import { PodTokens } from "./pod-tokens.ts";
 import { testKeys } from "./test-keys.ts";
 
@@ -43,22 +43,6 @@ export interface Kubeconfig {
   readonly clusters: readonly object[];
   readonly users: readonly object[];
 }
-
-/** The kind at each path. */
-const KINDS: Readonly<Record<string, string>> = {
-  "/api/v1/pods": "Pod",
-  "/api/v1/services": "Service",
-  "/apis/discovery.k8s.io/v1/endpointslices": "EndpointSlice",
-  "/api/v1/nodes": "Node",
-  "/api/v1/namespaces": "Namespace",
-  "/apis/networking.k8s.io/v1/networkpolicies": "NetworkPolicy",
-  "/apis/policy.networking.k8s.io/v1alpha2/clusternetworkpolicies": "ClusterNetworkPolicy",
-  "/apis/policy.networking.k8s.io/v1alpha1/adminnetworkpolicies": "AdminNetworkPolicy",
-  "/apis/policy.networking.k8s.io/v1alpha1/baselineadminnetworkpolicies":
-    "BaselineAdminNetworkPolicy",
-};
-
-const CUSTOM_KINDS = ["ClusterNetworkPolicy", "AdminNetworkPolicy", "BaselineAdminNetworkPolicy"];
 
 const MAX_CONTINUATIONS = 256;
 
@@ -155,7 +139,7 @@ export class ClusterServer {
     } else if (this.failing.has(kind)) {
       send(response, 500, { kind: "Status", code: 500, message: "on purpose" });
     } else if (discovery !== null) {
-      send(response, 200, this.#discover(discovery[1]));
+      send(response, 200, discover(this, discovery[1]));
     } else if (this.absent.has(kind) || this.otherVersions.has(kind) || isUnserved) {
       send(response, 404, { kind: "Status", code: 404, reason: "NotFound" });
     } else if (gateway?.status !== undefined) {
@@ -286,34 +270,6 @@ export class ClusterServer {
   /** Compacts the history. A watch from an earlier resource version then fails with 410 Expired. */
   compact(): void {
     this.#oldest = this.#version;
-  }
-
-  /** Returns the list of API groups, or the resources of one `group/version`. */
-  #discover(asked: string | undefined): object {
-    const policies = Object.entries(KINDS)
-      .filter(([, kind]) => CUSTOM_KINDS.includes(kind) && !this.absent.has(kind))
-      .map(([path, kind]) => {
-        const [group = "", version, name] = path.split("/").slice(2);
-        return { kind, name, group, version: this.otherVersions.get(kind) ?? version };
-      });
-    const routes = Object.entries(GATEWAY_KINDS).flatMap(([name, kind]) =>
-      (this.gatewayVersions.get(kind) ?? []).map((version) => {
-        return { kind, name, group: GATEWAY_GROUP, version };
-      }),
-    );
-    const served = [...policies, ...routes];
-    if (asked !== undefined) {
-      const resources = served.filter(({ group, version }) => `${group}/${version}` === asked);
-      return { kind: "APIResourceList", groupVersion: asked, resources };
-    }
-    const groups = [...new Set(served.map(({ group }) => group))].map((name) => {
-      const own = served.filter(({ group }) => group === name).map(({ version }) => version);
-      const versions = [...new Set(own)].map((version) => {
-        return { groupVersion: `${name}/${version}`, version };
-      });
-      return { name, versions };
-    });
-    return { kind: "APIGroupList", groups };
   }
 
   #pod(namespace: string, name: string): Stored | undefined {

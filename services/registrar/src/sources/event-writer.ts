@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import { type Cluster, type ObjectEvent, statusOf } from "./cluster.ts";
+import type { Log } from "./model-feed.ts";
 import { pause } from "./pause.ts";
-import type { Log } from "./policy-feed.ts";
 
 /** At most one Event is written in this time. */
 const WRITE_INTERVAL_MS = 200;

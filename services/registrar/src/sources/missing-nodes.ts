@@ -2,7 +2,7 @@ import { type Api, BusError } from "@ringwall/bus";
 import { type ClusterNode, NODE_LABEL } from "@ringwall/kubernetes";
 import { partitionOf } from "@ringwall/streams";
 import { hasJoinedNode } from "./cluster-identity.ts";
-import type { Log } from "./policy-feed.ts";
+import type { Log } from "./model-feed.ts";
 import { readRegistered } from "./registered-workloads.ts";
 
 interface MissingNodesDeps {

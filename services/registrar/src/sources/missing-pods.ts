@@ -5,8 +5,8 @@ import { isLivePod } from "@ringwall/kubernetes";
 import type { ReportWorkloadRequest } from "@ringwall/wire";
 import { type Cluster, describeFailure, statusOf } from "./cluster.ts";
 import type { ClusterIdentity } from "./cluster-identity.ts";
+import type { Log } from "./model-feed.ts";
 import { pause } from "./pause.ts";
-import type { Log } from "./policy-feed.ts";
 import {
   type Registered,
   type RegisteredWorkloads,

@@ -3,8 +3,6 @@ import { PolicyModel } from "@ringwall/kubernetes/policies";
 import type { Kind } from "./cluster.ts";
 import { type Log, ModelFeed } from "./model-feed.ts";
 
-export type { Log };
-
 const OPTIONAL_KINDS: readonly Kind[] = [
   "ClusterNetworkPolicy",
   "AdminNetworkPolicy",

@@ -7,20 +7,16 @@ import type { Budgets, KubernetesModel } from "@ringwall/kubernetes";
 import { type PolicyEdit, type TranslatedEdit, translateEdit } from "@ringwall/kubernetes/edits";
 import type { ClusterTranslation, PolicyModel } from "@ringwall/kubernetes/policies";
 import type { ServiceSource } from "@ringwall/kubernetes/routes";
-import {
-  hasDomainRules,
-  type RulesetSpec,
-  type StoredRuleset,
-  storedRuleset,
-} from "@ringwall/policy";
 import type { Names } from "@ringwall/streams";
 import { type ReportWorkloadRequest, ServicePagesSchema } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";
 import type { EditTranslator } from "./edit-requests.ts";
 import { EventWriter } from "./event-writer.ts";
+import type { Log } from "./model-feed.ts";
 import { pause } from "./pause.ts";
+import { listedNamespaces, PolicyEncoder } from "./policy-encoder.ts";
 import { policyEvents } from "./policy-events.ts";
-import { type Log, PolicyFeed } from "./policy-feed.ts";
+import { PolicyFeed } from "./policy-feed.ts";
 import { type PolicyState, PolicyStore, policyIndex } from "./policy-store.ts";
 import type { RegistryWriter } from "./registry-writer.ts";
 import { outdatedRoutes, type RouteState, RouteSync } from "./route-sync.ts";
@@ -41,9 +37,6 @@ const POD_WAIT_MS = 10_000;
 /** These limits keep the index within one frame of a watch. */
 const RULESETS_MAX = 15_000;
 const SERVICE_ADDRESSES_LISTED = 200;
-const NAMESPACE_BYTES = 48 * 1024;
-const PROBLEMS_LISTED = 50;
-const PROBLEM_CHARACTERS = 300;
 
 const UPDATING = "the registrar is updating them together with the pods";
 
@@ -87,8 +80,7 @@ export class PolicySync {
   readonly #routes: RouteSync | undefined;
   /** The pods that wait for their turn: a report, or undefined for a removal. */
   readonly #queue = new Map<string, ReportWorkloadRequest | undefined>();
-  readonly #encoded = new WeakMap<RulesetSpec, StoredRuleset>();
-  #loggedProblems: ReadonlySet<string> = new Set();
+  readonly #encoder: PolicyEncoder;
   #store: PolicyStore | undefined;
   /** Monotonic time since which reports have been waiting for policies that cannot be read. */
   #waitingSinceMs: number | undefined;
@@ -104,6 +96,7 @@ export class PolicySync {
     this.#pods = pods;
     this.#signal = signal;
     this.#feed = new PolicyFeed(deps.log, deps.budgets);
+    this.#encoder = new PolicyEncoder(deps.log);
     this.#events = new EventWriter(deps.log);
     this.#routes = deps.gatewayRoutes ? new RouteSync(deps, () => this.wake(), signal) : undefined;
   }
@@ -312,7 +305,7 @@ export class PolicySync {
       await this.#write(store, { index, rulesets: pages }, routes);
       return this.#release(this.#take(() => true));
     }
-    const state = this.#encode(translation);
+    const state = this.#encoder.encode(translation);
     const selectorless = objects.selectorlessServices().slice(0, SERVICE_ADDRESSES_LISTED);
     state.index.selectorlessServices = Object.fromEntries(selectorless);
     const { writer } = this.#pods;
@@ -357,43 +350,6 @@ export class PolicySync {
       else this.#pods.writer.report(report);
     }
   }
-
-  #encode({ rulesets: specs, policies, problems }: ClusterTranslation): PolicyState {
-    const rulesets = specs.map((spec) => {
-      const stored = this.#encoded.get(spec) ?? storedRuleset(spec);
-      this.#encoded.set(spec, stored);
-      return stored;
-    });
-    const shortened = problems.map(({ object, message }) => ({
-      object,
-      message: [...message].slice(0, PROBLEM_CHARACTERS).join(""),
-    }));
-    for (const { object, message } of shortened) {
-      if (this.#loggedProblems.has(`${object} ${message}`)) continue;
-      this.#deps.log("warn", "a network policy was not translated exactly", {
-        object,
-        detail: message,
-      });
-    }
-    this.#loggedProblems = new Set(shortened.map(({ object, message }) => `${object} ${message}`));
-    const index = policyIndex({
-      rulesets: rulesets.map(({ digest }) => digest),
-      policies,
-      problems: shortened.slice(0, PROBLEMS_LISTED),
-      problemCount: problems.length,
-      ...(specs.some(hasDomainRules) && { hasDomainRules: true }),
-    });
-    return { index, rulesets };
-  }
-}
-
-/** Returns the namespaces that fit into the index, where each has two bytes of framing. */
-function listedNamespaces({ namespaces }: ClusterTranslation): string[] {
-  let bytes = 0;
-  return namespaces.filter(({ length }) => {
-    bytes += length + 2;
-    return bytes <= NAMESPACE_BYTES;
-  });
 }
 
 /** Keeps the last rulesets listed, so that they can be inspected and need not be stored again. */

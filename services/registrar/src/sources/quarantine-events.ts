@@ -7,8 +7,8 @@ import type { Names } from "@ringwall/streams";
 import { type QuarantineNotice, QuarantineNoticeSchema, readMessage } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";
 import { EventWriter, type WantedEvent } from "./event-writer.ts";
+import type { Log } from "./model-feed.ts";
 import { pause } from "./pause.ts";
-import type { Log } from "./policy-feed.ts";
 
 const POLL_INTERVAL_MS = 2_000;
 

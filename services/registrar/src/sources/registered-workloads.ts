@@ -5,8 +5,8 @@ import type { Names } from "@ringwall/streams";
 import { NodeRole, type ReportWorkloadRequest, type WorkloadRecord } from "@ringwall/wire";
 import { isPod } from "../guests/guest-rules.ts";
 import type { LocalRegistry } from "../registry/local-registry.ts";
+import type { Log } from "./model-feed.ts";
 import { pause } from "./pause.ts";
-import type { Log } from "./policy-feed.ts";
 
 const RETRY_MS = 1_000;
 const POLL_INTERVAL_MS = 20;

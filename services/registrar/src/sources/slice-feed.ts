@@ -1,7 +1,7 @@
 import type { KubernetesModel } from "@ringwall/kubernetes";
 import type { Cluster } from "./cluster.ts";
 import { followCluster } from "./cluster-feed.ts";
-import type { Log } from "./policy-feed.ts";
+import type { Log } from "./model-feed.ts";
 
 const FORBIDDEN = 403;
 

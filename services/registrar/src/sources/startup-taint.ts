@@ -3,7 +3,7 @@ import type { Api } from "@ringwall/bus";
 import type { ClusterNode } from "@ringwall/kubernetes";
 import { NODE_ATTRIBUTE, Presence } from "@ringwall/wire";
 import { type Cluster, describeFailure, statusOf } from "./cluster.ts";
-import type { Log } from "./policy-feed.ts";
+import type { Log } from "./model-feed.ts";
 import { type Registered, readRegistered } from "./registered-workloads.ts";
 
 /** Maximum concurrent patches. */

@@ -55,6 +55,7 @@ export {
 export { BatchAssembler, type CompleteBatch } from "./rendered/batch-assembler.ts";
 export { type BatchContent, encodeBatch } from "./rendered/render-batches.ts";
 export { UnchangedLog } from "./rendered/unchanged.ts";
+export { encodeTickets, inputsOnPage, MarkedTickets } from "./status/guest-mark.ts";
 export { parseStatusKey, STATUS_FORMAT } from "./status/status-key.ts";
 export {
   type AgentLink,
@@ -74,7 +75,7 @@ export {
 } from "./versions/checkpoints.ts";
 export { CLAIM_LIMIT, predatesAcceptance } from "./versions/claim-limit.ts";
 export { encodeConfigCheckpoint } from "./versions/config-checkpoint.ts";
-export { MAX_TOMBSTONES, TOMBSTONE_TTL_MS } from "./versions/head-table.ts";
+export { type LoggedHead, MAX_TOMBSTONES, TOMBSTONE_TTL_MS } from "./versions/head-table.ts";
 export { PartitionLog, type RecordPosition, type VersionChange } from "./versions/partition-log.ts";
 export { type AppliedVersionRecord, VersionLog } from "./versions/version-log.ts";
 export { VersionReader } from "./versions/version-reader.ts";

@@ -77,6 +77,7 @@ export function names(prefix: string = DEFAULT_PREFIX) {
     status: (gateway: string, page: number) => `${bucket("STATUS")}.${gateway}.${page}`,
     guestStatus: (gateway: string, position: number) =>
       `${bucket("STATUS")}.${gateway}.g${position}`,
+    markStatus: (gateway: string, page: number) => `${bucket("STATUS")}.${gateway}.m${page}`,
     statusAll: `${bucket("STATUS")}.>`,
     internal: (operation: string, partition?: number) =>
       `${prefix}.internal.${operation}${partition === undefined ? "" : `.${partition}`}`,

@@ -49,6 +49,7 @@ class Gateway implements ServiceReducer {
   readonly #context: GatewayContext;
   readonly #logs: Logs;
   readonly #sessions: Sessions;
+  readonly #others: OtherGateways;
   readonly #index: StatusIndex;
   readonly #events: VersionEvents;
   readonly #hellos: HelloListener;
@@ -74,6 +75,7 @@ class Gateway implements ServiceReducer {
       registered: (workload) => changes.onRegistryChange(workload),
       readdressed: () => sessions.guests.reviewAddresses(),
       registryLost: () => changes.onRegistryLost(),
+      headsLost: () => pages.marks.endTickets(),
       recorded: (record, taken) => changes.onVersionRecord(record, taken),
     });
     const content = new PolicyCaches(context, logs, {
@@ -83,12 +85,14 @@ class Gateway implements ServiceReducer {
     const heads = createHeadLookup(logs, content.bodies);
     const pages: StatusWriter = new StatusWriter({
       context,
+      logs,
       heads,
       guest: (workload) => sessions.guests.listed.get(workload),
       changed: (workload) => {
         index.touch(workload);
         gauges.recount(workload);
       },
+      acked: (guest) => index.noteAck(guest),
     });
     const events = new VersionEvents(context, content);
     const watch = new GatewayFailureDetector(instance);
@@ -101,6 +105,10 @@ class Gateway implements ServiceReducer {
       },
       onListing: (guest) => sessions.guests.reevaluate(guest),
       onRow: (workload) => index.touch(workload),
+      onAck: (guest, epoch, version) => {
+        index.noteAck(guest);
+        events.addMarked(guest, epoch, version);
+      },
       onSilence: (host) => index.touchWithGuests(host),
       onOwnLogPage: (position) => pages.guestLog.noteStored(position),
       lost: () => pages.rewrite(),
@@ -119,7 +127,7 @@ class Gateway implements ServiceReducer {
     const confirmer = new ReportConfirmer({ context, logs, states, index, ...sessions });
     const gauges = new Gauges({ context, logs, content, index, ...sessions });
     const { oldReaders } = pages;
-    const changes = new LogChanges({ context, logs, index, events, ...sessions });
+    const changes = new LogChanges({ context, logs, others, index, events, ...sessions });
     const authorizer = new AgentAuthorizer(context, logs.registry);
     const inbox = new AgentInbox({ context, logs, authorizer, others, events, ...sessions });
     const unanswered = new UnansweredHellos();
@@ -130,6 +138,7 @@ class Gateway implements ServiceReducer {
     this.#context = context;
     this.#logs = logs;
     this.#sessions = sessions;
+    this.#others = others;
     this.#index = index;
     this.#events = events;
     this.#hellos = new HelloListener({ context, logs, authorizer, inbox, ...peers });
@@ -160,8 +169,13 @@ class Gateway implements ServiceReducer {
     this.#events.send();
     const { loading, held } = this.#logs;
     // Serve operations only once the logs are fully read, or the answers would miss versions.
-    if (loading === "") this.#operations.open();
-    else this.#index.invalidate();
+    if (loading === "") {
+      this.#others.marks.resume();
+      this.#operations.open();
+    } else {
+      this.#others.marks.suspend();
+      this.#index.invalidate();
+    }
     outbox.setReadiness(loading || (held && `held: ${held}`));
     return outbox.takeEffects();
   }

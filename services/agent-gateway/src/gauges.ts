@@ -63,8 +63,12 @@ export class Gauges {
     }
     outbox.gauge("ringwall_guests_not_enforced", this.#notEnforced.size);
     outbox.gauge("ringwall_guests_with_source_drops", this.#withDrops.size);
+    // A guest with a ticket stays in the tally as synced.
+    const { behind } = this.#deps.marks;
+    const moved: Readonly<Record<string, number>> = { synced: -behind, pending: behind };
     for (const [state, value] of STATES) {
-      outbox.gauge("ringwall_guests", this.#guestStates.count(value), { state });
+      const guests = this.#guestStates.count(value) + (moved[state] ?? 0);
+      outbox.gauge("ringwall_guests", guests, { state });
       outbox.gauge("ringwall_agents", counts.get(value) ?? 0, { state });
     }
     const { objects, bodies, deltas, sets } = content;

@@ -13,8 +13,8 @@ const HOSTS = 10;
 const KIB = 1024;
 /** The journal is synced once. */
 const FSYNCS_PER_PUSH = 1;
-/** Four new pages of guests, the deletion of up to five old ones, and a refresh of the hosts. */
-const STATUS_RECORDS = 10;
+/** A page of marks, one with the guests that came or left, and a refresh of the hosts. */
+const STATUS_RECORDS = 3;
 
 const COMMIT = { BLOBS: 1, CONFIG: 1 };
 const REPORT = { REGISTRY: 1 };

@@ -1,8 +1,8 @@
 /**
- * The form of STATUS that this build reads. Instances announce it in their leases and beacons. One
- * that does not takes a guest for offline unless the guest's row is rewritten every ten seconds.
+ * The form of STATUS that this build reads. Instances announce it in their leases and beacons.
+ * Format 2 added the guest log, and format 3 the marks with which hosts acknowledge for their guests.
  */
-export const STATUS_FORMAT = 2;
+export const STATUS_FORMAT = 3;
 
 /** Parses the subject of a STATUS page. `logPosition` is 0 unless it is a page of a guest log. */
 export function parseStatusKey(subject: string): { gateway: string; logPosition: number } {

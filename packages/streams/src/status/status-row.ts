@@ -3,6 +3,7 @@ import {
   decodeReason,
   EnforcementMode,
   failsToEnforce,
+  type GuestMark,
   leavesPolicyIncomplete,
   notEnforcingCause,
   StatusReason,
@@ -33,6 +34,8 @@ export interface AgentLink {
   /** Monotonic time at which the gateway last wrote about the session. */
   writtenMs: number;
   guestFlowsUntilS: number;
+  /** The mark that the gateway wrote last. */
+  mark: GuestMark | undefined;
 }
 
 /** The frequently needed fields of a workload's row in STATUS. */
@@ -43,11 +46,16 @@ export interface StatusRow {
   /** The host of a guest; empty for any other workload. */
   readonly host: string;
   readonly parked: readonly string[];
+  /** As stored. With a `ticket` it is PENDING, and only a reader of VERSIONS can tell more. */
   readonly state: AgentState;
   readonly reason: StatusReason;
   /** Empty if synced. */
   readonly detail: string;
+  readonly epoch: bigint;
+  /** As stored. With a `ticket`, the host's mark may cover a later version. */
   readonly ackedVersion: number;
+  /** The number under which a guest's host acknowledges for it; 0 if it does not. */
+  readonly ticket: number;
   /** False if a guest's own host does not enforce it. */
   readonly isEnforceable: boolean;
   /** Like `isEnforceable`, and also false if the agent reports that a part of the policy failed. */
@@ -83,7 +91,9 @@ export function toStatusRow(
     state: status.state,
     reason,
     detail: status.state === AgentState.SYNCED ? "" : status.detail,
+    epoch: status.epoch,
     ackedVersion: Number(status.ackedVersion),
+    ticket: status.ticket,
     isEnforceable,
     isWhollyInForce: isEnforceable && !status.problems.some(leavesPolicyIncomplete),
     isNotEnforcing: notEnforcingCause(status.facts) !== undefined,

@@ -1,5 +1,5 @@
 import type { StepClock, StoredRecord } from "@ringwall/actor";
-import type { StatusPage, WorkloadStatus } from "@ringwall/wire";
+import type { GuestMark, StatusPage, WorkloadStatus } from "@ringwall/wire";
 import { readStatusPage } from "../records.ts";
 import { storedAtMs } from "../stored-at.ts";
 import { parseStatusKey } from "./status-key.ts";
@@ -25,6 +25,8 @@ export interface StatusChange {
   readonly page: StatusPage | undefined;
   /** The previous row of each workload whose row may have changed. */
   readonly former: ReadonlyMap<string, StatusRow | undefined>;
+  /** The sessions that got a mark. */
+  readonly marked: readonly Readonly<AgentLink>[];
 }
 
 type FormerRows = Map<string, StatusRow | undefined>;
@@ -72,8 +74,10 @@ export class StatusView {
     this.#dropPage(subject, former);
     const isObsolete = logPosition > 0 && logPosition < (this.#logStarts.get(gateway) ?? 0);
     const page = payload.length === 0 || isObsolete ? undefined : readStatusPage(stored);
-    if (page !== undefined) this.#addPage(stored, page, former);
-    return { page, former };
+    if (page === undefined) return { page, former, marked: [] };
+    this.#addPage(stored, page, former);
+    const marks = [...page.workloads.flatMap(({ guestMark }) => guestMark ?? []), ...page.marks];
+    return { page, former, marked: marks.flatMap((mark) => this.#setMark(gateway, mark) ?? []) };
   }
 
   /** Forgets everything, after STATUS was recreated or rolled back. */
@@ -125,6 +129,13 @@ export class StatusView {
     this.#trimLog(page.gateway, Number(read.logStart), former);
   }
 
+  /** Returns the mark's session, or undefined if that has no row. */
+  #setMark(gateway: string, mark: GuestMark): AgentLink | undefined {
+    const link = this.#linksByKey.get(linkKey(gateway, mark.host, mark.hostSession));
+    if (link !== undefined) link.mark = mark;
+    return link;
+  }
+
   /** Delete markers expire, so a reader that was disconnected may have missed them. */
   #trimLog(gateway: string, start: number, former: FormerRows): void {
     if (start <= (this.#logStarts.get(gateway) ?? 0)) return;
@@ -167,13 +178,14 @@ export class StatusView {
   /** Returns the session of a row, updated with what the row says about it. */
   #holdLink(status: WorkloadStatus, page: StoredStatusPage, pageUnixMs: bigint): AgentLink {
     const workload = status.host || status.workload;
-    const key = `${page.gateway} ${workload} ${status.hostSession || status.session}`;
+    const key = linkKey(page.gateway, workload, status.hostSession || status.session);
     const link = this.#linksByKey.get(key) ?? {
       workload,
       seenUnixMs: 0,
       seenMs: 0,
       writtenMs: 0,
       guestFlowsUntilS: 0,
+      mark: undefined,
     };
     const use = this.#links.get(link) ?? { key, rows: 0 };
     use.rows += 1;
@@ -194,6 +206,10 @@ export class StatusView {
     this.#links.delete(link);
     this.#linksByKey.delete(use.key);
   }
+}
+
+function linkKey(gateway: string, workload: string, session: bigint): string {
+  return `${gateway} ${workload} ${session}`;
 }
 
 function isInLog(page: StoredStatusPage, gateway: string): boolean {

@@ -8,14 +8,14 @@ const BODY = "a".repeat(64);
 function storeAndLoad(table: HeadTable, nowUnixMs: number): HeadTable {
   const loaded = new HeadTable();
   for (const [id, head] of table.toEntries())
-    loaded.set(id, decodeHead(encodeHead(id, head)), nowUnixMs);
+    loaded.set(id, decodeHead(encodeHead(id, head)), nowUnixMs, 1);
   return loaded;
 }
 
 it("forgets a tombstone after seven days, also if it was stored in between", () => {
   const table = new HeadTable();
-  table.set("live", { version: 9, digest: BODY }, 1);
-  table.set("gone", { version: 4, digest: "" }, 1);
+  table.set("live", { version: 9, digest: BODY }, 1, 1);
+  table.set("gone", { version: 4, digest: "" }, 1, 1);
   const loaded = storeAndLoad(table, TOMBSTONE_TTL_MS);
   expect(loaded.prune(TOMBSTONE_TTL_MS + 1)).toEqual([]);
   expect(loaded.prune(TOMBSTONE_TTL_MS + 2)).toEqual(["gone"]);
@@ -25,11 +25,11 @@ it("forgets a tombstone after seven days, also if it was stored in between", () 
 
 it("forgets the earliest removals beyond the limit, and no workload that has returned", () => {
   const table = new HeadTable();
-  table.set("old", { version: 1, digest: BODY }, 1);
+  table.set("old", { version: 1, digest: BODY }, 1, 1);
   for (let at = 0; at <= MAX_TOMBSTONES; at += 1)
-    table.set(`pod-${at}`, { version: 2, digest: "" }, 1);
-  table.set("pod-0", { version: 3, digest: BODY }, 1);
-  table.set("old", { version: 1, digest: "" }, 1);
+    table.set(`pod-${at}`, { version: 2, digest: "" }, 1, 1);
+  table.set("pod-0", { version: 3, digest: BODY }, 1, 1);
+  table.set("old", { version: 1, digest: "" }, 1, 1);
   expect(storeAndLoad(table, 1).prune(1)).toEqual(["pod-1"]);
 });
 
@@ -47,12 +47,12 @@ it("covers every version that a workload ever had with its head or the floor", (
       for (const { id, action, thenMs } of steps) {
         const head = table.heads.get(id);
         if (action === "store") table = storeAndLoad(table, nowMs);
-        if (action === "remove" && head?.digest) table.set(id, { ...head, digest: "" }, nowMs);
+        if (action === "remove" && head?.digest) table.set(id, { ...head, digest: "" }, nowMs, 1);
         if (action === "advance") {
           const version = (head?.version ?? table.floor) + 1;
           expect(version).toBeGreaterThan(highest.get(id) ?? 0);
           highest.set(id, version);
-          table.set(id, { version, digest: BODY }, nowMs);
+          table.set(id, { version, digest: BODY }, nowMs, 1);
         }
         nowMs += thenMs;
         table.prune(nowMs);

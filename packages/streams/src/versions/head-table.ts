@@ -12,18 +12,24 @@ export const MAX_TOMBSTONES = 1_000;
  */
 const FLOOR_ID = "*";
 
+/** A head, and its place in VERSIONS. */
+export interface LoggedHead extends HeadState {
+  /** Sequence of the record that set it. For a head from a checkpoint, the last one that this covers. */
+  readonly sequence: number;
+}
+
 /**
  * The heads of one partition: those of the live workloads, and a bounded number of tombstones. Each
  * reader forgets tombstones by itself. Readers need not agree, because for each of them a removed
  * workload either has a tombstone or had no version above the floor.
  */
 export class HeadTable {
-  readonly #heads = new Map<string, HeadState>();
+  readonly #heads = new Map<string, LoggedHead>();
   /** When each workload with a tombstone was removed, oldest first. */
   readonly #removedUnixMs = new Map<string, number>();
   #floor = 0;
 
-  get heads(): ReadonlyMap<string, HeadState> {
+  get heads(): ReadonlyMap<string, LoggedHead> {
     return this.#heads;
   }
 
@@ -33,13 +39,13 @@ export class HeadTable {
   }
 
   /** Sets a head. A tombstone without a time of its own dates from `nowUnixMs`. */
-  set(workload: string, head: HeadState, nowUnixMs: number): void {
+  set(workload: string, head: HeadState, nowUnixMs: number, sequence: number): void {
     const { version, digest, removedUnixMs = nowUnixMs } = head;
     if (workload === FLOOR_ID) {
       this.#floor = Math.max(this.#floor, version);
       return;
     }
-    this.#heads.set(workload, { version, digest });
+    this.#heads.set(workload, { version, digest, sequence });
     this.#removedUnixMs.delete(workload);
     if (digest === "") this.#removedUnixMs.set(workload, removedUnixMs);
   }
@@ -66,7 +72,9 @@ export class HeadTable {
 
   /** Returns the entries from which `set` rebuilds this table. */
   toEntries(): [string, HeadState][] {
-    const entries = [...this.#heads].filter(([, { digest }]) => digest !== "");
+    const entries: [string, HeadState][] = [...this.#heads].filter(
+      ([, { digest }]) => digest !== "",
+    );
     if (this.#floor > 0) entries.unshift([FLOOR_ID, { version: this.#floor, digest: "" }]);
     for (const [workload, removedUnixMs] of this.#removedUnixMs) {
       const version = this.#heads.get(workload)?.version ?? 0;

@@ -8,7 +8,7 @@ import {
   type VersionRecord,
 } from "@ringwall/wire";
 import type { PartitionSnapshot } from "./checkpoints.ts";
-import { HeadTable } from "./head-table.ts";
+import { HeadTable, type LoggedHead } from "./head-table.ts";
 import { type Advance, decodeHead, type HeadState } from "./version-records.ts";
 
 /** The sequence of a record and the time it was stored. */
@@ -33,7 +33,7 @@ export interface VersionChange {
 export class PartitionLog {
   readonly #table = new HeadTable();
   /** The heads of the live and the recently removed workloads. */
-  readonly heads: ReadonlyMap<string, HeadState> = this.#table.heads;
+  readonly heads: ReadonlyMap<string, LoggedHead> = this.#table.heads;
   /** Maps each workload whose newest body the renderer refused to the reason. */
   readonly refused = new Map<string, string>();
   #epoch = 0n;
@@ -108,8 +108,9 @@ export class PartitionLog {
     this.#reached = snapshot.inputs;
     this.#rendered = snapshot.rendered;
     this.#table.clear();
-    const { heads, timeUnixMs } = snapshot;
-    for (const [workload, head] of heads) this.#table.set(workload, head, timeUnixMs);
+    const { heads, timeUnixMs, coveredSequence } = snapshot;
+    for (const [workload, head] of heads)
+      this.#table.set(workload, head, timeUnixMs, coveredSequence);
     this.#table.prune(timeUnixMs);
   }
 
@@ -143,12 +144,12 @@ export class PartitionLog {
       const toDigest = toHex(step.toDigest);
       for (const { workload, fromVersion: from, toVersion: to } of step.advances) {
         const toVersion = Number(to);
-        this.#setHead(workload, { version: toVersion, digest: toDigest }, timeUnixMs);
+        this.#setHead(workload, { version: toVersion, digest: toDigest }, timeUnixMs, sequence);
         advances.push({ workload, fromVersion: Number(from), toVersion, fromDigest, toDigest });
       }
     }
     for (const { workload, version } of batch.tombstones) {
-      this.#setHead(workload, { version: Number(version), digest: "" }, timeUnixMs);
+      this.#setHead(workload, { version: Number(version), digest: "" }, timeUnixMs, sequence);
     }
     for (const { workload, reason } of batch.refused) this.refused.set(workload, reason);
     for (const workload of batch.accepted) this.refused.delete(workload);
@@ -161,8 +162,8 @@ export class PartitionLog {
     return { advances, touched: [...touched, ...batch.accepted], forgotten, all: false };
   }
 
-  #setHead(workload: string, head: HeadState, timeUnixMs: number): void {
-    this.#table.set(workload, head, timeUnixMs);
+  #setHead(workload: string, head: HeadState, timeUnixMs: number, sequence: number): void {
+    this.#table.set(workload, head, timeUnixMs, sequence);
     if (this.refused.size > 0) this.refused.delete(workload);
   }
 
@@ -179,7 +180,8 @@ export class PartitionLog {
       this.#rendered = undefined;
       this.#suspicion = undefined;
     }
-    for (const head of begin.heads) this.#table.set(head.workload, decodeHead(head), timeUnixMs);
+    for (const head of begin.heads)
+      this.#table.set(head.workload, decodeHead(head), timeUnixMs, sequence);
     this.#inputs = begin.inputs;
     this.#reached = begin.inputs;
     this.#isEpochOpen = begin.more;

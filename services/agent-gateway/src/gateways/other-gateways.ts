@@ -15,6 +15,7 @@ import type { GatewayContext } from "../context.ts";
 import { ListingIndex } from "../guests/listing-index.ts";
 import { DEAD_INTERVALS, PURGE_MARKER_TTL } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
+import { MarkReader } from "./mark-reader.ts";
 
 const NO_DIGESTS: readonly string[] = [];
 
@@ -38,6 +39,8 @@ interface OtherGatewaysEvents {
   readonly onPage: (gateway: string, listed: readonly StatusUpdate[]) => void;
   /** Called when a workload's row may have changed. */
   readonly onRow: (workload: string) => void;
+  /** Called when a mark has shown that a guest has acknowledged a version. */
+  readonly onAck: (guest: string, epoch: bigint, version: number) => void;
   /** Called when a host's agent has fallen silent or is back, which affects its guests too. */
   readonly onSilence: (host: string) => void;
   /** Called for each page of a guest log under this gateway's own name. */
@@ -53,13 +56,14 @@ interface OtherGatewaysEvents {
 /** A workload's status on a newly read page, with its previous entry. */
 export interface StatusUpdate {
   readonly status: WorkloadStatus;
-  readonly former: StatusRow | undefined;
+  readonly former: Pick<StatusRow, "state" | "ackedVersion"> | undefined;
 }
 
 /** The workloads that the other gateways list in STATUS, and whether their agents are alive. */
 export class OtherGateways {
   /** The foreign guests that the other gateways' hosts list. */
   readonly listings = new ListingIndex();
+  readonly marks: MarkReader;
   readonly #context: GatewayContext;
   readonly #logs: Logs;
   readonly #events: OtherGatewaysEvents;
@@ -72,6 +76,7 @@ export class OtherGateways {
     this.#context = context;
     this.#logs = logs;
     this.#events = events;
+    this.marks = new MarkReader(logs, this.#view, events.onAck);
   }
 
   /** Starts following STATUS. */
@@ -124,20 +129,21 @@ export class OtherGateways {
     this.#view.add(record, this.#context.moment());
     const change = this.#view.applyNext();
     if (change === undefined) return;
-    const { page, former } = change;
+    const { page, former, marked } = change;
+    const listed = (page?.workloads ?? []).map((status) => {
+      const row = former.get(status.workload);
+      return { status, former: row && this.marks.resolve(status.workload, row) };
+    });
     for (const workload of former.keys()) {
+      this.marks.onRow(workload);
       const row = this.get(workload);
       if (row !== undefined) this.#checkSilence(row.link);
       const listings = row?.hasForeignGuests ? this.status(workload)?.foreignGuests : undefined;
       this.#setListings(workload, listings ?? []);
       this.#events.onRow(workload);
     }
-    if (page === undefined) return;
-    const listed = page.workloads.map((status) => ({
-      status,
-      former: former.get(status.workload),
-    }));
-    this.#events.onPage(page.gateway, listed);
+    for (const link of marked) this.marks.onMark(link);
+    if (page !== undefined) this.#events.onPage(page.gateway, listed);
   }
 
   #checkSilence(link: AgentLink): void {
@@ -193,7 +199,9 @@ export class OtherGateways {
     if (status === undefined) return undefined;
     // An agent can report a time that rounds up beyond the range of the field.
     const flowsUntilUnixS = BigInt(Math.min(flowsUntilS(row), Number.MAX_SAFE_INTEGER));
-    return { ...status, seenUnixMs: BigInt(link.seenUnixMs), flowsUntilUnixS };
+    const { guestMark: _, ...stored } = status;
+    const seenUnixMs = BigInt(link.seenUnixMs);
+    return { ...stored, ...this.marks.expand(workload, row), seenUnixMs, flowsUntilUnixS };
   }
 
   /** Purges dead gateways' pages. Each rollout would otherwise leave a copy of the fleet in memory. */

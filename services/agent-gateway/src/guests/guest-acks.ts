@@ -13,9 +13,12 @@ import {
 import type { GatewayContext } from "../context.ts";
 import { DROPS_PER_GUEST, GAPS_PER_GUEST } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
+import { type ChangeTraces, UNACKNOWLEDGED } from "../session/change-traces.ts";
 import { sharedConditions } from "../session/decision.ts";
 import type { DownSender } from "../session/down-sender.ts";
 import type { Reconciler } from "../session/reconciler.ts";
+import type { Guest } from "../session/session.ts";
+import type { MarkWriter } from "../status/mark-writer.ts";
 import type { VersionEvents } from "../watch/version-events.ts";
 import type { GuestListings } from "./guest-listings.ts";
 import type { HostedGuests, PushInFlight, SentHead } from "./hosted-guests.ts";
@@ -32,6 +35,8 @@ interface GuestAcksDeps {
   readonly downs: DownSender;
   readonly reconciler: Reconciler;
   readonly events: VersionEvents;
+  readonly marks: MarkWriter;
+  readonly traces: ChangeTraces;
 }
 
 /**
@@ -57,18 +62,25 @@ export class GuestAcks {
     const flight = hosted.inFlight;
     if (flight?.seq !== Number(ack.seq)) return;
     hosted.inFlight = undefined;
+    const isApplied = ack.exceptions.length === 0 && !ack.stepsRejected;
+    this.#deps.traces.endGuestPush(flight.span, isApplied ? undefined : UNACKNOWLEDGED);
     const exceptions = new Map(ack.exceptions.map((each) => [each.workload, each]));
     for (const sent of flight.heads) {
       const exception = exceptions.get(sent.guest.agent.workload);
       exceptions.delete(sent.guest.agent.workload);
       if (sent.isStep && ack.stepsRejected) {
-        this.#settle(hosted, sent, ackOf(sent, AckStatus.OUT_OF_STEP, STEPS_REJECTED_DETAIL));
+        this.#settle(
+          hosted,
+          flight,
+          sent,
+          ackOf(sent, AckStatus.OUT_OF_STEP, STEPS_REJECTED_DETAIL),
+        );
         continue;
       }
       const isRefused = exception?.ack?.status === AckStatus.REFUSED;
       const failure = isRefused ? AckStatus.REFUSED : AckStatus.OUT_OF_STEP;
       const status = exception === undefined ? AckStatus.APPLIED : failure;
-      this.#settle(hosted, sent, ackOf(sent, status, exception?.ack?.detail ?? ""));
+      this.#settle(hosted, flight, sent, ackOf(sent, status, exception?.ack?.detail ?? ""));
     }
     if (exceptions.size > 0) {
       this.#deps.context.outbox.count("ringwall_foreign_guests_total", undefined, exceptions.size);
@@ -91,6 +103,7 @@ export class GuestAcks {
     if (inFlight !== undefined && Number.isFinite(inFlight.seq) && inFlight.sentMs < overdueMs) {
       this.#abandon(hosted, inFlight);
     }
+    this.#deps.marks.of(link).endOverdueTickets(nowMs);
     this.#markDoubtful(hosted);
   }
 
@@ -115,24 +128,28 @@ export class GuestAcks {
     }
   }
 
-  #settle(hosted: HostedGuests, { guest, body, record }: SentHead, ack: PolicyAck): void {
-    const { context, reconciler, events } = this.#deps;
-    reconciler.recordOutcome(guest, guest.sync.handleAck(ack, context.moment()));
+  #settle(hosted: HostedGuests, { builtAt }: PushInFlight, sent: SentHead, ack: PolicyAck): void {
+    const { context, reconciler, events, marks } = this.#deps;
+    const { guest, body, record } = sent;
+    const moment = context.moment();
+    reconciler.recordOutcome(guest, guest.sync.handleAck(ack, moment));
+    events.acked(guest.agent.workload, ack);
     if (ack.status === AckStatus.APPLIED) {
       hosted.setHeld(guest, body);
       guest.placement.delivered = record;
       guest.placement.instance = record.instance;
-    } else if (ack.status === AckStatus.OUT_OF_STEP) {
-      hosted.setHeld(guest, undefined);
+      if (marks.of(hosted.link).noteApplied(guest, builtAt, moment.monotonicMs)) return;
+    } else {
+      if (ack.status === AckStatus.OUT_OF_STEP) hosted.setHeld(guest, undefined);
+      guest.status.touch();
     }
-    guest.status.touch();
-    events.acked(guest.agent.workload, ack);
     hosted.dirty.add(guest);
   }
 
   /** Gives up on a push whose outcome is unknown. The next push repeats it without assumptions. */
-  #abandon(hosted: HostedGuests, { heads, gone }: PushInFlight): void {
-    const { context, reconciler } = this.#deps;
+  #abandon(hosted: HostedGuests, { heads, gone, span }: PushInFlight): void {
+    const { context, reconciler, traces } = this.#deps;
+    traces.endGuestPush(span, UNACKNOWLEDGED);
     hosted.inFlight = undefined;
     hosted.networks = undefined;
     hosted.addresses = undefined;
@@ -141,6 +158,7 @@ export class GuestAcks {
       reconciler.recordOutcome(guest, guest.sync.handleTimeout(context.moment()));
       hosted.setHeld(guest, undefined);
       guest.placement.delivered = undefined;
+      guest.status.endTicket();
       hosted.dirty.add(guest);
     }
     for (const guest of gone) {
@@ -168,7 +186,7 @@ export class GuestAcks {
     hosted.gaps = gaps;
     for (const id of [...before.keys(), ...gaps.keys()]) {
       const guest = members.get(id);
-      if (guest && !isSameGuestGaps(before.get(id), gaps.get(id))) hosted.dirty.add(guest);
+      if (guest && !isSameGuestGaps(before.get(id), gaps.get(id))) reviewCoverage(hosted, guest);
     }
   }
 
@@ -198,11 +216,17 @@ export class GuestAcks {
         : members.keys();
     for (const id of changed) {
       const guest = members.get(id);
-      if (guest !== undefined) hosted.dirty.add(guest);
+      if (guest !== undefined) reviewCoverage(hosted, guest);
     }
     hosted.unbound = unbound;
     hosted.problem = problem;
   }
+}
+
+/** Ends the guest's ticket at once, so that no mark covers it before it has been evaluated. */
+function reviewCoverage(hosted: HostedGuests, guest: Guest): void {
+  guest.status.endTicket();
+  hosted.dirty.add(guest);
 }
 
 /** Builds a guest's acknowledgement from what was pushed, so that a host cannot name other versions. */

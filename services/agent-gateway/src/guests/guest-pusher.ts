@@ -4,10 +4,12 @@ import type { PolicyCaches } from "../content/policy-caches.ts";
 import type { GatewayContext } from "../context.ts";
 import { GUEST_PUSH_BYTES, GUESTS_PER_PUSH, MESSAGE_BYTES } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
+import type { ChangeTraces } from "../session/change-traces.ts";
 import { ChunkedSender } from "../session/chunked-sender.ts";
 import type { DownSender } from "../session/down-sender.ts";
 import type { DuePush, Reconciler } from "../session/reconciler.ts";
 import type { Guest } from "../session/session.ts";
+import type { MarkWriter } from "../status/mark-writer.ts";
 import { takeForeignClosing } from "./foreign-closing.ts";
 import type { Gatherer } from "./gatherer.ts";
 import { coverageOf } from "./guest-coverage.ts";
@@ -26,6 +28,8 @@ interface GuestPusherDeps {
   readonly reconciler: Reconciler;
   readonly gatherer: Gatherer;
   readonly listings: GuestListings;
+  readonly marks: MarkWriter;
+  readonly traces: ChangeTraces;
 }
 
 /**
@@ -50,6 +54,7 @@ export class GuestPusher {
     for (const guest of hosted.dirty) {
       if (this.#hasAdvanced(hosted, guest)) {
         guest.status.setState(AgentState.PENDING, "");
+        hosted.loading.delete(guest);
         hosted.advanced.add(guest);
       } else {
         this.#evaluate(hosted, guest);
@@ -71,11 +76,12 @@ export class GuestPusher {
     this.#send(hosted);
   }
 
-  /** True if a synced member has a new head whose body is loaded. */
+  /** True if a member lacks nothing but a new head, whose body is loaded. */
   #hasAdvanced(hosted: HostedGuests, guest: Guest): boolean {
-    const { logs, content } = this.#deps;
+    const { logs, content, marks } = this.#deps;
     const { agent, status, sync } = guest;
-    if (!status.enforcesLatestPolicy || hosted.members.get(agent.workload) !== guest) return false;
+    const wasSynced = status.enforcesLatestPolicy || marks.of(hosted.link).isBehind(guest);
+    if (!wasSynced || hosted.members.get(agent.workload) !== guest) return false;
     const digest = logs.partition(agent.partition).heads.get(agent.workload)?.digest ?? "";
     return digest !== "" && digest !== sync.sent.digest && content.bodies.get(digest) !== undefined;
   }
@@ -113,7 +119,8 @@ export class GuestPusher {
 
   /** Returns undefined while the body that the guest has claimed is being loaded. */
   #prepare(hosted: HostedGuests, guest: Guest, { head, body, as }: DuePush): ReadyHead | undefined {
-    const { logs, reconciler } = this.#deps;
+    const { logs, reconciler, marks } = this.#deps;
+    marks.of(hosted.link).noteMode(guest, body.policy.mode);
     const record = logs.registry.guests.get(guest.agent.workload);
     const { claimed } = guest.placement;
     if (claimed !== "") {
@@ -140,7 +147,7 @@ export class GuestPusher {
   }
 
   #send(hosted: HostedGuests): void {
-    const { context, logs, content } = this.#deps;
+    const { context, logs, content, traces } = this.#deps;
     const networks = logs.registry.guests.networksOf(hosted.link.agent.workload);
     const hasNewNetworks = networks !== hosted.networks;
     const closing = takeForeignClosing(hosted, logs, content.bodies);
@@ -166,7 +173,12 @@ export class GuestPusher {
       ...closing,
       ...(fleetAddresses && { fleetAddresses }),
     });
-    hosted.inFlight = { seq: Number.POSITIVE_INFINITY, sentMs: 0, heads, gone };
+    const span = traces.beginGuestPush(
+      hosted.link.agent.workload,
+      heads.map(({ push }) => push),
+    );
+    const builtAt = logs.records.last;
+    hosted.inFlight = { seq: Number.POSITIVE_INFINITY, sentMs: 0, heads, gone, builtAt, span };
     context.outbox.count("ringwall_guest_pushes_total");
     context.outbox.count("ringwall_guest_push_bytes_total", undefined, bytes.length);
     this.#transmit(hosted, hosted.inFlight, bytes);
@@ -197,7 +209,7 @@ export class GuestPusher {
   #transmit(hosted: HostedGuests, flight: PushInFlight, bytes: Uint8Array): void {
     const { context, downs } = this.#deps;
     const { link } = hosted;
-    const trace = flight.heads.find(({ push }) => push.trace !== undefined)?.push.trace;
+    const trace = flight.span?.trace;
     const sent = () => {
       flight.seq = link.sync.seq;
       flight.sentMs = context.moment().monotonicMs;

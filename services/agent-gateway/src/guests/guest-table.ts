@@ -107,6 +107,7 @@ export class GuestTable {
     const { registry } = this.#deps.logs;
     const guest = this.#members.get(workload);
     if (guest !== undefined) {
+      guest.status.endTicket();
       if (!registry.isGuestOf(workload, guest.link.agent.workload)) {
         guest.placement.hasLeft = !registry.has(workload);
         this.#unassign(guest);

@@ -1,3 +1,4 @@
+import type { RecordPosition } from "@ringwall/streams";
 import type { GuestClaims, GuestGap, SourceDrops } from "@ringwall/wire";
 import { addCount } from "../add-count.ts";
 import type { BodyCache } from "../content/body-cache.ts";
@@ -6,6 +7,7 @@ import type { AddressList } from "../logs/fleet-addresses.ts";
 import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Guest, Session } from "../session/session.ts";
 import type { PendingPush, PolicyVersion } from "../session/sync-state.ts";
+import type { GuestPushSpan } from "../session/trace-state.ts";
 import { GuestNumbers } from "./guest-numbers.ts";
 import { HeldObjects } from "./held-objects.ts";
 
@@ -35,6 +37,10 @@ export interface PushInFlight {
   sentMs: number;
   readonly heads: readonly SentHead[];
   readonly gone: readonly Guest[];
+  /** The last record of VERSIONS that was read when the push was built. `heads` were the heads there. */
+  readonly builtAt: RecordPosition;
+  /** Undefined if the push is not traced. */
+  readonly span: GuestPushSpan | undefined;
 }
 
 /** The guests of one session, and the state of their delivery. */

@@ -21,6 +21,7 @@ import { ClusterProgress } from "./cluster-progress.ts";
 import { FleetAddresses } from "./fleet-addresses.ts";
 import { HoldStatusPoller } from "./hold-status-poller.ts";
 import { Partition } from "./partition.ts";
+import { ReadRecords } from "./read-records.ts";
 import { RegistryHistory } from "./registry-history.ts";
 import { WorkloadKeyIndex } from "./workload-key-index.ts";
 
@@ -37,6 +38,8 @@ interface LogEvents {
   readonly readdressed: () => void;
   /** Called when REGISTRY was recreated or rolled back. */
   readonly registryLost: () => void;
+  /** Called when any head may have changed without `recorded`. */
+  readonly headsLost: () => void;
   /** Called after a VERSIONS record has been applied. */
   readonly recorded: (record: StoredRecord, taken: AppliedVersionRecord<Partition>) => void;
 }
@@ -48,6 +51,7 @@ interface LogEvents {
 export class Logs {
   readonly registry = new WorkloadKeyIndex();
   readonly cluster: ClusterProgress;
+  readonly records = new ReadRecords();
   readonly addresses: FleetAddresses;
   readonly #follower: RegistryFollower;
   readonly #history: RegistryHistory;
@@ -314,7 +318,9 @@ export class Logs {
     record: StoredRecord,
     taken: AppliedVersionRecord<Partition> | undefined,
   ): void {
+    this.records.add(record, taken !== undefined);
     if (taken === undefined) {
+      this.#events.headsLost();
       this.#context.outbox.count("ringwall_malformed_records_total", { log: "versions" });
       return;
     }
@@ -360,6 +366,8 @@ export class Logs {
     );
     this.#unread.add("VERSIONS");
     for (const partition of this.partitions) partition.reset();
+    this.records.clear();
+    this.#events.headsLost();
   }
 
   /**

@@ -1,9 +1,18 @@
-import { type Outbox, SPAN_LINKS_LIMIT, type SpanEffect, type StepClock } from "@ringwall/actor";
+import {
+  childTrace,
+  type Outbox,
+  SPAN_LINKS_LIMIT,
+  type SpanEffect,
+  type StepClock,
+} from "@ringwall/actor";
 import type { Member } from "./session.ts";
 import type { PendingPush } from "./sync-state.ts";
-import type { ChangeTrace, DueChange } from "./trace-state.ts";
+import type { ChangeTrace, DueChange, GuestPushSpan } from "./trace-state.ts";
 
 const NO_TRACES: readonly string[] = [];
+
+/** Why the span of a push has failed. */
+export const UNACKNOWLEDGED = "not acknowledged";
 
 /**
  * Emits spans and latency metrics for changes, from the VERSIONS record to each acknowledgement.
@@ -66,10 +75,33 @@ export class ChangeTraces {
   dropped(member: Member, pushes: readonly PendingPush[]): void {
     for (const push of pushes) {
       if (push.due !== undefined) {
-        this.#span(member, push, "not acknowledged");
+        this.#span(member, push, UNACKNOWLEDGED);
         this.#close(push.due.change);
       }
     }
+  }
+
+  /** Starts the one span of a push for guests. Returns undefined if none of its changes is traced. */
+  beginGuestPush(host: string, pushes: readonly PendingPush[]): GuestPushSpan | undefined {
+    const change = pushes.find(({ due }) => due?.change.trace !== undefined)?.due?.change;
+    if (change?.trace === undefined) return undefined;
+    const others = new Set(
+      pushes.flatMap(({ due }) => [due?.change.trace ?? [], due?.links ?? []].flat()),
+    );
+    others.delete(change.trace);
+    const links = [...others].slice(0, SPAN_LINKS_LIMIT);
+    const trace = childTrace(change.trace, this.#moment().random);
+    return { change, links, trace, host, guests: pushes.length };
+  }
+
+  /** Emits the span of a push for guests. `failed` is set unless all of them have applied it. */
+  endGuestPush(span: GuestPushSpan | undefined, failed?: string): void {
+    const parent = span?.change.trace;
+    if (span === undefined || parent === undefined) return;
+    const { change, links, trace, host, guests } = span;
+    const attributes = { "ringwall.workload": host, "ringwall.workloads": guests };
+    const outcome = failed === undefined ? {} : { failed };
+    this.#add(change, { name: "push", trace, parent, links, attributes, ...outcome });
   }
 
   /** Emits the span of one push, from the VERSIONS record to the acknowledgement. */

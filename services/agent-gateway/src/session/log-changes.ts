@@ -1,7 +1,8 @@
 import { childTrace, type StoredRecord } from "@ringwall/actor";
-import { type AppliedVersionRecord, HEADER } from "@ringwall/streams";
+import { type Advance, type AppliedVersionRecord, HEADER } from "@ringwall/streams";
 import { DirectiveKind, toHex } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
+import type { OtherGateways } from "../gateways/other-gateways.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
 import type { StatusIndex } from "../status/status-index.ts";
@@ -19,6 +20,7 @@ const GUEST_REASON = "this workload is now a guest: the agent of its host enforc
 interface LogChangesDeps extends Sessions {
   readonly context: GatewayContext;
   readonly logs: Logs;
+  readonly others: OtherGateways;
   readonly index: StatusIndex;
   readonly events: VersionEvents;
 }
@@ -91,38 +93,58 @@ export class LogChanges {
   }
 
   /** Handles a VERSIONS record that has been applied to its partition. */
-  onVersionRecord(
+  onVersionRecord(record: StoredRecord, taken: AppliedVersionRecord<Partition>): void {
+    this.#deps.events.reached(record.sequence);
+    this.#applyChange(record, taken);
+    this.#deps.others.marks.onRecord();
+  }
+
+  #applyChange(
     record: StoredRecord,
     { partition, log, change }: AppliedVersionRecord<Partition>,
   ): void {
-    const { table, guests, traces, reconciler, queue, events, gatherer, index } = this.#deps;
-    events.reached(record.sequence);
+    const { table, guests, reconciler, queue, events, gatherer, index } = this.#deps;
     if (change === undefined) return;
     if (change.all) index.invalidate();
     gatherer.onVersionRecord(partition);
     const trace = this.#trace(record, partition, log);
     for (const advance of change.advances) {
-      index.touch(advance.workload);
-      // The row shows the mode of the head, even if the state stays the same.
-      guests.listed.get(advance.workload)?.status.touch();
-      const member = table.get(advance.workload) ?? guests.get(advance.workload);
-      if (member !== undefined) {
-        traces.assign(member, trace);
-        queue.add(member);
-      }
       events.addAdvance(advance, log.epoch);
+      this.#advance(advance, trace);
     }
     for (const workload of [...change.touched, ...change.forgotten]) {
       index.touch(workload);
       const member = table.get(workload) ?? guests.get(workload);
-      if (member !== undefined) queue.add(member);
+      if (member === undefined) continue;
+      member.status.endTicket();
+      queue.add(member);
     }
     const affected = change.all
       ? [...table.sessions, ...guests.listed.values()]
       : reconciler.blockedIn(partition);
     for (const member of affected) {
-      if (member.agent.partition === partition) queue.add(member);
+      if (member.agent.partition !== partition) continue;
+      if (change.all) member.status.endTicket();
+      queue.add(member);
     }
+  }
+
+  #advance(advance: Advance, trace: ChangeTrace): void {
+    const { table, guests, marks, others, traces, queue, index } = this.#deps;
+    const { workload } = advance;
+    const guest = guests.listed.get(workload);
+    const hasTicketElsewhere = others.marks.onAdvance(advance);
+    if (guest === undefined ? hasTicketElsewhere : marks.of(guest.link).noteAdvance(guest, trace)) {
+      index.noteAdvance(workload);
+    } else {
+      index.touch(workload);
+      // The row shows the mode of the head, even if the state stays the same.
+      guest?.status.touch();
+    }
+    const member = table.get(workload) ?? (guest?.presence.isOpen ? guest : undefined);
+    if (member === undefined) return;
+    traces.assign(member, trace);
+    queue.add(member);
   }
 
   #trace(record: StoredRecord, partition: number, log: Partition): ChangeTrace {

@@ -97,7 +97,7 @@ export class Reconciler {
     this.#awaiting.delete(digest);
     if (this.#deps.bodies.modeOf(digest) !== EnforcementMode.UNSPECIFIED) {
       // STATUS shows the mode, and the page may have been written before the mode was known.
-      for (const { status } of members) status.touch();
+      for (const { status } of members) if (status.ticket === 0) status.touch();
     }
     return members;
   }
@@ -196,7 +196,8 @@ export class Reconciler {
     const { context, logs, traces } = this.#deps;
     const { monotonicMs, random } = context.moment();
     const due = traces.send(member);
-    const trace = due?.change.trace;
+    // The guests of one push share a span.
+    const trace = member.link === undefined ? due?.change.trace : undefined;
     const push: PendingPush = {
       seq: sent.seq,
       head: sent.head,

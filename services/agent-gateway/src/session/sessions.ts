@@ -10,7 +10,7 @@ import { GuestTable } from "../guests/guest-table.ts";
 import type { HostedGuests } from "../guests/hosted-guests.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { StatusWriter } from "../status/status-writer.ts";
-import { ChangeTraces } from "./change-traces.ts";
+import { ChangeTraces, UNACKNOWLEDGED } from "./change-traces.ts";
 import { ChunkedSender } from "./chunked-sender.ts";
 import { DownSender } from "./down-sender.ts";
 import { EnforcementReporter } from "./enforcement-reporter.ts";
@@ -75,6 +75,7 @@ export function createSessions(
         reports.forget(member);
         member.status.touch();
       }
+      traces.endGuestPush(guests.of(session)?.inFlight?.span, UNACKNOWLEDGED);
       containers.forget(session);
     },
     unlisted: (session) => {
@@ -161,6 +162,8 @@ export function createSessions(
     reconciler,
     gatherer,
     listings,
+    traces,
+    marks: pages.marks,
   });
   const flows = new FlowForwarder(context, downs);
   const cluster = new ClusterConfirmer({
@@ -173,6 +176,7 @@ export function createSessions(
   return {
     table,
     guests,
+    marks: pages.marks,
     listings,
     containers,
     queue,

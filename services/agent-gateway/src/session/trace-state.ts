@@ -22,6 +22,13 @@ export interface ChangeTrace {
   acked: number;
 }
 
+/** The span of a push for a host's guests. Its parent is the first traced change that it delivers. */
+export interface GuestPushSpan extends DueChange {
+  readonly trace: string;
+  readonly host: string;
+  readonly guests: number;
+}
+
 /** The newest change due to an agent, with span links to the older changes coalesced into it. */
 export interface DueChange {
   readonly change: ChangeTrace;

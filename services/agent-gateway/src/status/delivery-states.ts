@@ -73,8 +73,11 @@ export class DeliveryStates {
     }
     const entry = this.#entry(workload);
     if (entry === undefined) return { ...OFFLINE, ackedVersion: 0 };
-    const { state, reason, detail } = this.#deps.others.isSilent(entry) ? OFFLINE : entry;
-    return { state, reason, detail, ackedVersion: entry.isWhollyInForce ? entry.ackedVersion : 0 };
+    const { others } = this.#deps;
+    const resolved = others.marks.resolve(workload, entry);
+    const ackedVersion = entry.isWhollyInForce ? resolved.ackedVersion : 0;
+    if (others.isSilent(entry)) return { ...OFFLINE, ackedVersion };
+    return { state: resolved.state, reason: entry.reason, detail: entry.detail, ackedVersion };
   }
 
   /** True if the workload's own agent filters no packets. */

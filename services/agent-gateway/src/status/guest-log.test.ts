@@ -1,67 +1,19 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import type { StoredRecord } from "@ringwall/actor";
-import { flowsUntilS, HEADER, readStatusPage, STATUS_FORMAT, StatusView } from "@ringwall/streams";
+import { flowsUntilS, HEADER, STATUS_FORMAT, StatusView } from "@ringwall/streams";
 import { AgentState, SessionTakenSchema, StatusPageSchema } from "@ringwall/wire";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { PAGE_SIZE } from "../limits.ts";
 import { Reconciler } from "../session/reconciler.ts";
 import type { Bench } from "../testing/bench.ts";
-import { GatewayPair } from "../testing/gateway-pair.ts";
-import { body, commit } from "../testing/records.ts";
-import { A, B } from "../testing/scenes.ts";
+import {
+  commitChange,
+  GUESTS_PER_HOST,
+  guestRows,
+  guestsOf,
+  reportFlows,
+  syncedFleet,
+} from "../testing/synced-fleet.ts";
 import { DeliveryStates } from "./delivery-states.ts";
-
-const GUESTS_PER_HOST = 50;
-
-const guestsOf = (host: string) =>
-  Array.from({ length: GUESTS_PER_HOST }, (_, at) => `${host}-pod-${at}`);
-
-/** Returns two gateways that each serve half of the hosts `n0`, `n1`, …, whose guests are synced. */
-function syncedFleet(hosts = 2): GatewayPair {
-  const pair = new GatewayPair();
-  const ids = Array.from({ length: hosts }, (_, at) => `n${at}`);
-  pair.both((scene) => {
-    for (const host of ids) {
-      scene.register(host);
-      for (const guest of guestsOf(host)) scene.admit(guest, { host });
-    }
-    scene.render(A, ids.flatMap(guestsOf));
-  });
-  for (const [at, host] of ids.entries()) pair.connect(host, pair.scenes[at % 2 === 0 ? 0 : 1]);
-  pair.settle();
-  reportFlows(pair, 100n);
-  pair.run(5);
-  pair.written = [];
-  return pair;
-}
-
-/** Sends every guest's watermark. `newPages` has the page ids that are not 1; 0 omits a guest. */
-function reportFlows(
-  pair: GatewayPair,
-  flowsUntilUnixS: bigint,
-  newPages: Record<string, bigint> = {},
-): void {
-  for (const [host, scene] of pair.hosts) {
-    const guests = guestsOf(host)
-      .map((workload) => ({ workload, flowsId: newPages[workload] ?? 1n, flowsUntilUnixS }))
-      .filter(({ flowsId }) => flowsId !== 0n);
-    scene.up({ case: "guestFlows", value: { guests } }, host);
-  }
-}
-
-function guestRows(records: Iterable<StoredRecord>) {
-  return [...records]
-    .flatMap((record) => readStatusPage(record)?.workloads ?? [])
-    .filter(({ host }) => host !== "");
-}
-
-function commitChange(pair: GatewayPair, guests: readonly string[]): void {
-  pair.both((scene) => {
-    scene.commit = 2;
-    scene.bench.feed(commit("rw", 2));
-    scene.render(B, guests);
-  });
-}
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -86,15 +38,12 @@ describe.each([2, 20])("two gateways with %i hosts", (hosts) => {
     });
   });
 
-  it("write only the rows of a narrow change", () => {
+  it("write only the marks of a narrow change", () => {
     const pair = syncedFleet(hosts);
     commitChange(pair, ["n0-pod-3", "n1-pod-7"]);
     pair.settle();
     pair.run(2);
-    expect(guestRows(pair.written).map(({ workload }) => workload)).toEqual([
-      "n0-pod-3",
-      "n1-pod-7",
-    ]);
+    expect(guestRows(pair.written)).toEqual([]);
     expect(pair.written.reduce((sum, { payload }) => sum + payload.length, 0)).toBeLessThan(512);
     pair.both(({ bench }) => expect(bench.convergence(2n)).toMatchObject({ agents: 2, acked: 2 }));
   });
@@ -124,8 +73,10 @@ describe("the guest log", () => {
     pair.settle();
     for (let round = 0; round < 100; round += 1) {
       pair.both((scene) => scene.clear());
-      pair.both((scene) => scene.render(body(`10.1.0.${round}/32`), guestsOf("n0").slice(0, 20)));
-      pair.settle();
+      const guests = guestsOf("n0")
+        .slice(0, 20)
+        .map((workload) => ({ workload, flowsId: BigInt(round + 2) }));
+      pair.scenes[0].up({ case: "guestFlows", value: { guests } }, "n0");
       pair.run(0.5);
     }
     expect(guestRows(pair.written).length).toBeLessThan(1.2 * 100 * 20);
@@ -135,8 +86,17 @@ describe("the guest log", () => {
       view.add(record, { wallMs: 0, monotonicMs: 0, random: () => 0 });
       view.applyNext();
     }
-    const versions = [0, 48, 49].map((at) => view.get(`n0-pod-${at}`)?.ackedVersion);
+    const versions = [0, 48, 49].map((at) => view.get(`n0-pod-${at}`)?.flowsId);
     expect(versions).toEqual([101, 1, undefined]);
+  });
+
+  it("sets no timer but that of its check while nothing changes", () => {
+    const pair = syncedFleet();
+    const { bench } = pair.scenes[0];
+    bench.effects = [];
+    pair.run(60);
+    // Each refresh of the hosts' page waits for one round.
+    expect(bench.all("timer").filter(({ delayMs }) => delayMs === 250).length).toBeLessThan(8);
   });
 
   it("is written again after the stream was purged", () => {
@@ -246,7 +206,22 @@ describe.each(["agent-gateway", "version-keeper", "flow-keeper"])("beside the %s
     else bench.record("OWNERS", lease);
   };
 
-  it("guests are refreshed only while that service is of an older release", () => {
+  it("guests get a row for each version while that service knows no marks", () => {
+    const pair = syncedFleet();
+    const rows = () =>
+      guestRows(pair.written.splice(0)).map(
+        (row) => `${row.state} ${row.ackedVersion} ${row.ticket}`,
+      );
+    pair.both(({ bench }) => announce(bench, 2));
+    pair.run(30);
+    expect(rows()).toEqual(Array(2 * GUESTS_PER_HOST).fill(`${AgentState.SYNCED} 1 0`));
+    commitChange(pair, ["n0-pod-3"]);
+    pair.settle();
+    pair.run(1);
+    expect(rows()).toEqual([`${AgentState.SYNCED} 2 0`]);
+  });
+
+  it("guests are refreshed only while that service knows no guest log", () => {
     const pair = syncedFleet();
     pair.both(({ bench }) => announce(bench, STATUS_FORMAT));
     pair.run(60);

@@ -1,10 +1,10 @@
 import { attempt, EffectFailed, pause, readLast, type Task, yieldToMailbox } from "@ringwall/actor";
 import { append, purgeHeaders } from "@ringwall/streams";
+import type { WorkloadStatus } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import { PAGE_SIZE, PURGE_MARKER_TTL, STATUS_REFRESH_MS } from "../limits.ts";
 import type { Member } from "../session/session.ts";
-import type { HeadLookup } from "./head-view.ts";
-import { encodePage, statusOf } from "./rows.ts";
+import { encodePage } from "./rows.ts";
 
 /** Interval of write rounds. A change waits at least this long, to be written with its outcome. */
 const ROUND_MS = 250;
@@ -29,7 +29,7 @@ interface LogPage {
 
 interface GuestLogDeps {
   readonly context: GatewayContext;
-  readonly heads: HeadLookup;
+  readonly rowOf: (member: Member) => WorkloadStatus;
   /** Returns a guest that this gateway lists. */
   readonly guest: (workload: string) => Member | undefined;
   /** True while some reader of STATUS needs every row to be rewritten periodically. */
@@ -56,6 +56,7 @@ export class GuestLog {
   /** The pages up to this position may be missing from STATUS. */
   #lostUpTo = 0;
   #inFlight = 0;
+  #isRunning = false;
   #storedBeforeMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: GuestLogDeps) {
@@ -63,41 +64,54 @@ export class GuestLog {
   }
 
   start(): void {
-    this.#deps.context.tasks.start(this.#run());
     this.#deps.context.tasks.start(this.#verify());
   }
 
   /** STATUS has every change from before this monotonic time. */
   get storedBeforeMs(): number {
-    return this.#storedBeforeMs;
+    const isStored = this.#changed.size + this.#unstored.size === 0;
+    return isStored ? Number.POSITIVE_INFINITY : this.#storedBeforeMs;
+  }
+
+  /** Starts the write rounds, which go on until one finds nothing to do. */
+  wake(): void {
+    if (!this.#isRunning) this.#deps.context.tasks.start(this.#run());
   }
 
   /** Notes that a guest was added, changed or removed. */
   touch(workload: string): void {
     if (this.#changed.has(workload)) return;
     this.#changed.set(workload, this.#deps.context.moment().monotonicMs);
+    this.wake();
   }
 
   /** Writes every guest again, after STATUS was lost. */
   rewrite(): void {
     this.#lostUpTo = this.#lastPosition;
+    this.wake();
   }
 
   /** Takes note of a page in STATUS under this gateway's name, which an earlier run may have left. */
   noteStored(position: number): void {
-    if (!this.#pages.has(position)) this.#obsolete.add(position);
+    if (!this.#pages.has(position)) {
+      this.#obsolete.add(position);
+      this.wake();
+    }
     if (position <= this.#lastPosition) return;
     // Readers rank that page above all of ours.
     this.#lastPosition = position;
     this.rewrite();
   }
 
-  *#run(): Task<never> {
+  *#run(): Task<void> {
     const { tasks, moment } = this.#deps.context;
+    this.#isRunning = true;
     for (;;) {
       yield* pause(ROUND_MS);
       if (this.#inFlight > 0) continue;
       if (this.#unstored.size === 0) this.#planRound(moment().monotonicMs);
+      const work = this.#changed.size + this.#unstored.size + this.#obsolete.size;
+      if (work === 0 && !this.#deps.needsRefresh()) break;
       for (const position of [...this.#obsolete].slice(0, PURGES_PER_ROUND)) {
         tasks.start(this.#purge(position));
       }
@@ -106,6 +120,7 @@ export class GuestLog {
         yield* yieldToMailbox();
       }
     }
+    this.#isRunning = false;
   }
 
   /** Decides which pages to delete and to add. Every earlier page must be stored. */
@@ -166,12 +181,10 @@ export class GuestLog {
   }
 
   *#write(page: LogPage): Task<void> {
-    const { context, heads, guest } = this.#deps;
+    const { context, rowOf, guest } = this.#deps;
     const { names, instance } = context;
     const [logStart = 0] = this.#pages.keys();
-    const rows = page.guests
-      .flatMap((id) => guest(id) ?? [])
-      .map((member) => statusOf(member, instance, heads));
+    const rows = page.guests.flatMap((id) => guest(id) ?? []).map(rowOf);
     const removed = page.guests.filter((id) => guest(id) === undefined);
     const payload = encodePage(context, rows, { removed, logStart: BigInt(logStart) });
     const subject = names.guestStatus(instance, page.position);

@@ -1,4 +1,4 @@
-import { HEADER, STATUS_FORMAT } from "@ringwall/streams";
+import { HEADER } from "@ringwall/streams";
 import type { GatewayContext } from "../context.ts";
 
 /** The services that read STATUS and hold leases in OWNERS. Gateways send beacons instead. */
@@ -7,13 +7,22 @@ const LEASING_READERS = ["version-keeper", "flow-keeper"];
 /** How long an instance counts as running after its last lease renewal or beacon. */
 const PRESENT_MS = 60_000;
 
-/** Detects instances of older releases, which take a guest for offline unless its row is recent. */
+/** The first `STATUS_FORMAT` with the guest log, and the first with marks. */
+const LOG_FORMAT = 2;
+const MARK_FORMAT = 3;
+
+/** Detects instances of older releases, for which a gateway must write more rows. */
 export class OldReaders {
   readonly #context: GatewayContext;
-  #seenMs = Number.NEGATIVE_INFINITY;
+  readonly #seen: () => void;
+  /** The monotonic times at which an instance without the log, and one without marks, was last seen. */
+  #withoutLogMs = Number.NEGATIVE_INFINITY;
+  #withoutMarksMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: GatewayContext) {
+  /** `seen` is called for each sign of life from an older instance. */
+  constructor(context: GatewayContext, seen: () => void) {
     this.#context = context;
+    this.#seen = seen;
   }
 
   start(): void {
@@ -31,10 +40,19 @@ export class OldReaders {
 
   /** Records a sign of life from an instance that reads this format. */
   noteReader(statusFormat: number): void {
-    if (statusFormat < STATUS_FORMAT) this.#seenMs = this.#context.moment().monotonicMs;
+    if (statusFormat >= MARK_FORMAT) return;
+    this.#withoutMarksMs = this.#context.moment().monotonicMs;
+    if (statusFormat < LOG_FORMAT) this.#withoutLogMs = this.#withoutMarksMs;
+    this.#seen();
   }
 
-  get arePresent(): boolean {
-    return this.#context.moment().monotonicMs - this.#seenMs < PRESENT_MS;
+  /** True while an instance takes a guest for offline unless its row is recent. */
+  get needRefresh(): boolean {
+    return this.#context.moment().monotonicMs - this.#withoutLogMs < PRESENT_MS;
+  }
+
+  /** True while an instance learns of a guest's new version only from a new row. */
+  get lackMarks(): boolean {
+    return this.#context.moment().monotonicMs - this.#withoutMarksMs < PRESENT_MS;
   }
 }

@@ -7,6 +7,7 @@ import { NO_REFUSALS } from "../session/refusals.ts";
 import type { Session } from "../session/session.ts";
 import { SyncState } from "../session/sync-state.ts";
 import { StatusPageWriter } from "./page-writer.ts";
+import { statusOf } from "./rows.ts";
 import { SessionStatus } from "./session-status.ts";
 
 const HEAD = { epoch: 1n, version: 1, mode: 1 } as const;
@@ -44,7 +45,7 @@ class Bench {
     const context = { ...own, outbox: this.#out, tasks: this.#tasks, moment: this.#moment };
     const pages = new StatusPageWriter({
       context,
-      heads: () => HEAD,
+      rowOf: (member) => statusOf(member, "gw", () => HEAD),
       guestLog: { storedBeforeMs: 0 },
       changed: () => {},
     });
@@ -105,7 +106,7 @@ describe("StatusPageWriter", () => {
   it("are written two seconds after the first change under continuous change", () => {
     const bench = new Bench();
     bench.tenths(45, true);
-    expect(bench.written).toEqual([12_100, 14_200]);
+    expect(bench.written).toEqual([12_100, 14_300]);
   });
 
   it("are rate-limited when a change closely follows a write", () => {
@@ -113,7 +114,7 @@ describe("StatusPageWriter", () => {
     bench.tenths(3, false);
     bench.tenths(1, true);
     bench.tenths(10, false);
-    expect(bench.written).toEqual([10_300, 11_200]);
+    expect(bench.written).toEqual([10_300, 11_300]);
   });
 
   it("share a write budget while all of a large fleet keeps changing, and none is left out", () => {
@@ -138,6 +139,6 @@ describe("StatusPageWriter", () => {
   it("are written again after ten seconds without a change", () => {
     const bench = new Bench();
     bench.tenths(110, false);
-    expect(bench.written).toEqual([10_300, 20_500]);
+    expect(bench.written).toEqual([10_300, 20_400]);
   });
 });

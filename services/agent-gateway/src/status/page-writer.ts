@@ -1,11 +1,18 @@
-import { attempt, EffectFailed, pause, type Task, yieldToMailbox } from "@ringwall/actor";
+import {
+  attempt,
+  EffectFailed,
+  pause,
+  type Task,
+  waitForSignal,
+  yieldToMailbox,
+} from "@ringwall/actor";
 import { append, purgeHeaders } from "@ringwall/streams";
+import type { WorkloadStatus } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import { PAGE_SIZE, STATUS_REFRESH_MS } from "../limits.ts";
 import type { Member } from "../session/session.ts";
 import type { GuestLog } from "./guest-log.ts";
-import type { HeadLookup } from "./head-view.ts";
-import { encodePage, statusOf } from "./rows.ts";
+import { encodePage } from "./rows.ts";
 import type { Listing } from "./session-status.ts";
 
 /** Maximum number of page writes started in one step. */
@@ -34,7 +41,7 @@ const EMPTY_PAGE_TTL = "24h";
 
 interface PageWriterDeps {
   readonly context: GatewayContext;
-  readonly heads: HeadLookup;
+  readonly rowOf: (member: Member) => WorkloadStatus;
   readonly guestLog: Pick<GuestLog, "storedBeforeMs">;
   /** Called when a host was added, changed or removed. */
   readonly changed: (workload: string) => void;
@@ -45,6 +52,7 @@ class Page implements Listing {
   readonly index: number;
   readonly members = new Array<Member | undefined>(PAGE_SIZE).fill(undefined);
   readonly #deps: PageWriterDeps;
+  readonly #signal: string;
   used = 0;
   isWriting = false;
   writtenMs = Number.NEGATIVE_INFINITY;
@@ -52,7 +60,9 @@ class Page implements Listing {
   #dirtyMs: number | undefined;
   #touchedMs = 0;
 
-  constructor(index: number, deps: PageWriterDeps) {
+  /** `signal` is raised by the first change after a write. */
+  constructor(index: number, deps: PageWriterDeps, signal: string) {
+    this.#signal = signal;
     this.index = index;
     this.#deps = deps;
   }
@@ -64,7 +74,15 @@ class Page implements Listing {
 
   markDirty(): void {
     this.#touchedMs = this.#deps.context.moment().monotonicMs;
-    this.#dirtyMs ??= this.#touchedMs;
+    if (this.#dirtyMs !== undefined) return;
+    this.#dirtyMs = this.#touchedMs;
+    this.#deps.context.tasks.signal(this.#signal);
+  }
+
+  /** Returns for how long the page needs no write, unless it changes. */
+  restMs(nowMs: number): number {
+    if (this.#dirtyMs !== undefined) return 0;
+    return this.used > 0 ? this.writtenMs + STATUS_REFRESH_MS - nowMs : STATUS_REFRESH_MS;
   }
 
   /** Marks the page as written. */
@@ -95,9 +113,11 @@ export class StatusPageWriter {
   readonly #deps: PageWriterDeps;
   readonly #pages: Page[] = [];
   readonly #free: number[] = [];
+  readonly #signal: string;
 
   constructor(deps: PageWriterDeps) {
     this.#context = deps.context;
+    this.#signal = deps.context.tasks.newSignal();
     this.#deps = deps;
   }
 
@@ -135,6 +155,10 @@ export class StatusPageWriter {
 
   *#run(): Task<never> {
     for (;;) {
+      const { monotonicMs } = this.#context.moment();
+      const rests = this.#pages.map((page) => page.restMs(monotonicMs));
+      const idleMs = Math.min(STATUS_REFRESH_MS, ...rests) - DEBOUNCE_MS;
+      if (idleMs > 0) yield* waitForSignal(this.#signal, Math.ceil(idleMs));
       yield* pause(DEBOUNCE_MS);
       for (const [index, page] of this.#duePages().entries()) {
         if (index > 0 && index % PAGES_PER_STEP === 0) yield* yieldToMailbox();
@@ -172,17 +196,14 @@ export class StatusPageWriter {
   }
 
   #encodePage(members: readonly Member[]): Uint8Array {
-    const { context, heads, guestLog } = this.#deps;
+    const { context, rowOf, guestLog } = this.#deps;
     for (const { status } of members) status.releaseGuestFlowsUntil(guestLog.storedBeforeMs);
-    return encodePage(
-      context,
-      members.map((member) => statusOf(member, context.instance, heads)),
-    );
+    return encodePage(context, members.map(rowOf));
   }
 
   #grow(): number {
     const first = this.#pages.length * PAGE_SIZE;
-    this.#pages.push(new Page(this.#pages.length, this.#deps));
+    this.#pages.push(new Page(this.#pages.length, this.#deps, this.#signal));
     for (let place = first + PAGE_SIZE - 1; place > first; place -= 1) this.#free.push(place);
     return first;
   }

@@ -32,6 +32,8 @@ export class Rollout {
   readonly #others = new Tally<string>();
   readonly #missing = new SortedIds();
   readonly #hostsBehind = new Set<string>();
+  /** Workloads to update before the next answer. */
+  readonly #touched = new Set<string>();
   /** For each partition, the map whose keys were taken as the affected workloads. */
   readonly #sources = new Map<Partition, ReadonlyMap<string, unknown>>();
 
@@ -41,6 +43,11 @@ export class Rollout {
     this.#sequence = sequence;
     // The index passes every workload to the rollout of all heads.
     if (sequence === 0n) for (const each of logs.partitions) this.#sources.set(each, each.heads);
+  }
+
+  /** Has `update` called for a workload before the next `progress`. */
+  touch(workload: string): void {
+    this.#touched.add(workload);
   }
 
   /** Takes a workload's current state. Call it after every change of that state or of its head. */
@@ -62,6 +69,8 @@ export class Rollout {
   }
 
   progress(): RolloutProgress {
+    for (const workload of this.#touched) this.update(workload);
+    this.#touched.clear();
     this.#reviewSources();
     const count = (reason: string) => this.#guests.count(reason) + this.#others.count(reason);
     return {

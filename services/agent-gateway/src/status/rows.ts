@@ -72,6 +72,7 @@ export function statusOf(member: Member, gateway: string, heads: HeadLookup): Wo
     hostSession: BigInt(link?.agent.session ?? 0),
     sharesFlowsUntil: status.sharesFlowsUntil,
     guestFlowsUntilUnixS: status.guestFlowsUntilUnixS,
+    ticket: 0,
   };
 }
 
@@ -89,13 +90,13 @@ export function offlineStatus(workload: string, host: string, head: HeadView): W
   });
 }
 
-/** Encodes a page of STATUS. `log` has the fields that only a page of the guest log has. */
+/** Encodes a page of STATUS. `more` has the fields of a page of the guest log, or of marks. */
 export function encodePage(
   { instance: gateway, moment }: GatewayContext,
   rows: WorkloadStatus[],
-  log?: Pick<StatusPage, "removed" | "logStart">,
+  more?: Pick<StatusPage, "removed" | "logStart"> | Pick<StatusPage, "marks">,
 ): Uint8Array {
   const seenUnixMs = BigInt(Math.trunc(moment().wallMs));
-  const page = create(StatusPageSchema, { gateway, seenUnixMs, workloads: fitGaps(rows), ...log });
+  const page = create(StatusPageSchema, { gateway, seenUnixMs, workloads: fitGaps(rows), ...more });
   return toBinary(StatusPageSchema, page);
 }

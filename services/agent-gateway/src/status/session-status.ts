@@ -80,6 +80,8 @@ export class SessionStatus {
   #workload = "";
   /** A host's position across this gateway's STATUS pages; -1 if it has none. */
   place = -1;
+  /** The number under which a guest's host acknowledges for it; 0 if it does not. See `HostMark`. */
+  ticket = 0;
 
   /** A workload that is otherwise synced is DEGRADED by a duplicate, a lack of enforcement or a problem. */
   get state(): AgentState {
@@ -233,6 +235,19 @@ export class SessionStatus {
     }
   }
 
+  setTicket(ticket: number): void {
+    this.ticket = ticket;
+  }
+
+  endTicket(): void {
+    if (this.ticket > 0) this.touch();
+  }
+
+  /** Moves a guest with a ticket between SYNCED and PENDING. Its row stays as it is. */
+  setProgress(state: typeof AgentState.SYNCED | typeof AgentState.PENDING): void {
+    this.#state = state;
+  }
+
   /** Sets the number of times that the host's rules had drifted and were repaired. */
   setDriftCount(count: bigint): void {
     if (this.driftCount !== count) {
@@ -278,8 +293,9 @@ export class SessionStatus {
     this.reportProblem = problem;
   }
 
-  /** Marks the row as changed, for changes outside this object such as a new version. */
+  /** Marks the row as changed, for changes outside this object such as a new version. Ends the ticket. */
   touch(): void {
+    this.ticket = 0;
     this.#listing?.touch(this.#workload);
   }
 

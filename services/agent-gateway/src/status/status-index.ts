@@ -19,6 +19,9 @@ const ROLLOUT_TTL_MS = 30_000;
 /**
  * Indexes the fleet by state, and tracks the rollouts that clients ask about. Whatever changes an
  * input of `DeliveryStates` must call `touch`, or `invalidate` if it cannot name the workloads.
+ *
+ * A guest with a ticket goes from SYNCED to PENDING and back with every change. That is indexed only for
+ * a query that needs it, so most guests of a wide change never leave their place in the index.
  */
 export class StatusIndex {
   readonly #context: GatewayContext;
@@ -33,6 +36,9 @@ export class StatusIndex {
   #heads: Rollout;
   #counts: FleetCounts;
   #changed: Set<string> | "all" = "all";
+  /** Guests with a ticket that have a new head, and those that have acknowledged one, since they were indexed. */
+  readonly #advanced = new Set<string>();
+  readonly #acked = new Set<string>();
 
   constructor(context: GatewayContext, logs: Logs, states: DeliveryStates) {
     this.#context = context;
@@ -51,6 +57,21 @@ export class StatusIndex {
     if (this.#changed !== "all") this.#changed.add(workload);
   }
 
+  /** Notes that a guest with a ticket has a new head. */
+  noteAdvance(guest: string): void {
+    if (this.#changed === "all") return;
+    this.#advanced.add(guest);
+    for (const { rollout } of this.#commits.values()) rollout.touch(guest);
+  }
+
+  /** Notes that a guest with a ticket has acknowledged a version. */
+  noteAck(guest: string): void {
+    if (this.#changed === "all") return;
+    this.#advanced.delete(guest);
+    this.#acked.add(guest);
+    for (const { rollout } of this.#commits.values()) rollout.touch(guest);
+  }
+
   /** Like `touch`, and includes the workload's guests. The id may be a slice of a longer string. */
   touchWithGuests(workload: string): void {
     if (this.#changed === "all") return;
@@ -66,7 +87,7 @@ export class StatusIndex {
   /** Returns the listed workloads by state: those among `ids`, or all if `ids` is empty. */
   byState(ids: readonly string[]): ReadonlyMap<AgentState, SortedIds> {
     if (ids.length === 0) {
-      this.#update();
+      this.#updateAll();
       return this.#byState;
     }
     const groups = new Map<AgentState, SortedIds>();
@@ -90,8 +111,11 @@ export class StatusIndex {
 
   /** Returns the progress of a commit, or with sequence 0 that of all current heads. */
   progress(sequence: bigint): RolloutProgress {
+    if (sequence === 0n) {
+      this.#updateAll();
+      return this.#heads.progress();
+    }
     this.#update();
-    if (sequence === 0n) return this.#heads.progress();
     const rollout = this.#commits.get(sequence)?.rollout ?? this.#createRollout(sequence);
     this.#commits.delete(sequence);
     this.#commits.set(sequence, { rollout, askedMs: this.#context.moment().monotonicMs });
@@ -131,11 +155,19 @@ export class StatusIndex {
     }
   }
 
+  #updateAll(): void {
+    this.#update();
+    for (const guest of this.#advanced) this.#indexVersion(guest);
+    this.#advanced.clear();
+  }
+
   /** Indexes up to `limit` changed workloads. Returns true if none is left. */
   #update(limit = Number.POSITIVE_INFINITY): boolean {
     if (this.#changed === "all") {
       for (const part of [this.#listed, this.#byState, this.#alwaysAffected, this.#commits])
         part.clear();
+      this.#advanced.clear();
+      this.#acked.clear();
       this.#notEnforcing = new SortedIds();
       this.#counts = new FleetCounts(this.#context, this.#logs, this.#states);
       this.#heads = new Rollout(this.#logs, this.#states, 0n);
@@ -148,10 +180,28 @@ export class StatusIndex {
       this.#changed.delete(workload);
       this.#index(workload);
     }
+    for (const guest of this.#acked) {
+      if (left === 0) return false;
+      left -= 1;
+      this.#acked.delete(guest);
+      this.#indexVersion(guest);
+    }
     return true;
   }
 
+  /** Indexes a guest of which only the versions have changed. */
+  #indexVersion(guest: string): void {
+    if (!this.#listed.has(guest) || this.#alwaysAffected.has(guest)) {
+      this.#index(guest);
+      return;
+    }
+    const delivery = this.#states.of(guest);
+    this.#list(guest, delivery.state);
+    this.#heads.update(guest, delivery);
+  }
+
   #index(workload: string): void {
+    this.#advanced.delete(workload);
     const delivery = this.#states.of(workload);
     const { state } = delivery;
     const isListed = this.#states.isListed(workload, state);

@@ -1,39 +1,57 @@
 import type { GatewayContext } from "../context.ts";
+import type { Logs } from "../logs/logs.ts";
 import type { Member } from "../session/session.ts";
 import { GuestLog } from "./guest-log.ts";
 import type { HeadLookup } from "./head-view.ts";
+import { MarkWriter } from "./mark-writer.ts";
 import { OldReaders } from "./old-readers.ts";
 import { StatusPageWriter } from "./page-writer.ts";
-import type { Listing } from "./session-status.ts";
 
 interface StatusWriterDeps {
   readonly context: GatewayContext;
+  readonly logs: Logs;
   readonly heads: HeadLookup;
   /** Returns a guest that this gateway lists. */
   readonly guest: (workload: string) => Member | undefined;
   /** Called when a member was added, changed or removed. */
   readonly changed: (workload: string) => void;
+  /** Called instead of `changed` when a guest with a ticket has acknowledged a version. */
+  readonly acked: (workload: string) => void;
 }
 
-/** Lists this gateway's members in STATUS: hosts on pages that are refreshed, and guests in a log. */
+/**
+ * Lists this gateway's members in STATUS: hosts on pages that are refreshed, guests in a log, and the
+ * guests' versions in their hosts' marks.
+ */
 export class StatusWriter {
   readonly oldReaders: OldReaders;
   readonly guestLog: GuestLog;
+  readonly marks: MarkWriter;
   readonly #hosts: StatusPageWriter;
-  readonly #guestListing: Listing;
 
-  constructor({ context, heads, guest, changed }: StatusWriterDeps) {
-    this.oldReaders = new OldReaders(context);
-    const needsRefresh = () => this.oldReaders.arePresent;
-    const guestLog = new GuestLog({ context, heads, guest, needsRefresh });
-    this.guestLog = guestLog;
-    this.#hosts = new StatusPageWriter({ context, heads, changed, guestLog });
-    this.#guestListing = {
-      touch: (workload) => {
+  constructor({ context, logs, heads, guest, changed, acked }: StatusWriterDeps) {
+    const oldReaders = new OldReaders(context, () => {
+      marks.endTickets();
+      guestLog.wake();
+    });
+    const marks: MarkWriter = new MarkWriter({
+      context,
+      logs,
+      heads,
+      acked,
+      areRead: () => !oldReaders.lackMarks,
+      touched: (workload) => {
         guestLog.touch(workload);
         changed(workload);
       },
-    };
+    });
+    const rowOf = (member: Member) => marks.rowOf(member);
+    const needsRefresh = () => oldReaders.needRefresh;
+    const guestLog: GuestLog = new GuestLog({ context, rowOf, guest, needsRefresh });
+    this.oldReaders = oldReaders;
+    this.guestLog = guestLog;
+    this.marks = marks;
+    this.#hosts = new StatusPageWriter({ context, rowOf, changed, guestLog });
   }
 
   start(): void {
@@ -44,12 +62,16 @@ export class StatusWriter {
 
   add(member: Member): void {
     if (member.link === undefined) this.#hosts.add(member);
-    else member.status.list(this.#guestListing, member.agent.workload);
+    else member.status.list(this.marks.of(member.link), member.agent.workload);
   }
 
   remove(member: Member): void {
-    if (member.link === undefined) this.#hosts.remove(member);
-    else member.status.unlist();
+    if (member.link === undefined) {
+      this.#hosts.remove(member);
+      this.marks.forget(member);
+    } else {
+      member.status.unlist();
+    }
   }
 
   /** Writes every member again, after STATUS was lost. */

@@ -99,6 +99,11 @@ export class VersionEvents {
     }
   }
 
+  /** Adds an event for an acknowledgement that a mark of another gateway has shown. */
+  addMarked(workload: string, epoch: bigint, version: number): void {
+    if (this.#isWatched) this.#addAck(workload, epoch, BigInt(version), "APPLIED", "");
+  }
+
   /** Adds events for the acknowledgements implied by another gateway's STATUS page. */
   addStatusUpdates(workloads: readonly StatusUpdate[]): void {
     if (this.#isWatched) {

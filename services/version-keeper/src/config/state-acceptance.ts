@@ -1,7 +1,14 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { EffectFailed, type Sender, scan, type Task } from "@ringwall/actor";
 import { ApiFailure, readClaimedAuthor } from "@ringwall/bus";
-import { append, type ConfigLog, commitName, readBatch, readStatusPage } from "@ringwall/streams";
+import {
+  append,
+  type ConfigLog,
+  commitName,
+  inputsOnPage,
+  readBatch,
+  readStatusPage,
+} from "@ringwall/streams";
 import {
   type AcceptStateRequest,
   type CallResponseInit,
@@ -118,8 +125,8 @@ function* agentInputs(
   const found = [...seen];
   const pages = { stream: "STATUS", filters: [names.statusAll], from: "last-per-subject" } as const;
   yield* scan(tasks, pages, (record) => {
-    for (const { inputs } of readStatusPage(record)?.workloads ?? [])
-      if (inputs) found.push(inputs);
+    const page = readStatusPage(record);
+    if (page !== undefined) found.push(...inputsOnPage(page));
   });
   const believed = moment().wallMs + MAX_MS_AHEAD;
   return found.filter(

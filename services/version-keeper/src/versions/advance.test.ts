@@ -152,7 +152,7 @@ describe("advancesOf", () => {
       store(log, finish(advancesOf(batch, log, all)), 2 + index);
       expect(log.refused.get("one")).toBe("r");
     }
-    expect(log.heads.get("one")).toEqual({ version: 2, digest: B });
+    expect(log.heads.get("one")).toMatchObject({ version: 2, digest: B });
   });
 
   it("skips and counts workloads of other partitions", () => {
@@ -304,7 +304,7 @@ describe("KeeperPartition", () => {
     expect(
       log.fold(record?.record ?? { case: undefined }, { sequence: 40, timeUnixMs: 1 }),
     ).toBeUndefined();
-    expect([...log.heads]).toEqual([["one", { version: 2, digest: B }]]);
+    expect([...log.heads]).toMatchObject([["one", { version: 2, digest: B }]]);
     expect(log.history.newestFirst("one")).toEqual([40]);
   });
 });

@@ -60,7 +60,9 @@ it("carries the floor into a new epoch", () => {
   const before = replay([...BEGIN, ...REMOVALS]);
   const after = replay(buildEpochRecords(2n, "lost", before.headsToStore(), inputs));
   expect(after.floor).toBe(7);
-  expect(after.heads).toEqual(before.heads);
+  const versions = ({ heads }: typeof after) =>
+    new Map(Array.from(heads, ([id, { version, digest }]) => [id, { version, digest }]));
+  expect(versions(after)).toEqual(versions(before));
 });
 
 it("starts an epoch for a claim far above the head only after an accepted restore", () => {

@@ -26,7 +26,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/status.proto.
  */
 export const file_ringwall_v1_status: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9zdGF0dXMucHJvdG8SC3Jpbmd3YWxsLnYxItYHCg5Xb3JrbG9hZFN0YXR1cxIQCgh3b3JrbG9hZBgBIAEoCRImCgVzdGF0ZRgCIAEoDjIXLnJpbmd3YWxsLnYxLkFnZW50U3RhdGUSDgoGZGV0YWlsGAMgASgJEg0KBWVwb2NoGAQgASgEEhQKDGhlYWRfdmVyc2lvbhgFIAEoBBIVCg1hY2tlZF92ZXJzaW9uGAYgASgEEhQKDGFja2VkX2RpZ2VzdBgHIAEoDBIjCgZpbnB1dHMYCCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFgoOcGFya2VkX2RpZ2VzdHMYCSADKAwSFAoMc2Vlbl91bml4X21zGAogASgEEg8KB2dhdGV3YXkYCyABKAkSDwoHc2Vzc2lvbhgMIAEoBBIVCg1hZ2VudF92ZXJzaW9uGA0gASgJEjUKBWZhY3RzGA4gAygLMiYucmluZ3dhbGwudjEuV29ya2xvYWRTdGF0dXMuRmFjdHNFbnRyeRITCgtkcmlmdF9jb3VudBgPIAEoBBIqCgRtb2RlGBAgASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEhUKDWFja2VkX3VuaXhfbXMYESABKAQSEAoIZmxvd3NfaWQYEiABKAQSGgoSZmxvd3NfdW50aWxfdW5peF9zGBMgASgEEhQKDHNjaGVtYV9sZXZlbBgUIAEoDRIMCgRob3N0GBUgASgJEikKBnJlYXNvbhgWIAEoDjIZLnJpbmd3YWxsLnYxLlN0YXR1c1JlYXNvbhINCgVjYXVzZRgXIAEoCRIpCgpndWVzdF9nYXBzGBggAygLMhUucmluZ3dhbGwudjEuR3Vlc3RHYXASLQoOZm9yZWlnbl9ndWVzdHMYGSADKAsyFS5yaW5nd2FsbC52MS5HdWVzdEdhcBIUCgxob3N0X3Nlc3Npb24YGiABKAQSGgoSc2hhcmVzX2Zsb3dzX3VudGlsGBsgASgIEiAKGGd1ZXN0X2Zsb3dzX3VudGlsX3VuaXhfcxgcIAEoBBIUCgxub3RfZW5mb3JjZWQYHSABKAgSKgoIcHJvYmxlbXMYHiADKA4yGC5yaW5nd2FsbC52MS5Qcm9ibGVtS2luZBIuCgxzb3VyY2VfZHJvcHMYHyADKAsyGC5yaW5nd2FsbC52MS5Tb3VyY2VEcm9wcxIzCg9jb250YWluZXJfbm90ZXMYICADKAsyGi5yaW5nd2FsbC52MS5Db250YWluZXJOb3RlGiwKCkZhY3RzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKHAQoKU3RhdHVzUGFnZRIPCgdnYXRld2F5GAEgASgJEhQKDHNlZW5fdW5peF9tcxgCIAEoBBIuCgl3b3JrbG9hZHMYAyADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFN0YXR1cxIPCgdyZW1vdmVkGAQgAygJEhEKCWxvZ19zdGFydBgFIAEoBCJ+ChFMaXN0U3RhdHVzUmVxdWVzdBINCgVhZnRlchgBIAEoCRINCgVsaW1pdBgCIAEoDRILCgNpZHMYAyADKAkSJwoGc3RhdGVzGAQgAygOMhcucmluZ3dhbGwudjEuQWdlbnRTdGF0ZRIVCg1ub3RfZW5mb3JjaW5nGAUgASgIIqEBChJMaXN0U3RhdHVzUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIuCgl3b3JrbG9hZHMYAiADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFN0YXR1cxIMCgRtb3JlGAMgASgIEicKBmNvdW50cxgEIAMoCzIXLnJpbmd3YWxsLnYxLlN0YXRlQ291bnQiRwoKU3RhdGVDb3VudBImCgVzdGF0ZRgBIAEoDjIXLnJpbmd3YWxsLnYxLkFnZW50U3RhdGUSEQoJd29ya2xvYWRzGAIgASgNIkMKEEdldFBvbGljeVJlcXVlc3QSEAoId29ya2xvYWQYASABKAkSDwoHdmVyc2lvbhgCIAEoBBIMCgRwYXJ0GAMgASgNIscBChFHZXRQb2xpY3lSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEisKBnBvbGljeRgCIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkUG9saWN5Eg0KBWVwb2NoGAMgASgEEg4KBmRpZ2VzdBgEIAEoDBIjCgZpbnB1dHMYBSABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDQoFY291bnQYBiABKA0SDAoEZGF0YRgHIAEoDCI1ChJMaXN0SGlzdG9yeVJlcXVlc3QSEAoId29ya2xvYWQYASABKAkSDQoFbGltaXQYAiABKA0iZwoTTGlzdEhpc3RvcnlSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEioKB2VudHJpZXMYAiADKAsyGS5yaW5nd2FsbC52MS5IaXN0b3J5RW50cnkirgEKDEhpc3RvcnlFbnRyeRINCgVlcG9jaBgBIAEoBBIUCgxmcm9tX3ZlcnNpb24YAiABKAQSDwoHdmVyc2lvbhgDIAEoBBIOCgZkaWdlc3QYBCABKAwSIwoGaW5wdXRzGAUgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEhQKDHRpbWVfdW5peF9tcxgGIAEoBBIPCgdjaGFuZ2VzGAcgAygJEgwKBG5vdGUYCCABKAkiLQoSQ29udmVyZ2VuY2VSZXF1ZXN0EhcKD2NvbmZpZ19zZXF1ZW5jZRgBIAEoBCLlAQoTQ29udmVyZ2VuY2VSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJlbmRlcmVkGAIgASgIEhEKCWNvbnZlcmdlZBgDIAEoCBIOCgZhZ2VudHMYBCABKA0SDQoFYWNrZWQYBSABKA0SKgoHbWlzc2luZxgGIAMoCzIZLnJpbmd3YWxsLnYxLk1pc3NpbmdBZ2VudBITCgtoZWxkX3JlYXNvbhgHIAEoCRIPCgdvZmZsaW5lGAggASgNEhIKCmhhc19ndWVzdHMYCSABKAgiQAoMTWlzc2luZ0FnZW50EhAKCHdvcmtsb2FkGAEgASgJEg4KBnJlYXNvbhgCIAEoCRIOCgZkZXRhaWwYAyABKAkiMgoUV2F0Y2hWZXJzaW9uc1JlcXVlc3QSDQoFaW5ib3gYASABKAkSCwoDaWRzGAIgAygJIhYKFFNlcnZpY2VTdGF0dXNSZXF1ZXN0IsEFChVTZXJ2aWNlU3RhdHVzUmVzcG9uc2USEAoIaW5zdGFuY2UYASABKAkSDwoHc2VydmljZRgCIAEoCRINCgVyZWFkeRgDIAEoCBIOCgZyZWFzb24YBCABKAkSDQoFc2xvdHMYBSADKAkSEwoLZW52aXJvbm1lbnQYBiABKAkSIwoGaW5wdXRzGAcgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEigKBmFsZXJ0cxgIIAEoCzIYLnJpbmd3YWxsLnYxLkFsZXJ0U3RhdHVzEjQKDG1pc3NpbmdfcG9kcxgJIAEoCzIeLnJpbmd3YWxsLnYxLk1pc3NpbmdQb2RzU3RhdHVzEicKBXN0b3JlGAogASgLMhgucmluZ3dhbGwudjEuU3RvcmVTdGF0dXMSGQoRbWFya3NfcXVhcmFudGluZXMYCyABKAgSMgoOcmVuZGVyX3N1bW1hcnkYDCABKAsyGi5yaW5nd2FsbC52MS5SZW5kZXJTdW1tYXJ5EjkKEGhlbGRfcXVhcmFudGluZXMYDSADKAsyHy5yaW5nd2FsbC52MS5FbmZvcmNlZFF1YXJhbnRpbmUSGAoQbG9zdF9xdWFyYW50aW5lcxgOIAMoCRIXCg9qb3VybmFsX3Byb2JsZW0YDyABKAkSGgoScmVhZHNfcGFzdGVkX2Zvcm1zGBAgASgIEhgKEGtub3dzX2NvbnRhaW5lcnMYESABKAgSGwoTa25vd3Nfc2VydmljZV9saXN0cxgTIAEoCBIqCgdzZXJ2ZXJzGBQgASgLMhkucmluZ3dhbGwudjEuU2VydmVyUmVwb3J0EhQKDHRpbWVfdW5peF9tcxgVIAEoBBIMCgRob3N0GBYgASgJEjQKD2ZvbGxvd2VkX3JvdXRlcxgeIAEoCzIbLnJpbmd3YWxsLnYxLkZvbGxvd2VkUm91dGVzIpEBCgxTZXJ2ZXJSZXBvcnQSDwoHc2VydmVycxgBIAMoCRIsCghwcm9ibGVtcxgCIAMoCzIaLnJpbmd3YWxsLnYxLlNlcnZlclByb2JsZW0SDgoGcXVvcnVtGAMgASgJEg8KB3N1bW1hcnkYBCABKAkSEQoJdW5jaGVja2VkGAUgAygJEg4KBmFnZV9tcxgGIAEoDSJNCg1TZXJ2ZXJQcm9ibGVtEg4KBnNlcnZlchgBIAEoCRIMCgRraW5kGAIgASgJEg4KBmRldGFpbBgDIAEoCRIOCgZyZXBhaXIYBCABKAkilwIKDVJlbmRlclN1bW1hcnkSMAoNa2VwdF9lbmZvcmNlZBgBIAMoCzIZLnJpbmd3YWxsLnYxLktlcHRFbmZvcmNlZBIXCg9mb2xsb3dzX2NsdXN0ZXIYAiABKAgSGwoTY2x1c3Rlcl9ob2xkX3JlYXNvbhgDIAEoCRIqCgZyb3V0ZXMYBCABKAsyGi5yaW5nd2FsbC52MS5Sb3V0ZVByb2JsZW1zEjcKEWVuZHBvaW50X3Byb2JsZW1zGAUgAygLMhwucmluZ3dhbGwudjEuRW5kcG9pbnRQcm9ibGVtEh4KFmVuZHBvaW50X3Byb2JsZW1fY291bnQYBiABKA0SGQoRd2VpZ2h0ZWRfc2VydmljZXMYByADKAkiewoNUm91dGVQcm9ibGVtcxINCgVlbXB0eRgBIAMoCRIRCglwYW5pY2tpbmcYAiADKAkSEAoIcmVmdXNpbmcYAyADKAkSEAoIZmFsbGJhY2sYBCADKAkSEQoJb3ZlcnNpemVkGAUgAygJEhEKCW9sZF9ub2RlcxgGIAMoCSI0Cg9FbmRwb2ludFByb2JsZW0SEAoId29ya2xvYWQYASABKAkSDwoHbWVzc2FnZRgCIAEoCSI3CgxLZXB0RW5mb3JjZWQSEAoId29ya2xvYWQYASABKAkSFQoNZGVjbGFyZWRfbW9kZRgCIAEoCSI3CgtTdG9yZVN0YXR1cxIUCgxzeW5jX3dhcm5pbmcYASABKAkSEgoKdXNlZF9yYXRpbxgCIAEoASJFChFNaXNzaW5nUG9kc1N0YXR1cxINCgVjb3VudBgBIAEoDRIRCgl3b3JrbG9hZHMYAiADKAkSDgoGcmVhc29uGAMgASgJKtUBCgpBZ2VudFN0YXRlEhsKF0FHRU5UX1NUQVRFX1VOU1BFQ0lGSUVEEAASFgoSQUdFTlRfU1RBVEVfU1lOQ0VEEAESFwoTQUdFTlRfU1RBVEVfUEVORElORxACEhgKFEFHRU5UX1NUQVRFX0RFR1JBREVEEAMSFAoQQUdFTlRfU1RBVEVfSEVMRBAEEhcKE0FHRU5UX1NUQVRFX1VOS05PV04QBRIXChNBR0VOVF9TVEFURV9SRU1PVkVEEAYSFwoTQUdFTlRfU1RBVEVfT0ZGTElORRAHKrsECgxTdGF0dXNSZWFzb24SHQoZU1RBVFVTX1JFQVNPTl9VTlNQRUNJRklFRBAAEhcKE1NUQVRVU19SRUFTT05fT1RIRVIQARIfChtTVEFUVVNfUkVBU09OX0FHRU5UX1RPT19PTEQQAhIYChRTVEFUVVNfUkVBU09OX1BBUktFRBADEh4KGlNUQVRVU19SRUFTT05fTk9UX0VORk9SQ0VEEAQSGwoXU1RBVFVTX1JFQVNPTl9EVVBMSUNBVEUQBRIjCh9TVEFUVVNfUkVBU09OX05BTUVTX05PVF9MRUFSTkVEEAYSIQodU1RBVFVTX1JFQVNPTl9CUklER0VTX05PVF9DVVQQBxInCiNTVEFUVVNfUkVBU09OX0NPTk5FQ1RJT05TX05PVF9FTkRFRBAIEigKJFNUQVRVU19SRUFTT05fQUREUkVTU0VTX05PVF9SRVBPUlRFRBAJEiMKH1NUQVRVU19SRUFTT05fU09DS0VUU19OT1RfTU9WRUQQChIjCh9TVEFUVVNfUkVBU09OX0dVRVNUU19OT1RfUk9VVEVEEAsSHAoYU1RBVFVTX1JFQVNPTl9OT1RfUk9VVEVEEAwSKQolU1RBVFVTX1JFQVNPTl9DT05UQUlORVJTX05PVF9GT0xMT1dFRBANEiQKIFNUQVRVU19SRUFTT05fQ09OVEFJTkVSU19XQUlUSU5HEA4SJwojU1RBVFVTX1JFQVNPTl9DT05ORUNUSU9OU19OT1RfUkVTRVQQD2IGcHJvdG8z", [file_ringwall_v1_alerts, file_ringwall_v1_config, file_ringwall_v1_containers, file_ringwall_v1_inputs, file_ringwall_v1_policy, file_ringwall_v1_registry, file_ringwall_v1_session]);
+  fileDesc("ChhyaW5nd2FsbC92MS9zdGF0dXMucHJvdG8SC3Jpbmd3YWxsLnYxIpIICg5Xb3JrbG9hZFN0YXR1cxIQCgh3b3JrbG9hZBgBIAEoCRImCgVzdGF0ZRgCIAEoDjIXLnJpbmd3YWxsLnYxLkFnZW50U3RhdGUSDgoGZGV0YWlsGAMgASgJEg0KBWVwb2NoGAQgASgEEhQKDGhlYWRfdmVyc2lvbhgFIAEoBBIVCg1hY2tlZF92ZXJzaW9uGAYgASgEEhQKDGFja2VkX2RpZ2VzdBgHIAEoDBIjCgZpbnB1dHMYCCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFgoOcGFya2VkX2RpZ2VzdHMYCSADKAwSFAoMc2Vlbl91bml4X21zGAogASgEEg8KB2dhdGV3YXkYCyABKAkSDwoHc2Vzc2lvbhgMIAEoBBIVCg1hZ2VudF92ZXJzaW9uGA0gASgJEjUKBWZhY3RzGA4gAygLMiYucmluZ3dhbGwudjEuV29ya2xvYWRTdGF0dXMuRmFjdHNFbnRyeRITCgtkcmlmdF9jb3VudBgPIAEoBBIqCgRtb2RlGBAgASgOMhwucmluZ3dhbGwudjEuRW5mb3JjZW1lbnRNb2RlEhUKDWFja2VkX3VuaXhfbXMYESABKAQSEAoIZmxvd3NfaWQYEiABKAQSGgoSZmxvd3NfdW50aWxfdW5peF9zGBMgASgEEhQKDHNjaGVtYV9sZXZlbBgUIAEoDRIMCgRob3N0GBUgASgJEikKBnJlYXNvbhgWIAEoDjIZLnJpbmd3YWxsLnYxLlN0YXR1c1JlYXNvbhINCgVjYXVzZRgXIAEoCRIpCgpndWVzdF9nYXBzGBggAygLMhUucmluZ3dhbGwudjEuR3Vlc3RHYXASLQoOZm9yZWlnbl9ndWVzdHMYGSADKAsyFS5yaW5nd2FsbC52MS5HdWVzdEdhcBIUCgxob3N0X3Nlc3Npb24YGiABKAQSGgoSc2hhcmVzX2Zsb3dzX3VudGlsGBsgASgIEiAKGGd1ZXN0X2Zsb3dzX3VudGlsX3VuaXhfcxgcIAEoBBIUCgxub3RfZW5mb3JjZWQYHSABKAgSKgoIcHJvYmxlbXMYHiADKA4yGC5yaW5nd2FsbC52MS5Qcm9ibGVtS2luZBIuCgxzb3VyY2VfZHJvcHMYHyADKAsyGC5yaW5nd2FsbC52MS5Tb3VyY2VEcm9wcxIzCg9jb250YWluZXJfbm90ZXMYICADKAsyGi5yaW5nd2FsbC52MS5Db250YWluZXJOb3RlEg4KBnRpY2tldBghIAEoDRIqCgpndWVzdF9tYXJrGCIgASgLMhYucmluZ3dhbGwudjEuR3Vlc3RNYXJrGiwKCkZhY3RzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKpAQoJR3Vlc3RNYXJrEgwKBGhvc3QYASABKAkSFAoMaG9zdF9zZXNzaW9uGAIgASgEEhAKCHNlcXVlbmNlGAMgASgEEhYKDnJlY29yZF91bml4X21zGAQgASgEEikKBmd1ZXN0cxgFIAMoCzIZLnJpbmd3YWxsLnYxLk1hcmtlZEd1ZXN0cxIjCgZpbnB1dHMYBiADKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMiNgoMTWFya2VkR3Vlc3RzEhUKDWFja2VkX3VuaXhfbXMYASABKAQSDwoHdGlja2V0cxgCIAEoDCKuAQoKU3RhdHVzUGFnZRIPCgdnYXRld2F5GAEgASgJEhQKDHNlZW5fdW5peF9tcxgCIAEoBBIuCgl3b3JrbG9hZHMYAyADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFN0YXR1cxIPCgdyZW1vdmVkGAQgAygJEhEKCWxvZ19zdGFydBgFIAEoBBIlCgVtYXJrcxgGIAMoCzIWLnJpbmd3YWxsLnYxLkd1ZXN0TWFyayJ+ChFMaXN0U3RhdHVzUmVxdWVzdBINCgVhZnRlchgBIAEoCRINCgVsaW1pdBgCIAEoDRILCgNpZHMYAyADKAkSJwoGc3RhdGVzGAQgAygOMhcucmluZ3dhbGwudjEuQWdlbnRTdGF0ZRIVCg1ub3RfZW5mb3JjaW5nGAUgASgIIqEBChJMaXN0U3RhdHVzUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIuCgl3b3JrbG9hZHMYAiADKAsyGy5yaW5nd2FsbC52MS5Xb3JrbG9hZFN0YXR1cxIMCgRtb3JlGAMgASgIEicKBmNvdW50cxgEIAMoCzIXLnJpbmd3YWxsLnYxLlN0YXRlQ291bnQiRwoKU3RhdGVDb3VudBImCgVzdGF0ZRgBIAEoDjIXLnJpbmd3YWxsLnYxLkFnZW50U3RhdGUSEQoJd29ya2xvYWRzGAIgASgNIkMKEEdldFBvbGljeVJlcXVlc3QSEAoId29ya2xvYWQYASABKAkSDwoHdmVyc2lvbhgCIAEoBBIMCgRwYXJ0GAMgASgNIscBChFHZXRQb2xpY3lSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEisKBnBvbGljeRgCIAEoCzIbLnJpbmd3YWxsLnYxLldvcmtsb2FkUG9saWN5Eg0KBWVwb2NoGAMgASgEEg4KBmRpZ2VzdBgEIAEoDBIjCgZpbnB1dHMYBSABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDQoFY291bnQYBiABKA0SDAoEZGF0YRgHIAEoDCI1ChJMaXN0SGlzdG9yeVJlcXVlc3QSEAoId29ya2xvYWQYASABKAkSDQoFbGltaXQYAiABKA0iZwoTTGlzdEhpc3RvcnlSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEioKB2VudHJpZXMYAiADKAsyGS5yaW5nd2FsbC52MS5IaXN0b3J5RW50cnkirgEKDEhpc3RvcnlFbnRyeRINCgVlcG9jaBgBIAEoBBIUCgxmcm9tX3ZlcnNpb24YAiABKAQSDwoHdmVyc2lvbhgDIAEoBBIOCgZkaWdlc3QYBCABKAwSIwoGaW5wdXRzGAUgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEhQKDHRpbWVfdW5peF9tcxgGIAEoBBIPCgdjaGFuZ2VzGAcgAygJEgwKBG5vdGUYCCABKAkiLQoSQ29udmVyZ2VuY2VSZXF1ZXN0EhcKD2NvbmZpZ19zZXF1ZW5jZRgBIAEoBCLlAQoTQ29udmVyZ2VuY2VSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEhAKCHJlbmRlcmVkGAIgASgIEhEKCWNvbnZlcmdlZBgDIAEoCBIOCgZhZ2VudHMYBCABKA0SDQoFYWNrZWQYBSABKA0SKgoHbWlzc2luZxgGIAMoCzIZLnJpbmd3YWxsLnYxLk1pc3NpbmdBZ2VudBITCgtoZWxkX3JlYXNvbhgHIAEoCRIPCgdvZmZsaW5lGAggASgNEhIKCmhhc19ndWVzdHMYCSABKAgiQAoMTWlzc2luZ0FnZW50EhAKCHdvcmtsb2FkGAEgASgJEg4KBnJlYXNvbhgCIAEoCRIOCgZkZXRhaWwYAyABKAkiMgoUV2F0Y2hWZXJzaW9uc1JlcXVlc3QSDQoFaW5ib3gYASABKAkSCwoDaWRzGAIgAygJIhYKFFNlcnZpY2VTdGF0dXNSZXF1ZXN0IsEFChVTZXJ2aWNlU3RhdHVzUmVzcG9uc2USEAoIaW5zdGFuY2UYASABKAkSDwoHc2VydmljZRgCIAEoCRINCgVyZWFkeRgDIAEoCBIOCgZyZWFzb24YBCABKAkSDQoFc2xvdHMYBSADKAkSEwoLZW52aXJvbm1lbnQYBiABKAkSIwoGaW5wdXRzGAcgASgLMhMucmluZ3dhbGwudjEuSW5wdXRzEigKBmFsZXJ0cxgIIAEoCzIYLnJpbmd3YWxsLnYxLkFsZXJ0U3RhdHVzEjQKDG1pc3NpbmdfcG9kcxgJIAEoCzIeLnJpbmd3YWxsLnYxLk1pc3NpbmdQb2RzU3RhdHVzEicKBXN0b3JlGAogASgLMhgucmluZ3dhbGwudjEuU3RvcmVTdGF0dXMSGQoRbWFya3NfcXVhcmFudGluZXMYCyABKAgSMgoOcmVuZGVyX3N1bW1hcnkYDCABKAsyGi5yaW5nd2FsbC52MS5SZW5kZXJTdW1tYXJ5EjkKEGhlbGRfcXVhcmFudGluZXMYDSADKAsyHy5yaW5nd2FsbC52MS5FbmZvcmNlZFF1YXJhbnRpbmUSGAoQbG9zdF9xdWFyYW50aW5lcxgOIAMoCRIXCg9qb3VybmFsX3Byb2JsZW0YDyABKAkSGgoScmVhZHNfcGFzdGVkX2Zvcm1zGBAgASgIEhgKEGtub3dzX2NvbnRhaW5lcnMYESABKAgSGwoTa25vd3Nfc2VydmljZV9saXN0cxgTIAEoCBIqCgdzZXJ2ZXJzGBQgASgLMhkucmluZ3dhbGwudjEuU2VydmVyUmVwb3J0EhQKDHRpbWVfdW5peF9tcxgVIAEoBBIMCgRob3N0GBYgASgJEjQKD2ZvbGxvd2VkX3JvdXRlcxgeIAEoCzIbLnJpbmd3YWxsLnYxLkZvbGxvd2VkUm91dGVzIpEBCgxTZXJ2ZXJSZXBvcnQSDwoHc2VydmVycxgBIAMoCRIsCghwcm9ibGVtcxgCIAMoCzIaLnJpbmd3YWxsLnYxLlNlcnZlclByb2JsZW0SDgoGcXVvcnVtGAMgASgJEg8KB3N1bW1hcnkYBCABKAkSEQoJdW5jaGVja2VkGAUgAygJEg4KBmFnZV9tcxgGIAEoDSJNCg1TZXJ2ZXJQcm9ibGVtEg4KBnNlcnZlchgBIAEoCRIMCgRraW5kGAIgASgJEg4KBmRldGFpbBgDIAEoCRIOCgZyZXBhaXIYBCABKAkilwIKDVJlbmRlclN1bW1hcnkSMAoNa2VwdF9lbmZvcmNlZBgBIAMoCzIZLnJpbmd3YWxsLnYxLktlcHRFbmZvcmNlZBIXCg9mb2xsb3dzX2NsdXN0ZXIYAiABKAgSGwoTY2x1c3Rlcl9ob2xkX3JlYXNvbhgDIAEoCRIqCgZyb3V0ZXMYBCABKAsyGi5yaW5nd2FsbC52MS5Sb3V0ZVByb2JsZW1zEjcKEWVuZHBvaW50X3Byb2JsZW1zGAUgAygLMhwucmluZ3dhbGwudjEuRW5kcG9pbnRQcm9ibGVtEh4KFmVuZHBvaW50X3Byb2JsZW1fY291bnQYBiABKA0SGQoRd2VpZ2h0ZWRfc2VydmljZXMYByADKAkiewoNUm91dGVQcm9ibGVtcxINCgVlbXB0eRgBIAMoCRIRCglwYW5pY2tpbmcYAiADKAkSEAoIcmVmdXNpbmcYAyADKAkSEAoIZmFsbGJhY2sYBCADKAkSEQoJb3ZlcnNpemVkGAUgAygJEhEKCW9sZF9ub2RlcxgGIAMoCSI0Cg9FbmRwb2ludFByb2JsZW0SEAoId29ya2xvYWQYASABKAkSDwoHbWVzc2FnZRgCIAEoCSI3CgxLZXB0RW5mb3JjZWQSEAoId29ya2xvYWQYASABKAkSFQoNZGVjbGFyZWRfbW9kZRgCIAEoCSI3CgtTdG9yZVN0YXR1cxIUCgxzeW5jX3dhcm5pbmcYASABKAkSEgoKdXNlZF9yYXRpbxgCIAEoASJFChFNaXNzaW5nUG9kc1N0YXR1cxINCgVjb3VudBgBIAEoDRIRCgl3b3JrbG9hZHMYAiADKAkSDgoGcmVhc29uGAMgASgJKtUBCgpBZ2VudFN0YXRlEhsKF0FHRU5UX1NUQVRFX1VOU1BFQ0lGSUVEEAASFgoSQUdFTlRfU1RBVEVfU1lOQ0VEEAESFwoTQUdFTlRfU1RBVEVfUEVORElORxACEhgKFEFHRU5UX1NUQVRFX0RFR1JBREVEEAMSFAoQQUdFTlRfU1RBVEVfSEVMRBAEEhcKE0FHRU5UX1NUQVRFX1VOS05PV04QBRIXChNBR0VOVF9TVEFURV9SRU1PVkVEEAYSFwoTQUdFTlRfU1RBVEVfT0ZGTElORRAHKrsECgxTdGF0dXNSZWFzb24SHQoZU1RBVFVTX1JFQVNPTl9VTlNQRUNJRklFRBAAEhcKE1NUQVRVU19SRUFTT05fT1RIRVIQARIfChtTVEFUVVNfUkVBU09OX0FHRU5UX1RPT19PTEQQAhIYChRTVEFUVVNfUkVBU09OX1BBUktFRBADEh4KGlNUQVRVU19SRUFTT05fTk9UX0VORk9SQ0VEEAQSGwoXU1RBVFVTX1JFQVNPTl9EVVBMSUNBVEUQBRIjCh9TVEFUVVNfUkVBU09OX05BTUVTX05PVF9MRUFSTkVEEAYSIQodU1RBVFVTX1JFQVNPTl9CUklER0VTX05PVF9DVVQQBxInCiNTVEFUVVNfUkVBU09OX0NPTk5FQ1RJT05TX05PVF9FTkRFRBAIEigKJFNUQVRVU19SRUFTT05fQUREUkVTU0VTX05PVF9SRVBPUlRFRBAJEiMKH1NUQVRVU19SRUFTT05fU09DS0VUU19OT1RfTU9WRUQQChIjCh9TVEFUVVNfUkVBU09OX0dVRVNUU19OT1RfUk9VVEVEEAsSHAoYU1RBVFVTX1JFQVNPTl9OT1RfUk9VVEVEEAwSKQolU1RBVFVTX1JFQVNPTl9DT05UQUlORVJTX05PVF9GT0xMT1dFRBANEiQKIFNUQVRVU19SRUFTT05fQ09OVEFJTkVSU19XQUlUSU5HEA4SJwojU1RBVFVTX1JFQVNPTl9DT05ORUNUSU9OU19OT1RfUkVTRVQQD2IGcHJvdG8z", [file_ringwall_v1_alerts, file_ringwall_v1_config, file_ringwall_v1_containers, file_ringwall_v1_inputs, file_ringwall_v1_policy, file_ringwall_v1_registry, file_ringwall_v1_session]);
 
 /**
  * One workload's delivery state.
@@ -259,6 +259,21 @@ export type WorkloadStatus = Message<"ringwall.v1.WorkloadStatus"> & {
    * @generated from field: repeated ringwall.v1.ContainerNote container_notes = 32;
    */
   containerNotes: ContainerNote[];
+
+  /**
+   * Only in STATUS, for a guest: if not 0, the guest's host acknowledges for it under this number. The
+   * row then has the state PENDING, and the guest is synced while its row or a mark covers its head.
+   *
+   * @generated from field: uint32 ticket = 33;
+   */
+  ticket: number;
+
+  /**
+   * Only in STATUS, for a host: its mark. Unset if none of its guests has a ticket.
+   *
+   * @generated from field: ringwall.v1.GuestMark guest_mark = 34;
+   */
+  guestMark?: GuestMark | undefined;
 };
 
 /**
@@ -269,9 +284,94 @@ export const WorkloadStatusSchema: GenMessage<WorkloadStatus> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_status, 0);
 
 /**
+ * Says that some guests of one session have acknowledged the heads that they had at one record of
+ * VERSIONS. It says nothing about other guests, or about another history of that stream.
+ *
+ * @generated from message ringwall.v1.GuestMark
+ */
+export type GuestMark = Message<"ringwall.v1.GuestMark"> & {
+  /**
+   * The host, and its session.
+   *
+   * @generated from field: string host = 1;
+   */
+  host: string;
+
+  /**
+   * @generated from field: uint64 host_session = 2;
+   */
+  hostSession: bigint;
+
+  /**
+   * Sequence of the record.
+   *
+   * @generated from field: uint64 sequence = 3;
+   */
+  sequence: bigint;
+
+  /**
+   * Time the record was stored, in Unix milliseconds. Detects a stream that was recreated or rolled back.
+   *
+   * @generated from field: uint64 record_unix_ms = 4;
+   */
+  recordUnixMs: bigint;
+
+  /**
+   * The guests, by the time of their last acknowledgement.
+   *
+   * @generated from field: repeated ringwall.v1.MarkedGuests guests = 5;
+   */
+  guests: MarkedGuests[];
+
+  /**
+   * The newest inputs of the guests' policies, one for each of at most four commits, newest first.
+   *
+   * @generated from field: repeated ringwall.v1.Inputs inputs = 6;
+   */
+  inputs: Inputs[];
+};
+
+/**
+ * Describes the message ringwall.v1.GuestMark.
+ * Use `create(GuestMarkSchema)` to create a new message.
+ */
+export const GuestMarkSchema: GenMessage<GuestMark> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_status, 1);
+
+/**
+ * Guests of a GuestMark that were acknowledged at the same time.
+ *
+ * @generated from message ringwall.v1.MarkedGuests
+ */
+export type MarkedGuests = Message<"ringwall.v1.MarkedGuests"> & {
+  /**
+   * That time in Unix milliseconds; 0 if it is not kept.
+   *
+   * @generated from field: uint64 acked_unix_ms = 1;
+   */
+  ackedUnixMs: bigint;
+
+  /**
+   * Ranges of tickets, ascending. Each is two varints: the distance from the end of the range before
+   * it, and its length.
+   *
+   * @generated from field: bytes tickets = 2;
+   */
+  tickets: Uint8Array;
+};
+
+/**
+ * Describes the message ringwall.v1.MarkedGuests.
+ * Use `create(MarkedGuestsSchema)` to create a new message.
+ */
+export const MarkedGuestsSchema: GenMessage<MarkedGuests> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_status, 2);
+
+/**
  * One value of STATUS: up to 256 workloads of one gateway. The key "<gateway>.<number>" is rewritten
  * every ten seconds. The keys "<gateway>.g<position>" form a log of changed guests, in which a guest's
- * entry at the highest position counts.
+ * entry at the highest position counts. The keys "<gateway>.m<number>" take turns in holding the marks
+ * that have just changed.
  *
  * @generated from message ringwall.v1.StatusPage
  */
@@ -310,6 +410,13 @@ export type StatusPage = Message<"ringwall.v1.StatusPage"> & {
    * @generated from field: uint64 log_start = 5;
    */
   logStart: bigint;
+
+  /**
+   * Marks that are newer than those in their hosts' rows.
+   *
+   * @generated from field: repeated ringwall.v1.GuestMark marks = 6;
+   */
+  marks: GuestMark[];
 };
 
 /**
@@ -317,7 +424,7 @@ export type StatusPage = Message<"ringwall.v1.StatusPage"> & {
  * Use `create(StatusPageSchema)` to create a new message.
  */
 export const StatusPageSchema: GenMessage<StatusPage> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 1);
+  messageDesc(file_ringwall_v1_status, 3);
 
 /**
  * Lists delivery states.
@@ -367,7 +474,7 @@ export type ListStatusRequest = Message<"ringwall.v1.ListStatusRequest"> & {
  * Use `create(ListStatusRequestSchema)` to create a new message.
  */
 export const ListStatusRequestSchema: GenMessage<ListStatusRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 2);
+  messageDesc(file_ringwall_v1_status, 4);
 
 /**
  * Response to ListStatusRequest.
@@ -410,7 +517,7 @@ export type ListStatusResponse = Message<"ringwall.v1.ListStatusResponse"> & {
  * Use `create(ListStatusResponseSchema)` to create a new message.
  */
 export const ListStatusResponseSchema: GenMessage<ListStatusResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 3);
+  messageDesc(file_ringwall_v1_status, 5);
 
 /**
  * How many workloads are in a state.
@@ -438,7 +545,7 @@ export type StateCount = Message<"ringwall.v1.StateCount"> & {
  * Use `create(StateCountSchema)` to create a new message.
  */
 export const StateCountSchema: GenMessage<StateCount> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 4);
+  messageDesc(file_ringwall_v1_status, 6);
 
 /**
  * Reads a workload's policy.
@@ -473,7 +580,7 @@ export type GetPolicyRequest = Message<"ringwall.v1.GetPolicyRequest"> & {
  * Use `create(GetPolicyRequestSchema)` to create a new message.
  */
 export const GetPolicyRequestSchema: GenMessage<GetPolicyRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 5);
+  messageDesc(file_ringwall_v1_status, 7);
 
 /**
  * Response to GetPolicyRequest.
@@ -537,7 +644,7 @@ export type GetPolicyResponse = Message<"ringwall.v1.GetPolicyResponse"> & {
  * Use `create(GetPolicyResponseSchema)` to create a new message.
  */
 export const GetPolicyResponseSchema: GenMessage<GetPolicyResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 6);
+  messageDesc(file_ringwall_v1_status, 8);
 
 /**
  * Lists a workload's versions, newest first.
@@ -565,7 +672,7 @@ export type ListHistoryRequest = Message<"ringwall.v1.ListHistoryRequest"> & {
  * Use `create(ListHistoryRequestSchema)` to create a new message.
  */
 export const ListHistoryRequestSchema: GenMessage<ListHistoryRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 7);
+  messageDesc(file_ringwall_v1_status, 9);
 
 /**
  * Response to ListHistoryRequest.
@@ -593,7 +700,7 @@ export type ListHistoryResponse = Message<"ringwall.v1.ListHistoryResponse"> & {
  * Use `create(ListHistoryResponseSchema)` to create a new message.
  */
 export const ListHistoryResponseSchema: GenMessage<ListHistoryResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 8);
+  messageDesc(file_ringwall_v1_status, 10);
 
 /**
  * One version of a workload.
@@ -663,7 +770,7 @@ export type HistoryEntry = Message<"ringwall.v1.HistoryEntry"> & {
  * Use `create(HistoryEntrySchema)` to create a new message.
  */
 export const HistoryEntrySchema: GenMessage<HistoryEntry> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 9);
+  messageDesc(file_ringwall_v1_status, 11);
 
 /**
  * Asks how far a commit has been rolled out.
@@ -684,7 +791,7 @@ export type ConvergenceRequest = Message<"ringwall.v1.ConvergenceRequest"> & {
  * Use `create(ConvergenceRequestSchema)` to create a new message.
  */
 export const ConvergenceRequestSchema: GenMessage<ConvergenceRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 10);
+  messageDesc(file_ringwall_v1_status, 12);
 
 /**
  * Response to ConvergenceRequest.
@@ -761,7 +868,7 @@ export type ConvergenceResponse = Message<"ringwall.v1.ConvergenceResponse"> & {
  * Use `create(ConvergenceResponseSchema)` to create a new message.
  */
 export const ConvergenceResponseSchema: GenMessage<ConvergenceResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 11);
+  messageDesc(file_ringwall_v1_status, 13);
 
 /**
  * A workload that has not acked the policy from a commit.
@@ -797,7 +904,7 @@ export type MissingAgent = Message<"ringwall.v1.MissingAgent"> & {
  * Use `create(MissingAgentSchema)` to create a new message.
  */
 export const MissingAgentSchema: GenMessage<MissingAgent> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 12);
+  messageDesc(file_ringwall_v1_status, 14);
 
 /**
  * Opens a watch on policy version changes and acknowledgements.
@@ -825,7 +932,7 @@ export type WatchVersionsRequest = Message<"ringwall.v1.WatchVersionsRequest"> &
  * Use `create(WatchVersionsRequestSchema)` to create a new message.
  */
 export const WatchVersionsRequestSchema: GenMessage<WatchVersionsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 13);
+  messageDesc(file_ringwall_v1_status, 15);
 
 /**
  * Asks a service for its state.
@@ -840,7 +947,7 @@ export type ServiceStatusRequest = Message<"ringwall.v1.ServiceStatusRequest"> &
  * Use `create(ServiceStatusRequestSchema)` to create a new message.
  */
 export const ServiceStatusRequestSchema: GenMessage<ServiceStatusRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 14);
+  messageDesc(file_ringwall_v1_status, 16);
 
 /**
  * Response to ServiceStatusRequest.
@@ -1009,7 +1116,7 @@ export type ServiceStatusResponse = Message<"ringwall.v1.ServiceStatusResponse">
  * Use `create(ServiceStatusResponseSchema)` to create a new message.
  */
 export const ServiceStatusResponseSchema: GenMessage<ServiceStatusResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 15);
+  messageDesc(file_ringwall_v1_status, 17);
 
 /**
  * The health of the NATS servers, as one client sees it.
@@ -1065,7 +1172,7 @@ export type ServerReport = Message<"ringwall.v1.ServerReport"> & {
  * Use `create(ServerReportSchema)` to create a new message.
  */
 export const ServerReportSchema: GenMessage<ServerReport> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 16);
+  messageDesc(file_ringwall_v1_status, 18);
 
 /**
  * A fault of one server.
@@ -1107,7 +1214,7 @@ export type ServerProblem = Message<"ringwall.v1.ServerProblem"> & {
  * Use `create(ServerProblemSchema)` to create a new message.
  */
 export const ServerProblemSchema: GenMessage<ServerProblem> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 17);
+  messageDesc(file_ringwall_v1_status, 19);
 
 /**
  * What a renderer knows about the fleet, so that clients need not read every workload and file.
@@ -1170,7 +1277,7 @@ export type RenderSummary = Message<"ringwall.v1.RenderSummary"> & {
  * Use `create(RenderSummarySchema)` to create a new message.
  */
 export const RenderSummarySchema: GenMessage<RenderSummary> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 18);
+  messageDesc(file_ringwall_v1_status, 20);
 
 /**
  * The called services whose route is in a bad state for some caller. Also the value of the OWNERS key
@@ -1229,7 +1336,7 @@ export type RouteProblems = Message<"ringwall.v1.RouteProblems"> & {
  * Use `create(RouteProblemsSchema)` to create a new message.
  */
 export const RouteProblemsSchema: GenMessage<RouteProblems> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 19);
+  messageDesc(file_ringwall_v1_status, 21);
 
 /**
  * A problem of a workload's services or annotations.
@@ -1257,7 +1364,7 @@ export type EndpointProblem = Message<"ringwall.v1.EndpointProblem"> & {
  * Use `create(EndpointProblemSchema)` to create a new message.
  */
 export const EndpointProblemSchema: GenMessage<EndpointProblem> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 20);
+  messageDesc(file_ringwall_v1_status, 22);
 
 /**
  * A workload that stays enforced because no commit has weakened its mode.
@@ -1285,7 +1392,7 @@ export type KeptEnforced = Message<"ringwall.v1.KeptEnforced"> & {
  * Use `create(KeptEnforcedSchema)` to create a new message.
  */
 export const KeptEnforcedSchema: GenMessage<KeptEnforced> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 21);
+  messageDesc(file_ringwall_v1_status, 23);
 
 /**
  * What an instance has read from the NATS server's monitoring endpoint.
@@ -1313,7 +1420,7 @@ export type StoreStatus = Message<"ringwall.v1.StoreStatus"> & {
  * Use `create(StoreStatusSchema)` to create a new message.
  */
 export const StoreStatusSchema: GenMessage<StoreStatus> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 22);
+  messageDesc(file_ringwall_v1_status, 24);
 
 /**
  * Pods that stay registered although the cluster does not list them.
@@ -1348,7 +1455,7 @@ export type MissingPodsStatus = Message<"ringwall.v1.MissingPodsStatus"> & {
  * Use `create(MissingPodsStatusSchema)` to create a new message.
  */
 export const MissingPodsStatusSchema: GenMessage<MissingPodsStatus> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_status, 23);
+  messageDesc(file_ringwall_v1_status, 25);
 
 /**
  * State of a workload's agent as its gateway sees it.

@@ -1,6 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
-import { AgentState, type GuestPush, StatusPageSchema } from "@ringwall/wire";
+import { AgentState, type GuestPush, StatusPageSchema, type WorkloadStatus } from "@ringwall/wire";
 import { type AddressSource, GUESTS, guestPrefix } from "../schedule/guests.ts";
 import type { ConfigOracle } from "./config-oracle.ts";
 import { GuestHostChecks, type Head } from "./guest-host-checks.ts";
@@ -90,13 +90,30 @@ export class GuestChecks {
   shown({ payload }: StoredRecord): void {
     if (this.#hosts.size === 0) return;
     for (const row of fromBinary(StatusPageSchema, payload).workloads) {
-      const { workload, host, state, ackedVersion, ackedDigest } = row;
-      if (host === "" || state !== AgentState.SYNCED) continue;
-      if (this.#hosts.get(host)?.hasSettled(workload, ackedVersion, hex(ackedDigest)) !== true) {
-        const words = `${workload} is synced at version ${ackedVersion}`;
-        throw new Violation("I13", `${words}, which ${host} never had in force and on disk`);
-      }
+      if (row.host !== "" && (row.state === AgentState.SYNCED || row.ticket > 0))
+        this.#checkSettled(row);
     }
+  }
+
+  /** Checks a gateway's answer to `status.list`, which it may have worked out from other gateways' marks. */
+  listed(rows: readonly WorkloadStatus[]): void {
+    for (const row of rows) {
+      const { workload, host, state, headVersion, ackedVersion, ackedDigest, ackedUnixMs } = row;
+      if (host === "") continue;
+      const isSynced = state === AgentState.SYNCED;
+      if (isSynced && ackedVersion < headVersion) {
+        const words = `${workload} is synced at version ${ackedVersion}`;
+        throw new Violation("I13", `${words}, and its head is ${headVersion}`);
+      }
+      if (isSynced || (ackedUnixMs > 0n && ackedDigest.length > 0)) this.#checkSettled(row);
+    }
+  }
+
+  #checkSettled({ workload, host, ackedVersion, ackedDigest }: WorkloadStatus): void {
+    if (this.#hosts.get(host)?.hasSettled(workload, ackedVersion, hex(ackedDigest)) === true)
+      return;
+    const words = `${workload} is shown with version ${ackedVersion}`;
+    throw new Violation("I13", `${words}, which ${host} never had in force and on disk`);
   }
 
   #wasRendered({ workload, instance, digest, inputs }: Head): boolean {

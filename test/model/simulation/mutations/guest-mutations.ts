@@ -64,6 +64,18 @@ export const GUEST: readonly Mutation[] = [
     ],
   },
   {
+    name: "trust-a-stale-mark",
+    description: "a gateway takes a host's mark to cover heads that were set after it",
+    firstSeed: FIRST_GUEST_SEED + 3,
+    patches: [
+      {
+        file: "agent-gateway/src/gateways/mark-reader.ts",
+        find: "later.findLastIndex(({ sequence }) => sequence <= mark.sequence)",
+        replace: "later.length - 1",
+      },
+    ],
+  },
+  {
     name: "weaken-a-guest-without-a-commit",
     description: "a gateway takes a guest out of enforced mode after a loss of data",
     firstSeed: FIRST_GUEST_SEED + 11,

@@ -19,6 +19,7 @@ import { AgentActor } from "./agent-actor.ts";
 import { Observed } from "./observed.ts";
 import { Operator, type Wish, workloadOf } from "./operator.ts";
 import { createService, SERVICES, type Service } from "./services.ts";
+import { StatusPoller } from "./status-poller.ts";
 import { garbled, misdelivered } from "./tamper.ts";
 
 const OPERATORS = 2;
@@ -90,6 +91,11 @@ export class World {
       const operator = new Operator(this.bus.names, this.checker.promises());
       const actor = this.bus.spawn(`operator-${number}`, { create: () => operator });
       this.operators.push({ operator, actor });
+    }
+    if (setting.hasGuests) {
+      const create = () =>
+        new StatusPoller(this.bus.names, (rows) => this.checker.guests.listed(rows));
+      this.bus.spawn("status-poller", { create });
     }
     this.commit(0, firstFiles());
     if (setting.hasGuests) this.commit(0, [enforcingFile()]);

@@ -14,7 +14,7 @@ export function sliceMembers(
       endpoints.flatMap(({ address, state }) => {
         if (state !== undefined && state !== "terminating") return [];
         const servicePorts = Object.entries(ports).map(([dialled, port]) => ({
-          protocol: dialled.startsWith("udp") ? 2 : 1,
+          protocol: dialled.startsWith("udp") ? (2 as const) : (1 as const),
           servicePort: Number(dialled.slice(4)),
           port,
         }));

@@ -178,7 +178,7 @@ export function renderedSplits(splits: readonly Split[], used: readonly Candidat
   const rivals = (one: Candidate) => rivalsOf(one, used);
   const isUneven = (one: Candidate) => rivals(one).some(({ weight }) => weight !== one.weight);
   const isScaled = used.some(isUneven);
-  const rendered = new Map<string, Omit<Split, "level"> & { endpoints: string[] }>();
+  const rendered = new Map<string, Pick<Split, "key" | "weight"> & { endpoints: string[] }>();
   for (const { key, weight, level } of splits) {
     const total = splits.reduce((sum, each) => sum + (each.level === level ? each.weight : 0), 0);
     const own = used.filter(({ split }) => split === key);

@@ -48,6 +48,23 @@ describe("routeShares", () => {
     expect(parts[3]?.endpoints).toEqual(["[fd00::3]:5432"]);
   });
 
+  it("lists a followed route's shares at its ClusterIP, also those that it refuses", () => {
+    const named = route(["service=a", 1, ["tcp/10.0.0.1:80@80"]], ["tcp/80 b:80", 1, []]);
+    const followed = canonicalRoute({
+      ...named,
+      splits: named.splits.map((split, at) => (at === 0 ? split : { ...split, port: "tcp/80" })),
+      clusterService: {
+        $typeName: "ringwall.v1.ClusterService",
+        addresses: ["10.96.0.1"],
+        ports: ["tcp/80"],
+      },
+    });
+    expect(routeShares([followed])).toMatchObject([
+      { virtualAddress: "240.0.0.1", share: 1, endpoints: ["10.0.0.1:80"] },
+      { virtualAddress: "10.96.0.1", share: 1, endpoints: [] },
+    ]);
+  });
+
   it("omits splits with weight 0 or without endpoints", () => {
     expect(routeShares([route(["a", 0, ["tcp/10.0.0.1:80@80"]], ["b", 1, []])])).toEqual([]);
   });

@@ -145,8 +145,8 @@ function routeText(
 ): string {
   if (selected === undefined)
     return `the ${paint.bold("implicit")} route${state === "empty" ? "" : `: all of ${service}`}`;
-  const name = paint.bold(routeTitle(selected));
-  if (selected.followed) return name;
+  if (selected.followed) return `the ${paint.bold("cluster's")} routes`;
+  const name = paint.bold(routeName(selected));
   return isUniform ? `${name}: ${splitText(shares)}` : `${name}, with shares that differ by port`;
 }
 

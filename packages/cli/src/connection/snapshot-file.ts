@@ -93,6 +93,8 @@ function keepPolicyFields(record: WorkloadRecord): WorkloadRecord {
     node: record.node,
     nodeRole: record.nodeRole,
     hostNetwork: record.hostNetwork,
+    clusterPorts: record.clusterPorts,
+    ...(record.hasOldAgent && { hasOldAgent: true }),
   });
 }
 

@@ -125,3 +125,17 @@ it("a host that reported before it was registered is asked to report again", () 
     kind: DirectiveKind.RECONNECT,
   });
 });
+
+it.each([
+  [5, {}, true],
+  [6, {}, undefined],
+  [5, null, undefined],
+])(
+  "a report says whether a host's agent is old: level %i, guests %j",
+  (schemaLevel, guests, isOld) => {
+    const scene = new GuestScene();
+    scene.hello(guests, HOST, { schemaLevel });
+    scene.up({ case: "inventory", value: { addresses: ["10.0.0.1"] } });
+    expect(requests(scene).map(({ hasOldAgent }) => hasOldAgent)).toEqual([isOld]);
+  },
+);

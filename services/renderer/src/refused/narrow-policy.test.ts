@@ -247,3 +247,20 @@ describe("narrowPolicy with ordered rules", () => {
     );
   });
 });
+
+it("leaves followed routes to kube-proxy in a policy that is only narrowed", () => {
+  const clusterService = { addresses: ["10.96.0.1"], ports: ["tcp/80"] };
+  const [named, followed] = [
+    { key: "service=a/named", weight: 100 },
+    { key: "tcp/80 a/b:80", weight: 1, port: "tcp/80" },
+  ];
+  const last = create(WorkloadPolicySchema, {
+    outboundRoutes: [
+      { outbound: "a/named", route: "a/service:named", splits: [named, followed], clusterService },
+      { outbound: "a/other", route: "a/service:other", splits: [followed], clusterService },
+    ],
+  });
+  const routes = narrowPolicy(last, last).outboundRoutes;
+  expect(routes).toMatchObject([{ outbound: "a/named", route: "", splits: [named] }]);
+  expect(routes[0]?.clusterService).toBeUndefined();
+});

@@ -1,4 +1,4 @@
-/** Computes the configuration before and after an edit of a Kubernetes cluster's policies. */
+/** Computes the configuration before and after an edit of a Kubernetes cluster's policies or routes. */
 
 import { OperatorError } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
@@ -6,12 +6,16 @@ import {
   clusterHoldReason,
   followsCluster,
   isClusterRuleset,
+  type RouteSpec,
   type RulesetSpec,
+  readFollowedRoutes,
   type StoredClusterPolicies,
   withClusterPolicies,
+  withEditedRoutes,
   withEditedRulesets,
   workloadRoles,
 } from "@ringwall/policy";
+import { routeName } from "@ringwall/routes";
 import type { TranslateEditResponse } from "@ringwall/wire";
 import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change } from "./change.ts";
@@ -28,6 +32,10 @@ const EDIT_BYTES_MAX = 480 * 1024;
 export interface ClusterEdit {
   readonly applied: readonly unknown[];
   readonly deleted: readonly unknown[];
+  /** The titles of those that are routes or ReferenceGrants, such as `TCPRoute pay/payments`. */
+  readonly routes?: readonly string[];
+  /** True if no policy is among them, so that no KubernetesPolicies document is needed. */
+  readonly isOnlyRoutes?: boolean;
 }
 
 /** The two sides of an edit. In both, the pods whose rules it changes are enforced. */
@@ -37,6 +45,8 @@ export interface ClusterEditSides extends BeforeAfter {
   readonly unenforced: readonly string[];
   /** The applied policies that select no pod in the scope of a KubernetesPolicies document. */
   readonly unmatched: readonly string[];
+  /** The routes and ReferenceGrants that the registrar has ignored, because it follows none. */
+  readonly unfollowed: readonly string[];
 }
 
 /** Has the registrar translate an edit, and adds it to a change of the tree. Throws OperatorError. */
@@ -46,7 +56,7 @@ export async function readClusterEdit(
   change: Pick<Change, "puts" | "removals">,
 ): Promise<ClusterEditSides> {
   const sides = await readBeforeAfter(operator, change, true);
-  if (!followsCluster(sides.after)) {
+  if (!edit.isOnlyRoutes && !followsCluster(sides.after)) {
     throw new OperatorError("refused", "Ringwall does not follow a cluster's network policies", {
       hint: "apply a KubernetesPolicies document, or add one to the files of the preview",
     });
@@ -58,7 +68,17 @@ export async function readClusterEdit(
     throw new OperatorError("refused", `the edit cannot be previewed, because ${reason}`);
   }
   const translation = await requestTranslation(operator, edit);
-  const after = withClusterPolicies(sides.after, withEditedRulesets(stored, translation));
+  const applied = [...translation.added, ...translation.replaced];
+  const { routes = [] } = edit;
+  const unfollowed = routes.filter(
+    (title) => ![...applied, ...translation.deleted].includes(title),
+  );
+  if (edit.isOnlyRoutes && unfollowed.length > 0) {
+    throw new OperatorError("invalid", "Ringwall does not follow a cluster's routes", {
+      hint: "set the chart's value gatewayRoutes",
+    });
+  }
+  const after = withClusterPolicies(sides.after, withEdit(stored, translation));
   const changed = symmetricDifference(unedited.rulesets, after.rulesets);
   const roles = workloadRoles(after, sides.workloads);
   const isEdited = roles.map(({ labels }) => changed.some(({ scope }) => matches(scope, labels)));
@@ -78,10 +98,22 @@ export async function readClusterEdit(
     translation,
     edited: sides.workloads.filter((_, at) => isEdited[at]).map(({ id }) => id),
     unenforced: sides.workloads.filter((_, at) => isAssumed[at]).map(({ id }) => id),
-    unmatched: [...translation.added, ...translation.replaced].filter(
-      (title) => !selectsPods(title),
-    ),
+    unmatched: applied.filter((title) => !routes.includes(title) && !selectsPods(title)),
+    unfollowed,
   };
+}
+
+/** Returns the records as they would be after the edit. */
+function withEdit(
+  stored: StoredClusterPolicies,
+  edit: TranslateEditResponse,
+): StoredClusterPolicies {
+  const changed = edit.routes.map((text): RouteSpec => JSON.parse(text));
+  const gone = new Set([...edit.removedRoutes, ...changed.map(routeName)]);
+  const edited = withEditedRulesets(stored, edit);
+  if (gone.size === 0) return edited;
+  const kept = readFollowedRoutes(stored).filter((route) => !gone.has(routeName(route)));
+  return withEditedRoutes(edited, [...kept, ...changed]);
 }
 
 /** While pods and rulesets change together, the index lists the rulesets of just before. */

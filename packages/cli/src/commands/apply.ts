@@ -219,7 +219,7 @@ async function previewManifests(
   { manifests, change, findings, locate }: MixedInput,
   options: ApplyOptions,
 ): Promise<void> {
-  const { objects: applied, positions } = manifests;
+  const { objects: applied, positions, routes, isOnlyRoutes } = manifests;
   const [file] = manifests.files;
   if (!change.dryRun) {
     throw new OperatorError("invalid", `${file} has Kubernetes objects; nothing was written`, {
@@ -233,12 +233,16 @@ async function previewManifests(
   const all = [...findings, ...refusals.filter(({ rule }) => rule !== "test-failed")];
   if (all.some(({ warning }) => !warning)) throw invalidDocumentsError(all);
   if (applied.length === 0 && change.puts.length === 0) {
-    throw new OperatorError("invalid", `no network policy in ${options.file?.join(", ")}`, {
-      findings: all,
-    });
+    throw new OperatorError(
+      "invalid",
+      `no network policy or route in ${options.file?.join(", ")}`,
+      {
+        findings: all,
+      },
+    );
   }
-  const input = { applied, deleted: [], change, locate, positions, warnings: all };
-  await previewClusterEdit(session, input, options);
+  const edit = { applied, deleted: [], routes, isOnlyRoutes };
+  await previewClusterEdit(session, { ...edit, change, locate, positions, warnings: all }, options);
 }
 
 function invalidDocumentsError(findings: readonly FindingLine[]): OperatorError {

@@ -1,5 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
 import { confirmClosed, environmentFor, modeLines, readLiveTree, submit } from "@ringwall/client";
+import { isRouteKind, objectTitle, ROUTE_KINDS } from "@ringwall/kubernetes/routes";
 import { DOCUMENT_TYPES, type DocumentKind, folderOf, isDocumentKind } from "@ringwall/policy";
 import { Argument, Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../session.ts";
@@ -32,13 +33,14 @@ const KINDS = new Map(
   ),
 );
 
-/** Kubernetes' policy kinds, by the names that kubectl takes. */
-const POLICY_KINDS: ReadonlyMap<string, string> = new Map([
+/** Kubernetes' kinds of policies and routes, by the names that kubectl takes. */
+const CLUSTER_KINDS: ReadonlyMap<string, string> = new Map([
   ["networkpolicy", "NetworkPolicy"],
   ["netpol", "NetworkPolicy"],
   ["clusternetworkpolicy", "ClusterNetworkPolicy"],
   ["adminnetworkpolicy", "AdminNetworkPolicy"],
   ["baselineadminnetworkpolicy", "BaselineAdminNetworkPolicy"],
+  ...ROUTE_KINDS.map((kind): [string, string] => [kind.toLowerCase(), kind]),
 ]);
 
 /** The subcommand that lists each document type, for error hints. */
@@ -58,14 +60,14 @@ export function deleteCommand(context: CommandContext): Command {
     .description(
       "Deletes documents from all layers in one commit. Fails, naming the rule, if a rule " +
         "still uses one of them.\nDelete them from your declared repo too, or the next apply " +
-        "will restore them.\nFor a Kubernetes policy, --dry-run shows what `kubectl delete` would open and break.",
+        "will restore them.\nFor a Kubernetes object, --dry-run shows what `kubectl delete` would do.",
     )
     .addArgument(
-      new Argument("<kind>", "document kind").choices([...KINDS.keys(), ...POLICY_KINDS.keys()]),
+      new Argument("<kind>", "document kind").choices([...KINDS.keys(), ...CLUSTER_KINDS.keys()]),
     )
     .argument(
       "<names...>",
-      "document names; <namespace>/<name> for a traffic route or NetworkPolicy",
+      "document names; <namespace>/<name> for a traffic route or Kubernetes object",
     );
   addCommitOptions(command, {
     dryRun: "validate and show what would be deleted",
@@ -74,7 +76,7 @@ export function deleteCommand(context: CommandContext): Command {
   return addClusterEditOptions(command).action(
     (type: string, names: string[], options: DeleteOptions) =>
       withSession(context, command, (session) => {
-        const kind = POLICY_KINDS.get(type);
+        const kind = CLUSTER_KINDS.get(type);
         if (kind !== undefined) return previewDeletion(session, kind, names, options);
         refuseClusterEditOptions(options);
         return remove(session, type, names, options);
@@ -98,7 +100,9 @@ async function previewDeletion(
     if (name !== undefined) return { kind, metadata: { namespace, name } };
     throw new OperatorError("usage", `"${text}" is neither <name> nor <namespace>/<name>`);
   });
-  await previewClusterEdit(session, { applied: [], deleted }, options);
+  const routes = isRouteKind(kind) ? deleted.map(objectTitle) : [];
+  const edit = { applied: [], deleted, routes, isOnlyRoutes: routes.length > 0 };
+  await previewClusterEdit(session, edit, options);
 }
 
 async function remove(

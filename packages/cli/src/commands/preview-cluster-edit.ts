@@ -24,7 +24,7 @@ import { EXIT_CHECK_FAILED, failOnOption, meetsFailOn } from "./fail-on.ts";
 import { flowWindowOption } from "./flow-window.ts";
 import { requirePassingTests, tryFlowCheck } from "./preview-connections.ts";
 
-/** The options of a preview of Kubernetes policies. */
+/** The options of a preview of Kubernetes objects. */
 export interface ClusterEditOptions {
   readonly namespace?: string;
   /** Window of observed flows in milliseconds. */
@@ -42,14 +42,14 @@ interface EditInput extends ClusterEdit {
   readonly warnings?: readonly FindingLine[];
 }
 
-/** Adds the options that only a preview of Kubernetes policies takes. */
+/** Adds the options that only a preview of Kubernetes objects takes. */
 export function addClusterEditOptions(command: Command): Command {
   const options = [
-    new Option("-n, --namespace <name>", "namespace of the policies that name none"),
+    new Option("-n, --namespace <name>", "namespace of the objects that name none"),
     flowWindowOption(),
     failOnOption(),
   ];
-  for (const option of options) command.addOption(option.helpGroup("NetworkPolicy preview:"));
+  for (const option of options) command.addOption(option.helpGroup("Kubernetes preview:"));
   return command;
 }
 
@@ -75,9 +75,13 @@ export async function previewClusterEdit(
   showWarnings(session, warnings);
   const effect = computeConnectionEffect(sides);
   const tests = testChange(sides, (findings) => wireFindings(findings, locate));
-  const seen = await tryFlowCheck(session, () =>
-    checkListedFlowImpact(operator, sides, Date.now(), options.since),
-  );
+  // The flow check judges rules, so it would call any edit of routes safe.
+  const skipsFlows = input.isOnlyRoutes && !change?.puts.length && options.failOn === undefined;
+  const seen = skipsFlows
+    ? undefined
+    : await tryFlowCheck(session, () =>
+        checkListedFlowImpact(operator, sides, Date.now(), options.since),
+      );
   const live = new Set(change?.base.files.map(({ layer, path }) => `${layer}/${path}`));
   const files = (change?.puts ?? []).map(({ layer, path }) => `${layer}/${path}`);
   const document = {
@@ -113,7 +117,7 @@ export async function previewClusterEdit(
 }
 
 function editWarnings(
-  { translation: { problems, added, replaced }, unmatched, after }: ClusterEditSides,
+  { translation: { problems, added, replaced }, unmatched, unfollowed, after }: ClusterEditSides,
   { positions }: EditInput,
 ): FindingLine[] {
   const unexplained = unmatched
@@ -121,7 +125,8 @@ function editWarnings(
     .map((object) => ({ object, message: "selects no pod that follows the cluster's policies" }));
   const applied = new Set([...added, ...replaced]);
   const ignored = ignoredDomainNames(after).filter(({ object }) => applied.has(object));
-  return [...problems, ...ignored, ...unexplained].map(({ object, message }) => ({
+  const skipped = unfollowed.map((object) => ({ object, message: "Ringwall follows no routes" }));
+  return [...problems, ...ignored, ...unexplained, ...skipped].map(({ object, message }) => ({
     ...(positions?.get(object) ?? { file: "", line: 0 }),
     path: "",
     rule: "kubernetes",

@@ -13,8 +13,10 @@ export type Position = Pick<FindingLine, "file" | "line">;
 
 /** Collects the Kubernetes objects among the documents of `apply --file`. */
 export class KubernetesManifests {
-  /** The policies and namespaces. */
+  /** The policies, namespaces, routes and ReferenceGrants. */
   readonly objects: unknown[] = [];
+  /** The titles of the routes and ReferenceGrants. */
+  readonly routes: string[] = [];
   /** By title, such as `NetworkPolicy shop/db`. */
   readonly positions = new Map<string, Position>();
   readonly findings: FindingLine[] = [];
@@ -23,9 +25,15 @@ export class KubernetesManifests {
   readonly #skippedKinds = new Set<string>();
   readonly #namespace: string | undefined;
 
-  /** `namespace` is for the policies that name none. */
+  /** `namespace` is for the objects that name none. */
   constructor(namespace: string | undefined) {
     this.#namespace = namespace;
+  }
+
+  /** True if there is a route or a ReferenceGrant, and no policy. */
+  get isOnlyRoutes(): boolean {
+    const hasPolicy = this.objects.some((each) => /NetworkPolicy$/.test(`${asObject(each).kind}`));
+    return this.routes.length > 0 && !hasPolicy;
   }
 
   /** Reads a document if it is a Kubernetes object or list, and returns whether it is one. */
@@ -71,6 +79,7 @@ export class KubernetesManifests {
       }
       this.positions.set(title, position);
       this.objects.push(object);
+      if (item.isRoute) this.routes.push(title);
     }
   }
 }

@@ -1,6 +1,8 @@
 import { attempt, readFields, UntranslatableError } from "../policies/fields.ts";
 import { type PolicyObject, readCluster } from "../policies/read-cluster.ts";
 import { readNetworkPolicy } from "../policies/read-policy.ts";
+import { GATEWAY_GROUP } from "../routes/read-route.ts";
+import { isRouteKind, objectTitle } from "../routes/route-objects.ts";
 import { asObject, asString, type Json } from "../workloads/json.ts";
 import { listItems } from "../workloads/objects.ts";
 
@@ -11,13 +13,15 @@ const MISSPELLED_KIND = /^\W*network\W?polic(?:y|ies)\W*$/i;
 
 /** One object of a manifest. */
 export type ManifestItem =
-  /** A policy or namespace, reduced to the fields that the translation reads. */
+  /** A policy, namespace, route or ReferenceGrant, reduced to the fields that the translation reads. */
   | {
       readonly type: "used";
       readonly title: string;
       readonly object: Json;
-      /** True for a NetworkPolicy that was put in `default` because nothing names its namespace. */
+      /** True for an object that was put in `default` because nothing names its namespace. */
       readonly isDefaulted: boolean;
+      /** Set for an object of the Gateway API. */
+      readonly isRoute?: true;
     }
   | { readonly type: "skipped"; readonly kind: string }
   /** An object that kubectl or the API server would refuse. */
@@ -36,7 +40,10 @@ function readItem(value: Json, fallback: string | undefined): ManifestItem[] {
   if (kind !== "NetworkPolicy" && MISSPELLED_KIND.test(kind.normalize("NFKC"))) {
     return [{ type: "invalid", message: `unknown kind "${kind}"; write "NetworkPolicy"` }];
   }
-  if (kind !== "Namespace" && !kind.endsWith("NetworkPolicy")) return [{ type: "skipped", kind }];
+  // Other projects have kinds with the same names.
+  const isRoute = isRouteKind(kind) && asString(apiVersion).startsWith(`${GATEWAY_GROUP}/`);
+  if (!isRoute && kind !== "Namespace" && !kind.endsWith("NetworkPolicy"))
+    return [{ type: "skipped", kind }];
   if (asString(name) === "") {
     return [{ type: "invalid", message: `the ${kind} has no metadata.name` }];
   }
@@ -46,6 +53,10 @@ function readItem(value: Json, fallback: string | undefined): ManifestItem[] {
   }
   const namespace = asString(written) || fallback;
   const object = { apiVersion, kind, metadata: { name, namespace }, spec };
+  if (isRoute) {
+    const isDefaulted = namespace === undefined;
+    return [{ type: "used", title: objectTitle(object), object, isDefaulted, isRoute }];
+  }
   const [policy] = readCluster(object).policies;
   if (policy === undefined) return [{ type: "skipped", kind: `${kind} of ${apiVersion}` }];
   const { title } = policy;

@@ -6,13 +6,13 @@ import { type PolicyObject, type PolicyProblem, readCluster } from "../policies/
 import { readNetworkPolicy } from "../policies/read-policy.ts";
 import { asArray, asObject } from "../workloads/json.ts";
 
-/** The policies and namespaces to apply, and the policies to delete. */
+/** The objects to apply and to delete: policies, namespaces, routes and ReferenceGrants. */
 export interface PolicyEdit {
   readonly applied: readonly unknown[];
   readonly deleted: readonly unknown[];
 }
 
-/** How an edit changes a cluster's rulesets, or why it cannot be previewed. */
+/** How an edit changes a cluster's rulesets and routes, or why it cannot be previewed. */
 export type TranslatedEdit = MessageInitShape<typeof TranslateEditResponseSchema>;
 
 /** Makes an edit in a copy of the model, and compares the translations of the two. */
@@ -52,7 +52,7 @@ export function translateEdit(
           ? []
           : [{ object: title, message: `the cluster has no namespace "${namespace}"` }],
       ),
-      ...problemsOfEdit(before, after, new Set(policies.map(titleOf))),
+      ...problemsOfEdit(before.problems, after.problems, new Set(policies.map(titleOf))),
     ],
   };
 }
@@ -61,15 +61,15 @@ function isSame(a: RulesetSpec, b: RulesetSpec | undefined): boolean {
   return a === b || JSON.stringify(a) === JSON.stringify(b);
 }
 
-/** Returns the problems of the edited policies, and those that the edit causes for others. */
-function problemsOfEdit(
-  before: ClusterTranslation,
-  after: ClusterTranslation,
+/** Returns the problems of the edited objects, and those that the edit causes for others. */
+export function problemsOfEdit<Problem extends Pick<PolicyProblem, "object" | "message">>(
+  before: readonly Problem[],
+  after: readonly Problem[],
   edited: ReadonlySet<string>,
-): PolicyProblem[] {
-  const keyOf = ({ object, message }: PolicyProblem): string => `${object} ${message}`;
-  const known = new Set(before.problems.map(keyOf));
-  return after.problems.filter((each) => edited.has(each.object) || !known.has(keyOf(each)));
+): Problem[] {
+  const keyOf = ({ object, message }: Problem): string => `${object} ${message}`;
+  const known = new Set(before.map(keyOf));
+  return after.filter((each) => edited.has(each.object) || !known.has(keyOf(each)));
 }
 
 /**

@@ -5,6 +5,11 @@ import { type RouteObject, readRoute } from "./read-route.ts";
 /** The kinds from which routes are translated. */
 export const ROUTE_KINDS = ["TCPRoute", "UDPRoute", "ReferenceGrant"] as const;
 
+/** True for one of `ROUTE_KINDS`. */
+export function isRouteKind(kind: unknown): boolean {
+  return ROUTE_KINDS.some((each) => each === kind);
+}
+
 interface Entry {
   /** The object as it was when its spec last changed. */
   readonly input: Json;

@@ -4,7 +4,13 @@ import { EffectFailed } from "@ringwall/actor";
 import { deferred } from "@ringwall/basics";
 import type { RecordStore } from "@ringwall/bus";
 import type { Budgets, KubernetesModel } from "@ringwall/kubernetes";
-import { type PolicyEdit, type TranslatedEdit, translateEdit } from "@ringwall/kubernetes/edits";
+import {
+  editsRoutes,
+  type PolicyEdit,
+  type TranslatedEdit,
+  translateEdit,
+  withRouteEdit,
+} from "@ringwall/kubernetes/edits";
 import type { ClusterTranslation, PolicyModel } from "@ringwall/kubernetes/policies";
 import type { ServiceSource } from "@ringwall/kubernetes/routes";
 import type { Names } from "@ringwall/streams";
@@ -189,7 +195,13 @@ export class PolicySync {
         state.kind === "current" ? "the registrar is still listing the pods" : state.reason;
       return { error: { code: "unavailable", message } };
     }
-    return translateEdit(model, edit, (each) => each.current(() => pods.pods(), RULESETS_MAX));
+    const result = translateEdit(model, edit, (each) =>
+      each.current(() => pods.pods(), RULESETS_MAX),
+    );
+    const routes = editsRoutes(edit) ? this.#routes : undefined;
+    if (routes === undefined) return result;
+    if (routes.state.kind === "current") return withRouteEdit(result, routes.inputs(pods), edit);
+    return { error: { code: "unavailable", message: routes.state.reason } };
   }
 
   async #waitForChange(): Promise<void> {

@@ -139,6 +139,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "kubernetes=preview": CLUSTER,
   "kubernetes=enforce": CLUSTER,
   "kubernetes=database": CLUSTER,
+  "kubernetes=follow-routes": CLUSTER,
+  "kubernetes=canary": CLUSTER,
 };
 
 /** Output that the commands of a block, or else of its page, must produce. */

@@ -1,7 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { askedFiles } from "../../../support/docs/commands.ts";
 import { Caller } from "./harness/caller.ts";
 import { apply, networkPolicy, remove } from "./harness/kubectl.ts";
 import { CONTROLS_MACHINES, setProxyMode } from "./harness/machines.ts";
@@ -68,9 +67,7 @@ describe("routes with clusterIP", () => {
     },
   );
 
-  it("the guide's route applies, explain follows it, and a NetworkPolicy judges its endpoint", async () => {
-    await applyDocuments(askedFiles("docs/kubernetes/routes.md")[0]?.text ?? "");
-    await payments.expectShares(checkout, { v1: 0.9, v2: 0.1 });
+  it("explain follows a route, and a NetworkPolicy judges its endpoint", async () => {
     await applyDocuments(paymentsRoute({ v2: 1 }));
     const [[caller], [target], v2] = [payments.callers, payments.targets, await podOf("v2")];
     expect(await ringwall("explain", "route", caller.id, PAYMENTS)).toContain(

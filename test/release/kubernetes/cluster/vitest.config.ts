@@ -10,6 +10,7 @@ const LAST = [
   "boot-gate.test.ts",
   "nodes.test.ts",
   "overlay.test.ts",
+  "route-outages.test.ts",
   "churn.test.ts",
   "recovery.test.ts",
   "uninstall.test.ts",

@@ -3,6 +3,7 @@ import { whileChecking } from "../../../../support/while-checking.ts";
 import { apply, kubectl, networkPolicy } from "../harness/kubectl.ts";
 import { addNode, onMachine } from "../harness/machines.ts";
 import { assertProbes, tcp } from "../harness/prober.ts";
+import { acceptHeldState } from "../harness/recovery.ts";
 import { converge, ringwall } from "../harness/ringwall.ts";
 import { retry, run, runDocumented } from "../harness/shell.ts";
 import { assertShopTraffic, readShop } from "../harness/shop.ts";
@@ -45,16 +46,8 @@ function runWithStore(block: string, profile: string, store: string): Promise<st
 async function acceptState(history: string): Promise<void> {
   await retry(async () => expect(await ringwall("get", "workloads")).toContain("HELD"));
   expect(await readHistory()).toBe(history);
-  const { commits } = JSON.parse(await ringwall("history", "--json", "-n", "1000"));
-  await retry(async () => {
-    const accept = ["accept-state", "--expect-commits", `${commits.length}`];
-    // Each profile's journal covers only the time in which that profile ran.
-    await ringwall(...accept).catch((error: Error) => {
-      const regained = /--expect-regained (\d+)/.exec(error.message)?.[1];
-      if (regained === undefined) throw error;
-      return ringwall(...accept, "--expect-regained", regained);
-    });
-  });
+  // Each profile's journal covers only the time in which that profile ran.
+  await acceptHeldState();
 }
 
 // Each test continues where the one before it ended.

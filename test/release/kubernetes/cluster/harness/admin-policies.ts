@@ -1,27 +1,11 @@
-import { apply, kubectl } from "./kubectl.ts";
-import { retry } from "./shell.ts";
+import { serveKind } from "./custom-kinds.ts";
 
 const GROUP = "policy.networking.k8s.io";
 
 /** Makes the cluster serve AdminNetworkPolicies, without a schema. */
-export async function serveAdminPolicies(): Promise<void> {
-  const plural = "adminnetworkpolicies";
-  const annotations = { "api-approved.kubernetes.io": "unapproved, only for tests" };
-  const openAPIV3Schema = { type: "object", "x-kubernetes-preserve-unknown-fields": true };
-  await apply([
-    {
-      apiVersion: "apiextensions.k8s.io/v1",
-      kind: "CustomResourceDefinition",
-      metadata: { name: `${plural}.${GROUP}`, annotations },
-      spec: {
-        group: GROUP,
-        scope: "Cluster",
-        names: { kind: "AdminNetworkPolicy", plural },
-        versions: [{ name: "v1alpha1", served: true, storage: true, schema: { openAPIV3Schema } }],
-      },
-    },
-  ]);
-  await retry(() => kubectl("get", plural));
+export function serveAdminPolicies(): Promise<void> {
+  const names = { kind: "AdminNetworkPolicy", plural: "adminnetworkpolicies" };
+  return serveKind({ group: GROUP, version: "v1alpha1", scope: "Cluster", names });
 }
 
 /** An AdminNetworkPolicy object for the pods of a namespace that have these labels. */

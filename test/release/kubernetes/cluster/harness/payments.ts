@@ -40,8 +40,11 @@ export function paymentsRoute(
   });
 }
 
-/** Starts everything. Version v1 runs on the callers' node, and v2 on another. */
-export async function createPayments(): Promise<Payments> {
+/**
+ * Starts everything. Version v1 is the stable one, and runs on the callers' node. The canary v2 runs on
+ * another. A deleted pod goes on serving for `graceSeconds`.
+ */
+export async function createPayments(graceSeconds = 15): Promise<Payments> {
   const [here, there] = await twoNodes();
   const ports = [
     { name: "http", port: 80, targetPort: 8080 },
@@ -54,7 +57,12 @@ export async function createPayments(): Promise<Payments> {
     metadata: { namespace: "pay", name: "payments" },
     spec,
   };
-  await apply([...namespace("pay"), service, deployment("v1", here), deployment("v2", there)]);
+  await apply([
+    ...namespace("pay"),
+    service,
+    deployment({ version: "v1", track: "stable" }, here, graceSeconds),
+    deployment({ version: "v2", track: "canary" }, there, graceSeconds),
+  ]);
   const caller = (name: string) => ({
     namespace: "pay",
     name,
@@ -109,6 +117,16 @@ export async function rollOut(version: string): Promise<void> {
   await kubectl("wait", "-n", "pay", "--for=delete", `pod/${name}`, "--timeout=3m");
 }
 
+/** Cuts the grace period of the pods that are being deleted, and waits until they are gone. */
+export async function endDeletedPods(): Promise<void> {
+  const pods = await list<V1Pod>("pods", "-n", "pay");
+  const names = pods.flatMap(
+    ({ metadata }) => (metadata?.deletionTimestamp && metadata.name) || [],
+  );
+  if (names.length === 0) return;
+  await kubectl("delete", "pods", "-n", "pay", "--grace-period=1", "--ignore-not-found", ...names);
+}
+
 /** Removes the route and the namespace, so that later tests meet neither. */
 export async function removePayments(): Promise<void> {
   await applyDocuments(paymentsRoute({ v1: 1 }));
@@ -118,8 +136,12 @@ export async function removePayments(): Promise<void> {
   await kubectl("delete", "namespace", "pay");
 }
 
-function deployment(version: string, node: string): object {
-  const labels = { app: "payments", version };
+function deployment(
+  { version, track }: Record<"version" | "track", string>,
+  node: string,
+  graceSeconds: number,
+): object {
+  const labels = { app: "payments", version, track };
   const container = {
     command: podProgram("version"),
     env: [{ name: "VERSION", value: version }],
@@ -130,7 +152,7 @@ function deployment(version: string, node: string): object {
     name: version,
     node,
     container,
-    spec: { terminationGracePeriodSeconds: 15 },
+    spec: { terminationGracePeriodSeconds: graceSeconds },
   });
   return {
     apiVersion: "apps/v1",

@@ -1,7 +1,7 @@
 import type { V1PersistentVolume } from "@kubernetes/client-node";
 import { kubectl, list } from "./kubectl.ts";
 import { onMachine } from "./machines.ts";
-import { converge } from "./ringwall.ts";
+import { converge, ringwall } from "./ringwall.ts";
 import { retry } from "./shell.ts";
 import { assertShopTraffic, readShop } from "./shop.ts";
 
@@ -21,4 +21,17 @@ export async function deleteNamespace(): Promise<void> {
     await onMachine(name.replace(/-.*/, ""), 'find "$1" -mindepth 1 -delete', spec.local.path);
     await kubectl("patch", "pv", name, "-p", '{"spec":{"claimRef":null}}');
   }
+}
+
+/** Accepts the present state, and whatever access its journals cannot account for. */
+export async function acceptHeldState(): Promise<void> {
+  const { commits } = JSON.parse(await ringwall("history", "--json", "-n", "1000"));
+  const accept = ["accept-state", "--expect-commits", `${commits.length}`];
+  await retry(() =>
+    ringwall(...accept).catch((error: Error) => {
+      const regained = /--expect-regained (\d+)/.exec(error.message)?.[1];
+      if (regained === undefined) throw error;
+      return ringwall(...accept, "--expect-regained", regained);
+    }),
+  );
 }

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { BusOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
 import { LiveFleet } from "../../../packages/console/src/worker/live-fleet.ts";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
+import { pod, route, service } from "../../support/kubernetes/route-objects.ts";
 import { type Cluster, startCluster } from "../../support/plane/cluster.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 
@@ -16,32 +17,6 @@ const [STABLE, CANARY] = ["tcp/10.4.0.1:8080@80", "tcp/10.4.0.2:8080@80"];
 
 let cluster: Cluster;
 let plane: ControlPlane;
-
-function pod(namespace: string, name: string, ip: string): object {
-  return {
-    kind: "Pod",
-    metadata: { namespace, name, uid: `${namespace}-${name}`, labels: { app: name } },
-    spec: { nodeName: "node-1" },
-    status: { phase: "Running", podIP: ip, conditions: [{ type: "Ready", status: "True" }] },
-  };
-}
-
-function service(name: string, app: string, clusterIP: string): object {
-  const spec = { clusterIP, selector: { app }, ports: [{ port: 80, targetPort: 8080 }] };
-  return { kind: "Service", metadata: { namespace: "pay", name }, spec };
-}
-
-function route(namespace: string, weights: Readonly<Record<string, number>>): object {
-  const backendRefs = Object.entries(weights).map(([name, weight]) => {
-    return { namespace: "pay", name, port: 80, weight };
-  });
-  const parentRefs = [{ group: "", kind: "Service", namespace: "pay", name: "api" }];
-  return {
-    kind: "TCPRoute",
-    metadata: { namespace, name: "api" },
-    spec: { parentRefs, rules: [{ backendRefs }] },
-  };
-}
 
 async function ringwall(...args: readonly string[]): Promise<string> {
   const { stdout, stderr } = await runAsAdmin(plane, args);
@@ -117,7 +92,7 @@ describe("followed TCPRoutes", { timeout: 240_000 }, () => {
     await eventually("the console's configuration", shown, (count) => count === 0);
     await hasShares("shop_web");
 
-    cluster.server.put(route("pay", { api: 99, canary: 1 }));
+    cluster.server.put(route("pay/api", { api: 99, canary: 1 }));
     await hasShares("shop_web", `1 ${CANARY}`, `99 ${STABLE}`);
     await eventually("the console's route", shown, (count) => count === 1);
     await until(/gateway routes following 1 route/, "status");
@@ -126,12 +101,12 @@ describe("followed TCPRoutes", { timeout: 240_000 }, () => {
     expect(listed).toMatchObject({ routes: [], followedRoutes: [{ name: "service:api" }] });
     expect(await ringwall("explain", "route", "shop_web", "pay/api")).toContain("TCPRoute pay/api");
 
-    cluster.server.put(route("pay", { api: 50, canary: 50 }));
+    cluster.server.put(route("pay/api", { api: 50, canary: 50 }));
     await hasShares("shop_web", `50 ${CANARY}`, `50 ${STABLE}`);
   });
 
   it("apply a consumer route to its namespace only, and show its problem", async () => {
-    cluster.server.put(route("lab", { api: 3, canary: 1 }));
+    cluster.server.put(route("lab/api", { api: 3, canary: 1 }));
     await hasShares("lab_web", "1 ", `3 ${STABLE}`);
     await hasShares("shop_web", `50 ${CANARY}`, `50 ${STABLE}`);
     await until(/TCPRoute lab\/api: a share is refused: no\s+ReferenceGrant/, "status");
@@ -143,7 +118,7 @@ describe("followed TCPRoutes", { timeout: 240_000 }, () => {
     server.forbidden.add("TCPRoute");
     server.closeWatches();
     await until(/gateway routes not followed.*lacks\s+list\s+and\s+watch/s, "status");
-    for (const namespace of ["pay", "lab"]) server.delete(route(namespace, {}));
+    for (const namespace of ["pay", "lab"]) server.delete(route(`${namespace}/api`, {}));
     server.forbidden.clear();
     await hasShares("lab_web");
     await until(/gateway routes following 0 routes/, "status");

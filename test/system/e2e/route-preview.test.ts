@@ -3,37 +3,17 @@ import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
+import {
+  GATEWAY_GROUP as GROUP,
+  pod,
+  route,
+  service,
+} from "../../support/kubernetes/route-objects.ts";
 import { type Cluster, startCluster } from "../../support/plane/cluster.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 
-const GROUP = "gateway.networking.k8s.io";
-
 let cluster: Cluster;
 let plane: ControlPlane;
-
-function pod(namespace: string, name: string, ip: string): object {
-  return {
-    kind: "Pod",
-    metadata: { namespace, name, uid: `${namespace}-${name}`, labels: { app: name } },
-    spec: { nodeName: "node-1" },
-    status: { phase: "Running", podIP: ip, conditions: [{ type: "Ready", status: "True" }] },
-  };
-}
-
-function service(name: string, clusterIP: string): object {
-  const spec = { clusterIP, selector: { app: name }, ports: [{ port: 80, targetPort: 8080 }] };
-  return { kind: "Service", metadata: { namespace: "pay", name }, spec };
-}
-
-function route(path: string, weights: Readonly<Record<string, number>>, parent: object = {}) {
-  const [namespace, name] = path.split("/");
-  const backendRefs = Object.entries(weights).map(([name, weight]) => {
-    return { namespace: "pay", name, port: 80, weight };
-  });
-  const parentRefs = [{ group: "", kind: "Service", namespace: "pay", name: "api", ...parent }];
-  const spec = { parentRefs, rules: [{ backendRefs }] };
-  return { apiVersion: `${GROUP}/v1`, kind: "TCPRoute", metadata: { namespace, name }, spec };
-}
 
 async function preview(objects: readonly object[], ...args: readonly string[]) {
   const file = join(plane.directory, "route.yaml");
@@ -46,8 +26,9 @@ async function startPlane(gatewayRoutes: "on" | "off", shown: RegExp): Promise<v
   await plane?.[Symbol.asyncDispose]();
   const environment = { ...cluster.environment, RINGWALL_GATEWAY_ROUTES: gatewayRoutes };
   plane = await ControlPlane.start({ settings: { "control-plane": { environment } } });
+  await plane.must(["workload", "admit", "node-1", "--node"]);
   const read = async () =>
-    (await runAsAdmin(plane, ["get", "workloads"])).output +
+    (await runAsAdmin(plane, ["explain", "route", "shop_web", "pay/api"])).output +
     (await runAsAdmin(plane, ["status"])).output;
   await eventually(`${shown}`, read, (text) => shown.test(text), 90_000);
 }
@@ -58,17 +39,18 @@ beforeAll(async () => {
   server.forbidden.clear();
   server.gatewayVersions.set("TCPRoute", ["v1"]);
   for (const name of ["pay", "shop"]) server.put({ kind: "Namespace", metadata: { name } });
+  server.put({ kind: "Node", metadata: { name: "node-1" } });
   server.put(pod("pay", "api", "10.4.0.1"));
   server.put(pod("pay", "canary", "10.4.0.2"));
   server.put(pod("shop", "web", "10.4.1.1"));
-  server.put(service("api", "10.96.0.1"));
-  server.put(service("canary", "10.96.0.2"));
+  server.put(service("api", "api", "10.96.0.1"));
+  server.put(service("canary", "canary", "10.96.0.2"));
   const live = route("pay/z", { api: 99, canary: 1 });
   server.put({
     ...live,
     metadata: { ...live.metadata, creationTimestamp: "2026-01-01T00:00:00Z" },
   });
-  await startPlane("on", /pay_api.*pay_canary.*shop_web.*following 1 route/s);
+  await startPlane("on", /pay_canary 1 %.*following 1 route/s);
 }, 180_000);
 
 afterAll(async () => {
@@ -124,7 +106,7 @@ describe("a preview of TCPRoutes", { timeout: 120_000 }, () => {
   });
 
   it("fails if the registrar follows no routes", async () => {
-    await startPlane("off", /pay_api.*pay_canary.*shop_web/s);
+    await startPlane("off", /pay_api/);
     const { code, text } = await preview([route("pay/z", { api: 1 })]);
     expect(code).not.toBe(0);
     expect(text).toContain("Ringwall does not follow a cluster's routes");

@@ -106,7 +106,7 @@ describe("TCPRoutes and UDPRoutes", { timeout: 600_000 }, () => {
       await runDocumented("canary");
       await untilShares(observer, "tcp", { v1: 0.99, v2: 0.01 });
       const preview = await runDocumented("canary", 1);
-      expect(preview).toMatch(/payments-canary 1 %\s+→.*payments-canary\s+50\s+%/s);
+      expect(preview).toMatch(/payments-canary 1 %.*→.*payments-canary 50 %/s);
       await untilShares(observer, "tcp", { v1: 0.5, v2: 0.5 });
       await rollOut("v2");
       await runDocumented("canary", 2);

@@ -5,6 +5,8 @@ import { type Task, waitForSignal } from "./task.ts";
 
 /** A scan times out if no record arrives for this long. */
 const IDLE_TIMEOUT_MS = 30_000;
+/** A timeout that is noticed this late does not count: the process was stalled, and read nothing. */
+const STALL_MS = 1000;
 
 /**
  * Reads a stream's current contents once, stopping early if `record` returns true. Returns the
@@ -36,7 +38,9 @@ export function* scan(
   try {
     while (seen.end === undefined) {
       const { records } = seen;
-      if (!(yield* waitForSignal(signal, IDLE_TIMEOUT_MS)) && seen.records === records) {
+      const dueMs = context.moment().monotonicMs + IDLE_TIMEOUT_MS;
+      const isIdle = !(yield* waitForSignal(signal, IDLE_TIMEOUT_MS)) && seen.records === records;
+      if (isIdle && context.moment().monotonicMs - dueMs < STALL_MS) {
         throw new EffectFailed("follow", "timeout", `${what.stream} sent no records`);
       }
     }

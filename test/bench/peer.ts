@@ -13,7 +13,11 @@
  * prints all CPU time per minute, with idle and periodic work. That is the mean of PEER_MINUTES
  * minutes (default 5, because an agent lists a changing table once in five minutes).
  *
- * PEER_N sets the number of guests (default 1,000), PEER_HOSTS that of hosts (default 10, at most
+ * `centralCpu` is that of the control plane with its store, and `hostsCpu` that of all hosts. Lines with
+ * `ratio` divide one system's figures by another's. RINGWALL_BENCH_BASELINE names another checkout, which
+ * then takes part in the same rounds, with its own control plane and hosts.
+ *
+ * PEER_N sets the number of guests (default 1,000, at least 200), PEER_HOSTS that of hosts (default 10, at most
  * 20), and PEER_CHANGES the changes. PEER_OVN=0 leaves out OVN. RINGWALL_BENCH_SYNCED=1 makes NATS
  * sync every write, and RINGWALL_BENCH_PROFILE names a directory for profiles of the warm rounds,
  * whose figures then include the profiler.

@@ -34,8 +34,7 @@ interface Setup {
 }
 
 export async function bench(): Promise<void> {
-  const { sizes, profileDirectory } = readSettings(process.env);
-  const baseline = process.env.RINGWALL_BENCH_BASELINE;
+  const { sizes, profileDirectory, baseline } = readSettings(process.env);
   const checkouts = Object.entries({ current: ROOT, ...(baseline && { baseline }) });
   for (const pods of sizes) {
     await using stack = new AsyncDisposableStack();

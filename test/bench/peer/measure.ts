@@ -16,6 +16,11 @@ export interface Sample extends Cpu {
   readonly wall: number;
 }
 
+interface Result {
+  readonly system: string;
+  readonly figures: Readonly<Record<string, number>>;
+}
+
 /** Measures several systems in the same rounds, so that a noisy machine affects them alike. */
 export class Meter {
   readonly #systems: readonly System[];
@@ -57,36 +62,27 @@ export class Meter {
     }
     const totals = runs.map(({ system, before }) => {
       const after = system.cpu();
-      const used = (part: keyof Cpu) => Math.round((after[part] - before[part]) / minutes);
+      const used = (part: keyof Cpu) => (after[part] - before[part]) / minutes;
       const [centralCpu, hostsCpu] = [used("central"), used("hosts")];
-      return { system: system.name, cpu: centralCpu + hostsCpu, centralCpu, hostsCpu };
+      return { system: system.name, figures: { cpu: centralCpu + hostsCpu, centralCpu, hostsCpu } };
     });
-    for (const figures of totals) {
-      const [own = figures] = totals;
-      const ratios = figures !== own && { cpuRatio: ratioOf(own.cpu, figures.cpu) };
-      report({ bench: "peer", case: "minute", minutes, unit: "ms/min", ...figures, ...ratios });
-    }
+    printResults({ case: "minute", minutes }, "ms/min", totals);
   }
 
-  /** Prints the medians of some rounds. The ratios divide Ringwall's figures by another system's. */
+  /** Prints the medians of some rounds. */
   print(name: string, state: string, rounds: readonly (readonly Sample[])[]): void {
     const medians = this.#systems.map((system, index) => {
       const samples = rounds.flatMap((all) => all[index] ?? []);
-      const of = (value: (sample: Sample) => number) => Math.round(median(samples.map(value)));
-      return {
-        system: system.name,
+      const of = (value: (sample: Sample) => number) => median(samples.map(value));
+      const figures = {
         wall: of(({ wall }) => wall),
         cpu: of(({ central, hosts }) => central + hosts),
         centralCpu: of(({ central }) => central),
         hostsCpu: of(({ hosts }) => hosts),
       };
+      return { system: system.name, figures };
     });
-    for (const figures of medians) {
-      const [own = figures] = medians;
-      const ratio = (key: "wall" | "cpu") => ratioOf(own[key], figures[key]);
-      const ratios = figures !== own && { wallRatio: ratio("wall"), cpuRatio: ratio("cpu") };
-      report({ bench: "peer", case: name, state, unit: "ms", ...figures, ...ratios });
-    }
+    printResults({ case: name, state }, "ms", medians);
   }
 
   async #round(act: (system: System) => Promise<number>): Promise<readonly Sample[]> {
@@ -105,8 +101,25 @@ export class Meter {
   }
 }
 
-function ratioOf(own: number, other: number): number {
-  return Number((own / other).toFixed(1));
+/** Prints a line for each system, and then one with the ratios of each to each later one. */
+function printResults(
+  labels: Readonly<Record<string, string | number>>,
+  unit: string,
+  results: readonly Result[],
+): void {
+  const print = (what: object, entries: readonly (readonly [string, number])[], digits: number) => {
+    const rounded = entries.map(([key, value]) => [key, Number(value.toFixed(digits))] as const);
+    report({ bench: "peer", ...labels, ...what, ...Object.fromEntries(rounded) });
+  };
+  for (const { system, figures } of results) print({ system, unit }, Object.entries(figures), 0);
+  for (const [index, own] of results.entries()) {
+    for (const other of results.slice(index + 1)) {
+      const ratios = Object.entries(own.figures).map(
+        ([key, value]) => [key, value / (other.figures[key] ?? Number.NaN)] as const,
+      );
+      print({ ratio: `${own.system} / ${other.system}` }, ratios, 2);
+    }
+  }
 }
 
 function median(values: readonly number[]): number {

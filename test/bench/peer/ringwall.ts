@@ -1,3 +1,4 @@
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { api, connectBus } from "@ringwall/bus";
@@ -7,40 +8,43 @@ import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-pla
 import { ServiceProcess } from "../../support/plane/service-process.ts";
 import { type Edit, makeEdit, type Ring } from "../../support/ring.ts";
 import { profileAll } from "../fanout/processes.ts";
-import { HOSTS, SIZE, SWITCH_ADDRESS } from "./network.ts";
+import { BUILDS, type Build, HOSTS, SIZE, SWITCH_ADDRESS } from "./network.ts";
 import { SessionTap } from "./session-tap.ts";
 import { type System, totalCpuMs } from "./system.ts";
 
 const IS_SYNCED = process.env.RINGWALL_BENCH_SYNCED === "1";
-const NATS_PORT = 4222;
 const AGENT_HTTP_PORT = 9464;
 const DEADLINE_MS = 180_000;
 
 /** Starts a process for each service, and an agent in each of the hosts' network namespaces. */
 export async function startRingwall(
+  build: Build,
   ring: Ring,
   namespaces: readonly string[],
   directory: string,
   cleanup: AsyncDisposableStack,
 ): Promise<System> {
+  const { name, natsPort, root } = build;
+  const sources = root === undefined ? {} : { root };
+  await mkdir(directory);
   const server = await startNats({
-    port: NATS_PORT,
+    port: natsPort,
     // All addresses of the switch's namespace.
-    config: `listen: "0.0.0.0:${NATS_PORT}"`,
+    config: `listen: "0.0.0.0:${natsPort}"`,
     jetstream: IS_SYNCED ? "sync_interval: always" : "",
   });
   cleanup.defer(() => server.stop());
-  const plane = await ControlPlane.start({ nats: server, separate: DELIVERY_SERVICES });
+  const plane = await ControlPlane.start({ nats: server, separate: DELIVERY_SERVICES, ...sources });
   cleanup.defer(() => plane.close());
   await plane.operator.commit(ring.tree(), "the tree");
   await plane.operator.reportAll(ring.hosts());
   await plane.operator.reportAll(ring.workloads());
   await plane.ready();
 
-  const services = DELIVERY_SERVICES.map((name) => plane.process(name));
+  const services = DELIVERY_SERVICES.map((service) => plane.process(service));
   const agents = ring
     .hosts()
-    .map(({ id }, index) => agentOf(id, namespaces[index] ?? "", directory, server));
+    .map(({ id }, index) => agentOf(id, namespaces[index] ?? "", directory, server, sources));
   for (const agent of agents) {
     agent.start();
     cleanup.defer(() => agent.kill());
@@ -59,7 +63,7 @@ export async function startRingwall(
   const [command = "ip", ...args] = inNetns(namespaces[0] ?? "", list);
   const byName = new Map([...services, ...agents].map((each) => [each.name, each]));
   return {
-    name: "Ringwall",
+    name,
     make: (edit, hosts) =>
       hosts === 0
         ? timeConvergence(plane, edit)
@@ -69,12 +73,19 @@ export async function startRingwall(
       hosts: totalCpuMs(agents.map(({ pid }) => pid)),
     }),
     listRules: () => runTool(command, args),
-    profile: (what) => profileAll(byName, what),
+    ...(build === BUILDS[0] && { profile: (what) => profileAll(byName, what) }),
   };
 }
 
-function agentOf(id: string, netns: string, directory: string, server: NatsServer): ServiceProcess {
+function agentOf(
+  id: string,
+  netns: string,
+  directory: string,
+  server: NatsServer,
+  sources: Pick<Build, "root">,
+): ServiceProcess {
   return new ServiceProcess({
+    ...sources,
     service: "agent",
     name: id,
     wrapper: inNetns(netns, []),
@@ -85,7 +96,7 @@ function agentOf(id: string, netns: string, directory: string, server: NatsServe
       ["--state-dir", join(directory, id)],
       ["--backend", "nftables"],
       ["--pods", "registry"],
-      ["--nats-url", `nats://${SWITCH_ADDRESS}:${NATS_PORT}`],
+      ["--nats-url", `nats://${SWITCH_ADDRESS}:${server.port}`],
       ["--keys", server.keysOf("everything")],
     ].flat(),
   });

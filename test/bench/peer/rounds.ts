@@ -5,9 +5,10 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { type Edit, Ring } from "../../support/ring.ts";
 import { Meter, type Sample } from "./measure.ts";
-import { HOSTS, IS_WITH_OVN, SIZE } from "./network.ts";
+import { BUILDS, HOSTS, IS_WITH_OVN, SIZE } from "./network.ts";
 import { startOvn } from "./ovn/system.ts";
 import { startRingwall } from "./ringwall.ts";
+import type { System } from "./system.ts";
 
 const ROUNDS = Number(process.env.PEER_ROUNDS ?? 9);
 const WARM_UP_ROUNDS = Number(process.env.PEER_WARM_UP ?? 30);
@@ -36,7 +37,12 @@ const usedSeries = new Set(allSeries.concat(minuteSeries ?? []));
 await using cleanup = new AsyncDisposableStack();
 const directory = await mkdtemp(join(tmpdir(), "ringwall-bench-"));
 cleanup.defer(() => rm(directory, { recursive: true, force: true }));
-const systems = [await startRingwall(ring, process.argv.slice(2), directory, cleanup)];
+const systems: System[] = [];
+const namespaces = process.argv.slice(2);
+for (const build of BUILDS) {
+  const own = namespaces.splice(0, HOSTS);
+  systems.push(await startRingwall(build, ring, own, join(directory, build.name), cleanup));
+}
 if (IS_WITH_OVN) systems.push(await startOvn(ring, join(directory, "ovn"), cleanup));
 const meter = new Meter(systems);
 

@@ -23,15 +23,24 @@ export const SETTINGS = {
   "flow-keeper": { nodeArgs: ["--max-semi-space-size=16"] },
 } satisfies PlaneOptions["settings"];
 
-/** Starts a cluster, a control plane and the nodes, and runs the scenario on them. */
-export async function measure(estate: Estate, settings: Settings): Promise<Figures> {
+/**
+ * Starts a cluster, a control plane and the nodes, and runs the scenario on them. With `root`, the
+ * services run from that checkout's sources. The agents and the CLI are always this checkout's.
+ */
+export async function measure(estate: Estate, settings: Settings, root?: string): Promise<Figures> {
   process.setMaxListeners(0);
   await using stack = new AsyncDisposableStack();
   const { server: cluster, environment } = stack.use(await startCluster());
   cluster.forbidden.clear();
   for (const object of estate.objects()) cluster.put(object);
   const nats = stack.adopt(await startNats({ jetstream: JETSTREAM }), (each) => each.stop());
-  const plane = await ControlPlane.start({ nats, environment, separate: true, settings: SETTINGS });
+  const plane = await ControlPlane.start({
+    nats,
+    environment,
+    separate: true,
+    settings: SETTINGS,
+    ...(root !== undefined && { root }),
+  });
   let keepLogs = false;
   stack.defer(() => plane.close(keepLogs));
   const nodes = stack.use(new Nodes(estate));

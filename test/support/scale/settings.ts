@@ -7,6 +7,8 @@ export interface Settings {
   readonly steps: readonly (typeof STEPS)[number][];
   /** The cores that each service may use from the restart on; undefined for no limit. */
   readonly cpuLimit: number | undefined;
+  /** Another checkout to compare this one with. */
+  readonly baseline: string | undefined;
   readonly profileDirectory: string | undefined;
   readonly heapDirectory: string | undefined;
   readonly replacementsPerSecond: number;
@@ -29,6 +31,7 @@ export function readSettings(environment: NodeJS.ProcessEnv): Settings {
     sizes: numbers("RINGWALL_BENCH_SIZES") ?? [10_000, 100_000],
     steps,
     cpuLimit: numbers("RINGWALL_BENCH_CPU_LIMIT")?.[0],
+    baseline: environment.RINGWALL_BENCH_BASELINE || undefined,
     profileDirectory: environment.RINGWALL_BENCH_PROFILE,
     heapDirectory: environment.RINGWALL_BENCH_HEAP,
     replacementsPerSecond: numbers("RINGWALL_BENCH_CHURN")?.[0] ?? 10,

@@ -7,7 +7,6 @@ import {
   Outbox,
   pause,
   pauseUntilTick,
-  request,
   StallTracker,
   type StepClock,
   type StoredRecord,
@@ -16,6 +15,7 @@ import {
 } from "@ringwall/actor";
 import { append, HEADER, type Names } from "@ringwall/streams";
 import { LEASE_MS, PeerLiveness, RENEW_MS } from "./peer-liveness.ts";
+import { answerProbes, isDisconnected } from "./peer-probes.ts";
 import { SlotLease } from "./slot-lease.ts";
 import { planRebalance } from "./slot-rebalance.ts";
 
@@ -28,8 +28,6 @@ const IDLE_POLL_INTERVAL_MS = 1000;
 const REFOLLOW_DELAY_MS = 200;
 /** If the record that beat a claim has not arrived within this time, OWNERS is read again. */
 const CONFLICT_TIMEOUT_MS = 5000;
-const PROBE_TIMEOUT_MS = 1000;
-const EMPTY_PAYLOAD = new Uint8Array();
 
 /** Dependencies and options of `Slots`. */
 export interface SlotsDeps {
@@ -165,19 +163,10 @@ export class Slots {
   }
 
   #start(): void {
-    this.#tasks.listen(this.#subjectOf(this.#deps.instance), ({ replyTo }) => {
-      if (replyTo !== undefined)
-        this.#outbox.add({ kind: "reply", to: replyTo, payload: EMPTY_PAYLOAD });
-    });
+    answerProbes(this.#tasks, this.#deps, this.#deps.instance);
     this.#renew();
     this.#tasks.every(RENEW_MS, () => this.#renew());
     this.#tasks.start(this.#keepPolling());
-  }
-
-  /** Returns the subject on which an instance answers liveness probes. */
-  #subjectOf(instance: string): string {
-    const { names, service } = this.#deps;
-    return `${names.internal(`instance.${service}`)}.${instance}`;
   }
 
   /** Renews the lease, unless a renewal is still in flight. */
@@ -293,16 +282,12 @@ export class Slots {
   }
 
   #probePeers(all: boolean): void {
-    for (const id of this.#peers.startProbes(this.#runningMs, all)) {
+    for (const id of this.#peers.startProbes(this.#runningMs, all))
       this.#tasks.start(this.#probe(id));
-    }
   }
 
   *#probe(instance: string): Task<void> {
-    const answer = yield* attempt(
-      request(this.#subjectOf(instance), EMPTY_PAYLOAD, PROBE_TIMEOUT_MS),
-    );
-    const isGone = answer instanceof EffectFailed && answer.code === "no-responders";
+    const isGone = yield* isDisconnected(this.#deps, instance);
     if (this.#peers.recordProbeResult(instance, isGone)) this.#rebalance();
   }
 

@@ -1,4 +1,4 @@
-import { pause, type Task, yieldToMailbox } from "@ringwall/actor";
+import { pauseUntilTick, type Task, yieldToMailbox } from "@ringwall/actor";
 import { SortedIds } from "@ringwall/basics";
 import { copyString } from "@ringwall/streams";
 import type { AgentState } from "@ringwall/wire";
@@ -145,7 +145,7 @@ export class StatusIndex {
 
   *#run(): Task<never> {
     for (;;) {
-      yield* pause(UPDATE_INTERVAL_MS);
+      yield* pauseUntilTick(UPDATE_INTERVAL_MS);
       this.#evictRollouts();
       while (this.#logs.loading === "" && !this.#update(WORKLOADS_PER_STEP)) {
         yield* yieldToMailbox();

@@ -44,12 +44,20 @@ export async function connectBus(options: ExpiryOptions): Promise<Bus> {
     hasTlsExpiry = false;
     report(undefined);
   };
+  let timer: NodeJS.Timeout | undefined;
+  const startPolling = () => {
+    timer ??= setInterval(() => void poll(), POLL_INTERVAL_MS).unref();
+  };
   const poll = async () => {
-    if (bus?.connected) return;
+    if (bus?.connected) {
+      clearInterval(timer);
+      timer = undefined;
+      return;
+    }
     const expired = await findExpired(options, hasTlsExpiry, ended.signal);
     if (!bus?.connected) report(expired);
   };
-  const timer = setInterval(() => void poll(), POLL_INTERVAL_MS).unref();
+  startPolling();
   const end = () => {
     clearInterval(timer);
     ended.abort();
@@ -61,6 +69,10 @@ export async function connectBus(options: ExpiryOptions): Promise<Bus> {
   }
   onConnected();
   bus.onReconnect(onConnected);
+  const follow = async ({ nc }: Bus) => {
+    for await (const { type } of nc.status()) if (type === "disconnect") startPolling();
+  };
+  void follow(bus);
   void bus.nc.closed().then(end);
   return bus;
 }

@@ -17,13 +17,16 @@ export interface FailoverOptions {
    * That is too much traffic for a fleet of agents, and a long upload delays the answer. Default false.
    */
   readonly pings?: boolean;
+  /** Returns for how long no outage can use up its patience. No timer fires meanwhile. Default 0. */
+  readonly restMs?: () => number;
 }
 
 /**
  * Moves a connection to another server of its cluster whenever its own stops serving it, until the
  * connection closes. Does nothing on a single server.
  */
-export function startFailover(bus: Bus, { log, outage, pings = false }: FailoverOptions): void {
+export function startFailover(bus: Bus, options: FailoverOptions): void {
+  const { log, outage, pings = false, restMs } = options;
   const { nc } = bus;
   const policy = new FailoverPolicy(Math.random);
   let received = 0;
@@ -51,15 +54,33 @@ export function startFailover(bus: Bus, { log, outage, pings = false }: Failover
     bus.reconnect();
   };
   let stop: (() => void) | undefined;
+  let rest: NodeJS.Timeout | undefined;
+  const tickAndRest = () => {
+    tick();
+    const delayMs = bus.connected && !isCutOff(nc.info) ? (restMs?.() ?? 0) : 0;
+    if (delayMs <= TICK_MS) return startIfClustered();
+    stop?.();
+    stop = undefined;
+    rest = setTimeout(tickAndRest, delayMs).unref();
+  };
   // A server joins a cluster only by a restart, so a client of a single server needs no timer.
   const startIfClustered = () => {
-    if (nc.info === undefined || isClustered(nc)) stop ??= repeatOnTick(TICK_MS, tick);
+    clearTimeout(rest);
+    if (nc.info === undefined || isClustered(nc)) stop ??= repeatOnTick(TICK_MS, tickAndRest);
   };
+  // A server announces that it is cut off with an update.
+  const wakeOnUpdates = async () => {
+    for await (const { type } of nc.status()) if (type === "update") startIfClustered();
+  };
+  if (restMs !== undefined) void wakeOnUpdates();
   bus.onReconnect(() => {
     policy.onConnected(performance.now());
     silentTicks = 0;
     startIfClustered();
   });
   startIfClustered();
-  void nc.closed().then(() => stop?.());
+  void nc.closed().then(() => {
+    stop?.();
+    clearTimeout(rest);
+  });
 }

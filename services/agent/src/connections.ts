@@ -114,7 +114,12 @@ export class Connections {
       const reason = `no agent-gateway has answered for ${Math.round(forMs / 1000)} s`;
       return { reason, forMs, patienceMs: contact.pulseIntervalMs * SILENT_PULSES };
     };
-    startFailover(bus, { log, outage });
+    const restMs = () => {
+      // Only a session says how often the gateway sends pulses.
+      const known = runtime.statuses().some(({ phase }) => phase === "open") ? outage() : undefined;
+      return known === undefined ? 0 : known.patienceMs - known.forMs;
+    };
+    startFailover(bus, { log, outage, restMs });
     return transport;
   }
 

@@ -69,6 +69,12 @@ export class Metrics {
     histogram.record(effect.value, effect.labels);
   }
 
+  /** Calls `update` before each scrape and each export, so that no timer has to keep its metrics current. */
+  beforeCollection(update: () => void | Promise<void>): void {
+    // The SDK awaits the callbacks of observable instruments first. One that observes nothing has no series.
+    this.#meter.createObservableGauge("before_collection").addCallback(update);
+  }
+
   /** Returns the current values in the Prometheus text format. */
   async page(): Promise<string> {
     const { resourceMetrics } = await this.#page.collect();

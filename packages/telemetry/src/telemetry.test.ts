@@ -33,6 +33,20 @@ describe("startTelemetry", () => {
     await telemetry.shutdown();
   });
 
+  it("updates a gauge before each scrape, and adds no series for that", async () => {
+    const { telemetry } = await silent();
+    let value = 0;
+    telemetry.metrics.beforeCollection(async () => {
+      await Promise.resolve();
+      telemetry.metrics.gauge({ name: "ringwall_mailbox_depth", value: ++value });
+    });
+    expect(await telemetry.metrics.page()).toMatch(/ringwall_mailbox_depth(\{\})? 1/);
+    const page = await telemetry.metrics.page();
+    expect(page).toMatch(/ringwall_mailbox_depth(\{\})? 2/);
+    expect(page).not.toContain("before_collection");
+    await telemetry.shutdown();
+  });
+
   it("logs one JSON object per line, with the trace id", async () => {
     const { telemetry, lines } = await silent();
     const trace = newTrace(Math.random);

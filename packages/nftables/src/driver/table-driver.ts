@@ -1,6 +1,7 @@
 import { release } from "node:os";
 import { AgentError } from "@ringwall/basics";
 import { KernelSupport } from "../kernel/kernel-support.ts";
+import { watchNetwork } from "../network/network-monitor.ts";
 import { planFullLoad, type TableUpdate } from "../planner/plan-update.ts";
 import { findDifferences, matchesModel } from "../table/compare.ts";
 import type { LiveTable } from "../table/live-table.ts";
@@ -51,8 +52,8 @@ const CHECK_SAMPLE = 128;
 export const DETAIL_LIMIT = 1024;
 const NOT_IN_FORCE = "the policy was not in force";
 const ADDRESSES_CHANGED = "the host's addresses have changed";
-/** How often a table that names the host's addresses is compared with them. */
-const ADDRESS_POLL_MS = 500;
+/** A table that names the host's addresses is compared with them at most this often. */
+const ADDRESS_CHECK_MS = 500;
 
 /**
  * Loads, monitors, compares and repairs one table, and touches no other. Calls must not overlap. A
@@ -86,7 +87,7 @@ export class TableDriver<Model extends Table = Table> {
   readonly #schedule = new ListingSchedule();
   #monitor: NftMonitor | undefined;
   #onChange: (() => void) | undefined;
-  #addressPoll: NodeJS.Timeout | undefined;
+  #unwatchAddresses: (() => void) | undefined;
   #loaded: { readonly table: Model; readonly reference: ReferenceListing } | undefined;
 
   constructor(options: TableDriverOptions) {
@@ -168,7 +169,7 @@ export class TableDriver<Model extends Table = Table> {
     let reference = scope === "table" ? undefined : before?.reference;
     if (scope === "rules") reference = reference?.afterUpdate(print, tracker);
     this.#loaded = { table, reference: reference ?? new ReferenceListing(print, tracker) };
-    this.#pollAddresses();
+    this.#watchAddresses();
     return { ok: true, errorText: "", scope };
   }
 
@@ -235,15 +236,25 @@ export class TableDriver<Model extends Table = Table> {
       changed,
     });
     this.#onChange = changed;
-    this.#pollAddresses();
+    this.#watchAddresses();
     return () => this.#stopMonitor();
   }
 
-  #pollAddresses(): void {
+  #watchAddresses(): void {
     if (this.#onChange === undefined || !this.kernel.namesAddresses) return;
-    this.#addressPoll ??= setInterval(() => {
+    if (this.#unwatchAddresses !== undefined) return;
+    const changed = () => {
       if (this.kernel.hasStaleAddresses) this.#onChange?.();
-    }, ADDRESS_POLL_MS).unref();
+    };
+    // The table names the addresses of this process's namespace, local routes included.
+    this.#unwatchAddresses = watchNetwork(["ip"], {
+      parts: ["link", "address", "route"],
+      changed,
+      delayMs: ADDRESS_CHECK_MS,
+      pollMs: ADDRESS_CHECK_MS,
+    });
+    // An address may have changed during the load.
+    setTimeout(changed, ADDRESS_CHECK_MS).unref();
   }
 
   /** Deletes the table if it exists, and closes the driver. */
@@ -272,8 +283,8 @@ export class TableDriver<Model extends Table = Table> {
   #stopMonitor(): void {
     this.#monitor?.stop();
     this.#monitor = undefined;
-    clearInterval(this.#addressPoll);
-    this.#addressPoll = undefined;
+    this.#unwatchAddresses?.();
+    this.#unwatchAddresses = undefined;
     this.#onChange = undefined;
   }
 }

@@ -19,6 +19,7 @@ export const MESSAGE = {
   getElements: 0xa0d,
   deleteElements: 0xa0e,
   newGeneration: 0xa0f,
+  getGeneration: 0xa10,
   getObjects: 0xa13,
   getFlowtables: 0xa17,
 } as const;

@@ -1,8 +1,9 @@
-# Copies messages between a netfilter netlink socket and the standard streams, because Node cannot
+# Copies messages between a netlink socket and the standard streams, because Node cannot
 # open such a socket (docs/adr/0021-tables-are-read-over-netlink.md). relay.ts starts it with:
 #
 #   requests                      to send requests and receive their replies
 #   monitor                       to receive the kernel's nftables events as well
+#   network=GROUPS                to receive the events of a bit mask of rtnetlink groups instead
 #   packets ON_SILENCE ON_EXIT    to serve a packet queue
 #
 # ON_SILENCE and ON_EXIT are messages in hex. The relay sends them to the kernel by itself, so that no
@@ -12,7 +13,7 @@
 # the errno of a failed call. It loads no module, not even strict, which relay.test.ts applies.
 
 # From <sys/socket.h>, <errno.h>, <linux/netlink.h> and <linux/netfilter/nfnetlink.h>.
-my ($AF_NETLINK, $SOCK_RAW, $NETLINK_NETFILTER) = (16, 3, 12);
+my ($AF_NETLINK, $SOCK_RAW, $NETLINK_ROUTE, $NETLINK_NETFILTER) = (16, 3, 0, 12);
 my ($SOL_SOCKET, $SO_RCVBUF, $SO_RCVBUFFORCE) = (1, 8, 33);
 my ($SOL_NETLINK, $NETLINK_NO_ENOBUFS) = (270, 5);
 my ($MSG_DONTWAIT, $EINTR, $EAGAIN) = (64, 4, 11);
@@ -26,21 +27,22 @@ my $DATAGRAM_BYTES = 1 << 17;
 my $WRITE_BYTES = 8000;
 my $SILENCE_SECONDS = 2;
 
-my $purpose = $ARGV[0];
+my ($purpose, $network_groups) = split /=/, $ARGV[0];
 my ($on_silence, $on_exit) = map { pack "H*", $_ } @ARGV[1, 2];
 my $kernel;
 # The input that has not been sent yet, because its last message or batch is incomplete.
 my $unsent = "";
 
 sub open_socket {
-  socket($kernel, $AF_NETLINK, $SOCK_RAW, $NETLINK_NETFILTER) or die "$!\n";
+  my $protocol = $purpose eq "network" ? $NETLINK_ROUTE : $NETLINK_NETFILTER;
+  socket($kernel, $AF_NETLINK, $SOCK_RAW, $protocol) or die "$!\n";
 
   # The first option is capped by net.core.rmem_max. The second is not, but needs a privilege.
   my $buffer_bytes = $purpose eq "packets" ? 4 << 20 : 16 << 20;
   setsockopt($kernel, $SOL_SOCKET, $SO_RCVBUF, $buffer_bytes);
   setsockopt($kernel, $SOL_SOCKET, $SO_RCVBUFFORCE, $buffer_bytes);
 
-  my $groups = $purpose eq "monitor" ? 1 << ($NFNLGRP_NFTABLES - 1) : 0;
+  my $groups = $purpose eq "monitor" ? 1 << ($NFNLGRP_NFTABLES - 1) : $network_groups // 0;
   bind($kernel, pack("SSLL", $AF_NETLINK, 0, 0, $groups)) or die "$!\n";
 }
 

@@ -30,7 +30,7 @@ export interface PacketFallbacks {
  */
 export function startRelay(
   nft: readonly string[],
-  purpose: "requests" | "monitor" | PacketFallbacks,
+  purpose: "requests" | "monitor" | `network=${number}` | PacketFallbacks,
   receive: (message: Buffer) => void,
 ): Relay | undefined {
   if (!SYSTEM_NFT.test(nft.at(-1) ?? "") || endianness() !== "LE") return undefined;

@@ -4,14 +4,23 @@ import { getSystemErrorMap } from "node:util";
 import { type Deferred, deferred } from "@ringwall/basics";
 import { setReferenced } from "../driver/nftables-session.ts";
 import { encodeRefusedBatch } from "./batch.ts";
-import { encodeDump, HEADER_BYTES, MESSAGE, typeOf } from "./messages.ts";
+import {
+  ACKNOWLEDGED_REQUEST,
+  attributesOf,
+  encodeDump,
+  encodeMessage,
+  HEADER_BYTES,
+  MESSAGE,
+  typeOf,
+} from "./messages.ts";
 import { type Relay, startRelay } from "./relay.ts";
 
 const LISTING_TIMEOUT_MS = 120_000;
 const BATCH_TIMEOUT_MS = 10_000;
 /** Starting a relay costs more than most requests, so a few stay for the next check or update. */
-const MAX_IDLE_RELAYS = 2;
+const MAX_IDLE_RELAYS = 4;
 const IDLE_MS = 90_000;
+const GENERATION_ID = 1;
 
 /** Asks the kernel for all objects of a kind. Empty if their table or set is missing. Calls must not overlap. */
 export type Dump = (type: number, family: number, names: readonly string[]) => Promise<Buffer[]>;
@@ -81,6 +90,17 @@ export async function waitForPackets(nft: readonly string[], table: string): Pro
   return (await withRelay(nft, BATCH_TIMEOUT_MS, (send) => send(batch))) !== undefined;
 }
 
+/**
+ * Returns the counter that every nftables transaction in the network namespace increments, or undefined
+ * if it cannot be read.
+ */
+export async function readGeneration(nft: readonly string[]): Promise<number | undefined> {
+  const request = encodeMessage({ type: MESSAGE.getGeneration, flags: ACKNOWLEDGED_REQUEST });
+  const sent = withRelay(nft, BATCH_TIMEOUT_MS, (send) => send(request));
+  const [message] = (await sent.catch(() => undefined))?.result.messages ?? [];
+  return message && attributesOf(message)[GENERATION_ID]?.readUInt32BE(0);
+}
+
 function kernelError(code: number): Error {
   return new Error(getSystemErrorMap().get(code)?.[1] ?? `netlink error ${-code}`);
 }
@@ -91,7 +111,8 @@ async function withRelay<Result>(
   work: (send: Send) => Promise<Result>,
 ): Promise<{ readonly result: Result } | undefined> {
   const key = JSON.stringify(nft);
-  const [reused] = idleRelays.get(key)?.keys() ?? [];
+  // The relay that was used last, so that those of a burst become idle and end.
+  const reused = [...(idleRelays.get(key)?.keys() ?? [])].at(-1);
   const relay = reused ?? startRequestRelay(nft);
   if (relay === undefined) return undefined;
   removeIdle(key, relay);

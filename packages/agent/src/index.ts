@@ -26,6 +26,7 @@ export {
   parseAlwaysAccept,
   parseAlwaysSend,
   readConnections,
+  watchNetwork,
 } from "@ringwall/nftables";
 export { readAdmittedProjects } from "@ringwall/rendered";
 export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";
@@ -107,7 +108,6 @@ export {
 } from "./names/names-socket.ts";
 export { createResolverReader, parseResolvers, type ResolverSources } from "./names/resolvers.ts";
 export type { PolicyRecord } from "./record.ts";
-export { AddressMonitor } from "./runtime/address-monitor.ts";
 export type { AgentDeps } from "./runtime/agent-deps.ts";
 export { AgentDriver } from "./runtime/agent-driver.ts";
 export type { AgentLog } from "./runtime/agent-log.ts";
@@ -124,6 +124,7 @@ export { inspectNodeNetwork } from "./runtime/node-network.ts";
 export { networkDirectoryOf, runtimeDirectoryOf } from "./runtime/runtime-directory.ts";
 export { Semaphore } from "./runtime/semaphore.ts";
 export { type AgentTransport, type CoreConnection, natsTransport } from "./runtime/transport.ts";
+export { watchLocalFile } from "./runtime/watch-local-file.ts";
 export type {
   AgentEffect,
   AgentEnv,

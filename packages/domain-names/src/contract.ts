@@ -83,7 +83,7 @@ export interface NameLearner {
   readonly problem: string | undefined;
   /** The patterns that the tables in force have omitted. */
   readonly omitted?: readonly string[];
-  /** Calls `changed` when `problem` or `omitted` changes. Returns a function that stops this. */
+  /** Calls `changed` when `isActive`, `problem` or `omitted` changes. Returns a function that stops this. */
   watch(changed: () => void): () => void;
   /** Releases all held answers and leaves the DNS path. The name sets keep their addresses. */
   close(): Promise<void>;

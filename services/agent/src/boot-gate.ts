@@ -68,15 +68,17 @@ export async function areRulesLoaded(
   return enforcer.table !== undefined && isCurrent;
 }
 
-/** Keeps the gate current until `signal` aborts. `stopped` resolves after the last change. */
+/** Keeps the gate current until `signal` aborts, and calls `synced` after each round. `stopped` resolves after the last one. */
 export function runBootGate(
   options: BootGateOptions,
+  synced: () => void,
   signal: AbortSignal,
 ): { readonly gate: BootGate; readonly stopped: Promise<void> } {
   const gate = new BootGate(options);
   const run = async () => {
     while (!signal.aborted) {
       await gate.sync();
+      synced();
       const waitMs = gate.isUrgent ? SYNC_MS.urgent : SYNC_MS.idle;
       await delay(waitMs, undefined, { signal }).catch(() => undefined);
     }

@@ -5,7 +5,7 @@ import {
   type NamesView,
   serveNames,
 } from "@ringwall/agent";
-import { messageOf } from "@ringwall/basics";
+import { deferred, messageOf } from "@ringwall/basics";
 import {
   createNameLearner,
   MAX_RESOLVERS,
@@ -18,7 +18,8 @@ import { usedNamesFile } from "./used-names-file.ts";
 
 /** Polling also follows symbolic links, and directories that do not exist yet. */
 const RESOLVERS_INTERVAL_MS = 500;
-const METRICS_INTERVAL_MS = 5000;
+/** A scrape does not wait longer than this for a worker that hangs. */
+const COUNTS_WAIT_MS = 1000;
 
 const COUNTERS = [
   ["answers", "ringwall_agent_dns_answers_total"],
@@ -32,7 +33,10 @@ export class DomainNames {
   readonly learner: NameLearner;
   readonly #options: DnsOptions;
   readonly #telemetry: Telemetry;
-  readonly #timers: readonly NodeJS.Timeout[];
+  readonly #readResolvers: () => readonly string[];
+  readonly #unwatch: () => void;
+  /** Set while the learner is active. */
+  #poll: NodeJS.Timeout | undefined;
   readonly #links = new LinkResolvers();
   readonly #directory: string | undefined;
   #resolvers: readonly string[];
@@ -47,11 +51,11 @@ export class DomainNames {
     telemetry: Telemetry,
     directory: string | undefined,
   ) {
-    const readResolvers = createResolverReader(options.resolvers, this.#links);
+    this.#readResolvers = createResolverReader(options.resolvers, this.#links);
     this.#directory = directory;
     this.#options = options;
     this.#telemetry = telemetry;
-    this.#resolvers = readResolvers();
+    this.#resolvers = this.#readResolvers();
     this.learner = createNameLearner({
       ...options,
       nft: [nft],
@@ -59,13 +63,9 @@ export class DomainNames {
       usedNames: directory === undefined ? undefined : usedNamesFile(directory),
       log: (level, message) => telemetry.log[level]({}, message),
     });
-    this.#timers = [
-      setInterval(() => {
-        this.#setResolvers(readResolvers());
-        this.#checkLinks();
-      }, RESOLVERS_INTERVAL_MS),
-      setInterval(() => void this.#recordMetrics(), METRICS_INTERVAL_MS),
-    ];
+    this.#unwatch = this.learner.watch(() => this.#followLearner());
+    this.#followLearner();
+    telemetry.metrics.beforeCollection(() => this.#recordMetrics());
   }
 
   /** Answers the CLI. A failure is only logged, because the stored policy must still be installed. */
@@ -81,13 +81,34 @@ export class DomainNames {
 
   /** Leaves the DNS path. Learned addresses stay in the kernel. */
   async stop(): Promise<void> {
-    for (const timer of this.#timers) clearInterval(timer);
+    this.#unwatch();
+    clearInterval(this.#poll);
     await this.#closeSocket?.();
     await this.learner.close();
   }
 
+  /** Polls the resolvers while names are learned. */
+  #followLearner(): void {
+    if (!this.learner.isActive) {
+      clearInterval(this.#poll);
+      this.#poll = undefined;
+    } else if (this.#poll === undefined) {
+      this.#poll = setInterval(() => {
+        this.#setResolvers(this.#readResolvers());
+        this.#checkLinks();
+      }, RESOLVERS_INTERVAL_MS);
+      this.#catchUp();
+    }
+  }
+
+  /** Reads twice after a time without polling, because a reading keeps the resolvers of the one before. */
+  #catchUp(): void {
+    this.#readResolvers();
+    this.#setResolvers(this.#readResolvers());
+  }
+
   #checkLinks(): void {
-    if (!this.learner.isActive || this.#options.resolvers.files.length === 0) return;
+    if (this.#options.resolvers.files.length === 0) return;
     this.#links.refresh();
     const isFull = this.#resolvers.length >= MAX_RESOLVERS;
     const problem = this.#links.problem
@@ -108,6 +129,7 @@ export class DomainNames {
 
   async #view(detail: NamesDetail): Promise<NamesView> {
     const { learner } = this;
+    if (this.#poll === undefined) this.#catchUp();
     const [counts, names] = await Promise.all([
       learner.counts(),
       detail === "names" ? learner.list() : [],
@@ -125,9 +147,13 @@ export class DomainNames {
 
   async #recordMetrics(): Promise<void> {
     const { metrics } = this.#telemetry;
-    const counts = await this.learner.counts();
-    metrics.gauge({ name: "ringwall_agent_dns_records", value: counts.records });
+    const late = deferred<undefined>();
+    const timer = setTimeout(() => late.resolve(undefined), COUNTS_WAIT_MS);
+    const counts = await Promise.race([this.learner.counts(), late.promise]);
+    clearTimeout(timer);
     metrics.gauge({ name: "ringwall_agent_dns_failing", value: this.learner.problem ? 1 : 0 });
+    if (counts === undefined) return;
+    metrics.gauge({ name: "ringwall_agent_dns_records", value: counts.records });
     for (const [key, name] of COUNTERS) {
       const by = counts[key] - (this.#counted?.[key] ?? 0);
       if (by > 0) this.#telemetry.perform({ kind: "count", name, by });

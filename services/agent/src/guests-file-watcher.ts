@@ -1,9 +1,16 @@
 import { readFile } from "node:fs/promises";
-import { type GuestsFileCopy, type LocalGuest, parseGuestsFile } from "@ringwall/agent";
+import {
+  type GuestsFileCopy,
+  type LocalGuest,
+  parseGuestsFile,
+  watchLocalFile,
+} from "@ringwall/agent";
 import { messageOf } from "@ringwall/basics";
 
-/** Polling also follows symbolic links, renames and network file systems, which inotify does not. */
+/** The file is polled while it changes, and where inotify cannot follow it. */
 const POLL_INTERVAL_MS = 250;
+/** Nothing reports that a distant parent directory was moved, or that something was mounted over it. */
+const WATCHED_POLL_INTERVAL_MS = 10_000;
 
 export interface GuestsFileListener {
   /** Receives the guests of each valid version of the file. */
@@ -61,17 +68,37 @@ export async function watchGuestsFile(
   let used = await read(path);
   let previous = used;
   await use(used);
+  let timer: NodeJS.Timeout | undefined;
+  let unwatch: (() => void) | undefined;
+  /** `resting` is the long wait for an event. */
+  let state: "unchanged" | "changed" | "resting" = "changed";
+  const schedule = (delayMs: number) => {
+    clearTimeout(timer);
+    timer = setTimeout(poll, delayMs).unref();
+  };
+  const onEvent = () => {
+    // A writer gets as much time as it has on average between two polls.
+    if (state === "resting") schedule(POLL_INTERVAL_MS / 2);
+    state = "changed";
+  };
   const poll = async () => {
+    unwatch?.();
+    state = "unchanged";
+    // Before the reading, so that no change falls between the two.
+    unwatch = await watchLocalFile(path, onEvent);
     const content = await read(path);
-    if (signal.aborted) return;
+    if (signal.aborted) return unwatch?.();
     if (isSame(content, previous) && !isSame(content, used)) {
       used = content;
       await use(content);
     } else if (unsaved !== undefined) await save(unsaved).then(report);
     previous = content;
-    setTimeout(poll, POLL_INTERVAL_MS).unref();
+    const isSettled = isSame(content, used) && !(content instanceof Error) && !unsaved;
+    if (isSettled && unwatch !== undefined && state === "unchanged") state = "resting";
+    schedule(state === "resting" ? WATCHED_POLL_INTERVAL_MS : POLL_INTERVAL_MS);
   };
-  setTimeout(poll, POLL_INTERVAL_MS).unref();
+  signal.addEventListener("abort", () => unwatch?.());
+  schedule(POLL_INTERVAL_MS);
 }
 
 function read(path: string): Promise<Content> {

@@ -43,21 +43,19 @@ import { InventoryReporter } from "./inventory-reporter.ts";
 import { mayRenew } from "./may-renew.ts";
 import { NatsExemption } from "./nats-exemption.ts";
 import { nodeAttributes, readBootId } from "./node-attributes.ts";
+import { NodeWatcher } from "./node-watcher.ts";
 import type { AgentOptions } from "./options.ts";
 import { watchHost } from "./watch-host.ts";
 import { createOwnAddressReader, readWorkloads } from "./workloads.ts";
 
 /**
- * Polling interval for the annotations file, and for addresses in case their events are
+ * Polling interval for the annotations file, a node's network, and addresses in case their events are
  * unavailable.
  */
 const INVENTORY_MS = 10_000;
 
 /** Interval between checks of whether the host's key is due for rotation. */
 const RENEWAL_MS = 3600 * 1000;
-
-/** Interval at which the agent of a Kubernetes node checks its attributes and its registration. */
-const NODE_CHECK_MS = 500;
 
 /** A process that runs agents. */
 export class AgentProcess {
@@ -79,6 +77,7 @@ export class AgentProcess {
   #network: NodeNetwork = { tunnels: [], bridges: [], masqueradesServices: false };
   #server: Server | undefined;
   readonly #timers: NodeJS.Timeout[] = [];
+  readonly #nodeWatchers: NodeWatcher[] = [];
   readonly #shutdown = new AbortController();
 
   private constructor(options: ServiceOptions<AgentOptions>, telemetry: Telemetry) {
@@ -143,6 +142,7 @@ export class AgentProcess {
   async stop(): Promise<void> {
     this.#shutdown.abort();
     for (const timer of this.#timers) clearInterval(timer);
+    for (const watcher of this.#nodeWatchers) watcher.stop();
     this.#inventory.stop();
     await this.#bootGate?.stopped;
     await this.#containers?.stop();
@@ -228,15 +228,18 @@ export class AgentProcess {
       });
     }
     const ids = workloads.map(({ workload }) => workload);
-    if (isNode && own.backend === "nftables") await this.#watchNetwork();
+    const hasNetwork = isNode && own.backend === "nftables";
+    if (hasNetwork) await this.#inspectNetwork();
+    const poll = () => {
+      if (this.#connections.isOpen) checkHost();
+      if (hasNetwork) void this.#inspectNetwork();
+    };
+    this.#timers.push(setInterval(poll, INVENTORY_MS));
     await this.#identity.connect(ids, this.#telemetry.log, signal, (attempt) =>
       this.#connections.open(this.#options.failFast, attempt),
     );
     void this.#renew(ids);
-    this.#timers.push(
-      setInterval(checkHost, INVENTORY_MS),
-      setInterval(() => void this.#renew(ids), RENEWAL_MS),
-    );
+    this.#timers.push(setInterval(() => void this.#renew(ids), RENEWAL_MS));
     if (isNode) for (const id of ids) this.#watchNode(id);
   }
 
@@ -248,35 +251,29 @@ export class AgentProcess {
       this.#guests !== undefined &&
       areRulesLoaded(this.#guests, this.#runtime.get(workload)?.status);
     const options = { ...settings, log, areRulesLoaded: areLoaded };
-    this.#bootGate = runBootGate(options, this.#shutdown.signal);
+    this.#bootGate = runBootGate(options, () => this.#checkNode(), this.#shutdown.signal);
   }
 
   /** A network plugin creates its tunnels after the agent has started, and adds a route for each new node. */
-  async #watchNetwork(): Promise<void> {
-    const inspect = async () => {
-      this.#network = await inspectNodeNetwork(this.#network);
-    };
-    await inspect();
-    this.#timers.push(setInterval(() => void inspect(), INVENTORY_MS));
+  async #inspectNetwork(): Promise<void> {
+    this.#network = await inspectNodeNetwork(this.#network);
+    this.#checkNode();
   }
 
-  /** Reports changes of a node's attributes, and joins again when a gateway asks for it. */
   #watchNode(workload: string): void {
-    const requests = () => this.#runtime.get(workload)?.status.rejoinRequests ?? 0;
-    let answered = 0;
-    let isJoining = false;
-    let reported = "";
-    const check = async () => {
-      const attributes = JSON.stringify(this.#nodeAttributes(workload));
-      if (attributes !== reported) void this.#inventory.refresh();
-      reported = attributes;
-      if (isJoining || requests() === answered) return;
-      isJoining = true;
-      await this.#rejoin(workload);
-      answered = requests();
-      isJoining = false;
-    };
-    this.#timers.push(setInterval(() => void check(), NODE_CHECK_MS));
+    const agent = this.#runtime.get(workload);
+    const watcher = new NodeWatcher({
+      attributes: () => this.#nodeAttributes(workload),
+      report: () => void this.#inventory.refresh(),
+      rejoinRequests: () => agent?.status.rejoinRequests ?? 0,
+      rejoin: () => this.#rejoin(workload),
+    });
+    agent?.watch(() => watcher.check());
+    this.#nodeWatchers.push(watcher);
+  }
+
+  #checkNode(): void {
+    for (const watcher of this.#nodeWatchers) watcher.check();
   }
 
   /** The rules stay in force meanwhile. After a failure, the gateway asks again at the next heartbeat. */

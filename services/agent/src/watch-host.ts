@@ -1,13 +1,14 @@
 import { platform } from "node:os";
-import { AddressMonitor, conntrackUsage } from "@ringwall/agent";
+import { conntrackUsage, watchNetwork } from "@ringwall/agent";
 import type { Telemetry } from "@ringwall/telemetry";
 import type { AgentOptions } from "./options.ts";
 
-const CONNTRACK_INTERVAL_MS = 10_000;
+/** Events within this time cause one call, so an address that is replaced is not reported as missing. */
+const COALESCE_MS = 200;
 
 /**
- * Until `signal` aborts, calls `addressesChanged` on the kernel's address events and keeps the gauges of the
- * connection tracking table current. An agent that neither reports nor filters real addresses ignores the events.
+ * Until `signal` aborts, calls `addressesChanged` on the kernel's address events. Also provides the gauges of the
+ * connection tracking table. An agent that neither reports nor filters real addresses ignores the events.
  */
 export function watchHost(
   options: AgentOptions,
@@ -17,21 +18,23 @@ export function watchHost(
 ): void {
   if (platform() !== "linux" || signal.aborted) return;
   if (options.backend === "nftables" || (options.addresses === "" && options.estate === "")) {
-    const monitor = new AddressMonitor({
+    const unwatch = watchNetwork(["ip"], {
+      // Node lists an interface's addresses only while the interface is up.
+      parts: ["link", "address"],
       changed: addressesChanged,
+      delayMs: COALESCE_MS,
       failed: (reason) =>
         telemetry.log.warn(
           { reason },
-          "address events are unavailable, so address changes are reported late; is iproute2 installed?",
+          "address events are unavailable, so address changes are reported late; is Perl or iproute2 installed?",
         ),
     });
-    signal.addEventListener("abort", () => monitor.stop());
+    signal.addEventListener("abort", unwatch);
+    // A monitor that was already running reports no change from before this call.
+    addressesChanged();
   }
-  if (options.backend === "nftables") {
-    recordConntrackUsage(telemetry);
-    const timer = setInterval(() => recordConntrackUsage(telemetry), CONNTRACK_INTERVAL_MS);
-    signal.addEventListener("abort", () => clearInterval(timer));
-  }
+  if (options.backend === "nftables")
+    telemetry.metrics.beforeCollection(() => recordConntrackUsage(telemetry));
 }
 
 function recordConntrackUsage({ metrics }: Telemetry): void {

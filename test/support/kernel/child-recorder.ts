@@ -17,6 +17,16 @@ export class ChildRecorder implements Disposable {
     return this.#named("perl").filter(({ spawnargs }) => spawnargs.at(-1) === purpose);
   }
 
+  get networkRelays(): ChildProcess[] {
+    return this.#named("perl").filter(({ spawnargs }) => spawnargs.at(-1)?.startsWith("network="));
+  }
+
+  /** The command lines of the programs that have listed links, routes, sockets or other programs' rules. */
+  get listings(): string[] {
+    const lines = this.#children.map(({ spawnargs }) => spawnargs.join(" "));
+    return lines.filter((line) => / (--?json|-nt|-Hlntue|-t nat$)/.test(line));
+  }
+
   /** Runs `work`, and returns whether it started nft or wrote to a running one. */
   async usesNft(work: () => Promise<unknown>): Promise<boolean> {
     const written = () =>

@@ -37,6 +37,7 @@ export class AgentDriver {
   readonly #session: AgentSession;
   #guests: GuestDriver | undefined;
   readonly #timers = new Map<string, () => void>();
+  readonly #watchers = new Set<() => void>();
   /** A mutex, because calls to a backend must not overlap. */
   readonly #hostMutex = new Semaphore(1);
   readonly #requestCheck = coalesce((policy: PolicyRecord["policy"]) => this.#checkDrift(policy));
@@ -122,6 +123,11 @@ export class AgentDriver {
   /** Undefined if the agent takes no guests. */
   get guests(): GuestLink | undefined {
     return this.#guests;
+  }
+
+  /** Calls `changed` whenever the status, or that of the guests, may have changed. */
+  watch(changed: () => void): void {
+    this.#watchers.add(changed);
   }
 
   /** Starts dialling. A later call moves the agent to another transport. */
@@ -228,6 +234,7 @@ export class AgentDriver {
     this.#guests?.followHost();
     for (const effect of effects) this.#perform(effect);
     this.#reportRefused();
+    for (const changed of this.#watchers) changed();
   }
 
   #reportBackendProblems(): void {

@@ -1,4 +1,6 @@
 /** Finds out how a Kubernetes node reaches the pods of other nodes. */
+import { get } from "node:http";
+import { text } from "node:stream/consumers";
 import { addressBits, packetCidr } from "@ringwall/addresses";
 import { FAMILIES, familyOf } from "@ringwall/nftables";
 import type { NodeNetwork, Tunnel } from "@ringwall/wire";
@@ -34,6 +36,7 @@ export async function readTunnels(ip: readonly string[]): Promise<Tunnel[]> {
       const routes = await listWithIp(
         ip,
         `${flag} route show table all type unicast dev ${link.name}`,
+        "routes",
       );
       const targets = routes
         .map(({ dst }) => String(dst))
@@ -61,8 +64,14 @@ function coveringPrefix(source: string, targets: readonly string[]): string {
   }
 }
 
+/** A change of these settings sends no event. `fetch` would keep timers running between the calls. */
 async function readMasqueradeAll(): Promise<boolean> {
-  const response = await fetch(KUBE_PROXY_SETTINGS, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  let timer: NodeJS.Timeout | undefined;
+  const settings = await new Promise<string>((resolve, reject) => {
+    const request = get(KUBE_PROXY_SETTINGS, { agent: false }, (body) => resolve(text(body)));
+    request.on("error", reject);
+    timer = setTimeout(() => request.destroy(new Error("no answer")), TIMEOUT_MS);
+  }).finally(() => clearTimeout(timer));
   // The setting has moved between releases, and changed its case.
-  return /"masqueradeAll":\s*true/i.test(await response.text());
+  return /"masqueradeAll":\s*true/i.test(settings);
 }

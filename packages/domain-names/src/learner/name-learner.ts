@@ -62,6 +62,7 @@ class SupervisedLearner implements NameLearner {
   /** True if the next pass checks the path, or retries after a problem. */
   #isCheckDue = false;
   #mayHaveTable = true;
+  #wasActive = false;
   #isClosed = false;
   #timer: NodeJS.Timeout | undefined;
   #retryMs = RETRY_MIN_MS;
@@ -80,8 +81,9 @@ class SupervisedLearner implements NameLearner {
   }
 
   async prepare(table: string, demand: NameDemand): Promise<void> {
-    if (this.#demands.prepare(table, demand) && this.#demands.needsWorker)
-      await this.#requestPass();
+    const hasChanged = this.#demands.prepare(table, demand);
+    this.#reportActivity();
+    if (hasChanged && this.#demands.needsWorker) await this.#requestPass();
   }
 
   async addressesOf(patterns: readonly string[]): Promise<ReadonlyMap<string, readonly string[]>> {
@@ -94,6 +96,7 @@ class SupervisedLearner implements NameLearner {
 
   async commit(table: string, demand: NameDemand, created: readonly string[]): Promise<void> {
     const hasChanged = this.#demands.commit(table, demand);
+    this.#reportActivity();
     this.#setOmitted(this.#demands.omitted());
     // A worker that fails here is replaced, and its successor starts from the kernel's sets.
     if (created.length > 0) await this.#run?.worker.call("rewrite", created).catch(() => undefined);
@@ -239,6 +242,13 @@ class SupervisedLearner implements NameLearner {
   #scheduleCheck(delayMs: number): void {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => void this.#requestCheck(), delayMs).unref();
+  }
+
+  /** Comes before the pass, so that a watcher can still set the resolvers for it. */
+  #reportActivity(): void {
+    if (this.isActive === this.#wasActive) return;
+    this.#wasActive = this.isActive;
+    for (const changed of this.#watchers) changed();
   }
 
   #setProblem(problem: string | undefined): void {

@@ -114,7 +114,9 @@ export class LearnerHost {
       log,
       ...options,
     });
-    learner.watch(() => this.problems.push(learner.problem));
+    learner.watch(() => {
+      if (learner.problem !== this.problems.at(-1)) this.problems.push(learner.problem);
+    });
     return learner;
   }
 }

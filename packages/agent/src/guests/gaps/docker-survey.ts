@@ -1,9 +1,16 @@
 /** Reads, without Docker's socket, which ports it publishes and what listens on the host. */
-import { FAMILIES, type Family, familyOf, terseListCommand } from "@ringwall/nftables";
+import {
+  FAMILIES,
+  type Family,
+  familyOf,
+  readGeneration,
+  terseListCommand,
+} from "@ringwall/nftables";
 import type { PortProtocolName } from "@ringwall/wire";
 import type { ReadHostFile } from "../table/host-links.ts";
 import { ANY_ADDRESS, isPort, type ProxiedPort, toAddress } from "../table/published-ports.ts";
-import { createTimedRunner } from "./timed-runner.ts";
+import { findLegacyNat } from "./legacy-nat.ts";
+import { createTimedRunner, type RunListing } from "./timed-runner.ts";
 
 export interface DockerHost {
   readonly nft: readonly string[];
@@ -39,6 +46,12 @@ const SYNTAX = {
   nft: /^(?:.*?daddr (?<host>[\da-f.:]+) )?.*?(?<protocol>\w+) dport (?<port>\d+) .*dnat to \[?(?<to>[^\] ]+)\]?:\d/gm,
 };
 
+/** For each table in /proc/net, the local address and the inode of a listening socket. */
+const LISTENING = {
+  tcp: /^ *\d+: (\S+) \S+ 0A(?: +\S+){5} +(\d+)/gm,
+  udp: /^ *\d+: (\S+) \S+ 07(?: +\S+){5} +(\d+)/gm,
+};
+
 /** True if Docker runs in the host's network namespace, according to the Unix sockets there. */
 export async function hasDocker(read: ReadHostFile): Promise<boolean> {
   return /\/(docker\.sock|docker\/\S+|libnetwork\/\w+\.sock)$/m.test(
@@ -47,25 +60,41 @@ export async function hasDocker(read: ReadHostFile): Promise<boolean> {
 }
 
 /** Never rejects. Only Docker's own chains count, because other DNAT rules have no proxy. */
-export async function surveyDocker({ nft, commandOf }: DockerHost): Promise<DockerSurvey> {
+export async function surveyDocker({ nft, commandOf, read }: DockerHost): Promise<DockerSurvey> {
   const run = createTimedRunner();
-  const outputOf = async (command: readonly string[], ...args: string[]) => {
-    const result = await run(command, args).catch(() => undefined);
+  const outputOf = async (...listing: Parameters<RunListing>) => {
+    const result = await run(...listing).catch(() => undefined);
     return result?.ok ? result.output : undefined;
   };
   const readRules = async (family: Family) => {
-    const saved = (await outputOf(commandOf(SAVE[family]), "-t", "nat")) ?? "";
-    const listed = await outputOf(nft, "-nt", terseListCommand(`${family} ${NFT_CHAIN}`, "chain"));
+    // Nothing shows that legacy rules have changed.
+    const readVersion = async () =>
+      (await findLegacyNat(read, family)) === "absent" ? readGeneration(nft) : undefined;
+    const saved = (await outputOf(commandOf(SAVE[family]), ["-t", "nat"], readVersion)) ?? "";
+    const chain = terseListCommand(`${family} ${NFT_CHAIN}`, "chain");
+    const listed = await outputOf(nft, ["-nt", chain], () => readGeneration(nft));
     if (listed === undefined && !/^:DOCKER /m.test(saved)) return undefined;
     return [...parseDnatRules(saved, "iptables"), ...parseDnatRules(listed ?? "", "nft")];
   };
   // In this order, a proxy that starts in between is not taken for a program without a rule.
-  const sockets = await outputOf(commandOf("ss"), "-Hlntue");
+  const sockets = await outputOf(commandOf("ss"), ["-Hlntue"], () => readListenerVersion(read));
   const [ipv4, ipv6 = []] = await Promise.all(FAMILIES.map(readRules));
   return {
     rules: ipv4 && [...ipv4, ...ipv6],
     listeners: sockets === undefined ? undefined : parseListeners(sockets),
   };
+}
+
+/** Returns a text that changes whenever a socket starts or stops listening, which sends no event. */
+async function readListenerVersion(read: ReadHostFile): Promise<string | undefined> {
+  const sockets: string[] = [];
+  for (const [protocol, pattern] of Object.entries(LISTENING)) {
+    const ipv4 = await read(`/proc/net/${protocol}`);
+    if (ipv4 === undefined) return undefined;
+    const text = ipv4 + ((await read(`/proc/net/${protocol}6`)) ?? "");
+    for (const [, local, inode] of text.matchAll(pattern)) sockets.push(`${local} ${inode}`);
+  }
+  return sockets.sort().join();
 }
 
 /** Parses Docker's rules, as `iptables-save` or nft prints them. */

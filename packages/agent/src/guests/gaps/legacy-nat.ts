@@ -1,5 +1,7 @@
-/** Parses the source NAT rules that `iptables-legacy-save` prints. */
+/** Finds the NAT table of legacy iptables, and parses the source NAT rules that `iptables-legacy-save` prints. */
+
 import type { Family } from "@ringwall/nftables";
+import type { ReadHostFile } from "../table/host-links.ts";
 import {
   addressMatch,
   type NatAction,
@@ -61,4 +63,15 @@ function parseMatch(option: string, value: string, isNegated: boolean): NatMatch
   }
   const isSpecial = /^--(src-type LOCAL|dst-type LOCAL|ctstate DNAT)$/.test(`${option} ${value}`);
   return isSpecial ? { field: "special", isNegated } : { field: "unknown" };
+}
+
+/** Finds out whether legacy iptables has a NAT table. Only root can read the list of its tables. */
+export async function findLegacyNat(
+  read: ReadHostFile,
+  family: Family,
+): Promise<"present" | "absent" | "unknown"> {
+  const tables = await read(`/proc/net/${family}_tables_names`);
+  if (tables !== undefined) return /^nat$/m.test(tables) ? "present" : "absent";
+  const module = await read(`/sys/module/${family}table_nat/initstate`);
+  return module === undefined ? "absent" : "unknown";
 }

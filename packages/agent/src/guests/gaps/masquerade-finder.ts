@@ -5,7 +5,7 @@ import type { Link } from "../ports/ip-tool.ts";
 import { type ReadHostFile, readRouteTable } from "../table/host-links.ts";
 import { isInPool } from "../table/routed-pool.ts";
 import type { AddressGap, AddressGaps } from "./address-gap.ts";
-import { parseLegacyHook } from "./legacy-nat.ts";
+import { findLegacyNat, parseLegacyHook } from "./legacy-nat.ts";
 import { findLocality, type Locality } from "./local-addresses.ts";
 import { findTranslation, type NatHook } from "./nat-rules.ts";
 import { readNftHooks } from "./nft-nat.ts";
@@ -22,10 +22,7 @@ export interface MasqueradeFinderOptions {
   readonly warn?: ((message: string) => void) | undefined;
 }
 
-const LEGACY = {
-  ip: { names: "ip_tables_names", module: "iptable_nat", save: "iptables-legacy-save" },
-  ip6: { names: "ip6_tables_names", module: "ip6table_nat", save: "ip6tables-legacy-save" },
-} as const;
+const LEGACY_SAVE = { ip: "iptables-legacy-save", ip6: "ip6tables-legacy-save" } as const;
 
 const DETAIL = "its host masquerades it, so other hosts apply the rules for that host";
 const ASSUMED: AddressGap = {
@@ -151,14 +148,11 @@ export class MasqueradeFinder {
   /** Legacy rules need root and CAP_NET_RAW, which the agent's systemd unit does not grant. */
   async #readLegacy(family: Family, run: RunListing): Promise<readonly NatHook[] | "unreadable"> {
     const { read, commandOf } = this.#options;
-    const { names, module, save } = LEGACY[family];
-    const tables = await read(`/proc/net/${names}`);
-    if (tables === undefined) {
-      return (await read(`/sys/module/${module}/initstate`)) === undefined ? [] : "unreadable";
-    }
+    const table = await findLegacyNat(read, family);
     // Listing a table that does not exist would create it.
-    if (!/^nat$/m.test(tables)) return [];
-    const saved = await run(commandOf(save), ["-t", "nat"]).catch(rethrowTimeout);
+    if (table !== "present") return table === "absent" ? [] : "unreadable";
+    // Nothing shows that legacy rules have changed, so every search lists them.
+    const saved = await run(commandOf(LEGACY_SAVE[family]), ["-t", "nat"]).catch(rethrowTimeout);
     return saved?.ok ? [parseLegacyHook(family, saved.output)] : "unreadable";
   }
 

@@ -24,7 +24,7 @@ it.each([
   });
   const hooks = await readNftHooks(
     ["sh", "-c", 'echo "$0"; echo "$1" >&2', listing, warning],
-    runNft,
+    (command, args) => runNft(command, args),
   );
   const source = { address: "172.17.0.2", device: "docker0", isOnUplink: false };
   expect(await findTranslation(hooks, source)).toEqual(exempt);

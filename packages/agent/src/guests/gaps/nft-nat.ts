@@ -4,6 +4,7 @@ import {
   GUEST_TABLE,
   isJsonObject,
   lastListing,
+  readGeneration,
   terseListCommand,
 } from "@ringwall/nftables";
 import { TABLE } from "../../host-table/ruleset.ts";
@@ -91,7 +92,9 @@ async function list(
   command: string,
   flags: readonly string[] = ["--terse"],
 ) {
-  const { ok, output, errorText } = await run(nft, ["--json", ...flags, command]);
+  const { ok, output, errorText } = await run(nft, ["--json", ...flags, command], () =>
+    readGeneration(nft),
+  );
   if (!ok) throw new Error(errorText);
   const items = arrayOf(objectOf(JSON.parse(lastListing(output))).nftables)
     .map((item) => objectOf(item)[key])

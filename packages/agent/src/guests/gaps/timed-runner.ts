@@ -1,17 +1,22 @@
-import { type NftRun, runNft } from "@ringwall/nftables";
+import { listCached, type NftRun, runNft } from "@ringwall/nftables";
 
 /** nft starts a listing again after any transaction, so on a busy host it may never end (ADR 21). */
 const LISTING_LIMIT_MS = 5000;
 const SEARCH_LIMIT_MS = 30_000;
 
-export type RunListing = (command: readonly string[], args: readonly string[]) => Promise<NftRun>;
+/** With `readVersion`, the last result is reused while that and the host's links stay the same. */
+export type RunListing = (
+  command: readonly string[],
+  args: readonly string[],
+  readVersion?: () => Promise<string | number | undefined>,
+) => Promise<NftRun>;
 
 export class ListingTimeout extends Error {}
 
 /** Returns a function that runs the listings of one search. It limits the time of each, and of all. */
 export function createTimedRunner(): RunListing {
   const endMs = performance.now() + SEARCH_LIMIT_MS;
-  return async (command, args) => {
+  const run: RunListing = async (command, args) => {
     if (performance.now() > endMs) {
       throw new ListingTimeout(`the listings took over ${SEARCH_LIMIT_MS / 1000} s in all`);
     }
@@ -26,4 +31,15 @@ export function createTimedRunner(): RunListing {
       });
     }
   };
+  return (command, args, readVersion) =>
+    readVersion === undefined
+      ? run(command, args)
+      : listCached({
+          command,
+          args,
+          parts: ["link"],
+          readVersion,
+          run: () => run(command, args),
+          isReusable: ({ ok, errorText }) => ok || /No such file or directory/.test(errorText),
+        });
 }

@@ -3,7 +3,7 @@ import { isGuestPort, type Link, listWithIp } from "../ports/ip-tool.ts";
 import type { Placement } from "../ports/placements.ts";
 import { hostOnlyBridges } from "../ports/port-binder.ts";
 import type { CompiledTable } from "../table/compile-table.ts";
-import type { RouteTable } from "../table/host-links.ts";
+import type { ReadHostFile, RouteTable } from "../table/host-links.ts";
 
 interface BridgeHost {
   readonly links: readonly Link[];
@@ -12,12 +12,16 @@ interface BridgeHost {
   readonly placements: readonly Placement[];
   /** The command that runs `ip`. */
   readonly ip: readonly string[];
+  readonly read: ReadHostFile;
 }
+
+/** A complete entry of /proc/net/arp: its address, type, flags and MAC address. */
+const ARP_ENTRY = /^(?<address>[\d.]+) +\w+ +0x[1-9a-f]\w* +(?<mac>\S+)/gm;
 
 /** Names each neighbour by its address if the host knows that, or else by its port. Never rejects. */
 export async function findUnlistedNeighbours(
   { bindings, options }: CompiledTable,
-  { links, routes, placements, ip }: BridgeHost,
+  { links, routes, placements, ip, read }: BridgeHost,
 ): Promise<readonly string[]> {
   const inFile = placements.filter(({ address, run }) => !run && !bindings.get(address)?.isPod);
   if (inFile.length === 0) return [];
@@ -33,14 +37,16 @@ export async function findUnlistedNeighbours(
       ({ bridge = "", index }) => bridges.has(bridge) && shared.has(bridge) && !placed.has(index),
     );
   if (ports.length === 0) return [];
-  const stations = await listWithIp([...ip.slice(0, -1), "bridge"], "fdb show").catch(() => []);
-  const neighbours = await listWithIp(ip, "-4 neighbour show").catch(() => []);
+  const stations = await listWithIp([...ip.slice(0, -1), "bridge"], "fdb show", "fdb").catch(
+    () => [],
+  );
+  const neighbours = [...((await read("/proc/net/arp")) ?? "").matchAll(ARP_ENTRY)];
   // A listed guest has no port until its policy has arrived.
   const mayBeListed = [...bindings.values()].some(({ isWaiting, run }) => isWaiting && !run);
   return ports.flatMap(({ name, bridge }) => {
     const macs = stations.filter(({ ifname }) => ifname === name).map(({ mac }) => mac);
-    const address = neighbours.find(({ lladdr }) => lladdr && macs.includes(lladdr))?.dst;
-    if (typeof address !== "string") return mayBeListed ? [] : `${name} on ${bridge}`;
+    const address = neighbours.find(({ groups }) => macs.includes(groups?.mac))?.groups?.address;
+    if (address === undefined) return mayBeListed ? [] : `${name} on ${bridge}`;
     return bindings.has(address) ? [] : `${address} on ${bridge}`;
   });
 }

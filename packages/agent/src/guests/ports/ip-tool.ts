@@ -1,9 +1,19 @@
 /** Lists links and asks for neighbours with the `ip` program. */
 
 import { runProgram } from "@ringwall/basics/run-program";
-import { isJsonObject } from "@ringwall/nftables";
+import { isJsonObject, listCached, type NetworkPart } from "@ringwall/nftables";
 
 const TIMEOUT_MS = 10_000;
+
+/** The events that can change each kind of listing. IPv4 routes vanish silently with their link or address. */
+const PARTS = {
+  links: ["link", "address"],
+  routes: ["link", "address", "route"],
+  fdb: ["link", "fdb"],
+} as const satisfies Record<string, readonly NetworkPart[]>;
+
+/** Any other name is a wrapper, which can act on another network namespace. */
+const SYSTEM_PROGRAMS = ["ip", "bridge"];
 
 /** A network interface. */
 export interface Link {
@@ -49,9 +59,9 @@ export function isGuestPort({ kind, bridge, hasLocalPeer }: Link): boolean {
   return bridge !== undefined && PORT_KINDS.includes(kind) && hasLocalPeer !== true;
 }
 
-/** Lists the host's interfaces. */
+/** Lists the host's interfaces. `isPromiscuous` may be minutes old: see `refreshPromiscuity`. */
 export async function listLinks(ip: readonly string[]): Promise<Link[]> {
-  return (await listWithIp(ip, "-details address show")).map(readLink);
+  return (await listWithIp(ip, "-details address show", "links")).map(readLink);
 }
 
 function readLink(listed: Readonly<Record<string, unknown>>): Link {
@@ -117,12 +127,21 @@ export async function turnOnHairpin(ip: readonly string[], ports: readonly Link[
   if (ports.length > 0) await run(ip, "-force -batch -", commands.join(""));
 }
 
-/** Runs a command of `ip` or `bridge`, and returns the objects that it lists. */
+/**
+ * Runs a command of `ip` or `bridge`, and returns the objects that it lists. With a `kind`, the last
+ * result is reused while the kernel has reported no change.
+ */
 export async function listWithIp(
   ip: readonly string[],
   command: string,
+  kind?: keyof typeof PARTS,
 ): Promise<Readonly<Record<string, unknown>>[]> {
-  const listed: unknown = JSON.parse(await run(ip, `-json ${command}`));
+  const list = () => run(ip, `-json ${command}`);
+  const isCached = kind !== undefined && SYSTEM_PROGRAMS.includes(ip.at(-1) ?? "");
+  const text = isCached
+    ? listCached({ command: ip, args: [command], parts: PARTS[kind], run: list })
+    : list();
+  const listed: unknown = JSON.parse(await text);
   return Array.isArray(listed) ? listed.filter(isJsonObject) : [];
 }
 

@@ -1,21 +1,17 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { Socket } from "node:net";
+import { watchNetwork } from "@ringwall/nftables";
 
 /** The pauses between the searches after a change. A booting guest configures its address late. */
 const RETRY_MS = [1000, 1000, 2000, 4000, 8000];
 /** The pause before a search, which a slow search lengthens, so that a flapping link costs little. */
 const SPACING_MS = { least: 10, most: 1000, factor: 2 };
-const RESTART_MS = 5000;
+/** The interval between searches while no events arrive. */
+const POLL_MS = 5000;
 
 /**
  * Calls `search` when the host's interfaces change, and a few more times while it returns true. A guest
  * on a new bridge port has no network until then. Returns a function that stops this.
  */
-export function watchNewLinks(
-  [binary = "ip", ...launcher]: readonly string[],
-  search: () => Promise<boolean>,
-): () => void {
-  let monitor: ChildProcess | undefined;
+export function watchNewLinks(ip: readonly string[], search: () => Promise<boolean>): () => void {
   let timer: NodeJS.Timeout | undefined;
   let state: "waiting" | "due" | "searching" | "outdated" | "stopped" = "waiting";
   let spacingMs: number = SPACING_MS.least;
@@ -44,23 +40,17 @@ export function watchNewLinks(
     spacingMs = Math.min(most, Math.max(least, (performance.now() - startedMs) * factor));
     onSearched(isSought ? RETRY_MS[retries] : undefined, retries);
   };
-  const start = () => {
-    if (state === "stopped") return;
-    monitor = spawn(binary, [...launcher, "-oneline", "monitor", "link"], {
-      stdio: ["ignore", "pipe", "ignore"],
-    });
-    // A search reports that `ip` does not run.
-    monitor.on("error", () => undefined).unref();
-    monitor.once("close", () => setTimeout(start, RESTART_MS).unref());
-    monitor.stdout?.on("data", onChange);
-    if (monitor.stdout instanceof Socket) monitor.stdout.unref();
-    // The monitor misses what happens before it listens.
-    if (state === "waiting") schedule(RETRY_MS[0] ?? 0, 1);
-  };
-  start();
+  const unwatch = watchNetwork(ip, {
+    parts: ["link"],
+    changed: onChange,
+    delayMs: 0,
+    pollMs: POLL_MS,
+  });
+  // The caller's last search was before this.
+  schedule(RETRY_MS[0] ?? 0, 1);
   return () => {
     state = "stopped";
     clearTimeout(timer);
-    monitor?.kill("SIGKILL");
+    unwatch();
   };
 }

@@ -55,12 +55,12 @@ export async function surveyHost(
   bridge: readonly string[],
 ): Promise<HostSurvey> {
   const links = (await listLinks(ip)).filter(({ name, isUp }) => isUp && isLinkText(name));
-  const routes = (await listWithIp(ip, "route show table all")).flatMap(readRoute);
+  const routes = (await listWithIp(ip, "route show table all", "routes")).flatMap(readRoute);
   const kinds = new Map(links.map(({ name, kind }) => [name, kind]));
   const tunnels = links.flatMap(tunnelOf);
   const peers: unknown[] = [];
   for (const { name, kind, remote } of links.filter((link) => tunnelOf(link).length > 0)) {
-    const entries = kind === "vxlan" ? await listWithIp(bridge, `fdb show dev ${name}`) : [];
+    const entries = kind === "vxlan" ? await listWithIp(bridge, `fdb show dev ${name}`, "fdb") : [];
     peers.push(remote, ...entries.map(({ dst }) => dst));
   }
   if (tunnels.length > 0) peers.push(...gatewaysOf(routes, kinds));

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import {
+  forgetListings,
   GUEST_TABLE,
   type NftResponse,
   NO_DRIFT,
@@ -18,6 +19,7 @@ import type { AddressGap, AddressGaps } from "../gaps/address-gap.ts";
 import { DETACHED, findLinkGaps } from "../gaps/link-gaps.ts";
 import type { Locality } from "../gaps/local-addresses.ts";
 import { MasqueradeFinder } from "../gaps/masquerade-finder.ts";
+import { refreshPromiscuity } from "../gaps/promiscuity.ts";
 import { findUnlistedNeighbours } from "../gaps/unlisted-neighbours.ts";
 import type { GuestBody } from "../guest.ts";
 import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
@@ -137,6 +139,8 @@ export class NftablesGuestBackend implements GuestBackend {
       before !== undefined &&
       !this.#sources.hasNewAddresses &&
       isSameNetwork(before.source, source);
+    // The kernel reports a new guest's carrier up to a second late.
+    if (!keepsLinks) forgetListings(this.#ip);
     return this.#install(source, keepsLinks ? before.options : await this.#tableOptions(source));
   }
 
@@ -250,10 +254,12 @@ export class NftablesGuestBackend implements GuestBackend {
     await allowContainerHairpins(source, this.#ip);
     // In this order, a link that is created in between has no route yet.
     const routes = await this.#sources.readRoutes();
-    const links = await listLinks(this.#ip).catch(() => undefined);
-    if (links === undefined) return new Map([...bindings.keys()].map((each) => [each, NO_IP]));
+    const listed = await listLinks(this.#ip).catch(() => undefined);
+    if (listed === undefined) return new Map([...bindings.keys()].map((each) => [each, NO_IP]));
+    const links = await refreshPromiscuity(listed, [...bindings.keys()], routes, this.#read);
     const network = { routes, links: new Map(links.map((link) => [link.name, link])) };
-    const bridged = { links, routes, placements: this.#ports.placements, ip: this.#ip };
+    const { placements } = this.#ports;
+    const bridged = { links, routes, placements, ip: this.#ip, read: this.#read };
     this.unlistedNeighbours = await findUnlistedNeighbours(table, bridged);
     const portOf = (address: string) => this.#ports.portOf(address);
     this.#router.hairpinProblem = findHairpinProblem(source, network, portOf);

@@ -1,0 +1,168 @@
+/** A check reuses the listings of `ip` and `nft`, and must still find every change at once. */
+import type { NftablesGuestBackend } from "@ringwall/agent";
+import { inNetns } from "@ringwall/devenv";
+import { GUEST_TABLE, watchNetwork } from "@ringwall/nftables";
+import { eventually } from "@ringwall/testkit";
+import { GuestGapKind } from "@ringwall/wire";
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
+import { surveyDocker } from "../../../packages/agent/src/guests/gaps/docker-survey.ts";
+import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
+import { serve } from "../../support/kernel/echo-calls.ts";
+import { ADDRESSES, GuestLab } from "../../support/kernel/guest-lab.ts";
+import { kernelSuite } from "./kernel-suite.ts";
+
+const [[ROUTED], [BRIDGED]] = [ADDRESSES.routed1, ADDRESSES.bridged1];
+/** A guest behind a link with a whole subnet. */
+const IN_SUBNET = "10.9.0.1";
+const NAT_CHAIN = "table ip other { chain out { type nat hook postrouting priority 100; }; }";
+
+kernelSuite("checks that reuse listings", () => {
+  let lab: GuestLab;
+  let children: ChildRecorder;
+  let backend: NftablesGuestBackend;
+
+  /** Does what the enforcer's check does, and returns all that it has found as one text. */
+  async function check(): Promise<string> {
+    await backend.repairDrift();
+    const gaps = [...(await backend.findGaps()), ...(await backend.findMasquerades())];
+    const table = await lab.nft("node", `list table ${GUEST_TABLE}`);
+    return [table, ...gaps.map(([address, { kind }]) => gap(address, kind))].join("\n");
+  }
+
+  const gap = (address: string, kind: GuestGapKind) => `gap ${kind} of ${address}.`;
+
+  /** Repeats `work` until it lists nothing with a program, and returns its last result. */
+  async function becomeIdle<Result>(work: () => Promise<Result>): Promise<Result> {
+    const attempt = async () => {
+      const before = children.listings.length;
+      return { result: await work(), listings: children.listings.slice(before) };
+    };
+    return (await eventually("no listing", attempt, (each) => each.listings.length === 0)).result;
+  }
+
+  beforeAll(async () => {
+    lab = await GuestLab.open("ne");
+    await lab.sh("node", "ip route add 10.9.0.0/24 dev routed2");
+    await lab.nft("node", NAT_CHAIN);
+    // The bridged guest must answer ARP.
+    await lab.unexpected([{ from: "bridged1", to: "node" }]);
+    children = new ChildRecorder();
+    backend = lab.backend();
+    backend.watch(() => undefined);
+    const bindings = [ROUTED, BRIDGED, IN_SUBNET].map(
+      (address, at) => [address, { workload: `guest-${at}`, rules: "closed" }] as const,
+    );
+    const table = { bodies: [], networks: [], closesUnbound: false };
+    await backend.install({ ...table, bindings: new Map(bindings) });
+  });
+
+  afterAll(async () => {
+    children?.[Symbol.dispose]();
+    await lab?.[Symbol.asyncDispose]();
+  });
+
+  // Each change builds on those before it.
+  it.each([
+    ["a link", "ip link add vx up type vxlan id 1 dstport 8472", "udp dport 8472"],
+    ["an address", "ip address add 10.77.0.1/32 dev vx noprefixroute", "10.77.0.1"],
+    ["a route", "ip route add 10.78.0.0/24 via 10.1.0.9 table 7", "10.1.0.9"],
+    ["a tunnel's peer", "bridge fdb append 00:00:00:00:00:00 dev vx dst 10.1.0.8", "10.1.0.8"],
+    [
+      "another program's NAT rule",
+      `nft add rule ip other out ip saddr ${ROUTED} masquerade`,
+      gap(ROUTED, GuestGapKind.MASQUERADED),
+    ],
+    [
+      "a sysctl",
+      "echo 0 > /proc/sys/net/bridge/bridge-nf-call-iptables",
+      gap(BRIDGED, GuestGapKind.BRIDGE_BYPASS),
+    ],
+  ])("finds %s at the very next check", async (_, change, trace) => {
+    expect(await becomeIdle(check)).not.toContain(trace);
+    await lab.sh("node", change);
+    expect(await check()).toContain(trace);
+  });
+
+  it("finds a macvlan child in another namespace, which sends no event", async () => {
+    const trace = gap(IN_SUBNET, GuestGapKind.UNKNOWN_LINK);
+    await lab.sh("node", `ip link add child link routed2 netns ${lab.netns("far")} type macvlan`);
+    expect(await becomeIdle(check)).not.toContain(trace);
+    await lab.sh("far", "ip link set child up");
+    expect(await check()).toContain(trace);
+  });
+
+  it.each([
+    ["hangs", "SIGSTOP", 21],
+    ["was killed", "SIGKILL", 22],
+    ["was killed, and runs again", "SIGKILL", 23],
+  ] as const)("finds changes while the monitor %s", async (state, signal, number) => {
+    await becomeIdle(check);
+    const monitor = children.networkRelays.at(-1);
+    monitor?.kill(signal);
+    await lab.sh(
+      "node",
+      `ip link add vx${number} up type vxlan id ${number} dstport 84${number}`,
+      `ip address add 10.77.0.${number}/32 dev vx`,
+      `ip route add 10.79.${number}.0/24 via 10.1.0.${number} table 7`,
+      `nft flush chain ip other out`,
+      `nft add rule ip other out ip saddr ${number % 2 ? IN_SUBNET : ROUTED} masquerade`,
+    );
+    if (state.endsWith("again"))
+      await eventually("a new monitor", () => children.networkRelays.at(-1) !== monitor);
+    const found = await check();
+    const masqueraded = gap(number % 2 ? IN_SUBNET : ROUTED, GuestGapKind.MASQUERADED);
+    for (const trace of [`dport 84${number}`, `10.77.0.${number}`, `10.1.0.${number}`, masqueraded])
+      expect(found).toContain(trace);
+    await eventually("a new monitor", () => children.networkRelays.at(-1) !== monitor);
+  });
+
+  it("lists everything again within five minutes", async () => {
+    await becomeIdle(check);
+    const now = performance.now.bind(performance);
+    // The last check that comes before five minutes have passed.
+    using _ = vi.spyOn(performance, "now").mockImplementation(() => now() + 270_000);
+    const before = children.listings.length;
+    await check();
+    const listed = children.listings.slice(before).join("\n");
+    for (const listing of ["address show", "route show", "fdb show", "list chains"])
+      expect(listed).toContain(listing);
+  });
+
+  it("finds a new listener and a new rule of Docker, and otherwise reuses their listings", async () => {
+    const commandOf = (program: string) => inNetns(lab.netns("node"), [program]);
+    const read = (path: string) => lab.sh("node", `cat ${path}`).catch(() => undefined);
+    const survey = () => surveyDocker({ nft: commandOf("nft"), commandOf, read });
+    const ports = async () => (await survey()).listeners?.map(({ hostPort }) => hostPort);
+    expect(await becomeIdle(ports)).not.toContain(8080);
+    const stop = await serve(lab, "node", ADDRESSES.node, [8080]);
+    onTestFinished(async () => void (await stop()));
+    expect(await ports()).toContain(8080);
+    await lab.sh(
+      "node",
+      "iptables-nft -t nat -N DOCKER",
+      `iptables-nft -t nat -A DOCKER -p tcp --dport 8080 -j DNAT --to-destination ${BRIDGED}:80`,
+    );
+    expect((await survey()).rules).toMatchObject([{ hostPort: 8080, address: BRIDGED }]);
+  });
+
+  it("finds each change of legacy iptables, which sends no event", async () => {
+    const trace = gap(BRIDGED, GuestGapKind.MASQUERADED);
+    await becomeIdle(check);
+    await lab.sh("node", `iptables-legacy -t nat -A POSTROUTING -s ${BRIDGED} -j MASQUERADE`);
+    expect(await check()).toContain(trace);
+    await lab.sh("node", "iptables-legacy -t nat -F");
+    expect(await check()).not.toContain(trace);
+  });
+
+  it("gets events from `ip monitor` where the relay cannot run", async () => {
+    const changed = vi.fn();
+    const ip = inNetns(lab.netns("far"), ["sh", "-c", 'exec ip "$@"', "wrapper"]);
+    onTestFinished(watchNetwork(ip, { parts: ["address"], changed, delayMs: 0 }));
+    await eventually("the monitor listens", () => changed.mock.calls.length > 0);
+    let number = 0;
+    await eventually("an event", async () => {
+      await lab.sh("far", `ip address add 10.80.0.${++number}/32 dev lo`);
+      return changed.mock.calls.length > 1;
+    });
+  });
+});

@@ -73,7 +73,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     const commands = `for pid in $(cat ${cgroup}); do tr '\\0' ' ' </proc/$pid/cmdline; echo; done`;
     await host.run("ip address add 10.98.0.2/32 dev lo");
     await server.waitFor("ringwall get workloads web-1 --json | grep -F 10.98.0.2");
-    await host.waitFor(`(${commands}) | grep 'ip -oneline monitor'`);
+    await host.waitFor(`(${commands}) | grep 'network=[0-9]'`);
     await host.waitFor(`(${commands}) | grep '^perl -e'`);
     expect(await host.run("journalctl -u ringwall-agent")).not.toMatch(
       /listing tables with nft|can't be listed/,

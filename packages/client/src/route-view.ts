@@ -48,6 +48,8 @@ export interface RouteView
   readonly standby: readonly PortView[];
   /** The ClusterIPs at which a pod takes the route. */
   readonly clusterIps: readonly string[];
+  /** True if some split follows a Service's `trafficDistribution`. */
+  readonly prefersNear: boolean;
   readonly verdicts: readonly RouteVerdict[];
   readonly warnings: readonly RouteWarning[];
 }
@@ -108,6 +110,7 @@ export function routeView(
     refusedPorts: route.refusedPorts,
     fallbackPorts: route.fallbackPorts,
     clusterIps: [...new Set(route.cluster?.ports.map(({ virtualAddress }) => virtualAddress))],
+    prefersNear: route.cluster?.prefersNear === true,
     verdicts,
     state: route.state,
     excluded: route.excluded,
@@ -119,10 +122,11 @@ export function routeView(
   };
 }
 
-/** Says what a route does when an endpoint fails. Empty for a route without such options. */
-export function failoverNotes({ selected, standby }: RouteView): string[] {
+/** Says which endpoints a route prefers, and what it does when one fails. Empty for a route without such options. */
+export function failoverNotes({ selected, standby, prefersNear }: RouteView): string[] {
   const waiting = standby.flatMap(({ endpoints }) => endpoints.map(({ workload }) => workload));
   return [
+    prefersNear && "prefers endpoints near the caller, because of trafficDistribution",
     waiting.length > 0 && `standing by: ${formatIdList([...new Set(waiting)].sort())}`,
     selected?.refuseFailing && "refuses calls instead of using failing or expired endpoints",
     selected?.resetConnections && "resets the connections to an endpoint that it stops using",

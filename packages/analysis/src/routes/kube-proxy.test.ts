@@ -119,6 +119,7 @@ describe.each([
       "calls to tcp/80 stay with kube-proxy",
     ]);
     expect(resolved(unread).shares).toEqual([]);
+    expect(routeEffect(NO_ROUTES, unread, FLEET).moves).toEqual([]);
   });
 
   it("warns if the Service selects a version with no share", () => {

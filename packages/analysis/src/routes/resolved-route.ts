@@ -60,6 +60,8 @@ export interface ClusterRouting {
   readonly refusedPorts: readonly string[];
   /** The Service's ready pods and slices that are in no split with a share. */
   readonly unshared: readonly string[];
+  /** True if some split follows `trafficDistribution`. */
+  readonly prefersNear: boolean;
   /** The Services whose topology hints the route does not follow. */
   readonly hinted: readonly string[];
   /** The splits' Services for which it cannot follow `trafficDistribution`. */

@@ -320,6 +320,7 @@ export class RouteModel {
       hinted: [...new Set([known, ...backends])].flatMap((each) =>
         each?.hasTopologyHints ? each.name : [],
       ),
+      prefersNear: view.near.some(([name = ""]) => !unplaced.includes(name)),
       unplaced: [...new Set(unplaced)],
       hasPods,
       size,

@@ -108,6 +108,8 @@ export function routeEffect(
     const [{ was, now }] = alike;
     const shifts = was === undefined ? [] : shiftsOf(was, now);
     const former = was && shifts.length === 0 ? was : undefined;
+    // Shares without the unknown endpoints are not what kube-proxy does with these calls.
+    const isLeft = now.cluster?.ports.length === 0 && now.unknownSlices.length > 0;
     const shared = [
       ...(was === undefined ||
       !was.cluster !== !now.cluster ||
@@ -125,7 +127,7 @@ export function routeEffect(
         isAllDenied(now, found) &&
         (was === undefined || isAllDenied(was, deniedBefore(caller, was)));
       const denied = isStranger ? [] : denialWarnings(now, found);
-      moves.add(now.service, caller.id, shifts);
+      moves.add(now.service, caller.id, isLeft ? [] : shifts);
       warnings.add(now.service, caller.id, [
         ...shared,
         ...without(denied, () =>

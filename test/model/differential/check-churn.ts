@@ -19,6 +19,8 @@ export function checkChurn(seed: number): void {
   const writer = new HistoryGenerator(derivedSeed(seed, "churning history"), {
     quarantines: seed % 3 === 0,
     local: seed % 2 === 0,
+    // The oracle compares every pair of endpoints for every node.
+    pods: workloads <= 200,
     workloads,
     ordered: seed % 4 !== 0,
   });

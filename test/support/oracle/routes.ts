@@ -67,7 +67,7 @@ export function routesOf(
     const provenance = route === undefined ? "" : `${route.namespace ?? ""}/${route.name}`;
     const host = caller.host ?? caller.id;
     const takesClusterIp = route?.clusterIP === true && isPod({ workload: caller });
-    const key = `${outbound} ${provenance} ${withLocal.has(host) || takesClusterIp ? host : ""} ${takesClusterIp}`;
+    const key = `${outbound} ${provenance} ${withLocal.has(host) || takesClusterIp ? host : ""} ${takesClusterIp && caller.node}`;
     const found = known.get(key);
     if (found !== undefined) return found;
     const splits = splitsOf(route?.split ?? [{ weight: 100, tags: { service: outbound } }]);

@@ -40,7 +40,8 @@ export function withRouteEdit(
   const [old, next] = [textsOf(before.routes), textsOf(after.routes)];
   const edited = new Set(applied);
   return {
-    ...ofPolicies,
+    rulesets: ofPolicies.rulesets ?? [],
+    removedRulesets: ofPolicies.removedRulesets ?? [],
     routes: [...next].flatMap(([name, text]) => (old.get(name) === text ? [] : text)),
     removedRoutes: [...old.keys()].filter((name) => !next.has(name)),
     added: [...(ofPolicies.added ?? []), ...applied.filter((title) => !current.has(title))],

@@ -1,5 +1,5 @@
 /** The kernel's events about links, addresses and routes. The numbers are from linux/rtnetlink.h. */
-import { encodeNoop, HEADER_BYTES, MESSAGE, typeOf } from "./messages.ts";
+import { encodeMessage, HEADER_BYTES, MESSAGE, typeOf } from "./messages.ts";
 import { type Relay, startRelay } from "./relay.ts";
 
 /** What an event is about. `fdb` is the forwarding database of a bridge or a VXLAN device. */
@@ -15,6 +15,13 @@ const PARTS: Readonly<Record<NetworkPart, Readonly<Record<"groups" | "types", nu
 const BRIDGE_FAMILY = 7;
 /** A relay that lags by more than this is not trusted. */
 const CATCH_UP_MS = 2000;
+/** A timer that fires this late shows that this process was stalled, and has not read the answer yet. */
+const STALL_MS = 250;
+/**
+ * RTM_GETADDR with NLM_F_ACK but without NLM_F_REQUEST, which the kernel only acknowledges. SELinux logs or
+ * refuses NLMSG_NOOP on this kind of socket (`selinux_netlink_send` in security/selinux/hooks.c).
+ */
+const CATCH_UP_MESSAGE = encodeMessage({ type: 22, flags: 0x4 });
 
 export interface NetworkRelay extends Relay {
   /**
@@ -53,11 +60,16 @@ export function followNetwork(
     let timer: NodeJS.Timeout | undefined;
     return new Promise<boolean>((resolve) => {
       waiting.push(resolve);
-      timer = setTimeout(() => {
-        child.kill("SIGKILL");
-        resolve(false);
-      }, CATCH_UP_MS);
-      child.stdin.write(encodeNoop());
+      const wait = () => {
+        const dueMs = performance.now() + CATCH_UP_MS;
+        timer = setTimeout(() => {
+          if (performance.now() - dueMs > STALL_MS) return wait();
+          child.kill("SIGKILL");
+          resolve(false);
+        }, CATCH_UP_MS);
+      };
+      wait();
+      child.stdin.write(CATCH_UP_MESSAGE);
     }).finally(() => clearTimeout(timer));
   };
   return { ...relay, catchUp };

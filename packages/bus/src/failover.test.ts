@@ -9,10 +9,10 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** Starts a resting client of a cluster, which is served until `servedMs` stops advancing. */
-function start() {
+function start(patienceMs = PATIENCE_MS) {
   const update = deferred<void>();
   const info = { cluster: "cluster", connect_urls: ["a", "b"] };
-  const state = { servedMs: performance.now(), ticks: 0 };
+  const state = { servedMs: performance.now(), ticks: 0, patienceMs };
   const reconnect = vi.fn();
   const nc = {
     info,
@@ -29,9 +29,9 @@ function start() {
     log: { warn: () => undefined },
     outage: () => {
       state.ticks += 1;
-      return { reason: "silence", forMs: forMs(), patienceMs: PATIENCE_MS };
+      return { reason: "silence", forMs: forMs(), patienceMs: state.patienceMs };
     },
-    restMs: () => PATIENCE_MS - forMs(),
+    restMs: () => state.patienceMs - forMs(),
   });
   return { info, update, state, reconnect };
 }
@@ -56,5 +56,14 @@ it("a resting client leaves a server that is cut off", async () => {
   info.connect_urls = ["a"];
   update.resolve();
   await vi.advanceTimersByTimeAsync(5000);
+  expect(reconnect).toHaveBeenCalled();
+});
+
+it.each([3_600_000, 2 ** 33])("a client with %i ms of patience notices a shorter one", (longMs) => {
+  const { state, reconnect } = start(longMs);
+  vi.advanceTimersByTime(2000);
+  expect(state.ticks).toBeLessThanOrEqual(1);
+  state.patienceMs = PATIENCE_MS;
+  vi.advanceTimersByTime(2 * PATIENCE_MS);
   expect(reconnect).toHaveBeenCalled();
 });

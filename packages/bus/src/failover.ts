@@ -4,6 +4,8 @@ import type { Bus, BusLog } from "./connect.ts";
 import { FailoverPolicy, type Outage } from "./failover-policy.ts";
 
 const TICK_MS = 1000;
+/** A client's patience can shrink while it rests, as it does with a gateway that sends more pulses. */
+const MAX_REST_MS = 30_000;
 /** Counted in ticks, so that a stall of this process is not taken for the server's silence. */
 const SILENT_TICKS = 4;
 
@@ -17,7 +19,7 @@ export interface FailoverOptions {
    * That is too much traffic for a fleet of agents, and a long upload delays the answer. Default false.
    */
   readonly pings?: boolean;
-  /** Returns for how long no outage can use up its patience. No timer fires meanwhile. Default 0. */
+  /** Returns for how long no outage can use up its patience. Checks pause meanwhile. Default 0. */
   readonly restMs?: () => number;
 }
 
@@ -61,7 +63,7 @@ export function startFailover(bus: Bus, options: FailoverOptions): void {
     if (delayMs <= TICK_MS) return startIfClustered();
     stop?.();
     stop = undefined;
-    rest = setTimeout(tickAndRest, delayMs).unref();
+    rest = setTimeout(tickAndRest, Math.min(delayMs, MAX_REST_MS)).unref();
   };
   // A server joins a cluster only by a restart, so a client of a single server needs no timer.
   const startIfClustered = () => {

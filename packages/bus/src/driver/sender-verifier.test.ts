@@ -1,7 +1,7 @@
 import type { Sender } from "@ringwall/actor";
 import { createPerson, keysIn, readRoot, signRequest, withRevokedUser } from "@ringwall/keys";
 import { eventually, startNats, testKeys } from "@ringwall/test-server";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { connectBus, pushAccounts } from "../index.ts";
 import { SenderVerifier } from "./sender-verifier.ts";
 
@@ -36,4 +36,23 @@ it("keeps refusing a revoked admin when NATS goes back to an older account", asy
   running.stopPolling();
   expect(await refusal(running, eve)).toBe("denied");
   expect(await refusal(running, ann)).toBe("none");
+}, 120_000);
+
+it("looks the account up again after a stall during the last lookup", async () => {
+  const nats = await startNats();
+  onTestFinished(() => nats.stop());
+  const keys = keysIn(nats.keysOf("version-keeper"));
+  const bus = await connectBus({ url: nats.url, keys, name: "keeper" });
+  onTestFinished(() => bus.close());
+  const verifier = new SenderVerifier(bus);
+  const request = { subject: "rw.api.config.commit", payload: new Uint8Array(), auth: "" };
+  const check = () => new Promise((found) => verifier.check(request, found));
+  const lookups = vi.spyOn(bus.nc, "request");
+  const stalled = check();
+  const now = performance.now.bind(performance);
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + 2500);
+  onTestFinished(() => clock.mockRestore());
+  await stalled;
+  await check();
+  expect(lookups).toHaveBeenCalledTimes(2);
 }, 120_000);

@@ -98,6 +98,8 @@ export class SenderVerifier {
 
   /** Fetches the account JWT from the servers. */
   async #fetchAccount(): Promise<Result> {
+    // If this process stalls meanwhile, the answer is as old as the request.
+    const askedMs = performance.now();
     try {
       const { data } = await this.#bus.nc.request(ACCOUNT_LOOKUP, "", { timeout: LOOKUP_MS });
       const token = Buffer.from(data).toString();
@@ -107,7 +109,7 @@ export class SenderVerifier {
         if (issuedS >= (this.#newest?.issuedS ?? 0))
           this.#newest = { senders: this.#senders, issuedS };
       }
-      this.#fetchedMs = performance.now();
+      this.#fetchedMs = askedMs;
       return DONE;
     } catch (error) {
       return failure(messageOf(error));

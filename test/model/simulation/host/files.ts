@@ -106,3 +106,12 @@ function at<T>(path: string, work: (disk: Disk) => T): Promise<T> {
 export function readlink(path: string): Promise<string> {
   return Promise.reject(new Error(`${path} is not a link: a simulated disk has none`));
 }
+
+export function realpath(path: string): Promise<string> {
+  return Promise.resolve(path);
+}
+
+/** Names no known file system, so the agent does not try to watch a simulated file. */
+export function statfs(): Promise<{ type: number }> {
+  return Promise.resolve({ type: 0 });
+}

@@ -56,6 +56,9 @@ export class Kernel {
   /** Simulates `nft -f`, or `nft -c -f` if `check` is true. The script is applied atomically. */
   run(script: string, check: boolean): NftAnswer {
     if (this.trouble !== undefined) return failed("Could not process rule: Cannot allocate memory");
+    // This kernel has every option that the agent probes for.
+    if (check && script.startsWith("table inet ringwall_probe "))
+      return { ok: true, output: "", words: "" };
     let table: Table | undefined;
     try {
       // Only a check may declare the table dormant.

@@ -3,7 +3,7 @@ import { SeededRandom } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { SEED } from "../../../support/seed.ts";
 import { Caller } from "./harness/caller.ts";
-import { kubectl } from "./harness/kubectl.ts";
+import { kubectl, list } from "./harness/kubectl.ts";
 import { CONTROLS_MACHINES } from "./harness/machines.ts";
 import {
   createPayments,
@@ -43,6 +43,11 @@ describe.runIf(isSmall)("routed calls through outages (own cluster only)", () =>
   afterAll(async () => {
     for (const caller of [routed, control, observer]) caller?.[Symbol.dispose]();
     vi.unstubAllEnvs();
+    await kubectl("scale", "-n", "pay", "deployments", "--all", "--replicas=0");
+    await retry(async () => {
+      await endDeletedPods();
+      expect(await list("pods", "-n", "pay", "-l", "app=payments")).toEqual([]);
+    });
     await removePayments();
   });
 

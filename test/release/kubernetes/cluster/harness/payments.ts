@@ -117,14 +117,17 @@ export async function rollOut(version: string): Promise<void> {
   await kubectl("wait", "-n", "pay", "--for=delete", `pod/${name}`, "--timeout=3m");
 }
 
-/** Cuts the grace period of the pods that are being deleted, and waits until they are gone. */
+/** Ends the pods that are being deleted, and waits until they are gone. */
 export async function endDeletedPods(): Promise<void> {
   const pods = await list<V1Pod>("pods", "-n", "pay");
   const names = pods.flatMap(
     ({ metadata }) => (metadata?.deletionTimestamp && metadata.name) || [],
   );
-  if (names.length === 0) return;
-  await kubectl("delete", "pods", "-n", "pay", "--grace-period=1", "--ignore-not-found", ...names);
+  for (const name of names) {
+    // The kubelet ignores a shorter grace period. The shell may end with its pod, before it exits.
+    await kubectl("exec", "-n", "pay", name, "--", "bash", "-c", "kill -HUP 1").catch(() => {});
+    await kubectl("wait", "-n", "pay", "--for=delete", `pod/${name}`, "--timeout=3m");
+  }
 }
 
 /** Removes the route and the namespace, so that later tests meet neither. */

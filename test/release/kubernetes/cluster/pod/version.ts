@@ -1,5 +1,5 @@
 // Runs in a test pod. Answers TCP and UDP on port 8080 with $VERSION. It ignores SIGTERM, and so serves
-// until its grace period ends, as a pod with a preStop delay does.
+// until its grace period ends, as a pod with a preStop delay does, or until SIGHUP.
 import { createSocket } from "node:dgram";
 import { createServer } from "node:net";
 
@@ -15,3 +15,4 @@ udp.bind(8080, "::", () => {
   ).listen(8080, "::");
 });
 process.on("SIGTERM", () => {});
+process.on("SIGHUP", () => process.exit());

@@ -53,10 +53,13 @@ export function routesOf(
     splits: readonly { readonly key: string; readonly tags: Tags }[],
     used: readonly Candidate[],
     caller: WorkloadSpec,
+    only?: "zone",
   ) => {
-    const prefers = (split: string) =>
-      serviceOf(splits.find(({ key }) => key === split)?.tags.service)?.prefers ??
-      serviceOf(outbound)?.prefers;
+    const prefers = (split: string) => {
+      const own = serviceOf(splits.find(({ key }) => key === split)?.tags.service);
+      const wanted = own?.prefers ?? serviceOf(outbound)?.prefers;
+      return wanted && (only ?? wanted);
+    };
     return nearest(used, prefers, caller, members);
   };
   const routeTo = (
@@ -136,7 +139,7 @@ export function routesOf(
           service,
           (share) => candidatesOf(share, members, quarantined, workload, slices),
           clusterServices,
-          (share, used) => keepNearest(outbound, [share], used, workload),
+          (share, used) => keepNearest(outbound, [share], used, workload, "zone"),
         );
       if (route === undefined || part === undefined) continue;
       const { v4 = "", v6 = "", splits = [] } = found.get(outbound) ?? {};

@@ -53,12 +53,14 @@ export function sliceWarnings({ unknownSlices }: ResolvedRoute): RouteWarning[] 
   }));
 }
 
-function ignoredSettings({ service, hinted, unplaced }: ClusterRouting): string[] {
+function ignoredSettings({ service, hinted, unplaced, zoneOnly }: ClusterRouting): string[] {
   return [
     service?.hasSessionAffinity && "the Service's sessionAffinity",
     service?.hasLocalTrafficPolicy && "the Service's internalTrafficPolicy: Local",
     hinted.length > 0 &&
       `the topology-mode or hints of ${listed(hinted)}; it follows only trafficDistribution`,
+    zoneOnly.length > 0 &&
+      `PreferSameNode for ${listed(zoneOnly)}; a TCPRoute or UDPRoute prefers only the zone`,
     unplaced.length > 0 &&
       `trafficDistribution for ${listed(unplaced)}, because the caller or an endpoint has no known node or zone`,
   ].filter((setting) => typeof setting === "string");

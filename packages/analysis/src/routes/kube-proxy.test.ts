@@ -140,6 +140,21 @@ describe.each([
   });
 });
 
+it("prefers only the zone in a followed route, and warns of that", () => {
+  const sibling = { ...BASE, id: "a2", labels: { [ZONE_LABEL]: "a" } };
+  const fleet = [...FLEET, sibling, pod("next", 4, NEW, "a2")];
+  const outcome = (make: typeof authored) => {
+    const configuration = tree(make, [0, 1], {}, { prefers: "node" });
+    return [...resolved(configuration, fleet).shares, ...messages(configuration, fleet)];
+  };
+  expect(outcome(authored)).toEqual(["near 1"]);
+  expect(outcome(followed)).toEqual([
+    "near 0.5",
+    "next 0.5",
+    expect.stringContaining("ignores PreferSameNode for pay/new"),
+  ]);
+});
+
 it("says that an empty route refuses calls, unless the node's agent is too old for that", () => {
   const [empty, old] = [tree(authored, [0, 1], {}), pod("old", 4, OLD)];
   expect(messages(empty, [WEB, old])).toEqual([

@@ -66,6 +66,8 @@ export interface ClusterRouting {
   readonly hinted: readonly string[];
   /** The splits' Services for which it cannot follow `trafficDistribution`. */
   readonly unplaced: readonly string[];
+  /** The splits' Services that prefer the caller's node, for which a followed route prefers only its zone. */
+  readonly zoneOnly: readonly string[];
   /** True if pods serve it, to which kube-proxy would send calls. */
   readonly hasPods: boolean;
   /** For a followed route, the number of its rendered splits and endpoints. Otherwise 0. */

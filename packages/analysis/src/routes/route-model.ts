@@ -49,6 +49,7 @@ import {
 import { type EndpointScope, SplitEndpoints } from "./split-endpoints.ts";
 
 type Withheld = ClusterRouting["withheld"];
+type Preference = ReturnType<typeof preferenceOf>;
 
 /** All that a resolved route depends on about its callers. */
 interface CallerView extends EndpointScope {
@@ -81,8 +82,8 @@ export class RouteModel {
   readonly addresses: ReadonlyMap<string, VirtualAddresses>;
   readonly endpoints: SplitEndpoints;
   readonly #index: RouteIndex;
-  /** The finest preference of any Service. */
-  readonly #prefers: ReturnType<typeof preferenceOf>;
+  /** What followed routes may prefer. */
+  readonly #prefers: Preference;
   readonly #routes = new Map<string, ResolvedRoute>();
   readonly #followed: FollowedRoutes;
   readonly #followedLists = new Map<string, ReadonlyMap<string, ResolvedRoute>>();
@@ -93,7 +94,7 @@ export class RouteModel {
     this.#index = new RouteIndex(configuration.routes);
     this.#followed = new FollowedRoutes(configuration.routes);
     this.endpoints = new SplitEndpoints(configuration, workloads, this.fleet);
-    this.#prefers = finestPreference(configuration.clusterServices ?? []);
+    this.#prefers = finestPreference(configuration.clusterServices ?? []) && "zone";
   }
 
   /** Returns the workloads that serve a service, whatever their health. */
@@ -178,7 +179,7 @@ export class RouteModel {
       usesSlices: route?.clusterIP === true || spec === undefined,
       takesClusterIp: pod !== undefined,
       near: names.flatMap((name) => {
-        const prefers = this.#preferenceOf(name, service);
+        const prefers = this.#preferenceOf(name, service, route?.followed === true);
         return pod && prefers
           ? [[name, preferredPlace(endpoints.placeOf(pod), prefers)] as const]
           : [];
@@ -195,8 +196,13 @@ export class RouteModel {
     return resolved;
   }
 
-  #preferenceOf(own: string | undefined, dialled: string): ReturnType<typeof preferenceOf> {
-    return preferenceOf(this.endpoints.clusterService(own), this.endpoints.clusterService(dialled));
+  #preferenceOf(own: string | undefined, dialled: string, isFollowed: boolean): Preference {
+    const { endpoints } = this;
+    return preferenceOf(
+      endpoints.clusterService(own),
+      endpoints.clusterService(dialled),
+      isFollowed,
+    );
   }
 
   #resolve(
@@ -305,8 +311,13 @@ export class RouteModel {
       : planClusterIps(candidates, plan, known, view.canRefuse ? selected : undefined);
     const unplaced = valid.flatMap(({ tags, groups, near: place }) => {
       const name = serviceOf(tags) ?? "";
-      return isPreferenceKept(groups, place, this.#preferenceOf(name, service)) ? [] : name;
+      return isPreferenceKept(groups, place, this.#preferenceOf(name, service, isFollowed))
+        ? []
+        : name;
     });
+    const zoneOnly = (isFollowed ? backends : []).flatMap(({ name }) =>
+      this.#preferenceOf(name, service, false) === "node" ? name : [],
+    );
     const size = limited.reduce((sum, { endpoints }) => sum + 1 + endpoints.length, 0);
     const hasPods = this.serversOf(service).some(({ workload }) => isHostedPod(workload));
     const cluster = {
@@ -322,6 +333,7 @@ export class RouteModel {
       ),
       prefersNear: view.near.some(([name = ""]) => !unplaced.includes(name)),
       unplaced: [...new Set(unplaced)],
+      zoneOnly,
       hasPods,
       size,
       withheld,

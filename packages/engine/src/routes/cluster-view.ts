@@ -64,8 +64,9 @@ export class ClusterView {
     return placeOf(spec, (node) => this.#zones.get(node));
   }
 
-  /** Returns as much of a caller's place as its routes may depend on. */
-  callerPlaceOf(spec: WorkloadSpec): Place {
-    return this.#finest === undefined ? NOWHERE : preferredPlace(this.placeOf(spec), this.#finest);
+  /** Returns as much of a caller's place as its routes may depend on. Only a route to an outbound prefers a node. */
+  callerPlaceOf(spec: WorkloadSpec, hasOutbounds: boolean): Place {
+    if (this.#finest === undefined) return NOWHERE;
+    return preferredPlace(this.placeOf(spec), hasOutbounds ? this.#finest : "zone");
   }
 }

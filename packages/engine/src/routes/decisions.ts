@@ -69,7 +69,7 @@ export class RouteDecisions {
     const viewOf = (tags: Tags) => {
       const name = serviceOf(tags) ?? "";
       const prefers = takesClusterIp
-        ? preferenceOf(cluster.service(name), cluster.service(outbound))
+        ? preferenceOf(cluster.service(name), cluster.service(outbound), route.followed === true)
         : undefined;
       const scope: BucketScope = prefers ? "places" : route?.clusterIP ? "cluster" : "workloads";
       const site = buckets.local.isLocal(name) ? caller.site : "";

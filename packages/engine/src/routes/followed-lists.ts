@@ -4,7 +4,7 @@ import type { RouteDecisions } from "./decisions.ts";
 import type { RouteList } from "./route-lists.ts";
 
 /**
- * Caches the list of followed routes for each audience, site and place, so that the work for a caller does not
+ * Caches the list of followed routes for each audience, site and zone, so that the work for a caller does not
  * grow with the cluster's routes. The cache holds no reference: the callers' own lists keep its lists alive.
  */
 export class FollowedLists {
@@ -18,7 +18,7 @@ export class FollowedLists {
   /** Takes a reference to a list. `routes` must be the same object since the last `clear`. */
   hold(routes: FollowedRoutes, audience: Audience, caller: CallerView): RouteList {
     const decisions = this.#decisions;
-    const key = `${caller.site} ${JSON.stringify(caller.place)} ${audience.key}`;
+    const key = `${caller.site} ${JSON.stringify(caller.place.zone)} ${audience.key}`;
     const known = this.#lists.get(key);
     if (known !== undefined && decisions.lists.has(known)) {
       decisions.lists.keep(known);

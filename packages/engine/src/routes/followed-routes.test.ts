@@ -7,6 +7,7 @@ import {
   type RouteSpec,
   type WorkloadSpec,
   workloadSpec,
+  ZONE_LABEL,
 } from "@ringwall/policy";
 import { schemaLevelOf } from "@ringwall/rendered";
 import { PortClass, Protocol, WorkloadRecordSchema } from "@ringwall/wire";
@@ -135,4 +136,19 @@ it("selects and renders a producer route once for all pods", () => {
   flush(engine, [{ kind: "configuration", configuration: configured() }]);
   flush(engine);
   expect(engine.sizes().endpointSets).toBe(0);
+});
+
+it("gives the pods of a zone one policy, even if a tenant's Service prefers their nodes", () => {
+  const backend = { name: "pay/stable", addresses: [], ports: [], prefers: "node" as const };
+  const clusterServices = [...(CANARY.clusterServices ?? []), backend];
+  const fleet = ["a1", "a2", "b1"].flatMap((host, at) => [
+    { ...pod(host), labels: { [ZONE_LABEL]: host.slice(0, 1) } },
+    { ...pod(`stable-${host}`, "pay/stable", `10.0.1.${at}`), host },
+  ]);
+  const hold = vi.spyOn(RouteDecisions.prototype, "hold");
+  onTestFinished(() => hold.mockRestore());
+  const { heads } = engineWith({ ...CANARY, clusterServices }, fleet);
+  expect(heads.get("stable-a1")).toEqual(heads.get("stable-a2"));
+  expect(heads.get("stable-a1")).not.toEqual(heads.get("stable-b1"));
+  expect(hold).toHaveBeenCalledTimes(2);
 });

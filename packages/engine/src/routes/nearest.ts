@@ -14,12 +14,17 @@ export function placeOf(spec: WorkloadSpec, zoneOf: (node: string) => string | u
   return node === undefined ? NOWHERE : { node, zone: zoneOf(node) };
 }
 
-/** A split follows its own Service, or else the one that was dialled. */
+/**
+ * A split follows its own Service, or else the one that was dialled. A followed route prefers only the zone,
+ * or a tenant could give the pods of every node their own policies, which all other routes would then update.
+ */
 export function preferenceOf(
   own: ClusterServiceSpec | undefined,
   dialled: ClusterServiceSpec | undefined,
+  isFollowed: boolean,
 ): Preference {
-  return own?.prefers ?? dialled?.prefers;
+  const prefers = own?.prefers ?? dialled?.prefers;
+  return prefers && (isFollowed ? "zone" : prefers);
 }
 
 /** Returns the finest preference of some Services. Callers need be told apart only by that part of their place. */

@@ -181,7 +181,7 @@ export class RouteStore {
       .filter((row) => rowProblem(row) === "")
       .map(({ service, metadata }) => ({ service, metadata }));
     const isPod = isHostedPod(spec);
-    const place = isPod ? this.#deps.cluster.callerPlaceOf(spec) : NOWHERE;
+    const place = isPod ? this.#deps.cluster.callerPlaceOf(spec, outbounds.length > 0) : NOWHERE;
     const canRefuse = this.#deps.clusterCallers.canRefuse(spec);
     const key = `${set} ${site} ${JSON.stringify([place, outbounds, usable, isPod, follows, canRefuse])}`;
     const { id } = this.#callers.hold(key, (made) => {

@@ -95,6 +95,21 @@ export function resolveBackend(
   return { ...ref, failure: undefined, endpoints: services.endpointCount(service) };
 }
 
+/** Names the first Service whose `PreferSameNode` applies to a backend. The renderer prefers only the zone. */
+export function findIgnoredSetting(
+  parent: string,
+  backends: readonly Backend[],
+  services: ServiceLookup,
+): Failure | undefined {
+  const prefers = (name: string) => services.service(name)?.routing.prefers;
+  const found = backends
+    .filter(({ failure }) => failure === undefined)
+    .map(({ service }) => (prefers(service) === undefined ? parent : service))
+    .find((name) => prefers(name) === "node");
+  if (found === undefined) return undefined;
+  return fail("UnsupportedValue", `PreferSameNode of ${found} counts as PreferSameZone`);
+}
+
 /** Creates a Failure. */
 export function fail(reason: Failure["reason"], message: string): Failure {
   return { reason, message };

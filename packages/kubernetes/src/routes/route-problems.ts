@@ -30,10 +30,14 @@ const problemsOf = memoize(({ route, parents }: RouteVerdict): RouteProblem[] =>
     failure ? [{ route, reason: failure.reason, message: `${effect}: ${failure.message}` }] : [];
   const problems = [
     ...withEffect(route.lacksGroup ? LACKS_GROUP : undefined, "ignored"),
-    ...parents.flatMap(({ rejected, unresolved, lost }) =>
+    ...parents.flatMap(({ rejected, unresolved, lost, ignored }) =>
       rejected
         ? withEffect(rejected, "not accepted")
-        : [...withEffect(unresolved, "a share is refused"), ...withEffect(lost, "partly accepted")],
+        : [
+            ...withEffect(unresolved, "a share is refused"),
+            ...withEffect(lost, "partly accepted"),
+            ...withEffect(ignored, "accepted"),
+          ],
     ),
   ];
   return [...new Map(problems.map((each) => [each.message, each])).values()];

@@ -37,14 +37,14 @@ export function wantedParents(
   return sorted(own) === sorted(wanted) ? undefined : [...others, ...wanted];
 }
 
-function conditionsOf({ rejected, unresolved, isResolved, lost }: ParentVerdict): Json[] {
+function conditionsOf({ rejected, unresolved, isResolved, lost, ignored }: ParentVerdict): Json[] {
   const condition = (type: string, failure: Failure | undefined, message: string): Json =>
     failure
       ? { type, status: "False", ...failure }
       : { type, status: "True", reason: type, message };
   const unread = { status: "Unknown", reason: "Pending", message: "the route is not accepted" };
   return [
-    condition("Accepted", rejected, lost?.message ?? "Ringwall has stored the route"),
+    condition("Accepted", rejected, (lost ?? ignored)?.message ?? "Ringwall has stored the route"),
     isResolved
       ? condition("ResolvedRefs", unresolved, "all backends are valid")
       : { type: "ResolvedRefs", ...unread },

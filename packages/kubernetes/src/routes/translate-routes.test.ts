@@ -28,6 +28,7 @@ const SERVICES = new Map(
       service(each),
     ),
     service("pay/headless", { clusterIP: "None" }),
+    service("pay/near", { trafficDistribution: "PreferSameNode" }),
     service("pay/alias", { type: "ExternalName", clusterIP: undefined }),
     service("default/kubernetes"),
     service("default/own"),
@@ -163,6 +164,18 @@ describe("translateRoutes", () => {
     const { shares, reasons } = translate([own, route("pay/r", [WEB], [])]);
     expect(shares).toEqual(["tcp/80 1 refused", "tcp/80 0 refused"]);
     expect(reasons).toEqual(["RefNotPermitted", "BackendNotFound"]);
+  });
+
+  it.each([
+    ["api", "near"],
+    ["near", "stable"],
+  ])("warns that a route from %s to %s prefers only the zone", (from, to) => {
+    const object = route("pay/r", [parent(from, { port: 80 })], [{ name: to, port: 80 }]);
+    const { reasons, verdicts } = translate([object]);
+    expect(reasons).toEqual(["ok"]);
+    expect(routeProblems(verdicts).map(({ message }) => message)).toEqual([
+      "accepted: PreferSameNode of pay/near counts as PreferSameZone",
+    ]);
   });
 
   it("adds up the weights of a repeated backend, which may be headless", () => {

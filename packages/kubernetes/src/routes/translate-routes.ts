@@ -10,6 +10,7 @@ import {
   type Backend,
   type Failure,
   fail,
+  findIgnoredSetting,
   resolveBackend,
   resolveParent,
   type ServiceLookup,
@@ -34,6 +35,8 @@ export interface ParentVerdict {
   readonly isResolved: boolean;
   /** Says which ports an accepted route has lost to an older one. */
   readonly lost: Failure | undefined;
+  /** Names a setting of a Service that an accepted route does not follow. */
+  readonly ignored?: Failure | undefined;
 }
 
 /** What became of a route object. */
@@ -161,6 +164,7 @@ class Attacher {
     const { namespace } = route;
     const unresolved =
       backends.length === 0 ? NO_BACKENDS : backends.find(({ failure }) => failure)?.failure;
+    const ignored = findIgnoredSetting(service, backends, this.#services);
     const won = new Set<string>();
     const parents = refs.map((ref): ParentVerdict => {
       const verdict = { parentRef: ref.written, unresolved, isResolved: true, lost: undefined };
@@ -176,7 +180,7 @@ class Attacher {
       }
       const isAttached = ports.some((port) => won.has(port));
       return isAttached
-        ? { ...verdict, rejected: undefined, lost }
+        ? { ...verdict, rejected: undefined, lost, ignored }
         : { ...verdict, rejected: lost };
     });
     return {

@@ -137,7 +137,7 @@ export class RouteStatusWriter {
 function isSameVerdict(a: RouteVerdict | undefined, b: RouteVerdict): boolean {
   const isSame = (parent: ParentVerdict, at: number) =>
     parent.parentRef === a?.parents[at]?.parentRef &&
-    (["rejected", "unresolved", "lost"] as const).every(
+    (["rejected", "unresolved", "lost", "ignored"] as const).every(
       (field) => parent[field]?.message === a.parents[at]?.[field]?.message,
     );
   return a === b || (a?.route === b.route && b.parents.every(isSame));

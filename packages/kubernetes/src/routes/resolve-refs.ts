@@ -92,6 +92,11 @@ export function resolveBackend(
     const reason = hasNumber ? "UnsupportedProtocol" : "BackendNotFound";
     return refuse(reason, `${name} has no ${protocol} port ${port}`);
   }
+  // Pods report their target ports only for Services with a ClusterIP.
+  const own = service.ports.find((each) => each.protocol === protocol && each.port === port);
+  if (service.clusterIps.length === 0 && own?.target !== port) {
+    return refuse("InvalidKind", `${name} is headless, so its targetPort must be ${port}`);
+  }
   return { ...ref, failure: undefined, endpoints: services.endpointCount(service) };
 }
 

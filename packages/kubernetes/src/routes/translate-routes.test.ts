@@ -28,6 +28,8 @@ const SERVICES = new Map(
       service(each),
     ),
     service("pay/headless", { clusterIP: "None" }),
+    service("pay/mapped", { clusterIP: "None", ports: [{ port: 80, targetPort: 8080 }] }),
+    service("pay/named", { clusterIP: "None", ports: [{ port: 80, targetPort: "web" }] }),
     service("pay/near", { trafficDistribution: "PreferSameNode" }),
     service("pay/alias", { type: "ExternalName", clusterIP: undefined }),
     service("default/kubernetes"),
@@ -146,6 +148,8 @@ describe("translateRoutes", () => {
     [{ kind: "Bucket" }, "InvalidKind"],
     [{ group: "example.com" }, "InvalidKind"],
     [{ name: "alias" }, "InvalidKind"],
+    [{ name: "mapped" }, "InvalidKind"],
+    [{ name: "named" }, "InvalidKind"],
     [{ namespace: "shop", name: "mock" }, "RefNotPermitted"],
     [{ namespace: "shop", name: "gone" }, "RefNotPermitted"],
   ])("keeps and refuses the share of the backend %j: %s", (fields, reason) => {

@@ -220,6 +220,13 @@ groups:
         annotations:
           summary: "The calls to {{ $value }} services go to a fallback"
           runbook: docs/runbook.md#ringwallrouteonfallback
+      - alert: RingwallRouteShareRefused
+        expr: max(ringwall_routes_unhealthy{state="share-refused"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The TCPRoutes or UDPRoutes of {{ $value }} Services refuse a share of their calls"
+          runbook: docs/runbook.md#ringwallroutesharerefused
       - alert: RingwallRefusedRows
         expr: sum by (reason) (max by (reason, job) (ringwall_refused_rows)) > 0
         for: 10m

@@ -47,6 +47,8 @@ export class Engine {
     weighted: [],
     oversized: [],
     oldNodes: [],
+    refusedShares: [],
+    unknownSlices: [],
   };
 
   /** The state of the routes after the last flush. */

@@ -12,6 +12,7 @@ export const ALERT_EVENTS = [
   "route-empty",
   "route-panicking",
   "route-fallback",
+  "route-share-refused",
   "server-unhealthy",
   "quorum-lost",
 ] as const;

@@ -7,9 +7,15 @@ import type { RendererContext } from "./context.ts";
 /** Keeps the problems well below the message size limit. */
 const MAX_SERVICES = 1000;
 const NOTICE_INTERVAL_MS = 1000;
-const STATES = ["empty", "panicking", "fallback"] as const;
+/** The lists that raise alerts, by their label in the gauge. */
+const STATES = {
+  empty: "empty",
+  panicking: "panicking",
+  fallback: "fallback",
+  "share-refused": "refusedShares",
+} as const;
 
-/** Lists the routes that are empty, panic or use a fallback after the engine's last flush. */
+/** Lists the problems of routes after the engine's last flush. */
 export function routeProblems({ routes }: Engine): RouteProblems {
   return create(RouteProblemsSchema, {
     empty: routes.empty.slice(0, MAX_SERVICES),
@@ -18,6 +24,8 @@ export function routeProblems({ routes }: Engine): RouteProblems {
     fallback: routes.fallback.slice(0, MAX_SERVICES),
     oversized: routes.oversized.slice(0, MAX_SERVICES),
     oldNodes: routes.oldNodes.slice(0, MAX_SERVICES),
+    refusedShares: routes.refusedShares.slice(0, MAX_SERVICES),
+    unknownSlices: routes.unknownSlices.slice(0, MAX_SERVICES),
   });
 }
 
@@ -37,7 +45,7 @@ export class RouteMonitor {
     const notice = new OwnersNotice(tasks, names.routeProblems);
     const encode = () => toBinary(RouteProblemsSchema, routeProblems(this.#engine));
     tasks.every(NOTICE_INTERVAL_MS, () => {
-      const hasProblem = STATES.some((state) => this.#engine.routes[state].length > 0);
+      const hasProblem = Object.values(STATES).some((list) => this.#engine.routes[list].length > 0);
       if (isReporter()) notice.update(hasProblem, encode);
     });
   }
@@ -46,8 +54,8 @@ export class RouteMonitor {
   measure(): void {
     const { outbox } = this.#context;
     const { routes, endpoints } = this.#engine;
-    for (const state of STATES)
-      outbox.gauge("ringwall_routes_unhealthy", routes[state].length, { state });
+    for (const [state, list] of Object.entries(STATES))
+      outbox.gauge("ringwall_routes_unhealthy", routes[list].length, { state });
     for (const [health, count] of Object.entries(endpoints))
       outbox.gauge("ringwall_endpoints", count, { health });
   }

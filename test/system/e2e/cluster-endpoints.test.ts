@@ -88,4 +88,9 @@ it("a route follows hand-written slices, near endpoints and terminating pods", {
   server.put(pod("b", "db", "node-2", 3, deleting));
   await rendered(/10\.244\.0\.2:5432@80.*10\.244\.0\.3:5432@80/);
   await explained(/pay_a 0\.5 %, pay_b 0\.5 %/);
+
+  server.forbidden.add("EndpointSlice");
+  server.closeWatches();
+  for (const command of ["status", "doctor"])
+    await until(/EndpointSlices not read: pay\/legacy/, command);
 });

@@ -111,6 +111,7 @@ describe("followed TCPRoutes", { timeout: 240_000 }, () => {
     await hasShares("shop_web", `50 ${CANARY}`, `50 ${STABLE}`);
     await until(/TCPRoute lab\/api: a share is refused: no\s+ReferenceGrant/, "status");
     await until(/gateway routes +1 problem/, "doctor");
+    await until(/routes +a share is refused: pay\/api/, "status");
   });
 
   it("are not shown as current while they can't be read, and go with their objects", async () => {

@@ -24,7 +24,7 @@ export function routeChecks(services: readonly ServiceStatusResponse[]): Check[]
   if (summary === undefined) return [];
   const { routes, weightedServices, endpointProblems, endpointProblemCount } = summary;
   const { empty = [], panicking = [], refusing = [], fallback = [] } = routes ?? {};
-  const { oversized = [], oldNodes = [] } = routes ?? {};
+  const { oversized = [], oldNodes = [], refusedShares = [], unknownSlices = [] } = routes ?? {};
   const unserved = empty.filter((service) => !refusing.includes(service));
   const invalid = `${count(endpointProblemCount, "workload")}, such as ${endpointProblems[0]?.workload}`;
   return [
@@ -34,6 +34,14 @@ export function routeChecks(services: readonly ServiceStatusResponse[]): Check[]
     panicking.length > 0 &&
       warn("routes", `too few healthy endpoints: ${listed(panicking)}`, ENDPOINTS),
     fallback.length > 0 && warn("routes", `on a fallback: ${listed(fallback)}`, ENDPOINTS),
+    refusedShares.length > 0 &&
+      warn(
+        "routes",
+        `a share is refused: ${listed(refusedShares)}`,
+        "`ringwall explain route POD SERVICE` shows the reason",
+      ),
+    unknownSlices.length > 0 &&
+      warn("routes", `EndpointSlices not read: ${listed(unknownSlices)}`, ENDPOINTS),
     oversized.length > 0 &&
       warn(
         "routes",

@@ -10,11 +10,15 @@ export interface RouteStatus {
   readonly emptyRoutes?: readonly string[];
   /** Those whose route uses endpoints that are not healthy. */
   readonly panickingRoutes?: readonly string[];
-  /** Those of `emptyRoutes` whose route refuses calls because endpoints are failing or expired, or a backend has none. */
+  /** Those of `emptyRoutes` whose route refuses calls because endpoints are failing or expired, or have no share. */
   readonly refusingRoutes?: readonly string[];
   /** Those whose calls have moved to a fallback. */
   readonly fallbackRoutes?: readonly string[];
-  /** Those whose route from the cluster is left to kube-proxy, because it is too large. */
+  /** Those whose TCPRoute or UDPRoute refuses a share. */
+  readonly refusedShares?: readonly string[];
+  /** The Services in routes' splits whose hand-written EndpointSlices are not read. */
+  readonly unknownSlices?: readonly string[];
+  /** The called services whose route from the cluster is left to kube-proxy, because it is too large. */
   readonly oversizedRoutes?: readonly string[];
   /** The nodes whose pods lack the cluster's routes, because their agents are too old. */
   readonly nodesWithoutRoutes?: readonly string[];
@@ -27,7 +31,12 @@ export interface RouteStatus {
 
 export function routeStatus({ rendered }: FleetSummary): RouteStatus {
   const { empty = [], panicking = [], refusing = [], fallback = [] } = rendered?.routes ?? {};
-  const { oversized = [], oldNodes = [] } = rendered?.routes ?? {};
+  const {
+    oversized = [],
+    oldNodes = [],
+    refusedShares = [],
+    unknownSlices = [],
+  } = rendered?.routes ?? {};
   const count = rendered?.endpointProblemCount ?? 0;
   const problems = (rendered?.endpointProblems ?? [])
     .map(({ workload, message }) => ({ id: workload, message }))
@@ -37,6 +46,8 @@ export function routeStatus({ rendered }: FleetSummary): RouteStatus {
     ...(panicking.length > 0 && { panickingRoutes: panicking }),
     ...(refusing.length > 0 && { refusingRoutes: refusing }),
     ...(fallback.length > 0 && { fallbackRoutes: fallback }),
+    ...(refusedShares.length > 0 && { refusedShares }),
+    ...(unknownSlices.length > 0 && { unknownSlices }),
     ...(oversized.length > 0 && { oversizedRoutes: oversized }),
     ...(oldNodes.length > 0 && { nodesWithoutRoutes: oldNodes }),
     ...(count > 0 && { annotations: { count, problems } }),
@@ -50,6 +61,8 @@ export function routeStatusLines(
     panickingRoutes,
     refusingRoutes,
     fallbackRoutes,
+    refusedShares,
+    unknownSlices,
     oversizedRoutes,
     nodesWithoutRoutes,
     annotations,
@@ -66,6 +79,8 @@ export function routeStatusLines(
       paint.red(`no healthy endpoint, calls refused: ${formatIdList(refusingRoutes)}`),
     panickingRoutes && paint.yellow(`too few healthy endpoints: ${formatIdList(panickingRoutes)}`),
     fallbackRoutes && paint.yellow(`on a fallback: ${formatIdList(fallbackRoutes)}`),
+    refusedShares && paint.yellow(`a share is refused: ${formatIdList(refusedShares)}`),
+    unknownSlices && paint.yellow(`EndpointSlices not read: ${formatIdList(unknownSlices)}`),
     oversizedRoutes &&
       paint.yellow(`too large, left to kube-proxy: ${formatIdList(oversizedRoutes)}`),
     nodesWithoutRoutes &&

@@ -58,6 +58,8 @@ export interface Decision {
   isRefusing: boolean;
   /** True if the calls to some port have moved to a fallback. */
   isOnFallback: boolean;
+  /** The splits' Services whose hand-written EndpointSlices the route lacks. */
+  unknownSlices: readonly string[];
   /** Cached encoding of the route as a BodyManifest field. Cleared when the route changes. */
   encoded: Uint8Array | undefined;
 }

@@ -99,6 +99,7 @@ export class RouteDecisions {
         isWeighted: false,
         isRefusing: false,
         isOnFallback: false,
+        unknownSlices: [],
         encoded: undefined,
       };
       this.#byOutbound.add(outbound, decision);
@@ -176,8 +177,10 @@ export class RouteDecisions {
     decision.isWeighted = isWeighted;
     decision.isRefusing = plan.refusedPorts.length + refusedPorts.length > 0;
     decision.isOnFallback = plan.fallbackPorts.length > 0;
-    if (state !== "healthy" || isWeighted || decision.isRefusing || decision.isOnFallback)
-      this.#notable.add(decision);
+    decision.unknownSlices = candidates.flatMap(({ hasUnknownSlices, bucket, port }) =>
+      hasUnknownSlices && bucket.scope !== "workloads" && !port?.invalid ? bucket.service : [],
+    );
+    if (isNotable(decision)) this.#notable.add(decision);
     else this.#notable.delete(decision);
     const { v4, v6 } = names.of(decision.outbound) ?? NO_CONTENT;
     const former = decision.content.now;
@@ -206,6 +209,18 @@ export class RouteDecisions {
     this.#replanned.add(decision);
     return true;
   }
+}
+
+function isNotable({
+  state,
+  isWeighted,
+  isRefusing,
+  isOnFallback,
+  unknownSlices,
+}: Decision): boolean {
+  return (
+    state !== "healthy" || isWeighted || isRefusing || isOnFallback || unknownSlices.length > 0
+  );
 }
 
 function bucketsOf({ declared, selected }: Decision): Bucket[] {

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import {
+  type ClusterServiceSpec,
   type Configuration,
   followedRoute,
   LIMITS,
@@ -86,7 +87,23 @@ it("leads a backend port to each pod's target port, and keeps a share without en
       ],
     },
   ]);
-  expect(engineWith(CANARY, fleet).engine.routes.refusing).toEqual([PAYMENTS]);
+});
+
+it("reports a tenant's refused share apart from the empty routes, which are critical", () => {
+  const { routes } = engineWith(CANARY, [pod("client")]).engine;
+  expect(routes).toMatchObject({ refusedShares: [PAYMENTS], empty: [], refusing: [] });
+});
+
+it("reports a backend whose slices are unknown, until they are read", () => {
+  const backend = { name: "pay/stable", addresses: [], ports: [] };
+  const having = (...more: ClusterServiceSpec[]) => ({
+    ...CANARY,
+    clusterServices: [...(CANARY.clusterServices ?? []), ...more],
+  });
+  const { engine } = engineWith(having({ ...backend, unknownSlices: "unread" }), [pod("client")]);
+  expect(engine.routes.unknownSlices).toEqual([backend.name]);
+  flush(engine, [{ kind: "configuration", configuration: having(backend) }]);
+  expect(engine.routes.unknownSlices).toEqual([]);
 });
 
 it("gives the pods of a node no followed route while its agent is too old", () => {

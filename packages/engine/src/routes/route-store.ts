@@ -41,17 +41,21 @@ interface Caller extends CallerView {
 
 /** The called services whose route has a property for some caller. Each list is in byte order. */
 export interface RouteReport {
-  /** The route has no endpoint that it may use. Includes `refusing`. */
+  /** The route has no endpoint that it may use. Includes `refusing`, but no followed route. */
   readonly empty: readonly string[];
   readonly panicking: readonly string[];
   /** The route's `refuseFailing` refuses the calls to a port, or it refuses calls to a ClusterIP. */
   readonly refusing: readonly string[];
+  /** The route is a followed one, and refuses a share. */
+  readonly refusedShares: readonly string[];
   /** The calls to a port have moved to a fallback. */
   readonly fallback: readonly string[];
   /** The route follows unequal weights of endpoints. */
   readonly weighted: readonly string[];
   /** The route is a followed one, and is left out for its size. */
   readonly oversized: readonly string[];
+  /** Not the called services, but those in splits whose EndpointSlices are unknown. */
+  readonly unknownSlices: readonly string[];
   /** Not services, but the nodes whose agents are too old for the followed routes. */
   readonly oldNodes: readonly string[];
 }
@@ -141,13 +145,16 @@ export class RouteStore {
     const used = [...notable].filter((decision) => lists.isUsed(decision));
     const services = (test: (decision: Decision) => boolean) =>
       [...new Set(used.filter(test).map(({ outbound }) => outbound))].sort();
+    const isAuthored = ({ followedIn }: Decision) => followedIn === undefined;
     return {
-      empty: services(({ state, isRefusing }) => state === "empty" || isRefusing),
+      empty: services((each) => isAuthored(each) && (each.state === "empty" || each.isRefusing)),
       panicking: services(({ state }) => state === "panicking"),
-      refusing: services(({ isRefusing }) => isRefusing),
+      refusing: services((each) => isAuthored(each) && each.isRefusing),
+      refusedShares: services((each) => !isAuthored(each) && each.isRefusing),
       fallback: services(({ isOnFallback }) => isOnFallback),
       weighted: services(({ isWeighted }) => isWeighted),
       oversized: [...new Set(lists.oversized.map(({ outbound }) => outbound))].sort(),
+      unknownSlices: [...new Set(used.flatMap(({ unknownSlices }) => unknownSlices))].sort(),
       oldNodes: this.#deps.clusterCallers.oldNodes,
     };
   }

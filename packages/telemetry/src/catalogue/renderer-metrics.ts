@@ -13,7 +13,7 @@ export const RENDERER_METRICS: readonly MetricDescription[] = [
     "ringwall_routes_unhealthy",
     "Called services whose route is in this state for some caller",
     {
-      state: ["empty", "panicking", "fallback"],
+      state: ["empty", "panicking", "fallback", "share-refused"],
     },
   ),
   counter("ringwall_render_changed_total", "Policies changed or removed by renders"),

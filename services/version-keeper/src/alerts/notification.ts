@@ -45,6 +45,7 @@ export const EVENTS: Readonly<Record<EventName, EventTraits>> = {
     listsIds: true,
   },
   "route-fallback": { title: "Route uses a fallback", severity: "warning", listsIds: true },
+  "route-share-refused": { title: "Route refuses a share", severity: "warning", listsIds: true },
   "server-unhealthy": { title: "Server unhealthy", severity: "critical" },
   "quorum-lost": { title: "Quorum lost", severity: "critical" },
   test: { title: "Test notification", severity: "info", isOneOff: true },

@@ -56,6 +56,10 @@ export function* observe(deps: ObserverDeps, fleet: FleetObserver): Task<Observa
         byService(routes?.panicking, "calls go to endpoints that are not healthy"),
       ],
       ["route-fallback", byService(routes?.fallback, "calls go to a fallback")],
+      [
+        "route-share-refused",
+        byService(routes?.refusedShares, "a backend is invalid or has no endpoint"),
+      ],
     ]),
     driftCounts: new Map(agents.map(({ workload, driftCount }) => [workload, driftCount])),
     rollback: lastRollback(config.log),

@@ -33,6 +33,8 @@ interface ModelOptions {
   readonly strict?: boolean;
   /** If true, a pod gets no report until it is scheduled on a node. */
   readonly scheduledOnly?: boolean;
+  /** If true, a service whose selector changes also keeps its former pods, until `endOverlap`. */
+  readonly overlapsSelectors?: boolean;
   /** Called when an object gets a problem, or its problem changes. */
   readonly onProblem?: (problem: KubernetesProblem) => void;
   /** Called for each change to the result of `pods`. */
@@ -46,10 +48,13 @@ interface ModelOptions {
 export class KubernetesModel {
   readonly #strict: boolean;
   readonly #scheduledOnly: boolean;
+  readonly #overlapsSelectors: boolean;
   readonly #onProblem: ModelOptions["onProblem"];
   readonly #onPod: ModelOptions["onPod"];
   readonly #pods = new Map<string, Pod>();
   readonly #services = new Map<string, Service>();
+  /** The services as they were before their selectors changed, by UID. */
+  readonly #formerServices = new Map<string, Service>();
   readonly #podsByWorkload = new Map<string, Set<string>>();
   readonly #podsByNamespace = new Map<string, Set<string>>();
   readonly #podsByNode = new Map<string, Set<string>>();
@@ -67,6 +72,7 @@ export class KubernetesModel {
     this.#onPod = options.onPod;
     this.#strict = options.strict ?? false;
     this.#scheduledOnly = options.scheduledOnly ?? false;
+    this.#overlapsSelectors = options.overlapsSelectors ?? false;
   }
 
   /** The current conversion problems, at most one per object. */
@@ -139,6 +145,18 @@ export class KubernetesModel {
     this.#routing = undefined;
   }
 
+  /** The services that still have the pods of a former selector. */
+  get overlapping(): Service[] {
+    return [...this.#formerServices.values()];
+  }
+
+  /** Leaves the service with this UID only the pods of its present selector. */
+  endOverlap(uid: string): void {
+    const former = this.#formerServices.get(uid);
+    this.#formerServices.delete(uid);
+    if (former !== undefined) this.#touchSelected(former, undefined);
+  }
+
   /** True if `takeChanges` has workloads left to check. */
   get hasChanges(): boolean {
     return this.#dirty.size > 0;
@@ -194,7 +212,9 @@ export class KubernetesModel {
     const services: Service[] = [];
     for (const uid of this.#servicesByNamespace.get(pod.namespace) ?? []) {
       const service = this.#services.get(uid);
-      if (service !== undefined && selects(service, pod.labels)) services.push(service);
+      const former = this.#formerServices.get(uid);
+      if (service && (selects(service, pod.labels) || (former && selects(former, pod.labels))))
+        services.push(service);
     }
     return services.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
@@ -271,6 +291,9 @@ export class KubernetesModel {
     const outdated =
       before !== undefined && isOlder(service.resourceVersion, before.resourceVersion);
     if (outdated || this.#deleted.service.has(service.uid)) return;
+    const isReselected = JSON.stringify(before?.selector) !== JSON.stringify(service.selector);
+    if (this.#overlapsSelectors && before && isReselected)
+      this.#formerServices.set(service.uid, this.#formerServices.get(service.uid) ?? before);
     this.#services.set(service.uid, service);
     this.#routing = undefined;
     link(this.#servicesByNamespace, service.namespace, service.uid);
@@ -293,6 +316,7 @@ export class KubernetesModel {
   #dropService(uid: string): void {
     const service = this.#services.get(uid);
     if (service !== undefined) {
+      this.endOverlap(uid);
       this.#services.delete(uid);
       this.#routing = undefined;
       unlink(this.#servicesByNamespace, service.namespace, uid);

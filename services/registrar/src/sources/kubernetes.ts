@@ -17,6 +17,7 @@ import {
   readLocalRegistered,
 } from "./registered-workloads.ts";
 import { RegistryWriter, type WriteResult } from "./registry-writer.ts";
+import { SelectorOverlaps } from "./selector-overlaps.ts";
 import { SliceFeed } from "./slice-feed.ts";
 import type { StartupTaintDeps } from "./startup-taint.ts";
 import { SyncProgress } from "./sync-progress.ts";
@@ -86,6 +87,7 @@ class KubernetesSync {
   readonly #signal: AbortSignal;
   readonly #model = new KubernetesModel({
     scheduledOnly: true,
+    overlapsSelectors: true,
     onPod: (before, after) => {
       this.#writer.podChanged(before, after);
       this.#quarantines.podChanged(before, after);
@@ -104,6 +106,7 @@ class KubernetesSync {
   readonly #unlisted = new Set<Kind>(KINDS);
   readonly #unwatched = new Set<Kind>(KINDS);
   readonly #registry: RegistryWriter;
+  readonly #overlaps = new SelectorOverlaps(this.#model);
   readonly #progress = new SyncProgress();
   readonly #identity: ClusterIdentity;
   readonly #unchanged: UnchangedPods;
@@ -122,6 +125,8 @@ class KubernetesSync {
     this.#identity = new ClusterIdentity(deps.cluster);
     this.#unchanged = new UnchangedPods(deps.registry, (report) => this.#identity.stamp(report));
     const onWritten = ({ id, error, problems }: WriteResult): void => {
+      const isLatest = !this.#writer.isQueued(id) && !this.#registry.isQueued(id);
+      if (isLatest && this.#overlaps.onWritten(id)) this.#scheduleFlush();
       if (error !== undefined || problems.length > 0) {
         const codes = problems.map((problem) => problem.code);
         const fields = { workload: id, problems: codes, error: error?.message ?? "" };
@@ -231,6 +236,8 @@ class KubernetesSync {
       this.#missing = new MissingPods(this.#deps, this.#identity, (id) => this.#remove(id));
       this.#missing.start(registered, this.#model.reports());
     }
+    // A selector may have changed during the list.
+    if (this.#model.overlapping.length > 0) this.#scheduleFlush();
     this.#writer.wake();
   }
 
@@ -272,9 +279,12 @@ class KubernetesSync {
   #flush(): void {
     clearTimeout(this.#flushTimer);
     this.#flushTimer = undefined;
-    const { reports, removes } = this.#model.takeChanges();
-    this.#report(reports);
-    for (const id of removes) this.#remove(id);
+    do {
+      const { reports, removes } = this.#model.takeChanges();
+      this.#report(reports);
+      for (const id of removes) this.#remove(id);
+      this.#overlaps.onQueued(reports);
+    } while (this.#model.hasChanges);
   }
 
   #remove(id: string): void {

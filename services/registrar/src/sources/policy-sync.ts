@@ -131,6 +131,11 @@ export class PolicySync {
     this.wake();
   }
 
+  /** True if a pod's report or removal waits for its turn. */
+  isQueued(id: string): boolean {
+    return this.#queue.has(id);
+  }
+
   /** Must be called at once for each change of a pod, even one that needs no write. */
   podChanged(...change: Parameters<PolicyModel["podChanged"]>): void {
     this.#feed.model.podChanged(...change);

@@ -100,7 +100,8 @@ export class RegistryWriter {
     this.#enqueue(id, undefined);
   }
 
-  #isQueued(id: string): boolean {
+  /** True if a write of this workload has yet to be sent. */
+  isQueued(id: string): boolean {
     return this.#changes.has(id) || this.#resyncs.has(id);
   }
 
@@ -136,12 +137,12 @@ export class RegistryWriter {
       this.#adapt(written.length);
       for (const each of written) {
         taken.delete(each.id);
-        if (!this.#isQueued(each.id)) this.#queuedMs.delete(each.id);
+        if (!this.isQueued(each.id)) this.#queuedMs.delete(each.id);
         this.#onWritten(each);
       }
       if (taken.size > 0) {
         // Requeue the unanswered writes. A newer state for the same workload takes precedence.
-        for (const [id, state] of taken) if (!this.#isQueued(id)) this.#enqueue(id, state);
+        for (const [id, state] of taken) if (!this.isQueued(id)) this.#enqueue(id, state);
         await pause(RETRY_MS, this.#signal);
       }
       this.#busy.delete(partition);
@@ -203,7 +204,7 @@ export class RegistryWriter {
   #retryWithoutServices(report: ReportWorkloadRequest): void {
     const { id, services, annotations } = report;
     if (services.length + Object.keys(annotations).length === 0) return;
-    if (this.#isQueued(id)) return;
+    if (this.isQueued(id)) return;
     this.#enqueue(id, { ...report, services: [], annotations: {}, serviceAnnotations: [] });
   }
 

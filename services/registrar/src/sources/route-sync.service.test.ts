@@ -9,6 +9,7 @@ import { podJson } from "../testing/kubernetes-estate.ts";
 import { freshPrefix, startRegistrar } from "../testing/registrar-client.ts";
 import { createClusterClient } from "./cluster.ts";
 import { runKubernetes } from "./kubernetes.ts";
+import { RegistryWriter } from "./registry-writer.ts";
 
 vi.mock("./pause.ts", async () => {
   const { setTimeout } = await import("node:timers/promises");
@@ -173,6 +174,35 @@ it("writes a status only once the route is stored, and keeps another controller'
 
   await restart(false);
   await until(({ index }) => index !== undefined && index.followedRoutes === undefined);
+});
+
+it("stores the pods of a new selector before it takes the former ones out", async () => {
+  const { server } = await start();
+  const { report } = RegistryWriter.prototype;
+  const sent: string[] = [];
+  const spy = vi.spyOn(RegistryWriter.prototype, "report");
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(function (this: RegistryWriter, request) {
+    sent.push(`${request.id} [${request.services}] ${this.isIdle ? "first" : "beside"}`);
+    report.call(this, request);
+  });
+  const takeTwo = async () => {
+    await eventually(
+      "two reports",
+      () => sent.length,
+      (count) => count >= 2,
+    );
+    return sent.splice(0);
+  };
+  for (const [at, name] of ["api", "next"].entries())
+    server.put(podJson({ namespace: "pay", name, labels: { name }, ips: [`10.0.0.${at + 1}`] }));
+  await takeTwo();
+  const stable: { spec?: object } = service("pay", "api");
+  server.put({ ...stable, spec: { ...stable.spec, selector: { name: "next" } } });
+  expect(await takeTwo()).toEqual([
+    expect.stringContaining("pay_next [pay/api]"),
+    "pay_api [] first",
+  ]);
 });
 
 it("follows the definitions as they arrive, change their versions and go", async () => {

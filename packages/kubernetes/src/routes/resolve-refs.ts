@@ -1,5 +1,5 @@
 /** Looks up the Services that a route names. */
-import type { Service } from "../workloads/service.ts";
+import type { Service, ServicePort } from "../workloads/service.ts";
 import type { BackendRef, ParentRef, RouteObject } from "./read-route.ts";
 import type { ReferenceGrants } from "./reference-grants.ts";
 
@@ -93,8 +93,9 @@ export function resolveBackend(
     return refuse(reason, `${name} has no ${protocol} port ${port}`);
   }
   // Pods report their target ports only for Services with a ClusterIP.
-  const own = service.ports.find((each) => each.protocol === protocol && each.port === port);
-  if (service.clusterIps.length === 0 && own?.target !== port) {
+  const isMapped = (each: ServicePort) =>
+    each.protocol === protocol && each.port === port && each.target !== port;
+  if (service.clusterIps.length === 0 && service.ports.some(isMapped)) {
     return refuse("InvalidKind", `${name} is headless, so its targetPort must be ${port}`);
   }
   return { ...ref, failure: undefined, endpoints: services.endpointCount(service) };

@@ -10,8 +10,8 @@ export interface RouteCost {
 
 /** The limits on followed routes. */
 export interface RouteBudgets {
-  /** Route objects with a Service as a parent, in one namespace. */
-  readonly objects: number;
+  /** The parentRefs to Services in one namespace's routes. It bounds the time that they take to translate. */
+  readonly parents: number;
   readonly namespace: RouteCost;
   /** Producer routes and consumer routes each have this, so that no consumer displaces a producer. */
   readonly cluster: RouteCost;
@@ -19,7 +19,7 @@ export interface RouteBudgets {
 
 /** A producer route is in every pod's policy. With two addresses a pod, these still fit `LIMITS.followedEndpoints`. */
 export const ROUTE_BUDGETS: RouteBudgets = {
-  objects: 100,
+  parents: 100,
   namespace: { shares: 250, endpoints: 5_000 },
   cluster: { shares: 2_000, endpoints: 40_000 },
 };

@@ -182,6 +182,13 @@ describe("translateRoutes", () => {
     ]);
   });
 
+  it("counts each parent towards a namespace's budget, before it looks up any", () => {
+    const many = route("pay/many", [parent("stable"), parent("canary")], [STABLE], 2);
+    const { reasons, verdicts } = translate([route("pay/r", [WEB]), many], { parents: 2 });
+    expect(reasons).toEqual(["ok", "OverBudget", "OverBudget"]);
+    expect(verdicts[1]?.parents[0]?.isResolved).toBe(false);
+  });
+
   it("adds up the weights of a repeated backend, which may be headless", () => {
     const backend = { name: "headless", port: 80, weight: 2 };
     const { shares } = translate([route("pay/r", [WEB], [backend, backend])]);
@@ -250,7 +257,7 @@ describe("the budgets of routes", () => {
   ];
 
   it.each<Partial<RouteBudgets>>([
-    { objects: 1 },
+    { parents: 1 },
     { namespace: { shares: 1, endpoints: 100 } },
     { namespace: { shares: 100, endpoints: 19 } },
     { cluster: { shares: 2, endpoints: 100 } },
@@ -264,7 +271,7 @@ describe("the budgets of routes", () => {
   it("list one problem of each namespace before the second of any", () => {
     const late = route("shop/d", [parent("gone")], [STABLE], 4);
     const broken = ["a", "b", "c"].map((name) => route(`pay/${name}`, [parent("gone")]));
-    const problems = routeProblems(translate([...broken, late], { objects: 2 }).verdicts);
+    const problems = routeProblems(translate([...broken, late], { parents: 2 }).verdicts);
     expect(problems.map((each) => each.route.name)).toEqual(["a", "d", "b", "c"]);
   });
 

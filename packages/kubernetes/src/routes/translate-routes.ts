@@ -96,12 +96,15 @@ export function translateRoutes(
 }
 
 /**
- * Sorts routes by precedence, and sets aside those beyond a namespace's number. Nothing bounds how many
+ * Sorts routes by precedence, and sets aside those beyond a namespace's number of parents. Nothing bounds how many
  * those are, so each is judged only once.
  */
-const sortObjects = memoize(({ objects: max }: RouteBudgets) => {
+const sortObjects = memoize(({ parents: max }: RouteBudgets) => {
   const rejectSurplus = memoize((route: RouteObject) =>
-    reject(route, fail("OverBudget", `${route.namespace} has ${max} older routes, the limit`)),
+    reject(
+      route,
+      fail("OverBudget", `the routes in ${route.namespace} may have ${max} parents in all`),
+    ),
   );
   return memoize((objects: readonly Json[]) => {
     const counted: RouteObject[] = [];
@@ -109,7 +112,8 @@ const sortObjects = memoize(({ objects: max }: RouteBudgets) => {
     const counts = new Map<string, number>();
     const routes = objects.map(readRoute).filter((route) => route !== undefined);
     for (const route of routes.sort(byPrecedence)) {
-      const count = route.serviceParents.length > 0 ? (counts.get(route.namespace) ?? 0) + 1 : 0;
+      const { length } = route.serviceParents;
+      const count = length > 0 ? (counts.get(route.namespace) ?? 0) + length : 0;
       if (count > 0) counts.set(route.namespace, count);
       if (count > max) surplus.push(rejectSurplus(route));
       else counted.push(route);

@@ -202,8 +202,8 @@ export const MUTATIONS: readonly RuleMutation[] = [
     patches: [
       {
         file: "packages/routes/src/splits.ts",
-        find: "of split) {",
-        replace: "of split.map((each) => ({ ...each, weight: each.weight || 1 }))) {",
+        find: "fallback, port } of split) {",
+        replace: "fallback, port } of split.map((each) => ({ ...each, weight: each.weight || 1 }))) {",
       },
     ],
     flags: ["--cluster"],

@@ -123,11 +123,13 @@ export async function endDeletedPods(): Promise<void> {
   const names = pods.flatMap(
     ({ metadata }) => (metadata?.deletionTimestamp && metadata.name) || [],
   );
-  for (const name of names) {
-    // The kubelet ignores a shorter grace period. The shell may end with its pod, before it exits.
-    await kubectl("exec", "-n", "pay", name, "--", "bash", "-c", "kill -HUP 1").catch(() => {});
-    await kubectl("wait", "-n", "pay", "--for=delete", `pod/${name}`, "--timeout=3m");
-  }
+  await Promise.all(
+    names.map(async (name) => {
+      // The kubelet ignores a shorter grace period. The pod may be gone already.
+      await kubectl("exec", "-n", "pay", name, "--", "bash", "-c", "kill -HUP 1").catch(() => {});
+      await kubectl("wait", "-n", "pay", "--for=delete", `pod/${name}`, "--timeout=3m");
+    }),
+  );
 }
 
 /** Removes the route and the namespace, so that later tests meet neither. */

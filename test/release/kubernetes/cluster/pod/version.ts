@@ -1,5 +1,5 @@
 // Runs in a test pod. Answers TCP and UDP on port 8080 with $VERSION. It ignores SIGTERM, and so serves
-// until its grace period ends, as a pod with a preStop delay does, or until SIGHUP.
+// until its grace period ends, as a pod with a preStop delay does.
 import { createSocket } from "node:dgram";
 import { createServer } from "node:net";
 
@@ -15,4 +15,8 @@ udp.bind(8080, "::", () => {
   ).listen(8080, "::");
 });
 process.on("SIGTERM", () => {});
-process.on("SIGHUP", () => process.exit());
+// On SIGHUP, it ends once no node sends it calls any more. Only datagrams count, because probes use TCP.
+process.on("SIGHUP", () => {
+  const quiet = setTimeout(() => process.exit(), 3000);
+  udp.on("message", () => quiet.refresh());
+});

@@ -11,7 +11,9 @@ import {
   DELETED_FIXTURE,
   EARLY_BACKUP_FILE,
   FIXTURES,
+  FOLLOWED_FIXTURE,
   ROUTES_FIXTURE,
+  readFollowedRoutes,
   reportRoutes,
   reportRules,
   reportState,
@@ -24,6 +26,7 @@ import { KEEP_HISTORY, openFixture } from "./open-fixture.ts";
 
 /** Fixtures, each with a backup of it. */
 const ARCHIVES = [
+  [FOLLOWED_FIXTURE, join(FIXTURES, FOLLOWED_FIXTURE, BACKUP_FILE)],
   [SERVICES_FIXTURE, join(FIXTURES, SERVICES_FIXTURE, BACKUP_FILE)],
   [CONTAINERS_FIXTURE, join(FIXTURES, CONTAINERS_FIXTURE, BACKUP_FILE)],
   [TAKEOVERS_FIXTURE, join(FIXTURES, TAKEOVERS_FIXTURE, BACKUP_FILE)],
@@ -38,10 +41,8 @@ it.each(ARCHIVES)(
   "restores the archive of %s with its history, labels and versions",
   async (fixture, archive) => {
     const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));
-    const { commits, workloads, rulesets, quarantines, endpoints, callers } = await unpackFixture(
-      fixture,
-      stateDir,
-    );
+    const { commits, workloads, rulesets, quarantines, endpoints, callers, followedRoutes } =
+      await unpackFixture(fixture, stateDir);
     await using stack = new AsyncDisposableStack();
     const nats = stack.adopt(await startNats(), (each) => each.stop());
     const restore = ["--context", nats.keysOf("admin"), "--nats-url", nats.url, "restore", archive];
@@ -62,6 +63,8 @@ it.each(ARCHIVES)(
     if (callers === undefined) return;
     expect(await reportRules({ read })).toMatchObject({ rulesets, quarantines });
     expect(await reportRoutes({ read })).toMatchObject({ endpoints, callers });
+    // No cluster runs here, so these routes can come only from the stored pages.
+    expect(await readFollowedRoutes({ read })).toMatchObject(followedRoutes ?? []);
     if (fixture !== TAKEOVERS_FIXTURE) return;
     // The command offers this step only if the record still has the revoked key.
     expect(await plane.must(["agent", "revoke", REVOKED_HOST.id])).toContain("--keys KEYS");

@@ -48,11 +48,71 @@ const ROUTE_OBJECTS = [
   })),
 ];
 
+/** The fixtures with followed routes add a TCPRoute, a hand-written EndpointSlice and a terminating pod. */
+const FOLLOWED_OBJECTS = [
+  {
+    kind: "Service",
+    metadata: { namespace: "shop", name: "archive", uid: "uid-archive" },
+    spec: { clusterIP: "10.96.0.8", ports: [{ port: 80 }] },
+  },
+  {
+    kind: "EndpointSlice",
+    metadata: {
+      namespace: "shop",
+      name: "archive-1",
+      uid: "uid-archive-1",
+      labels: { "kubernetes.io/service-name": "archive" },
+    },
+    addressType: "IPv4",
+    ports: [{ name: "", port: 9200 }],
+    endpoints: [{ addresses: ["198.51.100.7"] }],
+  },
+  {
+    kind: "Pod",
+    metadata: {
+      namespace: "shop",
+      name: "search-3",
+      uid: "uid-search-3",
+      labels: { app: "search", version: "v2" },
+      deletionTimestamp: "2026-01-01T00:00:00Z",
+    },
+    spec: { nodeName: "node-1" },
+    status: {
+      phase: "Running",
+      podIP: "10.4.0.13",
+      conditions: [{ type: "Ready", status: "True" }],
+    },
+  },
+  {
+    apiVersion: "gateway.networking.k8s.io/v1",
+    kind: "TCPRoute",
+    metadata: { namespace: "shop", name: "archive", uid: "uid-archive-route" },
+    spec: {
+      parentRefs: [{ group: "", kind: "Service", name: "archive" }],
+      rules: [
+        {
+          backendRefs: [
+            { name: "archive", port: 80, weight: 90 },
+            { name: "search", port: 80, weight: 9 },
+            { name: "missing", port: 80, weight: 1 },
+          ],
+        },
+      ],
+    },
+  },
+];
+
 /** Starts a fake API server for the cluster that the fixtures with guests follow. */
-export async function startFixtureCluster(hasRoutes = false): Promise<Cluster> {
+export async function startFixtureCluster(
+  hasRoutes = false,
+  followsRoutes = false,
+): Promise<Cluster> {
   const cluster = await startCluster();
-  cluster.server.forbidden.clear();
-  for (const object of [...OBJECTS, ...(hasRoutes ? ROUTE_OBJECTS : [])])
-    cluster.server.put(object);
-  return cluster;
+  const { server } = cluster;
+  server.forbidden.clear();
+  for (const object of [...OBJECTS, ...(hasRoutes ? ROUTE_OBJECTS : [])]) server.put(object);
+  if (!followsRoutes) return cluster;
+  server.gatewayVersions.set("TCPRoute", ["v1"]);
+  for (const object of FOLLOWED_OBJECTS) server.put(object);
+  return { ...cluster, environment: { ...cluster.environment, RINGWALL_GATEWAY_ROUTES: "on" } };
 }

@@ -31,9 +31,12 @@ export const TAKEOVERS_FIXTURE = "format-2-takeovers";
 export const CONTAINERS_FIXTURE = "format-2-containers";
 export const CONTAINER_HOST = "hv-1";
 
-/** The latest fixture of 0.7.0. It also has a host with several services, a list of them and a fallback. */
+/** A later fixture of 0.7.0. It also has a host with several services, a list of them and a fallback. */
 export const SERVICES_FIXTURE = "format-2-services";
 export const SERVICES_HOST = "ledger-1";
+
+/** The latest fixture of 0.7.0. It also has a followed TCPRoute and a hand-written EndpointSlice. */
+export const FOLLOWED_FIXTURE = "format-2-followed";
 
 /** What a release reports about its state. */
 export interface StateReport {
@@ -58,6 +61,8 @@ export interface StateReport {
   readonly endpoints?: readonly object[];
   /** Only in fixtures with routes: the rendered policies of the workloads that have routes. */
   readonly callers?: Readonly<Record<string, object>>;
+  /** Only in fixtures whose registrar follows TCPRoutes. */
+  readonly followedRoutes?: readonly object[];
 }
 
 /** Reads commits, workloads and version histories through the CLI. */
@@ -104,6 +109,14 @@ export async function reportRoutes(release: Pick<Release, "read">): Promise<Rout
     callers[id] = (await release.read<{ policy: object }>("get", "policy", id)).policy;
   }
   return { endpoints, callers };
+}
+
+/** Reads the routes that are translated from the cluster through the CLI. */
+export async function readFollowedRoutes(
+  release: Pick<Release, "read">,
+): Promise<readonly object[]> {
+  const listed = await release.read<Pick<StateReport, "followedRoutes">>("get", "traffic-routes");
+  return listed.followedRoutes ?? [];
 }
 
 /** Names of all fixtures. */

@@ -16,6 +16,7 @@ import {
   EARLY_BACKUP_FILE,
   FIXTURES,
   REPORT_FILE,
+  readFollowedRoutes,
   reportRoutes,
   reportRules,
   reportState,
@@ -59,7 +60,7 @@ async function writeState(
   stateDir: string,
   confirms: boolean,
 ): Promise<StateReport> {
-  await using cluster = await startFixtureCluster(true);
+  await using cluster = await startFixtureCluster(true, true);
   const variables = { ...VARIABLES, ...cluster.environment };
   const start = (more = {}) =>
     startRelease(checkout, stateDir, { ...variables, ...more }, ROUTE_FLEET);
@@ -70,6 +71,8 @@ async function writeState(
     past[Symbol.asyncDispose](),
   );
   await using release = await start();
+  const followed = () => readFollowedRoutes(release);
+  await eventually("the TCPRoute is stored", followed, ({ length }) => length > 0, 60_000);
   const writer = { checkout, stateDir, release };
   await using _endpoint = await startFailingEndpoint(writer);
   const checkpoints = join(stateDir, "nats/jetstream/*/streams/rw-CHECKPOINTS/msgs/*.blk");
@@ -84,6 +87,7 @@ async function writeState(
     ...(await reportState(release)),
     ...(await reportRules(release)),
     ...(await reportRoutes(release)),
+    followedRoutes: await followed(),
     deleted,
     forgotten,
   };

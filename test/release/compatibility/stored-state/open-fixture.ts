@@ -20,7 +20,8 @@ export async function openFixture(
   await using stack = new AsyncDisposableStack();
   const hasRoutes = report.callers !== undefined;
   const fleet = hasRoutes ? ROUTE_FLEET : GUEST_FLEET;
-  const { environment, server } = stack.use(await startFixtureCluster(hasRoutes));
+  const followsRoutes = report.followedRoutes !== undefined;
+  const { environment, server } = stack.use(await startFixtureCluster(hasRoutes, followsRoutes));
   const variables = { ...KEEP_HISTORY, ...environment };
   const release = stack.use(await startRelease(checkout, stateDir, variables, fleet));
   const running = stack.move();

@@ -15,6 +15,7 @@ import { awaitJobVersions, jobPods } from "./deleted-pods.ts";
 import {
   CONTAINERS_FIXTURE,
   DELETED_FIXTURE,
+  FOLLOWED_FIXTURE,
   listFixtures,
   ROUTES_FIXTURE,
   reportRules,
@@ -42,6 +43,7 @@ const WITH_NAMES = [
   TAKEOVERS_FIXTURE,
   CONTAINERS_FIXTURE,
   SERVICES_FIXTURE,
+  FOLLOWED_FIXTURE,
 ];
 
 let stateDir: string;

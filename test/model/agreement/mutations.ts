@@ -203,7 +203,8 @@ export const MUTATIONS: readonly RuleMutation[] = [
       {
         file: "packages/routes/src/splits.ts",
         find: "fallback, port } of split) {",
-        replace: "fallback, port } of split.map((each) => ({ ...each, weight: each.weight || 1 }))) {",
+        replace:
+          "fallback, port } of split.map((each) => ({ ...each, weight: each.weight || 1 }))) {",
       },
     ],
     flags: ["--cluster"],

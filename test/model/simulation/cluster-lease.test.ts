@@ -30,7 +30,8 @@ it.each(["renderer", "keeper"])(
     await operator.reportAll(estate.hosts);
     await operator.reportAll(estate.guests);
     await fleet.connect(NODE);
-    (bus.actors.get("registrar")?.reducer as Registrar).setFollowingCluster(true);
+    const registrar = bus.actors.get("registrar")?.reducer as Registrar;
+    registrar.setFollowingCluster(true);
     await fleet.until("the first confirmation", () => downs.includes("confirm"));
 
     // These changes write no batch for the callers.

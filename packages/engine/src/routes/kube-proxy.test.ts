@@ -109,7 +109,8 @@ describe.each([
   });
 
   it.each([
-    ["node", "a1", "1"],
+    // A followed route prefers only the zone.
+    ["node", "a1", spec === followed ? "1,2" : "1"],
     ["node", "a2", "1,2"],
     ["node", "c1", "1,2,3"],
     ["zone", "a1", "1,2"],

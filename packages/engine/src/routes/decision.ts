@@ -25,7 +25,7 @@ export interface CallerView {
   readonly isPod: boolean;
   /** Their host's id if it has local addresses; otherwise empty. */
   readonly site: string;
-  /** Their node and zone, as far as any Service prefers those. */
+  /** The callers' node and zone. Each is set only if some Service's `trafficDistribution` needs it. */
   readonly place: Place;
   /** True if their agent can refuse calls to a ClusterIP. */
   readonly canRefuse: boolean;

@@ -8,7 +8,7 @@ import { mayHaveUnknownEndpoints } from "./kube-proxy.ts";
 import { nearestGroups } from "./nearest.ts";
 import type { CandidateSplit, RoutePlan } from "./plan-route.ts";
 
-/** A backend's health is Kubernetes' business, so no agent's restart changes a followed route. */
+/** Kubernetes decides which backends are ready, so an agent's restart changes no followed route. */
 const RULES = { refusesFailing: true, keepsStopped: true };
 
 /** Returns the Service's ports that a followed route takes over. Undefined if there is none. */

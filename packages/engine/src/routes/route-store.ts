@@ -54,9 +54,9 @@ export interface RouteReport {
   readonly weighted: readonly string[];
   /** The route is a followed one, and is left out for its size. */
   readonly oversized: readonly string[];
-  /** Not the called services, but those in splits whose EndpointSlices are unknown. */
+  /** The Services in splits whose EndpointSlices are unknown. */
   readonly unknownSlices: readonly string[];
-  /** Not services, but the nodes whose agents are too old for the followed routes. */
+  /** The ids of the nodes whose agents are too old for followed routes. */
   readonly oldNodes: readonly string[];
 }
 

@@ -40,13 +40,13 @@ const permissionsOf = memoize((grant: Json): Permission[] => {
     const services = entries("to", "name").filter(({ group, kind }) => isServiceKind(group, kind));
     const names = new Set(services.map(({ name = null }) => name));
     return entries("from", "namespace")
-      .filter(({ group, kind }) => group === GATEWAY_GROUP && isRouteKind(kind))
+      .filter(({ group, kind }) => group === GATEWAY_GROUP && isGrantable(kind))
       .map(({ kind, namespace }) => ({ key: keyOf(kind, namespace, target), names }));
   });
   return permissions instanceof UntranslatableError ? [] : permissions;
 });
 
-function isRouteKind(kind: unknown): boolean {
+function isGrantable(kind: unknown): boolean {
   return kind === "TCPRoute" || kind === "UDPRoute";
 }
 

@@ -134,6 +134,11 @@ export function recorderMatcher(
   };
 }
 
+/** True if one request to the flow-keeper can carry all of these workload ids. */
+export function idsFitInRequest(ids: readonly string[]): boolean {
+  return ids.reduce((bytes, id) => bytes + id.length + ID_OVERHEAD, 0) <= MAX_ID_BYTES;
+}
+
 /**
  * Returns the flow-keeper's filter for groups of flows, or undefined if no workload matches. Throws
  * OperatorError `usage`, also if the ids do not fit in a request.
@@ -149,7 +154,7 @@ export function flowGroupFilter(
     .filter(({ labels }) => selector === "" || matches(wanted, labels))
     .map(({ id }) => id)
     .filter(recorderMatcher(text, fleet));
-  if (ids.reduce((bytes, id) => bytes + id.length + ID_OVERHEAD, 0) > MAX_ID_BYTES) {
+  if (!idsFitInRequest(ids)) {
     const many = ids.length.toLocaleString("en");
     throw new OperatorError("usage", `${many} workloads are too many to group; narrow the filter`, {
       hint: "a filter of just labels, such as env=prod, has no such limit",

@@ -5,6 +5,7 @@ export {
   type FlowEnds,
   type FlowMatcher,
   flowGroupFilter,
+  idsFitInRequest,
   otherDirectionEnds,
   peerMatcher,
   peerNeedsFleet,

@@ -91,6 +91,17 @@ describe("observed flows in the matrix", () => {
     ]);
   });
 
+  it("are not requested if the ids of both filters together exceed a NATS message", async () => {
+    const ids = Array.from({ length: 2_200 }, (_, at) => `${at}-`.padEnd(240, "x"));
+    const { fleetView } = createTestFleet(Object.fromEntries(ids.map((id) => [id, "web"])));
+    const operator = { call: async () => create(GroupFlowsResponseSchema) };
+    // `flowsAnswer` uses only `call`.
+    const ask = (callers: string, called: string) =>
+      flowsAnswer(operator as unknown as Operator, fleetView, { by: "role", callers, called });
+    expect(await ask("role=web", "")).toMatchObject({ isWhole: true });
+    await expect(ask("role=web", "role=web")).rejects.toThrow("too many workloads");
+  });
+
   it("include outbound denials, unless the flow-keeper is too old to report them", () => {
     const outside = { ...flow(["api", "api"], "", 9n, 9n), callee: ["203.0.113.9/32"] };
     const groups = [flow(["api", "api"], "api", 2n, 2n), outside];

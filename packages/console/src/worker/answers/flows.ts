@@ -1,6 +1,6 @@
 import { hasOutboundRules, targetText } from "@ringwall/analysis";
-import { groupBy } from "@ringwall/basics";
-import { type Operator, unwrapResponse } from "@ringwall/client";
+import { groupBy, OperatorError } from "@ringwall/basics";
+import { idsFitInRequest, type Operator, unwrapResponse } from "@ringwall/client";
 import { containsCidr } from "@ringwall/policy";
 import type { FlowGroup, GroupFlowsResponse } from "@ringwall/wire";
 import {
@@ -14,7 +14,7 @@ import {
 } from "../../shared/matrix.ts";
 import { type MatrixParams, matrixKey } from "../../shared/queries.ts";
 import type { FleetView } from "../fleet-view.ts";
-import { checkWorkloadLimit, readFilter } from "../typed-filter.ts";
+import { readFilter } from "../typed-filter.ts";
 import { cellFlowLinks } from "./flow-links.ts";
 import { filterRegistered, matrixAnswer } from "./matrix.ts";
 import { outsideDestinations } from "./outside-denials.ts";
@@ -39,6 +39,8 @@ export async function flowsAnswer(
   if (callers?.ids.length === 0 || filter?.ids.length === 0) {
     return { matrix: name, cells: new Map(), strangers: 0, isWhole: true, missing: 0 };
   }
+  if (!idsFitInRequest([...(callers?.ids ?? []), ...(filter?.ids ?? [])]))
+    throw new OperatorError("usage", "the filters match too many workloads; narrow or clear them");
   const verb = "flow.groups";
   const request = {
     // Repeating the key gives workloads two values, which distinguishes them from address groups
@@ -140,13 +142,11 @@ export function addOutboundDenials(
   return cells;
 }
 
-/** Returns the ids that match a filter, or undefined for no filter. Throws DataUnavailableError if too many. */
+/** Returns the ids that match a filter, or undefined for no filter. */
 function matchingIds(fleetView: FleetView, typed: string): { readonly ids: string[] } | undefined {
   const { text } = readFilter(typed);
   if (text === "") return undefined;
-  const ids = filterRegistered(fleetView, text).map(({ id }) => id);
-  checkWorkloadLimit(ids.length);
-  return { ids };
+  return { ids: filterRegistered(fleetView, text).map(({ id }) => id) };
 }
 
 /**

@@ -34,10 +34,12 @@ async function restarts(): Promise<string[]> {
 /** Waits until `status` names this many policies, and returns them. */
 function closedPolicies(count: number): Promise<string[]> {
   return retry(async () => {
-    const status = await ringwall("status");
-    const names = status.match(/(?<=NetworkPolicy )\S+(?=: allows nothing)/g) ?? [];
+    const status = await ringwall("status", "--json");
+    const names = JSON.parse(status)
+      .kubernetes.problems.filter(({ message }) => message.startsWith("allows nothing"))
+      .map(({ object }) => object.replace("NetworkPolicy ", ""));
     expect(names, status).toHaveLength(count);
-    return [...names];
+    return names;
   }, 1000);
 }
 
@@ -85,6 +87,9 @@ it("20 policies of 10,000 prefixes close only their own pods, and other tenants 
   const { api, db, web } = shop;
   await apply(tenantPolicies("tenant", SHAPES.prefixes4(200_000, 0)));
   const closed = await closedPolicies(15);
+  expect(await ringwall("status")).toMatch(
+    /NetworkPolicy tenant\/list.* and 7 more: allows nothing/,
+  );
   await retry(async () => {
     const events = await kubectl(
       "get",

@@ -232,12 +232,12 @@ export class Scenario {
       const { workloads } = await api(bus).call("workload.list", { filter: { ids: [id] } });
       return workloads[0]?.labels.restarted === "yes" ? "" : `${id} has its old labels`;
     };
-    return until("a new label is not registered", () => findProblem().catch(String), 1000);
+    return this.#until("a new label is not registered", () => findProblem().catch(String));
   }
 
   #awaitReady(): Promise<void> {
     const findProblem = async () => (await this.#deps.plane.problems()).join("; ");
-    return until("not every service is ready", findProblem, 1000);
+    return this.#until("not every service is ready", findProblem);
   }
 
   /** Prints how far the newest pod has come, which shows the service that holds up a change. */
@@ -259,7 +259,7 @@ export class Scenario {
 
   /** Checks each pod's rules on its node against the estate, and its state in the control plane. */
   async #verify(): Promise<void> {
-    await until("a node's rules are wrong", () => this.#deps.nodes.verify(), 1000);
+    await this.#until("a node's rules are wrong", () => this.#deps.nodes.verify());
     await this.#awaitSynced();
   }
 
@@ -272,7 +272,14 @@ export class Scenario {
   }
 
   async #awaitSynced(): Promise<void> {
-    await until("not every workload is SYNCED", () => this.#findUnsynced().catch(String), 1000);
+    await this.#until("not every workload is SYNCED", () => this.#findUnsynced().catch(String));
+  }
+
+  /** Polls for a condition, but not after a failed run has closed the control plane. */
+  #until(failure: string, findProblem: () => Promise<string>): Promise<void> {
+    const whileOpen = () =>
+      this.#deps.bus.nc.isClosed() ? Promise.reject(new Error(failure)) : findProblem();
+    return until(failure, whileOpen, 1000);
   }
 
   /** Runs a step, with CPU profiles of the services if RINGWALL_BENCH_PROFILE names a directory. */

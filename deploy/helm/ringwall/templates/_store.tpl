@@ -7,8 +7,8 @@ profiles must never open the same folder. A named store therefore has the profil
 {{- end }}
 
 {{/*
-The annotations of the StatefulSet `nats`: its store, and the profile that owns the unnamed store.
-Fails early if an upgrade would change the store unsafely. `helm template` cannot see the cluster, so
+The annotations that name the store of NATS, and the profile that owns the unnamed store. Fails early
+if an upgrade or a reinstall would change the store unsafely. `helm template` cannot see the cluster, so
 files/check-store.sh protects the volume in any case.
 */}}
 {{- define "ringwall.storeAnnotations" -}}
@@ -27,6 +27,17 @@ files/check-store.sh protects the volume in any case.
 {{- /* In a rolling update, the other servers would fill the new store with the old streams. */}}
 {{- if and (ne $current $store) (or .spec.replicas (.status).replicas) }}
 {{- fail (printf "NATS is running on the store %s, not %s; keep your profile and nats.store, or first set stop=all as in docs/operations/restore.md" $current $store) }}
+{{- end }}
+{{- else }}
+{{- /* An uninstall erases the nodes' state, so no agent would notice that a store is outdated. */}}
+{{- $kept := dig "metadata" "annotations" dict (lookup "v1" "ConfigMap" .Release.Namespace "nats-config") }}
+{{- $last := get $kept "ringwall.io/store" }}
+{{- if and $last (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "data-nats-0") }}
+{{- if ne $last $store }}
+{{- $values := regexReplaceAll "^/data/([a-z]+)-" $last "profile=${1},nats.store=" }}
+{{- fail (printf "NATS last ran on the store %s, so %s is outdated or empty; install with --set-string %s, or delete the ConfigMap nats-config to open it anyway" $last $store $values) }}
+{{- end }}
+{{- $owner = get $kept "ringwall.io/first-profile" }}
 {{- end }}
 {{- end -}}
 ringwall.io/store: {{ $store }}

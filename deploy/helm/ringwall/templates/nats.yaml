@@ -10,6 +10,11 @@ kind: ConfigMap
 metadata:
   name: nats-config
   namespace: {{ quote $.Release.Namespace }}
+  {{- if .Values.nats.store }}
+  annotations: {{- include "ringwall.storeAnnotations" . | nindent 4 }}
+    # Tells a reinstall which store is the current one.
+    helm.sh/resource-policy: keep
+  {{- end }}
 data:
   nats.conf: | {{- trim $config | nindent 4 }}
   check-store.sh: | {{- .Files.Get "files/check-store.sh" | trim | replace "\n\n" "\n" | nindent 4 }}

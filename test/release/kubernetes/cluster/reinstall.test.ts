@@ -13,6 +13,12 @@ const readSecrets = (): Promise<string> =>
 const waitForJobs = (): Promise<string> =>
   shell("kubectl -n ringwall wait job --all --for condition=Complete --timeout 3m");
 
+/** Returns the value for the store that was in use. An earlier test may have restored a backup. */
+async function lastStore(): Promise<string> {
+  const config = await shell("kubectl -n ringwall get cm nats-config --ignore-not-found -o yaml");
+  return `nats.store=${/ringwall.io\/store: \/data\/[a-z]+-(.+)/.exec(config)?.[1] ?? ""}`;
+}
+
 afterEach(() => void vi.unstubAllEnvs());
 
 // Each test continues where the one before it ended.
@@ -24,7 +30,7 @@ describe.runIf(CONTROLS_MACHINES)(
       await shell("helm uninstall ringwall -n ringwall --ignore-not-found");
       await runDocumented("root");
       // A host outside the cluster may have joined through the node port.
-      await runWithSuiteValues("install", "nats.serviceType=NodePort");
+      await runWithSuiteValues("install", "nats.serviceType=NodePort", await lastStore());
       await assertEnforced();
       expect(await shell("ringwall keys apply ./keys")).toContain("accounts");
     });

@@ -1,9 +1,10 @@
 import { beforeAll, describe, expect, it, vi } from "vitest";
 import { whileChecking } from "../../../../support/while-checking.ts";
+import { runWithSuiteValues } from "../harness/installation.ts";
 import { apply, kubectl, networkPolicy } from "../harness/kubectl.ts";
 import { addNode, onMachine } from "../harness/machines.ts";
 import { assertProbes, tcp } from "../harness/prober.ts";
-import { acceptHeldState } from "../harness/recovery.ts";
+import { acceptHeldState, assertEnforced } from "../harness/recovery.ts";
 import { converge, ringwall } from "../harness/ringwall.ts";
 import { retry, run, runDocumented } from "../harness/shell.ts";
 import { assertShopTraffic, readShop } from "../harness/shop.ts";
@@ -111,6 +112,21 @@ describe("from small to ha", { timeout: 600_000 }, () => {
       await runWithStore("restore", "ha", "restored");
       await acceptState(earlier);
     }));
+
+  it("a reinstall refuses the earlier stores, and continues with the latest", async () => {
+    const latest = await readHistory();
+    await runDocumented("uninstall");
+    const values = "profile=ha,nats.store=restored";
+    await expect(runWithSuiteValues("install")).rejects.toThrow(values);
+    await expect(runWithSuiteValues("install", "profile=ha,nats.store=grown")).rejects.toThrow(
+      values,
+    );
+    await runWithSuiteValues("install", values);
+    expect(await readHistory()).toBe(latest);
+    await assertEnforced();
+    // The nodes have joined again.
+    keys = await retry(readKeys);
+  });
 
   it("the way back opens the first store, and holds the nodes that are ahead", () =>
     whileEnforced(async () => {

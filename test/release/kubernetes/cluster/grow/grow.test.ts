@@ -4,7 +4,7 @@ import { runWithSuiteValues } from "../harness/installation.ts";
 import { apply, kubectl, networkPolicy } from "../harness/kubectl.ts";
 import { addNode, onMachine } from "../harness/machines.ts";
 import { assertProbes, tcp } from "../harness/prober.ts";
-import { acceptHeldState, assertEnforced } from "../harness/recovery.ts";
+import { acceptHeldState } from "../harness/recovery.ts";
 import { converge, ringwall } from "../harness/ringwall.ts";
 import { retry, run, runDocumented } from "../harness/shell.ts";
 import { assertShopTraffic, readShop } from "../harness/shop.ts";
@@ -113,21 +113,6 @@ describe("from small to ha", { timeout: 600_000 }, () => {
       await acceptState(earlier);
     }));
 
-  it("a reinstall refuses the earlier stores, and continues with the latest", async () => {
-    const latest = await readHistory();
-    await runDocumented("uninstall");
-    const values = "profile=ha,nats.store=restored";
-    await expect(runWithSuiteValues("install")).rejects.toThrow(values);
-    await expect(runWithSuiteValues("install", "profile=ha,nats.store=grown")).rejects.toThrow(
-      values,
-    );
-    await runWithSuiteValues("install", values);
-    expect(await readHistory()).toBe(latest);
-    await assertEnforced();
-    // The nodes have joined again.
-    keys = await retry(readKeys);
-  });
-
   it("the way back opens the first store, and holds the nodes that are ahead", () =>
     whileEnforced(async () => {
       await runWithStore("go-back", "small", "");
@@ -142,5 +127,18 @@ describe("from small to ha", { timeout: 600_000 }, () => {
     await runDocumented("delete-store");
     await retry(async () => expect(await listStores()).toHaveLength(2));
     await converge();
+  });
+
+  it("a reinstall refuses the other stores, and continues with the last one", async () => {
+    await runWithStore("go-back", "ha", "restored");
+    const last = await readHistory();
+    expect(last).not.toBe(history);
+    await runDocumented("uninstall");
+    const values = "profile=ha,nats.store=restored";
+    for (const other of ["nats.store=", "profile=ha,nats.store=grown"])
+      await expect(runWithSuiteValues("install", other)).rejects.toThrow(values);
+    await runWithSuiteValues("install", values);
+    expect(await readHistory()).toBe(last);
+    await expect(upgrade("nats.store=")).rejects.toThrow("the store of the profile small");
   });
 });

@@ -120,6 +120,12 @@ kernelSuite("ringwall agent", () => {
     expect(await countersText()).toMatch(/^10\.1\.0\.2 +protocol 112 +5$/m);
   });
 
+  it("counters lists only those of the agent's own rules that have counted packets", async () => {
+    const text = await countersText();
+    expect(text).toMatch(/^denied +[1-9]\d*$/m);
+    expect(text).not.toContain("note ports");
+  });
+
   it("counters still reports denied packets after the kernel has forgotten their senders", async () => {
     await server.nft(
       "flush set inet ringwall denied4_ports; flush set inet ringwall denied4_other",

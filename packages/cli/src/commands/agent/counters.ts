@@ -103,8 +103,10 @@ async function counters(session: Session, options: LocalOptions): Promise<void> 
     const columns = [address, { title: target, cell: targetText }, PACKETS];
     return flows.length === 0 ? [] : out.table(columns, flows);
   };
+  // Many of the agent's own rules have no counter, so their 0 would say nothing.
+  const counted = others.filter(({ packets }) => packets > 0n);
   out.result(document, () => [
-    ...out.table<RuleRow>([rule, effect, PACKETS], [...rules, ...others]),
+    ...out.table<RuleRow>([rule, effect, PACKETS], [...rules, ...counted]),
     "",
     ...flowTable("NOT ALLOWED FROM", "TO", wouldDrops),
     ...summaryLines(wouldDrops, unlistedPackets),

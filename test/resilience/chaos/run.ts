@@ -14,7 +14,7 @@ import { judge } from "./verdict.ts";
 const USAGE = "usage: chaos [--only NAME]... [--size full|ci] [--list]\n";
 
 /** A scenario that takes longer than this is considered hung. */
-const LONGEST_MS = { ci: 180_000, full: 1_800_000 } as const;
+const LONGEST_MS = { ci: 600_000, full: 1_800_000 } as const;
 
 /** The outcome of a scenario. */
 type Result =

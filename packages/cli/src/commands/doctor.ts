@@ -13,9 +13,9 @@ import { controlPlaneChecks } from "../doctor/control-plane-checks.ts";
 import { expiryChecks } from "../doctor/expiry-checks.ts";
 import { hasAgent, hostChecks } from "../doctor/host-checks.ts";
 import {
-  findHostingCluster,
-  type HostingCluster,
   kubernetesChecks,
+  type RemoteResult,
+  withHostingCluster,
 } from "../doctor/kubernetes-checks.ts";
 import { nodeCheck } from "../doctor/node-check.ts";
 import { revocationChecks } from "../doctor/revocation-check.ts";
@@ -74,11 +74,6 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
   if (counts.fail > 0) throw new ExitStatus(EXIT_CODES.refused);
 }
 
-interface RemoteResult {
-  readonly checks: readonly Check[];
-  readonly cluster: HostingCluster | undefined;
-}
-
 async function remoteChecks({
   globals,
   out,
@@ -108,8 +103,7 @@ async function remoteChecks({
         ? await controlPlaneChecks(operator, survey.value, servers, expected)
         : [fail("services", survey.reason, "run `ringwall status` for details")]),
     ];
-    // The checks above report why the fleet cannot be read.
-    return { checks, cluster: await findHostingCluster(operator, address).catch(() => address) };
+    return await withHostingCluster(checks, operator, address);
   } catch (error) {
     if (!(error instanceof OperatorError) || error.code === "usage") throw error;
     const checks = [fail("NATS", error.message, error.details.hint ?? "start NATS")];

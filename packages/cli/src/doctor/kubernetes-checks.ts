@@ -1,5 +1,5 @@
 import type { KubeConfig } from "@kubernetes/client-node";
-import { messageOf } from "@ringwall/basics";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import {
   type FleetSnapshot,
   listStatus,
@@ -26,8 +26,35 @@ export interface HostingCluster extends ClusterAddress {
   readonly openNamespaces?: ReadonlySet<string>;
 }
 
-/** Looks for the chart's own pods in the registry. `known` is the address in the CLI's context. */
-export async function findHostingCluster(
+/** What the control plane has answered. */
+export interface RemoteResult {
+  readonly checks: readonly Check[];
+  readonly cluster: HostingCluster | undefined;
+}
+
+/**
+ * Adds the hosting cluster to the checks, or a warning if the fleet cannot be read. `known` is the
+ * address in the CLI's context.
+ */
+export async function withHostingCluster(
+  checks: readonly Check[],
+  operator: Operator,
+  known: ClusterAddress | undefined,
+): Promise<RemoteResult> {
+  try {
+    return { checks, cluster: await findHostingCluster(operator, known) };
+  } catch (error) {
+    const isExplained = checks.some(({ verdict }) => verdict === "fail");
+    const isDenied = error instanceof OperatorError && error.code === "denied";
+    if (isExplained || (isDenied && known === undefined)) return { checks, cluster: known };
+    const todo = isDenied ? "run doctor with a role that may list workloads" : "run doctor again";
+    const warning = warn("Kubernetes nodes", `not checked: ${messageOf(error)}`, todo);
+    return { checks: [...checks, warning], cluster: known };
+  }
+}
+
+/** Looks for the chart's own pods in the registry. */
+async function findHostingCluster(
   operator: Operator,
   known: ClusterAddress | undefined,
 ): Promise<HostingCluster | undefined> {

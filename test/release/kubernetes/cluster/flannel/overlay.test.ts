@@ -186,10 +186,21 @@ describe("on an overlay", { timeout: 600_000 }, () => {
       await ringwall("delete", "ruleset", "kubernetes-new-nodes", "--wait", "120");
       await addNode(3);
       onTestFinished(() => removeNode(3), 300_000);
-      const found = await doctor();
-      expect(found["new nodes"]).toMatch(/^warn: cannot join: .* node1, node2$/);
-      expect(found.nodes).toMatch(/^fail: no agent has joined from node3/);
-      await ringwall("apply", "-f", join(workDirectory(), "new-nodes.yaml"));
+      try {
+        // Doctor repeats no request, and says so if it could not read the nodes.
+        const found = await retry(async () => {
+          const checks = await doctor();
+          expect(checks).not.toHaveProperty("Kubernetes nodes");
+          return checks;
+        });
+        expect(found, JSON.stringify(found)).toMatchObject({
+          "new nodes": expect.stringMatching(/^warn: cannot join: .* node1, node2$/),
+          nodes: expect.stringMatching(/^fail: no agent has joined from node3/),
+        });
+      } finally {
+        // Later tests add nodes too.
+        await ringwall("apply", "-f", join(workDirectory(), "new-nodes.yaml"));
+      }
       await retry(
         async () => expect((await doctor()).nodes).toBe("ok: 3 nodes with an agent"),
         1000,

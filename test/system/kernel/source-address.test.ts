@@ -101,7 +101,9 @@ kernelSuite("an agent whose addresses change", () => {
       await expect
         .poll(async () => (await sockets("established")).trim().split("\n"), DEADLINE)
         .toEqual([expect.stringContaining(`${network}${number}`)]);
-      await serverTable().toContain(`${network}${number}`);
+      // The agent fills a new set before the transaction that switches to the new rules.
+      const usedSet = `set (\\w+) \\{[^}]* ${network}${number}\\b[^]*@\\1\\b`;
+      await serverTable().toMatch(new RegExp(usedSet));
       const attempt = { protocol: "tcp", address: server.address(family), port: PORT } as const;
       const [result] = await machine.peer.tryAll([attempt], SILENT_MS);
       expect(result?.outcome).not.toBe("open");

@@ -6,6 +6,11 @@ profiles must never open the same folder. A named store therefore has the profil
 /data{{ with .Values.nats.store }}/{{ $.Values.profile }}-{{ . }}{{ end }}
 {{- end }}
 
+{{/* The store on which NATS last ran. Empty if the installation has never had a named store. */}}
+{{- define "ringwall.lastStore" -}}
+{{- dig "metadata" "annotations" "ringwall.io/store" "" (lookup "v1" "ConfigMap" .Release.Namespace "nats-config") }}
+{{- end }}
+
 {{/*
 The annotations that name the store of NATS, and the profile that owns the unnamed store. Fails early
 if an upgrade or a reinstall would change the store unsafely. `helm template` cannot see the cluster, so
@@ -30,14 +35,16 @@ files/check-store.sh protects the volume in any case.
 {{- end }}
 {{- else }}
 {{- /* An uninstall erases the nodes' state, so no agent would notice that a store is outdated. */}}
-{{- $kept := dig "metadata" "annotations" dict (lookup "v1" "ConfigMap" .Release.Namespace "nats-config") }}
-{{- $last := get $kept "ringwall.io/store" }}
+{{- $last := include "ringwall.lastStore" . }}
 {{- if and $last (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "data-nats-0") }}
+{{- $owner = dig "metadata" "annotations" "ringwall.io/first-profile" $owner (lookup "v1" "ConfigMap" .Release.Namespace "nats-config") }}
 {{- if ne $last $store }}
 {{- $values := regexReplaceAll "^/data/([a-z]+)-" $last "profile=${1},nats.store=" }}
-{{- fail (printf "NATS last ran on the store %s, so %s is outdated or empty; install with --set-string %s, or delete the ConfigMap nats-config to open it anyway" $last $store $values) }}
+{{- if eq $last "/data" }}
+{{- $values = printf "profile=%s,nats.store=" $owner }}
 {{- end }}
-{{- $owner = get $kept "ringwall.io/first-profile" }}
+{{- fail (printf "NATS last ran on the store %s, so %s is outdated or empty; install with --set-string %q, or delete the ConfigMap nats-config to open it anyway" $last $store $values) }}
+{{- end }}
 {{- end }}
 {{- end -}}
 ringwall.io/store: {{ $store }}

@@ -10,7 +10,7 @@ kind: ConfigMap
 metadata:
   name: nats-config
   namespace: {{ quote $.Release.Namespace }}
-  {{- if .Values.nats.store }}
+  {{- if or .Values.nats.store (include "ringwall.lastStore" .) }}
   annotations: {{- include "ringwall.storeAnnotations" . | nindent 4 }}
     # Tells a reinstall which store is the current one.
     helm.sh/resource-policy: keep

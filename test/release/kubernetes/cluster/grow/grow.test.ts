@@ -129,6 +129,17 @@ describe("from small to ha", { timeout: 600_000 }, () => {
     await converge();
   });
 
+  it("after the way back, a reinstall refuses the store that was left", async () => {
+    const last = await readHistory();
+    await runDocumented("uninstall");
+    const values = "profile=small,nats.store=";
+    await expect(runWithSuiteValues("install", "profile=ha,nats.store=restored")).rejects.toThrow(
+      `--set-string "${values}"`,
+    );
+    await runWithSuiteValues("install", values);
+    expect(await readHistory()).toBe(last);
+  });
+
   it("a reinstall refuses the other stores, and continues with the last one", async () => {
     await runWithStore("go-back", "ha", "restored");
     const last = await readHistory();

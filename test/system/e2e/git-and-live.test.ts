@@ -192,6 +192,55 @@ describe("pull", () => {
   });
 });
 
+describe("pull --drift, after an overlay was removed live,", () => {
+  beforeEach(async () => {
+    merge(DB, rulesetText("db", 6432), "prod");
+    await ok("apply");
+  });
+
+  async function expectConflict(reason) {
+    const { code, stdout } = await run("pull", "--drift", "--json");
+    expect(code).toBe(refused);
+    expect(JSON.parse(stdout).error.conflicts).toContainEqual({
+      path: `environment/${DB}`,
+      reason,
+    });
+    expect(repo.git("status", "--porcelain", "-uall")).toBe("");
+  }
+
+  it("removes it if the base is what runs", async () => {
+    await plane.must(["rollback", "--yes"]);
+    await ok("pull", "--drift");
+    expect(repo.layer("prod").has(DB)).toBe(false);
+    await ok("plan", "--check");
+  });
+
+  it("does not uncover a shared base that was deleted too", async () => {
+    await plane.must(["delete", "ruleset", "db"]);
+    await expectConflict("shared-with-other-environments");
+  });
+
+  it("does not uncover a base that Git has changed", async () => {
+    await plane.must(["rollback", "--yes"]);
+    merge(DB, rulesetText("db", 22));
+    await expectConflict("changed-in-git");
+  });
+
+  it("keeps the document that has replaced both layers", async () => {
+    await plane.must(["delete", "ruleset", "db"]);
+    await byHand(rulesetText("db", 5434));
+    await ok("pull", "--drift");
+    expect(repo.documents("prod").get(DB)).toContain("5434");
+    expect(repo.layer().get(DB)).toContain("5432");
+    repo.commit();
+    expect(await ok("pull", "--drift")).toContain("no drift");
+    merge(DB, rulesetText("db", 5435), "prod");
+    await ok("apply");
+    expect(await live(DB)).toContain("5435");
+    await ok("plan", "--check");
+  });
+});
+
 describe("a quarantine", () => {
   const quarantined = async () =>
     JSON.parse(await plane.must(["quarantine", "--list", "--json"])).quarantines;

@@ -47,17 +47,44 @@ export async function pullDrift(
     const local = new Map([...repo.tree].filter(([name]) => name === source));
     for (const [name, kept] of keepLocalForms(profile, pulled, local)) files.set(name, kept);
   };
-  const isMerged = mergedInGit(operator, planned);
+  const findConflict = conflictFinder(operator, planned, isShared);
+  const keys: string[] = [];
   for (const { path: key } of plan.drift) {
-    const { layer, path } = splitKey(key);
-    const content = fileAt(scope.live, key);
-    if (await isMerged(key)) conflicts.push({ path: key, reason: "changed-in-git" });
-    else if (layer === "environment" || !isShared) put(key, content);
-    else if (content !== undefined && effectiveContent(scope.live, path) === content) {
-      put(`environment/${path}`, content);
-    } else conflicts.push({ path: key, reason: "shared-with-other-environments" });
+    const reason = await findConflict(key);
+    if (reason === undefined) keys.push(key);
+    else conflicts.push({ path: key, reason });
+  }
+  const inLayer = (layer: string) => keys.filter((key) => splitKey(key).layer === layer);
+  // Overlays come first, because a change of the core layer may take a removed one's place.
+  for (const key of inLayer("environment")) put(key, fileAt(scope.live, key));
+  for (const key of inLayer("core")) {
+    put(isShared ? `environment/${splitKey(key).path}` : key, fileAt(scope.live, key));
   }
   return { tree: orderedTree(files), conflicts };
+}
+
+/** Returns a function that says why a file's drift can't be pulled, or undefined if it can. */
+function conflictFinder(
+  operator: Operator,
+  planned: PlanResult,
+  isShared: boolean,
+): (key: string) => Promise<DriftConflict["reason"] | undefined> {
+  const { repo, plan, scope } = planned;
+  const drifted = new Set(plan.drift.map(({ path }) => path));
+  const isMerged = mergedInGit(operator, planned);
+  return async function findConflict(key: string): Promise<DriftConflict["reason"] | undefined> {
+    if (await isMerged(key)) return "changed-in-git";
+    const { layer, path } = splitKey(key);
+    const content = fileAt(scope.live, key);
+    const isInEffect = content !== undefined && effectiveContent(scope.live, path) === content;
+    if (isInEffect) return undefined;
+    if (layer === "core") return isShared ? "shared-with-other-environments" : undefined;
+    // Removing an overlay uncovers the repo's base, which must then be what runs.
+    const core = `core/${path}`;
+    if (drifted.has(core)) return findConflict(core);
+    const isLive = fileAt(repo.rendered.layers, core)?.sha256 === fileAt(scope.live, core)?.sha256;
+    return isLive ? undefined : "changed-in-git";
+  };
 }
 
 /** Returns a test for a file whose live version would take back or hide work that only Git has. */

@@ -122,10 +122,14 @@ function knownToGit(input: ThreeWayInput, live: LiveTrees): (key: string) => Pro
   return async (key) => {
     const { layer, path } = splitKey(key);
     const content = fileAt(live, key);
-    const isInEffect = content !== undefined && effectiveContent(live, path) === content;
-    // `pull --drift` writes a change of the core layer into the overlay.
-    if (isInEffect && effectiveContent(desired, path)?.sha256 === content.sha256) return true;
-    if (await history?.had(path, isInEffect ? undefined : layer, content?.bytes)) return true;
+    const running = effectiveContent(live, path);
+    const isInEffect = content !== undefined && running === content;
+    // `pull --drift` writes a change of the core layer into the overlay, also over a removed one.
+    if (running !== undefined && (isInEffect || layer === "environment")) {
+      if (effectiveContent(desired, path)?.sha256 === running.sha256) return true;
+      if (await history?.had(path, isInEffect ? undefined : layer, running.bytes)) return true;
+    }
+    if (!isInEffect && (await history?.had(path, layer, content?.bytes))) return true;
     const digest = baseline?.files.get(key);
     const wanted = fileAt(desired, key);
     const isReplaced = lastApply?.rolledBack.has(key) === true && wanted?.sha256 !== digest;

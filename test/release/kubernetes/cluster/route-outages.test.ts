@@ -74,6 +74,12 @@ describe.runIf(isSmall)("routed calls through outages (own cluster only)", () =>
     }
   }
 
+  /** New pods can be ready here while they still wait for their policies, and so are closed. */
+  const restarts = {
+    "the control plane restarts": () => Promise.all([deletePods("control-plane"), replacePods()]),
+    "NATS restarts": () => Promise.all([deletePods("nats"), replacePods()]),
+  };
+
   const steps: Record<string, () => Promise<unknown>> = {
     "the control plane stops, and returns": async () => {
       await scale(0);
@@ -99,12 +105,11 @@ describe.runIf(isSmall)("routed calls through outages (own cluster only)", () =>
       expect(await answers()).toEqual(["v1", "v2"]);
       await acceptHeldState();
     },
-    "the control plane restarts": () => Promise.all([deletePods("control-plane"), replacePods()]),
-    "NATS restarts": () => Promise.all([deletePods("nats"), replacePods()]),
+    ...restarts,
   };
 
   for (const [name, step] of random.shuffled(Object.entries(steps))) {
-    it(`${name}, and no call fails`, { timeout: STEP_MS }, async () => {
+    it(`${name}, and no routed call fails`, { timeout: STEP_MS }, async () => {
       const working = step().then(async () => {
         await retry(async () => converge({ pods: [await podOf("v2")] }), 1000);
         await endDeletedPods();
@@ -115,10 +120,10 @@ describe.runIf(isSmall)("routed calls through outages (own cluster only)", () =>
       );
       process.stdout.write(`${name}: ${JSON.stringify({ routed: ours, kubeProxy: theirs })}\n`);
       const failures = ({ v1, v2, ...others }) => others;
-      expect({ routed: failures(ours), kubeProxy: failures(theirs) }).toEqual({
-        routed: {},
-        kubeProxy: {},
-      });
+      expect(failures(ours)).toEqual({});
+      // kube-proxy calls every ready pod, also a closed one.
+      const { silent, ...answered } = theirs;
+      expect(failures(name in restarts ? answered : theirs)).toEqual({});
     });
   }
 });

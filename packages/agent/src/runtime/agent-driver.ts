@@ -284,14 +284,14 @@ export class AgentDriver {
         this.#deps.count(effect.name, effect.by ?? 1, effect.labels ?? {});
         break;
       case "apply":
-        void this.#hostMutex
-          .run(() => semaphore.run(() => applyPolicy(backend, store, effect)))
-          .then((outcome) => {
-            this.#reportBackendProblems();
-            const isInstalled = outcome.kind === "applied" || outcome.kind === "unstored";
-            if (isInstalled) this.#deps.onPolicy?.(effect.record);
-            this.#step({ kind: "applied", outcome });
-          });
+        // The session must know the outcome before the mutex passes to a waiting drift check.
+        void this.#hostMutex.run(async () => {
+          const outcome = await semaphore.run(() => applyPolicy(backend, store, effect));
+          this.#reportBackendProblems();
+          const isInstalled = outcome.kind === "applied" || outcome.kind === "unstored";
+          if (isInstalled) this.#deps.onPolicy?.(effect.record);
+          this.#step({ kind: "applied", outcome });
+        });
         break;
       case "save-rollback":
         this.#writeToStore("cannot save the rollback for an unconfirmed policy to disk", () =>
@@ -340,7 +340,12 @@ export class AgentDriver {
   #checkDrift(policy: PolicyRecord["policy"]): Promise<void> {
     return this.#runOnBackend(
       async () => {
-        if (this.#stopped || this.#session.inForce?.policy !== policy) return;
+        if (this.#stopped) return;
+        if (this.#session.inForce?.policy !== policy) {
+          // An update came first. It may have left the drift, so the session asks for a new check.
+          this.#step({ kind: "timer", id: TIMERS.drift });
+          return;
+        }
         const { repaired, detail } = await this.#deps.backend.repairDrift(policy);
         this.#reportBackendProblems();
         this.#step({ kind: "drift", repaired, detail });

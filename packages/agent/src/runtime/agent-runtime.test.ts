@@ -205,3 +205,40 @@ it("an agent checks for drift at the configured interval", async () => {
   timers[0].call();
   expect(timers.map(({ delayMs }) => delayMs)).toEqual([500, 500]);
 });
+
+it("a drift check that waited behind an update checks the new policy, and keeps it", async () => {
+  const open = canonical(create(WorkloadPolicySchema, { mode: EnforcementMode.VISIBILITY }));
+  const store = new MemoryStore();
+  await store.save({ ...RECORD, digest: bodyDigest(open), policy: open });
+  const [check, install] = [Promise.withResolvers(), Promise.withResolvers()];
+  const backend = new MemoryBackend();
+  let reportChange = () => {};
+  backend.watch = (changed) => {
+    reportChange = changed;
+    return () => {};
+  };
+  const agent = await runtime.add({ workload: "web-1", store, backend });
+  runtime.open([wire]);
+  const checked = [];
+  backend.repairDrift = async (policy) => {
+    checked.push(policy.mode);
+    await check.promise;
+    return MemoryBackend.prototype.repairDrift.call(backend, policy);
+  };
+  backend.install = async (policy) => {
+    await install.promise;
+    return MemoryBackend.prototype.install.call(backend, policy);
+  };
+
+  reportChange();
+  reportChange();
+  pushPolicy();
+  for (const { resolve } of [check, install]) {
+    resolve();
+    await new Promise(setImmediate);
+  }
+  expect(backend.policy.mode).toBe(EnforcementMode.ENFORCED);
+  expect(checked).toEqual([EnforcementMode.VISIBILITY, EnforcementMode.ENFORCED]);
+  expect(agent.status).toMatchObject({ version: 3n, installed: true, driftCount: 0 });
+  await runtime.stop();
+});

@@ -32,8 +32,9 @@ export class FileReporter implements Reporter {
 
   /** Vitest prints errors only at its end, which a long suite that is interrupted never reaches. */
   onTestCaseResult(test: TestCase): void {
-    for (const { stack, message, diff = "" } of test.result().errors ?? []) {
-      const text = `${stack ?? message}\n${diff}`.slice(0, ERROR_CHARACTERS);
+    for (const { stack, message, diff = "", cause } of test.result().errors ?? []) {
+      const reason = cause?.message === undefined ? "" : `caused by: ${cause.message}\n`;
+      const text = `${stack ?? message}\n${reason}${diff}`.slice(0, ERROR_CHARACTERS);
       this.#vitest?.logger.log(
         `error in ${test.module.relativeModuleId} > ${test.fullName}\n${text}`,
       );

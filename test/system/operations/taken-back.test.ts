@@ -58,12 +58,13 @@ describe("a declared repo whose unconfirmed apply was reverted", () => {
     const policy = join(repo, "gateways/shop/resources/policy");
     const apply = ["apply", "--repo", repo, "--allow-destructive"];
     await rm(join(policy, "ruleset/reporting"), { recursive: true });
-    const { commit } = JSON.parse(await plane.must([...apply, "--confirm-within", "8s", "--json"]));
+    const { commit } = JSON.parse(await plane.must([...apply, "--confirm-within", "9m", "--json"]));
     await writeFile(
       join(policy, "service/redis/service.yaml"),
       'kind: Service\nname: redis\nentries: [{ protocol: tcp, ports: ["6380"] }]\n',
     );
     await plane.must(apply);
+    await plane.must(["confirm", "--reject"]);
     await untilTakenBack(Number(commit.sequence));
     const plan = await plane.must(["plan", "--repo", repo]);
     expect(plan).toContain("0 added, 0 changed, 1 removed");

@@ -4,6 +4,9 @@ import { Layer } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { Rig, serviceFile } from "../testing/rig.ts";
 
+/** No test takes this long, so a deadline passes only when the rig skips ahead. */
+const WITHIN_MS = 600_000;
+
 const inventory = (name: string, mode: string) => ({
   path: `policy/inventory/${name}/inventory.yaml`,
   text: `kind: Inventory\nname: ${name}\nworkload: ${name}\nmode: ${mode}\n`,
@@ -45,7 +48,6 @@ describe("a commit that awaits confirmation", () => {
 
   it("is reverted exactly once by two keepers, keeping what later commits wrote", async () => {
     await rig.says(await rig.keeper(), "");
-    await rig.says(await rig.keeper(), "");
     await rig.commit([serviceFile("web", 443), serviceFile("old", 80)]);
     const before = await digests();
     const risky = [
@@ -53,13 +55,15 @@ describe("a commit that awaits confirmation", () => {
       serviceFile("new", 81),
       { path: serviceFile("old", 0).path },
     ];
-    const waits = await rig.commit(risky, { confirmWithinMs: 2_000 });
+    const waits = await rig.commit(risky, { confirmWithinMs: WITHIN_MS });
     expect(waits.result.case === "accepted" && waits.result.value.confirmByUnixMs > 0n).toBe(true);
     expect((await rig.tree()).waiting?.commit?.author).toBe("test");
     await rig.commit([serviceFile("new", 82), serviceFile("api", 83)]);
+    // The rest of the time lets both keepers start, so that they race at the deadline.
+    await rig.skipAhead(WITHIN_MS - 2_000, 2);
     const [back] = await untilTakenBack();
     expect(back?.message).toBe(
-      "take back commit 2 by test: nobody confirmed it within 2 s; left as later commits wrote them: core/policy/service/new/service.yaml",
+      "take back commit 2 by test: nobody confirmed it within 10 min; left as later commits wrote them: core/policy/service/new/service.yaml",
     );
     expect(await files()).toEqual(["1/api", "1/new", "1/old", "1/web"]);
     const { web, old } = await digests();
@@ -73,8 +77,8 @@ describe("a commit that awaits confirmation", () => {
   it("stays once confirmed, and blocks a second unconfirmed commit until then", async () => {
     await rig.says(await rig.keeper(), "");
     await rig.commit([serviceFile("web", 443)]);
-    await rig.commit([serviceFile("web", 8443)], { confirmWithinMs: 600_000 });
-    const second = await rig.commit([serviceFile("api", 80)], { confirmWithinMs: 600_000 });
+    await rig.commit([serviceFile("web", 8443)], { confirmWithinMs: WITHIN_MS });
+    const second = await rig.commit([serviceFile("api", 80)], { confirmWithinMs: WITHIN_MS });
     expect(second.result).toMatchObject({ case: "error", value: { code: "refused" } });
     const confirms = (await rig.tree()).waiting?.commit?.inputs?.commitId ?? new Uint8Array(0);
     expect((await rig.commit([], { confirms })).result.case).toBe("accepted");
@@ -93,7 +97,7 @@ describe("a commit that awaits confirmation", () => {
     async (_, change, weakens, wanted) => {
       await rig.says(await rig.keeper(), "");
       await rig.commit([inventory("web", "simulation")]);
-      await rig.commit(change, { confirmWithinMs: 600_000, weakens });
+      await rig.commit(change, { confirmWithinMs: WITHIN_MS, weakens });
       const confirms = (await rig.tree()).waiting?.commit?.inputs?.commitId ?? new Uint8Array(0);
       const keys = keysIn(await createTestPerson(nats.url, "ann", "author"));
       const author = await Rig.connect(nats, { url: nats.url, keys });
@@ -103,19 +107,17 @@ describe("a commit that awaits confirmation", () => {
     },
   );
 
-  it("is reverted by a keeper that starts after the deadline", async () => {
-    const keeper = await rig.keeper();
-    await rig.says(keeper, "");
-    await rig.commit([serviceFile("web", 443)], { confirmWithinMs: 1_500 });
-    await rig.end(keeper);
-    const until = Date.now() + 1_600;
-    await eventually(
-      "its time is over",
-      () => Date.now(),
-      (now) => now > until,
-      5_000,
-    );
+  it("is reverted by the keeper that accepted it", async () => {
     await rig.says(await rig.keeper(), "");
+    await rig.commit([serviceFile("web", 443)], { confirmWithinMs: 1_500 });
+    await untilTakenBack();
+    expect(await files()).toEqual([]);
+  });
+
+  it("is reverted by a keeper that starts after the deadline", async () => {
+    await rig.says(await rig.keeper(), "");
+    await rig.commit([serviceFile("web", 443)], { confirmWithinMs: WITHIN_MS });
+    await rig.skipAhead(WITHIN_MS);
     await untilTakenBack();
     expect(await files()).toEqual([]);
   });
@@ -131,9 +133,10 @@ describe("a commit that awaits confirmation", () => {
     await rig.register({ id: "web" });
     await rig.register({ id: "db", ...mark(1n) });
     await rig.commit([inventory("web", "enforced"), inventory("db", "enforced")], {
-      confirmWithinMs: 2_000,
+      confirmWithinMs: WITHIN_MS,
     });
     await rig.register({ id: "web", ...mark(2n) });
+    await rig.skipAhead(WITHIN_MS);
     const [back] = await untilTakenBack();
     expect(back?.weakens).toBe(1);
   });
@@ -142,7 +145,7 @@ describe("a commit that awaits confirmation", () => {
     await rig.says(await rig.keeper(), "");
     await rig.commit([serviceFile("web", 443)]);
     await rig.register({ id: "web", enforced: true });
-    const options = { confirmWithinMs: 2_000, weakens: ["web"] };
+    const options = { confirmWithinMs: WITHIN_MS, weakens: ["web"] };
     const { result } = await rig.commit([inventory("web", "visibility")], options);
     expect(result).toMatchObject({ case: "error", value: { code: "refused" } });
     await rig.commit([{ ...inventory("web", "enforced"), layer: Layer.CORE }]);
@@ -156,7 +159,7 @@ describe("a commit that awaits confirmation", () => {
     await rig.commit([ruleset("edited", "old")]);
     const before = await digests();
     const added = [serviceFile("api", 80), serviceFile("spare", 82), ruleset("new", "api")];
-    await rig.commit([...added, ruleset("edited", "web")], { confirmWithinMs: 600_000 });
+    await rig.commit([...added, ruleset("edited", "web")], { confirmWithinMs: WITHIN_MS });
     const rejects = (await rig.headInputs()).commitId;
     const deleted = ["old", "unused"].map((name) => ({ path: serviceFile(name, 0).path }));
     expect((await rig.commit([ruleset("later", "api"), ...deleted])).result.case).toBe("accepted");
@@ -170,7 +173,7 @@ describe("a commit that awaits confirmation", () => {
 
   it("can be rejected only by a role that could confirm it", async () => {
     await rig.says(await rig.keeper(), "");
-    await rig.commit([inventory("web", "enforced")], { confirmWithinMs: 600_000 });
+    await rig.commit([inventory("web", "enforced")], { confirmWithinMs: WITHIN_MS });
     const request = { rejects: (await rig.headInputs()).commitId, environment: "prod" };
     const keys = keysIn(await createTestPerson(nats.url, "ann", "author"));
     const author = await Rig.connect(nats, { url: nats.url, keys });

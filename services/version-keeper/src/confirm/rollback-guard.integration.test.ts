@@ -87,14 +87,9 @@ describe("commits while a rollback is pending", () => {
     const ledger = (runId: string) =>
       writeLedger({ gateway: "g", mode: "prod", renderSha256: "0".repeat(64), runId, files: [] });
     expect(await commitLedger(operator, ledger("first"))).toBe("accepted");
-    await accept(author, [group], { confirmWithinMs: 1_500 });
-    // On a slow machine the rollback can come first, which causes a conflict.
-    await eventually(
-      "the invalid ledger is accepted",
-      () => commitLedger(author, Content.ofText("{")),
-      (result) => result === "accepted",
-      30_000,
-    );
+    await accept(author, [group], LONG);
+    expect(await commitLedger(author, Content.ofText("{"))).toBe("accepted");
+    await operator.skipAhead(LONG.confirmWithinMs);
     const isRolledBack = async () => (await operator.tree()).waiting === undefined;
     await eventually("the commit is rolled back", isRolledBack, Boolean, 30_000);
     expect((await operator.tree()).files.map(({ path }) => path)).not.toContain(group.path);
@@ -111,19 +106,14 @@ describe("commits while a rollback is pending", () => {
       (await operator.tree()).files.find(({ path }) => path === mode("").path)?.sha256;
     const enforced = await digest();
     const opens = ruleset("theirs", "addressGroup: vendor");
-    await accept(operator, [mode("visibility"), group, opens], { confirmWithinMs: 3_000 });
+    await accept(operator, [mode("visibility"), group, opens], LONG);
     const test = {
       path: "tests/connection-tests/vendor/connection-tests.yaml",
       text: "kind: ConnectionTests\nname: vendor\ntests:\n  - from: 192.0.2.0/24\n    to: role=db\n    allowed: [443/tcp]\n",
     };
     const files = [test, { ...group, text: `${group.text}# edited\n` }];
-    // On a slow machine the rollback can come first, which causes a conflict or fails the test.
-    await eventually(
-      "the author's commit is accepted",
-      async () => outcome(await author.commit(files, { override: "may follow the rollback" })),
-      (result) => result === "accepted",
-      30_000,
-    );
+    await accept(author, files);
+    await operator.skipAhead(LONG.confirmWithinMs);
     const isRolledBack = async () => (await operator.tree()).waiting === undefined;
     await eventually("the commit is rolled back", isRolledBack, Boolean, 30_000);
     expect(await digest()).toEqual(enforced);

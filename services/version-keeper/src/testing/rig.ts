@@ -92,6 +92,14 @@ export class Rig {
     return keeper;
   }
 
+  /** Replaces the keepers with `count` new ones, to which each record seems `ms` older. */
+  async skipAhead(ms: number, count = 1): Promise<void> {
+    await Promise.all([...this.#keepers].map((keeper) => this.end(keeper)));
+    await Promise.all(
+      Array.from({ length: count }, async () => this.says(await this.keeper({}, ms), "")),
+    );
+  }
+
   /** Restarts the NATS server and waits for the rig's own connection to recover. */
   async serverBack(): Promise<void> {
     await this.nats.restart();

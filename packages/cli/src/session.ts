@@ -5,7 +5,7 @@ import type { Command } from "commander";
 import { BusOperator, connectOperator } from "./connection/bus-operator.ts";
 import { type CommandTrace, startTrace, TracedOperator } from "./connection/command-trace.ts";
 import { CommitTimer } from "./connection/commit-timer.ts";
-import { checkEnvironment } from "./connection/environment.ts";
+import { requireEnvironment } from "./connection/environment.ts";
 import { InterruptibleOperator } from "./connection/interruptible-operator.ts";
 import { SampleNoticeOperator } from "./connection/sample-notice.ts";
 import { SnapshotOperator } from "./connection/snapshot-file.ts";
@@ -93,9 +93,9 @@ export async function withSession(
 export async function withSnapshot(session: Session, file: string | undefined): Promise<Session> {
   if (file === undefined) return session;
   const estate = await SnapshotOperator.open(file);
-  await checkEnvironment(estate, session.globals.environment);
+  const operator = await requireEnvironment(estate, session.globals.environment);
   session.out.note(`using snapshot ${file}, written ${timeText(estate.time.toISOString())}`);
-  return { ...session, operator: () => Promise.resolve(estate) };
+  return { ...session, operator: () => Promise.resolve(operator) };
 }
 
 async function connect(
@@ -105,13 +105,14 @@ async function connect(
   trace: CommandTrace | undefined,
 ): Promise<{ operator: Operator; bus: Bus | undefined }> {
   const operator = await (context.connect ?? connectOperator)(globals, out, context.interrupted);
+  let checked: Operator;
   try {
-    await checkEnvironment(operator, globals.environment);
+    checked = await requireEnvironment(operator, globals.environment);
   } catch (error) {
     await operator[Symbol.asyncDispose]();
     throw error;
   }
-  const traced = trace === undefined ? operator : new TracedOperator(operator, trace.traceparent);
+  const traced = trace === undefined ? checked : new TracedOperator(checked, trace.traceparent);
   const note = (text: string) => out.note(text);
   const noticed = new SampleNoticeOperator(traced, note);
   return {

@@ -1,5 +1,4 @@
 import {
-  awaitSlowServices,
   type Bus,
   type Inspection,
   inspectServers,
@@ -7,9 +6,9 @@ import {
   isDenied,
   type ServiceSurvey,
 } from "@ringwall/bus/client";
-import { latestServerReport, listServices, type Operator } from "@ringwall/client";
-import { SERVICE_NAMES } from "@ringwall/keys";
+import { latestServerReport } from "@ringwall/client";
 import type { ServerReport } from "@ringwall/wire";
+import { surveyServices } from "./connection/survey-services.ts";
 import type { Session } from "./session.ts";
 
 /** The services and the NATS servers, as `status` shows them. */
@@ -17,15 +16,6 @@ export interface Survey extends ServiceSurvey {
   readonly isClustered: boolean;
   /** Undefined for a single server, and for a cluster that could not be checked. */
   readonly servers: ServerReport | undefined;
-}
-
-/** Asks every service for its status, and gives a slow one more time. */
-export async function surveyServices(
-  operator: Operator,
-  bus: Bus | undefined,
-): Promise<ServiceSurvey> {
-  const services = await listServices(operator);
-  return bus ? awaitSlowServices(bus, services, SERVICE_NAMES) : { services, unresponsive: [] };
 }
 
 /** Checks the servers from this machine. Returns undefined if the role may not. */

@@ -78,7 +78,7 @@ async function serveShared(
   // Imported here, so that other commands do not load the OpenID Connect library.
   const { serveSharedConsole } = await import("@ringwall/console-server/shared");
   await using operator = await connectOperator(globals, out, interrupted);
-  await checkEnvironment(operator, globals.environment);
+  await checkEnvironment(operator, globals.environment, out);
   // Users run the copied commands with their own credentials, so the server's options stay here.
   const ringwall = `ringwall${formatPrefix(globals)}`;
   const about = { ringwall, command: "", version: cliVersion() };
@@ -104,7 +104,7 @@ async function servePersonal(
   const { out, globals, interrupted } = session;
   const pages = await readPages(await findBundle());
   await using operator = await connectOperator(globals, out, interrupted);
-  await checkEnvironment(operator, globals.environment);
+  await checkEnvironment(operator, globals.environment, out);
   // The container's paths and host names mean nothing where users run the copied commands.
   const options = inContainer ? formatPrefix(globals) : formatConnectionOptions(globals);
   const listen =

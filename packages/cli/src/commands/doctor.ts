@@ -7,6 +7,7 @@ import { connectOperator } from "../connection/bus-operator.ts";
 import { parseClusterUrl } from "../connection/cluster-url.ts";
 import { findContext } from "../connection/context.ts";
 import { withNatsUrl } from "../connection/open-tunnel.ts";
+import { surveyServices } from "../connection/survey-services.ts";
 import { busChecks } from "../doctor/bus-checks.ts";
 import { type Check, fail, type Verdict } from "../doctor/check.ts";
 import { controlPlaneChecks } from "../doctor/control-plane-checks.ts";
@@ -24,7 +25,7 @@ import { EXIT_CODES, ExitStatus } from "../errors.ts";
 import { foldLine } from "../output/fold-line.ts";
 import type { Out } from "../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../session.ts";
-import { inspectIfAllowed, surveyServices } from "../survey.ts";
+import { inspectIfAllowed } from "../survey.ts";
 import { cliVersion } from "./version.ts";
 
 /** `ringwall doctor`. */

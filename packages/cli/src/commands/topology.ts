@@ -41,7 +41,7 @@ async function run(session: Session, options: TopologyOptions, apply: boolean): 
     throw new OperatorError("usage", `--replicas must be 1, 3 or 5, not ${options.replicas}`);
   }
   await using operator = await connectOperator(session.globals, session.out, session.interrupted);
-  await checkEnvironment(operator, session.globals.environment);
+  await checkEnvironment(operator, session.globals.environment, session.out);
   if (apply) await stopIfInterrupted(session.interrupted);
   const work = apply ? applyTopology : diffTopology;
   const changes = await work(operator.bus, options).catch((error: unknown) => {

@@ -37,6 +37,7 @@ export const SILENCE_MS = 300;
 /** Long enough for an agent to start under emulation. */
 const DEADLINE_MS = 480_000;
 const INTERNET = ["198.18.0.0/15", "2001:db8::/32"] as const;
+const INTERNET_IPV4_SIZE = 2 ** 17;
 const SERVERS = [
   ["far", [...RESOLVERS.remote, ...RESOLVERS.masqueraded, ...UNTRUSTED]],
   ["bridged2", RESOLVERS.pod],
@@ -67,18 +68,21 @@ const TO_ECHO = `table inet internet {
   }
 }`;
 
-let serial = 0;
+/** All test files of one worker share these counts. */
+const used = { 4: 0, 6: 0, names: 0 };
 
-/** Returns an address on the internet that no test has used. */
+/** Returns an address on the internet that no test has used. Throws if there is none left. */
 export function newAddress(family: Family = 4): string {
-  const n = ++serial;
+  const n = ++used[family];
   if (family === 6) return `2001:db8::${1 + (n >> 12)}:${(n & 0xfff).toString(16)}`;
+  // An address without a route would look as if the policy had closed it.
+  if (n >= INTERNET_IPV4_SIZE) throw new Error(`all addresses of ${INTERNET[0]} are used`);
   return `198.${18 + (n >> 16)}.${(n >> 8) & 0xff}.${n & 0xff}`;
 }
 
 /** Returns a name that no test has used. The lab's rule allows the default domain. */
 export function newName(domain = "allowed.test"): string {
-  return `n${++serial}.${domain}`;
+  return `n${++used.names}.${domain}`;
 }
 
 export class NameNetwork {

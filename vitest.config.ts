@@ -2,11 +2,12 @@ import { globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig, type TestProjectConfiguration } from "vitest/config";
+import { PACKAGE_FOLDERS } from "./scripts/workspace.ts";
 import { projectOptions, runOptions } from "./test/support/suite-config.ts";
 import { slowestFirst } from "./test/support/vitest/slowest-first.ts";
 
 const QUICK = [
-  "{packages,services}/*/src/**/*.test.ts",
+  `${PACKAGE_FOLDERS}/src/**/*.test.ts`,
   "test/{project,vectors}/**/*.test.ts",
   "test/system/e2e/shop.test.ts",
 ];

@@ -4,6 +4,7 @@ import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import manifest from "../package.json" with { type: "json" };
 import { NATS_SERVER_VERSION } from "../packages/installation/src/tools/nats-server.mjs";
+import { PACKAGE_FOLDERS } from "./workspace.ts";
 
 const ROOT: string = dirname(import.meta.dirname);
 
@@ -12,7 +13,7 @@ export const VERSION: string = manifest.version;
 
 /** A glob, a pattern that matches the version in those files, and the version that belongs there. */
 const COPIES: readonly (readonly [files: string, pattern: RegExp, version: string])[] = [
-  ["{packages/*,services/*,test}/package.json", /(?<=^ {2}"version": ")[^"]+/m, VERSION],
+  [`{${PACKAGE_FOLDERS},test}/package.json`, /(?<=^ {2}"version": ")[^"]+/m, VERSION],
   ["deploy/helm/ringwall/Chart.yaml", /(?<=^version: |^appVersion: ")[^"\n]+/gm, VERSION],
   ["deploy/kubernetes/kustomization.yaml", /(?<=name: ringwall,.*newTag: ")[^"]+/, VERSION],
   ["deploy/kubernetes/kustomization.yaml", /(?<=name: nats,.*newTag: ")[^"]+/, NATS_SERVER_VERSION],

@@ -1,6 +1,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { PACKAGE_FOLDERS } from "../../scripts/workspace.ts";
 import { ROOT } from "../support/plane/paths.ts";
 import { MUTATIONS as RULE_MUTATIONS } from "./agreement/mutations.ts";
 import { MUTATIONS } from "./simulation/mutations/mutations.ts";
@@ -13,7 +14,7 @@ import {
 
 // The mutations run only in the full tier, so this is how a change learns that it outdated one.
 it("every patch of the sources finds its text exactly once", () => {
-  const sources = globSync("{packages,services}/*/src/**/*.ts", { cwd: ROOT });
+  const sources = globSync(`${PACKAGE_FOLDERS}/src/**/*.ts`, { cwd: ROOT });
   const settings = [partitionsPatch(4), READ_ONCE, SHORT_MARKERS, ...shortTombstones(4)];
   const all = [{ name: "settings", patches: settings }, ...MUTATIONS, ...RULE_MUTATIONS];
   const outdated = all.flatMap(({ name, patches }) =>

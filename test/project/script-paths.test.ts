@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
+import { PACKAGE_FOLDERS } from "../../scripts/workspace.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
 const SCRIPT_PATH =
@@ -24,7 +25,7 @@ it("every script that a test or a benchmark names by a relative path exists", ()
 
 // Turborepo ignores an input that matches nothing, and would then take a stale result from its cache.
 it("every input that a turbo.json names exists", () => {
-  const inputs = globSync(["turbo.json", "test/turbo.json", "{packages,services}/*/turbo.json"], {
+  const inputs = globSync(["turbo.json", "test/turbo.json", `${PACKAGE_FOLDERS}/turbo.json`], {
     cwd: ROOT,
   })
     .flatMap((file) => Object.values(JSON.parse(readFileSync(join(ROOT, file), "utf8")).tasks))

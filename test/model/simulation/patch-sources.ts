@@ -1,5 +1,6 @@
 import { globSync } from "node:fs";
 import { registerHooks } from "node:module";
+import { PACKAGE_FOLDERS } from "../../../scripts/workspace.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
 /** A text replacement applied to a module at load time. The file on disk is not changed. */
@@ -17,7 +18,7 @@ export interface SourcePatch {
  * silently disable a patch.
  */
 export function patchSources(patches: readonly SourcePatch[]): void {
-  const sources = globSync("{packages,services}/*/src/**/*.ts", { cwd: ROOT });
+  const sources = globSync(`${PACKAGE_FOLDERS}/src/**/*.ts`, { cwd: ROOT });
   for (const { file } of patches) {
     const { length } = sources.filter((source) => source.endsWith(file));
     if (length !== 1)

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import root from "../../../package.json" with { type: "json" };
 import cli from "../../../packages/cli/package.json" with { type: "json" };
+import { PACKAGE_FOLDERS } from "../../../scripts/workspace.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const OLDEST = cli.engines.node.replace(">=", "");
@@ -49,7 +50,7 @@ test("the type check of the shipped sources rejects APIs that the oldest Node la
 
 // TypeScript declares these globals together with `using`, so the type check can't reject them.
 test("shipped sources do not use the disposal classes that Node 20 lacks", () => {
-  const sources = globSync("{packages,services}/*/src/**/*.ts", { cwd: ROOT }).filter(
+  const sources = globSync(`${PACKAGE_FOLDERS}/src/**/*.ts`, { cwd: ROOT }).filter(
     (file) => !/\.test\.ts$|\/(testing|testkit|test-server)\//.test(file),
   );
   expect(sources).toContain("services/agent/src/main.ts");

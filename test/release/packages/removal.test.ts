@@ -3,6 +3,7 @@ import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { PACKAGE_FOLDERS } from "../../../scripts/workspace.ts";
 import { readPage } from "../../support/docs/pages.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
@@ -12,7 +13,7 @@ function tablesIn(text: string, prefix: string): string[] {
   return [...new Set(text.match(table))].sort();
 }
 
-const sources = globSync("{packages,services}/*/src/**/*.ts", {
+const sources = globSync(`${PACKAGE_FOLDERS}/src/**/*.ts`, {
   cwd: ROOT,
   exclude: ["**/*.test.ts"],
 });

@@ -1,10 +1,10 @@
 /** Loads the tables of a Kubernetes node with the backends of any checkout, as its agent would. */
 import { mkdir } from "node:fs/promises";
-import { join } from "node:path";
 import type * as Agent from "@ringwall/agent";
 import { inNetns } from "@ringwall/devenv";
 import type { Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
+import { packagePath } from "../../../scripts/workspace.ts";
 import { runIn } from "./packet-probes.ts";
 
 type GuestTable = Parameters<Agent.NftablesGuestBackend["install"]>[0];
@@ -35,7 +35,7 @@ export interface CheckoutNode extends Disposable {
 
 export async function openNode(options: NodeOptions): Promise<CheckoutNode> {
   const { root, netns, directory, policy, guests } = options;
-  const agent: typeof Agent = await import(join(root, "packages/agent/src/index.ts"));
+  const agent: typeof Agent = await import(packagePath(root, "agent/src/index.ts"));
   await mkdir(directory, { recursive: true });
   const shared = {
     directory,

@@ -4,7 +4,10 @@ import { type NftablesGuestBackend, TableEnforcer } from "@ringwall/agent";
 import { inNetns } from "@ringwall/devenv";
 import { EnforcementMode } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
-import { unpackRelease } from "../../release/compatibility/released-agent/unpack-release.ts";
+import {
+  loadReleased,
+  unpackRelease,
+} from "../../release/compatibility/released-agent/unpack-release.ts";
 import { runBootUnit } from "../../resilience/faults/boot-unit.ts";
 import { MAIN } from "../../support/cli/command.ts";
 import {
@@ -145,8 +148,9 @@ kernelSuite("guests from boot until the agent runs", () => {
   it("is replaced by an agent of release 0.3.2, after a downgrade", async () => {
     const release = await unpackRelease("e813421");
     onTestFinished(() => rm(release, { recursive: true, force: true }));
-    const { NftablesGuestBackend: Released } = await import(
-      join(release, "packages/agent/src/guests/table/nftables-guest-backend.ts")
+    const { NftablesGuestBackend: Released } = loadReleased(
+      release,
+      "agent/src/guests/table/nftables-guest-backend.ts",
     );
     await reboot();
     const nft = inNetns(lab.netns("node"), ["nft"]);

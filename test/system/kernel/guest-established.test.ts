@@ -1,5 +1,4 @@
 import { rm } from "node:fs/promises";
-import { join } from "node:path";
 import { inNetns } from "@ringwall/devenv";
 import { fullScript, type Table } from "@ringwall/nftables";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
@@ -7,7 +6,10 @@ import { compileTable } from "../../../packages/agent/src/guests/table/compile-t
 import { readLinks } from "../../../packages/agent/src/guests/table/host-links.ts";
 import { GUEST_FLOW_LAYOUT } from "../../../packages/flow-recorder/src/guests/guest-layout.ts";
 import { buildTable } from "../../../packages/flow-recorder/src/tables/recording-layout.ts";
-import { unpackRelease } from "../../release/compatibility/released-agent/unpack-release.ts";
+import {
+  loadReleased,
+  unpackRelease,
+} from "../../release/compatibility/released-agent/unpack-release.ts";
 import {
   ADDRESSES,
   GUESTS,
@@ -191,8 +193,9 @@ kernelSuite("established TCP connections of guests", () => {
   it("survive the upgrade from the table of release 0ebe184, and a stricter policy", async () => {
     const release = await unpackRelease("0ebe184");
     onTestFinished(() => rm(release, { recursive: true, force: true }));
-    const { NftablesGuestBackend } = await import(
-      join(release, "packages/agent/src/guests/table/nftables-guest-backend.ts")
+    const { NftablesGuestBackend } = loadReleased(
+      release,
+      "agent/src/guests/table/nftables-guest-backend.ts",
     );
     const nft = inNetns(lab.netns("node"), ["nft"]);
     const released = new NftablesGuestBackend({ directory: lab.directory, nft, readHostFile });

@@ -1,11 +1,10 @@
-import { createRequire } from "node:module";
-import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Bus } from "@ringwall/bus";
 import { partitionOf } from "@ringwall/streams";
 import { eventually } from "@ringwall/testkit";
 import { toHex, type VersionCheckpoint, VersionCheckpointSchema } from "@ringwall/wire";
+import { loadReleased } from "./unpack-release.ts";
 
 const SLOTS = ["a", "b"] as const;
 const DEADLINE_MS = 180_000;
@@ -68,7 +67,7 @@ export async function injectTombstones(
   partitions: readonly number[],
   count: number,
 ): Promise<void> {
-  const released = createRequire(import.meta.url)(join(root, "packages/streams/src/index.ts"));
+  const released = loadReleased(root, "streams/src/index.ts");
   const stream = bus.jsm.jetstream();
   const pods = new Map<number, number[]>(partitions.map((partition) => [partition, []]));
   for (let n = 0; n < count; n += 1) {

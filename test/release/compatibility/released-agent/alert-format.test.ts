@@ -1,14 +1,12 @@
 import { once } from "node:events";
 import { rm } from "node:fs/promises";
 import { createServer } from "node:http";
-import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, it } from "vitest";
 import { document } from "../../../support/chaos/estate.ts";
 import { ControlPlane, DELIVERY_SERVICES } from "../../../support/plane/control-plane.ts";
-import { unpackServices } from "./unpack-release.ts";
+import { loadReleased, unpackServices } from "./unpack-release.ts";
 
 const POLL = { timeout: 60_000, interval: 250 };
 
@@ -16,9 +14,7 @@ it("services of 0ebe184 wait at a sink's format, and leave its notifications que
   await using cleanup = new AsyncDisposableStack();
   const root = await unpackServices();
   cleanup.defer(() => rm(root, { recursive: true, force: true }));
-  await createRequire(import.meta.url)(
-    join(root, "packages/test-server/src/test-keys.ts"),
-  ).testKeys();
+  await loadReleased(root, "test-server/src/test-keys.ts").testKeys();
   const bodies: string[] = [];
   const receiver = createServer(async (request, response) => {
     bodies.push(await text(request).catch(String));

@@ -1,12 +1,12 @@
 import { execFile } from "node:child_process";
 import { rm, writeFile } from "node:fs/promises";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { MemoryBackend } from "@ringwall/agent/testing";
 import { api } from "@ringwall/bus";
 import { partitionOf } from "@ringwall/streams";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { packagePath } from "../../../../scripts/workspace.ts";
 import { cleanEnvironment } from "../../../support/cli/command.ts";
 import { ControlPlane, DELIVERY_SERVICES } from "../../../support/plane/control-plane.ts";
 import { rules } from "../../../support/plane/estate.ts";
@@ -17,7 +17,7 @@ import {
   deletedPod,
   injectTombstones,
 } from "./aged-checkpoints.ts";
-import { unpackRelease } from "./unpack-release.ts";
+import { loadReleased, unpackRelease } from "./unpack-release.ts";
 
 const POLL = { timeout: 120_000, interval: 250 };
 const INSTANCE = { old: 1, new: 2 };
@@ -82,14 +82,14 @@ async function switchTo(release: "old" | "new"): Promise<void> {
 
 async function runOldCli(args: readonly string[]): Promise<string> {
   const reach = ["--context", plane.nats.keysOf("admin"), "--nats-url", plane.nats.url];
-  const command = [join(root, "packages/cli/src/main.ts"), ...reach, "--json", ...args];
+  const command = [packagePath(root, "cli/src/main.ts"), ...reach, "--json", ...args];
   return (await promisify(execFile)(process.execPath, command, { env: cleanEnvironment() })).stdout;
 }
 
 beforeAll(async () => {
   root = await unpackRelease("e813421");
   cleanup.defer(() => rm(root, { recursive: true, force: true }));
-  const load = (file: string) => createRequire(import.meta.url)(join(root, "packages", file));
+  const load = (file: string) => loadReleased(root, file);
   // All servers and clients of this process now use the old release's keys and permissions.
   await load("test-server/src/test-keys.ts").testKeys();
   const args = ["--checkpoint-ms", "1000", "--checkpoint-look-ms", "500"];

@@ -1,8 +1,6 @@
 // The previous release knows no marks. Whichever gateway answers, a guest must not count as having a
 // policy that its host has not installed. Each test continues from the state that the one before it left.
 import { rm } from "node:fs/promises";
-import { createRequire } from "node:module";
-import { join } from "node:path";
 import { api } from "@ringwall/bus";
 import { readStatusPage } from "@ringwall/streams";
 import { AgentStateSchema } from "@ringwall/wire";
@@ -10,7 +8,7 @@ import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { ControlPlane, DELIVERY_SERVICES } from "../../../support/plane/control-plane.ts";
 import { rules } from "../../../support/plane/estate.ts";
 import { GuestHost } from "../../../support/plane/guest-host.ts";
-import { PREVIOUS_RELEASE, unpackRelease } from "./unpack-release.ts";
+import { loadReleased, PREVIOUS_RELEASE, unpackRelease } from "./unpack-release.ts";
 
 const POLL = { timeout: 120_000, interval: 250 };
 const CALL = { timeoutMs: 30_000 };
@@ -31,9 +29,7 @@ beforeAll(async () => {
   const root = await unpackRelease(PREVIOUS_RELEASE);
   cleanup.defer(() => rm(root, { recursive: true, force: true }));
   // All servers and clients of this process now use the old release's keys and permissions.
-  await createRequire(import.meta.url)(
-    join(root, "packages/test-server/src/test-keys.ts"),
-  ).testKeys();
+  await loadReleased(root, "test-server/src/test-keys.ts").testKeys();
   plane = cleanup.use(await ControlPlane.start({ root, separate: DELIVERY_SERVICES }));
   host = cleanup.use(new GuestHost("host-0", plane.nats.url, plane.directory));
   await host.start();

@@ -1,20 +1,18 @@
 import { rm } from "node:fs/promises";
-import { createRequire } from "node:module";
-import { join } from "node:path";
 import { bodyDigest } from "@ringwall/rendered";
 import { AgentState } from "@ringwall/wire";
 import { expect, it, onTestFinished } from "vitest";
 import { GuestScene } from "../../../../services/agent-gateway/src/testing/guest-scene.ts";
 import { body } from "../../../../services/agent-gateway/src/testing/records.ts";
 import { SceneAgent } from "../../../../services/agent-gateway/src/testing/scene-agent.ts";
-import { unpackRelease } from "./unpack-release.ts";
+import { loadReleased, unpackRelease } from "./unpack-release.ts";
 
 const GUESTS = ["pod-0", "pod-1"];
 
 it("the agent of 0ebe184, which knows no steps, gets its guests' new peers as heads", async () => {
   const root = await unpackRelease("0ebe184");
   onTestFinished(() => rm(root, { recursive: true, force: true }));
-  const released = createRequire(import.meta.url)(join(root, "packages/agent/src/index.ts"));
+  const released = loadReleased(root, "agent/src/index.ts");
   const scene = new GuestScene();
   for (const [at, id] of GUESTS.entries()) scene.admit(id, { addresses: `10.244.0.${at + 2}` });
   const release = { ...released, AgentRuntime: released.AgentHost };

@@ -1,6 +1,5 @@
 // Read without its interfaces, a rule would open its port to every network.
 import { mkdtemp, rm } from "node:fs/promises";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import { GuestFileStore } from "@ringwall/agent";
@@ -21,11 +20,11 @@ import {
 } from "../../../../packages/agent/src/store/policy-file.ts";
 import { GuestScene } from "../../../../services/agent-gateway/src/testing/guest-scene.ts";
 import { SceneAgent } from "../../../../services/agent-gateway/src/testing/scene-agent.ts";
-import { unpackRelease } from "./unpack-release.ts";
+import { loadReleased, unpackRelease } from "./unpack-release.ts";
 
 const root = await unpackRelease("526b281");
 afterAll(() => rm(root, { recursive: true, force: true }));
-const load = (path: string) => createRequire(import.meta.url)(join(root, "packages", path));
+const load = (path: string) => loadReleased(root, path);
 const release = { ...load("agent/src/index.ts"), ...load("agent/src/testing/index.ts") };
 const rendered = load("rendered/src/index.ts");
 

@@ -1,7 +1,5 @@
 // An agent that is downgraded must still read a policy whose routes reset connections.
 import { rm } from "node:fs/promises";
-import { createRequire } from "node:module";
-import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import { bodyDigest, bodyRules, canonical, schemaLevelOf } from "@ringwall/rendered";
 import {
@@ -18,13 +16,11 @@ import {
   encodePolicyFile,
 } from "../../../../packages/agent/src/store/policy-file.ts";
 import { enforced } from "../../../support/kernel/policies.ts";
-import { unpackRelease } from "./unpack-release.ts";
+import { loadReleased, unpackRelease } from "./unpack-release.ts";
 
 const root = await unpackRelease("526b281");
 afterAll(() => rm(root, { recursive: true, force: true }));
-const release = createRequire(import.meta.url)(
-  join(root, "packages/agent/src/store/policy-file.ts"),
-);
+const release = loadReleased(root, "agent/src/store/policy-file.ts");
 
 const DENY = create(OrderedRuleSchema, {
   match: { ruleId: "deny/tcp", protocol: Protocol.TCP, peerCidrs: ["10.9.0.0/16"] },

@@ -1,8 +1,6 @@
 // The gateway's level check is bypassed here: the released code gets the bytes directly.
 import { createHash } from "node:crypto";
 import { rm } from "node:fs/promises";
-import { createRequire } from "node:module";
-import { join } from "node:path";
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { renderPolicies } from "@ringwall/engine/testing";
 import type { RulesetSpec, WorkloadSpec } from "@ringwall/policy";
@@ -15,7 +13,7 @@ import {
   type WorkloadPolicy,
 } from "@ringwall/wire";
 import { afterAll, describe, expect, it } from "vitest";
-import { unpackRelease } from "./unpack-release.ts";
+import { loadReleased, unpackRelease } from "./unpack-release.ts";
 
 /** The parts of the release's own test bench, which steps its AgentSession, that are used here. */
 interface ReleasedBench {
@@ -28,7 +26,7 @@ interface ReleasedBench {
 
 const root = await unpackRelease();
 afterAll(() => rm(root, { recursive: true, force: true }));
-const load = (path: string) => createRequire(import.meta.url)(join(root, "packages", path));
+const load = (path: string) => loadReleased(root, path);
 const released: Pick<typeof current, "assemble" | "bodyDigest" | "unmarshal"> =
   load("rendered/src/index.ts");
 const benches: { opened(): ReleasedBench } = load("agent/src/session/testing/session-bench.ts");

@@ -1,20 +1,19 @@
 import { spawnSync } from "node:child_process";
 import { rm } from "node:fs/promises";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { EXIT_CODES } from "@ringwall/cli";
 import { expect, it, onTestFinished } from "vitest";
+import { packagePath } from "../../../../scripts/workspace.ts";
 import { cleanEnvironment } from "../../../support/cli/command.ts";
 import { documentPath, GitRepo, rulesetText } from "../../../support/cli/git-repo.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
-import { unpackRelease } from "./unpack-release.ts";
+import { loadReleased, unpackRelease } from "./unpack-release.ts";
 
 it("the rollbacks of 0.6.2 are drift, and its CLI and services keep working", async () => {
   const root = await unpackRelease("910b0aec");
   onTestFinished(() => rm(root, { recursive: true, force: true }));
   // The server and all clients of this process now use the old release's keys.
-  const testKeys = join(root, "packages/test-server/src/test-keys.ts");
-  await createRequire(import.meta.url)(testKeys).testKeys();
+  await loadReleased(root, "test-server/src/test-keys.ts").testKeys();
   await using plane = await ControlPlane.start({ root });
   const old = (...args: string[]) => {
     const env = {
@@ -22,7 +21,7 @@ it("the rollbacks of 0.6.2 are drift, and its CLI and services keep working", as
       RINGWALL_NATS_URL: plane.nats.url,
       RINGWALL_CONTEXT: plane.nats.keysOf("admin"),
     };
-    const program = [join(root, "packages/cli/src/main.ts"), ...args];
+    const program = [packagePath(root, "cli/src/main.ts"), ...args];
     const { status, stderr } = spawnSync(process.execPath, program, { env, encoding: "utf8" });
     expect(status, stderr).toBe(0);
   };

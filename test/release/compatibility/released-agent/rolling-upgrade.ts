@@ -1,9 +1,7 @@
 import { once } from "node:events";
 import { rm } from "node:fs/promises";
 import { createServer } from "node:http";
-import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { api } from "@ringwall/bus";
@@ -18,6 +16,7 @@ import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { rules } from "../../../support/plane/estate.ts";
 import { GuestHost } from "../../../support/plane/guest-host.ts";
 import { startFixtureCluster } from "../stored-state/fixture-cluster.ts";
+import { loadReleased } from "./unpack-release.ts";
 
 /** A release to upgrade from. */
 export interface OldRelease {
@@ -68,7 +67,7 @@ const podAddress = () => `10.4.0.${10 + (generation % CYCLE)}`;
 async function startOldRelease(old: OldRelease): Promise<void> {
   const root = await old.unpack();
   cleanup.defer(() => rm(root, { recursive: true, force: true }));
-  const load = (file: string) => createRequire(import.meta.url)(join(root, "packages", file));
+  const load = (file: string) => loadReleased(root, file);
   // All servers and clients of this process now use the old release's keys and permissions.
   const keys = await load("test-server/src/test-keys.ts").testKeys();
   const sink = await startAlertSink();

@@ -1,11 +1,10 @@
 import { rm, writeFile } from "node:fs/promises";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { EXIT_CODES } from "@ringwall/cli";
 import { expect, it, onTestFinished } from "vitest";
 import { runCli } from "../../../../packages/cli/src/testing/run-cli.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
-import { unpackRelease } from "./unpack-release.ts";
+import { loadReleased, unpackRelease } from "./unpack-release.ts";
 
 const RULESET = "kind: Ruleset\nname: a\nscope: team=search\nrules: []\n";
 
@@ -13,8 +12,7 @@ it("an author with a scope is told each step from 0.6.2, whose services refuse i
   const root = await unpackRelease("910b0aec");
   onTestFinished(() => rm(root, { recursive: true, force: true }));
   // The server and all clients of this process now use the old release's keys.
-  const testKeys = join(root, "packages/test-server/src/test-keys.ts");
-  const keys: string = await createRequire(import.meta.url)(testKeys).testKeys();
+  const keys: string = await loadReleased(root, "test-server/src/test-keys.ts").testKeys();
   await using plane = await ControlPlane.start({ root });
   const [folder, file] = [join(plane.directory, "search"), join(plane.directory, "a.yaml")];
   await writeFile(file, RULESET);

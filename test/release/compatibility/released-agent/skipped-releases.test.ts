@@ -1,6 +1,4 @@
 import { rm } from "node:fs/promises";
-import { createRequire } from "node:module";
-import { join } from "node:path";
 import { MemoryBackend } from "@ringwall/agent/testing";
 import { SERVICE_NAMES } from "@ringwall/keys";
 import { EnforcementMode } from "@ringwall/wire";
@@ -8,7 +6,7 @@ import { expect, it } from "vitest";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { rules } from "../../../support/plane/estate.ts";
 import { GuestHost } from "../../../support/plane/guest-host.ts";
-import { unpackRelease } from "./unpack-release.ts";
+import { loadReleased, unpackRelease } from "./unpack-release.ts";
 
 const DB_ADDRESS = "10.88.0.2";
 
@@ -21,7 +19,7 @@ it("an agent of 0.3.2 keeps enforcing while all services stop and skip to this r
   await using cleanup = new AsyncDisposableStack();
   const root = await unpackRelease("e813421");
   cleanup.defer(() => rm(root, { recursive: true, force: true }));
-  const load = (file: string) => createRequire(import.meta.url)(join(root, "packages", file));
+  const load = (file: string) => loadReleased(root, file);
   // All servers and clients of this process now use the old release's keys and permissions.
   await load("test-server/src/test-keys.ts").testKeys();
   const plane = cleanup.use(await ControlPlane.start({ root, separate: true }));

@@ -1,16 +1,14 @@
 import { rm } from "node:fs/promises";
-import { createRequire } from "node:module";
-import { join } from "node:path";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { commitId } from "@ringwall/streams";
 import { ConfigCommitSchema, ConfigRecordSchema, toHex } from "@ringwall/wire";
 import { expect, it, onTestFinished } from "vitest";
-import { unpackRelease } from "./unpack-release.ts";
+import { loadReleased, unpackRelease } from "./unpack-release.ts";
 
 it.each(["suspends", "keepsDeadline"])("0.3.2 reads past a commit that sets %s", async (field) => {
   const root = await unpackRelease("e813421");
   onTestFinished(() => rm(root, { recursive: true, force: true }));
-  const { ConfigLog } = createRequire(import.meta.url)(join(root, "packages/streams/src/index.ts"));
+  const { ConfigLog } = loadReleased(root, "streams/src/index.ts");
   const first = create(ConfigCommitSchema, { environment: "prod", confirmWithinMs: 60_000n });
   first.id = commitId(first);
   const fields = { parent: first.id, override: "tests fail", [field]: first.id };

@@ -1,10 +1,12 @@
 import { execFile } from "node:child_process";
-import { existsSync, globSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, symlink } from "node:fs/promises";
+import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { packageFolders, packagePath } from "../../../../scripts/workspace.ts";
 import { ROOT } from "../../../support/plane/paths.ts";
 
 /** The commit of the previous release, 0.6.2. Downgrades and mixed services are promised for it. */
@@ -22,6 +24,11 @@ export function unpackServices(): Promise<string> {
   return unpack(["0ebe184", "0ebe184-services"]);
 }
 
+/** Loads a module of an unpacked release. `path` starts with the name of its package. */
+export function loadReleased(root: string, path: string): ReturnType<NodeJS.Require> {
+  return createRequire(import.meta.url)(packagePath(root, path));
+}
+
 async function unpack(archives: readonly string[]): Promise<string> {
   const root = await mkdtemp(join(tmpdir(), "ringwall-released-"));
   for (const name of archives) {
@@ -29,7 +36,7 @@ async function unpack(archives: readonly string[]): Promise<string> {
     await promisify(execFile)("tar", ["-xzf", archive, "-C", root]);
   }
   const links = new Map<string, string>();
-  for (const folder of packageFolders(root)) {
+  for (const folder of packageFolders(root).map((each) => join(root, each))) {
     const manifest: { name: string; dependencies?: Record<string, string> } = JSON.parse(
       await readFile(join(folder, "package.json"), "utf8"),
     );
@@ -46,13 +53,9 @@ async function unpack(archives: readonly string[]): Promise<string> {
   return root;
 }
 
-function packageFolders(root: string): string[] {
-  return globSync("{packages,services}/*", { cwd: root }).map((folder) => join(root, folder));
-}
-
 function installed(dependency: string): string {
   const found = packageFolders(ROOT)
-    .map((folder) => join(folder, "node_modules", dependency))
+    .map((folder) => join(ROOT, folder, "node_modules", dependency))
     .find((folder) => existsSync(folder));
   if (found === undefined) throw new Error(`the release needs ${dependency}; install it`);
   return found;

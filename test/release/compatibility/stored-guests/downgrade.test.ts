@@ -1,12 +1,11 @@
 import { mkdtemp, readdir, rm } from "node:fs/promises";
-import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GuestFileStore } from "@ringwall/agent";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { body, stateWith } from "../../../../packages/agent/src/guests/testing/pushes.ts";
 import { restoreGuests } from "../../../../packages/agent/src/store/guest-store.ts";
-import { PREVIOUS_RELEASE, unpackRelease } from "../released-agent/unpack-release.ts";
+import { loadReleased, PREVIOUS_RELEASE, unpackRelease } from "../released-agent/unpack-release.ts";
 
 const WIDE = stateWith(1n, { a: body(80, ["10.0.0.0/8"]), b: body(443, ["10.0.0.0/8"]) });
 const NARROW = stateWith(2n, { a: body(80, ["10.0.0.1/32"]) }, WIDE);
@@ -18,8 +17,7 @@ describe("guests that release 0ebe184 stored and this release changed", () => {
 
   beforeAll(async () => {
     const root = await unpackRelease("0ebe184");
-    const file = join(root, "packages/agent/src/store/guest-file-store.ts");
-    ReleasedStore = createRequire(import.meta.url)(file).GuestFileStore;
+    ReleasedStore = loadReleased(root, "agent/src/store/guest-file-store.ts").GuestFileStore;
     return () => rm(root, { recursive: true, force: true });
   }, 120_000);
 
@@ -58,8 +56,7 @@ describe("guests that the previous release stored and this release changed", () 
 
   beforeAll(async () => {
     const root = await unpackRelease(PREVIOUS_RELEASE);
-    const file = join(root, "packages/agent/src/store/guest-file-store.ts");
-    ReleasedStore = createRequire(import.meta.url)(file).GuestFileStore;
+    ReleasedStore = loadReleased(root, "agent/src/store/guest-file-store.ts").GuestFileStore;
     return () => rm(root, { recursive: true, force: true });
   }, 120_000);
 

@@ -1,5 +1,4 @@
 import { mkdtemp, rm } from "node:fs/promises";
-import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FileStore, GuestFileStore } from "@ringwall/agent";
@@ -16,7 +15,7 @@ import { EnforcementMode, FlowVerdict, NodeRole } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { GuestJournalFile } from "../../../../packages/flow-recorder/src/guests/guest-journal-file.ts";
 import { GuestIndex } from "../../../../services/agent-gateway/src/logs/guest-index.ts";
-import { unpackRelease } from "../released-agent/unpack-release.ts";
+import { loadReleased, unpackRelease } from "../released-agent/unpack-release.ts";
 import { decodeRecord, readGolden, unpackFiles } from "./golden-file.ts";
 
 const HOST = "node-1";
@@ -61,8 +60,9 @@ describe("the state directory of an agent with guests", () => {
   it("gives a released agent the host's own policy, and keeps the guests", async () => {
     const root = await unpackRelease();
     onTestFinished(() => rm(root, { recursive: true, force: true }));
-    const released: { FileStore: typeof FileStore } = createRequire(import.meta.url)(
-      join(root, "packages/agent/src/store/file-store.ts"),
+    const released: { FileStore: typeof FileStore } = loadReleased(
+      root,
+      "agent/src/store/file-store.ts",
     );
     const loaded = await new released.FileStore(HOST, directory).load();
     expect(await new FileStore(HOST, directory).load()).toMatchObject(loaded);

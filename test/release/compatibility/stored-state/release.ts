@@ -5,6 +5,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { eventually, freePort } from "@ringwall/testkit";
+import { packagePath } from "../../../../scripts/workspace.ts";
 import { cleanEnvironment } from "../../../support/cli/command.ts";
 import { ROOT } from "../../../support/plane/paths.ts";
 import { program } from "../../../support/programs.ts";
@@ -36,7 +37,7 @@ export async function startRelease(
   fleet: string = FLEET,
 ): Promise<Release> {
   const port = await freePort();
-  const source = join(checkout, "packages", "cli", "src", "main.ts");
+  const source = packagePath(checkout, "cli/src/main.ts");
   const cli = [checkout === ROOT ? program("ringwall") : source, "--json"];
   const options = { cwd: checkout, env: { ...cleanEnvironment(), ...variables } };
   const args = ["dev", "--port", String(port), "--state-dir", stateDir, "--example", fleet];

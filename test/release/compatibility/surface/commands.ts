@@ -1,7 +1,7 @@
-import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { getCallSites } from "node:util";
 import type { buildProgram } from "../../../../packages/cli/src/program.ts";
+import { packagePath } from "../../../../scripts/workspace.ts";
 
 type Command = Awaited<ReturnType<typeof buildProgram>>;
 
@@ -15,7 +15,7 @@ export interface FoundCommand {
 /** Builds the CLI of a checkout and returns every command, the program itself first. */
 export async function findCommands(root: string): Promise<FoundCommand[]> {
   const cli: { buildProgram: typeof buildProgram } = await import(
-    join(root, "packages/cli/src/program.ts")
+    packagePath(root, "cli/src/program.ts")
   );
   const sink = { write: () => true };
   const context = {

@@ -38,7 +38,7 @@ export function jsonEntries(sources: Sources, commands: readonly FoundCommand[])
 
 /** Returns the fields of the error document, including the `data` that single errors add to it. */
 export function errorJsonEntries({ checker, files }: Sources): string[] {
-  const nodes = files(/^packages\/(?:cli|client|operator)\//).flatMap((file) => descendants(file));
+  const nodes = files(/\/(?:cli|client|operator)\/src\//).flatMap((file) => descendants(file));
   const documents = nodes
     .filter((node) => is.isFunctionDeclaration(node) && node.name?.text === "errorDocument")
     .flatMap((node) => descendants(node).filter(is.isReturnStatement))
@@ -98,7 +98,7 @@ function scan(checker: Checker, root: Node): Scanned {
   const uses = [...new Set(checker.getSymbolAtLocation(names))].flatMap((symbol) => {
     const isAlias = symbol !== undefined && (symbol.flags & SymbolFlags.Alias) !== 0;
     const handle = (isAlias ? checker.getAliasedSymbol(symbol) : symbol)?.valueDeclaration;
-    const node = handle?.path.includes("/packages/cli/src/") ? handle.resolve() : undefined;
+    const node = handle?.path.includes("/cli/src/") ? handle.resolve() : undefined;
     return node !== undefined && isTopLevel(node) ? [node] : [];
   });
   return { fields, uses };

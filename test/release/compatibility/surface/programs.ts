@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
+import { PACKAGE_FOLDERS, packagePath } from "../../../../scripts/workspace.ts";
 import type { Sources } from "./sources.ts";
 
 const run = promisify(execFile);
@@ -22,7 +23,7 @@ export async function serviceEntries(root: string): Promise<string[]> {
 
 /** Returns the variables that have no flag: those that the sources read directly. */
 export function variableEntries({ root, files }: Sources): string[] {
-  const scripts = globSync(join(root, "packages/*/src/**/*.mjs"));
+  const scripts = globSync(join(root, PACKAGE_FOLDERS, "src/**/*.mjs"));
   return [
     ...files(/^(?:packages|services)\//).map(({ text }) => text),
     ...scripts.map((path) => readFileSync(path, "utf8")),
@@ -34,7 +35,7 @@ export function variableEntries({ root, files }: Sources): string[] {
 /** Returns the exit codes of the CLI, and the `EXIT_…` constants of the services and the agent. */
 export async function exitCodeEntries({ root, files }: Sources): Promise<string[]> {
   const { EXIT_CODES }: typeof import("../../../../packages/cli/src/errors.ts") = await import(
-    join(root, "packages/cli/src/errors.ts")
+    packagePath(root, "cli/src/errors.ts")
   );
   const constants = (program: string, pattern: RegExp): string[] =>
     files(pattern)
@@ -42,7 +43,7 @@ export async function exitCodeEntries({ root, files }: Sources): Promise<string[
       .map((each) => `exit-code ${program} ${each.toLowerCase().replace(" = ", " ")}`);
   return [
     ...Object.entries(EXIT_CODES).map(([name, code]) => `exit-code ringwall ${name} ${code}`),
-    ...constants("services", /^packages\/bus\//),
+    ...constants("services", /\/bus\/src\//),
     ...constants("agent", /^services\/agent\//),
   ];
 }
@@ -50,7 +51,7 @@ export async function exitCodeEntries({ root, files }: Sources): Promise<string[
 /** Returns the metrics with their kinds and labels, and the variables that configure telemetry. */
 export async function telemetryEntries(root: string): Promise<string[]> {
   const { allMetrics, TELEMETRY_VARIABLES }: typeof import("@ringwall/telemetry") = await import(
-    join(root, "packages/telemetry/src/index.ts")
+    packagePath(root, "telemetry/src/index.ts")
   );
   return [
     ...TELEMETRY_VARIABLES.map(({ name }) => `variable ${name}`),
@@ -66,12 +67,12 @@ export async function telemetryEntries(root: string): Promise<string[]> {
 /** Returns the NATS subjects under the default prefix, with `*` for each variable token. */
 export async function subjectEntries({ root, files }: Sources): Promise<string[]> {
   // Older releases call the package `logs`.
-  const streams = existsSync(join(root, "packages/streams/src")) ? "streams" : "logs";
+  const streams = existsSync(join(root, "packages/logs/src")) ? "logs" : "streams";
   const { names }: typeof import("@ringwall/streams") = await import(
-    join(root, "packages", streams, "src/names.ts")
+    packagePath(root, `${streams}/src/names.ts`)
   );
   const { CALLS }: typeof import("@ringwall/wire") = await import(
-    join(root, "packages/wire/src/index.ts")
+    packagePath(root, "wire/src/index.ts")
   );
   const { api, internal, prefix: _, stream: __, ...others } = names();
   const calls = Object.entries(CALLS).flatMap(([name, { places }]) =>

@@ -50,37 +50,65 @@ importers:
         specifier: 5.1.2
         version: 5.1.2(@opentelemetry/api@1.10.0)(@types/node@20.19.43)(vite@8.4.0(@types/node@20.19.43)(esbuild@0.28.2)(yaml@2.9.1))
 
-  packages/actor:
+  packages/addresses: {}
+
+  packages/base/basics: {}
+
+  packages/base/files:
     dependencies:
       '@ringwall/basics':
         specifier: workspace:*
         version: link:../basics
 
-  packages/addresses: {}
+  packages/base/installation:
+    dependencies:
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
 
-  packages/agent:
+  packages/base/text-formats:
+    dependencies:
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../basics
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
+
+  packages/byte-order: {}
+
+  packages/endpointmeta:
+    dependencies:
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../addresses
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../wire
+
+  packages/host/agent:
     dependencies:
       '@bufbuild/protobuf':
         specifier: 2.17.0
         version: 2.17.0
       '@ringwall/actor':
         specifier: workspace:*
-        version: link:../actor
+        version: link:../../runtime/actor
       '@ringwall/addresses':
         specifier: workspace:*
-        version: link:../addresses
+        version: link:../../addresses
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
+        version: link:../../base/basics
       '@ringwall/domain-names':
         specifier: workspace:*
         version: link:../domain-names
       '@ringwall/endpointmeta':
         specifier: workspace:*
-        version: link:../endpointmeta
+        version: link:../../endpointmeta
       '@ringwall/files':
         specifier: workspace:*
-        version: link:../files
+        version: link:../../base/files
       '@ringwall/flow-recorder':
         specifier: workspace:*
         version: link:../flow-recorder
@@ -89,129 +117,297 @@ importers:
         version: link:../nftables
       '@ringwall/rendered':
         specifier: workspace:*
-        version: link:../rendered
+        version: link:../../rendered
       '@ringwall/routes':
         specifier: workspace:*
-        version: link:../routes
+        version: link:../../routes
       '@ringwall/streams':
         specifier: workspace:*
-        version: link:../streams
+        version: link:../../runtime/streams
       '@ringwall/text-formats':
         specifier: workspace:*
-        version: link:../text-formats
+        version: link:../../base/text-formats
       '@ringwall/wire':
         specifier: workspace:*
-        version: link:../wire
+        version: link:../../wire
 
-  packages/analysis:
+  packages/host/container-follower:
     dependencies:
       '@bufbuild/protobuf':
         specifier: 2.17.0
         version: 2.17.0
       '@ringwall/addresses':
         specifier: workspace:*
-        version: link:../addresses
+        version: link:../../addresses
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
+        version: link:../../base/basics
+      '@ringwall/endpointmeta':
+        specifier: workspace:*
+        version: link:../../endpointmeta
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+    devDependencies:
+      '@ringwall/testkit':
+        specifier: workspace:*
+        version: link:../../testing/testkit
+
+  packages/host/domain-names:
+    dependencies:
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/nftables':
+        specifier: workspace:*
+        version: link:../nftables
+      dns-packet:
+        specifier: 5.6.1
+        version: 5.6.1
+    devDependencies:
+      '@types/dns-packet':
+        specifier: 5.6.5
+        version: 5.6.5
+
+  packages/host/flow-recorder:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/actor':
+        specifier: workspace:*
+        version: link:../../runtime/actor
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/domain-names':
+        specifier: workspace:*
+        version: link:../domain-names
+      '@ringwall/files':
+        specifier: workspace:*
+        version: link:../../base/files
+      '@ringwall/nftables':
+        specifier: workspace:*
+        version: link:../nftables
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../../rendered
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+
+  packages/host/nftables:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../../rendered
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+
+  packages/labels:
+    dependencies:
+      '@noble/hashes':
+        specifier: 2.5.1
+        version: 2.5.1
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../byte-order
+
+  packages/model/analysis:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/byte-order':
+        specifier: workspace:*
+        version: link:../../byte-order
       '@ringwall/engine':
         specifier: workspace:*
         version: link:../engine
       '@ringwall/labels':
         specifier: workspace:*
-        version: link:../labels
+        version: link:../../labels
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../policy
       '@ringwall/rendered':
         specifier: workspace:*
-        version: link:../rendered
+        version: link:../../rendered
       '@ringwall/routes':
         specifier: workspace:*
-        version: link:../routes
+        version: link:../../routes
       '@ringwall/wire':
         specifier: workspace:*
-        version: link:../wire
+        version: link:../../wire
 
-  packages/backup:
+  packages/model/declared:
     dependencies:
-      '@nats-io/jetstream':
-        specifier: 3.4.0
-        version: 3.4.0
-      '@nats-io/nats-core':
-        specifier: 3.4.0
-        version: 3.4.0
-      '@ringwall/actor':
-        specifier: workspace:*
-        version: link:../actor
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
-      '@ringwall/bus':
+        version: link:../../base/basics
+      '@ringwall/byte-order':
         specifier: workspace:*
-        version: link:../bus
+        version: link:../../byte-order
       '@ringwall/files':
         specifier: workspace:*
-        version: link:../files
-      '@ringwall/streams':
+        version: link:../../base/files
+      '@ringwall/text-formats':
         specifier: workspace:*
-        version: link:../streams
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-    devDependencies:
-      '@ringwall/test-server':
-        specifier: workspace:*
-        version: link:../test-server
+        version: link:../../base/text-formats
+      diff:
+        specifier: 10.0.1
+        version: 10.0.1
+      jsonc-parser:
+        specifier: 3.3.1
+        version: 3.3.1
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
 
-  packages/basics: {}
-
-  packages/bus:
+  packages/model/engine:
     dependencies:
       '@bufbuild/protobuf':
         specifier: 2.17.0
         version: 2.17.0
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/byte-order':
+        specifier: workspace:*
+        version: link:../../byte-order
+      '@ringwall/endpointmeta':
+        specifier: workspace:*
+        version: link:../../endpointmeta
+      '@ringwall/labels':
+        specifier: workspace:*
+        version: link:../../labels
+      '@ringwall/policy':
+        specifier: workspace:*
+        version: link:../policy
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../../rendered
+      '@ringwall/routes':
+        specifier: workspace:*
+        version: link:../../routes
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+
+  packages/model/kubernetes:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/endpointmeta':
+        specifier: workspace:*
+        version: link:../../endpointmeta
+      '@ringwall/labels':
+        specifier: workspace:*
+        version: link:../../labels
+      '@ringwall/policy':
+        specifier: workspace:*
+        version: link:../policy
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+
+  packages/model/policy:
+    dependencies:
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/byte-order':
+        specifier: workspace:*
+        version: link:../../byte-order
+      '@ringwall/endpointmeta':
+        specifier: workspace:*
+        version: link:../../endpointmeta
+      '@ringwall/labels':
+        specifier: workspace:*
+        version: link:../../labels
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../../rendered
+      '@ringwall/routes':
+        specifier: workspace:*
+        version: link:../../routes
+      '@ringwall/text-formats':
+        specifier: workspace:*
+        version: link:../../base/text-formats
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
+
+  packages/operator/backup:
+    dependencies:
       '@nats-io/jetstream':
         specifier: 3.4.0
         version: 3.4.0
       '@nats-io/nats-core':
         specifier: 3.4.0
         version: 3.4.0
-      '@nats-io/transport-node':
-        specifier: 3.4.0
-        version: 3.4.0
       '@ringwall/actor':
         specifier: workspace:*
-        version: link:../actor
+        version: link:../../runtime/actor
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
-      '@ringwall/keys':
+        version: link:../../base/basics
+      '@ringwall/bus':
         specifier: workspace:*
-        version: link:../keys
+        version: link:../../runtime/bus
+      '@ringwall/files':
+        specifier: workspace:*
+        version: link:../../base/files
       '@ringwall/streams':
         specifier: workspace:*
-        version: link:../streams
-      '@ringwall/telemetry':
-        specifier: workspace:*
-        version: link:../telemetry
+        version: link:../../runtime/streams
       '@ringwall/wire':
         specifier: workspace:*
-        version: link:../wire
+        version: link:../../wire
     devDependencies:
-      '@nats-io/services':
-        specifier: 3.0.0-25
-        version: 3.0.0-25
       '@ringwall/test-server':
         specifier: workspace:*
-        version: link:../test-server
+        version: link:../../testing/test-server
 
-  packages/byte-order: {}
-
-  packages/cli:
+  packages/operator/cli:
     dependencies:
       '@bufbuild/protobuf':
         specifier: 2.17.0
@@ -221,22 +417,22 @@ importers:
         version: 2.0.1(bare-buffer@3.7.3)
       '@ringwall/addresses':
         specifier: workspace:*
-        version: link:../addresses
+        version: link:../../addresses
       '@ringwall/agent':
         specifier: workspace:*
-        version: link:../agent
+        version: link:../../host/agent
       '@ringwall/analysis':
         specifier: workspace:*
-        version: link:../analysis
+        version: link:../../model/analysis
       '@ringwall/backup':
         specifier: workspace:*
         version: link:../backup
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
+        version: link:../../base/basics
       '@ringwall/bus':
         specifier: workspace:*
-        version: link:../bus
+        version: link:../../runtime/bus
       '@ringwall/client':
         specifier: workspace:*
         version: link:../client
@@ -245,58 +441,58 @@ importers:
         version: link:../console-server
       '@ringwall/container-follower':
         specifier: workspace:*
-        version: link:../container-follower
+        version: link:../../host/container-follower
       '@ringwall/declared':
         specifier: workspace:*
-        version: link:../declared
+        version: link:../../model/declared
       '@ringwall/devenv':
         specifier: workspace:*
         version: link:../devenv
       '@ringwall/endpointmeta':
         specifier: workspace:*
-        version: link:../endpointmeta
+        version: link:../../endpointmeta
       '@ringwall/engine':
         specifier: workspace:*
-        version: link:../engine
+        version: link:../../model/engine
       '@ringwall/host-import':
         specifier: workspace:*
         version: link:../host-import
       '@ringwall/installation':
         specifier: workspace:*
-        version: link:../installation
+        version: link:../../base/installation
       '@ringwall/keys':
         specifier: workspace:*
-        version: link:../keys
+        version: link:../../runtime/keys
       '@ringwall/kubernetes':
         specifier: workspace:*
-        version: link:../kubernetes
+        version: link:../../model/kubernetes
       '@ringwall/labels':
         specifier: workspace:*
-        version: link:../labels
+        version: link:../../labels
       '@ringwall/policy':
         specifier: workspace:*
-        version: link:../policy
+        version: link:../../model/policy
       '@ringwall/rendered':
         specifier: workspace:*
-        version: link:../rendered
+        version: link:../../rendered
       '@ringwall/routes':
         specifier: workspace:*
-        version: link:../routes
+        version: link:../../routes
       '@ringwall/server-setup':
         specifier: workspace:*
         version: link:../server-setup
       '@ringwall/streams':
         specifier: workspace:*
-        version: link:../streams
+        version: link:../../runtime/streams
       '@ringwall/telemetry':
         specifier: workspace:*
-        version: link:../telemetry
+        version: link:../../runtime/telemetry
       '@ringwall/text-formats':
         specifier: workspace:*
-        version: link:../text-formats
+        version: link:../../base/text-formats
       '@ringwall/wire':
         specifier: workspace:*
-        version: link:../wire
+        version: link:../../wire
       commander:
         specifier: 14.0.3
         version: 14.0.3
@@ -309,7 +505,7 @@ importers:
         version: link:../console
       '@ringwall/test-server':
         specifier: workspace:*
-        version: link:../test-server
+        version: link:../../testing/test-server
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
@@ -317,67 +513,46 @@ importers:
         specifier: 8.23.3
         version: 8.23.3
 
-  packages/client:
+  packages/operator/client:
     dependencies:
       '@bufbuild/protobuf':
         specifier: 2.17.0
         version: 2.17.0
       '@ringwall/addresses':
         specifier: workspace:*
-        version: link:../addresses
+        version: link:../../addresses
       '@ringwall/analysis':
         specifier: workspace:*
-        version: link:../analysis
+        version: link:../../model/analysis
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
+        version: link:../../base/basics
       '@ringwall/engine':
         specifier: workspace:*
-        version: link:../engine
+        version: link:../../model/engine
       '@ringwall/labels':
         specifier: workspace:*
-        version: link:../labels
+        version: link:../../labels
       '@ringwall/policy':
         specifier: workspace:*
-        version: link:../policy
+        version: link:../../model/policy
       '@ringwall/rendered':
         specifier: workspace:*
-        version: link:../rendered
+        version: link:../../rendered
       '@ringwall/routes':
         specifier: workspace:*
-        version: link:../routes
+        version: link:../../routes
       '@ringwall/streams':
         specifier: workspace:*
-        version: link:../streams
+        version: link:../../runtime/streams
       '@ringwall/text-formats':
         specifier: workspace:*
-        version: link:../text-formats
+        version: link:../../base/text-formats
       '@ringwall/wire':
         specifier: workspace:*
-        version: link:../wire
+        version: link:../../wire
 
-  packages/config-tree:
-    dependencies:
-      '@ringwall/actor':
-        specifier: workspace:*
-        version: link:../actor
-      '@ringwall/bus':
-        specifier: workspace:*
-        version: link:../bus
-      '@ringwall/byte-order':
-        specifier: workspace:*
-        version: link:../byte-order
-      '@ringwall/policy':
-        specifier: workspace:*
-        version: link:../policy
-      '@ringwall/streams':
-        specifier: workspace:*
-        version: link:../streams
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-
-  packages/console:
+  packages/operator/console:
     dependencies:
       '@bufbuild/protobuf':
         specifier: 2.17.0
@@ -393,34 +568,34 @@ importers:
         version: 2.11.4(preact@11.3.0)
       '@ringwall/addresses':
         specifier: workspace:*
-        version: link:../addresses
+        version: link:../../addresses
       '@ringwall/analysis':
         specifier: workspace:*
-        version: link:../analysis
+        version: link:../../model/analysis
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
+        version: link:../../base/basics
       '@ringwall/client':
         specifier: workspace:*
         version: link:../client
       '@ringwall/declared':
         specifier: workspace:*
-        version: link:../declared
+        version: link:../../model/declared
       '@ringwall/labels':
         specifier: workspace:*
-        version: link:../labels
+        version: link:../../labels
       '@ringwall/policy':
         specifier: workspace:*
-        version: link:../policy
+        version: link:../../model/policy
       '@ringwall/rendered':
         specifier: workspace:*
-        version: link:../rendered
+        version: link:../../rendered
       '@ringwall/routes':
         specifier: workspace:*
-        version: link:../routes
+        version: link:../../routes
       '@ringwall/wire':
         specifier: workspace:*
-        version: link:../wire
+        version: link:../../wire
       '@tanstack/virtual-core':
         specifier: 3.22.1
         version: 3.22.1
@@ -428,32 +603,32 @@ importers:
         specifier: 11.3.0
         version: 11.3.0
 
-  packages/console-server:
+  packages/operator/console-server:
     dependencies:
       '@bufbuild/protobuf':
         specifier: 2.17.0
         version: 2.17.0
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
+        version: link:../../base/basics
       '@ringwall/bus':
         specifier: workspace:*
-        version: link:../bus
+        version: link:../../runtime/bus
       '@ringwall/client':
         specifier: workspace:*
         version: link:../client
       '@ringwall/installation':
         specifier: workspace:*
-        version: link:../installation
+        version: link:../../base/installation
       '@ringwall/keys':
         specifier: workspace:*
-        version: link:../keys
+        version: link:../../runtime/keys
       '@ringwall/text-formats':
         specifier: workspace:*
-        version: link:../text-formats
+        version: link:../../base/text-formats
       '@ringwall/wire':
         specifier: workspace:*
-        version: link:../wire
+        version: link:../../wire
       openid-client:
         specifier: 6.9.1
         version: 6.9.1
@@ -465,205 +640,62 @@ importers:
         specifier: 8.18.2
         version: 8.18.2
 
-  packages/container-follower:
-    dependencies:
-      '@bufbuild/protobuf':
-        specifier: 2.17.0
-        version: 2.17.0
-      '@ringwall/addresses':
-        specifier: workspace:*
-        version: link:../addresses
-      '@ringwall/basics':
-        specifier: workspace:*
-        version: link:../basics
-      '@ringwall/endpointmeta':
-        specifier: workspace:*
-        version: link:../endpointmeta
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-    devDependencies:
-      '@ringwall/testkit':
-        specifier: workspace:*
-        version: link:../testkit
-
-  packages/declared:
-    dependencies:
-      '@ringwall/basics':
-        specifier: workspace:*
-        version: link:../basics
-      '@ringwall/byte-order':
-        specifier: workspace:*
-        version: link:../byte-order
-      '@ringwall/files':
-        specifier: workspace:*
-        version: link:../files
-      '@ringwall/text-formats':
-        specifier: workspace:*
-        version: link:../text-formats
-      diff:
-        specifier: 10.0.1
-        version: 10.0.1
-      jsonc-parser:
-        specifier: 3.3.1
-        version: 3.3.1
-      yaml:
-        specifier: 2.9.1
-        version: 2.9.1
-
-  packages/devenv:
+  packages/operator/devenv:
     dependencies:
       '@ringwall/addresses':
         specifier: workspace:*
-        version: link:../addresses
+        version: link:../../addresses
       '@ringwall/analysis':
         specifier: workspace:*
-        version: link:../analysis
+        version: link:../../model/analysis
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
+        version: link:../../base/basics
       '@ringwall/endpointmeta':
         specifier: workspace:*
-        version: link:../endpointmeta
+        version: link:../../endpointmeta
       '@ringwall/files':
         specifier: workspace:*
-        version: link:../files
+        version: link:../../base/files
       '@ringwall/installation':
         specifier: workspace:*
-        version: link:../installation
+        version: link:../../base/installation
       '@ringwall/keys':
         specifier: workspace:*
-        version: link:../keys
+        version: link:../../runtime/keys
       '@ringwall/labels':
         specifier: workspace:*
-        version: link:../labels
+        version: link:../../labels
       '@ringwall/policy':
         specifier: workspace:*
-        version: link:../policy
+        version: link:../../model/policy
       '@ringwall/text-formats':
         specifier: workspace:*
-        version: link:../text-formats
+        version: link:../../base/text-formats
       '@ringwall/wire':
         specifier: workspace:*
-        version: link:../wire
+        version: link:../../wire
       yaml:
         specifier: 2.9.1
         version: 2.9.1
 
-  packages/domain-names:
+  packages/operator/host-import:
     dependencies:
-      '@ringwall/addresses':
-        specifier: workspace:*
-        version: link:../addresses
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
-      '@ringwall/nftables':
-        specifier: workspace:*
-        version: link:../nftables
-      dns-packet:
-        specifier: 5.6.1
-        version: 5.6.1
-    devDependencies:
-      '@types/dns-packet':
-        specifier: 5.6.5
-        version: 5.6.5
-
-  packages/endpointmeta:
-    dependencies:
-      '@ringwall/addresses':
-        specifier: workspace:*
-        version: link:../addresses
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-
-  packages/engine:
-    dependencies:
-      '@bufbuild/protobuf':
-        specifier: 2.17.0
-        version: 2.17.0
-      '@ringwall/addresses':
-        specifier: workspace:*
-        version: link:../addresses
-      '@ringwall/basics':
-        specifier: workspace:*
-        version: link:../basics
-      '@ringwall/byte-order':
-        specifier: workspace:*
-        version: link:../byte-order
+        version: link:../../base/basics
       '@ringwall/endpointmeta':
         specifier: workspace:*
-        version: link:../endpointmeta
+        version: link:../../endpointmeta
       '@ringwall/labels':
         specifier: workspace:*
-        version: link:../labels
-      '@ringwall/policy':
-        specifier: workspace:*
-        version: link:../policy
-      '@ringwall/rendered':
-        specifier: workspace:*
-        version: link:../rendered
-      '@ringwall/routes':
-        specifier: workspace:*
-        version: link:../routes
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-
-  packages/files:
-    dependencies:
-      '@ringwall/basics':
-        specifier: workspace:*
-        version: link:../basics
-
-  packages/flow-recorder:
-    dependencies:
-      '@bufbuild/protobuf':
-        specifier: 2.17.0
-        version: 2.17.0
-      '@ringwall/actor':
-        specifier: workspace:*
-        version: link:../actor
-      '@ringwall/addresses':
-        specifier: workspace:*
-        version: link:../addresses
-      '@ringwall/basics':
-        specifier: workspace:*
-        version: link:../basics
-      '@ringwall/domain-names':
-        specifier: workspace:*
-        version: link:../domain-names
-      '@ringwall/files':
-        specifier: workspace:*
-        version: link:../files
-      '@ringwall/nftables':
-        specifier: workspace:*
-        version: link:../nftables
-      '@ringwall/rendered':
-        specifier: workspace:*
-        version: link:../rendered
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-
-  packages/host-import:
-    dependencies:
-      '@ringwall/basics':
-        specifier: workspace:*
-        version: link:../basics
-      '@ringwall/endpointmeta':
-        specifier: workspace:*
-        version: link:../endpointmeta
-      '@ringwall/labels':
-        specifier: workspace:*
-        version: link:../labels
+        version: link:../../labels
       '@ringwall/text-formats':
         specifier: workspace:*
-        version: link:../text-formats
+        version: link:../../base/text-formats
       '@ringwall/wire':
         specifier: workspace:*
-        version: link:../wire
+        version: link:../../wire
       csv-parse:
         specifier: 7.0.3
         version: 7.0.3
@@ -671,110 +703,29 @@ importers:
         specifier: 2.9.1
         version: 2.9.1
 
-  packages/installation:
+  packages/operator/server-setup:
     dependencies:
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
-
-  packages/keys:
-    dependencies:
-      '@peculiar/asn1-schema':
-        specifier: 3.1.1
-        version: 3.1.1(asn1js@4.1.0)
-      '@peculiar/asn1-x509':
-        specifier: 3.1.1
-        version: 3.1.1(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
-      '@ringwall/basics':
+        version: link:../../base/basics
+      '@ringwall/console-server':
         specifier: workspace:*
-        version: link:../basics
-      '@ringwall/wire':
+        version: link:../console-server
+      '@ringwall/files':
         specifier: workspace:*
-        version: link:../wire
-
-  packages/kubernetes:
-    dependencies:
-      '@bufbuild/protobuf':
-        specifier: 2.17.0
-        version: 2.17.0
-      '@ringwall/addresses':
+        version: link:../../base/files
+      '@ringwall/installation':
         specifier: workspace:*
-        version: link:../addresses
-      '@ringwall/basics':
+        version: link:../../base/installation
+      '@ringwall/keys':
         specifier: workspace:*
-        version: link:../basics
-      '@ringwall/endpointmeta':
+        version: link:../../runtime/keys
+      '@ringwall/streams':
         specifier: workspace:*
-        version: link:../endpointmeta
-      '@ringwall/labels':
-        specifier: workspace:*
-        version: link:../labels
-      '@ringwall/policy':
-        specifier: workspace:*
-        version: link:../policy
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-
-  packages/labels:
-    dependencies:
-      '@noble/hashes':
-        specifier: 2.5.1
-        version: 2.5.1
-      '@ringwall/byte-order':
-        specifier: workspace:*
-        version: link:../byte-order
-
-  packages/nftables:
-    dependencies:
-      '@bufbuild/protobuf':
-        specifier: 2.17.0
-        version: 2.17.0
-      '@ringwall/addresses':
-        specifier: workspace:*
-        version: link:../addresses
-      '@ringwall/basics':
-        specifier: workspace:*
-        version: link:../basics
-      '@ringwall/rendered':
-        specifier: workspace:*
-        version: link:../rendered
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-
-  packages/policy:
-    dependencies:
-      '@ringwall/addresses':
-        specifier: workspace:*
-        version: link:../addresses
-      '@ringwall/basics':
-        specifier: workspace:*
-        version: link:../basics
-      '@ringwall/byte-order':
-        specifier: workspace:*
-        version: link:../byte-order
-      '@ringwall/endpointmeta':
-        specifier: workspace:*
-        version: link:../endpointmeta
-      '@ringwall/labels':
-        specifier: workspace:*
-        version: link:../labels
-      '@ringwall/rendered':
-        specifier: workspace:*
-        version: link:../rendered
-      '@ringwall/routes':
-        specifier: workspace:*
-        version: link:../routes
+        version: link:../../runtime/streams
       '@ringwall/text-formats':
         specifier: workspace:*
-        version: link:../text-formats
-      '@ringwall/wire':
-        specifier: workspace:*
-        version: link:../wire
-      yaml:
-        specifier: 2.9.1
-        version: 2.9.1
+        version: link:../../base/text-formats
 
   packages/rendered:
     dependencies:
@@ -803,31 +754,89 @@ importers:
         specifier: workspace:*
         version: link:../byte-order
 
-  packages/server-setup:
+  packages/runtime/actor:
     dependencies:
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
-      '@ringwall/console-server':
+        version: link:../../base/basics
+
+  packages/runtime/bus:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@nats-io/jetstream':
+        specifier: 3.4.0
+        version: 3.4.0
+      '@nats-io/nats-core':
+        specifier: 3.4.0
+        version: 3.4.0
+      '@nats-io/transport-node':
+        specifier: 3.4.0
+        version: 3.4.0
+      '@ringwall/actor':
         specifier: workspace:*
-        version: link:../console-server
-      '@ringwall/files':
+        version: link:../actor
+      '@ringwall/basics':
         specifier: workspace:*
-        version: link:../files
-      '@ringwall/installation':
-        specifier: workspace:*
-        version: link:../installation
+        version: link:../../base/basics
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../keys
       '@ringwall/streams':
         specifier: workspace:*
         version: link:../streams
-      '@ringwall/text-formats':
+      '@ringwall/telemetry':
         specifier: workspace:*
-        version: link:../text-formats
+        version: link:../telemetry
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+    devDependencies:
+      '@nats-io/services':
+        specifier: 3.0.0-25
+        version: 3.0.0-25
+      '@ringwall/test-server':
+        specifier: workspace:*
+        version: link:../../testing/test-server
 
-  packages/streams:
+  packages/runtime/config-tree:
+    dependencies:
+      '@ringwall/actor':
+        specifier: workspace:*
+        version: link:../actor
+      '@ringwall/bus':
+        specifier: workspace:*
+        version: link:../bus
+      '@ringwall/byte-order':
+        specifier: workspace:*
+        version: link:../../byte-order
+      '@ringwall/policy':
+        specifier: workspace:*
+        version: link:../../model/policy
+      '@ringwall/streams':
+        specifier: workspace:*
+        version: link:../streams
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+
+  packages/runtime/keys:
+    dependencies:
+      '@peculiar/asn1-schema':
+        specifier: 3.1.1
+        version: 3.1.1(asn1js@4.1.0)
+      '@peculiar/asn1-x509':
+        specifier: 3.1.1
+        version: 3.1.1(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+
+  packages/runtime/streams:
     dependencies:
       '@bufbuild/protobuf':
         specifier: 2.17.0
@@ -837,15 +846,15 @@ importers:
         version: link:../actor
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../basics
+        version: link:../../base/basics
       '@ringwall/byte-order':
         specifier: workspace:*
-        version: link:../byte-order
+        version: link:../../byte-order
       '@ringwall/wire':
         specifier: workspace:*
-        version: link:../wire
+        version: link:../../wire
 
-  packages/telemetry:
+  packages/runtime/telemetry:
     dependencies:
       '@opentelemetry/api':
         specifier: 1.10.0
@@ -881,56 +890,47 @@ importers:
         specifier: 10.4.0
         version: 10.4.0
 
-  packages/test-server:
+  packages/testing/test-server:
     dependencies:
       '@ringwall/keys':
         specifier: workspace:*
-        version: link:../keys
+        version: link:../../runtime/keys
 
-  packages/testkit:
+  packages/testing/testkit:
     dependencies:
       '@bufbuild/protobuf':
         specifier: 2.17.0
         version: 2.17.0
       '@ringwall/actor':
         specifier: workspace:*
-        version: link:../actor
+        version: link:../../runtime/actor
       '@ringwall/bus':
         specifier: workspace:*
-        version: link:../bus
+        version: link:../../runtime/bus
       '@ringwall/engine':
         specifier: workspace:*
-        version: link:../engine
+        version: link:../../model/engine
       '@ringwall/keys':
         specifier: workspace:*
-        version: link:../keys
+        version: link:../../runtime/keys
       '@ringwall/labels':
         specifier: workspace:*
-        version: link:../labels
+        version: link:../../labels
       '@ringwall/policy':
         specifier: workspace:*
-        version: link:../policy
+        version: link:../../model/policy
       '@ringwall/rendered':
         specifier: workspace:*
-        version: link:../rendered
+        version: link:../../rendered
       '@ringwall/streams':
         specifier: workspace:*
-        version: link:../streams
+        version: link:../../runtime/streams
       '@ringwall/test-server':
         specifier: workspace:*
         version: link:../test-server
       '@ringwall/wire':
         specifier: workspace:*
-        version: link:../wire
-
-  packages/text-formats:
-    dependencies:
-      '@ringwall/basics':
-        specifier: workspace:*
-        version: link:../basics
-      yaml:
-        specifier: 2.9.1
-        version: 2.9.1
+        version: link:../../wire
 
   packages/wire:
     dependencies:
@@ -945,37 +945,37 @@ importers:
         version: 2.17.0
       '@ringwall/actor':
         specifier: workspace:*
-        version: link:../../packages/actor
+        version: link:../../packages/runtime/actor
       '@ringwall/agent':
         specifier: workspace:*
-        version: link:../../packages/agent
+        version: link:../../packages/host/agent
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../../packages/basics
+        version: link:../../packages/base/basics
       '@ringwall/bus':
         specifier: workspace:*
-        version: link:../../packages/bus
+        version: link:../../packages/runtime/bus
       '@ringwall/domain-names':
         specifier: workspace:*
-        version: link:../../packages/domain-names
+        version: link:../../packages/host/domain-names
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../../packages/endpointmeta
       '@ringwall/keys':
         specifier: workspace:*
-        version: link:../../packages/keys
+        version: link:../../packages/runtime/keys
       '@ringwall/kubernetes':
         specifier: workspace:*
-        version: link:../../packages/kubernetes
+        version: link:../../packages/model/kubernetes
       '@ringwall/streams':
         specifier: workspace:*
-        version: link:../../packages/streams
+        version: link:../../packages/runtime/streams
       '@ringwall/telemetry':
         specifier: workspace:*
-        version: link:../../packages/telemetry
+        version: link:../../packages/runtime/telemetry
       '@ringwall/text-formats':
         specifier: workspace:*
-        version: link:../../packages/text-formats
+        version: link:../../packages/base/text-formats
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../packages/wire
@@ -985,7 +985,7 @@ importers:
         version: link:../../packages/rendered
       '@ringwall/testkit':
         specifier: workspace:*
-        version: link:../../packages/testkit
+        version: link:../../packages/testing/testkit
 
   services/agent-gateway:
     dependencies:
@@ -994,13 +994,13 @@ importers:
         version: 2.17.0
       '@ringwall/actor':
         specifier: workspace:*
-        version: link:../../packages/actor
+        version: link:../../packages/runtime/actor
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../../packages/basics
+        version: link:../../packages/base/basics
       '@ringwall/bus':
         specifier: workspace:*
-        version: link:../../packages/bus
+        version: link:../../packages/runtime/bus
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../../packages/byte-order
@@ -1009,7 +1009,7 @@ importers:
         version: link:../../packages/rendered
       '@ringwall/streams':
         specifier: workspace:*
-        version: link:../../packages/streams
+        version: link:../../packages/runtime/streams
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../packages/wire
@@ -1019,10 +1019,10 @@ importers:
         version: 3.4.0
       '@ringwall/agent':
         specifier: workspace:*
-        version: link:../../packages/agent
+        version: link:../../packages/host/agent
       '@ringwall/testkit':
         specifier: workspace:*
-        version: link:../../packages/testkit
+        version: link:../../packages/testing/testkit
 
   services/control-plane:
     dependencies:
@@ -1031,13 +1031,13 @@ importers:
         version: link:../agent-gateway
       '@ringwall/bus':
         specifier: workspace:*
-        version: link:../../packages/bus
+        version: link:../../packages/runtime/bus
       '@ringwall/flow-keeper':
         specifier: workspace:*
         version: link:../flow-keeper
       '@ringwall/keys':
         specifier: workspace:*
-        version: link:../../packages/keys
+        version: link:../../packages/runtime/keys
       '@ringwall/registrar':
         specifier: workspace:*
         version: link:../registrar
@@ -1050,7 +1050,7 @@ importers:
     devDependencies:
       '@ringwall/testkit':
         specifier: workspace:*
-        version: link:../../packages/testkit
+        version: link:../../packages/testing/testkit
 
   services/flow-keeper:
     dependencies:
@@ -1059,41 +1059,41 @@ importers:
         version: 2.17.0
       '@ringwall/actor':
         specifier: workspace:*
-        version: link:../../packages/actor
+        version: link:../../packages/runtime/actor
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../../packages/addresses
       '@ringwall/analysis':
         specifier: workspace:*
-        version: link:../../packages/analysis
+        version: link:../../packages/model/analysis
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../../packages/basics
+        version: link:../../packages/base/basics
       '@ringwall/bus':
         specifier: workspace:*
-        version: link:../../packages/bus
+        version: link:../../packages/runtime/bus
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../../packages/byte-order
       '@ringwall/config-tree':
         specifier: workspace:*
-        version: link:../../packages/config-tree
+        version: link:../../packages/runtime/config-tree
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../../packages/labels
       '@ringwall/policy':
         specifier: workspace:*
-        version: link:../../packages/policy
+        version: link:../../packages/model/policy
       '@ringwall/streams':
         specifier: workspace:*
-        version: link:../../packages/streams
+        version: link:../../packages/runtime/streams
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../packages/wire
     devDependencies:
       '@ringwall/testkit':
         specifier: workspace:*
-        version: link:../../packages/testkit
+        version: link:../../packages/testing/testkit
 
   services/registrar:
     dependencies:
@@ -1105,41 +1105,41 @@ importers:
         version: 2.0.1(bare-buffer@3.7.3)
       '@ringwall/actor':
         specifier: workspace:*
-        version: link:../../packages/actor
+        version: link:../../packages/runtime/actor
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../../packages/addresses
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../../packages/basics
+        version: link:../../packages/base/basics
       '@ringwall/bus':
         specifier: workspace:*
-        version: link:../../packages/bus
+        version: link:../../packages/runtime/bus
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../../packages/endpointmeta
       '@ringwall/keys':
         specifier: workspace:*
-        version: link:../../packages/keys
+        version: link:../../packages/runtime/keys
       '@ringwall/kubernetes':
         specifier: workspace:*
-        version: link:../../packages/kubernetes
+        version: link:../../packages/model/kubernetes
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../../packages/labels
       '@ringwall/policy':
         specifier: workspace:*
-        version: link:../../packages/policy
+        version: link:../../packages/model/policy
       '@ringwall/streams':
         specifier: workspace:*
-        version: link:../../packages/streams
+        version: link:../../packages/runtime/streams
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../packages/wire
     devDependencies:
       '@ringwall/testkit':
         specifier: workspace:*
-        version: link:../../packages/testkit
+        version: link:../../packages/testing/testkit
 
   services/renderer:
     dependencies:
@@ -1148,31 +1148,31 @@ importers:
         version: 2.17.0
       '@ringwall/actor':
         specifier: workspace:*
-        version: link:../../packages/actor
+        version: link:../../packages/runtime/actor
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../../packages/addresses
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../../packages/basics
+        version: link:../../packages/base/basics
       '@ringwall/bus':
         specifier: workspace:*
-        version: link:../../packages/bus
+        version: link:../../packages/runtime/bus
       '@ringwall/config-tree':
         specifier: workspace:*
-        version: link:../../packages/config-tree
+        version: link:../../packages/runtime/config-tree
       '@ringwall/engine':
         specifier: workspace:*
-        version: link:../../packages/engine
+        version: link:../../packages/model/engine
       '@ringwall/policy':
         specifier: workspace:*
-        version: link:../../packages/policy
+        version: link:../../packages/model/policy
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../../packages/rendered
       '@ringwall/streams':
         specifier: workspace:*
-        version: link:../../packages/streams
+        version: link:../../packages/runtime/streams
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../packages/wire
@@ -1182,7 +1182,7 @@ importers:
         version: 3.4.0
       '@ringwall/testkit':
         specifier: workspace:*
-        version: link:../../packages/testkit
+        version: link:../../packages/testing/testkit
 
   services/version-keeper:
     dependencies:
@@ -1191,40 +1191,40 @@ importers:
         version: 2.17.0
       '@ringwall/actor':
         specifier: workspace:*
-        version: link:../../packages/actor
+        version: link:../../packages/runtime/actor
       '@ringwall/analysis':
         specifier: workspace:*
-        version: link:../../packages/analysis
+        version: link:../../packages/model/analysis
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../../packages/basics
+        version: link:../../packages/base/basics
       '@ringwall/bus':
         specifier: workspace:*
-        version: link:../../packages/bus
+        version: link:../../packages/runtime/bus
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../../packages/byte-order
       '@ringwall/config-tree':
         specifier: workspace:*
-        version: link:../../packages/config-tree
+        version: link:../../packages/runtime/config-tree
       '@ringwall/declared':
         specifier: workspace:*
-        version: link:../../packages/declared
+        version: link:../../packages/model/declared
       '@ringwall/engine':
         specifier: workspace:*
-        version: link:../../packages/engine
+        version: link:../../packages/model/engine
       '@ringwall/keys':
         specifier: workspace:*
-        version: link:../../packages/keys
+        version: link:../../packages/runtime/keys
       '@ringwall/policy':
         specifier: workspace:*
-        version: link:../../packages/policy
+        version: link:../../packages/model/policy
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../../packages/rendered
       '@ringwall/streams':
         specifier: workspace:*
-        version: link:../../packages/streams
+        version: link:../../packages/runtime/streams
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../packages/wire
@@ -1234,7 +1234,7 @@ importers:
         version: 3.4.0
       '@ringwall/testkit':
         specifier: workspace:*
-        version: link:../../packages/testkit
+        version: link:../../packages/testing/testkit
 
   test:
     dependencies:
@@ -1249,13 +1249,13 @@ importers:
         version: 3.4.0
       '@ringwall/actor':
         specifier: workspace:*
-        version: link:../packages/actor
+        version: link:../packages/runtime/actor
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../packages/addresses
       '@ringwall/agent':
         specifier: workspace:*
-        version: link:../packages/agent
+        version: link:../packages/host/agent
       '@ringwall/agent-gateway':
         specifier: workspace:*
         version: link:../services/agent-gateway
@@ -1264,61 +1264,61 @@ importers:
         version: link:../services/agent
       '@ringwall/analysis':
         specifier: workspace:*
-        version: link:../packages/analysis
+        version: link:../packages/model/analysis
       '@ringwall/backup':
         specifier: workspace:*
-        version: link:../packages/backup
+        version: link:../packages/operator/backup
       '@ringwall/basics':
         specifier: workspace:*
-        version: link:../packages/basics
+        version: link:../packages/base/basics
       '@ringwall/bus':
         specifier: workspace:*
-        version: link:../packages/bus
+        version: link:../packages/runtime/bus
       '@ringwall/byte-order':
         specifier: workspace:*
         version: link:../packages/byte-order
       '@ringwall/cli':
         specifier: workspace:*
-        version: link:../packages/cli
+        version: link:../packages/operator/cli
       '@ringwall/client':
         specifier: workspace:*
-        version: link:../packages/client
+        version: link:../packages/operator/client
       '@ringwall/declared':
         specifier: workspace:*
-        version: link:../packages/declared
+        version: link:../packages/model/declared
       '@ringwall/devenv':
         specifier: workspace:*
-        version: link:../packages/devenv
+        version: link:../packages/operator/devenv
       '@ringwall/domain-names':
         specifier: workspace:*
-        version: link:../packages/domain-names
+        version: link:../packages/host/domain-names
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../packages/endpointmeta
       '@ringwall/engine':
         specifier: workspace:*
-        version: link:../packages/engine
+        version: link:../packages/model/engine
       '@ringwall/flow-keeper':
         specifier: workspace:*
         version: link:../services/flow-keeper
       '@ringwall/installation':
         specifier: workspace:*
-        version: link:../packages/installation
+        version: link:../packages/base/installation
       '@ringwall/keys':
         specifier: workspace:*
-        version: link:../packages/keys
+        version: link:../packages/runtime/keys
       '@ringwall/kubernetes':
         specifier: workspace:*
-        version: link:../packages/kubernetes
+        version: link:../packages/model/kubernetes
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../packages/labels
       '@ringwall/nftables':
         specifier: workspace:*
-        version: link:../packages/nftables
+        version: link:../packages/host/nftables
       '@ringwall/policy':
         specifier: workspace:*
-        version: link:../packages/policy
+        version: link:../packages/model/policy
       '@ringwall/registrar':
         specifier: workspace:*
         version: link:../services/registrar
@@ -1333,13 +1333,13 @@ importers:
         version: link:../packages/routes
       '@ringwall/streams':
         specifier: workspace:*
-        version: link:../packages/streams
+        version: link:../packages/runtime/streams
       '@ringwall/telemetry':
         specifier: workspace:*
-        version: link:../packages/telemetry
+        version: link:../packages/runtime/telemetry
       '@ringwall/testkit':
         specifier: workspace:*
-        version: link:../packages/testkit
+        version: link:../packages/testing/testkit
       '@ringwall/version-keeper':
         specifier: workspace:*
         version: link:../services/version-keeper

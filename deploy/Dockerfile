@@ -6,7 +6,7 @@ FROM node:24-trixie-slim AS bundle
 WORKDIR /src
 COPY . .
 RUN { [ -d node_modules ] && node scripts/bundle.ts; } || { \
-      rm -rf node_modules packages/*/node_modules services/*/node_modules \
+      rm -rf node_modules packages/*/node_modules packages/*/*/node_modules services/*/node_modules \
       && npx -y "$(node -p "require('./package.json').packageManager")" install --frozen-lockfile --ignore-scripts \
       && node scripts/bundle.ts; }
 # COPY keeps a file's mode, which the checkout's umask may have restricted to its owner.

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { provideNatsServerIn } from "../packages/installation/src/tools/nats-server.mjs";
+import { provideNatsServerIn } from "../packages/base/installation/src/tools/nats-server.mjs";
 import { installDependencies } from "./dependencies.mjs";
 import { provideNode } from "./node.mjs";
 
@@ -37,7 +37,7 @@ function install() {
  */
 function linkPrograms(node) {
   const command =
-    '#!/bin/sh\nbin=$(dirname "$0")\nexec "$bin/node" "$bin/../../packages/cli/src/main.ts" "$@"\n';
+    '#!/bin/sh\nbin=$(dirname "$0")\nexec "$bin/node" "$bin/../../packages/operator/cli/src/main.ts" "$@"\n';
   mkdirSync(bin, { recursive: true });
   replace(join(bin, "node"), (file) => symlinkSync(node, file));
   replace(join(bin, "ringwall"), (file) => writeFileSync(file, command, { mode: 0o755 }));
@@ -53,8 +53,8 @@ function replace(file, write) {
 const COMMANDS = {
   link: () => [],
   setup: () => [],
-  dev: (rest) => ["packages/cli/src/main.ts", "dev", ...rest],
-  ringwall: (rest) => [join(root, "packages/cli/src/main.ts"), ...rest],
+  dev: (rest) => ["packages/operator/cli/src/main.ts", "dev", ...rest],
+  ringwall: (rest) => [join(root, "packages/operator/cli/src/main.ts"), ...rest],
   // A path or another argument selects among all tests; without one, the quick tests run.
   test: (rest) => [
     "node_modules/vitest/vitest.mjs",

@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { vendorSiblings } from "./vendor-siblings.mjs";
 
@@ -40,7 +40,7 @@ function compile(folder, out) {
     stdio: ["ignore", 2, 2],
   });
   if (status !== 0) throw new Error(`${basename(folder)} does not compile`);
-  return join(out, basename(folder), "src");
+  return join(out, relative(join(root, "packages"), folder), "src");
 }
 
 /** Rewrites `.ts` import paths to `.js` in a declaration file, which tsc leaves unchanged. */

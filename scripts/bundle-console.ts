@@ -7,7 +7,7 @@ import { gzipSync } from "node:zlib";
 import { build, type Metafile, type Plugin } from "esbuild";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const source = join(root, "packages", "console", "src");
+const source = join(root, "packages", "operator", "console", "src");
 
 /** Files that are served as they are. */
 const STATIC = ["index.html", "icon.svg"];
@@ -57,7 +57,7 @@ export async function bundleConsole(outdir: string): Promise<Metafile> {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const out = process.argv[2] ?? join(root, "packages", "console", "dist");
+  const out = process.argv[2] ?? join(root, "packages", "operator", "console", "dist");
   await bundleConsole(out);
   let all = 0;
   for (const name of FILES) {

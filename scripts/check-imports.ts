@@ -1,162 +1,32 @@
-// Enforces the architecture's layering: which packages may import which, and what pure code may
-// use.
+// Enforces the architecture's layering: which groups of packages may import which, and what pure code
+// may use. A package's folder decides its group. An argument names another checkout to check.
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
-import { libraryFolders } from "./release/libraries.ts";
+import { packageFolders } from "./workspace.ts";
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = resolve(process.argv[2] ?? dirname(import.meta.dirname));
 
-/** The workspace packages that each package may import. Imports point only to lower layers. */
+/** The packages directly in packages/. Every other group has the name of its folder. */
+const PUBLISHED = "published";
+
+/**
+ * The groups that each group may import. A package must also name each import in its package.json,
+ * and Turborepo refuses a cycle among those.
+ */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
-  basics: [],
-  "byte-order": [],
-  wire: [],
-  addresses: [],
-  "text-formats": [],
-  labels: ["byte-order"],
-  endpointmeta: ["wire", "addresses"],
-  rendered: ["byte-order", "wire", "addresses"],
-  routes: ["addresses", "byte-order", "wire"],
-  kubernetes: ["addresses", "wire", "endpointmeta", "labels", "policy"],
-  policy: [
-    "addresses",
-    "byte-order",
-    "endpointmeta",
-    "labels",
-    "text-formats",
-    "rendered",
-    "routes",
-    "wire",
-  ],
-  engine: [
-    "addresses",
-    "byte-order",
-    "endpointmeta",
-    "labels",
-    "policy",
-    "rendered",
-    "routes",
-    "wire",
-  ],
-  analysis: ["addresses", "byte-order", "engine", "labels", "policy", "rendered", "routes", "wire"],
-  files: [],
-  declared: ["byte-order", "files", "text-formats"],
-  actor: [],
-  keys: ["wire"],
-  streams: ["actor", "byte-order", "wire"],
-  client: [
-    "addresses",
-    "analysis",
-    "engine",
-    "labels",
-    "policy",
-    "rendered",
-    "routes",
-    "streams",
-    "text-formats",
-    "wire",
-  ],
-  telemetry: ["actor"],
-  bus: ["actor", "keys", "streams", "telemetry", "wire"],
-  "config-tree": ["actor", "bus", "byte-order", "policy", "streams", "wire"],
-  nftables: ["addresses", "rendered", "wire"],
-  "flow-recorder": ["actor", "addresses", "domain-names", "files", "nftables", "rendered", "wire"],
-  "domain-names": ["addresses", "nftables"],
-  agent: [
-    "actor",
-    "addresses",
-    "domain-names",
-    "endpointmeta",
-    "files",
-    "flow-recorder",
-    "nftables",
-    "rendered",
-    "routes",
-    "streams",
-    "text-formats",
-    "wire",
-  ],
-  "container-follower": ["addresses", "endpointmeta", "wire"],
-  installation: [],
-  devenv: [
-    "addresses",
-    "analysis",
-    "endpointmeta",
-    "files",
-    "installation",
-    "keys",
-    "labels",
-    "policy",
-    "text-formats",
-    "wire",
-  ],
-  "console-server": ["bus", "client", "installation", "keys", "text-formats", "wire"],
-  "host-import": ["endpointmeta", "labels", "text-formats", "wire"],
-  "server-setup": ["console-server", "files", "installation", "keys", "streams", "text-formats"],
-  backup: ["actor", "bus", "files", "streams", "wire"],
-  cli: [
-    "addresses",
-    "backup",
-    "console-server",
-    "container-follower",
-    "host-import",
-    "server-setup",
-    "agent",
-    "analysis",
-    "bus",
-    "client",
-    "declared",
-    "devenv",
-    "endpointmeta",
-    "engine",
-    "installation",
-    "keys",
-    "labels",
-    "policy",
-    "text-formats",
-    "rendered",
-    "routes",
-    "kubernetes",
-    "streams",
-    "telemetry",
-    "wire",
-    "console",
-  ],
-  console: [
-    "addresses",
-    "analysis",
-    "client",
-    "declared",
-    "labels",
-    "policy",
-    "rendered",
-    "routes",
-    "wire",
-  ],
-  "test-server": ["keys"],
-  testkit: [
-    "actor",
-    "bus",
-    "engine",
-    "keys",
-    "labels",
-    "policy",
-    "rendered",
-    "streams",
-    "test-server",
-    "wire",
-  ],
+  [PUBLISHED]: [PUBLISHED],
+  base: ["base"],
+  model: [PUBLISHED, "base", "model"],
+  runtime: [PUBLISHED, "base", "model", "runtime"],
+  // Not `model`: a host applies its policy, and never evaluates a document or a selector.
+  host: [PUBLISHED, "base", "runtime", "host"],
+  operator: [PUBLISHED, "base", "model", "runtime", "host", "operator"],
+  services: [PUBLISHED, "base", "model", "runtime", "host"],
+  testing: [PUBLISHED, "base", "model", "runtime", "testing"],
 };
-/** The released libraries. Every other package may also import `basics`, which is private. */
-const RELEASED = new Set(libraryFolders().map((folder) => basename(folder)));
-/** Packages that only tests may import. */
-const FOR_TESTS = new Set(["testkit", "test-server"]);
-const SERVICES_MAY_IMPORT = Object.keys(MAY_IMPORT).filter((name) => !FOR_TESTS.has(name));
 
 /** The only service that may import other services, because it runs them in one process. */
-const WHOLE = "control-plane";
-const PARTS = readdirSync(join(root, "services")).filter((name) => name !== WHOLE);
+const WHOLE = "services/control-plane";
 
 /** Packages whose shipped code reads no clock, random, I/O or logger. */
 const PURE = new Set([
@@ -178,7 +48,7 @@ const PURE = new Set([
   "client",
 ]);
 /** The I/O that pure packages are allowed: file system access, programs and the browser's socket. */
-const EDGE = /^packages\/(declared\/src\/fs\/|client\/src\/socket\/|basics\/src\/run-program)/;
+const EDGE = /\/(declared\/src\/fs\/|client\/src\/socket\/|basics\/src\/run-program)/;
 /** In services everything is a pure reducer but the entry point and the adapters. */
 const SERVICE_EDGE = /^services\/[^/]+\/src\/(main\.ts|edge\/|sources\/)/;
 
@@ -190,7 +60,7 @@ const IMPURE_WORDS =
   /\b(Date\.now|new Date\(\)|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.(env|stdout|stderr|hrtime|argv|cwd)|console\.|(?<![.#\w])fetch\(|crypto\.randomUUID|randomBytes|systemClock)/;
 const IMPURE_LIBRARIES = /^(@nats-io\/|pino|@opentelemetry\/|prom-client)/;
 
-/** Only packages/streams may decode stored records or define the ordering of inputs. */
+/** Only the package `streams` may decode stored records or define the ordering of inputs. */
 const STREAMS_ONLY =
   /(?:fromBinary|readMessage)\(\s*(?:ConfigRecord|ChangeList|WorkloadRecord|PartitionOwner|RenderBatch|VersionRecord|VersionCheckpoint|ConfigCheckpoint|StatusPage|FlowRecord|TokenRecord|AuditRecord|AlertState)Schema|function isBelow\(/;
 
@@ -230,77 +100,105 @@ function sourcesBelow(folder: string): string[] {
     .filter((file) => !file.includes("/node_modules/") && !file.includes("/gen/"));
 }
 
-const problems: string[] = [];
-
-function checkFile(
-  kind: "packages" | "services",
-  name: string,
-  declared: Set<string>,
-  file: string,
-): void {
-  const path = relative(root, file);
-  const test = /\.test\.ts$|\/testing\//.test(path);
-  const text = withoutComments(readFileSync(file, "utf8"));
-  const service = name === WHOLE ? [...SERVICES_MAY_IMPORT, ...PARTS] : SERVICES_MAY_IMPORT;
-  const layers = kind === "services" ? service : (MAY_IMPORT[name] ?? []);
-  const allowed = RELEASED.has(name) ? layers : [...layers, "basics"];
-  const pure =
-    !test &&
-    ((kind === "packages" && PURE.has(name) && !EDGE.test(path)) ||
-      (kind === "services" && !SERVICE_EDGE.test(path) && name !== "agent"));
-  for (const { target, names } of importsOf(text)) {
-    if (target.startsWith(".")) {
-      const inside = resolve(dirname(file), target);
-      const isOwnManifest = inside === join(root, kind, name, "package.json");
-      if (!inside.startsWith(join(root, kind, name, "src")) && !isOwnManifest) {
-        problems.push(
-          `${path}: "${target}" leaves the package; import the other package's public API`,
-        );
-      }
-    } else if (target.startsWith("@ringwall/")) {
-      const other = target.split("/")[1] ?? "";
-      if (target.includes("/src/"))
-        problems.push(`${path}: "${target}" reaches into another package's src`);
-      if (!allowed.includes(other) && !(test && FOR_TESTS.has(other)) && other !== name) {
-        problems.push(`${path}: ${kind}/${name} may not import @ringwall/${other}`);
-      }
-      if (!declared.has(`@ringwall/${other}`) && other !== name) {
-        problems.push(`${path}: @ringwall/${other} is not in ${kind}/${name}/package.json`);
-      }
-    } else if (pure && target.startsWith("node:")) {
-      const fine = PURE_BUILTINS[target];
-      const bad = fine === undefined ? [target] : names.filter((each) => !fine.includes(each));
-      if (bad.length > 0) problems.push(`${path}: pure code may not import ${bad.join(", ")}`);
-    } else if (pure && IMPURE_LIBRARIES.test(target)) {
-      problems.push(`${path}: pure code may not import ${target}`);
-    }
-  }
-  const own = test || name === "streams" ? null : STREAMS_ONLY.exec(text);
-  if (own !== null) problems.push(`${path}: ${own[0]}… belongs in packages/streams`);
-  const word = pure ? IMPURE_WORDS.exec(text) : null;
-  if (word !== null) problems.push(`${path}: pure code may not use ${word[0]}`);
+interface Manifest {
+  readonly name: string;
+  readonly scripts?: Readonly<Record<string, string>>;
+  readonly dependencies?: Readonly<Record<string, string>>;
+  readonly devDependencies?: Readonly<Record<string, string>>;
 }
 
+/** A package or a service. */
+interface Package {
+  /** Relative to the checkout. */
+  readonly folder: string;
+  readonly group: string;
+  readonly manifest: Manifest;
+}
+
+function readPackage(folder: string): Package {
+  const parent = dirname(folder);
+  return {
+    folder,
+    group: parent === "packages" ? PUBLISHED : basename(parent),
+    manifest: JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8")),
+  };
+}
+
+const packages = packageFolders(root).map(readPackage);
+
+function findPlacementProblem({ group, manifest }: Package): string | undefined {
+  if (MAY_IMPORT[group] === undefined) return `scripts/check-imports.ts has no group "${group}"`;
+  const isPublished = manifest.scripts?.prepack !== undefined;
+  if (isPublished === (group === PUBLISHED)) return undefined;
+  return "the published libraries belong directly in packages/, and all others in a group";
+}
+
+function findWorkspaceProblem(own: Package, target: string, isTest: boolean): string | undefined {
+  if (target.includes("/src/")) return `"${target}" reaches into another package's src`;
+  const name = target.split("/", 2).join("/");
+  const other = packages.find(({ manifest }) => manifest.name === name);
+  if (other === undefined) return `${name} does not exist`;
+  if (other === own) return undefined;
+  const groups = [
+    ...(MAY_IMPORT[own.group] ?? []),
+    ...(isTest ? ["testing"] : []),
+    ...(own.folder === WHOLE ? ["services"] : []),
+  ];
+  if (!groups.includes(other.group)) return `${own.group} may not import ${other.folder}`;
+  const { dependencies, devDependencies } = own.manifest;
+  const declared = { ...dependencies, ...(isTest && devDependencies) };
+  return name in declared ? undefined : `${name} is no dependency in ${own.folder}/package.json`;
+}
+
+function findRelativeProblem(
+  { folder }: Package,
+  file: string,
+  target: string,
+): string | undefined {
+  const path = relative(join(root, folder), resolve(dirname(file), target));
+  if (path.startsWith("src/") || path === "package.json") return undefined;
+  return `"${target}" leaves the package; import the other package's public API`;
+}
+
+function findImpureImport({ target, names }: Import): string | undefined {
+  if (IMPURE_LIBRARIES.test(target)) return `pure code may not import ${target}`;
+  if (!target.startsWith("node:")) return undefined;
+  const fine = PURE_BUILTINS[target];
+  const bad = fine === undefined ? [target] : names.filter((each) => !fine.includes(each));
+  return bad.length === 0 ? undefined : `pure code may not import ${bad.join(", ")}`;
+}
+
+function mustBePure({ folder, group }: Package, path: string): boolean {
+  if (group === "services") return folder !== "services/agent" && !SERVICE_EDGE.test(path);
+  return PURE.has(basename(folder)) && !EDGE.test(path);
+}
+
+function findFileProblems(own: Package, file: string): string[] {
+  const path = relative(root, file);
+  const isTest = /\.test\.ts$|\/testing\//.test(relative(own.folder, path));
+  const isPure = !isTest && mustBePure(own, path);
+  const text = withoutComments(readFileSync(file, "utf8"));
+  const problems = importsOf(text).map((each) => {
+    const { target } = each;
+    if (target.startsWith(".")) return findRelativeProblem(own, file, target);
+    if (target.startsWith("@ringwall/")) return findWorkspaceProblem(own, target, isTest);
+    return isPure ? findImpureImport(each) : undefined;
+  });
+  const decoding = isTest || basename(own.folder) === "streams" ? null : STREAMS_ONLY.exec(text);
+  if (decoding !== null) problems.push(`${decoding[0]}… belongs in packages/runtime/streams`);
+  const word = isPure ? IMPURE_WORDS.exec(text) : null;
+  if (word !== null) problems.push(`pure code may not use ${word[0]}`);
+  return problems.filter((each) => each !== undefined).map((each) => `${path}: ${each}`);
+}
+
+const problems: string[] = [];
 let files = 0;
-for (const kind of ["packages", "services"] as const) {
-  for (const entry of readdirSync(join(root, kind), { withFileTypes: true })) {
-    if (!entry.isDirectory()) continue;
-    if (kind === "packages" && MAY_IMPORT[entry.name] === undefined) {
-      problems.push(`packages/${entry.name}: not in the table of scripts/check-imports.ts`);
-      continue;
-    }
-    const manifest: unknown = JSON.parse(
-      readFileSync(join(root, kind, entry.name, "package.json"), "utf8"),
-    );
-    const sections = manifest as Record<string, Record<string, string> | undefined>; // package.json's shape
-    const declared = new Set([
-      ...Object.keys(sections.dependencies ?? {}),
-      ...Object.keys(sections.devDependencies ?? {}),
-    ]);
-    for (const file of sourcesBelow(join(root, kind, entry.name, "src"))) {
-      files += 1;
-      checkFile(kind, entry.name, declared, file);
-    }
+for (const own of packages) {
+  const misplaced = findPlacementProblem(own);
+  if (misplaced !== undefined) problems.push(`${own.folder}: ${misplaced}`);
+  for (const file of sourcesBelow(join(root, own.folder, "src"))) {
+    files += 1;
+    problems.push(...findFileProblems(own, file));
   }
 }
 if (files === 0) problems.push("no source files found: the check looked at nothing");

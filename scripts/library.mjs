@@ -51,7 +51,7 @@ function published(source, vendored) {
     license,
     type,
     sideEffects: false,
-    engines: readJson(join(root, "packages/cli/package.json")).engines,
+    engines: readJson(join(root, "packages/operator/cli/package.json")).engines,
     files: hasProto ? ["dist", "proto"] : ["dist"],
     exports: Object.fromEntries(Object.entries(exports).map(([at, path]) => [at, entry(path)])),
     dependencies: Object.fromEntries(external),

@@ -9,7 +9,7 @@ import {
   provide,
   release,
   run,
-} from "../packages/installation/src/tools/program.mjs";
+} from "../packages/base/installation/src/tools/program.mjs";
 
 /** Older versions print a warning when they strip types. */
 const OLDEST = [24, 3];

@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { providePinnedNatsServerIn } from "../packages/installation/src/tools/nats-server.mjs";
+import { providePinnedNatsServerIn } from "../packages/base/installation/src/tools/nats-server.mjs";
 import { bundlePrograms } from "./release/bundles.ts";
 import { packForHosts } from "./release/host-packages.ts";
 import { packLibraries } from "./release/libraries.ts";

@@ -3,7 +3,7 @@
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import manifest from "../package.json" with { type: "json" };
-import { NATS_SERVER_VERSION } from "../packages/installation/src/tools/nats-server.mjs";
+import { NATS_SERVER_VERSION } from "../packages/base/installation/src/tools/nats-server.mjs";
 import { PACKAGE_FOLDERS } from "./workspace.ts";
 
 const ROOT: string = dirname(import.meta.dirname);

@@ -1,7 +1,10 @@
-import { allCommands, commandPath } from "../../packages/cli/src/command-tree.ts";
-import { examplesOf } from "../../packages/cli/src/help/examples.ts";
-import { descriptionOf, EXIT_CODES_HELP } from "../../packages/cli/src/help/format-help.ts";
-import { idleProgram } from "../../packages/cli/src/testing/index.ts";
+import { allCommands, commandPath } from "../../packages/operator/cli/src/command-tree.ts";
+import { examplesOf } from "../../packages/operator/cli/src/help/examples.ts";
+import {
+  descriptionOf,
+  EXIT_CODES_HELP,
+} from "../../packages/operator/cli/src/help/format-help.ts";
+import { idleProgram } from "../../packages/operator/cli/src/testing/index.ts";
 
 type Command = Awaited<ReturnType<typeof idleProgram>>;
 /** An argument or option, and its description. */

@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { TELEMETRY_VARIABLES } from "../../packages/telemetry/src/index.ts";
+import { TELEMETRY_VARIABLES } from "../../packages/runtime/telemetry/src/index.ts";
 import { program } from "../../test/support/programs.ts";
 
 const run = promisify(execFile);

@@ -11,7 +11,11 @@ import {
   SERVICE_PORTS_ANNOTATION,
   WEIGHT_ANNOTATION,
 } from "../../packages/endpointmeta/src/index.ts";
-import { DOCUMENT_TYPES, type DocumentKind, folderOf } from "../../packages/policy/src/index.ts";
+import {
+  DOCUMENT_TYPES,
+  type DocumentKind,
+  folderOf,
+} from "../../packages/model/policy/src/index.ts";
 import { ALERT_FORMATS } from "../../packages/wire/src/index.ts";
 import { type Described, type Member, readConstants, readInterfaces } from "./interfaces.ts";
 import { DOCUMENTS, ESTATE, interfaceOf, KINDS } from "./schema.ts";
@@ -190,8 +194,8 @@ function annotations(): string[] {
 
 function repository(): string[] {
   const files = [
-    ["manifest.yaml", "packages/declared/src/manifest/manifest.ts", "ManifestKeys"],
-    ["targets/ENV.yaml", "packages/declared/src/manifest/target.ts", "TargetKeys"],
+    ["manifest.yaml", "packages/model/declared/src/manifest/manifest.ts", "ManifestKeys"],
+    ["targets/ENV.yaml", "packages/model/declared/src/manifest/target.ts", "TargetKeys"],
   ] as const;
   return files.flatMap(([title, source, name]) => {
     const interfaces = readInterfaces(source);

@@ -1,9 +1,9 @@
-import { INPUT_FILE_LIMIT_BYTES } from "../../packages/cli/src/input/read-input.ts";
-import { LIMITS as REPO_LIMITS } from "../../packages/declared/src/index.ts";
-import * as dns from "../../packages/domain-names/src/limits.ts";
+import { YAML_LIMITS } from "../../packages/base/text-formats/src/index.ts";
+import * as dns from "../../packages/host/domain-names/src/limits.ts";
 import { SELECTOR_LIMITS } from "../../packages/labels/src/index.ts";
-import { LIMITS } from "../../packages/policy/src/index.ts";
-import { YAML_LIMITS } from "../../packages/text-formats/src/index.ts";
+import { LIMITS as REPO_LIMITS } from "../../packages/model/declared/src/index.ts";
+import { LIMITS } from "../../packages/model/policy/src/index.ts";
+import { INPUT_FILE_LIMIT_BYTES } from "../../packages/operator/cli/src/input/read-input.ts";
 import { CONTAINER_GUESTS_PER_HOST } from "../../packages/wire/src/node/index.ts";
 import {
   MESSAGES_PER_SECOND,

@@ -3,7 +3,7 @@ import {
   type MetricDescription,
   metricsOf,
   PROCESSES,
-} from "../../packages/telemetry/src/index.ts";
+} from "../../packages/runtime/telemetry/src/index.ts";
 
 const SERVICES: readonly string[] = PROCESSES.filter((process) => process !== "agent");
 

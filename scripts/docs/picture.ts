@@ -7,7 +7,7 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { freePort } from "../../packages/testkit/src/index.ts";
+import { freePort } from "../../packages/testing/testkit/src/index.ts";
 import { ROOT } from "../../test/support/plane/paths.ts";
 import { type Cell, Terminal } from "./terminal.ts";
 

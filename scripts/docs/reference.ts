@@ -23,7 +23,7 @@ const PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
   "metrics.md": metricsPage,
   "schema.json": () => json(documentSchema()),
   // The CLI bundles this copy for `ringwall init`.
-  "../../packages/cli/src/declared/schema.json": () => json(documentSchema()),
+  "../../packages/operator/cli/src/declared/schema.json": () => json(documentSchema()),
 };
 
 /** Formats a schema as Biome does. */

@@ -1,4 +1,4 @@
-import { DOCUMENT_TYPES, type DocumentKind } from "../../packages/policy/src/index.ts";
+import { DOCUMENT_TYPES, type DocumentKind } from "../../packages/model/policy/src/index.ts";
 import { ALERT_FORMATS } from "../../packages/wire/src/index.ts";
 import { type Described, type Member, readInterfaces } from "./interfaces.ts";
 
@@ -6,9 +6,9 @@ import { type Described, type Member, readInterfaces } from "./interfaces.ts";
 export type Schema = Readonly<Record<string, unknown>>;
 
 /** Interfaces of documents, by name. */
-export const DOCUMENTS = readInterfaces("packages/policy/src/model.ts");
+export const DOCUMENTS = readInterfaces("packages/model/policy/src/model.ts");
 /** The interfaces of `estate.yaml`, by name. */
-export const ESTATE = readInterfaces("packages/devenv/src/estate/read-estate.ts");
+export const ESTATE = readInterfaces("packages/operator/devenv/src/estate/read-estate.ts");
 
 /** Numbers and booleans count as text, exactly as typed. */
 const SCALARS = ["string", "number", "boolean"];

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build, type Metafile, type Plugin } from "esbuild";
-import { ENTRY_POINTS } from "../../packages/installation/src/programs.ts";
+import { ENTRY_POINTS } from "../../packages/base/installation/src/programs.ts";
 import { bundleConsole } from "../bundle-console.ts";
 
 /** Oldest Node release line that the bundled programs run on. */

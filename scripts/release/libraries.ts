@@ -17,7 +17,7 @@ const SOURCES = [
 ];
 
 /** `npm run build` may be replacing these folders. */
-const BUILD_OUTPUT = /^packages\/[^/]+\/(dist|\.turbo)$/;
+const BUILD_OUTPUT = /^packages(\/[^/]+){1,2}\/(dist|\.turbo)$/;
 
 /** Returns the folders of the public libraries: the packages that have a `prepack` script. */
 export function libraryFolders(): string[] {

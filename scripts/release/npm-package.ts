@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { chmodSync, copyFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import cli from "../../packages/cli/package.json" with { type: "json" };
+import cli from "../../packages/operator/cli/package.json" with { type: "json" };
 import { bundledFiles } from "./bundles.ts";
 
 /** Packs the bundled programs, the console and the shop example as the npm package `ringwall`. */

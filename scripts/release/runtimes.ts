@@ -1,4 +1,4 @@
-import { NATS_SERVER_VERSION } from "../../packages/installation/src/tools/nats-server.mjs";
+import { NATS_SERVER_VERSION } from "../../packages/base/installation/src/tools/nats-server.mjs";
 import { NODE_VERSION } from "../node.mjs";
 
 /** A third-party program that the host packages contain. */

@@ -7,7 +7,9 @@ import { packCommand } from "./npm-package.ts";
 
 /** Builds the npm package `ringwall` as a release does, and unpacks it into `folder`. */
 export async function buildUnpacked(root: string, folder: string): Promise<void> {
-  const { version } = JSON.parse(readFileSync(join(root, "packages/cli/package.json"), "utf8"));
+  const { version } = JSON.parse(
+    readFileSync(join(root, "packages/operator/cli/package.json"), "utf8"),
+  );
   const scratch = mkdtempSync(join(tmpdir(), "ringwall-package-"));
   try {
     await bundlePrograms(root, scratch);

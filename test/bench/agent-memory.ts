@@ -15,7 +15,7 @@ import { DEFAULT_BUDGETS, KubernetesModel } from "@ringwall/kubernetes";
 import { PolicyModel } from "@ringwall/kubernetes/policies";
 import { GuestPushSchema } from "@ringwall/wire";
 import { build } from "esbuild";
-import { wholePush } from "../../packages/agent/src/guests/testing/pushes.ts";
+import { wholePush } from "../../packages/host/agent/src/guests/testing/pushes.ts";
 import { EMBED_RELAY } from "../../scripts/release/bundles.ts";
 import { SHAPES, type Shape, tenantObjects } from "../support/kubernetes/heavy-tenants.ts";
 import { importedConfiguration, podWorkloads } from "../support/kubernetes/translated-cluster.ts";

@@ -3,7 +3,7 @@ import { globSync } from "node:fs";
 import { SERVICE_VERSION } from "@ringwall/bus";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { NATS_SERVER_VERSION } from "../../packages/installation/src/tools/nats-server.mjs";
+import { NATS_SERVER_VERSION } from "../../packages/base/installation/src/tools/nats-server.mjs";
 import { outdatedFiles, VERSION } from "../../scripts/versions.ts";
 import { readPage } from "../support/docs/pages.ts";
 import { ROOT } from "../support/plane/paths.ts";
@@ -14,7 +14,7 @@ describe("versions", () => {
   });
 
   it("the CLI, the services and the chart report Ringwall's version", () => {
-    const args = ["packages/cli/src/main.ts", "--version"];
+    const args = ["packages/operator/cli/src/main.ts", "--version"];
     const printed = execFileSync(process.execPath, args, { cwd: ROOT, encoding: "utf8" });
     expect(printed).toContain(`ringwall ${VERSION} `);
     expect(SERVICE_VERSION).toBe(VERSION);

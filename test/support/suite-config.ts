@@ -15,7 +15,8 @@ const LISTED = LIST ? readListedTests(resolve(ROOT, LIST)) : undefined;
  * and a getter for each use of an import. `vi.mock` does not reach the modules that Node loads.
  * The console has JSX, which Node cannot load.
  */
-const LOADED_BY_NODE = /^(?!.*(\.test\.ts$|\/support\/vitest\/|\/packages\/console\/)).*\.ts$/;
+const LOADED_BY_NODE =
+  /^(?!.*(\.test\.ts$|\/support\/vitest\/|\/packages\/operator\/console\/)).*\.ts$/;
 
 /** Vitest's options for a group of test files. */
 export interface SuiteOptions extends TestUserConfig {

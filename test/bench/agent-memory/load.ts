@@ -6,9 +6,9 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { fromBinary } from "@bufbuild/protobuf";
 import { GuestPushSchema } from "@ringwall/wire";
-import { acceptPush } from "../../../packages/agent/src/guests/accept-push.ts";
-import { NO_GUESTS } from "../../../packages/agent/src/guests/guest-record.ts";
-import { NftablesGuestBackend } from "../../../packages/agent/src/guests/table/nftables-guest-backend.ts";
+import { acceptPush } from "../../../packages/host/agent/src/guests/accept-push.ts";
+import { NO_GUESTS } from "../../../packages/host/agent/src/guests/guest-record.ts";
+import { NftablesGuestBackend } from "../../../packages/host/agent/src/guests/table/nftables-guest-backend.ts";
 
 const IS_CGROUP_V2 = existsSync("/sys/fs/cgroup/memory.peak");
 const read = (file: string): string => readFileSync(`/sys/fs/cgroup/${file}`, "utf8");

@@ -6,7 +6,7 @@ import {
   type RulesetSpec,
 } from "@ringwall/policy";
 import { describe, expect, it, vi } from "vitest";
-import { profilesOf } from "../../../packages/analysis/src/connections/profiles.ts";
+import { profilesOf } from "../../../packages/model/analysis/src/connections/profiles.ts";
 import { admitHead } from "../../../services/version-keeper/src/config/tree-digest.ts";
 import { times } from "../../support/kubernetes/heavy-tenants.ts";
 import { SimulatedCommits } from "../../support/plane/simulated-commits.ts";
@@ -14,7 +14,7 @@ import { SimulatedCommits } from "../../support/plane/simulated-commits.ts";
 /** The rulesets that each service has checked and compiled, as `<service> <ruleset>`. */
 const work = vi.hoisted(() => ({ service: "", checked: [] as string[], compiled: [] as string[] }));
 
-vi.mock(import("../../../packages/policy/src/admission/ruleset.ts"), async (original) => {
+vi.mock(import("../../../packages/model/policy/src/admission/ruleset.ts"), async (original) => {
   const real = await original();
   const checkRuleset: typeof real.checkRuleset = (spec, ...rest) => {
     work.checked.push(`${work.service} ${spec.name}`);
@@ -23,7 +23,7 @@ vi.mock(import("../../../packages/policy/src/admission/ruleset.ts"), async (orig
   return { ...real, checkRuleset };
 });
 
-vi.mock(import("../../../packages/policy/src/compile-ruleset.ts"), async (original) => {
+vi.mock(import("../../../packages/model/policy/src/compile-ruleset.ts"), async (original) => {
   const real = await original();
   const compileRuleset: typeof real.compileRuleset = (spec, context) => {
     work.compiled.push(`${work.service} ${spec.name}`);
@@ -32,7 +32,7 @@ vi.mock(import("../../../packages/policy/src/compile-ruleset.ts"), async (origin
   return { ...real, compileRuleset };
 });
 
-vi.mock("../../../packages/analysis/src/connections/profiles.ts", { spy: true });
+vi.mock("../../../packages/model/analysis/src/connections/profiles.ts", { spy: true });
 vi.mock("../../../services/version-keeper/src/config/tree-digest.ts", { spy: true });
 
 function around<Result>(service: string, step: () => Result): Result {

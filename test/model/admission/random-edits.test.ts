@@ -22,7 +22,10 @@ import { type BlobReadResult, type FileEntry, keyOf, layerName } from "@ringwall
 import { ClusterPolicyIndexSchema, Layer } from "@ringwall/wire";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { Admission, type AdmissionResult } from "../../../packages/config-tree/src/index.ts";
+import {
+  Admission,
+  type AdmissionResult,
+} from "../../../packages/runtime/config-tree/src/index.ts";
 
 const allow = { peers: [{ workloads: { app: ["b"] } }], entries: [{ protocol: "tcp" }] };
 const withRules = (...rules: readonly object[]) => ({

@@ -7,11 +7,11 @@ export interface RuleMutation extends Mutation {
 }
 
 const DECIDE = "packages/rendered/src/decide/decide.ts";
-const COMPILER = "packages/policy/src/compile-ruleset.ts";
-const NFT_RULES = "packages/nftables/src/rules/";
-const NFTABLES = "packages/agent/src/host-table/";
+const COMPILER = "packages/model/policy/src/compile-ruleset.ts";
+const NFT_RULES = "packages/host/nftables/src/rules/";
+const NFTABLES = "packages/host/agent/src/host-table/";
 const ADDRESSES = "packages/addresses/src/";
-const FLEET = "packages/analysis/src/fleet/";
+const FLEET = "packages/model/analysis/src/fleet/";
 
 function mutation(
   name: string,
@@ -107,28 +107,28 @@ export const MUTATIONS: readonly RuleMutation[] = [
   mutation(
     "except-upper-half",
     "`except` also removes higher addresses",
-    "packages/policy/src/except.ts",
+    "packages/model/policy/src/except.ts",
     "subtract(blockOf(block.last, block.length + 1, block.bits), overlapping);",
     "",
   ),
   mutation(
     "compile-icmp-types",
     "ICMP types are ignored",
-    "packages/policy/src/entry-ports.ts",
+    "packages/model/policy/src/entry-ports.ts",
     "types.length === 0",
     "true",
   ),
   mutation(
     "engine-closed-in",
     "a closed host reaches the baseline tier",
-    "packages/engine/src/rules/ruleset.ts",
+    "packages/model/engine/src/rules/ruleset.ts",
     "rules.push(closedIn)",
     "void 0",
   ),
   mutation(
     "engine-expired",
     "expiry lifts a denial",
-    "packages/engine/src/rules/ruleset.ts",
+    "packages/model/engine/src/rules/ruleset.ts",
     "action !== RuleAction.ALLOW",
     "false",
   ),
@@ -212,7 +212,7 @@ export const MUTATIONS: readonly RuleMutation[] = [
   mutation(
     "guest-to-host",
     "a guest's outbound rules skip traffic to its host",
-    "packages/agent/src/guests/table/fixed-chains.ts",
+    "packages/host/agent/src/guests/table/fixed-chains.ts",
     'guestChain("to_host", dispatchRules("outbound", bridges, tunnelRules(sources, "to_host"), []))',
     'guestChain("to_host", [])',
   ),
@@ -286,14 +286,14 @@ export const MUTATIONS: readonly RuleMutation[] = [
   mutation(
     "explain-guest-interface",
     "explain lets an interface match for a guest",
-    "packages/analysis/src/explain/explain-connection.ts",
+    "packages/model/analysis/src/explain/explain-connection.ts",
     "local.workload.host === undefined ? arrival : undefined",
     "arrival",
   ),
   mutation(
     "matrix-name",
     "a name's column ignores the rules by domain",
-    "packages/analysis/src/connections/connection-matrix.ts",
+    "packages/model/analysis/src/connections/connection-matrix.ts",
     "reach.outOf(at, name)",
     "reach.outOf(at)",
   ),

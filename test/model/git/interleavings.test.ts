@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { EXIT_CODES } from "@ringwall/cli";
 import { seededRandom } from "@ringwall/testkit";
 import { expect, it } from "vitest";
-import { runCli } from "../../../packages/cli/src/testing/run-cli.ts";
+import { runCli } from "../../../packages/operator/cli/src/testing/run-cli.ts";
 import { documentPath, GitRepo, inventoryText, rulesetText } from "../../support/cli/git-repo.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { exportLive } from "../../support/plane/live-documents.ts";

@@ -11,14 +11,14 @@ import {
   dayRecord,
   outboundRecord,
   type TestFlow,
-} from "../../../packages/analysis/src/flows/testing/records.ts";
-import type { PolicySuggestionRequest } from "../../../packages/analysis/src/network-policies/suggest-network-policies.ts";
-import { createPodReader } from "../../../packages/cli/src/commands/suggest-policies.ts";
+} from "../../../packages/model/analysis/src/flows/testing/records.ts";
+import type { PolicySuggestionRequest } from "../../../packages/model/analysis/src/network-policies/suggest-network-policies.ts";
+import { createPodReader } from "../../../packages/operator/cli/src/commands/suggest-policies.ts";
 import {
   networkPolicyLines,
   omittedJson,
   policyNoteLines,
-} from "../../../packages/cli/src/output/suggestion.ts";
+} from "../../../packages/operator/cli/src/output/suggestion.ts";
 import {
   type ClusterPod,
   type Connection,

@@ -15,7 +15,7 @@ export function partitionsPatch(partitions: number): SourcePatch {
 
 /** Makes REGISTRY's removal markers expire within a run. */
 export const SHORT_MARKERS: SourcePatch = {
-  file: "packages/streams/src/registry/registry-values.ts",
+  file: "packages/runtime/streams/src/registry/registry-values.ts",
   find: "export const MARKER_TTL_MS = 24 * 3_600_000;",
   replace: `export const MARKER_TTL_MS = ${MARKER_LIFE_MS};`,
 };
@@ -25,7 +25,7 @@ export const SHORT_MARKERS: SourcePatch = {
  * one, so no later record would push a tombstone out.
  */
 export function shortTombstones(partitions: number): SourcePatch[] {
-  const file = "packages/streams/src/versions/head-table.ts";
+  const file = "packages/runtime/streams/src/versions/head-table.ts";
   return [
     { file, find: "TOMBSTONE_TTL_MS = 7 * 24 * 3_600_000;", replace: "TOMBSTONE_TTL_MS = 10_000;" },
     {
@@ -40,7 +40,7 @@ export function shortTombstones(partitions: number): SourcePatch[] {
  * Caches parsed documents by layer, path and text, across all services and seeds in the process.
  */
 export const READ_ONCE: SourcePatch = {
-  file: "packages/policy/src/documents/policy-tree.ts",
+  file: "packages/model/policy/src/documents/policy-tree.ts",
   find: "function readEntry(layer: LayerName, path: string, text: string): TreeEntry {",
   replace: `const entries = new Map<string, TreeEntry>();
 

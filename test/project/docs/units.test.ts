@@ -1,6 +1,6 @@
 import { readdirSync } from "node:fs";
 import { expect, it } from "vitest";
-import { formatUnits } from "../../../packages/server-setup/src/units.ts";
+import { formatUnits } from "../../../packages/operator/server-setup/src/units.ts";
 import { PAGES, readPage } from "../../support/docs/pages.ts";
 
 const COMMAND = /\b(?:systemctl [a-z-]+|journalctl)((?: [\w.-]+)+)/g;

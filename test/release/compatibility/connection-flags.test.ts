@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import {
   createAuthority,
   createServerCertificate,
-} from "../../../packages/keys/src/certificate.ts";
+} from "../../../packages/runtime/keys/src/certificate.ts";
 import { cleanEnvironment, MAIN, runCommand } from "../../support/cli/command.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 import { program } from "../../support/programs.ts";

@@ -21,7 +21,7 @@ it("a checkout with umask 077 starts the console, although a host cannot enforce
   await workstation.run(`umask 077; mkdir ${checkout}
       git ls-files -z | tar --null -T - -c | tar -x --no-same-permissions -C ${checkout}
       chown -R 1234 ${checkout}; cp -a node_modules ${checkout}
-      cp -a --parents packages/*/node_modules services/*/node_modules ${checkout}`);
+      cp -a --parents packages/*/node_modules packages/*/*/node_modules services/*/node_modules ${checkout}`);
   await writeFile(join(checkout, "compose.override.yaml"), OVERRIDE);
   const up = await workstation.start(`cd ${checkout}; ${variables} docker compose up --build`);
   await up.waitFor(CONSOLE_URL);

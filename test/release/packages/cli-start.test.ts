@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { bundlePrograms } from "../../../scripts/release/bundles.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 
-const SOURCES = join(ROOT, "packages/cli/src/main.ts");
+const SOURCES = join(ROOT, "packages/operator/cli/src/main.ts");
 const LIST_MODULES = `data:text/javascript,
   import { writeSync } from "node:fs";
   import { registerHooks } from "node:module";
@@ -47,9 +47,9 @@ test.each(["--help", "serve --help"])("ringwall %s loads fewer than 40 modules",
 
 test("ringwall status loads neither other commands nor their libraries", () => {
   const files = loadedFiles(SOURCES, ["status", "--help"]);
-  expect(files).toContain(join(ROOT, "packages/cli/src/commands/status.ts"));
+  expect(files).toContain(join(ROOT, "packages/operator/cli/src/commands/status.ts"));
   const unused =
-    /commands\/apply|packages\/(agent|declared|devenv)\/|\/(@opentelemetry|@peculiar|openid-client|ws)\//;
+    /commands\/apply|\/(agent|declared|devenv)\/src\/|\/(@opentelemetry|@peculiar|openid-client|ws)\//;
   expect(files.filter((file) => unused.test(file.slice(ROOT.length)))).toEqual([]);
 });
 

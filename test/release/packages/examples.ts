@@ -14,7 +14,7 @@ export interface Example {
   readonly prints: readonly string[];
 }
 
-/** Every JavaScript example of the packages' READMEs. */
+/** Every JavaScript example of the published libraries' READMEs. */
 export function readExamples(): Example[] {
   return globSync("packages/*/README.md", { cwd: ROOT })
     .sort()

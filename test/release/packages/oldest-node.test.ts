@@ -3,7 +3,7 @@ import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync }
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import root from "../../../package.json" with { type: "json" };
-import cli from "../../../packages/cli/package.json" with { type: "json" };
+import cli from "../../../packages/operator/cli/package.json" with { type: "json" };
 import { PACKAGE_FOLDERS } from "../../../scripts/workspace.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");

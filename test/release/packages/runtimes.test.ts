@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { NATS_SERVER_VERSION } from "../../../packages/installation/src/tools/nats-server.mjs";
+import { NATS_SERVER_VERSION } from "../../../packages/base/installation/src/tools/nats-server.mjs";
 import { NODE_VERSION } from "../../../scripts/node.mjs";
 import { describeRuntimes, unpinnedWarnings } from "../../../scripts/release/runtimes.ts";
 import { billOfMaterials } from "../../../scripts/release/sbom.ts";

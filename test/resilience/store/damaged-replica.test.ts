@@ -4,7 +4,7 @@ import type { Message } from "@ringwall/actor";
 import type { Bus } from "@ringwall/bus";
 import { eventually, type NatsServer } from "@ringwall/testkit";
 import { expect, it } from "vitest";
-import { Readers } from "../../../packages/bus/src/driver/readers.ts";
+import { Readers } from "../../../packages/runtime/bus/src/driver/readers.ts";
 import { allCurrent, leaderOf, NatsCluster } from "../../support/chaos/nats-cluster.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 

@@ -4,7 +4,7 @@ import { Archive, restore } from "@ringwall/backup";
 import { connectBus } from "@ringwall/bus";
 import type { NatsServer } from "@ringwall/testkit";
 import { expect, it } from "vitest";
-import { OPTIONS, writeArchive } from "../../../packages/backup/src/testing/store.ts";
+import { OPTIONS, writeArchive } from "../../../packages/operator/backup/src/testing/store.ts";
 import { NatsCluster } from "../../support/chaos/nats-cluster.ts";
 
 const RECORDS = 200;

@@ -1,5 +1,5 @@
 import { type CliResult, runCli } from "@ringwall/cli/testing";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { connectOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
 
 /**
  * Runs the CLI in this process, and calls `overtake` when the command has read the live

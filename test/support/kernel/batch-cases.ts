@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { formatIp } from "@ringwall/addresses";
 import { fullScript, planUpdate, SetElements, type Table, TableDriver } from "@ringwall/nftables";
 import fc from "fast-check";
-import { runNft } from "../../../packages/nftables/src/driver/run-nft.ts";
-import { encodeBatch } from "../../../packages/nftables/src/netlink/batch.ts";
-import { commitBatch } from "../../../packages/nftables/src/netlink/requests.ts";
-import { elementCommands, toScript } from "../../../packages/nftables/src/table/script.ts";
+import { runNft } from "../../../packages/host/nftables/src/driver/run-nft.ts";
+import { encodeBatch } from "../../../packages/host/nftables/src/netlink/batch.ts";
+import { commitBatch } from "../../../packages/host/nftables/src/netlink/requests.ts";
+import { elementCommands, toScript } from "../../../packages/host/nftables/src/table/script.ts";
 import { ChildRecorder } from "./child-recorder.ts";
 
 /** `runs` is the number of runs of a property. */

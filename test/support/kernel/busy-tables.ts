@@ -1,9 +1,9 @@
 /** Large tables, and another program that keeps changing nftables. */
 import { spawn } from "node:child_process";
 import { inNetns } from "@ringwall/devenv";
-import { GuestFlowTable } from "../../../packages/flow-recorder/src/guests/guest-flow-table.ts";
-import { KernelFlowTable } from "../../../packages/flow-recorder/src/tables/kernel-flow-table.ts";
-import { OutboundFlowTable } from "../../../packages/flow-recorder/src/tables/outbound-flow-table.ts";
+import { GuestFlowTable } from "../../../packages/host/flow-recorder/src/guests/guest-flow-table.ts";
+import { KernelFlowTable } from "../../../packages/host/flow-recorder/src/tables/kernel-flow-table.ts";
+import { OutboundFlowTable } from "../../../packages/host/flow-recorder/src/tables/outbound-flow-table.ts";
 import { runIn } from "./packet-probes.ts";
 
 const MAX_TRANSACTIONS = 50_000;

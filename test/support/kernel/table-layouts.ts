@@ -4,24 +4,24 @@ import { nameSetName } from "@ringwall/domain-names";
 import { parseAlwaysAccept, type Table } from "@ringwall/nftables";
 import { peerSet } from "@ringwall/rendered";
 import { ContainerNetworkSchema, Protocol, PublishedPortSchema } from "@ringwall/wire";
-import { compilePortTable } from "../../../packages/agent/src/guests/ports/port-table.ts";
+import { compilePortTable } from "../../../packages/host/agent/src/guests/ports/port-table.ts";
 import {
   compileTable,
   type TableOptions,
-} from "../../../packages/agent/src/guests/table/compile-table.ts";
-import { compileRuleset } from "../../../packages/agent/src/host-table/compile.ts";
-import { compileBridgeTable } from "../../../packages/agent/src/quarantine/bridge-table.ts";
-import { GUEST_FLOW_LAYOUT } from "../../../packages/flow-recorder/src/guests/guest-layout.ts";
+} from "../../../packages/host/agent/src/guests/table/compile-table.ts";
+import { compileRuleset } from "../../../packages/host/agent/src/host-table/compile.ts";
+import { compileBridgeTable } from "../../../packages/host/agent/src/quarantine/bridge-table.ts";
+import { GUEST_FLOW_LAYOUT } from "../../../packages/host/flow-recorder/src/guests/guest-layout.ts";
 import {
   INBOUND_LAYOUT,
   INBOUND_LAYOUT_ON_NODE,
   INBOUND_LAYOUT_WITH_GUESTS,
-} from "../../../packages/flow-recorder/src/tables/inbound-layout.ts";
-import { outboundTableLayout } from "../../../packages/flow-recorder/src/tables/outbound-layout.ts";
+} from "../../../packages/host/flow-recorder/src/tables/inbound-layout.ts";
+import { outboundTableLayout } from "../../../packages/host/flow-recorder/src/tables/outbound-layout.ts";
 import {
   buildTable,
   withChain,
-} from "../../../packages/flow-recorder/src/tables/recording-layout.ts";
+} from "../../../packages/host/flow-recorder/src/tables/recording-layout.ts";
 import { ADDRESSES, type GuestRules, NETWORKS, peersOf, tableOf } from "./guest-lab.ts";
 import { withOrdered } from "./ordered-policies.ts";
 import { admitting, enforced, type RouteText } from "./policies.ts";

@@ -14,7 +14,7 @@ import { type Bus, connectBus } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
 import type { InventoryReport, WorkloadPolicy } from "@ringwall/wire";
-import type { GuestFlowSource } from "../../../packages/flow-recorder/src/guests/guest-flow-source.ts";
+import type { GuestFlowSource } from "../../../packages/host/flow-recorder/src/guests/guest-flow-source.ts";
 
 const CURRENT_AGENT = {
   AgentRuntime,

@@ -1,4 +1,4 @@
-import { BusOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { BusOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
 
 const TIMEOUT_MS = 60_000;
 

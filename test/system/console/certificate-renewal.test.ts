@@ -6,15 +6,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { listen } from "../../../packages/console-server/src/listen.ts";
+import { listen } from "../../../packages/operator/console-server/src/listen.ts";
 import {
   readCertificate,
   reloadCertificate,
-} from "../../../packages/console-server/src/shared/certificate.ts";
+} from "../../../packages/operator/console-server/src/shared/certificate.ts";
 import {
   createAuthority,
   createServerCertificate,
-} from "../../../packages/keys/src/certificate.ts";
+} from "../../../packages/runtime/keys/src/certificate.ts";
 
 it("the shared console serves a renewed certificate, but not a half-written one", async () => {
   const validity = { nowMs: Date.now(), days: 1 };

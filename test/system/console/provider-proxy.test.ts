@@ -2,11 +2,11 @@
 import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { freePort } from "@ringwall/testkit";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { IdentityProvider } from "../../../packages/console-server/src/shared/identity-provider.ts";
+import { IdentityProvider } from "../../../packages/operator/console-server/src/shared/identity-provider.ts";
 import {
   createAuthority,
   createServerCertificate,
-} from "../../../packages/keys/src/certificate.ts";
+} from "../../../packages/runtime/keys/src/certificate.ts";
 import {
   authorize,
   CLIENT_ID,

@@ -2,8 +2,8 @@ import { describe, expect, it } from "vitest";
 import {
   describeFailure,
   IdentityProvider,
-} from "../../../packages/console-server/src/shared/identity-provider.ts";
-import { explainMissingGroups } from "../../../packages/console-server/src/shared/missing-groups.ts";
+} from "../../../packages/operator/console-server/src/shared/identity-provider.ts";
+import { explainMissingGroups } from "../../../packages/operator/console-server/src/shared/missing-groups.ts";
 import {
   authorize,
   CLIENT_ID,

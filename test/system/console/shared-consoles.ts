@@ -8,16 +8,16 @@ import { text } from "node:stream/consumers";
 import { createServer } from "node:tls";
 import { connectBus } from "@ringwall/bus/client";
 import { eventually, freePort } from "@ringwall/testkit";
-import { BusOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
-import { findContext } from "../../../packages/cli/src/connection/context.ts";
-import { findBundle } from "../../../packages/console-server/src/find-bundle.ts";
-import { readPages } from "../../../packages/console-server/src/pages.ts";
-import { serveSharedConsole } from "../../../packages/console-server/src/shared/serve-shared.ts";
-import { readSharedSettings } from "../../../packages/console-server/src/shared/settings.ts";
+import { BusOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
+import { findContext } from "../../../packages/operator/cli/src/connection/context.ts";
+import { findBundle } from "../../../packages/operator/console-server/src/find-bundle.ts";
+import { readPages } from "../../../packages/operator/console-server/src/pages.ts";
+import { serveSharedConsole } from "../../../packages/operator/console-server/src/shared/serve-shared.ts";
+import { readSharedSettings } from "../../../packages/operator/console-server/src/shared/settings.ts";
 import {
   createAuthority,
   createServerCertificate,
-} from "../../../packages/keys/src/certificate.ts";
+} from "../../../packages/runtime/keys/src/certificate.ts";
 import { CLIENT_ID, CLIENT_SECRET, startProvider } from "../../support/browser/test-provider.ts";
 import { installBlock, loopbackAddress, ServerShell } from "../e2e/server-shell.ts";
 

@@ -34,7 +34,7 @@ it("a download follows a redirect through HTTPS_PROXY, and verifies the server",
   using proxy = new ConnectProxy();
   const HTTPS_PROXY = `http://ann:p%40ss@${await proxy.listen()}`;
   const download = async (port, variables) => {
-    const script = `import("./packages/installation/src/tools/download.mjs")
+    const script = `import("./packages/base/installation/src/tools/download.mjs")
       .then(({ download }) => download("https://${SERVER_NAME}:${port}/latest"))
       .then(String, ({ message }) => message).then(console.log)`;
     return (await node(["-e", script], { HTTPS_PROXY, ...variables })).stdout.trim();

@@ -14,8 +14,8 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { BusOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
-import { LiveFleet } from "../../../packages/console/src/worker/live-fleet.ts";
+import { BusOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
+import { LiveFleet } from "../../../packages/operator/console/src/worker/live-fleet.ts";
 import { CLUSTER_LOSSES, type ClusterLoss } from "../../model/simulation/losses/losses.ts";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { type Cluster, startCluster } from "../../support/plane/cluster.ts";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { EXIT_CODES } from "@ringwall/cli";
 import { writeTarget } from "@ringwall/declared";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { runCli } from "../../../packages/cli/src/testing/run-cli.ts";
+import { runCli } from "../../../packages/operator/cli/src/testing/run-cli.ts";
 import { runCommand } from "../../support/cli/command.ts";
 import { documentPath, GitRepo, inventoryText, rulesetText } from "../../support/cli/git-repo.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { createServer } from "node:tls";
 import { testKeys } from "@ringwall/testkit";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { PROBE_TIMEOUT_MS, probe } from "../../../packages/agent/src/endpoint/probe.ts";
+import { PROBE_TIMEOUT_MS, probe } from "../../../packages/host/agent/src/endpoint/probe.ts";
 
 const address = "127.0.0.1";
 

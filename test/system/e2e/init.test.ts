@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { splitShellWords } from "../../../packages/text-formats/src/shell-words.ts";
+import { splitShellWords } from "../../../packages/base/text-formats/src/shell-words.ts";
 import { shellEnvironment } from "../../support/cli/shell-command.ts";
 import { commandBlocks } from "../../support/docs/commands.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";

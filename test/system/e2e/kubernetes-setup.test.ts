@@ -4,8 +4,8 @@ import { runCli } from "@ringwall/cli/testing";
 import { formatServerConfig, SECRET_FOLDERS } from "@ringwall/keys";
 import { freePort } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
-import { MockApiServer } from "../../../packages/cli/src/kubernetes/testing/mock-api-server.ts";
+import { connectOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
+import { MockApiServer } from "../../../packages/operator/cli/src/kubernetes/testing/mock-api-server.ts";
 import { ConnectProxy } from "../../support/connect-proxy.ts";
 import { ServerShell } from "./server-shell.ts";
 

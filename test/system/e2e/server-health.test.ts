@@ -8,7 +8,7 @@ import type { Message } from "@ringwall/actor";
 import { connectBus } from "@ringwall/bus";
 import { keysIn } from "@ringwall/keys";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { Readers } from "../../../packages/bus/src/driver/readers.ts";
+import { Readers } from "../../../packages/runtime/bus/src/driver/readers.ts";
 import { SmallDisk } from "../../support/chaos/small-disk.ts";
 import { LoopbackCluster } from "./loopback-cluster.ts";
 

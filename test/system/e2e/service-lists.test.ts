@@ -3,7 +3,7 @@ import { parseJoinToken } from "@ringwall/keys";
 import { partitionOf } from "@ringwall/streams";
 import { WorkloadSource } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { BusOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { BusOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 const WAIT = { timeout: 100_000, interval: 250 };

@@ -2,7 +2,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { EXIT_CODES } from "@ringwall/cli";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type CliResult, runCli } from "../../../packages/cli/src/testing/run-cli.ts";
+import { type CliResult, runCli } from "../../../packages/operator/cli/src/testing/run-cli.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 
 const ruleset = (name: string, scope: string, port = 443): string =>

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 
 const ROOT = join(import.meta.dirname, "../../..");
-const CLI = "packages/cli/src/main.ts";
+const CLI = "packages/operator/cli/src/main.ts";
 
 /** Stands in for a bug: reading the NATS URL throws an error with causes. */
 const FAULT = `

@@ -6,9 +6,9 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import {
   encodeBatch,
   MAX_SCRIPT_CHARACTERS,
-} from "../../../packages/nftables/src/netlink/batch.ts";
-import { encodeNoop, HEADER_BYTES } from "../../../packages/nftables/src/netlink/messages.ts";
-import { startRelay } from "../../../packages/nftables/src/netlink/relay.ts";
+} from "../../../packages/host/nftables/src/netlink/batch.ts";
+import { encodeNoop, HEADER_BYTES } from "../../../packages/host/nftables/src/netlink/messages.ts";
+import { startRelay } from "../../../packages/host/nftables/src/netlink/relay.ts";
 import { addressTable, BATCH_CASES } from "../../support/kernel/batch-cases.ts";
 import { manyAddresses } from "../../support/kernel/busy-tables.ts";
 import { ChildRecorder } from "../../support/kernel/child-recorder.ts";

@@ -12,8 +12,11 @@ import {
   PublishedPortSchema,
 } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { bootTableOf } from "../../../packages/agent/src/guests/boot/boot-table.ts";
-import type { GuestBinding, GuestTable } from "../../../packages/agent/src/guests/guest-backend.ts";
+import { bootTableOf } from "../../../packages/host/agent/src/guests/boot/boot-table.ts";
+import type {
+  GuestBinding,
+  GuestTable,
+} from "../../../packages/host/agent/src/guests/guest-backend.ts";
 import { ANSWER_MS } from "../../support/kernel/calls.ts";
 import { DockerEngine } from "../../support/kernel/docker-engine.ts";
 import { guestBody } from "../../support/kernel/guest-lab.ts";

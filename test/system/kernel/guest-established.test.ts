@@ -2,10 +2,10 @@ import { rm } from "node:fs/promises";
 import { inNetns } from "@ringwall/devenv";
 import { fullScript, type Table } from "@ringwall/nftables";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
-import { compileTable } from "../../../packages/agent/src/guests/table/compile-table.ts";
-import { readLinks } from "../../../packages/agent/src/guests/table/host-links.ts";
-import { GUEST_FLOW_LAYOUT } from "../../../packages/flow-recorder/src/guests/guest-layout.ts";
-import { buildTable } from "../../../packages/flow-recorder/src/tables/recording-layout.ts";
+import { compileTable } from "../../../packages/host/agent/src/guests/table/compile-table.ts";
+import { readLinks } from "../../../packages/host/agent/src/guests/table/host-links.ts";
+import { GUEST_FLOW_LAYOUT } from "../../../packages/host/flow-recorder/src/guests/guest-layout.ts";
+import { buildTable } from "../../../packages/host/flow-recorder/src/tables/recording-layout.ts";
 import {
   loadReleased,
   unpackRelease,

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { ownPoolChecks } from "../../../packages/cli/src/doctor/routed-checks.ts";
+import { ownPoolChecks } from "../../../packages/operator/cli/src/doctor/routed-checks.ts";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { commandBlocks } from "../../support/docs/commands.ts";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";

@@ -5,7 +5,7 @@ import { inNetns, Netlab, runTool } from "@ringwall/devenv";
 import { expect, it } from "vitest";
 import { kernelSuite } from "./kernel-suite.ts";
 
-const AGENT = new URL("../../../packages/agent/src/index.ts", import.meta.url).href;
+const AGENT = new URL("../../../packages/host/agent/src/index.ts", import.meta.url).href;
 /** Prints the host's addresses for each line of input. */
 const READER = `
   import { createInterface } from "node:readline";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { Netlab, runTool } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from "vitest";
-import { NftLister } from "../../../packages/nftables/src/driver/nftables-lister.ts";
+import { NftLister } from "../../../packages/host/nftables/src/driver/nftables-lister.ts";
 import { type Call, expectOpen, expectSilent } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced } from "../../support/kernel/policies.ts";

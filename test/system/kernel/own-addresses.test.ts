@@ -3,19 +3,22 @@
 import { runProgram } from "@ringwall/basics/run-program";
 import { fullScript, matchesModel, readLiveTable } from "@ringwall/nftables";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { compileNftables } from "../../../packages/agent/src/host-table/compile.ts";
+import { compileNftables } from "../../../packages/host/agent/src/host-table/compile.ts";
 import {
   FIB_OPTION,
   KERNEL_OPTIONS,
-} from "../../../packages/nftables/src/kernel/kernel-options.ts";
-import type { OwnAddresses } from "../../../packages/nftables/src/kernel/own-addresses.ts";
+} from "../../../packages/host/nftables/src/kernel/kernel-options.ts";
+import type { OwnAddresses } from "../../../packages/host/nftables/src/kernel/own-addresses.ts";
 import { DnsPeer } from "../../support/dns/dns-peer.ts";
 import { ADDRESSES, GuestLab, peersOf } from "../../support/kernel/guest-lab.ts";
 import { enforced } from "../../support/kernel/policies.ts";
 import { LAYOUTS } from "../../support/kernel/table-layouts.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
-const MODULE = new URL("../../../packages/nftables/src/kernel/own-addresses.ts", import.meta.url);
+const MODULE = new URL(
+  "../../../packages/host/nftables/src/kernel/own-addresses.ts",
+  import.meta.url,
+);
 const OPTIONAL = KERNEL_OPTIONS.filter(({ replace }) => replace);
 
 kernelSuite("rules that name the host's own addresses", () => {

@@ -10,7 +10,7 @@ import {
 } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { NftMonitor } from "../../../packages/nftables/src/driver/nftables-monitor.ts";
+import { NftMonitor } from "../../../packages/host/nftables/src/driver/nftables-monitor.ts";
 import { addressTable } from "../../support/kernel/batch-cases.ts";
 import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
 import { GuestLab, tableOf } from "../../support/kernel/guest-lab.ts";

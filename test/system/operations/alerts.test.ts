@@ -11,7 +11,7 @@ import { runCli } from "@ringwall/cli/testing";
 import { formatServerConfig, initKeys, keysIn, type Root, writeKeys } from "@ringwall/keys";
 import { eventually, freePort, natsServerBinary } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { AlertsJson } from "../../../packages/cli/src/output/alerts.ts";
+import type { AlertsJson } from "../../../packages/operator/cli/src/output/alerts.ts";
 import { program } from "../../support/programs.ts";
 
 const DAY_MS = 86_400_000;

@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { EXAMPLES } from "../../../packages/cli/src/help/examples.ts";
+import { EXAMPLES } from "../../../packages/operator/cli/src/help/examples.ts";
 import { commandBlocks, namedCommands } from "../../support/docs/commands.ts";
 import { readPage } from "../../support/docs/pages.ts";
 import { ScratchCheckout } from "./scratch-checkout.ts";

@@ -2,7 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { CliOptions } from "@ringwall/cli/testing";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { connectOperator } from "../../../packages/cli/src/connection/bus-operator.ts";
+import { connectOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { settle, WORKLOADS } from "../../support/plane/estate.ts";

@@ -1,7 +1,7 @@
 import type { Mutation } from "./mutation.ts";
 
 const GATEWAY = "agent-gateway/src";
-const AGENT = "packages/agent/src";
+const AGENT = "packages/host/agent/src";
 
 /** Bugs injected into the delivery of a versioned policy, mostly in gateways and agents. */
 export const DELIVERY: readonly Mutation[] = [
@@ -118,17 +118,17 @@ export const DELIVERY: readonly Mutation[] = [
     description: "every nft failure is treated as a rejection of the ruleset",
     patches: [
       {
-        file: "packages/nftables/src/driver/run-nft.ts",
+        file: "packages/host/nftables/src/driver/run-nft.ts",
         find: "  return trouble === undefined\n",
         replace: "  return trouble !== null\n",
       },
       {
-        file: "packages/nftables/src/driver/refusal-classifier.ts",
+        file: "packages/host/nftables/src/driver/refusal-classifier.ts",
         find: "    if (!probe.ok)",
         replace: "    if (probe === undefined)",
       },
       {
-        file: "packages/nftables/src/driver/refusal-classifier.ts",
+        file: "packages/host/nftables/src/driver/refusal-classifier.ts",
         find: ">= REFUSAL_CONFIRM_MS",
         replace: ">= 0",
       },
@@ -179,7 +179,7 @@ export const DELIVERY: readonly Mutation[] = [
     description: "the renderer lets any commit weaken an enforced workload",
     patches: [
       {
-        file: "packages/policy/src/inventory/effective.ts",
+        file: "packages/model/policy/src/inventory/effective.ts",
         find: 'if (workload.enforced && mode !== "enforced") {',
         replace: "if (workload.enforced && mode === undefined) {",
       },

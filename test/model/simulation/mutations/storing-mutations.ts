@@ -33,7 +33,7 @@ export const STORING: readonly Mutation[] = [
     description: "the keeper writes VERSIONS and CONFIG without a fence",
     patches: [
       {
-        file: "packages/streams/src/append.ts",
+        file: "packages/runtime/streams/src/append.ts",
         find: "  return { expect, write };\n",
         replace: "  return expect.filter === undefined ? { write } : { expect, write };\n",
       },
@@ -101,7 +101,7 @@ export const STORING: readonly Mutation[] = [
     firstSeed: FIRST_RETURN_SEED,
     patches: [
       {
-        file: "packages/streams/src/versions/head-table.ts",
+        file: "packages/runtime/streams/src/versions/head-table.ts",
         find: "if (this.#floor > 0)",
         replace: "if (false)",
       },
@@ -139,7 +139,7 @@ export const STORING: readonly Mutation[] = [
     description: "the keeper stores trees that admission refuses",
     patches: [
       {
-        file: "packages/config-tree/src/admission.ts",
+        file: "packages/runtime/config-tree/src/admission.ts",
         find: "    return hasErrors(findings)\n",
         replace: "    return hasErrors([])\n",
       },
@@ -150,13 +150,13 @@ export const STORING: readonly Mutation[] = [
     description: "an enforced workload without a mode falls back to visibility",
     patches: [
       {
-        file: "packages/engine/src/workloads/roles.ts",
+        file: "packages/model/engine/src/workloads/roles.ts",
         find: 'const mode = enforced ? "enforced" : (declaredMode ?? "visibility");',
         replace:
           'const mode = enforced === undefined ? "enforced" : (declaredMode ?? "visibility");',
       },
       {
-        file: "packages/policy/src/inventory/effective.ts",
+        file: "packages/model/policy/src/inventory/effective.ts",
         find: 'if (workload.enforced && mode !== "enforced") {',
         replace: 'if (workload.enforced && mode === "simulation") {',
       },
@@ -215,12 +215,12 @@ export const STORING: readonly Mutation[] = [
     description: "a tree reader ignores an unreadable blob if another one is readable",
     patches: [
       {
-        file: "packages/actor/src/tasks/parallel.ts",
+        file: "packages/runtime/actor/src/tasks/parallel.ts",
         find: "          errors.push(outcome.error);\n",
         replace: "          results[index] = undefined;\n",
       },
       {
-        file: "packages/config-tree/src/admission.ts",
+        file: "packages/runtime/config-tree/src/admission.ts",
         find: "      if (reading?.ok !== true) {\n",
         replace: "      if (reading?.ok !== true) {\n        continue;\n",
       },
@@ -231,7 +231,7 @@ export const STORING: readonly Mutation[] = [
     description: "a reply that has no receiver aborts the rest of a service's step",
     patches: [
       {
-        file: "packages/actor/src/chain.ts",
+        file: "packages/runtime/actor/src/chain.ts",
         find: 'return kind === "publish" || kind === "reply";',
         replace: 'return kind === "publish";',
       },
@@ -243,7 +243,7 @@ export const STORING: readonly Mutation[] = [
     firstSeed: FIRST_MARKER_SEED,
     patches: [
       {
-        file: "packages/streams/src/registry/registry-follower.ts",
+        file: "packages/runtime/streams/src/registry/registry-follower.ts",
         find: "if (elapsedMs > MARKER_TTL_MS / 2) this.#reread();",
         replace: "",
       },
@@ -255,7 +255,7 @@ export const STORING: readonly Mutation[] = [
     firstSeed: FIRST_CLOCK_SEED,
     patches: [
       {
-        file: "packages/streams/src/registry/takeover-history.ts",
+        file: "packages/runtime/streams/src/registry/takeover-history.ts",
         find: "    let isFound = false;\n",
         replace: '    let isFound = false;\n    if (takenAt > 0) return "kept";\n',
       },

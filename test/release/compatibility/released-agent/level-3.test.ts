@@ -13,11 +13,11 @@ import {
   RuleTier,
 } from "@ringwall/wire";
 import { afterAll, describe, expect, it } from "vitest";
-import { body, stateWith } from "../../../../packages/agent/src/guests/testing/pushes.ts";
+import { body, stateWith } from "../../../../packages/host/agent/src/guests/testing/pushes.ts";
 import {
   decodePolicyFile,
   encodePolicyFile,
-} from "../../../../packages/agent/src/store/policy-file.ts";
+} from "../../../../packages/host/agent/src/store/policy-file.ts";
 import { GuestScene } from "../../../../services/agent-gateway/src/testing/guest-scene.ts";
 import { SceneAgent } from "../../../../services/agent-gateway/src/testing/scene-agent.ts";
 import { loadReleased, unpackRelease } from "./unpack-release.ts";

@@ -14,7 +14,7 @@ import { afterAll, expect, it } from "vitest";
 import {
   decodePolicyFile,
   encodePolicyFile,
-} from "../../../../packages/agent/src/store/policy-file.ts";
+} from "../../../../packages/host/agent/src/store/policy-file.ts";
 import { enforced } from "../../../support/kernel/policies.ts";
 import { loadReleased, unpackRelease } from "./unpack-release.ts";
 

@@ -9,7 +9,7 @@ import type { ServiceName } from "@ringwall/keys";
 import { partitionOf } from "@ringwall/streams";
 import { AgentState, AgentStateSchema, EnforcementMode } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { NO_KERNEL } from "../../../../packages/flow-recorder/src/guests/guest-flow-source.ts";
+import { NO_KERNEL } from "../../../../packages/host/flow-recorder/src/guests/guest-flow-source.ts";
 import { document } from "../../../support/chaos/estate.ts";
 import type { Cluster } from "../../../support/plane/cluster.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";

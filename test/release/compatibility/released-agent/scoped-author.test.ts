@@ -2,7 +2,7 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { EXIT_CODES } from "@ringwall/cli";
 import { expect, it, onTestFinished } from "vitest";
-import { runCli } from "../../../../packages/cli/src/testing/run-cli.ts";
+import { runCli } from "../../../../packages/operator/cli/src/testing/run-cli.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { loadReleased, unpackRelease } from "./unpack-release.ts";
 

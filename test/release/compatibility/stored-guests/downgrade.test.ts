@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GuestFileStore } from "@ringwall/agent";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { body, stateWith } from "../../../../packages/agent/src/guests/testing/pushes.ts";
-import { restoreGuests } from "../../../../packages/agent/src/store/guest-store.ts";
+import { body, stateWith } from "../../../../packages/host/agent/src/guests/testing/pushes.ts";
+import { restoreGuests } from "../../../../packages/host/agent/src/store/guest-store.ts";
 import { loadReleased, PREVIOUS_RELEASE, unpackRelease } from "../released-agent/unpack-release.ts";
 
 const WIDE = stateWith(1n, { a: body(80, ["10.0.0.0/8"]), b: body(443, ["10.0.0.0/8"]) });

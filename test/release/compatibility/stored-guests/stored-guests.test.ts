@@ -13,7 +13,7 @@ import {
 } from "@ringwall/streams";
 import { EnforcementMode, FlowVerdict, NodeRole } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { GuestJournalFile } from "../../../../packages/flow-recorder/src/guests/guest-journal-file.ts";
+import { GuestJournalFile } from "../../../../packages/host/flow-recorder/src/guests/guest-journal-file.ts";
 import { GuestIndex } from "../../../../services/agent-gateway/src/logs/guest-index.ts";
 import { loadReleased, unpackRelease } from "../released-agent/unpack-release.ts";
 import { decodeRecord, readGolden, unpackFiles } from "./golden-file.ts";

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GuestFileStore } from "@ringwall/agent";
 import { expect, it, onTestFinished } from "vitest";
-import { body, stateWith } from "../../../../packages/agent/src/guests/testing/pushes.ts";
-import { restoreGuests } from "../../../../packages/agent/src/store/guest-store.ts";
+import { body, stateWith } from "../../../../packages/host/agent/src/guests/testing/pushes.ts";
+import { restoreGuests } from "../../../../packages/host/agent/src/store/guest-store.ts";
 import { unpackFiles } from "./golden-file.ts";
 
 // journal-1.json has the file of a store that saved FIRST and SAVED, and prepared PREPARED.

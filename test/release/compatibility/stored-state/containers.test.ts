@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { GuestFileStore } from "@ringwall/agent";
 import { EnforcementMode } from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { ContainerMemoryFile } from "../../../../packages/agent/src/containers/container-memory.ts";
+import { ContainerMemoryFile } from "../../../../packages/host/agent/src/containers/container-memory.ts";
 import { CONTAINER_HOST, CONTAINERS_FIXTURE, type StateReport, unpackFixture } from "./fixture.ts";
 import { openFixture } from "./open-fixture.ts";
 

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { getCallSites } from "node:util";
-import type { buildProgram } from "../../../../packages/cli/src/program.ts";
+import type { buildProgram } from "../../../../packages/operator/cli/src/program.ts";
 import { packagePath } from "../../../../scripts/workspace.ts";
 
 type Command = Awaited<ReturnType<typeof buildProgram>>;

@@ -34,9 +34,8 @@ export function variableEntries({ root, files }: Sources): string[] {
 
 /** Returns the exit codes of the CLI, and the `EXIT_…` constants of the services and the agent. */
 export async function exitCodeEntries({ root, files }: Sources): Promise<string[]> {
-  const { EXIT_CODES }: typeof import("../../../../packages/cli/src/errors.ts") = await import(
-    packagePath(root, "cli/src/errors.ts")
-  );
+  const { EXIT_CODES }: typeof import("../../../../packages/operator/cli/src/errors.ts") =
+    await import(packagePath(root, "cli/src/errors.ts"));
   const constants = (program: string, pattern: RegExp): string[] =>
     files(pattern)
       .flatMap(({ text }) => captures(text, /const EXIT_([A-Z_]+ = \d+)/g))

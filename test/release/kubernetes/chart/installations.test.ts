@@ -6,11 +6,11 @@ import { describe, expect, it } from "vitest";
 import {
   SHARED_OPTION_NAMES,
   variableOf,
-} from "../../../../packages/console-server/src/shared/options.ts";
+} from "../../../../packages/operator/console-server/src/shared/options.ts";
 import {
   parseListenAddress,
   readSharedSettings,
-} from "../../../../packages/console-server/src/shared/settings.ts";
+} from "../../../../packages/operator/console-server/src/shared/settings.ts";
 import { renderChart } from "../../../../scripts/kubernetes/helm.ts";
 import { PLAIN_FOLDER, plainManifests } from "../../../../scripts/kubernetes/plain-manifests.ts";
 import { checkObject } from "../check-object.ts";

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import {
   MAX_ADDRESSES_PER_PATTERN,
   MAX_RECORDS,
-} from "../../../../packages/domain-names/src/limits.ts";
+} from "../../../../packages/host/domain-names/src/limits.ts";
 import { expectCase, newAddressCase } from "../../../support/dns/answer-cases.ts";
 import { NameFleet, TRUST_ALL } from "../../../support/dns/name-fleet.ts";
 import {

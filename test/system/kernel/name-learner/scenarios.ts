@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { Session } from "node:inspector";
 import { DNS_TABLE, learningChains, nameSetName, nameSets } from "@ringwall/domain-names";
 import { TableDriver } from "@ringwall/nftables";
-import { CommandSender } from "../../../../packages/domain-names/src/worker/command-sender.ts";
-import { PacketQueue } from "../../../../packages/domain-names/src/worker/packet-queue.ts";
+import { CommandSender } from "../../../../packages/host/domain-names/src/worker/command-sender.ts";
+import { PacketQueue } from "../../../../packages/host/domain-names/src/worker/packet-queue.ts";
 import { serveDns, takeClients } from "../../../support/dns/resolver.ts";
 import { type LearnerHost, PATTERN, RESOLVER, sh, TABLE, until } from "./learner-host.ts";
 

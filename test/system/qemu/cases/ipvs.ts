@@ -1,6 +1,6 @@
 /** Services as kube-proxy sets them up in IPVS mode, on a node that is enforced in both directions. */
 import { beforeAll, expect, it } from "vitest";
-import { readIpvsHost } from "../../../../packages/agent/src/guests/table/ipvs-host.ts";
+import { readIpvsHost } from "../../../../packages/host/agent/src/guests/table/ipvs-host.ts";
 import { type Call, expectCalls, serve } from "../../../support/kernel/echo-calls.ts";
 import {
   ADDRESSES,

@@ -7,9 +7,9 @@ import {
   readLiveTable,
 } from "@ringwall/nftables";
 import { expect, it } from "vitest";
-import { encodeDump } from "../../../../packages/nftables/src/netlink/messages.ts";
-import type { Dump } from "../../../../packages/nftables/src/netlink/requests.ts";
-import { TableDump } from "../../../../packages/nftables/src/netlink/table-dump.ts";
+import { encodeDump } from "../../../../packages/host/nftables/src/netlink/messages.ts";
+import type { Dump } from "../../../../packages/host/nftables/src/netlink/requests.ts";
+import { TableDump } from "../../../../packages/host/nftables/src/netlink/table-dump.ts";
 import { LAYOUTS } from "../../../support/kernel/table-layouts.ts";
 import { nftCommand, type VirtualMachine } from "../machine/virtual-machine.ts";
 

@@ -5,7 +5,7 @@ import { convergenceOf, type FleetSnapshot, type Operator, readFleet } from "@ri
 import {
   BusOperator,
   connectOperator,
-} from "../../../../../packages/cli/src/connection/bus-operator.ts";
+} from "../../../../../packages/operator/cli/src/connection/bus-operator.ts";
 import type { Pod } from "./pods.ts";
 import { retry, workDirectory } from "./shell.ts";
 

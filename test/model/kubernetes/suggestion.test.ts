@@ -13,7 +13,7 @@ import {
   type TestFlow,
 } from "../../../packages/model/analysis/src/flows/testing/records.ts";
 import type { PolicySuggestionRequest } from "../../../packages/model/analysis/src/network-policies/suggest-network-policies.ts";
-import { createPodReader } from "../../../packages/operator/cli/src/commands/suggest-policies.ts";
+import { createPodReader } from "../../../packages/operator/cli/src/commands/declare/suggest-policies.ts";
 import {
   networkPolicyLines,
   omittedJson,

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { OperatorError } from "@ringwall/basics";
 import type { Operator } from "@ringwall/client";
 import { expect, it } from "vitest";
-import { commitExample } from "../../../packages/operator/cli/src/commands/dev/commit-example.ts";
+import { commitExample } from "../../../packages/operator/cli/src/commands/try/dev/commit-example.ts";
 import { connectOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
 import { createStartUpRetry } from "../../../packages/operator/cli/src/connection/start-up-retry.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";

@@ -1,4 +1,4 @@
-// Apart from commands/options.ts, so that the program can use these without loading the client.
+// Apart from commands/shared/options.ts, so that the program can use these without loading the client.
 import { InvalidArgumentError } from "commander";
 
 /** Parses a non-negative integer. */

@@ -26,7 +26,7 @@ import {
   readDocument,
   type TreeFile,
 } from "@ringwall/policy";
-import { formatFindingCounts } from "../commands/commit-result.ts";
+import { formatFindingCounts } from "../commands/shared/commit-result.ts";
 import { missingTargetError } from "../input/missing-target.ts";
 import type { Session } from "../session.ts";
 import { readOtherReposFiles } from "./applied-repos.ts";

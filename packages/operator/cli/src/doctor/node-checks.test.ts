@@ -4,7 +4,10 @@ import { kubernetesRulesets } from "@ringwall/kubernetes/policies";
 import { effectiveWorkloads } from "@ringwall/policy";
 import { nodeNetworkAttributes, Protocol, WorkloadRecordSchema } from "@ringwall/wire";
 import { expect, it } from "vitest";
-import { infrastructureLines, lostTunnelLines } from "../commands/quarantine/infrastructure.ts";
+import {
+  infrastructureLines,
+  lostTunnelLines,
+} from "../commands/change/quarantine/infrastructure.ts";
 import { natsAccessCheck } from "./nats-access-check.ts";
 import { nodeChecks } from "./node-checks.ts";
 

@@ -13,8 +13,8 @@ import {
   writeSecretFolder,
 } from "@ringwall/keys";
 import type { ModeName } from "@ringwall/policy";
-import { requireAccepted } from "../commands/commit-result.ts";
-import { createToken } from "../commands/create-token.ts";
+import { createToken } from "../commands/operate/create-token.ts";
+import { requireAccepted } from "../commands/shared/commit-result.ts";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { formatClusterUrl } from "../connection/cluster-url.ts";
 import { stopIfInterrupted } from "../connection/interruption.ts";

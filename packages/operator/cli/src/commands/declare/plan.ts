@@ -1,0 +1,216 @@
+import { guestInterfaceFindings } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
+import {
+  type BeforeAfter,
+  checkRecordedFlowImpact,
+  computeConnectionEffect,
+  computeModeEffect,
+  type FlowImpact,
+  modeLines,
+  NO_EFFECT,
+  previewFrozenAgents,
+  testChange,
+  touchesInventory,
+} from "@ringwall/client";
+import { Command, Option } from "commander";
+import { readFlowFile } from "../../connection/flow-file.ts";
+import { readDeclaredRepo, testedRepo } from "../../declared/declared-repo.ts";
+import { makePlan, type PlanResult } from "../../declared/make-plan.ts";
+import {
+  addRepoOptions,
+  chooseProfile,
+  pruneOption,
+  type RepoOptions,
+  undoOption,
+} from "../../declared/options.ts";
+import { planBeforeAfter } from "../../declared/plan-before-after.ts";
+import { errorComment, planComment } from "../../declared/plan-comment.ts";
+import { findPlanRefusals } from "../../declared/plan-refusals.ts";
+import {
+  formatPlanned,
+  plannedToJson,
+  refusalJson,
+  refusalLines,
+} from "../../declared/planned-view.ts";
+import { warningsWithShadowed } from "../../declared/shadow-warnings.ts";
+import { uncheckedText } from "../../declared/stale-check.ts";
+import { ExitStatus, exitCodeOf } from "../../errors.ts";
+import { confirmReverts } from "../../input/reverted-commits.ts";
+import { warnIfClusterHeld } from "../../output/cluster-policies.ts";
+import { connectionLines, connectionsJson } from "../../output/connections.ts";
+import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
+import { openConnectionLines } from "../../output/open-connections.ts";
+import { type CommandContext, type Session, withSession, withSnapshot } from "../../session.ts";
+import { showWarnings } from "../shared/commit-result.ts";
+import { closesAnything, EXIT_CHECK_FAILED, failOnOption, meetsFailOn } from "../shared/fail-on.ts";
+import { flowWindowOption } from "../shared/flow-window.ts";
+import { estateOption } from "../shared/options.ts";
+import { previewDeniedFlows, requirePassingTests } from "../shared/preview-connections.ts";
+
+interface PlanCommandOptions extends RepoOptions {
+  readonly base?: string;
+  readonly diff?: boolean;
+  readonly check?: boolean;
+  readonly prune?: boolean;
+  readonly flows?: boolean;
+  readonly recorded?: string;
+  /** Window of observed flows in milliseconds. */
+  readonly since?: number;
+  readonly all?: boolean;
+  readonly undo?: readonly string[];
+  readonly failOn?: readonly string[];
+  readonly markdown?: boolean;
+  readonly estate?: string;
+}
+
+/** `ringwall plan`: previews what applying a declared repo would change. */
+export function planCommand(context: CommandContext): Command {
+  const command = new Command().description(
+    "Compares a declared repo with the live configuration, unit by unit, and shows what " +
+      "differs in each changed file.\nNothing is written. Live content that Git never had is " +
+      "listed as drift.",
+  );
+  return addRepoOptions(command)
+    .option("--base <path>", "last applied repo, used to detect changes made outside it")
+    .option("--diff", "also show the diff, with secrets redacted")
+    .option(
+      "--flows",
+      "also show the connections that would open or close, and how often they were observed",
+    )
+    .addOption(
+      new Option(
+        "--recorded <file>",
+        "check against a file from `ringwall flows --export` instead of the flow-keeper",
+      ).implies({ flows: true }),
+    )
+    .addOption(flowWindowOption().implies({ flows: true }))
+    .addOption(
+      new Option("--all", "list all connection changes, not only 20").implies({ flows: true }),
+    )
+    .option("--check", "exit with 1 if there is a change or drift")
+    .addOption(failOnOption().implies({ flows: true }))
+    .addOption(
+      new Option("--markdown", "print Markdown for a pull request comment").implies({
+        flows: true,
+      }),
+    )
+    .addOption(estateOption())
+    .addOption(pruneOption())
+    .addOption(undoOption())
+    .action((options: PlanCommandOptions, invoked: Command) =>
+      withSession(context, invoked, (session) => planRepo(session, options)),
+    );
+}
+
+/** Makes the plan. If that fails, a comment says why, because the pipeline posts it in any case. */
+async function readPlan(
+  given: Session,
+  options: PlanCommandOptions,
+): Promise<readonly [Session, PlanResult]> {
+  try {
+    const session = await withSnapshot(given, options.estate);
+    const chosen = chooseProfile(options);
+    const repo = await readDeclaredRepo(session, chosen.profile, options, "references");
+    return [session, await makePlan(session, chosen, repo, options)];
+  } catch (error) {
+    const isComment = options.markdown === true && !given.out.json;
+    if (isComment && error instanceof OperatorError) given.out.lines(errorComment(error));
+    throw error;
+  }
+}
+
+async function planRepo(given: Session, options: PlanCommandOptions): Promise<void> {
+  const { out } = given;
+  if (
+    options.since !== undefined &&
+    options.estate !== undefined &&
+    options.recorded === undefined
+  ) {
+    throw new OperatorError("usage", "--since needs flows, and the file of --estate has none", {
+      hint: "add --recorded with a file from `ringwall flows --export`",
+    });
+  }
+  const [session, planned] = await readPlan(given, options);
+  const { repo, change, unchecked } = planned;
+  showWarnings(session, warningsWithShadowed(repo));
+  if (unchecked !== undefined) out.warn(uncheckedText(unchecked));
+  const sides = await planBeforeAfter(session, planned, options.flows);
+  if (sides !== undefined) warnIfClusterHeld(session.out, sides.after);
+  const ineffective = sides
+    ? testedRepo(repo).locate(guestInterfaceFindings(sides.tree, sides.workloads))
+    : [];
+  showWarnings(session, ineffective);
+  const isLive = planned.reading.config !== undefined;
+  const modes = {
+    ...(sides === undefined || !touchesInventory(change) ? NO_EFFECT : computeModeEffect(sides)),
+    ...(isLive ? await previewFrozenAgents(await session.operator(), change) : {}),
+  };
+  const broken = sides === undefined ? [] : testChange(sides, testedRepo(repo).locate);
+  const flows = sides && options.flows === true ? computeConnectionEffect(sides) : undefined;
+  const closes = flows !== undefined && closesAnything(flows);
+  const seen =
+    sides && closes ? await findDeniedFlows(session, planned, sides, options) : undefined;
+  const refusals = await findPlanRefusals(session, planned, { modes, broken }, options);
+  const failed = (options.failOn ?? []).filter((it) => flows && meetsFailOn([it], flows, seen));
+  const data = {
+    ...plannedToJson(planned, options),
+    modes,
+    tests: broken,
+    refusals: refusals.map(refusalJson),
+    ...(options.failOn && { failedOn: failed }),
+    ...(ineffective.length > 0 && { guestWarnings: ineffective }),
+    ...(flows === undefined ? {} : { connections: connectionsJson(flows) }),
+    ...(seen === undefined ? {} : { seen: flowVerdictJson(seen) }),
+  };
+  out.result(data, () =>
+    options.markdown === true
+      ? planComment({ planned, modes, flows, seen, refusals, failed })
+      : [
+          ...formatPlanned(planned, out, options),
+          ...modeLines(modes),
+          ...(flows === undefined ? [] : connectionLines(flows, out.paint, options, seen)),
+          ...openConnectionLines(flows),
+          ...(seen === undefined ? [] : verdictLines(seen, out.paint, options)),
+          ...refusalLines(refusals, out.paint),
+        ],
+  );
+  await confirmPlan(session, planned, options);
+  requirePassingTests(session, broken);
+  const { hasChanges, drift } = planned.plan;
+  const isDifferent = options.check === true && (hasChanges || drift.length > 0);
+  if (failed.length > 0) out.note(`the change meets --fail-on ${failed.join(" ")}`);
+  if (isDifferent || failed.length > 0) throw new ExitStatus(EXIT_CHECK_FAILED);
+}
+
+/** Returns the observed flows that a plan would deny, or undefined if flow data is unavailable. */
+async function findDeniedFlows(
+  session: Session,
+  { repo, reading, change }: PlanResult,
+  sides: BeforeAfter,
+  { recorded, estate, since }: PlanCommandOptions,
+): Promise<FlowImpact | undefined> {
+  if (recorded !== undefined)
+    return checkRecordedFlowImpact(sides, await readFlowFile(recorded), since);
+  // An `--estate` snapshot contains no flows.
+  if (estate !== undefined) return undefined;
+  const { environment } = repo.target;
+  const base = { head: reading.config?.commit, environment, files: [] };
+  const terms = { message: "", environment, dryRun: true };
+  return previewDeniedFlows(session, { base, ...change, ...terms }, [], since);
+}
+
+/** Fails as `apply` would if a stale checkout would revert commits that `--undo` does not name. */
+async function confirmPlan(
+  session: Session,
+  { checkout, undone }: PlanResult,
+  options: PlanCommandOptions,
+): Promise<void> {
+  try {
+    await confirmReverts(checkout, undone, options);
+  } catch (error) {
+    // With --json, the single result document already lists those commits.
+    throw session.out.json && error instanceof OperatorError
+      ? new ExitStatus(exitCodeOf(error))
+      : error;
+  }
+}

@@ -1,0 +1,80 @@
+import { toJson } from "@bufbuild/protobuf";
+import { modeName, readConfiguration, readPolicy, ruleNames, shortHex } from "@ringwall/client";
+import { bodyRules, hasOrderedRules, readNewPodDecision } from "@ringwall/rendered";
+import { toHex, WorkloadPolicySchema } from "@ringwall/wire";
+import { Command, Option } from "commander";
+import { readWorkloadName } from "../../../input/workload-name.ts";
+import { evaluationOrder, orderedRuleLines } from "../../../output/ordered-rules.ts";
+import { routeTable, ruleTable } from "../../../output/policy.ts";
+import { paintMode } from "../../../output/states.ts";
+import { type CommandContext, type Session, withSession } from "../../../session.ts";
+import { readCount } from "../../shared/options.ts";
+
+interface PolicyOptions {
+  readonly version: number;
+}
+
+/** `ringwall get policy`. */
+export function getPolicyCommand(context: CommandContext): Command {
+  return new Command("policy")
+    .summary("the rendered policy of a workload")
+    .description(
+      "Shows the policy sent to a workload's agent: its rules in evaluation order, with addresses, and its routes.",
+    )
+    .argument("<id>", "workload id, or a pod's namespace/name", readWorkloadName)
+    .addOption(
+      new Option("--version <number>", "a retained version; 0 is the latest")
+        .default(0)
+        .argParser(readCount),
+    )
+    .action((id: string, options: PolicyOptions, command: Command) =>
+      withSession(context, command, (session) => getPolicy(session, id, options)),
+    );
+}
+
+async function getPolicy(session: Session, id: string, options: PolicyOptions): Promise<void> {
+  const { out } = session;
+  const operator = await session.operator();
+  const { policy, answer } = await readPolicy(operator, id, BigInt(options.version));
+  const rules = bodyRules(policy);
+  const order = hasOrderedRules(policy) ? evaluationOrder(policy) : undefined;
+  const openNamespaces = [...readNewPodDecision(policy).openNamespaces];
+  const document = {
+    workload: id,
+    epoch: answer.epoch,
+    digest: toHex(answer.digest),
+    configSequence: answer.inputs?.configSequence ?? 0n,
+    registryRevision: answer.inputs?.registryRevision ?? 0n,
+    policy: toJson(WorkloadPolicySchema, policy),
+    ...(order && { evaluationOrder: order }),
+    ...(openNamespaces.length > 0 && { openNamespaces }),
+  };
+  const names = out.json
+    ? new Map<string, string>()
+    : ruleNames((await readConfiguration(operator)).configuration);
+  out.result(document, () => {
+    const { paint } = out;
+    const lines = [
+      `${paint.bold(id)} version ${policy.version}, ${paintMode(modeName(policy.mode), paint)}, ` +
+        `digest ${shortHex(answer.digest)}, commit ${document.configSequence}, ` +
+        `registry ${document.registryRevision}`,
+      "",
+    ];
+    if (order !== undefined) {
+      for (const line of orderedRuleLines(out, order, names)) lines.push(line);
+    } else if (rules.length === 0) lines.push("no inbound rules");
+    else {
+      const table = ruleTable(out, rules, ({ id: ruleId }) => {
+        const authored = ruleId.slice(0, ruleId.lastIndexOf("/"));
+        return names.get(authored) ?? ruleId;
+      });
+      for (const line of table) lines.push(line);
+    }
+    if (openNamespaces.length > 0) {
+      lines.push("", "open namespaces, whose new pods can start without the control plane:");
+      for (const name of openNamespaces) lines.push(`  ${name}`);
+    }
+    if (policy.outboundRoutes.length === 0) return lines;
+    return [...lines, "", ...routeTable(out, policy.outboundRoutes)];
+  });
+}

@@ -1,0 +1,166 @@
+import { OperatorError } from "@ringwall/basics";
+import {
+  count,
+  filterWorkloads,
+  keptEnforcedLines,
+  listStatus,
+  NOT_ENFORCING_FIX,
+  NOT_ENFORCING_REASONS,
+  partWordNotes,
+  readFleet,
+  toFilterable,
+  unregisteredAgentViews,
+  type WorkloadView,
+  workloadViews,
+} from "@ringwall/client";
+import { Command } from "commander";
+import { writeSnapshotFile } from "../../../connection/snapshot-file.ts";
+import { FILTER_HELP } from "../../../help/filter-help.ts";
+import { serviceListText } from "../../../input/service-list.ts";
+import { readWorkloadNames } from "../../../input/workload-name.ts";
+import { foldLine } from "../../../output/fold-line.ts";
+import { modeCell } from "../../../output/not-enforcing.ts";
+import type { Out } from "../../../output/out.ts";
+import { paintState } from "../../../output/states.ts";
+import { versionText, workloadTable } from "../../../output/workload-table.ts";
+import { type CommandContext, type Session, withSession } from "../../../session.ts";
+
+interface WorkloadsOptions {
+  readonly selector?: string;
+  readonly wide?: boolean;
+  readonly export?: string;
+}
+
+/** `ringwall get workloads`. */
+export function getWorkloadsCommand(context: CommandContext): Command {
+  return new Command("workloads")
+    .summary("workloads with labels, mode, version and state")
+    .description(
+      "Lists workloads with effective labels, mode, version and the state of their agents. With one " +
+        `id, or with --json, it also shows the source of each label.\n${FILTER_HELP}`,
+    )
+    .argument(
+      "[ids...]",
+      "workload ids, pods as namespace/name, or a selector such as role=web",
+      readWorkloadNames,
+    )
+    .option("-l, --selector <selector>", "a filter, such as 'role=web agent=0.6.2' or 10.20.2.11")
+    .option("--wide", "show labels, versions and all addresses for Kubernetes pods and nodes too")
+    .option("--export <file>", "write all workloads and the configuration to a file, for --estate")
+    .action((ids: string[], options: WorkloadsOptions, command: Command) =>
+      withSession(context, command, (session) =>
+        options.export === undefined
+          ? getWorkloads(session, ids, options)
+          : exportSnapshot(
+              session,
+              options.export,
+              ids.length > 0 || options.selector !== undefined,
+            ),
+      ),
+    );
+}
+
+async function getWorkloads(
+  session: Session,
+  words: readonly string[],
+  options: WorkloadsOptions,
+): Promise<void> {
+  const ids = words.filter((word) => !word.includes("="));
+  const selectors = words.filter((word) => word.includes("="));
+  const operator = await session.operator();
+  const [estate, statuses] = await Promise.all([readFleet(operator), listStatus(operator)]);
+  const all = [...workloadViews(estate, statuses), ...unregisteredAgentViews(estate, statuses)];
+  const filterable = all.map((view) => ({ ...toFilterable(estate, view), view }));
+  const filter = [options.selector, ...selectors].join(" ");
+  const chosen = filterWorkloads(filterable, filter)
+    .map(({ view }) => view)
+    .filter((view) => ids.length === 0 || ids.includes(view.id));
+  const missing = ids.filter((id) => !all.some((view) => view.id === id));
+  if (missing.length > 0) {
+    throw new OperatorError("refused", `not in the registry: ${missing.join(", ")}`, {
+      hint: "`ringwall get workloads` lists all of them",
+    });
+  }
+  const [only] = chosen;
+  session.out.result({ revision: estate.registry.revision, workloads: chosen }, () =>
+    ids.length === 1 && only !== undefined
+      ? describeWorkload(session.out, only)
+      : workloadTable(session.out, chosen, options.wide === true),
+  );
+  for (const note of partWordNotes(filter, filterable)) session.out.note(note);
+}
+
+async function exportSnapshot(session: Session, file: string, isPart: boolean): Promise<void> {
+  if (isPart)
+    throw new OperatorError(
+      "usage",
+      "--export writes every workload; remove the ids and selectors",
+    );
+  const workloads = await writeSnapshotFile(await session.operator(), file);
+  session.out.result({ file, workloads }, () => [
+    `wrote ${count(workloads, "workload")} and the live tree to ${file}`,
+  ]);
+}
+
+function notEnforcingFields({ paint }: Out, { notEnforcing }: WorkloadView): [string, string][] {
+  if (notEnforcing === undefined) return [];
+  const reason = NOT_ENFORCING_REASONS[notEnforcing];
+  const text = notEnforcing === "example" ? reason : paint.red(`${reason}; ${NOT_ENFORCING_FIX}`);
+  return [["not enforcing", text]];
+}
+
+function serviceListFields({ paint }: Out, view: WorkloadView): [string, string][] {
+  const { allowedServices, withheldServices = [] } = view;
+  if (allowedServices === undefined) return [];
+  const others = withheldServices.length === 0 ? "" : `; not ${withheldServices.join(" ")}`;
+  return [["may serve", `${serviceListText(allowedServices)}${others && paint.yellow(others)}`]];
+}
+
+function describeWorkload(out: Out, view: WorkloadView): string[] {
+  const { paint } = out;
+  // The advice for an unlisted guest would contradict that for a guest that another host lists.
+  const hasMoved = view.gaps?.some(({ kind }) => kind === "listed-elsewhere");
+  const gaps = (view.gaps ?? []).filter(({ kind }) => !(hasMoved && kind === "unlisted"));
+  const fields: readonly [string, string][] = [
+    ["state", `${paintState(view.state, paint)}${view.detail === "" ? "" : ` ${view.detail}`}`],
+    ["mode", `${modeCell(view, paint)} ${paint.dim(`from ${view.modeSource}`)}`],
+    ...notEnforcingFields(out, view),
+    ...keptEnforcedLines([view]).map((line): [string, string] => ["", line]),
+    ...(view.host === undefined ? [] : [["host", view.host] satisfies [string, string]]),
+    ...gaps.map(({ kind, addresses, detail }): [string, string] => {
+      const where = addresses.join(" ") || "all addresses";
+      return [kind, view.detail.includes(detail) ? where : `${where}: ${detail}`];
+    }),
+    ...(view.sourceDrops ?? [])
+      .filter(({ detail }) => detail !== view.detail)
+      .map(({ kind, detail }): [string, string] => [kind, detail]),
+    ["version", versionText(view)],
+    ["addresses", view.addresses.join(" ") || "none"],
+    ["services", view.services.join(" ") || "none"],
+    ...serviceListFields(out, view),
+    ["outbounds", view.outbounds.join(" ") || "none"],
+    ["presence", view.presence],
+    ["source", view.source],
+    ...Object.entries({ ...view.attributes, ...view.facts }).filter(([, value]) => value !== ""),
+  ];
+  const width = Math.max(...fields.map(([name]) => name.length));
+  return [
+    paint.bold(view.id),
+    ...fields.flatMap(([name, value]) =>
+      foldLine(
+        `  ${paint.dim(name.padEnd(width))}  ${value}`,
+        out.columns,
+        name === "" ? 0 : width + 2,
+      ),
+    ),
+    "",
+    ...out.table(
+      [
+        { title: "LABEL", cell: (label: WorkloadView["labels"][number]) => label.key },
+        { title: "VALUE", cell: (label) => label.value },
+        { title: "FROM", cell: (label) => label.source },
+      ],
+      view.labels,
+    ),
+  ];
+}

@@ -1,0 +1,308 @@
+import { OperatorError } from "@ringwall/basics";
+import {
+  authorText,
+  type ClusterStatus,
+  convergenceOf,
+  count,
+  countStates,
+  hasReachedOnlineHosts,
+  NOT_ENFORCING_REASONS,
+  type NotEnforcing,
+  pendingCommitJson,
+  readHeadSummary,
+  type StatusFacts,
+  type StatusIssue,
+  shortHex,
+  sinkText,
+  stateName,
+  statusIssues,
+  timeText,
+  type UnconfirmedPeers,
+  unconfirmedPeers,
+} from "@ringwall/client";
+import { AgentState, type ServiceStatusResponse, serverProblemLines } from "@ringwall/wire";
+import { Command } from "commander";
+import { type CopiedHost, copiedHosts } from "../../copied-hosts.ts";
+import { type AlertsJson, alertsJson } from "../../output/alerts.ts";
+import { countedNoun } from "../../output/counted-noun.ts";
+import { foldLine } from "../../output/fold-line.ts";
+import { type FollowedRouteStatus, followedRouteStatus } from "../../output/followed-routes.ts";
+import { type RouteStatus, routeStatus } from "../../output/route-status.ts";
+import { serverLines, serversJson } from "../../output/server-status.ts";
+import { paintState } from "../../output/states.ts";
+import { serviceProblems } from "../../service-problems.ts";
+import { type CommandContext, type Session, withSession } from "../../session.ts";
+import { type Survey, survey } from "../../survey.ts";
+import { checkStatus } from "./status/status-check.ts";
+import {
+  listedStates,
+  MAX_FAULTY_CHECKED,
+  MAX_OFFLINE_CHECKED,
+  readStatusFacts,
+} from "./status/status-facts.ts";
+import { type StatusLine, statusLines } from "./status/status-lines.ts";
+
+const TITLE_WIDTH = 15;
+
+/** `ringwall status`. */
+export function statusCommand(context: CommandContext): Command {
+  return new Command()
+    .description(
+      "Shows every service instance, the head of the configuration, whether it has converged, " +
+        "the number of agents in each state, and the issues that need attention.",
+    )
+    .option("--check", "only check the services and servers; exit with 6 if one is unhealthy")
+    .action((options: { readonly check?: boolean }, command: Command) =>
+      withSession(context, command, options.check === true ? checkStatus : status),
+    );
+}
+
+async function status(session: Session): Promise<void> {
+  const found = await survey(session);
+  const { services, unresponsive, servers } = found;
+  const lines = servers ? serverProblemLines(servers) : [];
+  if (services.length === 0) {
+    const isRunning = lines.length > 0 || unresponsive.length > 0;
+    throw new OperatorError("transport", "no control plane service is responding", {
+      lines: isRunning ? [...lines, ...serviceProblems(services, unresponsive)] : [],
+      hint: isRunning
+        ? "see `ringwall doctor`"
+        : "start it (`ringwall dev`), or check --context and --prefix",
+    });
+  }
+  await showStatus(session, found).catch((error: unknown) => {
+    if (lines.length === 0 || !(error instanceof OperatorError) || error.code !== "transport")
+      throw error;
+    throw new OperatorError("transport", error.message, { lines, hint: "see `ringwall doctor`" });
+  });
+}
+
+async function showStatus(session: Session, found: Survey): Promise<void> {
+  const { out } = session;
+  const { services } = found;
+  const operator = await session.operator();
+  const tree = await readHeadSummary(operator);
+  const sequence = tree.head?.inputs?.configSequence ?? 0n;
+  const [agents, convergence] = await Promise.all([countStates(operator), convergenceOf(operator)]);
+  const facts = await readStatusFacts(operator, found, tree, convergence);
+  const { fleet, kubernetes, notEnforcing, statuses } = facts;
+  const issues = statusIssues(facts);
+  const having = (kind: StatusIssue["kind"]) => issues.filter((issue) => issue.kind === kind);
+  const frozen = having("old-agent").map(({ subject }) => subject);
+  const unfiltered = having("unfiltered").map(({ subject, text }) => ({
+    id: subject,
+    cause: text,
+  }));
+  const offlineBehind = having("offline").map(({ subject }) => subject);
+  const unchecked = convergence.offline === 0 ? 0 : (agents.OFFLINE ?? 0) - MAX_OFFLINE_CHECKED;
+  const faulty = listedStates(convergence.heldReason).map((state) => agents[stateName(state)] ?? 0);
+  const unlisted = faulty.reduce((sum, each) => sum + each, 0) - MAX_FAULTY_CHECKED;
+  const alerts = alertsJson(services, tree.hasAlertSinks);
+  const gatewayRoutes = followedRouteStatus(services);
+  const document = {
+    environment: tree.environment,
+    services: services.map(serviceJson),
+    ...serversJson(found),
+    head:
+      tree.head === undefined
+        ? null
+        : {
+            sequence,
+            id: shortHex(tree.head.inputs?.commitId ?? new Uint8Array()),
+            author: tree.head.author,
+            claimedAuthor: tree.head.claimedAuthor,
+            message: tree.head.message,
+            time: new Date(Number(tree.head.timeUnixMs)).toISOString(),
+            files: tree.fileCount,
+          },
+    waiting: pendingCommitJson(tree.waiting),
+    convergence:
+      tree.head === undefined
+        ? null
+        : {
+            rendered: convergence.rendered,
+            converged: convergence.converged,
+            agents: convergence.agents,
+            acked: convergence.acked,
+            offline: convergence.offline,
+            heldReason: convergence.heldReason,
+          },
+    heldReason: convergence.heldReason,
+    agents,
+    copied: copiedHosts(statuses.filter(({ state }) => state === AgentState.DEGRADED)),
+    ...(offlineBehind.length === 0 ? {} : { offlineBehind }),
+    ...(unchecked > 0 && { offlineUnchecked: unchecked }),
+    ...(unlisted > 0 && { faultyUnchecked: unlisted }),
+    ...(frozen.length === 0 ? {} : { frozen }),
+    ...(unfiltered.length === 0 ? {} : { unfiltered }),
+    ...(notEnforcing.length === 0 ? {} : { notEnforcing }),
+    ...(fleet && routeStatus(fleet)),
+    kept: fleet?.kept,
+    ...(kubernetes && { kubernetes }),
+    ...(gatewayRoutes && { gatewayRoutes }),
+    ...(alerts && { alerts }),
+    ...unconfirmedPeers(services, facts.leases),
+  };
+  const counted = `${countedNoun(convergence.hasGuests)}s`;
+  out.result(document, () => {
+    const lines = statusLines(issues, notes(facts, document), out.paint);
+    return formatStatus(session, found, document, lines, counted);
+  });
+}
+
+/** Returns the lines that are no issues: what is followed, the working sinks, and what is unknown. */
+function notes(
+  { services, notEnforcing, fleet }: StatusFacts,
+  { kubernetes, gatewayRoutes, offlineUnchecked, faultyUnchecked }: StatusDocument,
+): StatusLine[] {
+  const lines: StatusLine[] = [];
+  if (offlineUnchecked !== undefined) {
+    const text = `${count(offlineUnchecked, "workload")} not checked; see \`ringwall get workloads\``;
+    lines.push(["offline", text]);
+  }
+  if (faultyUnchecked !== undefined) {
+    const text = `${count(faultyUnchecked, "workload")} with issues; see \`ringwall get workloads\``;
+    lines.push(["not listed", text]);
+  }
+  if (notEnforcing.some(({ cause }) => cause === "example"))
+    lines.push(["not enforcing", NOT_ENFORCING_REASONS.example]);
+  if (kubernetes?.heldReason === "") {
+    const noun = kubernetes.policies === 1 ? "policy" : "policies";
+    lines.push(["kubernetes", `following ${kubernetes.policies} network ${noun}`]);
+  }
+  if (gatewayRoutes?.unavailable === "")
+    lines.push(["gateway routes", `following ${count(gatewayRoutes.accepted, "route")}`]);
+  for (const sink of services?.find(({ alerts }) => alerts)?.alerts?.sinks ?? [])
+    if (sink.problem === "") lines.push(["alerts", `${sink.name}: ${sinkText(sink)}`]);
+  if (fleet === undefined)
+    lines.push(["modes", "unknown: the workloads or the configuration can't be read"]);
+  return lines;
+}
+
+function serviceJson(service: ServiceStatusResponse) {
+  return {
+    service: service.service,
+    instance: service.instance,
+    ready: service.ready,
+    reason: service.reason,
+    environment: service.environment,
+    slots: service.slots.length,
+  };
+}
+
+interface StatusDocument extends UnconfirmedPeers, RouteStatus {
+  readonly environment: string;
+  readonly head: {
+    readonly sequence: bigint;
+    readonly author: string;
+    readonly claimedAuthor: string;
+    readonly message: string;
+    readonly time: string;
+    readonly files: number;
+  } | null;
+  readonly convergence: {
+    readonly converged: boolean;
+    readonly rendered: boolean;
+    readonly agents: number;
+    readonly acked: number;
+    readonly offline: number;
+    readonly heldReason: string;
+  } | null;
+  /** Empty unless the control plane is held. Unlike `convergence`, also set without a commit. */
+  readonly heldReason: string;
+  readonly agents: Readonly<Record<string, number>>;
+  readonly copied: readonly CopiedHost[];
+  /** Enforced hosts that are offline and may lack their latest policy. Absent if there are none. */
+  readonly offlineBehind?: readonly string[];
+  /** The number of offline workloads that `offlineBehind` does not cover. Absent if it covers all. */
+  readonly offlineUnchecked?: number;
+  /** The number of DEGRADED, HELD and UNKNOWN workloads that no list covers. Absent if there are none. */
+  readonly faultyUnchecked?: number;
+  /** Workloads whose agent is too old for its policy. Absent if there are none. */
+  readonly frozen?: readonly string[];
+  /** Guests whose rules may not be in force. Absent if there are none. */
+  readonly unfiltered?: readonly { readonly id: string; readonly cause: string }[];
+  /** Agents that filter no packets. Absent if there are none. */
+  readonly notEnforcing?: readonly NotEnforcing[];
+  readonly kept: readonly { readonly id: string; readonly keptThough: string }[] | undefined;
+  /** Absent without a KubernetesPolicies document. */
+  readonly kubernetes?: ClusterStatus;
+  /** Absent unless the registrar follows TCPRoutes and UDPRoutes. */
+  readonly gatewayRoutes?: FollowedRouteStatus;
+  /** Absent without an AlertSink document. */
+  readonly alerts?: AlertsJson;
+}
+
+function formatStatus(
+  session: Session,
+  found: Survey,
+  { environment, head, convergence, heldReason, agents }: StatusDocument,
+  topics: readonly StatusLine[],
+  counted: string,
+): string[] {
+  const { out } = session;
+  const { paint } = out;
+  const table = out.table(
+    [
+      { title: "SERVICE", cell: (row: ServiceStatusResponse) => row.service },
+      { title: "INSTANCE", cell: (row) => row.instance },
+      { title: "READY", cell: (row) => (row.ready ? paint.green("yes") : paint.red("no")) },
+      { title: "ENVIRONMENT", cell: (row) => row.environment },
+      { title: "SLOTS", cell: (row) => `${row.slots.length}`, align: "right" },
+      { title: "", cell: (row) => row.reason, flexible: true },
+    ],
+    found.services,
+  );
+  const lines = serverLines(out, found).map((line) => "servers".padEnd(TITLE_WIDTH) + line);
+  lines.push(
+    head === null
+      ? `configuration  ${heldReason === "" ? "no commit yet" : paint.red(`held: ${heldReason}`)}`
+      : `configuration  commit ${head.sequence} in ${environment} by ${authorText(head)}, ` +
+          `${timeText(head.time)}: ${head.message} (${count(head.files, "file")})`,
+  );
+  if (convergence !== null)
+    lines.push(`convergence    ${convergenceText(session, convergence, counted)}`);
+  const counts = Object.entries(agents).sort(([a], [b]) => (a < b ? -1 : 1));
+  const text = counts.map(([state, total]) => `${total} ${paintState(state, paint)}`).join(", ");
+  lines.push(`${counted.padEnd(TITLE_WIDTH)}${text || "none"}`);
+  for (const [title, line] of topics) lines.push(title.padEnd(TITLE_WIDTH) + line);
+  return [
+    ...table,
+    "",
+    ...lines.flatMap((line) => foldLine(line, out.columns, line.startsWith(" ") ? 0 : TITLE_WIDTH)),
+    ...(head === null ? ["", ...nextSteps(heldReason !== "", counts.length > 0)] : []),
+  ];
+}
+
+/** Suggests next steps for a control plane that has no commit. */
+function nextSteps(isHeld: boolean, hasAgents: boolean): string[] {
+  if (isHeld) {
+    return [
+      "The store was lost; hosts keep their policy. Restore a backup, or start again:",
+      "  ringwall accept-state --expect-commits 0",
+      "  ringwall apply -f FOLDER",
+    ];
+  }
+  return [
+    "Next:",
+    ...(hasAgents ? [] : ["  ringwall token create --id HOST    create a join token for a host"]),
+    "  ringwall init FOLDER               write an example policy",
+    "  ringwall apply -f FOLDER           commit your first policy",
+  ];
+}
+
+function convergenceText(
+  session: Session,
+  state: NonNullable<StatusDocument["convergence"]>,
+  counted: string,
+): string {
+  const { paint } = session.out;
+  if (state.heldReason !== "") return paint.red(`held: ${state.heldReason}`);
+  if (state.converged) return paint.green(`converged, ${state.acked} ${counted}`);
+  if (!state.rendered) return paint.yellow("being rendered");
+  const { acked, agents, offline } = state;
+  const offlineNote = offline === 0 ? "" : `, ${offline} offline`;
+  const text = `${acked} of ${agents} ${counted} have acknowledged${offlineNote}`;
+  // Offline agents keep their last policy, so highlight only while online agents are pending.
+  return hasReachedOnlineHosts(state) ? text : paint.yellow(text);
+}

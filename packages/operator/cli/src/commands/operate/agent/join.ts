@@ -1,0 +1,101 @@
+import { existsSync, readFileSync } from "node:fs";
+import { hostname } from "node:os";
+import { join } from "node:path";
+import { OperatorError } from "@ringwall/basics";
+import { BusError, joinHost } from "@ringwall/bus/client";
+import { KeysError, parseJoinToken, withPendingKey, writeLogin } from "@ringwall/keys";
+import { isWorkloadId } from "@ringwall/wire";
+import { Command, Option } from "commander";
+import { AGENT_STATE_DIRECTORY, prepareStateDirectory } from "../../../agent-unit.ts";
+import { decodeInput } from "../../../input/read-input.ts";
+import { readStandardInput } from "../../../input/standard-input.ts";
+import { type CommandContext, type Session, withSession } from "../../../session.ts";
+
+interface JoinCommandOptions {
+  readonly workload?: string;
+  readonly stateDir: string;
+  readonly file?: string;
+}
+
+const JOIN_LINE_LIMIT_BYTES = 64 * 1024;
+
+/** `ringwall agent join`. */
+export function agentJoinCommand(context: CommandContext): Command {
+  return new Command("join")
+    .summary("enrol this host with a join line from `ringwall token create`")
+    .description(
+      "Creates a key for this host and has the control plane authorise it for the workload. The join " +
+        "line is read from stdin, from a file, or from RINGWALL_JOIN, because arguments are visible to all users " +
+        "on the host. During an outage the command retries for a minute; after that, repeat the command with the " +
+        "same line.",
+    )
+    .addOption(
+      new Option("--workload <id>", "id of this host's workload (default: its name)").env(
+        "RINGWALL_WORKLOAD",
+      ),
+    )
+    .addOption(
+      new Option("--state-dir <dir>", "where the agent keeps its state")
+        .default(AGENT_STATE_DIRECTORY)
+        .env("RINGWALL_STATE_DIR"),
+    )
+    .option("-f, --file <file>", "file with the join line")
+    .action((options: JoinCommandOptions, command: Command) =>
+      withSession(context, command, (session) => joinThisHost(session, options)),
+    );
+}
+
+async function joinThisHost(session: Session, options: JoinCommandOptions): Promise<void> {
+  const workload = options.workload ?? hostname().split(".")[0]?.toLowerCase() ?? "";
+  if (!isWorkloadId(workload)) {
+    throw new OperatorError(
+      "usage",
+      `"${workload}" is not a valid workload id: use 1 to 64 of [a-z0-9_-]`,
+      {
+        hint: "name this host with --workload",
+      },
+    );
+  }
+  const folder = join(options.stateDir, "keys");
+  try {
+    const text = parseJoinToken(await readJoinLine(session, options.file));
+    await prepareStateDirectory(options.stateDir);
+    const log = { info: noteLogger(session), warn: noteLogger(session) };
+    const signal = session.interrupted;
+    const request = { text, workloads: [workload], flags: session.globals, log, signal };
+    const login = await withPendingKey(folder, request, async (key) => {
+      const joined = await joinHost({ ...request, key });
+      await writeLogin(folder, "agents", joined, text.url);
+      return joined;
+    });
+    session.out.result({ workload, key: login.key.publicKey, folder }, () => [
+      `${workload} has joined; its keys are in ${folder}`,
+      "start it: systemctl start ringwall-agent, or ringwall agent run --backend nftables",
+    ]);
+  } catch (error) {
+    throw joinFailure(error);
+  }
+}
+
+function noteLogger(session: Session) {
+  return (_fields: object, message: string) => session.out.note(message);
+}
+
+async function readJoinLine(session: Session, file: string | undefined): Promise<string> {
+  if (file !== undefined) {
+    if (!existsSync(file)) throw new OperatorError("usage", `${file} does not exist`);
+    return decodeInput(file, readFileSync(file));
+  }
+  return (
+    session.context.environment.RINGWALL_JOIN ||
+    String(await readStandardInput(session.context, JOIN_LINE_LIMIT_BYTES))
+  );
+}
+
+function joinFailure(error: unknown): unknown {
+  if (error instanceof KeysError) return new OperatorError("usage", error.message);
+  if (!(error instanceof BusError)) return error;
+  if (error.code === "invalid-option") return new OperatorError("usage", error.message);
+  const denied = error.code === "denied";
+  return new OperatorError(denied ? "denied" : "transport", error.message);
+}

@@ -1,0 +1,126 @@
+import { failure, messageOf, OperatorError, success } from "@ringwall/basics";
+import { isClustered, readExpiries } from "@ringwall/bus/client";
+import { latestServerReport } from "@ringwall/client";
+import { accountOf } from "@ringwall/keys";
+import { Command } from "commander";
+import { connectOperator } from "../../connection/bus-operator.ts";
+import { parseClusterUrl } from "../../connection/cluster-url.ts";
+import { findContext } from "../../connection/context.ts";
+import { withNatsUrl } from "../../connection/open-tunnel.ts";
+import { surveyServices } from "../../connection/survey-services.ts";
+import { busChecks } from "../../doctor/bus-checks.ts";
+import { type Check, fail, type Verdict } from "../../doctor/check.ts";
+import { controlPlaneChecks } from "../../doctor/control-plane-checks.ts";
+import { expiryChecks } from "../../doctor/expiry-checks.ts";
+import { hasAgent, hostChecks } from "../../doctor/host-checks.ts";
+import {
+  kubernetesChecks,
+  type RemoteResult,
+  withHostingCluster,
+} from "../../doctor/kubernetes-checks.ts";
+import { nodeCheck } from "../../doctor/node-check.ts";
+import { revocationChecks } from "../../doctor/revocation-check.ts";
+import { serverChecks } from "../../doctor/server-checks.ts";
+import { EXIT_CODES, ExitStatus } from "../../errors.ts";
+import { foldLine } from "../../output/fold-line.ts";
+import type { Out } from "../../output/out.ts";
+import { type CommandContext, type Session, withSession } from "../../session.ts";
+import { inspectIfAllowed } from "../../survey.ts";
+import { cliVersion } from "../other/version.ts";
+
+/** `ringwall doctor`. */
+export function doctorCommand(context: CommandContext): Command {
+  return new Command()
+    .description(
+      "Checks this host (Node, kernel, nft, permissions), NATS (version, limits, clock, " +
+        "durability, streams, each server and the quorum, expiry of certificates and of your credentials) and the control " +
+        "plane (services, versions, configuration, agents). If that runs in Kubernetes, it also " +
+        "checks admission webhooks and access to NATS, and this host only if it has an agent." +
+        "\nExits with 6 if a check fails. Unless the services have it, set " +
+        "RINGWALL_NATS_MONITOR_URL to the server's monitoring endpoint.",
+    )
+    .option("--host", "check only this machine, not the control plane")
+    .action((options: { host?: boolean }, command: Command) =>
+      withSession(context, command, (session) => doctor(session, options.host === true)),
+    );
+}
+
+async function doctor(session: Session, hostOnly: boolean): Promise<void> {
+  const { out } = session;
+  const { environment } = session.context;
+  const remote = hostOnly ? undefined : await remoteChecks(session);
+  // A cluster's agents run on its nodes, so nothing depends on the admin's own kernel.
+  const isWorkstation = remote?.cluster !== undefined && !hasAgent(environment);
+  const checks = [
+    nodeCheck(process.versions.node),
+    ...(isWorkstation ? [] : await hostChecks(environment)),
+    ...(remote?.checks ?? []),
+    ...(remote?.cluster ? await kubernetesChecks(remote.cluster) : []),
+  ];
+  if (!hostOnly) {
+    // Needs no login, so it also explains a connection that failed.
+    const context = findContext(session.globals);
+    const expiries = await withNatsUrl(context.url, (url) =>
+      readExpiries({ ...context, url }, session.interrupted),
+    ).catch(() => []);
+    checks.push(...expiryChecks(expiries, Date.now()));
+  }
+  const count = (verdict: Verdict) => checks.filter((check) => check.verdict === verdict).length;
+  const counts = { ok: count("ok"), warn: count("warn"), fail: count("fail") };
+  out.result({ counts, checks }, () => [
+    ...checks.flatMap((check) => lines(check, out)),
+    "",
+    `${counts.ok} passed, ${counts.warn} with warnings, ${counts.fail} failed`,
+  ]);
+  if (counts.fail > 0) throw new ExitStatus(EXIT_CODES.refused);
+}
+
+async function remoteChecks({
+  globals,
+  out,
+  interrupted,
+  context,
+}: Session): Promise<RemoteResult> {
+  const address = parseClusterUrl(findContext(globals).url);
+  try {
+    // Do not retry: an unreachable server is itself the diagnosis.
+    await using operator = await connectOperator({ ...globals, retry: false }, out, interrupted);
+    const { bus } = operator;
+    const hasCluster = isClustered(bus.nc);
+    const inspection = await inspectIfAllowed(bus, interrupted);
+    const survey = await surveyServices(operator, bus).then(success, (error: unknown) =>
+      failure(messageOf(error)),
+    );
+    const services = survey.ok ? survey.value.services : [];
+    const servers = inspection?.report ?? latestServerReport(services);
+    const reports = services.flatMap(({ store }) => store ?? []);
+    const url = context.environment.RINGWALL_NATS_MONITOR_URL;
+    const expected = { version: cliVersion(), environment: globals.environment };
+    const checks = [
+      ...(await busChecks(bus, { url, reports }, address !== undefined, inspection)),
+      ...serverChecks(servers, hasCluster),
+      ...(await revocationChecks(bus, accountOf(findContext(globals).keys()), globals.context)),
+      ...(survey.ok
+        ? await controlPlaneChecks(operator, survey.value, servers, expected)
+        : [fail("services", survey.reason, "run `ringwall status` for details")]),
+    ];
+    return await withHostingCluster(checks, operator, address);
+  } catch (error) {
+    if (!(error instanceof OperatorError) || error.code === "usage") throw error;
+    const checks = [fail("NATS", error.message, error.details.hint ?? "start NATS")];
+    return { checks, cluster: address };
+  }
+}
+
+const MARKS: Readonly<Record<Verdict, string>> = { ok: "✓", warn: "!", fail: "✗" };
+const SUBJECT_WIDTH = 18;
+
+function lines({ subject, verdict, found, todo }: Check, { paint, columns }: Out): string[] {
+  const colour = { ok: paint.green, warn: paint.yellow, fail: paint.red }[verdict];
+  const title = `${colour(MARKS[verdict])} ${subject.padEnd(SUBJECT_WIDTH)} `;
+  const arrow = `  ${"".padEnd(SUBJECT_WIDTH)} ${paint.dim("→")} `;
+  return [
+    ...foldLine(title + found, columns, SUBJECT_WIDTH + 3),
+    ...(todo === "" ? [] : foldLine(arrow + todo, columns, 2)),
+  ];
+}

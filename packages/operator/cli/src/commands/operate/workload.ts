@@ -1,0 +1,108 @@
+import { OperatorError } from "@ringwall/basics";
+import { admitWorkload, missingWorkload, unwrapResponse } from "@ringwall/client";
+import { partitionOf } from "@ringwall/streams";
+import { isWorkloadId } from "@ringwall/wire";
+import { Command } from "commander";
+import { readServiceList, serviceListText } from "../../input/service-list.ts";
+import { readWorkloadName } from "../../input/workload-name.ts";
+import { type CommandContext, type Session, withSession } from "../../session.ts";
+import { readLabelChanges } from "../change/label.ts";
+
+interface AdmitOptions {
+  readonly namespace?: string;
+  readonly services?: readonly string[];
+  readonly key?: string;
+  readonly host?: string;
+  readonly node?: boolean;
+  readonly replace?: boolean;
+}
+
+/** `ringwall workload admit|deregister`. */
+export function workloadCommand(context: CommandContext): Command {
+  const workload = new Command();
+  workload
+    .command("admit")
+    .summary("register a workload manually")
+    .description(
+      "Registers a workload manually. An UNKNOWN agent keeps its last policy until you admit " +
+        "its workload.\nIf the workload already exists, its labels are kept and the new ones " +
+        "are added.",
+    )
+    .argument("<id>", "workload id")
+    .argument("[labels...]", "key=value labels to register the workload with")
+    .option("--namespace <name>", "namespace whose services the workload may serve")
+    .option(
+      "--services <services...>",
+      "replace the services that it may serve: shop/api, 'shop/*', none or any",
+    )
+    .option("--key <key>", "public key of its agent, as shown by `ringwall get workloads`")
+    .option(
+      "--host <id>",
+      "make it a guest, such as a container or VM, that this host's agent enforces",
+    )
+    .option("--node", "make it a Kubernetes node, whose agent enforces the pods scheduled on it")
+    .option("--replace", "replace all labels that the workload was registered with")
+    .action((id: string, labels: string[], options: AdmitOptions, command: Command) =>
+      withSession(context, command, (session) => admit(session, id, labels, options)),
+    );
+  workload
+    .command("deregister")
+    .summary("remove a workload and its endpoints")
+    .description(
+      "Removes a workload, so it is no longer a peer in any policy. Its agent keeps its last " +
+        "policy. If the workload returns, it continues with a higher version.",
+    )
+    .argument("<id>", "workload id, or a pod's namespace/name", readWorkloadName)
+    .action((id: string, _options: unknown, command: Command) =>
+      withSession(context, command, (session) => deregister(session, id)),
+    );
+  return workload;
+}
+
+function checkId(id: string): void {
+  if (!isWorkloadId(id)) {
+    throw new OperatorError("usage", `"${id}" is not a valid workload id: 1 to 64 of [a-z0-9_-]`);
+  }
+}
+
+async function admit(
+  session: Session,
+  id: string,
+  texts: readonly string[],
+  options: AdmitOptions,
+): Promise<void> {
+  checkId(id);
+  const { host } = options;
+  if (host !== undefined) checkId(host);
+  const { set, remove } = readLabelChanges(texts);
+  if (remove.length > 0) {
+    throw new OperatorError(
+      "usage",
+      "`workload admit` cannot remove labels with key-; use --replace",
+    );
+  }
+  const services = options.services && readServiceList(options.services);
+  const admission = { ...options, id, labels: set, services };
+  const revision = await admitWorkload(await session.operator(), admission);
+  const list = Array.isArray(services) && { allowedServices: services };
+  session.out.result(
+    { workload: id, labels: set, revision, ...(host && { host }), ...list },
+    () => [
+      `admitted ${id}${host ? ` as a guest of ${host}` : ""}: registry revision ${revision}`,
+      ...(services === undefined ? [] : [`may serve: ${serviceListText(services)}`]),
+    ],
+  );
+}
+
+async function deregister(session: Session, id: string): Promise<void> {
+  checkId(id);
+  const operator = await session.operator();
+  const { revision } = unwrapResponse(
+    "workload.deregister",
+    await operator.call("workload.deregister", { id }, { partition: partitionOf(id) }),
+  );
+  if (revision === 0n) throw await missingWorkload(operator, id);
+  session.out.result({ workload: id, removed: true, revision }, () => [
+    `removed ${id}: registry revision ${revision}`,
+  ]);
+}

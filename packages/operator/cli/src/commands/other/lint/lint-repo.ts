@@ -1,0 +1,149 @@
+import { type FindingLine, OperatorError } from "@ringwall/basics";
+import {
+  count,
+  countTests,
+  environmentFor,
+  readConfigTree,
+  readLiveTree,
+  runHostTests,
+  runTests,
+} from "@ringwall/client";
+import { EMPTY_TREE, type LiveTrees, RINGWALL } from "@ringwall/declared";
+import {
+  checkNewFiles,
+  locateTarget,
+  readDeclaredRepo,
+  requireEnvironment,
+  testedRepo,
+} from "../../../declared/declared-repo.ts";
+import { readCommit } from "../../../declared/live-snapshot.ts";
+import { warningsWithShadowed } from "../../../declared/shadow-warnings.ts";
+import { listTargets } from "../../../input/missing-target.ts";
+import { type Session, withSnapshot } from "../../../session.ts";
+import { formatFindingCounts, showWarnings } from "../../shared/commit-result.ts";
+
+const NO_FILES: LiveTrees = { core: EMPTY_TREE, environment: EMPTY_TREE };
+
+export interface LintRepoOptions {
+  readonly gateway?: string;
+  readonly estate?: string;
+}
+
+/** What `lint repo` found in one target. */
+interface TargetResult {
+  readonly environment: string;
+  readonly documents: number;
+  readonly tests: number;
+  readonly findings: readonly FindingLine[];
+  /** True if a test holds only because an agent's exempt ports are left out. */
+  readonly isByRulesAlone: boolean;
+}
+
+/** `ringwall lint repo`. */
+export async function lintRepo(
+  session: Session,
+  path: string,
+  { estate, gateway }: LintRepoOptions,
+): Promise<void> {
+  const snapshot = estate === undefined ? undefined : await withSnapshot(session, estate);
+  const environments = await selectTargets(
+    snapshot ?? session,
+    path,
+    gateway,
+    snapshot !== undefined,
+  );
+  const results: TargetResult[] = [];
+  const refusals: FindingLine[] = [];
+  for (const environment of environments) {
+    const selected = { ...session, globals: { ...session.globals, environment } };
+    try {
+      results.push(await lintTarget(selected, path, gateway, snapshot));
+    } catch (error) {
+      const found = error instanceof OperatorError ? error.details.findings : undefined;
+      if (found === undefined || environments.length === 1) throw error;
+      refusals.push(...found);
+    }
+  }
+  // Targets share their core layer, and with it most findings.
+  const all = [...refusals, ...results.flatMap((result) => result.findings)];
+  const findings = [...new Map(all.map((each) => [JSON.stringify(each), each])).values()];
+  if (refusals.length > 0)
+    throw new OperatorError("invalid", formatFindingCounts(findings), { findings });
+  showWarnings(session, findings);
+  const tests = results.reduce((sum, result) => sum + result.tests, 0);
+  const isOpen = estate === undefined && tests > 0;
+  const caveat = results.some(({ isByRulesAlone }) => isByRulesAlone) ? " by the rules alone" : "";
+  session.out.result({ tests, ran: !isOpen, findings, environments }, () => [
+    ...results.map(
+      ({ environment, documents }) =>
+        `${results.length > 1 ? `${environment}: ` : ""}${count(documents, "document")}: no problems found`,
+    ),
+    isOpen
+      ? `${count(tests, "connection test")} did not run: pass the workloads with --estate`
+      : `${count(tests, "connection test")}: all passed${caveat}`,
+  ]);
+}
+
+/** Returns the environment of `--env` or of the snapshot, or else all that the repo or the gateway has. */
+async function selectTargets(
+  session: Session,
+  path: string,
+  gateway: string | undefined,
+  isSnapshot: boolean,
+): Promise<string[]> {
+  const { environment } = session.globals;
+  if (environment !== undefined) return [environment];
+  if (isSnapshot) {
+    const operator = await session.operator();
+    return [await environmentFor(operator, await readLiveTree(operator), undefined)];
+  }
+  const selected: string[] = [];
+  for (const name of await listTargets(path)) {
+    const place = await locateTarget(path, name, undefined);
+    if (gateway === undefined || place?.target.gateway === gateway) selected.push(name);
+  }
+  if (selected.length > 0) return selected;
+  throw new OperatorError(
+    "usage",
+    `${path} has no target${gateway ? ` for the gateway ${gateway}` : ""}`,
+    {
+      hint: "name a declared repo, or create one with `ringwall init` or `pull`",
+    },
+  );
+}
+
+async function lintTarget(
+  session: Session,
+  path: string,
+  gateway: string | undefined,
+  snapshot: Session | undefined,
+): Promise<TargetResult> {
+  const repo = await readDeclaredRepo(
+    { ...session, operator: (snapshot ?? session).operator },
+    RINGWALL,
+    { repo: path, ...(gateway !== undefined && { gateway }) },
+    snapshot && "all",
+  );
+  const tree = testedRepo(repo);
+  const operator = await snapshot?.operator();
+  // Without a snapshot, every file counts as new.
+  checkNewFiles(repo, snapshot === undefined ? NO_FILES : await readStoredFiles(snapshot));
+  // As in a commit, only the rules can fail a test here; always-accept ports warn.
+  const failed = operator === undefined ? [] : await runTests(operator, tree);
+  const warnings = operator === undefined ? [] : (await runHostTests(operator, tree)).warnings;
+  const findings = [...warningsWithShadowed(repo), ...warnings, ...failed];
+  if (failed.length > 0)
+    throw new OperatorError("invalid", formatFindingCounts(findings), { findings });
+  return {
+    environment: requireEnvironment(session),
+    documents: repo.rendered.tree.size,
+    tests: countTests(tree.documents),
+    findings,
+    isByRulesAlone: warnings.length > 0,
+  };
+}
+
+async function readStoredFiles(session: Session): Promise<LiveTrees> {
+  const config = await readConfigTree(await session.operator());
+  return (await readCommit(session, config, new Map())).live;
+}

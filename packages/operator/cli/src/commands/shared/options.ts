@@ -1,0 +1,127 @@
+import { parseDuration } from "@ringwall/client";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { readCount } from "../../read-number.ts";
+
+export { readCount, readPositive } from "../../read-number.ts";
+
+/** Parses a port number from `least` to 65535. */
+export function readPort(text: string, least: 0 | 1): number {
+  const port = Number(text);
+  if (!/^\d{1,5}$/.test(text) || port < least || port > 65_535) {
+    throw new InvalidArgumentError(`Write a port from ${least} to 65535.`);
+  }
+  return port;
+}
+
+/** Parses a positive number of seconds, at most 86400. */
+export function readSeconds(text: string): number {
+  const seconds = Number(text);
+  if (!/^\d+(\.\d+)?$/.test(text) || seconds <= 0 || seconds > 86_400) {
+    throw new InvalidArgumentError("Write seconds, more than 0 and at most 86400.");
+  }
+  return seconds;
+}
+
+/** Parses a duration such as 90s, 30m, 24h or 7d into milliseconds. */
+export function readDuration(text: string): number {
+  const durationMs = parseDuration(text);
+  if (durationMs === undefined)
+    throw new InvalidArgumentError("Write a time: 90s, 30m, 24h or 7d.");
+  return durationMs;
+}
+
+/** `--author`: a name to record next to the identity that signs the change. */
+export function authorOption(): Option {
+  return new Option(
+    "--author <name>",
+    "on whose behalf you act; recorded next to your own name, and not verified",
+  ).env("RINGWALL_AUTHOR");
+}
+
+/** `--expect-closed`: confirms how many hosts become enforced with no inbound rule. */
+function expectClosedOption(): Option {
+  return new Option(
+    "--expect-closed <count>",
+    "number of hosts that become enforced with no inbound rule; required if there are any",
+  ).argParser(readCount);
+}
+
+/** `--expect-frozen`: confirms how many agents are too old for a change. */
+function expectFrozenOption(): Option {
+  return new Option(
+    "--expect-frozen <count>",
+    "number of agents too old for this change, which then get no updates; required if there are any",
+  ).argParser(readCount);
+}
+
+/** `--confirm-within`: rolls the commit back automatically unless it is confirmed in time. */
+function confirmWithinOption(): Option {
+  return new Option(
+    "--confirm-within <time>",
+    "roll back after this time, for example 10m, unless you run `ringwall confirm`",
+  ).argParser(readDuration);
+}
+
+/** `--since`: how far back to read observed flows, in milliseconds. `usual` is the default. */
+export function sinceOption(usual: string): Option {
+  return new Option("--since <time>", "how far back: 90m, 24h, 7d")
+    .default(readDuration(usual), usual)
+    .argParser(readDuration);
+}
+
+/** `--estate`: reads an exported fleet snapshot instead of the control plane. */
+export function estateOption(): Option {
+  return new Option(
+    "--estate <file>",
+    "use a file from `ringwall get workloads --export` instead of the control plane",
+  );
+}
+
+/** `--override`: commits despite failed connection tests or denied observed flows. */
+function overrideOption(): Option {
+  return new Option(
+    "--override <why>",
+    "commit even if connection tests fail or observed flows may be denied; the reason is recorded in the history",
+  );
+}
+
+/** `--wait [seconds]`: waits until every affected agent has acknowledged the change. */
+export function waitOption(): Option {
+  return new Option(
+    "--wait [seconds]",
+    "wait until every affected workload has the change; on timeout, list the pending " +
+      "workloads and exit with 7 (default: 30)",
+  ).argParser(readSeconds);
+}
+
+/** `--message`: the message of a commit. */
+export function messageOption(): Option {
+  return new Option("-m, --message <text>", "commit message");
+}
+
+interface CommitOptionChoice {
+  /** What `--dry-run` does in this command. */
+  readonly dryRun?: string;
+  /** Options that would do nothing in this command. */
+  readonly without?: readonly ("--expect-closed" | "--expect-frozen" | "--confirm-within")[];
+}
+
+/** Adds the options that the commands which commit have in common. */
+export function addCommitOptions(
+  command: Command,
+  { dryRun = "validate and preview the connection changes", without = [] }: CommitOptionChoice = {},
+): Command {
+  const options = [
+    messageOption(),
+    new Option("--dry-run", dryRun),
+    expectClosedOption(),
+    expectFrozenOption(),
+    authorOption(),
+    overrideOption(),
+    confirmWithinOption(),
+    waitOption(),
+  ];
+  for (const option of options)
+    if (!without.some((flag) => flag === option.long)) command.addOption(option);
+  return command;
+}

@@ -28,7 +28,7 @@ const SLOW = [
   "services/registrar/src/registry/record-size.test.ts",
   "packages/host/agent/src/store/guest-crashes.test.ts",
   "packages/operator/backup/src/{capture/back-up,restore/restore}.test.ts",
-  "packages/runtime/bus/src/{heap-growth,overloaded-server,slots}.test.ts",
+  "packages/runtime/bus/src/*/{heap-growth,overloaded-server,slots}.test.ts",
   "packages/runtime/bus/src/driver/{push-consumer,readers}.test.ts",
   "packages/operator/cli/src/{connection/console-tab,output/user-text}.test.ts",
   "packages/model/engine/src/store/string-sets.test.ts",

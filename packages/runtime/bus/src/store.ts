@@ -1,8 +1,9 @@
 // The entry point for backup and restore, which work on whole streams without a service.
-export { ensureTopology } from "./apply-topology.ts";
-export { type Bus, isServerAtLeast } from "./connect.ts";
+
+export { type Bus, isServerAtLeast } from "./connection/connect.ts";
 export { headerLines } from "./driver/headers.ts";
 export { leaderInfo } from "./driver/leader.ts";
 export { Readers } from "./driver/readers.ts";
 export { isDenied, isStreamNotFound } from "./errors.ts";
-export { creationTime, restoreStream } from "./restore-stream.ts";
+export { ensureTopology } from "./store/apply-topology.ts";
+export { creationTime, restoreStream } from "./store/restore-stream.ts";

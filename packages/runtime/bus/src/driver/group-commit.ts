@@ -1,6 +1,6 @@
 import type { AppendEffect } from "@ringwall/actor";
 import { type StreamSettings, streamSettings } from "@ringwall/streams";
-import { type Bus, isServerAtLeast } from "../connect.ts";
+import { type Bus, isServerAtLeast } from "../connection/connect.ts";
 import { ATOMIC_BATCH_MIN_VERSION, appendBatch } from "./append.ts";
 
 /**

@@ -1,7 +1,7 @@
 import type { StreamInfo } from "@nats-io/jetstream";
 import { nanos } from "@nats-io/nats-core";
-import { isClustered } from "../cluster-info.ts";
-import type { Bus } from "../connect.ts";
+import { isClustered } from "../connection/cluster-info.ts";
+import type { Bus } from "../connection/connect.ts";
 
 /** The shortest election timeout of nats-server: followers silent for longer may have a new leader. */
 const ELECTION_TIMEOUT_MS = 4000;

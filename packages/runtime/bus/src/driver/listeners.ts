@@ -2,11 +2,11 @@ import type { Msg, Subscription } from "@nats-io/nats-core";
 import type { Inbox, ListenEffect } from "@ringwall/actor";
 import { HEADER } from "@ringwall/streams";
 import type { AuditedRequest, AuditLog } from "../audit/audit-log.ts";
-import type { ClockCheck } from "../clock-check.ts";
-import type { Bus } from "../connect.ts";
-import type { Discovery, Endpoint } from "../discovery.ts";
+import type { Bus } from "../connection/connect.ts";
+import { isInbox } from "../connection/inbox.ts";
 import { isDenied } from "../errors.ts";
-import { isInbox } from "../inbox.ts";
+import type { ClockCheck } from "../service/clock-check.ts";
+import type { Discovery, Endpoint } from "../service/discovery.ts";
 import { fromWire } from "./headers.ts";
 import { SenderVerifier } from "./sender-verifier.ts";
 

@@ -1,7 +1,7 @@
 import { AckPolicy, type ConsumerConfig, type ConsumerInfo } from "@nats-io/jetstream";
 import { createInbox, type Msg, nanos, type Subscription } from "@nats-io/nats-core";
 import type { Inbox } from "@ringwall/actor";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { type DeliveryInfo, parseDeliveryInfo } from "./delivery-info.ts";
 
 const HEARTBEAT_MS = 1000;

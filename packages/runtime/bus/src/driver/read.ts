@@ -2,9 +2,9 @@ import { JetStreamApiError, type StoredMsg, type StreamInfo } from "@nats-io/jet
 import { failure, type Outcome, type StoredRecord, type StreamState } from "@ringwall/actor";
 import { messageOf } from "@ringwall/basics";
 import { RESTORE_METADATA } from "@ringwall/streams";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { isDenied, isStreamNotFound } from "../errors.ts";
-import { creationTime } from "../restore-stream.ts";
+import { creationTime } from "../store/restore-stream.ts";
 import { fromWire } from "./headers.ts";
 import { leaderInfo } from "./leader.ts";
 

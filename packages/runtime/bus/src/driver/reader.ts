@@ -3,7 +3,7 @@ import type { Msg } from "@nats-io/nats-core";
 import type { FollowEffect, Inbox, StoredRecord, StreamState } from "@ringwall/actor";
 import { Backoff, messageOf } from "@ringwall/basics";
 import { HEADER } from "@ringwall/streams";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { isDenied, isStreamNotFound } from "../errors.ts";
 import type { DeliveryInfo } from "./delivery-info.ts";
 import { GapTracker } from "./gap-tracker.ts";

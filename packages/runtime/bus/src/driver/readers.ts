@@ -1,5 +1,5 @@
 import { delayToTick, type FollowEffect, type Inbox, StallTracker } from "@ringwall/actor";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { OrderedReader } from "./reader.ts";
 
 const CHECK_INTERVAL_MS = 500;

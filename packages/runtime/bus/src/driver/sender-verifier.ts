@@ -6,8 +6,8 @@ import {
   RequestAuthenticator,
   readToken,
 } from "@ringwall/keys";
-import type { ClockCheck } from "../clock-check.ts";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
+import type { ClockCheck } from "../service/clock-check.ts";
 
 /**
  * How long the account's signing keys and revocations are cached. This bounds the time for which a

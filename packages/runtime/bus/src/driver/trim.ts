@@ -1,5 +1,5 @@
 import { failure, type Outcome, type TrimEffect } from "@ringwall/actor";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { failureOf, readOne } from "./read.ts";
 
 /** Purges a subject's old messages. Keeps the last one unless `all` is set. */

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { type OwnValues, ownOptions, text } from "../own-options.ts";
-import type { ServiceEnv } from "../service-definition.ts";
+import { type OwnValues, ownOptions, text } from "../service/own-options.ts";
+import type { ServiceEnv } from "../service/service-definition.ts";
 import type { JournalFolder } from "./journal.ts";
 import { openJournalFile } from "./json-lines-file.ts";
 

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { names } from "@ringwall/streams";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { serviceContext } from "../service-context.ts";
+import { serviceContext } from "../service/service-context.ts";
 import { Journal } from "./journal.ts";
 import { journalFolder } from "./journal-folder.ts";
 

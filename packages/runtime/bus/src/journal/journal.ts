@@ -1,4 +1,4 @@
-import type { ServiceContext } from "../service-context.ts";
+import type { ServiceContext } from "../service/service-context.ts";
 import type { JournalFile } from "./json-lines-file.ts";
 
 /** The file is rewritten once it has this many lines more than twice its entries. */

@@ -1,4 +1,4 @@
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { append } from "../driver/append.ts";
 import { BALLAST_PART_BYTES, fetchBallast } from "./ballast.ts";
 import { readReserveState, writeReserveState } from "./reserve-state.ts";

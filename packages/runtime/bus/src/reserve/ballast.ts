@@ -3,7 +3,7 @@
  * write is compared with the total use. So room is kept by filling it with records that can be deleted.
  * See `wouldExceedLimits` in https://github.com/nats-io/nats-server/blob/main/server/jetstream.go
  */
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 
 /** Size of one record of ballast. */
 export const BALLAST_PART_BYTES = 256 * 1024;

@@ -1,6 +1,6 @@
 /** The OWNERS key by which all services know whether the reserve is in use. OWNERS is in memory. */
 import { HEADER } from "@ringwall/streams";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { append } from "../driver/append.ts";
 import { readOne } from "../driver/read.ts";
 

@@ -1,6 +1,6 @@
 import type { AppendEffect, Outcome } from "@ringwall/actor";
-import type { Bus } from "../connect.ts";
-import { fetchStoreUsages, STORE_RESERVED_RATIO, type StoreUsage } from "../store-usage.ts";
+import type { Bus } from "../connection/connect.ts";
+import { fetchStoreUsages, STORE_RESERVED_RATIO, type StoreUsage } from "../store/store-usage.ts";
 
 const MEASURE_INTERVAL_MS = 5_000;
 

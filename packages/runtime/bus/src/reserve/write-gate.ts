@@ -7,9 +7,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { type AppendEffect, failure, type Outcome } from "@ringwall/actor";
 import { STORE_FULL, type StreamName } from "@ringwall/streams";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { isStoreLimit } from "../driver/append.ts";
-import { STORE_RESERVED_RATIO } from "../store-usage.ts";
+import { STORE_RESERVED_RATIO } from "../store/store-usage.ts";
 import { readReserveState, writeReserveState } from "./reserve-state.ts";
 import { type StoreRoom, sizeOf } from "./store-room.ts";
 

@@ -1,5 +1,5 @@
 import { type Msg, NoRespondersError } from "@nats-io/nats-core";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 
 /** One of several answers to a request. */
 export interface Answer<Value> {

@@ -6,8 +6,8 @@ import {
   type ServiceStatusResponse,
   ServiceStatusResponseSchema,
 } from "@ringwall/wire";
-import type { Bus } from "../connect.ts";
-import { compareConfigReplicas } from "../damaged-replicas.ts";
+import type { Bus } from "../connection/connect.ts";
+import { compareConfigReplicas } from "../store/damaged-replicas.ts";
 import { clockOffset, LOCAL_CLOCK, skewMs } from "./clocks.ts";
 import { type Answer, collect } from "./collect.ts";
 import { hasDisabledStore, runsOf, type Sample, takeSample } from "./sample.ts";

@@ -1,6 +1,6 @@
 // The members of JetStream's meta group, among which NATS places the streams' replicas. Only the system
 // account may ask. See `jsLeaderServerRemoveRequest` in https://github.com/nats-io/nats-server/blob/v2.15.1/server/jetstream_api.go
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { peerId } from "./peer-id.ts";
 
 const TIMEOUT_MS = 5000;

@@ -3,7 +3,7 @@
 import type { PeerInfo, StreamInfo, StreamState } from "@nats-io/jetstream";
 import { REPLICA_LOOKUP } from "@ringwall/keys";
 import { streamSettings } from "@ringwall/streams";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { isDenied } from "../errors.ts";
 import { type ClockOffset, clockOffset } from "./clocks.ts";
 import { collect } from "./collect.ts";

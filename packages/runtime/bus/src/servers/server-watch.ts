@@ -1,6 +1,6 @@
 import type { Telemetry } from "@ringwall/telemetry";
 import { type ServerReport, serverProblemLines } from "@ringwall/wire";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { type Inspection, inspectServers } from "./inspect.ts";
 import { askServers, runsOf } from "./sample.ts";
 import { PROBLEM_KINDS } from "./verdict.ts";

@@ -2,7 +2,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import { startNats } from "@ringwall/test-server";
 import { ServiceStatusResponseSchema } from "@ringwall/wire";
 import { expect, it, onTestFinished } from "vitest";
-import { connectBus } from "../connect.ts";
+import { connectBus } from "../connection/connect.ts";
 import { awaitSlowServices } from "./survey-services.ts";
 
 it("tells a slow service and a frozen one from one that is down", { timeout: 60_000 }, async () => {

@@ -1,5 +1,5 @@
 import type { ServiceStatusResponse } from "@ringwall/wire";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { collect } from "./collect.ts";
 import { collectStatuses } from "./inspect.ts";
 

@@ -7,7 +7,7 @@ import {
   type ServerReport,
   ServerReportSchema,
 } from "@ringwall/wire";
-import type { ReplicaComparison } from "../damaged-replicas.ts";
+import type { ReplicaComparison } from "../store/damaged-replicas.ts";
 import { type ClockOffset, MAX_CLOCK_SKEW_MS, referenceClock, skewMs } from "./clocks.ts";
 import {
   hasDisabledStore,

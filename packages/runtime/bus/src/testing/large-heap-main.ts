@@ -1,6 +1,6 @@
 // A service process that loads 80 MB of data, and then runs a full garbage collection.
 import { setImmediate } from "node:timers/promises";
-import { runProcess } from "../run-service.ts";
+import { runProcess } from "../service/run-service.ts";
 
 await runProcess("large-heap", {}, async () => {
   const kept: number[][] = [];

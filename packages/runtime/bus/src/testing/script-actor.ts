@@ -7,7 +7,7 @@ import {
   systemClock,
 } from "@ringwall/actor";
 import { startTelemetry } from "@ringwall/telemetry";
-import type { Bus } from "../connect.ts";
+import type { Bus } from "../connection/connect.ts";
 import { NatsDriver } from "../driver/nats-driver.ts";
 
 /**

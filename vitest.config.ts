@@ -22,7 +22,7 @@ const SLOW = [
   "test/system/e2e/!(shop).test.ts",
   "services/*/src/**/*.{sim,simulation,process}.test.ts",
   "services/*/src/main.test.ts",
-  "services/registrar/src/sources/{kubernetes-estate,*.service}.test.ts",
+  "services/registrar/src/kubernetes/{kubernetes-estate,*.service}.test.ts",
   "services/version-keeper/src/{checkpoints,content,held,versions}/*.integration.test.ts",
   "services/version-keeper/src/config/limits.integration.test.ts",
   "services/registrar/src/registry/record-size.test.ts",

@@ -50,7 +50,7 @@ const PURE = new Set([
 /** The I/O that pure packages are allowed: file system access, programs and the browser's socket. */
 const EDGE = /\/(declared\/src\/fs\/|client\/src\/socket\/|basics\/src\/run-program)/;
 /** In services everything is a pure reducer but the entry point and the adapters. */
-const SERVICE_EDGE = /^services\/[^/]+\/src\/(main\.ts|edge\/|sources\/)/;
+const SERVICE_EDGE = /^services\/[^/]+\/src\/(main\.ts|edge\/|kubernetes\/)/;
 
 const PURE_BUILTINS: Readonly<Record<string, readonly string[]>> = {
   "node:crypto": ["createHash", "hash"],

@@ -24,6 +24,7 @@ import type { RegistrarContext } from "./context.ts";
 import { Enrolment } from "./enrolment/enrolment.ts";
 import { GuestReconciler } from "./guests/guest-reconciler.ts";
 import { hostDirectory } from "./guests/host-directory.ts";
+import type { KeptPods } from "./kubernetes/missing-pods.ts";
 import { LeaseKeeper } from "./leases/lease-keeper.ts";
 import { leaseOperations } from "./leases/lease-operations.ts";
 import { EXPIRE_AFTER_MS, type RegistrarEnv, STALE_AFTER_MS } from "./options.ts";
@@ -39,7 +40,6 @@ import { RevocationKeeper } from "./revocations/revocation-keeper.ts";
 import { RevocationList } from "./revocations/revocation-list.ts";
 import { TokenUses } from "./revocations/token-uses.ts";
 import { WorkloadJournal } from "./revocations/workload-journal.ts";
-import type { KeptPods } from "./sources/missing-pods.ts";
 import { PartitionWriter } from "./writes/partition-writer.ts";
 import { writeOperations } from "./writes/write-operations.ts";
 

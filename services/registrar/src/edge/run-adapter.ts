@@ -7,13 +7,13 @@ import {
   type ServiceReducer,
   type WriteGate,
 } from "@ringwall/bus";
+import { createClusterClient, defaultConfig } from "../kubernetes/cluster.ts";
+import { answerEditRequests, type EditTranslator } from "../kubernetes/edit-requests.ts";
+import { runKubernetes } from "../kubernetes/kubernetes.ts";
+import type { KeptPods } from "../kubernetes/missing-pods.ts";
+import { answerPodReviews, podReviewer } from "../kubernetes/pod-review.ts";
 import type { RegistrarFlags } from "../options.ts";
 import { LEASE_SLOT, Registrar } from "../registrar.ts";
-import { createClusterClient, defaultConfig } from "../sources/cluster.ts";
-import { answerEditRequests, type EditTranslator } from "../sources/edit-requests.ts";
-import { runKubernetes } from "../sources/kubernetes.ts";
-import type { KeptPods } from "../sources/missing-pods.ts";
-import { answerPodReviews, podReviewer } from "../sources/pod-review.ts";
 
 /**
  * Runs the Kubernetes adapter alongside a registrar until `signal` aborts. It has its own NATS

@@ -17,7 +17,7 @@ import {
   AUTHOR_BYTES,
   MESSAGE_BYTES,
   REVISION_BYTES,
-} from "../../services/version-keeper/src/config/commit-responses.ts";
+} from "../../services/version-keeper/src/commits/commit-responses.ts";
 import { HISTORY_VERSIONS } from "../../services/version-keeper/src/versions/history-index.ts";
 
 type Row = readonly [what: string, limit: string];

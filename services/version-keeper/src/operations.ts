@@ -1,21 +1,21 @@
 import { Operations } from "@ringwall/bus";
 import type { HeadTree } from "@ringwall/config-tree";
-import { listAudit } from "./api/list-audit.ts";
-import { hasOperatorRole, senderOf } from "./api/permissions.ts";
-import { getBlob, putBlob } from "./config/blob-operations.ts";
-import type { BlobStore } from "./config/blob-store.ts";
-import type { Committer } from "./config/committer.ts";
-import { commitOnce } from "./config/repeated-commit.ts";
-import { acceptState } from "./config/state-acceptance.ts";
-import { TreeReader } from "./config/tree-reader.ts";
-import type { RollbackTimer } from "./confirm/rollback-timer.ts";
-import type { ContentStore } from "./content/content-store.ts";
+import { getBlob, putBlob } from "./commits/blob-operations.ts";
+import type { BlobStore } from "./commits/blob-store.ts";
+import type { Committer } from "./commits/committer.ts";
+import type { RollbackTimer } from "./commits/confirm/rollback-timer.ts";
+import { hasOperatorRole, senderOf } from "./commits/permissions.ts";
+import { commitOnce } from "./commits/repeated-commit.ts";
+import type { Recovery } from "./commits/restore/recovery.ts";
+import { acceptState } from "./commits/state-acceptance.ts";
+import { TreeReader } from "./commits/tree-reader.ts";
 import type { KeeperLogs } from "./context.ts";
 import type { HoldMonitor } from "./held/hold-monitor.ts";
-import { traceCommit } from "./history/commit-trace.ts";
-import { PolicyReader } from "./history/policy-reader.ts";
-import { listHistory } from "./history/version-history.ts";
-import type { Recovery } from "./restore/recovery.ts";
+import { listAudit } from "./list-audit.ts";
+import type { ContentStore } from "./versions/content/content-store.ts";
+import { traceCommit } from "./versions/history/commit-trace.ts";
+import { PolicyReader } from "./versions/history/policy-reader.ts";
+import { listHistory } from "./versions/history/version-history.ts";
 
 /** For clients that do not know the field `suspended`. */
 const SUSPENDED = "a restore may have lost its confirmation, so it waits for `ringwall confirm`";

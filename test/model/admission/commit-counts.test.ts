@@ -7,7 +7,7 @@ import {
 } from "@ringwall/policy";
 import { describe, expect, it, vi } from "vitest";
 import { profilesOf } from "../../../packages/model/analysis/src/connections/profiles.ts";
-import { admitHead } from "../../../services/version-keeper/src/config/tree-digest.ts";
+import { admitHead } from "../../../services/version-keeper/src/commits/tree-digest.ts";
 import { times } from "../../support/kubernetes/heavy-tenants.ts";
 import { SimulatedCommits } from "../../support/plane/simulated-commits.ts";
 
@@ -33,7 +33,7 @@ vi.mock(import("../../../packages/model/policy/src/compile-ruleset.ts"), async (
 });
 
 vi.mock("../../../packages/model/analysis/src/connections/profiles.ts", { spy: true });
-vi.mock("../../../services/version-keeper/src/config/tree-digest.ts", { spy: true });
+vi.mock("../../../services/version-keeper/src/commits/tree-digest.ts", { spy: true });
 
 function around<Result>(service: string, step: () => Result): Result {
   work.service = service;

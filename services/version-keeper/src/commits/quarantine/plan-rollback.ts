@@ -1,0 +1,218 @@
+/**
+ * An automatic rollback cannot be refused, so it is adjusted instead. The result is the tree that
+ * `ringwall quarantine` would have written had it run after the rollback. Any release of the CLI can
+ * therefore lift the quarantine, and the workload then gets the mode that the rollback restored.
+ */
+import { type Task, yieldToMailbox } from "@ringwall/actor";
+import {
+  type Configuration,
+  differOnlyInMarks,
+  effectiveWorkloads,
+  enforceUntilRelease,
+  FORENSICS_LABEL,
+  findQuarantines,
+  hasQuarantineMarks,
+  hasStandardRulesets,
+  indexInventory,
+  isEnforcedUntilRelease,
+  isInventoryPath,
+  LIMITS,
+  pathOf,
+  QUARANTINE_LABEL,
+  quarantineKey,
+  quarantineKeyOfPath,
+  releaseEdit,
+} from "@ringwall/policy";
+import {
+  type CommitEntry,
+  type ConfigLog,
+  type FileEntry,
+  planRevert,
+  type RevertPlan,
+} from "@ringwall/streams";
+import type { RegisteredWorkload } from "../../fleet.ts";
+import { fitRollback, type RollbackFit } from "../confirm/fit-rollback.ts";
+import { releasedHosts } from "../confirm/released-hosts.ts";
+import { changedPaths } from "../permissions.ts";
+import { isQuarantineRuleset, type QuarantineDeps, readHeadDocuments } from "./head-documents.ts";
+import { keysOf, TreeDraft } from "./tree-draft.ts";
+
+/** The changes that roll back a commit. */
+export interface RollbackPlan extends RevertPlan, RollbackFit {
+  /** Workloads that stay enforced only because they are quarantined. */
+  readonly keptEnforced: readonly string[];
+  /** Workloads that only a quarantine enforced before the commit, if that quarantine has changed since. */
+  readonly enforcedByQuarantine: ReadonlySet<string>;
+}
+
+/** A rollback that is being planned. */
+interface Rollback {
+  readonly log: ConfigLog;
+  readonly commit: CommitEntry;
+  /** The later commits that added, changed or lifted a quarantine. */
+  readonly later: readonly CommitEntry[];
+  /** The configuration before the rollback. */
+  readonly present: Configuration;
+  readonly members: readonly RegisteredWorkload[];
+  readonly draft: TreeDraft;
+}
+
+/**
+ * Plans the rollback of `commit`. It lifts the quarantines that the commit itself made, and keeps
+ * all others whole and enforced. Throws ApiFailure and EffectFailed.
+ */
+export function* planRollback(deps: QuarantineDeps, commit: CommitEntry): Task<RollbackPlan> {
+  const { log } = deps.context.config;
+  const plan = planRevert(log, commit);
+  const later = log.commits.filter(
+    ({ sequence, change }) =>
+      sequence > commit.sequence && changedPaths(change).some(isQuarantineRuleset),
+  );
+  const files = [...log.tree.sorted(), ...plan.change.puts];
+  const draft = new TreeDraft(deps, plan);
+  if (later.length === 0 && !files.some(({ path }) => isQuarantineRuleset(path))) {
+    const fit = yield* fitRollback(log, commit, draft);
+    return {
+      ...plan,
+      ...fit,
+      change: draft.change,
+      keptEnforced: [],
+      enforcedByQuarantine: new Set(),
+    };
+  }
+  const present = yield* readHeadDocuments(deps);
+  const rollback = { log, commit, later, present, members: yield* deps.fleet.members(), draft };
+  leaveRewrittenQuarantines(rollback);
+  yield* restoreMarkedUnits(rollback);
+  const fit = yield* fitRollback(log, commit, draft);
+  yield* updateLabels(rollback);
+  const keptEnforced = yield* keepEnforced(rollback);
+  const enforcedByQuarantine = yield* findEnforcedByQuarantine(rollback);
+  const { change, left } = draft;
+  return { ...plan, ...fit, change, left, keptEnforced, enforcedByQuarantine };
+}
+
+function unitPathsOf(commits: readonly CommitEntry[]): ReadonlySet<string> {
+  return new Set(commits.flatMap(({ change }) => changedPaths(change).filter(isInventoryPath)));
+}
+
+function* findEnforcedByQuarantine({ log, commit, later, draft }: Rollback): Task<Set<string>> {
+  const ids = new Set<string>();
+  for (const key of [...unitPathsOf(later)].flatMap(keysOf)) {
+    const unit = yield* draft.readUnit(fileAt(log, key, commit.sequence - 1));
+    if (unit?.workload !== undefined && isEnforcedUntilRelease(unit)) ids.add(unit.workload);
+    yield* yieldToMailbox();
+  }
+  return ids;
+}
+
+/** A quarantine's rulesets belong together: if a later commit wrote one, none is rolled back. */
+function leaveRewrittenQuarantines({ later, draft }: Rollback): void {
+  const keys = new Set(
+    later.flatMap(({ change }) => changedPaths(change).map(quarantineKeyOfPath)),
+  );
+  for (const path of changedPaths(draft.change).filter(isQuarantineRuleset)) {
+    if (keys.has(quarantineKeyOfPath(path))) draft.leave(path);
+  }
+}
+
+/** Rolls back the units that later commits only marked or released. The next steps redo that. */
+function* restoreMarkedUnits({ log, commit, later, present, draft }: Rollback): Task<void> {
+  const left = new Set(draft.left);
+  const restoredUnits = new Map<string | undefined, string>();
+  for (const file of draft.change.puts.filter(({ path }) => isInventoryPath(path))) {
+    restoredUnits.set((yield* draft.readUnit(file))?.workload, file.key);
+    yield* yieldToMailbox();
+  }
+  const marked = unitPathsOf(later);
+  for (const spec of indexInventory(present).own.values()) {
+    const path = pathOf({ kind: "Inventory", spec });
+    if (!hasQuarantineMarks(spec) && !marked.has(path)) continue;
+    const key = keysOf(path).find((each) => log.tree.get(each));
+    if (key === undefined) continue;
+    // A unit that a quarantine created would hide or duplicate one that the rollback brings back.
+    const isReplaced = (restoredUnits.get(spec.workload) ?? key) !== key;
+    if (!left.has(key) && !isReplaced) continue;
+    const written = yield* draft.readUnit(fileAt(log, key, commit.sequence));
+    if (differOnlyInMarks(written, spec)) draft.restore(key, fileAt(log, key, commit.sequence - 1));
+  }
+}
+
+/** Returns a file as it was after the CONFIG record `sequence`. */
+function fileAt({ commits }: ConfigLog, key: string, sequence: number): FileEntry | undefined {
+  const putOf = ({ change }: CommitEntry) => change.puts.find((file) => file.key === key);
+  const last = commits.findLast(
+    (each) =>
+      each.sequence <= sequence && (putOf(each) !== undefined || each.change.deletes.includes(key)),
+  );
+  return last && putOf(last);
+}
+
+/** Labels the workloads of the quarantines that remain, and releases those of the others. */
+function* updateLabels({ commit, present, members, draft }: Rollback): Task<void> {
+  const restored = yield* draft.configuration();
+  if (restored === undefined) return;
+  const [then, now] = [indexInventory(present).own, indexInventory(restored).own];
+  // Without its label, a quarantine is listed under its key.
+  const ids = [...then.keys(), ...members.map(({ id }) => id)];
+  const idsByKey = new Map(ids.map((id) => [quarantineKey(id), id]));
+  const idOf = (name: string) => idsByKey.get(name) ?? name;
+  function* label(id: string, key: string, configuration: Configuration): Task<void> {
+    if (now.get(id)?.labels?.[key] === quarantineKey(id)) return;
+    yield* draft.editOwnUnit(configuration, id, { labels: { [key]: quarantineKey(id) } });
+  }
+  const remaining = new Set<string>();
+  for (const quarantine of findQuarantines(restored)) {
+    const id = idOf(quarantine.workload);
+    remaining.add(id);
+    const wasLabelled = then.get(id)?.labels?.[QUARANTINE_LABEL] !== undefined;
+    // An operator's own ruleset can have a quarantine's name.
+    if (!wasLabelled && !hasStandardRulesets(quarantine)) continue;
+    yield* label(id, QUARANTINE_LABEL, restored);
+    for (const name of quarantine.allowedWorkloads) {
+      yield* label(idOf(name), FORENSICS_LABEL, restored);
+    }
+  }
+  const paths = new Set(changedPaths(commit.change));
+  for (const [id, spec] of now) {
+    if (spec.labels?.[QUARANTINE_LABEL] === undefined || remaining.has(id)) continue;
+    if (!paths.has(pathOf({ kind: "Inventory", spec }))) continue;
+    yield* draft.editOwnUnit(restored, id, releaseEdit(spec));
+  }
+}
+
+/** Enforces the quarantined workloads that would leave enforced mode, and returns their ids. */
+function* keepEnforced({ commit, present, members, draft }: Rollback): Task<string[]> {
+  const restored = yield* draft.configuration();
+  if (restored === undefined) return [];
+  const [then, now] = [indexInventory(present).own, indexInventory(restored).own];
+  const quarantined = new Set(
+    findQuarantines(restored)
+      .map(({ workload }) => workload)
+      .filter((id) => now.get(id)?.labels?.[QUARANTINE_LABEL] !== undefined),
+  );
+  const registered = members.filter(({ id }) => quarantined.has(id));
+  const released = new Set(releasedHosts(present, restored, registered, commit, members));
+  const modes = new Map(
+    effectiveWorkloads(restored, registered, members).map(({ workload, mode }) => [
+      workload.id,
+      mode,
+    ]),
+  );
+  const ids = [...quarantined].filter((id) =>
+    modes.has(id)
+      ? released.has(id) || modes.get(id) !== "enforced"
+      : then.get(id)?.mode === "enforced" && now.get(id)?.mode !== "enforced",
+  );
+  for (const id of ids) {
+    const own = now.get(id);
+    // Without room for the label that records its mode, the workload stays enforced after a release.
+    const hasRoom = Object.keys(own?.labels ?? {}).length < LIMITS.labelsPerWorkload;
+    yield* draft.editOwnUnit(
+      restored,
+      id,
+      hasRoom ? enforceUntilRelease(own) : { mode: "enforced" },
+    );
+  }
+  return ids;
+}

@@ -22,7 +22,7 @@ const SLOW = [
   "test/system/e2e/!(shop).test.ts",
   "services/*/src/**/*.{sim,simulation,process}.test.ts",
   "services/*/src/main.test.ts",
-  "services/registrar/src/kubernetes/{kubernetes-estate,*.service}.test.ts",
+  "services/registrar/src/kubernetes/{kubernetes-estate,*.integration}.test.ts",
   "services/version-keeper/src/{held,versions}/**/*.integration.test.ts",
   "services/version-keeper/src/commits/limits.integration.test.ts",
   "services/registrar/src/registry/record-size.test.ts",
@@ -80,7 +80,9 @@ export default defineConfig({
     ...runOptions(),
     // One more than the cores, because integration tests often wait.
     maxWorkers: Math.min(availableParallelism() + 1, 8),
-    sequence: { sequencer: slowestFirst(["e2e/shop", "nats-driver", "kubernetes.service"]) },
+    sequence: {
+      sequencer: slowestFirst(["e2e/shop", "nats-driver.integration", "kubernetes.integration"]),
+    },
     projects: [...projects("quick", QUICK, SLOW), ...projects("slow", SLOW, [])],
   },
 });

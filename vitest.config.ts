@@ -4,15 +4,25 @@ import { join } from "node:path";
 import { defineConfig, type TestProjectConfiguration } from "vitest/config";
 import { PACKAGE_FOLDERS } from "./scripts/workspace.ts";
 import { projectOptions, runOptions } from "./test/support/suite-config.ts";
+import { ShortReporter } from "./test/support/vitest/short-reporter.ts";
 import { slowestFirst } from "./test/support/vitest/slowest-first.ts";
 
-const QUICK = [
-  `${PACKAGE_FOLDERS}/src/**/*.test.ts`,
-  "test/{project,vectors}/**/*.test.ts",
+/** `npm test` runs these, apart from the files that a list below names. They may start no nats-server. */
+const UNIT = [`${PACKAGE_FOLDERS}/src/**/*.test.ts`, "test/{project,vectors}/**/*.test.ts"];
+
+/** The only tests on a real nats-server that `npm test` runs. Keep this list short. */
+const ON_SERVER = [
+  "packages/runtime/bus/src/connection/permissions.integration.test.ts",
+  "packages/runtime/bus/src/store/topology.integration.test.ts",
+  "services/registrar/src/registrar.integration.test.ts",
+  "services/version-keeper/src/commits/config.integration.test.ts",
   "test/system/e2e/shop.test.ts",
 ];
 
-/** Tests that `npm test` leaves to the suite `slow`. The core runs those that test/core.txt names. */
+/** The suite `integration`, which the core runs whole. */
+const INTEGRATION = [`${PACKAGE_FOLDERS}/src/**/*.integration.test.ts`];
+
+/** The suite `slow`. The core runs only those of its tests that test/core.txt names. */
 const SLOW = [
   "test/{model,resilience,release/compatibility}/**/*.test.ts",
   // `npm test` must work without micromamba.
@@ -58,7 +68,12 @@ function kindOf(file: string): (typeof KINDS)[number] {
   return isSystemTest || CHANGES_GLOBALS.test(source) ? "isolated" : "shared";
 }
 
-function projects(name: string, patterns: string[], exclude: string[]): TestProjectConfiguration[] {
+function projects(
+  name: string,
+  patterns: string[],
+  exclude: string[],
+  env: Record<string, string> = {},
+): TestProjectConfiguration[] {
   const files = globSync(patterns, { cwd: root, exclude });
   return KINDS.map((kind) => ({
     // Vitest must load the modules that a test mocks. Projects that extend this file share a Vite
@@ -68,6 +83,7 @@ function projects(name: string, patterns: string[], exclude: string[]): TestProj
       name: kind === "shared" ? name : `${name}-${kind}`,
       include: files.filter((file) => kindOf(file) === kind),
       isolate: kind !== "shared",
+      env,
       ...(kind === "mocking" && { server: {} }),
       testTimeout: 150_000,
       hookTimeout: 150_000,
@@ -77,12 +93,19 @@ function projects(name: string, patterns: string[], exclude: string[]): TestProj
 
 export default defineConfig({
   test: {
+    reporters: [new ShortReporter()],
+    // The logs of `.ci/run` list every file.
     ...runOptions(),
     // One more than the cores, because integration tests often wait.
     maxWorkers: Math.min(availableParallelism() + 1, 8),
     sequence: {
       sequencer: slowestFirst(["e2e/shop", "nats-driver.integration", "kubernetes.integration"]),
     },
-    projects: [...projects("quick", QUICK, SLOW), ...projects("slow", SLOW, [])],
+    projects: [
+      ...projects("quick", UNIT, [...INTEGRATION, ...SLOW], { RINGWALL_TEST_IS_UNIT: "1" }),
+      ...projects("quick-server", ON_SERVER, []),
+      ...projects("integration", INTEGRATION, [...ON_SERVER, ...SLOW]),
+      ...projects("slow", SLOW, []),
+    ],
   },
 });

@@ -25,16 +25,16 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { name: test, suites: lint types build proto reference test slow }
+          - { name: test, suites: lint types build proto reference test integration slow }
           - { name: kernel, suites: kernel }
           - { name: system, suites: operations console }
           - { name: release, suites: kubernetes packages install containers }
           # This job takes every new suite. The cluster suites need cgroup v1, which these runners lack.
           - name: other suites
             suites: >-
-              --except lint types build proto reference test slow kernel operations
-              console kubernetes packages install containers cluster cluster-ha cluster-grow
-              cluster-flannel
+              --except lint types build proto reference test integration slow kernel
+              operations console kubernetes packages install containers cluster cluster-ha
+              cluster-grow cluster-flannel
     steps:
       - uses: actions/checkout@v4
         with:

@@ -95,8 +95,16 @@ export const SUITES = [
   },
   {
     name: "test",
-    description: "npm test: unit and integration tests, and the main job",
+    description: "npm test: unit tests, a few on NATS, and one end-to-end run",
     command: "npm test --silent --",
+    isVitest: true,
+    packages: ["nftables"],
+    timeoutMinutes: 15,
+  },
+  {
+    name: "integration",
+    description: "the packages' other tests on a real nats-server",
+    command: "npm test --silent -- --project 'integration*'",
     isVitest: true,
     packages: ["nftables"],
     timeoutMinutes: 15,

@@ -9,9 +9,11 @@ const ROOT = fileURLToPath(new URL("../../../../", import.meta.url));
 
 /**
  * Path of a nats-server ≥ 2.12: `$RINGWALL_NATS_SERVER`, else the one on PATH, else
- * `.tools/nats-server` of the workspace. Throws an Error that lists what was tried.
+ * `.tools/nats-server` of the workspace. Throws an Error that lists what was tried, and always in a unit test.
  */
 export function natsServerBinary(): string {
+  if (process.env.RINGWALL_TEST_IS_UNIT)
+    throw new Error("a unit test may not start a nats-server; name its file *.integration.test.ts");
   const named = process.env.RINGWALL_NATS_SERVER;
   const candidates = named ? [named] : ["nats-server", join(ROOT, ".tools", "nats-server")];
   const tried: string[] = [];

@@ -10,7 +10,6 @@ import { readVersionRecord } from "@ringwall/streams";
 import { createTestPerson, eventually, type NatsServer, startNats } from "@ringwall/testkit";
 import { AgentState, toHex } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { unpackServices } from "../../release/compatibility/released-agent/unpack-release.ts";
 import { document } from "../../support/chaos/estate.ts";
 import { NatsCluster } from "../../support/chaos/nats-cluster.ts";
 import { cleanEnvironment, MAIN, NODE } from "../../support/cli/command.ts";
@@ -287,14 +286,6 @@ it("restores into a new installation only while its services are stopped or wait
   await plane.stop(["control-plane"]);
   await interruptRestore(plane.bus);
 
-  const oldKeeper = join(await unpackServices(), "services/version-keeper/src/main.ts");
-  const old = spawnSync(
-    process.execPath,
-    [oldKeeper, ...plane.nats.flags, "--env", "prod", "--http-port", "0"],
-    { encoding: "utf8", env: cleanEnvironment(), timeout: POLL.timeout },
-  );
-  expect(old.stdout + old.stderr).toContain("an unknown number of partitions");
-  expect(old.status).toBeGreaterThan(0);
   const services = plane.process("control-plane");
   services.start();
   await expect.poll(() => services.problem(), POLL).toContain("a restore is unfinished");

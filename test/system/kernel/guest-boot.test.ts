@@ -1,13 +1,8 @@
 import { mkdir, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type NftablesGuestBackend, TableEnforcer } from "@ringwall/agent";
-import { inNetns } from "@ringwall/devenv";
 import { EnforcementMode } from "@ringwall/wire";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
-import {
-  loadReleased,
-  unpackRelease,
-} from "../../release/compatibility/released-agent/unpack-release.ts";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
 import { runBootUnit } from "../../resilience/faults/boot-unit.ts";
 import { MAIN } from "../../support/cli/command.ts";
 import {
@@ -19,7 +14,6 @@ import {
   NETWORKS,
   type Probe,
   peersOf,
-  tableOf,
 } from "../../support/kernel/guest-lab.ts";
 import { enforced, policyOf } from "../../support/kernel/policies.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -143,23 +137,6 @@ kernelSuite("guests from boot until the agent runs", () => {
     await check([...ALLOWED, ...UNAFFECTED, { from: "bridged1", to: "bridged2" }], NEVER);
     expect(await lab.sh("node", "nft list ruleset")).not.toContain("chain boot");
     expect((await enforcer.check()).repaired).toBe(0);
-  });
-
-  it("is replaced by an agent of release 0.3.2, after a downgrade", async () => {
-    const release = await unpackRelease("e813421");
-    onTestFinished(() => rm(release, { recursive: true, force: true }));
-    const { NftablesGuestBackend: Released } = loadReleased(
-      release,
-      "agent/src/guests/table/nftables-guest-backend.ts",
-    );
-    await reboot();
-    const nft = inNetns(lab.netns("node"), ["nft"]);
-    const released = new Released({ directory: lab.directory, nft });
-    const strict = enforced([{ to: "udp 80", from: peersOf("far") }]);
-    const table = tableOf({ routed1: strict, bridged1: strict }, false);
-    expect(await released.install(table).finally(() => released.close())).toEqual(new Map());
-    await check([...ALLOWED, { from: "bridged1", to: "bridged2" }], NEVER);
-    expect(await lab.sh("node", "nft list ruleset")).not.toContain("chain boot");
   });
 
   it("writes no file for a change of peers, and none stays once nothing is enforced", async () => {

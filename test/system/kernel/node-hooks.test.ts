@@ -3,7 +3,7 @@ import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import {
-  PREVIOUS_RELEASE,
+  PREVIOUS_COMMIT,
   unpackRelease,
 } from "../../release/compatibility/released-agent/unpack-release.ts";
 import { type CheckoutNode, openNode } from "../../support/kernel/checkout-node.ts";
@@ -220,60 +220,69 @@ kernelSuite("the hooks of a Kubernetes node", () => {
     expect(await lab.unexpected([PUBLISHED], [DENIED])).toEqual([]);
   });
 
-  it("open nothing and keep connections through an upgrade, a downgrade and boot rules", async () => {
-    const release = await unpackRelease(PREVIOUS_RELEASE);
-    onTestFinished(() => rm(release, { recursive: true, force: true }));
-    await pauseObservers();
-    await lab.nft("node", publishing(-100));
-    const count = "chain c { type filter hook input priority 0; th dport { 22, 4222 } counter; }";
-    await lab.nft("routed1", `table inet spy { ${count}; }`);
-    const packets = [`${ADDRESSES.node[0]} 22`, `${ADDRESSES.routed1[0]} 4222`].flatMap((to) =>
-      Array.from({ length: 50 }, (_, at) => ({
-        from: "far" as const,
-        line: `${ADDRESSES.far[0]} ${18_000 + at} ${to} udp`,
-      })),
-    );
-    let open: OpenConnection[] = [];
-    /** Sends denied packets during a step and after it. */
-    const watch = async (step: () => Promise<unknown>) => {
-      let isRunning = true;
-      const done = step().finally(() => {
-        isRunning = false;
-      });
-      const sending = async () => {
-        while (isRunning) await lab.send(packets, []);
-        await lab.send(packets, []);
+  it.each([
+    ["an upgrade, a downgrade and boot rules", PREVIOUS_COMMIT, "new old reboot new reboot old"],
+    ["an upgrade from 0.6.2", "910b0aec", "new"],
+    ["the boot rules of 0.6.2", "910b0aec", "reboot new"],
+  ])(
+    "open nothing and keep connections through %s",
+    { timeout: 180_000 },
+    async (_, commit, steps) => {
+      const release = await unpackRelease(commit);
+      onTestFinished(() => rm(release, { recursive: true, force: true }));
+      await pauseObservers();
+      await lab.nft("node", publishing(-100));
+      const count = "chain c { type filter hook input priority 0; th dport { 22, 4222 } counter; }";
+      await lab.nft("routed1", `table inet spy { ${count}; }`);
+      const packets = [`${ADDRESSES.node[0]} 22`, `${ADDRESSES.routed1[0]} 4222`].flatMap((to) =>
+        Array.from({ length: 50 }, (_, at) => ({
+          from: "far" as const,
+          line: `${ADDRESSES.far[0]} ${18_000 + at} ${to} udp`,
+        })),
+      );
+      let open: OpenConnection[] = [];
+      /** Sends denied packets during a step and after it. */
+      const watch = async (step: () => Promise<unknown>) => {
+        let isRunning = true;
+        const done = step().finally(() => {
+          isRunning = false;
+        });
+        const sending = async () => {
+          while (isRunning) await lab.send(packets, []);
+          await lab.send(packets, []);
+        };
+        await Promise.all([done, sending()]);
+        expect(await lab.nft("routed1", "list table inet spy")).toContain("packets 0 ");
+        expect(await links.unexpected(open)).toEqual([]);
       };
-      await Promise.all([done, sending()]);
-      expect(await lab.nft("routed1", "list table inet spy")).toContain("packets 0 ");
-      expect(await links.unexpected(open)).toEqual([]);
-    };
-    const replaceAgent = async (root: string) => {
-      using node = await start(root);
-      for (const step of [node.loadGuests, node.loadHost, node.readFlows]) await watch(step);
-      return (await node.readFlows()).reading.table;
-    };
-    const reboot = async () => {
-      open = [];
-      await links.close();
-      await deleteTables("ringwall");
-      const directory = join(lab.directory, "agent");
-      for (const file of await readdir(directory))
-        if (/^boot.*\.nft$/.test(file)) await lab.sh("node", `nft -f ${join(directory, file)}`);
-    };
+      const replaceAgent = async (root: string) => {
+        using node = await start(root);
+        for (const step of [node.loadGuests, node.loadHost, node.readFlows]) await watch(step);
+        return (await node.readFlows()).reading.table;
+      };
+      const reboot = async () => {
+        open = [];
+        await links.close();
+        await deleteTables("ringwall");
+        const directory = join(lab.directory, "agent");
+        for (const file of await readdir(directory))
+          if (/^boot.*\.nft$/.test(file)) await lab.sh("node", `nft -f ${join(directory, file)}`);
+      };
 
-    using first = await start(release);
-    await first.loadAll();
-    const { table } = (await first.readFlows()).reading;
-    const forwarded = await between("routed1", "far");
-    open = [...forwarded, ...(await links.open(PUBLISHED, { from: "node", to: "far" }))];
-    expect(await replaceAgent(ROOT), "the flows are kept").toBe(table);
-    expect(await chainsEntered(forwarded)).toEqual(SIX_CHAINS);
-    await replaceAgent(release);
-    await reboot();
-    await replaceAgent(ROOT);
-    await reboot();
-    await replaceAgent(release);
-    expect(await chainsEntered(await between("routed1", "far"))).toHaveLength(8);
-  }, 180_000);
+      using first = await start(release);
+      await first.loadAll();
+      const { table } = (await first.readFlows()).reading;
+      const forwarded = await between("routed1", "far");
+      open = [...forwarded, ...(await links.open(PUBLISHED, { from: "node", to: "far" }))];
+      for (const [at, step] of steps.split(" ").entries()) {
+        const after = await (step === "reboot"
+          ? reboot()
+          : replaceAgent(step === "new" ? ROOT : release));
+        if (at > 0 || step !== "new") continue;
+        expect(after, "the flows are kept").toBe(table);
+        expect(await chainsEntered(forwarded)).toEqual(SIX_CHAINS);
+      }
+      expect(await chainsEntered(await between("routed1", "far"))).toEqual(SIX_CHAINS);
+    },
+  );
 });

@@ -1,4 +1,4 @@
-// The previous release's agent cannot read a policy with a TCPRoute, and a tenant's route must not hold up
+// The agent of 0.6.2 cannot read a policy with a TCPRoute, and a tenant's route must not hold up
 // its pods' firewall. Each test continues from the state that the one before it left.
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ import { type Cluster, startCluster } from "../../../support/plane/cluster.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../../support/plane/estate.ts";
 import { ServiceProcess } from "../../../support/plane/service-process.ts";
-import { PREVIOUS_RELEASE, unpackRelease } from "./unpack-release.ts";
+import { unpackRelease } from "./unpack-release.ts";
 
 const POLL = { timeout: 120_000, interval: 500 };
 const TOO_OLD = /agent too old for the cluster's routes: ([\w-]+(?:, [\w-]+)*)/;
@@ -25,7 +25,7 @@ const cleanup = new AsyncDisposableStack();
 const agents = new Map<number, ServiceProcess>();
 let cluster: Cluster;
 let plane: ControlPlane;
-let previous: string;
+let oldRelease: string;
 let port = 5431;
 
 /** Replaces a node's agent with that of another release, or of this one, on the same state directory. */
@@ -116,8 +116,8 @@ async function renderedPolicy(n: number): Promise<string> {
 }
 
 beforeAll(async () => {
-  previous = await unpackRelease(PREVIOUS_RELEASE);
-  cleanup.defer(() => rm(previous, { recursive: true, force: true }));
+  oldRelease = await unpackRelease("910b0aec");
+  cleanup.defer(() => rm(oldRelease, { recursive: true, force: true }));
   cluster = cleanup.use(await startCluster());
   const { server } = cluster;
   server.forbidden.clear();
@@ -131,14 +131,14 @@ beforeAll(async () => {
   plane = cleanup.use(await ControlPlane.start({ settings: { "control-plane": { environment } } }));
   for (const n of [CURRENT, FIRST]) await addNode(n);
   await runAgent(CURRENT);
-  await runAgent(FIRST, previous);
+  await runAgent(FIRST, oldRelease);
   await changeFirewall();
   await synced();
 }, 400_000);
 
 afterAll(() => cleanup.disposeAsync());
 
-describe("a TCPRoute and the agent of the previous release", { timeout: 400_000 }, () => {
+describe("a TCPRoute and the agent of 0.6.2", { timeout: 400_000 }, () => {
   it("a new route leaves that agent's pods synced, and their firewall follows changes", async () => {
     await expectOldNodes(undefined);
     const before = await renderedPolicy(FIRST);
@@ -158,7 +158,7 @@ describe("a TCPRoute and the agent of the previous release", { timeout: 400_000 
   it("an agent that joins later gets its pods' policies without the route", async () => {
     await addNode(LATE);
     await expect.poll(() => renderedPolicy(LATE), POLL).toContain("10.4.0.2:8080@80");
-    await runAgent(LATE, previous);
+    await runAgent(LATE, oldRelease);
     await synced();
     expect(await installed(LATE)).toEqual(policyWith([]));
     await expectOldNodes("node-2, node-3");
@@ -178,7 +178,7 @@ describe("a TCPRoute and the agent of the previous release", { timeout: 400_000 
   });
 
   it("the pods lose only the route when their agent is downgraded", async () => {
-    await runAgent(FIRST, previous);
+    await runAgent(FIRST, oldRelease);
     await expect.poll(() => installed(FIRST), POLL).toEqual(policyWith([]));
     await expectOldNodes("node-2");
     await synced();

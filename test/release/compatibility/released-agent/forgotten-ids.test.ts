@@ -20,7 +20,6 @@ import {
 import { loadReleased, unpackRelease } from "./unpack-release.ts";
 
 const POLL = { timeout: 120_000, interval: 250 };
-const INSTANCE = { old: 1, new: 2 };
 /** A pod that is deleted while its node is offline, so that the node keeps its policy. */
 const STRANDED = "shop_db-0";
 const STRANDED_ADDRESS = "10.88.1.2";
@@ -71,15 +70,6 @@ async function changeRules(run = (args: string[]) => plane.must(args)): Promise<
   for (const address of pods.values()) expect(node.rulesOf(address)).toMatchObject(currentRules());
 }
 
-/** Leaves the version-keeper and the gateway of one release running. */
-async function switchTo(release: "old" | "new"): Promise<void> {
-  for (const service of ["version-keeper", "agent-gateway"] as const) {
-    await plane.stop([service]);
-    plane.process(service, INSTANCE[release]).start();
-  }
-  await plane.ready();
-}
-
 async function runOldCli(args: readonly string[]): Promise<string> {
   const reach = ["--context", plane.nats.keysOf("admin"), "--nats-url", plane.nats.url];
   const command = [packagePath(root, "cli/src/main.ts"), ...reach, "--json", ...args];
@@ -118,44 +108,28 @@ beforeAll(async () => {
   await api(plane.bus).call("workload.deregister", { id: STRANDED }, { partition: PARTITION });
   await changeRules();
   await awaitCheckpoints(plane.bus, [PARTITION]);
-  await plane.stop(["version-keeper"]);
+  await plane.stop();
   await injectTombstones(plane.bus, root, [PARTITION], DELETED_PODS);
-  await switchTo("old");
+  for (const service of DELIVERY_SERVICES) await plane.add(service);
+  await plane.ready();
 }, 600_000);
 
 afterAll(() => cleanup.disposeAsync());
 
 // Each test continues from the state that the one before it left. Both nodes run the old agent.
-describe("0.3.2 on a store that forgets deleted pods", { timeout: 300_000 }, () => {
-  it("its gateway, which remembers an id, delivers the version of a keeper that forgot it", async () => {
-    await plane.add("version-keeper");
-    await plane.process("version-keeper", INSTANCE.old).stop();
-    await plane.ready();
+describe("a store of 0.3.2 whose deleted pods are forgotten", { timeout: 300_000 }, () => {
+  it("gives a returning pod a higher version, and lists only real workloads", async () => {
     const ids = [STRANDED, ...forgotten.map(({ id }) => id)];
     const stored = async () =>
       [...(await checkpointedIds(plane.bus, PARTITION))].filter((id) => ids.includes(id));
     await expect.poll(stored, POLL).toEqual([]);
     expect(await bringBack()).toBeGreaterThan(0);
     await changeRules();
-  });
-
-  it("its version-keeper and gateway run beside new ones", async () => {
-    plane.process("version-keeper", INSTANCE.old).start();
-    await plane.add("agent-gateway");
-    await plane.ready();
-    await bringBack();
-    await changeRules();
-  });
-
-  it("its services start from the new checkpoints, and list only real workloads", async () => {
-    await switchTo("old");
-    await bringBack();
-    await changeRules();
     const listed = (await plane.operator.statuses(30_000)).map(({ workload }) => workload);
     expect(listed.sort()).toEqual([node.id, offlineNode.id, ...pods.keys()].sort());
   });
 
-  it("its services replace the policy that a node has kept for a forgotten id", async () => {
+  it("replaces the policy that a node has kept for a forgotten id", async () => {
     const kept = versionOn(offlineNode, STRANDED);
     expect(kept).toBeGreaterThan(1);
     await startPod(offlineNode, STRANDED, STRANDED_ADDRESS);
@@ -165,16 +139,7 @@ describe("0.3.2 on a store that forgets deleted pods", { timeout: 300_000 }, () 
       .toMatchObject(currentRules());
   });
 
-  it("its checkpoints keep the floor for the next upgrade", async () => {
-    for (const _slot of ["a", "b"]) {
-      await changeRules();
-      await awaitCheckpoints(plane.bus, [PARTITION]);
-    }
-    await switchTo("new");
-    expect(await bringBack()).toBeGreaterThan(0);
-  });
-
-  it("its CLI commits, reports and backs up through the new services", async () => {
+  it("lets the CLI of 0.3.2 commit, report and back up", async () => {
     await changeRules(runOldCli);
     const id = [...pods.keys()].at(-1) ?? "";
     for (const args of [["history", id], ["get", "policy", id], ["trace"], ["topology", "diff"]]) {

@@ -1,5 +1,5 @@
-// The previous release knows no marks. Whichever gateway answers, a guest must not count as having a
-// policy that its host has not installed. Each test continues from the state that the one before it left.
+// Whichever release's gateway answers, a guest must not count as having a policy that its host has not
+// installed. Each test continues from the state that the one before it left.
 import { rm } from "node:fs/promises";
 import { api } from "@ringwall/bus";
 import { readStatusPage } from "@ringwall/streams";
@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { ControlPlane, DELIVERY_SERVICES } from "../../../support/plane/control-plane.ts";
 import { rules } from "../../../support/plane/estate.ts";
 import { GuestHost } from "../../../support/plane/guest-host.ts";
-import { loadReleased, PREVIOUS_RELEASE, unpackRelease } from "./unpack-release.ts";
+import { loadReleased, PREVIOUS_COMMIT, unpackRelease } from "./unpack-release.ts";
 
 const POLL = { timeout: 120_000, interval: 250 };
 const CALL = { timeoutMs: 30_000 };
@@ -26,7 +26,7 @@ const gateway = (instance: number) => plane.process("agent-gateway", instance);
 const [OLD, NEW] = [1, 2];
 
 beforeAll(async () => {
-  const root = await unpackRelease(PREVIOUS_RELEASE);
+  const root = await unpackRelease(PREVIOUS_COMMIT);
   cleanup.defer(() => rm(root, { recursive: true, force: true }));
   // All servers and clients of this process now use the old release's keys and permissions.
   await loadReleased(root, "test-server/src/test-keys.ts").testKeys();
@@ -124,13 +124,13 @@ it("a new gateway waits for the guest of an old one", async () => {
   await delayChange();
 }, 300_000);
 
-it("an old gateway waits for the guest of a new one, which writes a row for each version", async () => {
+it("an old gateway waits for the guest of a new one, and reads its marks", async () => {
   await gateway(OLD).stop();
   await settle("SYNCED");
   gateway(OLD).start();
   await plane.ready();
   await delayChange();
-  expect(await storedTicket()).toBe(0);
+  expect(await storedTicket()).toBeGreaterThan(0);
 }, 300_000);
 
 it("an old gateway that starts after the upgrade does not take an old row for the guest's state", async () => {
@@ -138,8 +138,6 @@ it("an old gateway that starts after the upgrade does not take an old row for th
   for (const service of DELIVERY_SERVICES) await plane.add(service);
   await plane.ready();
   await settle("SYNCED");
-  // An old instance counts as running until its lease has ended, and then for a minute.
-  await vi.waitUntil(() => delayChange().then(storedTicket), POLL);
   gateway(NEW).start();
   await plane.ready();
   await delayChange();
@@ -151,5 +149,4 @@ it("an old gateway that starts after the upgrade does not take an old row for th
       expect(`${await answers()}`).not.toContain("SYNCED");
     expect(`${await answers()}`).not.toContain("SYNCED");
   });
-  expect(await storedTicket()).toBe(0);
 }, 300_000);

@@ -9,7 +9,7 @@ import { documentPath, GitRepo, rulesetText } from "../../../support/cli/git-rep
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { loadReleased, unpackRelease } from "./unpack-release.ts";
 
-it("the rollbacks of 0.6.2 are drift, and its CLI and services keep working", async () => {
+it("the rollbacks of 0.6.2 are drift, and its CLI keeps working", async () => {
   const root = await unpackRelease("910b0aec");
   onTestFinished(() => rm(root, { recursive: true, force: true }));
   // The server and all clients of this process now use the old release's keys.
@@ -61,10 +61,4 @@ it("the rollbacks of 0.6.2 are drift, and its CLI and services keep working", as
   old("show", "1");
   await expectDrift();
   await plane.must(["apply", ...shop.options, "--allow-drift", "fixed"]);
-
-  // After a downgrade, the old services read the new commits.
-  await plane.stop();
-  plane.process("control-plane").start();
-  await plane.ready();
-  old(...merge(shop, 6));
 }, 600_000);

@@ -9,32 +9,16 @@ import { promisify } from "node:util";
 import { packageFolders, packagePath } from "../../../../scripts/workspace.ts";
 import { ROOT } from "../../../support/plane/paths.ts";
 
-/** The commit of the previous release, 0.6.2. Downgrades and mixed services are promised for it. */
-export const PREVIOUS_RELEASE = "910b0aec";
+/** The commit of the previous release. Downgrades and mixed services are promised for it. */
+export const PREVIOUS_COMMIT = "93e5f8a3";
 
 /** Unpacks a release's archive into a new temporary directory and links its dependencies. */
-export function unpackRelease(
-  release: "c95794e" | "0ebe184" | "526b281" | "e813421" | "910b0aec" = "c95794e",
+export async function unpackRelease(
+  release: "c95794e" | "0ebe184" | "526b281" | "e813421" | "910b0aec" | "93e5f8a3" = "c95794e",
 ): Promise<string> {
-  return unpack([release]);
-}
-
-/** Unpacks the agent and the services of `0ebe184` into a new temporary directory. */
-export function unpackServices(): Promise<string> {
-  return unpack(["0ebe184", "0ebe184-services"]);
-}
-
-/** Loads a module of an unpacked release. `path` starts with the name of its package. */
-export function loadReleased(root: string, path: string): ReturnType<NodeJS.Require> {
-  return createRequire(import.meta.url)(packagePath(root, path));
-}
-
-async function unpack(archives: readonly string[]): Promise<string> {
   const root = await mkdtemp(join(tmpdir(), "ringwall-released-"));
-  for (const name of archives) {
-    const archive = fileURLToPath(new URL(`${name}.tar.gz`, import.meta.url));
-    await promisify(execFile)("tar", ["-xzf", archive, "-C", root]);
-  }
+  const archive = fileURLToPath(new URL(`${release}.tar.gz`, import.meta.url));
+  await promisify(execFile)("tar", ["-xzf", archive, "-C", root]);
   const links = new Map<string, string>();
   for (const folder of packageFolders(root).map((each) => join(root, each))) {
     const manifest: { name: string; dependencies?: Record<string, string> } = JSON.parse(
@@ -51,6 +35,11 @@ async function unpack(archives: readonly string[]): Promise<string> {
     await symlink(target, link);
   }
   return root;
+}
+
+/** Loads a module of an unpacked release. `path` starts with the name of its package. */
+export function loadReleased(root: string, path: string): ReturnType<NodeJS.Require> {
+  return createRequire(import.meta.url)(packagePath(root, path));
 }
 
 function installed(dependency: string): string {

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { FileStore, GuestFileStore } from "@ringwall/agent";
+import { GuestFileStore } from "@ringwall/agent";
 import { FlowTable } from "@ringwall/analysis";
 import { clusterHoldReason, withClusterPolicies } from "@ringwall/policy";
 import {
@@ -12,10 +12,9 @@ import {
   readWorkload,
 } from "@ringwall/streams";
 import { EnforcementMode, FlowVerdict, NodeRole } from "@ringwall/wire";
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { GuestJournalFile } from "../../../../packages/host/flow-recorder/src/guests/guest-journal-file.ts";
 import { GuestIndex } from "../../../../services/agent-gateway/src/logs/guest-index.ts";
-import { loadReleased, unpackRelease } from "../released-agent/unpack-release.ts";
 import { decodeRecord, readGolden, unpackFiles } from "./golden-file.ts";
 
 const HOST = "node-1";
@@ -56,19 +55,6 @@ describe("the state directory of an agent with guests", () => {
     const flows = ledger.runs[0]?.journals.inbound.today?.flows.values() ?? [];
     expect([...flows]).toMatchObject([{ key: { source: "10.4.0.1", protocol: 6, port: 80 } }]);
   });
-
-  it("gives a released agent the host's own policy, and keeps the guests", async () => {
-    const root = await unpackRelease();
-    onTestFinished(() => rm(root, { recursive: true, force: true }));
-    const released: { FileStore: typeof FileStore } = loadReleased(
-      root,
-      "agent/src/store/file-store.ts",
-    );
-    const loaded = await new released.FileStore(HOST, directory).load();
-    expect(await new FileStore(HOST, directory).load()).toMatchObject(loaded);
-    expect(loaded).toMatchObject({ record: { policy: { mode: EnforcementMode.ENFORCED } } });
-    expect((await new GuestFileStore(HOST, directory).load()).saved.guests.size).toBe(2);
-  }, 120_000);
 });
 
 describe("the stored records of guests", () => {

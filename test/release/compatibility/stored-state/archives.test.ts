@@ -12,6 +12,7 @@ import {
   EARLY_BACKUP_FILE,
   FIXTURES,
   FOLLOWED_FIXTURE,
+  PREVIOUS_FIXTURE,
   ROUTES_FIXTURE,
   readFollowedRoutes,
   reportRoutes,
@@ -26,6 +27,7 @@ import { KEEP_HISTORY, openFixture } from "./open-fixture.ts";
 
 /** Fixtures, each with a backup of it. */
 const ARCHIVES = [
+  [PREVIOUS_FIXTURE, join(FIXTURES, PREVIOUS_FIXTURE, BACKUP_FILE)],
   [FOLLOWED_FIXTURE, join(FIXTURES, FOLLOWED_FIXTURE, BACKUP_FILE)],
   [SERVICES_FIXTURE, join(FIXTURES, SERVICES_FIXTURE, BACKUP_FILE)],
   [CONTAINERS_FIXTURE, join(FIXTURES, CONTAINERS_FIXTURE, BACKUP_FILE)],
@@ -72,28 +74,35 @@ it.each(ARCHIVES)(
   600_000,
 );
 
-it("the journals of 0.6.2 bring back the quarantines that its early archive lacks", async () => {
-  const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));
-  await unpackFixture(ROUTES_FIXTURE, stateDir);
-  const journals = join(stateDir, "journals");
-  for (const service of ["registrar", "version-keeper"]) {
-    await cp(join(stateDir, "keys", service), journals, { recursive: true });
-  }
-  await using stack = new AsyncDisposableStack();
-  const nats = stack.adopt(await startNats(), (each) => each.stop());
-  const archive = join(FIXTURES, ROUTES_FIXTURE, EARLY_BACKUP_FILE);
-  const reach = ["--context", nats.keysOf("admin"), "--nats-url", nats.url];
-  const restored = await runCommand([...reach, "restore", archive, "--other-installation"]);
-  expect(restored).toMatchObject({ code: 0 });
+it.each([
+  ["0.6.2", ROUTES_FIXTURE],
+  ["0.7.0", PREVIOUS_FIXTURE],
+])(
+  "the journals of %s bring back the quarantines that its early archive lacks",
+  async (_, fixture) => {
+    const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));
+    await unpackFixture(fixture, stateDir);
+    const journals = join(stateDir, "journals");
+    for (const service of ["registrar", "version-keeper"]) {
+      await cp(join(stateDir, "keys", service), journals, { recursive: true });
+    }
+    await using stack = new AsyncDisposableStack();
+    const nats = stack.adopt(await startNats(), (each) => each.stop());
+    const archive = join(FIXTURES, fixture, EARLY_BACKUP_FILE);
+    const reach = ["--context", nats.keysOf("admin"), "--nats-url", nats.url];
+    const restored = await runCommand([...reach, "restore", archive, "--other-installation"]);
+    expect(restored).toMatchObject({ code: 0 });
 
-  const environment = { ...KEEP_HISTORY, RINGWALL_REVOCATIONS_DIR: journals };
-  await using plane = await ControlPlane.start({ nats, environment });
-  const list = async () => JSON.parse(await plane.must(["quarantine", "--list", "--json"]));
-  await expect.poll(list, { timeout: 120_000, interval: 250 }).toMatchObject({
-    quarantines: ["batch-1", "cache-1", "vm-1"].map((workload) => ({ workload })),
-  });
-  expect(await plane.operator.head()).toMatchObject({ author: "ringwall" });
-}, 600_000);
+    const environment = { ...KEEP_HISTORY, RINGWALL_REVOCATIONS_DIR: journals };
+    await using plane = await ControlPlane.start({ nats, environment });
+    const list = async () => JSON.parse(await plane.must(["quarantine", "--list", "--json"]));
+    await expect.poll(list, { timeout: 120_000, interval: 250 }).toMatchObject({
+      quarantines: ["batch-1", "cache-1", "vm-1"].map((workload) => ({ workload })),
+    });
+    expect(await plane.operator.head()).toMatchObject({ author: "ringwall" });
+  },
+  600_000,
+);
 
 it("backs up with the keys that an earlier release issued", async () => {
   const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));

@@ -2,9 +2,9 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { PREVIOUS_RELEASE, unpackRelease } from "../released-agent/unpack-release.ts";
+import { PREVIOUS_COMMIT, unpackRelease } from "../released-agent/unpack-release.ts";
 import {
-  ROUTES_FIXTURE,
+  PREVIOUS_FIXTURE,
   reportRoutes,
   reportRules,
   type StateReport,
@@ -23,8 +23,7 @@ async function reportAll(release: Release) {
   const { commits } = await release.read<StateReport>("history");
   const { workloads } = await release.read<StateReport>("get", "workloads");
   return {
-    // The previous release stores a commit's Git revision, but does not list it.
-    commits: commits.map((commit) => ({ ...commit, revision: undefined })),
+    commits,
     workloads: workloads.map(({ id, mode, labels }) => ({ id, mode, labels })),
     database: (
       await release.read<StateReport["workloads"][number]>("history", "db-1")
@@ -36,11 +35,11 @@ async function reportAll(release: Release) {
 
 it("the previous release takes back the store and the agents that this release changed", async () => {
   const stateDir = await mkdtemp(join(tmpdir(), "ringwall-downgrade-"));
-  const previous = await unpackRelease(PREVIOUS_RELEASE);
+  const previous = await unpackRelease(PREVIOUS_COMMIT);
   onTestFinished(async () => {
     for (const folder of [stateDir, previous]) await rm(folder, { recursive: true, force: true });
   });
-  const report = await unpackFixture(ROUTES_FIXTURE, stateDir);
+  const report = await unpackFixture(PREVIOUS_FIXTURE, stateDir);
   const rulesOf = (id: string) => readFile(join(stateDir, "agents", id, "ringwall.nft"), "utf8");
   const databaseCallers = async () => {
     const rules = await rulesOf("db-1");

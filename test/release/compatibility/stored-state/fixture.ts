@@ -24,19 +24,22 @@ export const DELETED_FIXTURE = "format-2-deleted";
 /** The fixture of 0.6.2. It has routes, health, version floors and a backup archive. */
 export const ROUTES_FIXTURE = "format-2-routes";
 
-/** The fixture of 0.7.0. It also has takeover ids, request ids and a revoked host's key. */
+/** A fixture from before 0.7.0. It also has takeover ids, request ids and a revoked host's key. */
 export const TAKEOVERS_FIXTURE = "format-2-takeovers";
 
-/** A later fixture of 0.7.0. It also has a Compose project, on this host. */
+/** A later one. It also has a Compose project, on this host. */
 export const CONTAINERS_FIXTURE = "format-2-containers";
 export const CONTAINER_HOST = "hv-1";
 
-/** A later fixture of 0.7.0. It also has a host with several services, a list of them and a fallback. */
+/** A later one. It also has a host with several services, a list of them and a fallback. */
 export const SERVICES_FIXTURE = "format-2-services";
 export const SERVICES_HOST = "ledger-1";
 
-/** The latest fixture of 0.7.0. It also has a followed TCPRoute and a hand-written EndpointSlice. */
+/** A later one. It also has a followed TCPRoute and a hand-written EndpointSlice. */
 export const FOLLOWED_FIXTURE = "format-2-followed";
+
+/** The fixture of the previous release. It has all of the above. */
+export const PREVIOUS_FIXTURE = "format-2-0.7.0";
 
 /** What a release reports about its state. */
 export interface StateReport {

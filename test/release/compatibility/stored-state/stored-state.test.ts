@@ -17,6 +17,7 @@ import {
   DELETED_FIXTURE,
   FOLLOWED_FIXTURE,
   listFixtures,
+  PREVIOUS_FIXTURE,
   ROUTES_FIXTURE,
   reportRules,
   reportState,
@@ -44,6 +45,7 @@ const WITH_NAMES = [
   CONTAINERS_FIXTURE,
   SERVICES_FIXTURE,
   FOLLOWED_FIXTURE,
+  PREVIOUS_FIXTURE,
 ];
 
 let stateDir: string;

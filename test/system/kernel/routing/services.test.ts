@@ -3,10 +3,7 @@ import { join } from "node:path";
 import { type Attempt, Peer } from "@ringwall/devenv";
 import { assignVirtualAddresses } from "@ringwall/routes";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import {
-  PREVIOUS_RELEASE,
-  unpackRelease,
-} from "../../../release/compatibility/released-agent/unpack-release.ts";
+import { unpackRelease } from "../../../release/compatibility/released-agent/unpack-release.ts";
 import { API, BASE_DOCUMENTS, RINGWALL, RouteFleet } from "../../../support/kernel/route-fleet.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
 import { kernelSuite } from "../kernel-suite.ts";
@@ -114,7 +111,7 @@ kernelSuite("a host with two services", () => {
   });
 
   it("stays drained under an older agent, which cannot drain one service", async () => {
-    const root = await unpackRelease(PREVIOUS_RELEASE);
+    const root = await unpackRelease("910b0aec");
     onTestFinished(() => rm(root, { recursive: true, force: true }));
     await one.stopAgent();
     expect(await agent(`drain ${DB}`)).toContain("exit 0");

@@ -126,7 +126,6 @@ class Gateway implements ServiceReducer {
     const index: StatusIndex = new StatusIndex(context, logs, states);
     const confirmer = new ReportConfirmer({ context, logs, states, index, ...sessions });
     const gauges = new Gauges({ context, logs, content, index, ...sessions });
-    const { oldReaders } = pages;
     const changes = new LogChanges({ context, logs, others, index, events, ...sessions });
     const authorizer = new AgentAuthorizer(context, logs.registry);
     const inbox = new AgentInbox({ context, logs, authorizer, others, events, ...sessions });
@@ -148,7 +147,7 @@ class Gateway implements ServiceReducer {
       pages,
       others,
       inbox,
-      new GatewayInbox({ context, logs, others, oldReaders, ...peers, ...sessions }),
+      new GatewayInbox({ context, logs, others, ...peers, ...sessions }),
       this.#hellos,
       new JoinProxy(context),
       withdrawal,

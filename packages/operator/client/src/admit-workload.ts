@@ -2,7 +2,6 @@ import { OperatorError } from "@ringwall/basics";
 import { partitionOf } from "@ringwall/streams";
 import { NodeRole, type WorkloadRecord } from "@ringwall/wire";
 import { type Operator, unwrapResponse } from "./operator.ts";
-import { requireServiceLists } from "./service-lists.ts";
 
 /** A workload to register manually. An omitted field keeps its stored value. */
 export interface Admission {
@@ -30,7 +29,6 @@ export async function admitWorkload(operator: Operator, admission: Admission): P
     services === "any"
       ? { clearAllowedServices: true }
       : services && { allowedServices: { patterns: [...services] } };
-  if (services !== undefined && services !== "any") await requireServiceLists(operator);
   const request = {
     id,
     labels,

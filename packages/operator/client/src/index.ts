@@ -170,7 +170,6 @@ export {
 } from "./route-view.ts";
 export { sanitizeControlCharacters } from "./sanitize.ts";
 export { adviceForHold, latestServerReport } from "./servers.ts";
-export { requireServiceLists } from "./service-lists.ts";
 export { environmentFor, listServices } from "./services.ts";
 export {
   countStates,

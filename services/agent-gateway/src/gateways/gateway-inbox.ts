@@ -4,7 +4,6 @@ import { readMessage, type SessionTaken, SessionTakenSchema } from "@ringwall/wi
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Sessions } from "../session/sessions.ts";
-import type { OldReaders } from "../status/old-readers.ts";
 import type { GatewayFailureDetector } from "./failure-detector.ts";
 import type { OtherGateways } from "./other-gateways.ts";
 import type { UnansweredHellos } from "./unanswered-hellos.ts";
@@ -17,7 +16,6 @@ interface GatewayInboxDeps extends Sessions {
   readonly context: GatewayContext;
   readonly logs: Logs;
   readonly others: OtherGateways;
-  readonly oldReaders: OldReaders;
   readonly watch: GatewayFailureDetector;
   readonly unanswered: UnansweredHellos;
   readonly withdrawal: Withdrawal;
@@ -59,7 +57,6 @@ export class GatewayInbox {
       return;
     }
     if (taken.workload === "") {
-      this.#deps.oldReaders.noteReader(taken.statusFormat);
       this.#handleBeacon(taken.gateway);
       return;
     }

@@ -1,9 +1,8 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { flowsUntilS, HEADER, STATUS_FORMAT, StatusView } from "@ringwall/streams";
-import { AgentState, SessionTakenSchema, StatusPageSchema } from "@ringwall/wire";
+import { flowsUntilS, StatusView } from "@ringwall/streams";
+import { AgentState, StatusPageSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { PAGE_SIZE } from "../limits.ts";
-import type { Bench } from "../testing/bench.ts";
 import {
   commitChange,
   GUESTS_PER_HOST,
@@ -184,56 +183,5 @@ describe("the guest log", () => {
     reportFlows(pair, 50n);
     pair.run(12);
     expect(watermarks()).toEqual(["1 until 50", "1 until 50", "1 until 50"]);
-  });
-});
-
-describe.each(["agent-gateway", "version-keeper", "flow-keeper"])("beside the %s", (service) => {
-  const announce = (bench: Bench, statusFormat: number) => {
-    const { names } = bench;
-    const beacon = create(SessionTakenSchema, { gateway: "other", statusFormat });
-    const headers = statusFormat === 0 ? {} : { [HEADER.statusFormat]: `${statusFormat}` };
-    const lease = {
-      subject: names.owner(`instance.${service}.other`),
-      payload: Buffer.from("other"),
-      headers,
-    };
-    if (service === "agent-gateway")
-      bench.deliver(names.gatewaySession, toBinary(SessionTakenSchema, beacon));
-    else bench.record("OWNERS", lease);
-  };
-
-  it("guests get a row for each version while that service knows no marks", () => {
-    const pair = syncedFleet();
-    const rows = () =>
-      guestRows(pair.written.splice(0)).map(
-        (row) => `${row.state} ${row.ackedVersion} ${row.ticket}`,
-      );
-    pair.both(({ bench }) => announce(bench, 2));
-    pair.run(30);
-    expect(rows()).toEqual(Array(2 * GUESTS_PER_HOST).fill(`${AgentState.SYNCED} 1 0`));
-    commitChange(pair, ["n0-pod-3"]);
-    pair.settle();
-    pair.run(1);
-    expect(rows()).toEqual([`${AgentState.SYNCED} 2 0`]);
-  });
-
-  it("guests are refreshed only while that service knows no guest log", () => {
-    const pair = syncedFleet();
-    pair.both(({ bench }) => announce(bench, STATUS_FORMAT));
-    pair.run(60);
-    expect(guestRows(pair.written).length).toBe(0);
-    for (const seconds of [2, 30]) {
-      pair.both(({ bench }) => announce(bench, 0));
-      pair.run(seconds);
-      const ages = guestRows(pair.stored.values()).map(
-        ({ seenUnixMs }) => pair.scenes[0].bench.wallMs - Number(seenUnixMs),
-      );
-      expect(ages.length).toBe(2 * GUESTS_PER_HOST);
-      expect(Math.max(...ages)).toBeLessThan(21_000);
-    }
-    pair.run(31);
-    pair.written = [];
-    pair.run(30);
-    expect(guestRows(pair.written).length).toBe(0);
   });
 });

@@ -22,7 +22,6 @@ interface LogPage {
   readonly position: number;
   /** The guests that had a row or a removal on the page when it was created. */
   readonly guests: readonly string[];
-  readonly createdMs: number;
   /** Number of listed guests whose latest row is on this page. */
   current: number;
 }
@@ -32,8 +31,6 @@ interface GuestLogDeps {
   readonly rowOf: (member: Member) => WorkloadStatus;
   /** Returns a guest that this gateway lists. */
   readonly guest: (workload: string) => Member | undefined;
-  /** True while some reader of STATUS needs every row to be rewritten periodically. */
-  readonly needsRefresh: () => boolean;
 }
 
 /**
@@ -73,34 +70,34 @@ export class GuestLog {
     return isStored ? Number.POSITIVE_INFINITY : this.#storedBeforeMs;
   }
 
-  /** Starts the write rounds, which go on until one finds nothing to do. */
-  wake(): void {
-    if (!this.#isRunning) this.#deps.context.tasks.start(this.#run());
-  }
-
   /** Notes that a guest was added, changed or removed. */
   touch(workload: string): void {
     if (this.#changed.has(workload)) return;
     this.#changed.set(workload, this.#deps.context.moment().monotonicMs);
-    this.wake();
+    this.#wake();
   }
 
   /** Writes every guest again, after STATUS was lost. */
   rewrite(): void {
     this.#lostUpTo = this.#lastPosition;
-    this.wake();
+    this.#wake();
   }
 
   /** Takes note of a page in STATUS under this gateway's name, which an earlier run may have left. */
   noteStored(position: number): void {
     if (!this.#pages.has(position)) {
       this.#obsolete.add(position);
-      this.wake();
+      this.#wake();
     }
     if (position <= this.#lastPosition) return;
     // Readers rank that page above all of ours.
     this.#lastPosition = position;
     this.rewrite();
+  }
+
+  /** Starts the write rounds, which go on until one finds nothing to do. */
+  #wake(): void {
+    if (!this.#isRunning) this.#deps.context.tasks.start(this.#run());
   }
 
   *#run(): Task<void> {
@@ -111,7 +108,7 @@ export class GuestLog {
       if (this.#inFlight > 0) continue;
       if (this.#unstored.size === 0) this.#planRound(moment().monotonicMs);
       const work = this.#changed.size + this.#unstored.size + this.#obsolete.size;
-      if (work === 0 && !this.#deps.needsRefresh()) break;
+      if (work === 0) break;
       for (const position of [...this.#obsolete].slice(0, PURGES_PER_ROUND)) {
         tasks.start(this.#purge(position));
       }
@@ -133,7 +130,7 @@ export class GuestLog {
       this.#weight -= weightOf(page);
       this.#obsolete.add(page.position);
     }
-    const due = this.#rowsToCopy(nowMs);
+    const due = this.#rowsToCopy();
     const limit = due.size + (nowMs - oldestChangeMs >= ROUND_MS ? ROWS_PER_ROUND : 0);
     for (const workload of this.#changed.keys()) {
       if (due.size >= limit) break;
@@ -144,12 +141,11 @@ export class GuestLog {
       this.#addPage(guests.slice(at, at + PAGE_SIZE));
   }
 
-  #rowsToCopy(nowMs: number): Set<string> {
+  #rowsToCopy(): Set<string> {
     const rows = new Set<string>();
-    const maxAgeMs = this.#deps.needsRefresh() ? STATUS_REFRESH_MS : Number.POSITIVE_INFINITY;
     let excess = this.#weight - 2 * (this.#latest.size + PAGE_SIZE);
     for (const page of this.#pages.values()) {
-      const isStale = page.position <= this.#lostUpTo || nowMs - page.createdMs >= maxAgeMs;
+      const isStale = page.position <= this.#lostUpTo;
       if (rows.size >= ROWS_PER_ROUND || (excess <= 0 && !isStale)) break;
       for (const workload of page.guests) {
         if (this.#latest.get(workload) === page) rows.add(workload);
@@ -160,10 +156,10 @@ export class GuestLog {
   }
 
   #addPage(guests: readonly string[]): void {
-    const { wallMs, monotonicMs } = this.#deps.context.moment();
+    const { wallMs } = this.#deps.context.moment();
     // Positions follow the clock, so that they keep rising when a gateway restarts under its name.
     this.#lastPosition = Math.max(this.#lastPosition + 1, Math.trunc(wallMs));
-    const page = { position: this.#lastPosition, guests, createdMs: monotonicMs, current: 0 };
+    const page = { position: this.#lastPosition, guests, current: 0 };
     for (const workload of guests) {
       this.#changed.delete(workload);
       const former = this.#latest.get(workload);

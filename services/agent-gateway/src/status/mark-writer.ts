@@ -19,8 +19,6 @@ interface MarkWriterDeps {
   readonly context: GatewayContext;
   readonly logs: Logs;
   readonly heads: HeadLookup;
-  /** True if every reader of STATUS knows marks. */
-  readonly areRead: () => boolean;
   /** Called when a guest's row has changed. */
   readonly touched: (workload: string) => void;
   /** Called when a guest has acknowledged a version, and its row stays as it is. */
@@ -78,18 +76,18 @@ export class MarkWriter {
 
   /** Returns the row to store for a member: a host's has its mark, and a synced guest's a ticket. */
   rowOf(member: Member): WorkloadStatus {
-    const { context, logs, heads, areRead } = this.#deps;
+    const { context, logs, heads } = this.#deps;
     const row = statusOf(member, context.instance, heads);
     if (member.link === undefined) {
       const mark = this.#marks.get(member)?.current();
       if (mark !== undefined) row.guestMark = mark;
       return row;
     }
-    if (areRead() && logs.loading === "" && logs.records.isComplete) {
+    if (logs.loading === "" && logs.records.isComplete) {
       this.of(member.link).offerTicket(member, row.mode);
     }
     row.ticket = member.status.ticket;
-    // The row will outlast its version. A reader that knows no marks must not take it for synced.
+    // The row will outlast its version. Without its host's mark, it must not count as synced.
     if (row.ticket > 0) row.state = AgentState.PENDING;
     return row;
   }

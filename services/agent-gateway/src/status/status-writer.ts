@@ -4,7 +4,6 @@ import type { Member } from "../session/session.ts";
 import { GuestLog } from "./guest-log.ts";
 import type { HeadLookup } from "./head-view.ts";
 import { MarkWriter } from "./mark-writer.ts";
-import { OldReaders } from "./old-readers.ts";
 import { StatusPageWriter } from "./page-writer.ts";
 
 interface StatusWriterDeps {
@@ -24,38 +23,29 @@ interface StatusWriterDeps {
  * guests' versions in their hosts' marks.
  */
 export class StatusWriter {
-  readonly oldReaders: OldReaders;
   readonly guestLog: GuestLog;
   readonly marks: MarkWriter;
   readonly #hosts: StatusPageWriter;
 
   constructor({ context, logs, heads, guest, changed, acked }: StatusWriterDeps) {
-    const oldReaders = new OldReaders(context, () => {
-      marks.endTickets();
-      guestLog.wake();
-    });
     const marks: MarkWriter = new MarkWriter({
       context,
       logs,
       heads,
       acked,
-      areRead: () => !oldReaders.lackMarks,
       touched: (workload) => {
         guestLog.touch(workload);
         changed(workload);
       },
     });
     const rowOf = (member: Member) => marks.rowOf(member);
-    const needsRefresh = () => oldReaders.needRefresh;
-    const guestLog: GuestLog = new GuestLog({ context, rowOf, guest, needsRefresh });
-    this.oldReaders = oldReaders;
+    const guestLog: GuestLog = new GuestLog({ context, rowOf, guest });
     this.guestLog = guestLog;
     this.marks = marks;
     this.#hosts = new StatusPageWriter({ context, rowOf, changed, guestLog });
   }
 
   start(): void {
-    this.oldReaders.start();
     this.guestLog.start();
     this.#hosts.start();
   }

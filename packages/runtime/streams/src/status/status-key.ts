@@ -1,6 +1,6 @@
 /**
- * The form of STATUS that this build reads. Instances announce it in their leases and beacons.
- * Format 2 added the guest log, and format 3 the marks with which hosts acknowledge for their guests.
+ * The form of STATUS that this build reads. Instances announce it in their leases and beacons. Without
+ * that, a gateway of 0.7.0 would rewrite every guest's row periodically.
  */
 export const STATUS_FORMAT = 3;
 

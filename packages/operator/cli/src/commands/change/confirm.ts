@@ -54,13 +54,11 @@ async function confirm(
       continue;
     }
     const { commit } = requireAccepted(outcome, () => undefined);
-    // A version-keeper too old to support confirmation sees an empty change. Retry, in case a newer
-    // instance answers.
-    if (commit.unchanged && attempt < ATTEMPTS) continue;
+    // A version-keeper too old to support confirmation sees an empty change.
     if (commit.unchanged) {
       const what = options.reject ? "rolled back" : "confirmed";
       throw new OperatorError("refused", `nothing was ${what}: the version-keeper is too old`, {
-        hint: "stop the old instances, then run the command again",
+        hint: "upgrade the control plane, then run the command again",
       });
     }
     const sequence = waiting.inputs?.configSequence ?? 0n;

@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { OperatorError } from "@ringwall/basics";
-import { type Operator, requireServiceLists, unwrapResponse } from "@ringwall/client";
+import { type Operator, unwrapResponse } from "@ringwall/client";
 import { formatJoinToken, KeyPair } from "@ringwall/keys";
 import type { TokenRecordSchema } from "@ringwall/wire";
 
@@ -25,7 +25,6 @@ export async function createToken(
   { url, prefix, authority }: JoinEndpoint,
 ): Promise<string> {
   const hasList = spec.allowedServices !== undefined;
-  if (hasList) await requireServiceLists(operator);
   const key = KeyPair.create("user");
   const { credential, allowedServices } = unwrapResponse(
     "token.create",

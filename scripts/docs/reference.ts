@@ -1,6 +1,6 @@
 /**
- * `npm run generate` generates the pages of docs/reference from the code. With `--check` it only
- * reports whether they are up to date, and prints `N passed, M failed` last.
+ * `npm run generate` generates docs/reference and the table of a downgrade from the code. With `--check`
+ * it only reports whether they are up to date, and prints `N passed, M failed` last.
  */
 import { execFileSync } from "node:child_process";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
@@ -9,12 +9,13 @@ import { ROOT } from "../../test/support/plane/paths.ts";
 import { cliPage } from "./cli-page.ts";
 import { configurationPage } from "./configuration-page.ts";
 import { documentsPage } from "./documents-page.ts";
+import { withDowngradeTable } from "./downgrade-table.ts";
 import { limitsPage } from "./limits-page.ts";
 import { metricsPage } from "./metrics-page.ts";
 import { documentSchema, estateSchema, type Schema } from "./schema.ts";
 
 const FOLDER = join(ROOT, "docs", "reference");
-const PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
+const PAGES: Readonly<Record<string, (before: string) => string | Promise<string>>> = {
   "cli.md": cliPage,
   "configuration.md": configurationPage,
   "documents.md": documentsPage,
@@ -22,6 +23,7 @@ const PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
   "limits.md": limitsPage,
   "metrics.md": metricsPage,
   "schema.json": () => json(documentSchema()),
+  "../operations/upgrade.md": withDowngradeTable,
   // The CLI bundles this copy for `ringwall init`.
   "../../packages/operator/cli/src/declared/schema.json": () => json(documentSchema()),
 };
@@ -41,9 +43,9 @@ const check = process.argv.includes("--check");
 await mkdir(FOLDER, { recursive: true });
 let failed = 0;
 for (const [name, make] of Object.entries(PAGES)) {
-  const text = await make();
   const path = join(FOLDER, name);
   const before = await readFile(path, "utf8").catch(() => "");
+  const text = await make(before);
   if (!check) {
     await writeFile(path, text);
   } else if (before !== text) {

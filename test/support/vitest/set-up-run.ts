@@ -17,5 +17,6 @@ export default function setUp(): () => Promise<void> {
   // These apply to this run, and not to a Vitest that a test starts.
   delete process.env.RINGWALL_TEST_LIST;
   delete process.env.RINGWALL_TEST_REPORT;
-  return () => rm(folder, { recursive: true, force: true });
+  // A worker that is still exiting can write to the compile cache.
+  return () => rm(folder, { recursive: true, force: true, maxRetries: 5 });
 }

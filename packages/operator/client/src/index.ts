@@ -199,4 +199,5 @@ export {
   readTexts,
 } from "./tree.ts";
 export { unmatchedText } from "./unmatched.ts";
-export { refuseUnreadableForms } from "./unreadable-forms.ts";
+export { readFeatureUses, refuseNewFeatures } from "./upgrade/feature-uses.ts";
+export { PREVIOUS_RELEASE } from "./upgrade/new-features.ts";

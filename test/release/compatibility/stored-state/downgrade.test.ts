@@ -1,6 +1,7 @@
-import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { PREVIOUS_RELEASE } from "@ringwall/client";
 import { expect, it, onTestFinished } from "vitest";
 import { PREVIOUS_COMMIT, unpackRelease } from "../released-agent/unpack-release.ts";
 import {
@@ -16,6 +17,16 @@ import type { Release } from "./release.ts";
 const API_ADDRESS = "192.0.2.11";
 /** The address of web-1, which may reach the database while it has the role `api`. */
 const WEB_ADDRESS = "192.0.2.31";
+
+/** Spellings that the store keeps as they were written. */
+const PASTED = `kind: Ruleset
+name: pasted
+scope: role=nobody
+rules:
+  - name: office
+    peers: [{ cidr: 10.8.0.0/255.255.0.0 }, { cidr: 10.9.0.5-10.9.0.20 }]
+    entries: [{ protocol: tcp, ports: ["6000:6010"] }]
+`;
 
 const POLL = { timeout: 120_000, interval: 250 };
 
@@ -50,6 +61,8 @@ it("the previous release takes back the store and the agents that this release c
   await using upgraded = await openFixture(stateDir, report);
   // No `--wait`: a quarantine changes every policy, and the fixture's failing endpoint has no agent.
   await upgraded.read("quarantine", "batch-2");
+  await writeFile(join(stateDir, "pasted.yaml"), PASTED);
+  await upgraded.read("apply", "-f", join(stateDir, "pasted.yaml"));
   await upgraded.read("label", "web-1", "role=web");
   await expect.poll(databaseCallers, POLL).toBe(API_ADDRESS);
   await expect.poll(() => rulesOf("batch-2"), POLL).toContain("chain quarantine_forward");
@@ -58,7 +71,7 @@ it("the previous release takes back the store and the agents that this release c
   await upgraded[Symbol.asyncDispose]();
 
   await using downgraded = await openFixture(stateDir, report, previous);
-  expect(await downgraded.read("version")).toMatchObject({ version: "0.6.2" });
+  expect(await downgraded.read("version")).toMatchObject({ version: PREVIOUS_RELEASE });
   await expect.poll(() => reportAll(downgraded), POLL).toEqual(changed);
   expect(await rulesOf("batch-2")).toContain("chain quarantine_forward");
   expect(await databaseCallers()).toBe(API_ADDRESS);

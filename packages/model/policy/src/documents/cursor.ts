@@ -17,8 +17,6 @@ export interface ParseState {
 
 /** What a document has of the forms in `pasted-forms.ts`. */
 export interface PastedForms {
-  /** The first value in such a form. */
-  example?: string;
   /** The prefixes that address ranges have added so far. */
   addedPrefixes: number;
 }

@@ -39,10 +39,8 @@ it.each([
     ruleset("{cidr: 10.0.0.3-10.0.0.8, except: [10.0.0.3, 10.0.0.5]}"),
     ruleset("{cidr: 10.0.0.4/30, except: [10.0.0.5]}, {cidr: 10.0.0.8}"),
   ],
-])("a pasted form has the id of its canonical form, and is marked: %j", (pasted, canonical) => {
+])("a pasted form has the id of its canonical form: %j", (pasted, canonical) => {
   expect(idsOf(pasted)).toEqual(idsOf(canonical));
-  expect(readDocument(pasted, "").located?.pastedForm).toEqual(expect.any(String));
-  expect(readDocument(canonical, "").located?.pastedForm).toBeUndefined();
 });
 
 it.each([

@@ -1,7 +1,6 @@
 /**
  * The notations of iptables and security groups: `6000:6010`, netmasks and address ranges. Each is
- * read as its canonical form, so it gives the same rule id. An older service stops at a document
- * that has one, so each use is recorded in `Cursor.pasted`.
+ * read as its canonical form, so it gives the same rule id.
  */
 import { expandPrefixes } from "@ringwall/addresses";
 import { containsCidr, isCidr, readCidr } from "../cidr.ts";
@@ -10,10 +9,8 @@ import type { PeerSpec } from "../model.ts";
 import type { Cursor } from "./cursor.ts";
 
 /** Rewrites `6000:6010` as `6000-6010`. */
-export function withDashRanges(cursor: Cursor, ports: string): string {
-  const text = ports.replace(/(?<=\d):(?=\d)/g, "-");
-  if (text !== ports) cursor.pasted.example ??= ports;
-  return text;
+export function withDashRanges(ports: string): string {
+  return ports.replace(/(?<=\d):(?=\d)/g, "-");
 }
 
 /** Removes the spaces around a range's dash, so that splitting a list keeps the range whole. */
@@ -29,7 +26,6 @@ export function expandPasted(cursor: Cursor, text: string, path?: string): strin
   const prefixes = expandPrefixes(text);
   if (prefixes === undefined) return undefined;
   if (typeof prefixes === "string") return cursor.report("cidr", prefixes, path) ?? [];
-  cursor.pasted.example ??= text;
   return countPrefixes(cursor, prefixes.length - 1) ? prefixes : [];
 }
 

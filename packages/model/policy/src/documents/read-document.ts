@@ -25,8 +25,6 @@ export interface LocatedDocument {
   readonly file: string;
   /** Line of every path in it; the empty path is the document itself. */
   readonly lines: ReadonlyMap<string, number>;
-  /** The first value that only a service with `reads_pasted_forms` can read, if there is one. */
-  readonly pastedForm?: string;
 }
 
 /** The result of parsing one document: the document, or at least one finding. */
@@ -94,15 +92,8 @@ function readAll(
     };
     const document = readParsed(each, text, reading);
     for (const finding of firstFindings(reading.findings)) problems.push(finding);
-    if (document !== undefined && reading.findings.length === 0) {
-      const { example } = reading.pasted;
-      documents.push({
-        document,
-        file,
-        lines: reading.lines,
-        ...(example && { pastedForm: example }),
-      });
-    }
+    if (document !== undefined && reading.findings.length === 0)
+      documents.push({ document, file, lines: reading.lines });
   }
   return { documents, problems };
 }

@@ -139,7 +139,7 @@ function entry(cursor: Cursor): EntrySpec | undefined {
   if (cursor.isText) {
     const given = cursor.text() ?? "";
     const message = `"${given}" is not a protocol and port; write tcp/22, or a map with protocol and ports`;
-    return shortEntry(withDashRanges(cursor, given)) ?? cursor.report("type", message);
+    return shortEntry(withDashRanges(given)) ?? cursor.report("type", message);
   }
   return cursor.fields<EntrySpec>({
     protocol: requiredKey(paddedWord("protocol")),
@@ -186,7 +186,7 @@ function peers(cursor: Cursor): PeerSpec[] | undefined {
 }
 
 function testPorts(cursor: Cursor): string[] | undefined {
-  return listOrText(paddedWord("test-ports"), (item) => withDashRanges(cursor, item))(cursor);
+  return listOrText(paddedWord("test-ports"), withDashRanges)(cursor);
 }
 
 const entries = list(entry);

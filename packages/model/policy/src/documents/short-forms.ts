@@ -49,7 +49,7 @@ export function readPorts(cursor: Cursor, protocol: string): string[] | undefine
   if (cursor.isEmpty) return cursor.report("ports-empty", emptyListMessage("ports"));
   const read = (item: Cursor) => {
     const text = item.paddedWord("port-spec");
-    return text === undefined ? undefined : splitPorts(withDashRanges(item, text), protocol);
+    return text === undefined ? undefined : splitPorts(withDashRanges(text), protocol);
   };
   return cursor.isText ? read(cursor) : cursor.list(read)?.flat();
 }

@@ -5,7 +5,7 @@ import {
   count,
   type ModeEffect,
   refuseEssentialServices,
-  refuseUnreadableForms,
+  refuseNewFeatures,
 } from "@ringwall/client";
 import { SnapshotOperator } from "../connection/snapshot-file.ts";
 import { revertError, type UndoOptions } from "../input/reverted-commits.ts";
@@ -39,7 +39,7 @@ export async function findPlanRefusals(
     ...gates,
     ...roleRefusals(await findRoleProblems(session, planned)),
     await refusalOf(() => refuseEssentialServices(operator, planned.change)),
-    await refusalOf(() => (isSnapshot ? [] : refuseUnreadableForms(operator, planned.change.puts))),
+    await refusalOf(() => (isSnapshot ? [] : refuseNewFeatures(operator, planned.change.puts))),
     await refusalOf(() => confirmClosed(modes, undefined)),
     await refusalOf(() => confirmFrozen(modes, 0)),
     testRefusal(broken),

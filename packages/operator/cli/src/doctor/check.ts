@@ -10,6 +10,8 @@ export interface Check {
   readonly verdict: Verdict;
   /** What was found. */
   readonly found: string;
+  /** Shown to people instead of a long `found`. It is not part of the JSON. */
+  readonly brief?: string;
   /** Suggested fix; empty if none is needed. */
   readonly todo: string;
 }

@@ -17,6 +17,7 @@ import { countedNoun } from "../output/counted-noun.ts";
 import { UNRESPONSIVE } from "../service-problems.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 import { checkClusterPolicies } from "./cluster-policy-checks.ts";
+import { downgradeChecks } from "./downgrade-checks.ts";
 import { enforcementChecks } from "./enforcement-checks.ts";
 import { readGuestChecks } from "./guest-checks.ts";
 import { followedRouteChecks, routeChecks } from "./route-checks.ts";
@@ -187,6 +188,7 @@ async function checkConfiguration(
         ),
     ...(waiting?.suspended ? [warn("confirmation", SUSPENDED, DECIDE)] : []),
     ...(await checkClusterPolicies(operator, files)),
+    ...(await downgradeChecks(operator, files)),
   ];
 }
 

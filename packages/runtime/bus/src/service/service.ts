@@ -403,6 +403,8 @@ class Service<Own extends object> implements RunningService {
           reason,
           slots: [...slots],
           environment: options.environment,
+          release: SERVICE_VERSION,
+          // A CLI of 0.7.0 refuses these features unless every service confirms them.
           readsPastedForms: true,
           knowsContainers: true,
           knowsServiceLists: true,

@@ -34,7 +34,7 @@ export function doctorCommand(context: CommandContext): Command {
     .description(
       "Checks this host (Node, kernel, nft, permissions), NATS (version, limits, clock, " +
         "durability, streams, each server and the quorum, expiry of certificates and of your credentials) and the control " +
-        "plane (services, versions, configuration, agents). If that runs in Kubernetes, it also " +
+        "plane (services, versions, configuration, agents, documents that would block a downgrade). If that runs in Kubernetes, it also " +
         "checks admission webhooks and access to NATS, and this host only if it has an agent." +
         "\nExits with 6 if a check fails. Unless the services have it, set " +
         "RINGWALL_NATS_MONITOR_URL to the server's monitoring endpoint.",
@@ -67,7 +67,7 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
   }
   const count = (verdict: Verdict) => checks.filter((check) => check.verdict === verdict).length;
   const counts = { ok: count("ok"), warn: count("warn"), fail: count("fail") };
-  out.result({ counts, checks }, () => [
+  out.result({ counts, checks: checks.map(({ brief: _, ...check }) => check) }, () => [
     ...checks.flatMap((check) => lines(check, out)),
     "",
     `${counts.ok} passed, ${counts.warn} with warnings, ${counts.fail} failed`,
@@ -115,12 +115,15 @@ async function remoteChecks({
 const MARKS: Readonly<Record<Verdict, string>> = { ok: "✓", warn: "!", fail: "✗" };
 const SUBJECT_WIDTH = 18;
 
-function lines({ subject, verdict, found, todo }: Check, { paint, columns }: Out): string[] {
+function lines(
+  { subject, verdict, found, brief = found, todo }: Check,
+  { paint, columns }: Out,
+): string[] {
   const colour = { ok: paint.green, warn: paint.yellow, fail: paint.red }[verdict];
   const title = `${colour(MARKS[verdict])} ${subject.padEnd(SUBJECT_WIDTH)} `;
   const arrow = `  ${"".padEnd(SUBJECT_WIDTH)} ${paint.dim("→")} `;
   return [
-    ...foldLine(title + found, columns, SUBJECT_WIDTH + 3),
+    ...foldLine(title + brief, columns, SUBJECT_WIDTH + 3),
     ...(todo === "" ? [] : foldLine(arrow + todo, columns, 2)),
   ];
 }

@@ -1,0 +1,25 @@
+/**
+ * The one list of what the previous release cannot read. The guard on commits, `doctor` and the table
+ * in docs/operations/upgrade.md all come from it. Each release starts with an empty list.
+ */
+import type { DocumentKind } from "@ringwall/policy";
+
+/** The only release that a downgrade can go to, and whose services can run beside these. */
+export const PREVIOUS_RELEASE = "0.7.0";
+
+/** A key, spelling, kind of document or setting that the previous release does not know. */
+export interface NewFeature {
+  /** Completes "the document uses …", for example "a peer written as text". */
+  readonly name: string;
+  /** How to do without it, for example "write the peer as a map". */
+  readonly remedy: string;
+  /** Absent if no document shows the feature, as with a value of the Helm chart. */
+  readonly documents?: {
+    readonly kinds: readonly DocumentKind[];
+    /** Gets a document as it was written, with every scalar as a string. It may be invalid. */
+    readonly isUsedBy: (document: Readonly<Record<string, unknown>>) => boolean;
+  };
+}
+
+/** After a change to this list, run `npm run generate`. */
+export const NEW_FEATURES: readonly NewFeature[] = [];

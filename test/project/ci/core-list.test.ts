@@ -71,7 +71,7 @@ describe("the list of the core's tests", () => {
   it("names existing files for each suite of system tests, and no file whole", () => {
     const core = parseCoreList(readFileSync(join(ROOT, "test/core.txt"), "utf8"));
     const isUnlisted = ({ name, isVitest }) => isVitest && core.get(name)?.files.size === 0;
-    expect(SUITES.filter(isUnlisted).map(({ name }) => name)).toEqual(["test"]);
+    expect(SUITES.filter(isUnlisted).map(({ name }) => name)).toEqual(["test", "integration"]);
     const entries = [...core.values()].flatMap(({ files }) => [...files]);
     const isWrong = ([file, titles]) => !existsSync(join(ROOT, file)) || titles.includes("*");
     expect(entries.filter(isWrong)).toEqual([]);

@@ -152,6 +152,20 @@ describe("GuestFileStore", () => {
     expect(policies((await open().load()).saved)).toEqual({ a: NARROW });
   });
 
+  it("says so if the spare directory fails too", async () => {
+    const store = open();
+    const first = stateWith(1n, { a: WIDE });
+    await store.save(first);
+    await store.close();
+    await mkdir(path("journal.tmp"));
+    await rm(join(root, "run"), { recursive: true, force: true });
+    await writeFile(join(root, "run"), "");
+    await expect(store.save(stateWith(2n, { a: NARROW }, first))).rejects.toMatchObject({
+      code: "store-unwritable",
+      message: expect.stringContaining("the spare directory failed too"),
+    });
+  });
+
   const damages = {
     missing: (file: string) => rm(file),
     empty: (file: string) => writeFile(file, ""),

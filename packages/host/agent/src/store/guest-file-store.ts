@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { AgentError, messageOf } from "@ringwall/basics";
 import { type GuestRecord, type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { describeLostPolicies } from "../guests/lost-policies.ts";
 import { staleReason } from "../policy-position.ts";
@@ -101,15 +102,21 @@ export class GuestFileStore implements GuestStore {
     toDisk: () => Promise<void>,
     toSpare: (spare: GuestSnapshot) => Promise<void>,
   ): Promise<void> {
+    const failure = await toDisk().then(
+      () => undefined,
+      (thrown: unknown) => unwritableError(this.#directory, thrown),
+    );
+    this.#isSpareUsed ||= failure !== undefined;
     try {
-      await toDisk();
-    } catch (thrown) {
-      this.#isSpareUsed = true;
-      throw unwritableError(this.#directory, thrown);
-    } finally {
       // Kept current for as long as it exists, because it may be all that the next agent can read.
-      if (this.#isSpareUsed && this.#spare) await toSpare(this.#spare).catch(() => undefined);
+      if (this.#isSpareUsed && this.#spare) await toSpare(this.#spare);
+    } catch (thrown) {
+      // If the disk has the change, an outdated spare copy is harmless: the newer policy counts.
+      if (failure === undefined) return;
+      const lost = `the spare directory failed too (${messageOf(thrown)}), so a restart of the agent may bring back older rules`;
+      throw new AgentError(failure.code, `${failure.message}; ${lost}`, { cause: failure });
     }
+    if (failure !== undefined) throw failure;
   }
 }
 

@@ -7,6 +7,9 @@ import { portsOf } from "../../host-table/route-shares.ts";
 
 type Routes = readonly OutboundRoute[];
 
+/** How many dialled ports are remembered after the host has left their routes. */
+export const MAX_FORMER_PORTS = 1000;
+
 const allPortsOf = memoize((routes: Routes): PortShares[] => routes.flatMap(portsOf));
 
 /**
@@ -14,7 +17,10 @@ const allPortsOf = memoize((routes: Routes): PortShares[] => routes.flatMap(port
  * address and a container's, so only the routes know which of the host's ports was called.
  */
 export class OwnHostCalls {
-  /** The host's port for each dialled one. An entry stays when the host leaves a route, as connections do. */
+  /**
+   * The host's port for each dialled one, least recently routed first. An entry stays when the host
+   * leaves a route, as connections do.
+   */
   readonly #ports = new Map<string, number>();
   #callers: ReadonlyMap<string, Routes> = new Map();
   #isOwn = ownAddressTest();
@@ -30,11 +36,19 @@ export class OwnHostCalls {
     this.#callers = callers;
     this.#isOwn = ownAddressTest(ownAddresses);
     if (ownAddresses.length === 0) return;
+    const routed = new Set<string>();
     for (const shares of [...new Set(callers.values())].flatMap(allPortsOf)) {
       for (const { protocol, port, servicePort } of ownEndpointsOf([shares], this.#isOwn)) {
-        this.#ports.set(dialledKey(shares), port);
+        const key = dialledKey(shares);
+        routed.add(key);
+        this.#ports.delete(key);
+        this.#ports.set(key, port);
         this.#mapsUdp ||= protocol === "udp" && port !== servicePort;
       }
+    }
+    for (const key of this.#ports.keys()) {
+      if (this.#ports.size <= routed.size + MAX_FORMER_PORTS) break;
+      this.#ports.delete(key);
     }
   }
 

@@ -18,8 +18,14 @@ export interface NftMonitorOptions {
   readonly changed: () => void;
 }
 
-const RESTART_MIN_MS = 1_000;
+const RESTART_MIN_MS = 50;
 const RESTART_MAX_MS = 60_000;
+/** A monitor that has run for this long did not fail to start, so it is restarted at once. */
+const HEALTHY_RUN_MS = 1_000;
+/** `nft monitor` does not say when it listens, so it is given this long. */
+const NFT_STARTUP_MS = 500;
+/** A relay is replaced after it has left this many requests in a row unanswered. */
+const MAX_UNANSWERED = 2;
 /** Changes within this interval are coalesced into one notification. */
 const NOTIFY_DELAY_MS = 100;
 
@@ -28,9 +34,11 @@ type TransactionState = "other tables" | "the table" | "a signature";
 
 /**
  * Follows netlink events, or `nft monitor` on a host where the relay cannot run.
- * Reports transactions that other processes make on the agent's table. If
- * the monitor exits, it is restarted with exponential backoff from 1 s to 1 min. The periodic drift
- * check covers the gap.
+ * Reports transactions that other processes make on the agent's table.
+ *
+ * A monitor that exits or stops answering is restarted at once, and one that fails to start with
+ * exponential backoff of up to 1 min. When it listens again it reports a change, because it may have
+ * missed one.
  */
 export class NftMonitor {
   readonly #options: NftMonitorOptions;
@@ -45,6 +53,9 @@ export class NftMonitor {
   readonly #ownTable: RegExp;
   #paused = false;
   #hasRelay = true;
+  /** True from the end of a monitor until another one listens. */
+  #mayHaveMissed = false;
+  #unanswered = 0;
   #tracker: ExternalChangeTracker | undefined;
 
   constructor(options: NftMonitorOptions) {
@@ -65,7 +76,12 @@ export class NftMonitor {
 
   /** See `EventRelay.revision`. Undefined while no relay is listening. */
   async revision(): Promise<Revision | undefined> {
-    return this.#relay?.child === this.#child ? this.#relay?.revision() : undefined;
+    const relay = this.#relay;
+    if (relay === undefined || relay.child !== this.#child) return undefined;
+    const revision = await relay.revision();
+    this.#unanswered = revision === undefined ? this.#unanswered + 1 : 0;
+    if (this.#unanswered >= MAX_UNANSWERED) relay.child.kill("SIGKILL");
+    return revision;
   }
 
   /**
@@ -110,11 +126,17 @@ export class NftMonitor {
     };
     const relay = this.#hasRelay ? followEvents(command, table, receive) : undefined;
     const child: ChildProcess = relay?.child ?? followNft(command, receive);
+    const startedMs = performance.now();
     this.#child = child;
+    this.#unanswered = 0;
+    if (relay === undefined && this.#mayHaveMissed)
+      setTimeout(() => this.#onListening(child), NFT_STARTUP_MS).unref();
     relay?.isSupported.then(
       (isSupported) => {
         this.#hasRelay = isSupported;
-        if (isSupported && child === this.#child) this.#relay = relay;
+        if (!isSupported || child !== this.#child) return;
+        this.#relay = relay;
+        this.#onListening(child);
       },
       // The restart tries again.
       () => undefined,
@@ -123,14 +145,22 @@ export class NftMonitor {
     child.once("exit", (code) => {
       // The socket overflowed, so events were lost.
       if (code === constants.errno.ENOBUFS && child === this.#child) this.#notify();
+      if (performance.now() - startedMs >= HEALTHY_RUN_MS) this.#backoff.reset();
       this.#restart(child);
     });
     setReferenced(child, false);
   }
 
+  #onListening(child: ChildProcess): void {
+    if (!this.#mayHaveMissed || child !== this.#child) return;
+    this.#mayHaveMissed = false;
+    this.#notify();
+  }
+
   #restart(ended: ChildProcess): void {
     if (this.#paused || this.#child !== ended || this.#timer !== undefined) return;
     this.#child = undefined;
+    this.#mayHaveMissed = true;
     this.#tracker?.end();
     this.#timer = setTimeout(() => {
       this.#timer = undefined;

@@ -41,6 +41,9 @@ export interface DriftReport {
   readonly detail: string;
 }
 
+/** Asks for a drift check. `mayBeAltered` is true if another process may have modified the table. */
+export type TableListener = (mayBeAltered?: boolean) => void;
+
 /** The report of a check that found no differences. */
 export const NO_DRIFT: DriftReport = { repaired: 0, detail: "" };
 
@@ -216,6 +219,11 @@ export class TableDriver<Model extends Table = Table> {
     return { repaired: found.length, detail: found.join("; ").slice(0, DETAIL_LIMIT) };
   }
 
+  /** Gives up what the driver knows of the kernel, so that the next load is a full one. */
+  protected forget(): void {
+    this.#loaded = undefined;
+  }
+
   async #compare(): Promise<readonly string[]> {
     if (this.kernel.hasStaleAddresses) return [ADDRESSES_CHANGED];
     return this.#schedule.check(await this.#monitor?.revision(), async () =>
@@ -224,7 +232,7 @@ export class TableDriver<Model extends Table = Table> {
   }
 
   /** Calls `changed` when another process modifies the table, or it is out of date. Returns a function that stops this. */
-  watch(changed: () => void): () => void {
+  watch(changed: TableListener): () => void {
     this.#monitor ??= new NftMonitor({
       command: this.#nft,
       table: this.#options.table,
@@ -233,7 +241,7 @@ export class TableDriver<Model extends Table = Table> {
         if (answer.ok) this.#schedule.recordBarrier();
         return answer;
       },
-      changed,
+      changed: () => changed(true),
     });
     this.#onChange = changed;
     this.#watchAddresses();

@@ -23,10 +23,12 @@ const PREFIXES: ReadonlyMap<StatusReason, string> = new Map([
   [StatusReason.CONTAINERS_NOT_FOLLOWED, "containers not followed:"],
   [StatusReason.CONTAINERS_WAITING, "containers waiting:"],
   [StatusReason.CONNECTIONS_NOT_RESET, "connections not reset:"],
+  [StatusReason.RULES_NOT_VERIFIED, "rules not verified:"],
 ]);
 
 /** The reason that each problem of an agent is shown as, most serious first. */
 export const PROBLEM_REASONS: ReadonlyMap<ProblemKind, StatusReason> = new Map([
+  [ProblemKind.RULES_NOT_VERIFIED, StatusReason.RULES_NOT_VERIFIED],
   [ProblemKind.BRIDGES_NOT_CUT, StatusReason.BRIDGES_NOT_CUT],
   [ProblemKind.CONTAINERS_NOT_FOLLOWED, StatusReason.CONTAINERS_NOT_FOLLOWED],
   [ProblemKind.CONTAINERS_WAITING, StatusReason.CONTAINERS_WAITING],

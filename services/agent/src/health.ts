@@ -16,8 +16,8 @@ export interface AgentView {
 }
 
 /**
- * Serves `/livez`, `/readyz` (503 while a workload has no session or the guests' rules are out of
- * date), `/status` (JSON) and `/metrics`. Rejects when the port is taken.
+ * Serves `/livez`, `/readyz` (503 while a workload has no session, rules are not verified, or the
+ * guests' rules are out of date), `/status` (JSON) and `/metrics`. Rejects when the port is taken.
  */
 export async function startAgentHealth(
   host: string,
@@ -35,6 +35,8 @@ export async function startAgentHealth(
       case "/readyz": {
         const closed = view.statuses().filter(({ phase }) => phase !== "open");
         const lines = closed.map(({ workload }) => `${workload} has no session`);
+        for (const { workload, unverified } of view.statuses())
+          if (unverified) lines.push(`${workload}: rules not verified: ${unverified}`);
         const outdated = view.guests?.()?.enforcer.outdatedReason;
         if (outdated) lines.push(`guests: ${outdated}`);
         const unfollowed = view.containers?.problem;

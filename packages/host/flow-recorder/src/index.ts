@@ -13,4 +13,9 @@ export { parseSampleFlows, type SampleFlow } from "./sample-flows.ts";
 export { SampleRecorder, type SampleSource } from "./sample-recorder.ts";
 export type { FlowWatermark } from "./send-schedule.ts";
 export { KernelFlowTable } from "./tables/kernel-flow-table.ts";
-export { countConnections, listeningPorts } from "./tables/listening-ports.ts";
+export {
+  type AcceptedSocket,
+  acceptedSockets,
+  countConnections,
+  listeningPorts,
+} from "./tables/listening-ports.ts";

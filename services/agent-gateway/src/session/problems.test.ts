@@ -65,6 +65,7 @@ function acknowledgedWith(kind: number) {
 }
 
 it.each([
+  [ProblemKind.RULES_NOT_VERIFIED, "rules not verified: why", false],
   [ProblemKind.BRIDGES_NOT_CUT, "bridges not cut: why", false],
   [ProblemKind.CONNECTIONS_NOT_ENDED, "connections not ended: why", true],
   [ProblemKind.ADDRESSES_NOT_REPORTED, "addresses not reported: why", true],
@@ -77,6 +78,27 @@ it.each([
   bench.up("web-1", session, { case: "heartbeat", value: claim });
   expect(bench.status("web-1")).toMatchObject({ state: SYNCED, problems: [] });
   expect(bench.convergence().acked).toBe(1);
+});
+
+it("a host whose rules are not verified is DEGRADED while the gateway sends them again", () => {
+  const { bench, session, problems, claim } = acknowledgedWith(ProblemKind.RULES_NOT_VERIFIED);
+  const value = { ...claim, digest: new Uint8Array(), problems };
+  bench.up("web-1", session, { case: "heartbeat", value });
+  expect(bench.status("web-1")).toMatchObject({
+    state: DEGRADED,
+    detail: "rules not verified: why",
+  });
+});
+
+it("a version that an agent has stored but not installed counts for no rollout, on any gateway", () => {
+  const { bench, session, claim } = acknowledgedWith(ProblemKind.ADDRESSES_NOT_REPORTED);
+  bench.up("web-1", session, { case: "heartbeat", value: { ...claim, digest: new Uint8Array() } });
+  expect(bench.convergence().acked).toBe(0);
+  const other = Bench.ready("web-1", "gw2");
+  other.feed(advance("rw", "web-1", undefined, { version: 1, policy: A }));
+  bench.wait(2500);
+  for (const page of bench.all("append")) other.record("STATUS", { ...page, headers: {} });
+  expect(other.convergence().missing).toMatchObject([{ reason: "behind" }]);
 });
 
 it("open bridges hold up a rollout on other gateways, in a new session and once offline", () => {

@@ -66,7 +66,9 @@ export class DeliveryStates {
     const session = this.#session(workload);
     if (session !== undefined) {
       const { status, presence } = session;
-      const ackedVersion = status.isWhollyInForce ? ackedOf(session).version : 0;
+      const acked = ackedOf(session);
+      // An agent reports a version without a digest if it has stored that policy, but not installed it.
+      const ackedVersion = status.isWhollyInForce && acked.digest !== "" ? acked.version : 0;
       if (!presence.isOpen) return { ...OFFLINE, ackedVersion };
       const { reason, detail } = status.reasonFields;
       return { state: status.state, reason, detail, ackedVersion };

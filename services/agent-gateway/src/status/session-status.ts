@@ -16,7 +16,7 @@ import {
   shortenContainerNotes,
 } from "@ringwall/wire";
 
-/** States that say less about a guest than the fact that it is not enforced. */
+/** States that say less about a workload than the fact that its rules may not be in force. */
 const REPLACEABLE_STATES: ReadonlySet<AgentState> = new Set([
   AgentState.SYNCED,
   AgentState.PENDING,
@@ -97,7 +97,8 @@ export class SessionStatus {
     if (cause !== "" && this.#state !== AgentState.OFFLINE) {
       return encodeReason(StatusReason.NOT_ENFORCED, `${cause}; ${own.detail}`);
     }
-    if (this.#showsDuplicate) return encodeReason(StatusReason.DUPLICATE, this.#duplicate ?? "");
+    if (this.#showsDuplicate && !this.#showsUnverified)
+      return encodeReason(StatusReason.DUPLICATE, this.#duplicate ?? "");
     if (!this.#showsProblem) return own;
     for (const [kind, reason] of PROBLEM_REASONS) {
       const problem = this.#allProblems.get(kind);
@@ -112,7 +113,12 @@ export class SessionStatus {
   }
 
   get #showsProblem(): boolean {
-    return this.#allProblems.size > 0 && this.enforcesLatestPolicy;
+    return this.#showsUnverified || (this.#allProblems.size > 0 && this.enforcesLatestPolicy);
+  }
+
+  get #showsUnverified(): boolean {
+    const isUnverified = this.#problems.has(ProblemKind.RULES_NOT_VERIFIED);
+    return isUnverified && REPLACEABLE_STATES.has(this.#state);
   }
 
   get #allProblems(): ReadonlyMap<ProblemKind, string> {

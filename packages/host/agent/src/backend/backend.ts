@@ -1,4 +1,4 @@
-import type { AgentTraffic, DriftReport } from "@ringwall/nftables";
+import type { AgentTraffic, DriftReport, TableListener } from "@ringwall/nftables";
 import type { Canonical } from "@ringwall/rendered";
 import type {
   BodyDigest,
@@ -101,5 +101,5 @@ export interface EnforcementBackend {
    * Calls `changed` when another process modifies the installed rules. Returns a function that
    * stops watching. Without this method, only the periodic comparison detects drift.
    */
-  watch?(changed: () => void): () => void;
+  watch?(changed: TableListener): () => void;
 }

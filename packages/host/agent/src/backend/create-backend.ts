@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { AgentError } from "@ringwall/basics";
 import type { NameLearner } from "@ringwall/domain-names";
+import { acceptedSockets } from "@ringwall/flow-recorder";
 import type { AgentTraffic, AlwaysAccept } from "@ringwall/nftables";
 import type { EnforcementBackend } from "./backend.ts";
 import { FileBackend, SCRIPT_FILE } from "./file-backend.ts";
@@ -68,6 +69,7 @@ export function createBackend(name: string, deps: BackendDeps): EnforcementBacke
         ownAddresses: deps.ownAddresses,
         ownHostCalls: deps.ownHostCalls,
         cutEstablished: deps.cutEstablished,
+        sockets: acceptedSockets,
         ...(deps.warn && { warn: deps.warn }),
       });
     case "file":

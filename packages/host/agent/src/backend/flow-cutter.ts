@@ -1,6 +1,6 @@
 import { AgentError } from "@ringwall/basics";
 import { listeningPorts } from "@ringwall/flow-recorder";
-import type { AlwaysAccept, NftResponse } from "@ringwall/nftables";
+import type { NftResponse } from "@ringwall/nftables";
 import {
   type Flow,
   forgetFlow,
@@ -14,12 +14,13 @@ import { ConnectionResetter, type ResetterOptions } from "../resets/connection-r
 import { cutEndings } from "../resets/cut-endings.ts";
 import { RESET_KINDS } from "../resets/reset-table.ts";
 import { cutScript, flowsToCut, portlessFlowsToCut } from "./nftables-cut.ts";
+import { findUnadmittedFlows, type UnadmittedFlowsDeps } from "./unadmitted-flows.ts";
 
-export interface FlowCutterOptions extends ResetterOptions {
-  /** Command that runs conntrack. */
-  readonly conntrack: readonly string[];
-  readonly alwaysAccept: readonly AlwaysAccept[];
-  readonly localAddresses: () => readonly string[];
+export type FlowCutterOptions = ResetterOptions & UnadmittedFlowsDeps & OwnOptions;
+
+interface OwnOptions {
+  /** Whether to cut off admitted flows too. Default: false. */
+  readonly cutEstablished?: boolean;
   readonly ownHostCalls?: (() => OwnHostCalls | undefined) | undefined;
   /** Returns the listening TCP ports. Default: those of this process's network namespace. */
   readonly listening?: () => Promise<ReadonlySet<number>>;
@@ -30,21 +31,29 @@ export interface FlowCutterOptions extends ResetterOptions {
 /**
  * Cuts off established flows that the installed policy would deny as new connections. They stay cut
  * off for as long as conntrack tracks them, even if they are idle or the table is reloaded.
- * TCP connections are then reset.
+ *
+ * With `cutEstablished` that means all such flows, and TCP connections are then reset. Otherwise it
+ * means only those that began while the rules were missing.
  */
 export class FlowCutter {
   readonly #options: FlowCutterOptions;
   readonly #resetter: ConnectionResetter;
   #flows: readonly Flow[] = [];
+  #searchProblem: string | undefined;
 
   constructor(options: FlowCutterOptions) {
     this.#options = options;
     this.#resetter = new ConnectionResetter(RESET_KINDS.cut, options);
   }
 
-  /** True while any flow is cut off, or a reset must be repeated. */
+  /** True while any flow is cut off, or a reset or a search must be repeated. */
   get isCutting(): boolean {
-    return this.#flows.length > 0 || this.#resetter.hasFailed;
+    return this.#flows.length > 0 || this.#resetter.hasFailed || this.#searchProblem !== undefined;
+  }
+
+  /** Why connections that began while the rules were missing may still be open. */
+  get searchProblem(): string | undefined {
+    return this.#searchProblem;
   }
 
   /** Why connections that are cut off have not been reset. */
@@ -60,11 +69,34 @@ export class FlowCutter {
     return this.isCutting ? cutScript(this.#flows) : "";
   }
 
-  /**
-   * Cuts off the established connections that `policy` denies, by updating the cut sets. Rejects
-   * with `backend-unavailable` if conntrack cannot list them. `retries` repeats the resets that have failed.
-   */
-  async cut(policy: WorkloadPolicy, retries = false): Promise<void> {
+  /** Follows a policy that was just installed. `hadRules` is false if the table may have been missing. */
+  async afterInstall(policy: WorkloadPolicy, hadRules: boolean): Promise<void> {
+    if (this.#options.cutEstablished) await this.#cutAll(policy, false);
+    else if (!hadRules || this.isCutting) await this.#cutUnadmitted(policy);
+  }
+
+  /** Follows a drift check, and repeats what has failed. */
+  async afterCheck(policy: WorkloadPolicy, wasRepaired: boolean): Promise<void> {
+    if (!wasRepaired && !this.isCutting) return;
+    await (this.#options.cutEstablished ? this.#cutAll(policy, true) : this.#cutUnadmitted(policy));
+  }
+
+  /** A failed search is only a problem, because a host without conntrack must still take its policy. */
+  async #cutUnadmitted(policy: WorkloadPolicy): Promise<void> {
+    let flows: readonly Flow[];
+    try {
+      flows = await findUnadmittedFlows(policy, this.#options);
+      this.#searchProblem = undefined;
+    } catch (thrown) {
+      const { message } = AgentError.from(thrown, "backend-unavailable");
+      this.#searchProblem = `denied connections may have begun while the rules were missing: ${message}`;
+      flows = flowsToCut(policy, this.#options.alwaysAccept, this.#flows);
+    }
+    await this.#fillCutSets(flows);
+  }
+
+  /** Rejects with `backend-unavailable` if conntrack fails. `retries` repeats the resets that have failed. */
+  async #cutAll(policy: WorkloadPolicy, retries: boolean): Promise<void> {
     const { conntrack, alwaysAccept, localAddresses, nft = ["nft"] } = this.#options;
     const { listening = async () => (await listeningPorts()).tcp } = this.#options;
     const tracked = await listFlows(conntrack).catch((thrown: unknown) => {
@@ -81,7 +113,7 @@ export class FlowCutter {
       })),
     );
     const cut = flowsToCut(policy, alwaysAccept, flows);
-    await this.#fillCutSets(cut);
+    await this.#fillCutSets([...cut, ...(await findUnadmittedFlows(policy, this.#options))]);
     // The cut sets are keyed by ports, so they cannot hold these flows.
     const portless = portlessFlowsToCut(policy, alwaysAccept, readPortlessFlows(tracked, local));
     for (const flow of portless) await forgetFlow(conntrack, flow);
@@ -92,7 +124,7 @@ export class FlowCutter {
   }
 
   async #fillCutSets(cut: readonly Flow[]): Promise<void> {
-    if (cut.length === 0 && !this.isCutting) return;
+    if (cut.length === 0 && this.#flows.length === 0) return;
     const answer = await this.#options.load(cutScript(cut));
     if (!answer.ok) {
       throw new AgentError(

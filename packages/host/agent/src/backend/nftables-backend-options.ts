@@ -1,4 +1,5 @@
 import type { NameLearner } from "@ringwall/domain-names";
+import type { AcceptedSocket } from "@ringwall/flow-recorder";
 import type { OwnHostCalls } from "../guests/routes/own-host-calls.ts";
 import type { CompileOptions } from "../host-table/compile-options.ts";
 import type { ReadOwnAddresses } from "../host-table/own-endpoints.ts";
@@ -27,6 +28,8 @@ export interface NftablesBackendOptions {
   readonly ownHostCalls?: (() => OwnHostCalls | undefined) | undefined;
   /** Returns the listening TCP ports. Default: those of this network namespace. */
   readonly listening?: () => Promise<ReadonlySet<number>>;
+  /** Lists the host's sockets, to end those that were opened while it had no rules. Default: none. */
+  readonly sockets?: () => Promise<readonly AcceptedSocket[]>;
   /** Learns the addresses of domains. Without it, they keep the addresses that the kernel has. */
   readonly names?: NameLearner | undefined;
   /** Logs each of `problems` when it begins. */

@@ -9,6 +9,7 @@ import {
   overwriteScript,
   planUpdate,
   RefusalClassifier,
+  type TableListener,
   type TableUpdate,
   tableScript,
   toScript,
@@ -81,8 +82,7 @@ export class NftablesBackend implements EnforcementBackend {
   readonly #tcp: SocketMover;
   readonly #resets: RouteResetter;
   readonly #boot: DerivedFile;
-  /** Undefined unless `cutEstablished` is set. */
-  readonly #cutter: FlowCutter | undefined;
+  readonly #cutter: FlowCutter;
   /** Keeps `exemptAgent` from overlapping with the calls that plan or change the table. */
   readonly #mutex = new Semaphore(1);
   #compile: CompileOptions;
@@ -103,7 +103,7 @@ export class NftablesBackend implements EnforcementBackend {
     this.#bridges = new BridgeQuarantine(options);
     this.#options = options;
     this.#compile = options.compile;
-    const refill = () => this.#cutter?.script ?? "";
+    const refill = () => this.#cutter.script;
     this.#driver = new PolicyDriver({ table: TABLE, nft, directory, refill }, options.names);
     this.#classifier = new RefusalClassifier(() =>
       this.#driver.check(compileRuleset(NO_RULES, options.compile)),
@@ -116,15 +116,13 @@ export class NftablesBackend implements EnforcementBackend {
     this.#tcp = new SocketMover(conntrack, "tcp", identify, own);
     this.#resets = new RouteResetter(RESET_KINDS.routes, { nft, conntrack, identify, own, warn });
     this.#boot = new DerivedFile(join(directory, BOOT_FILE));
-    if (options.cutEstablished === true) {
-      this.#cutter = new FlowCutter({
-        ...options,
-        conntrack,
-        alwaysAccept: options.compile.alwaysAccept ?? [],
-        localAddresses,
-        load: (script) => this.#driver.run(script),
-      });
-    }
+    this.#cutter = new FlowCutter({
+      ...options,
+      conntrack,
+      alwaysAccept: options.compile.alwaysAccept ?? [],
+      localAddresses,
+      load: (script) => this.#driver.run(script),
+    });
   }
 
   get problems(): ProblemCauses {
@@ -168,7 +166,7 @@ export class NftablesBackend implements EnforcementBackend {
       await this.#tcp.follow(ofHost(policy));
       await this.#endDeniedSockets(policy);
       try {
-        await this.#cutter?.cut(policy);
+        await this.#cutter.afterInstall(policy, base !== undefined && scope !== "table");
       } finally {
         await this.#resets.follow(ofHost(policy), false);
         await this.#collectProblems();
@@ -254,8 +252,7 @@ export class NftablesBackend implements EnforcementBackend {
       const report = await this.#driver.repair(this.#rulesetOf(expected));
       await this.#followOwnAddresses(expected);
       if (report.repaired > 0 || this.#socketProblem) await this.#endDeniedSockets(expected);
-      // Disallowed connections may have been established while rules were missing.
-      if (report.repaired > 0 || this.#cutter?.isCutting) await this.#cutter?.cut(expected, true);
+      await this.#cutter.afterCheck(expected, report.repaired > 0);
       const bridges = await this.#bridges.repair(expected);
       await this.#endReleased(expected);
       await this.#udp.follow(ofHost(expected), report.repaired > 0);
@@ -270,13 +267,17 @@ export class NftablesBackend implements EnforcementBackend {
     });
   }
 
-  watch(changed: () => void): () => void {
-    return this.#driver.watch(changed);
+  watch(changed: TableListener): () => void {
+    const stops = [this.#driver.watch(changed), this.#bridges.watch(changed)];
+    return () => {
+      for (const stop of stops) stop();
+    };
   }
 
   /** Stops the backend's nft processes. The installed rules stay. */
   close(): void {
     this.#driver.close();
+    this.#bridges.close();
   }
 
   /** Takes the addresses at which the routes of `policy` can pick this host. */
@@ -310,9 +311,12 @@ export class NftablesBackend implements EnforcementBackend {
     const before = this.#problems;
     this.#problems = new Map([
       [ProblemKind.BRIDGES_NOT_CUT, this.#bridges.problem],
-      [ProblemKind.CONNECTIONS_NOT_ENDED, this.#releases.problem ?? this.#socketProblem],
+      [
+        ProblemKind.CONNECTIONS_NOT_ENDED,
+        this.#releases.problem ?? this.#socketProblem ?? this.#cutter.searchProblem,
+      ],
       [ProblemKind.SOCKETS_NOT_MOVED, this.#udp.problem],
-      [ProblemKind.CONNECTIONS_NOT_RESET, this.#resets.problem ?? this.#cutter?.problem],
+      [ProblemKind.CONNECTIONS_NOT_RESET, this.#resets.problem ?? this.#cutter.problem],
       [ProblemKind.NOT_ROUTED, notRouted],
     ]);
     for (const [kind, cause] of this.#problems) {

@@ -61,9 +61,10 @@ export function cutScript(flows: readonly Flow[]): string {
       .map(
         (flow) => `${flow.source} . ${PORT_L4[flow.protocol]} . ${flow.sourcePort} . ${flow.port}`,
       );
+    const distinct = [...new Set(elements)].join(", ");
     return [
       `flush set ${set}`,
-      ...(elements.length === 0 ? [] : [`add element ${set} { ${elements.join(", ")} }`]),
+      ...(elements.length === 0 ? [] : [`add element ${set} { ${distinct} }`]),
     ];
   });
   return `${lines.join("\n")}\n`;

@@ -63,6 +63,10 @@ export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> 
       const live = report.repaired > 0 ? await this.lister.listSets() : this.#listed;
       if (live) await this.#restore(table.names, live);
       return report;
+    } catch (thrown) {
+      // Otherwise an update that changes nothing would succeed, although the table may be missing.
+      this.forget();
+      throw thrown;
     } finally {
       this.#listed = undefined;
     }

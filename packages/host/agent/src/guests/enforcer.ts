@@ -233,11 +233,11 @@ export class TableEnforcer implements GuestEnforcer {
     return this.#options.backend.validatorVersion?.().catch(() => undefined);
   }
 
-  watchTable(needsCheck: (error?: string) => void): () => void {
+  watchTable(needsCheck: (error?: string, mayBeAltered?: boolean) => void): () => void {
     this.#needsCheck = needsCheck;
-    const unwatch = this.#options.backend.watch?.(() => {
+    const unwatch = this.#options.backend.watch?.((mayBeAltered) => {
       this.#stopWaiting();
-      needsCheck();
+      needsCheck(undefined, mayBeAltered);
     });
     return () => {
       this.#needsCheck = undefined;

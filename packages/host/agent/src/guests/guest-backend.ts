@@ -1,4 +1,4 @@
-import { toNftComment } from "@ringwall/nftables";
+import { type TableListener, toNftComment } from "@ringwall/nftables";
 import type { BodyDigest, ContainerNetwork, PublishedPort, SourceDrops } from "@ringwall/wire";
 import type { DriftReport } from "../backend/backend.ts";
 import type { AddressGaps } from "./gaps/address-gap.ts";
@@ -102,7 +102,7 @@ export interface GuestBackend {
   /** Compares the live rules with the installed table and repairs any difference. */
   repairDrift(): Promise<DriftReport>;
   /** Calls `changed` when another process modifies the rules. Returns a function that stops this. */
-  watch?(changed: () => void): () => void;
+  watch?(changed: TableListener): () => void;
   /** Removes everything that this backend installed, and the rules for the next boot. */
   remove(): Promise<void>;
 }

@@ -131,7 +131,7 @@ export interface GuestEnforcer {
    * Calls `needsCheck` when another process changes the rules, or with the error when work outside
    * `apply` and `check` fails. Returns a function that stops this.
    */
-  watchTable(needsCheck: (error?: string) => void): () => void;
+  watchTable(needsCheck: (error?: string, mayBeAltered?: boolean) => void): () => void;
   /** Calls `changed` after a binding or the status changes. Returns a function that stops this. */
   watch(changed: () => void): () => void;
 }

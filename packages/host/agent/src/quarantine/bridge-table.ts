@@ -10,6 +10,7 @@ import {
   setNames,
   type Table,
   TableDriver,
+  type TableListener,
 } from "@ringwall/nftables";
 import type { WorkloadPolicy } from "@ringwall/wire";
 import { listLinks } from "../guests/ports/ip-tool.ts";
@@ -67,6 +68,7 @@ export class BridgeQuarantine {
   /** True from a failed load or repair until the next load succeeds. */
   #hasFailed = false;
   #problem: string | undefined;
+  #changed: TableListener | undefined;
 
   constructor({ nft, ip = ["ip"] }: BridgeCommands) {
     this.#driver = new TableDriver({ table: BRIDGE_TABLE, nft });
@@ -96,6 +98,7 @@ export class BridgeQuarantine {
     const isLoaded = installed && setNames(installed).join() === setNames(table).join();
     if (isLoaded && !this.#hasFailed) return;
     this.#mayBeInherited = true;
+    if (this.#changed) this.#driver.watch(this.#changed);
     await this.#attempt(async () => {
       const { ok, errorText } = await this.#driver.load(table);
       if (!ok) throw new AgentError("backend-unavailable", errorText);
@@ -114,6 +117,19 @@ export class BridgeQuarantine {
     return NO_DRIFT;
   }
 
+  /** Calls `changed` when another process modifies the table. Nothing is watched without a quarantine. */
+  watch(changed: TableListener): () => void {
+    this.#changed = changed;
+    if (this.#driver.installed !== undefined) this.#driver.watch(changed);
+    return () => this.close();
+  }
+
+  /** Stops watching. The table stays. */
+  close(): void {
+    this.#changed = undefined;
+    this.#driver.close();
+  }
+
   /** Asks the kernel whether the host has a bridge, and lacks the table that `policy` needs. */
   async isMissing(policy: WorkloadPolicy): Promise<boolean> {
     if (compileBridgeTable(policy) === undefined || !(await this.#mayHaveBridges())) return false;
@@ -122,6 +138,7 @@ export class BridgeQuarantine {
 
   /** Deletes the table if it exists. */
   async remove(): Promise<void> {
+    this.#driver.close();
     await this.#driver.removeIfPresent();
     this.#mayBeInherited = false;
   }

@@ -9,7 +9,7 @@ import {
   SampleRecorder,
   type SampleSource,
 } from "@ringwall/flow-recorder";
-import type { ContainerNote, InventoryReport, ProblemKind } from "@ringwall/wire";
+import { type ContainerNote, type InventoryReport, ProblemKind } from "@ringwall/wire";
 import { applyPolicy } from "../apply.ts";
 import type { EnforcementBackend } from "../backend/backend.ts";
 import { type BootState, boot } from "../boot.ts";
@@ -29,6 +29,7 @@ import type { AgentDeps } from "./agent-deps.ts";
 import { coalesce } from "./coalesce.ts";
 import { GuestDriver, type GuestLink, type HostedGuests } from "./guest-driver.ts";
 import { Semaphore } from "./semaphore.ts";
+import { TableWatchdog } from "./table-watchdog.ts";
 import type { AgentTransport } from "./transport.ts";
 
 /** Runs one agent: performs its session's effects on the bus, the backend and the store. */
@@ -41,6 +42,7 @@ export class AgentDriver {
   /** A mutex, because calls to a backend must not overlap. */
   readonly #hostMutex = new Semaphore(1);
   readonly #requestCheck = coalesce((policy: PolicyRecord["policy"]) => this.#checkDrift(policy));
+  readonly #watchdog: TableWatchdog;
   #transport: AgentTransport | undefined;
   #unsubscribe: (() => void) | undefined;
   #unwatch: (() => void) | undefined;
@@ -53,6 +55,11 @@ export class AgentDriver {
   private constructor(deps: AgentDeps, state: BootState) {
     this.#deps = deps;
     this.#session = new AgentSession(deps.env, state);
+    this.#watchdog = new TableWatchdog({
+      clock: deps.clock,
+      report: (cause) => this.reportProblem(ProblemKind.RULES_NOT_VERIFIED, cause),
+      requestCheck: () => this.#checkNow(),
+    });
   }
 
   /**
@@ -71,6 +78,8 @@ export class AgentDriver {
     if (latest !== undefined) deps.onPolicy?.(latest);
     const driver = new AgentDriver(deps, state);
     driver.#reportBackendProblems();
+    if (state.outcome.kind === "failed" && latest !== undefined)
+      driver.#watchdog.onFailure(state.outcome.detail);
     driver.#startDriftDetection(state.outcome.kind === "applied" ? DRIFT_MS : RETRY_MS);
     // The countdown must not wait for a connection: the stored policy may be what prevents one.
     if (state.rollback !== undefined) driver.#step({ kind: "timer", id: TIMERS.rollback });
@@ -88,9 +97,9 @@ export class AgentDriver {
       log("error", "error while restoring the stored guests", { workload, fault });
     if (this.#stopped) return;
     this.#session.takeGuests(stored);
-    const link = new GuestDriver(guests, this.#session, (message) => this.#step(message));
+    const link = new GuestDriver(guests, this.#session, clock, (message) => this.#step(message));
     this.#guests = link;
-    await link.restore(clock);
+    await link.restore();
     if (guests.flows === undefined || this.#stopped) return;
     const deps = { ...guests.flows, workload, clock, log, count, link };
     this.#guestRecorder = new GuestFlowRecorder(deps);
@@ -103,7 +112,12 @@ export class AgentDriver {
       driftCount: all.reduce((sum, { driftCount }) => sum + driftCount, 0),
       problems: all.flatMap(({ problems }) => problems),
     };
-    return { ...this.#session.status, ...(all.length > 0 && { flows }) };
+    const unverified = this.#watchdog.cause ?? this.#guests?.unverified;
+    return {
+      ...this.#session.status,
+      ...(all.length > 0 && { flows }),
+      ...(unverified !== undefined && { unverified }),
+    };
   }
 
   get #recordingLoops(): RecordingLoop[] {
@@ -191,6 +205,7 @@ export class AgentDriver {
     this.#stopped = true;
     this.#unsubscribe?.();
     this.#unwatch?.();
+    this.#watchdog.stop();
     for (const cancel of this.#timers.values()) cancel();
     this.#timers.clear();
     // Wait for any apply in progress, so that the kernel and the disk agree.
@@ -207,9 +222,15 @@ export class AgentDriver {
   /** Starts drift detection, which does not depend on a NATS connection. */
   #startDriftDetection(delayMs: number): void {
     this.#setTimer(TIMERS.drift, delayMs);
-    this.#unwatch = this.#deps.backend.watch?.(() => {
-      this.#step({ kind: "timer", id: TIMERS.drift });
+    this.#unwatch = this.#deps.backend.watch?.((mayBeAltered) => {
+      if (mayBeAltered && this.#session.hasPolicy) this.#watchdog.onChange();
+      this.#checkNow();
     });
+  }
+
+  /** Has the session check the host's table, or repeat its install if that has failed. */
+  #checkNow(): void {
+    this.#step({ kind: "timer", id: TIMERS.drift });
   }
 
   #startFlowRecorder(flows: FlowSource | SampleSource | "no kernel"): void {
@@ -291,6 +312,7 @@ export class AgentDriver {
           const isInstalled = outcome.kind === "applied" || outcome.kind === "unstored";
           if (isInstalled) this.#deps.onPolicy?.(effect.record);
           this.#step({ kind: "applied", outcome });
+          if (outcome.kind === "applied" && this.#watchdog.cause !== undefined) this.#checkNow();
         });
         break;
       case "save-rollback":
@@ -305,6 +327,7 @@ export class AgentDriver {
         break;
       case "check-drift":
         for (const loop of this.#recordingLoops) loop.checkDrift();
+        this.#watchdog.onCheckDue();
         this.#requestCheck(effect.policy);
         break;
       case "read-validator-version":
@@ -343,14 +366,19 @@ export class AgentDriver {
         if (this.#stopped) return;
         if (this.#session.inForce?.policy !== policy) {
           // An update came first. It may have left the drift, so the session asks for a new check.
-          this.#step({ kind: "timer", id: TIMERS.drift });
+          this.#checkNow();
           return;
         }
+        const verified = this.#watchdog.onCheck();
         const { repaired, detail } = await this.#deps.backend.repairDrift(policy);
+        verified();
         this.#reportBackendProblems();
         this.#step({ kind: "drift", repaired, detail });
       },
-      (detail) => this.#step({ kind: "drift-failed", detail }),
+      (detail) => {
+        this.#watchdog.onFailure(detail);
+        this.#step({ kind: "drift-failed", detail });
+      },
     );
   }
 

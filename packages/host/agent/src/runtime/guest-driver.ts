@@ -19,6 +19,7 @@ import { type AgentMessage, GUEST_TIMERS, type GuestMessage } from "../session/c
 import type { AgentSession } from "../session/session.ts";
 import type { GuestStore } from "../store/guest-store.ts";
 import { coalesce } from "./coalesce.ts";
+import { TableWatchdog } from "./table-watchdog.ts";
 
 /** The longest time for which restoring the guests may delay the host's own session. */
 const RESTORE_TIMEOUT_MS = 10_000;
@@ -51,6 +52,8 @@ export class GuestDriver implements GuestLink {
   readonly #enforcer: GuestEnforcer;
   readonly #store: GuestStore;
   readonly #session: AgentSession;
+  readonly #clock: Clock;
+  readonly #watchdog: TableWatchdog;
   readonly #step: (message: AgentMessage) => void;
   readonly #watchers = new Set<() => void>();
   #policies = { of: NO_GUESTS, records: new Map<string, PolicyRecord>() };
@@ -61,32 +64,47 @@ export class GuestDriver implements GuestLink {
   #closed: Promise<void> | undefined;
   #unwatch: readonly (() => void)[] = [];
   readonly #requestCheck = coalesce(
-    (retriesRefused: boolean) =>
-      this.#enforcer
-        .check(retriesRefused)
-        .then((result) => this.#step({ kind: "guests-checked", ...result })),
+    (retriesRefused: boolean) => this.#check(retriesRefused),
     (earlier, later) => earlier || later,
   );
 
-  constructor(guests: HostedGuests, session: AgentSession, step: (message: AgentMessage) => void) {
+  constructor(
+    guests: HostedGuests,
+    session: AgentSession,
+    clock: Clock,
+    step: (message: AgentMessage) => void,
+  ) {
     this.#enforcer = guests.enforcer;
     this.#store = guests.store;
     this.#session = session;
+    this.#clock = clock;
     this.#step = step;
+    this.#watchdog = new TableWatchdog({
+      clock,
+      report: (cause) => step({ kind: "guests-unverified", cause }),
+      requestCheck: () => step({ kind: "timer", id: GUEST_TIMERS.drift }),
+    });
+  }
+
+  /** Why the guests' rules are in doubt. Undefined unless their check is overdue. */
+  get unverified(): string | undefined {
+    return this.#watchdog.cause;
   }
 
   /** Hands the stored guests to the enforcer. The session retries if that fails. */
-  async restore(clock: Clock): Promise<void> {
+  async restore(): Promise<void> {
     this.#unwatch = [
       this.#enforcer.watch(() => this.#reportChange()),
-      this.#enforcer.watchTable((detail) => {
-        if (detail === undefined) this.#step({ kind: "timer", id: GUEST_TIMERS.drift });
-        else this.#step({ kind: "guests-failed", detail });
+      this.#enforcer.watchTable((detail, mayBeAltered) => {
+        if (detail !== undefined) return this.#step({ kind: "guests-failed", detail });
+        if (mayBeAltered) this.#watchdog.onChange();
+        this.#step({ kind: "timer", id: GUEST_TIMERS.drift });
       }),
+      () => this.#watchdog.stop(),
     ];
     this.#step({ kind: "restore-guests" });
     await new Promise<void>((resolve) => {
-      const cancel = clock.after(RESTORE_TIMEOUT_MS, resolve);
+      const cancel = this.#clock.after(RESTORE_TIMEOUT_MS, resolve);
       void this.#idle().then(cancel).then(resolve);
     });
   }
@@ -154,6 +172,14 @@ export class GuestDriver implements GuestLink {
 
   send(guest: string, body: Up["body"]): void {
     this.#step({ kind: "guest-up", guest, body });
+  }
+
+  async #check(retriesRefused: boolean): Promise<void> {
+    const finished = this.#watchdog.onCheck();
+    const result = await this.#enforcer.check(retriesRefused);
+    // The enforcer's status has the error of a failed check.
+    finished();
+    this.#step({ kind: "guests-checked", ...result });
   }
 
   async #idle(): Promise<void> {

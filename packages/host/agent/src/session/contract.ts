@@ -71,6 +71,8 @@ export type GuestMessage =
   | { readonly kind: "guests-failed"; readonly detail: string }
   /** The enforcer's state has changed. `hasStopped` if a departed guest no longer runs. */
   | { readonly kind: "guests-changed"; readonly status: GuestStatus; readonly hasStopped: boolean }
+  /** The guests' rules are in doubt, because their check is overdue. Undefined ends that. */
+  | { readonly kind: "guests-unverified"; readonly cause: string | undefined }
   /** A guest's inventory, which is also sent in every later session. */
   | { readonly kind: "guest-inventory"; readonly guest: string; readonly report: InventoryReport }
   /** Sends a message about a guest. It is dropped if no session is open. */

@@ -24,6 +24,10 @@ const PUSH_LIMIT_BYTES = 128 * 1024 * 1024;
 /** Delay before a change of status is reported, so that a burst of changes shares one message. */
 const STATUS_DELAY_MS = 100;
 
+/** The agent cannot see a guest's sockets, so it cannot tell which end of a connection is the caller. */
+const MAY_STAY_OPEN =
+  "denied connections that began while the guests' rules were missing may stay open";
+
 /** A host's guests in a session: their claims, their wire format and their status. */
 export class GuestMember implements ApplyTarget {
   readonly names = { timer: GUEST_TIMERS.drift, policy: "guest policy", rules: "guest rules" };
@@ -43,7 +47,8 @@ export class GuestMember implements ApplyTarget {
   #hasCheckFailed = false;
   /** True if the enforcer has left refused bodies out of the table. */
   #hasSetAside = false;
-  #status: GuestStatus = { unbound: [], problem: "" };
+  #enforcerStatus: GuestStatus = { unbound: [], problem: "" };
+  #unverified: string | undefined;
   #reportedStatus: GuestStatus | undefined;
   #isStatusScheduled = false;
   /** The claims that did not fit in the last Hello. */
@@ -60,6 +65,14 @@ export class GuestMember implements ApplyTarget {
 
   get hasRefused(): boolean {
     return this.installer.refusals.size > 0 || this.#hasSetAside;
+  }
+
+  /** A check that hangs keeps the enforcer from updating its own status. */
+  get #status(): GuestStatus {
+    if (this.#unverified === undefined) return this.#enforcerStatus;
+    const { problem, problemIsSummary, ...rest } = this.#enforcerStatus;
+    const own = problemIsSummary ? "" : problem;
+    return { ...rest, problem: own || `rules not verified: ${this.#unverified}` };
   }
 
   /** Returns the claims for a Hello that is about to be sent. */
@@ -116,14 +129,14 @@ export class GuestMember implements ApplyTarget {
         if (this.#link.phase.kind !== "closed") this.#link.dial();
         break;
       case "guests-installed":
-        if (message.outcome.kind === "installed") this.#status = message.outcome.status;
+        if (message.outcome.kind === "installed") this.#enforcerStatus = message.outcome.status;
         this.#advance(this.installer.onInstalled(message.outcome));
         break;
       case "guests-saved":
         this.#advance(this.installer.onSaved(message.error));
         break;
       case "guests-changed":
-        this.#status = message.status;
+        this.#enforcerStatus = message.status;
         this.#scheduleStatus();
         // An install in progress removes the stopped guests.
         if (message.hasStopped && !this.#isInstalling) this.queue.requestUpdate();
@@ -132,6 +145,11 @@ export class GuestMember implements ApplyTarget {
         this.#hasCheckFailed = message.error !== undefined;
         this.#hasSetAside = message.hasRefused;
         this.queue.onChecked(message, message.error);
+        if (message.repaired > 0) this.#link.log("warn", MAY_STAY_OPEN, {});
+        break;
+      case "guests-unverified":
+        this.#unverified = message.cause;
+        this.#scheduleStatus();
         break;
       case "guests-failed":
         this.queue.onFault({ part: "kernel", detail: message.detail });

@@ -25,6 +25,17 @@ function behind(outcome: ApplyOutcome, mayBeInForce = false): HostInstaller {
   return installer;
 }
 
+it("claims no policy after a failed repair, until an install succeeds", () => {
+  const installer = new HostInstaller({ record: STORED, outcome: { kind: "applied" }, faults: [] });
+  installer.markUnknown("the table is gone");
+  installer.retry();
+  installer.onApplied({ kind: "failed", detail: "no memory", mayBeInForce: false });
+  expect(installer.claimed.installed).toBe(false);
+  expect(installer.retry()).toMatchObject({ installed: false, previous: undefined });
+  installer.onApplied({ kind: "applied" });
+  expect(installer.claimed.installed).toBe(true);
+});
+
 describe("a host without rules that failed to install a newer policy", () => {
   it("first reinstalls the stored policy after its table was deleted", () => {
     const installer = behind({ kind: "applied" });

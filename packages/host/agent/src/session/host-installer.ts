@@ -43,6 +43,8 @@ export class HostInstaller {
   #inForce: PolicyRecord | undefined;
   /** True if it is unknown whether `#inForce` or `#desired` is installed. */
   #isInstalledUnknown = false;
+  /** True from a failed drift check until an install succeeds. A failed install does not end it. */
+  #mayBeAltered = false;
   /** True if the latest policy is known not to be installed. */
   #isLatestMissing = false;
   /**
@@ -97,7 +99,7 @@ export class HostInstaller {
 
   /** The installed policy, stored or not. Undefined if there is none or it is unknown. */
   get inForce(): PolicyRecord | undefined {
-    return this.#isInstalledUnknown ? undefined : this.#inForce;
+    return this.#isInstalledUnknown || this.#mayBeAltered ? undefined : this.#inForce;
   }
 
   /** The latest accepted policy, installed or not. Older pushes are rejected. */
@@ -211,7 +213,7 @@ export class HostInstaller {
    * Marks the installed policy as unknown, after the live ruleset could not be read or repaired.
    */
   markUnknown(detail: string): void {
-    this.#isInstalledUnknown = true;
+    this.#mayBeAltered = true;
     this.#isBehind = true;
     this.#detail = describeFault({ part: "kernel", detail });
   }
@@ -293,6 +295,7 @@ export class HostInstaller {
     this.#foundMode = EnforcementMode.UNSPECIFIED;
     this.#knowsHost = true;
     this.#isInstalledUnknown = false;
+    this.#mayBeAltered = false;
     this.#isLatestMissing = false;
     this.#refused = this.#refused.filter((digest) => digest !== record.digest);
   }

@@ -81,6 +81,8 @@ export interface SessionStatus {
   readonly driftCount: number;
   /** Added by the runtime if it records flows. */
   readonly flows?: RecordingStatus;
+  /** Added by the runtime while the rules of the host or its guests may be missing or altered. */
+  readonly unverified?: string;
   /** Set while gateways refuse this agent because another live one has its identity. */
   readonly duplicate?: true;
   /** How often a gateway has asked this agent to join again. Absent if none has. */

@@ -99,6 +99,11 @@ export class AgentSession {
     return this.#host.installer.inForce;
   }
 
+  /** True once the host has a policy that should be installed. */
+  get hasPolicy(): boolean {
+    return this.#host.installer.latest !== undefined;
+  }
+
   get hostState(): HostState {
     const policy = this.#host.installer.current?.policy;
     const { phase } = this.#link;

@@ -1,4 +1,6 @@
 import { readFile } from "node:fs/promises";
+import { endianness } from "node:os";
+import { formatIp, ipOfBytes, packetCidr } from "@ringwall/addresses";
 
 /** State code of a listening socket in /proc/net. For UDP, that is an unconnected socket. */
 const LISTENING = { tcp: "0A", udp: "07" } as const;
@@ -33,6 +35,30 @@ export async function countConnections(ports: readonly number[]): Promise<number
     .length;
 }
 
+/** An open TCP connection at a listening port. IPv4-mapped addresses are given as IPv4. */
+export interface AcceptedSocket {
+  readonly address: string;
+  readonly port: number;
+  readonly source: string;
+  readonly sourcePort: number;
+}
+
+/** Lists the open TCP connections at the listening ports of this network namespace. */
+export async function acceptedSockets(read: ReadProc = readProc): Promise<AcceptedSocket[]> {
+  const sockets = await listSockets("tcp", read);
+  const listening = new Set(
+    sockets.filter(({ state }) => state === LISTENING.tcp).map(({ port }) => port),
+  );
+  return sockets
+    .filter(({ port, state }) => listening.has(port) && OPEN_STATES.includes(state))
+    .map(({ local, port, remote }) => ({
+      address: addressOf(local),
+      port,
+      source: addressOf(remote),
+      sourcePort: portOf(remote),
+    }));
+}
+
 /** Returns the user ids of the sockets at each local port. Sockets that no process holds are left out. */
 export async function socketOwners(
   read: ReadProc = readProc,
@@ -58,6 +84,9 @@ export async function balancedUdpPorts(read: ReadProc = readProc): Promise<reado
 }
 
 interface Socket {
+  /** Both ends as the kernel prints them, such as `0100007F:0050`. */
+  readonly local: string;
+  readonly remote: string;
   readonly port: number;
   readonly state: string;
   readonly uid: number;
@@ -73,8 +102,21 @@ async function listSockets(protocol: Transport, read: ReadProc): Promise<readonl
   return texts
     .flatMap((text) => text.split("\n"))
     .flatMap((line) => {
-      const [, local = "", , state = "", , , , uid, , inode = ""] = line.trim().split(/\s+/);
-      const port = Number.parseInt(local.split(":").at(-1) ?? "", 16);
-      return Number.isNaN(port) ? [] : { port, state, uid: Number(uid), inode };
+      const [, local = "", remote = "", state = "", , , , uid, , inode = ""] = line
+        .trim()
+        .split(/\s+/);
+      const port = portOf(local);
+      return Number.isNaN(port) ? [] : { local, remote, port, state, uid: Number(uid), inode };
     });
+}
+
+function portOf(end: string): number {
+  return Number.parseInt(end.split(":").at(-1) ?? "", 16);
+}
+
+/** The kernel prints an address as 32-bit numbers in the machine's byte order. */
+function addressOf(end: string): string {
+  const bytes = Buffer.from(end.slice(0, end.indexOf(":")), "hex");
+  if (endianness() === "LE") bytes.swap32();
+  return packetCidr(formatIp(ipOfBytes(bytes))).replace(/\/\d+$/, "");
 }

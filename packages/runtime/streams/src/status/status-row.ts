@@ -58,7 +58,7 @@ export interface StatusRow {
   readonly ticket: number;
   /** False if a guest's own host does not enforce it. */
   readonly isEnforceable: boolean;
-  /** Like `isEnforceable`, and also false if the agent reports that a part of the policy failed. */
+  /** Like `isEnforceable`, and also false if the agent reports that some of the policy is not installed. */
   readonly isWhollyInForce: boolean;
   /** True if the workload's own agent filters no packets. */
   readonly isNotEnforcing: boolean;
@@ -82,6 +82,8 @@ export function toStatusRow(
   const isOnlyListed = status.guestGaps.length > 0 && status.mode !== EnforcementMode.UNSPECIFIED;
   const isEnforceable =
     !status.notEnforced && (reason !== StatusReason.NOT_ENFORCED || isOnlyListed);
+  const isOnlyStored =
+    status.host === "" && status.ackedVersion > 0n && status.ackedDigest.length === 0;
   return {
     page,
     link,
@@ -95,7 +97,8 @@ export function toStatusRow(
     ackedVersion: Number(status.ackedVersion),
     ticket: status.ticket,
     isEnforceable,
-    isWhollyInForce: isEnforceable && !status.problems.some(leavesPolicyIncomplete),
+    isWhollyInForce:
+      isEnforceable && !isOnlyStored && !status.problems.some(leavesPolicyIncomplete),
     isNotEnforcing: notEnforcingCause(status.facts) !== undefined,
     failsToEnforce: failsToEnforce(status.facts, status.mode),
     driftCount: status.driftCount,

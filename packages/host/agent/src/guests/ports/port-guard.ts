@@ -7,6 +7,7 @@ import {
   planUpdate,
   type Table,
   TableDriver,
+  type TableListener,
 } from "@ringwall/nftables";
 import { Semaphore } from "../../runtime/semaphore.ts";
 import { type Counters, readCounters } from "../sources/read-drops.ts";
@@ -64,7 +65,7 @@ export class PortGuard {
   #gaps: ReadonlyMap<string, string> = new Map();
   /** An earlier process may have left a table. */
   #mayExist = true;
-  #changed: (() => void) | undefined;
+  #changed: TableListener | undefined;
   #unwatch: (() => void)[] = [];
 
   constructor(options: PortGuardOptions) {
@@ -136,7 +137,7 @@ export class PortGuard {
   }
 
   /** Calls `changed` when `repair` should run. Returns a function that stops this. */
-  watch(changed: () => void): () => void {
+  watch(changed: TableListener): () => void {
     this.#changed = changed;
     this.#updateWatchers();
     return () => this.close();

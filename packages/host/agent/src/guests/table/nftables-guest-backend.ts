@@ -6,6 +6,7 @@ import {
   NO_DRIFT,
   RefusalClassifier,
   type Table,
+  type TableListener,
 } from "@ringwall/nftables";
 import { type BodyDigest, GuestGapKind, type SourceDrops } from "@ringwall/wire";
 import type { DriftReport } from "../../backend/backend.ts";
@@ -304,7 +305,7 @@ export class NftablesGuestBackend implements GuestBackend {
     return { repaired: report.repaired + ports.repaired, detail };
   }
 
-  watch(changed: () => void): () => void {
+  watch(changed: TableListener): () => void {
     const stops = [this.#driver, this.#ports, this.#containers].map((each) => each.watch(changed));
     return () => {
       for (const stop of stops) stop();

@@ -74,7 +74,7 @@ it.each([
 
 it("--wait claims no rollout time if the command commits nothing", async () => {
   const { stdout } = await ringwall("mode web-1 simulation --wait=60");
-  expect(stdout).toMatch(/^converged: 1 agent \(earlier commit; waited [\d.]+ s\)$/m);
+  expect(stdout).toMatch(/^converged: the documents are in force \(waited [\d.]+ s\)$/m);
 });
 
 it("agent revoke names the hosts that still allow the workload, and --wait waits for them", async () => {

@@ -103,6 +103,8 @@ export { shortHex } from "./hex.ts";
 export { findHiddenChanges, findUncoveredFiles } from "./hidden-changes.ts";
 export * from "./history/index.ts";
 export { formatIdList } from "./id-list.ts";
+export { DocumentsWatch } from "./in-force/documents-watch.ts";
+export type { NamedDocuments } from "./in-force/find-lacking.ts";
 export { type OwnUnit, ownUnit, unitPut } from "./inventory-unit.ts";
 export {
   isRevoked,
@@ -159,6 +161,7 @@ export { READ_ONLY_STREAMS, READ_ONLY_VERBS } from "./read-only-verbs.ts";
 export { readPrefixes } from "./read-prefixes.ts";
 export { readSelector } from "./read-selector.ts";
 export { listWorkloads, type Registry } from "./registry.ts";
+export { renderAll } from "./render-all.ts";
 export { revisionText } from "./revision-text.ts";
 export {
   alikePorts,

@@ -4,6 +4,7 @@ import {
   confirmClosed,
   findDanglingReferences,
   modeLines,
+  type NamedDocuments,
   NO_EFFECT,
   submit,
 } from "@ringwall/client";
@@ -126,7 +127,7 @@ export async function applyRepo(
   const isSettled = !planned.plan.hasChanges && isLedgerCurrent(planned);
   if (isSettled) {
     const head = planned.reading.config?.commit;
-    const converged = await waitIfRequested(session, head, options.wait);
+    const converged = await waitIfRequested(session, head, options.wait, repoDocuments(planned));
     const data = { ...document, unchanged: true, commit: null, ...(converged && { converged }) };
     out.result(data, () => [
       ...driftLines(planned.plan, planned.lastApply?.since, out.paint),
@@ -152,7 +153,12 @@ export async function applyRepo(
     return source === undefined ? undefined : { file: `${repo.folder}${source}`, line: 0 };
   });
   showWarnings(session, [...committed.warnings, ...warnings]);
-  const converged = await waitIfRequested(session, committed.commit, options.wait);
+  const converged = await waitIfRequested(
+    session,
+    committed.commit,
+    options.wait,
+    repoDocuments(planned),
+  );
   const notice = await openConnectionNotice(
     session,
     planned.reading.config?.commit,
@@ -174,6 +180,13 @@ export async function applyRepo(
     ...notice,
     ...convergedLines(converged),
   ]);
+}
+
+/** Names the repo's documents, and all that are gone, because an earlier apply may have deleted them. */
+function repoDocuments({ repo, reading }: PlanResult): NamedDocuments {
+  const files = reading.config?.files ?? [];
+  const live = new Set(files.map(({ path }) => path));
+  return { files, isNamed: (path) => repo.rendered.tree.has(path) || !live.has(path) };
 }
 
 /** Adds to the refusal of an emptied repo what its apply would close. */

@@ -36,6 +36,7 @@ import {
   confirmLines,
   convergedLines,
   formatFindingCounts,
+  namedDocuments,
   requireAccepted,
   type SourceLocator,
   showWarnings,
@@ -189,7 +190,12 @@ async function apply(
   showWarnings(session, warnings);
   const waited = change.dryRun
     ? undefined
-    : await waitIfRequested(session, committed.commit, options.wait);
+    : await waitIfRequested(
+        session,
+        committed.commit,
+        options.wait,
+        namedDocuments(tree, sources.puts),
+      );
   const flows = change.dryRun ? await previewConnectionChanges(session, change) : undefined;
   const notice = change.dryRun
     ? openConnectionLines(flows)

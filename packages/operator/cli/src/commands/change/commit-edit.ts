@@ -7,6 +7,7 @@ import {
   type FlowImpact,
   type LiveTree,
   modeLines,
+  type NamedDocuments,
   type Operator,
   type Put,
   type Removal,
@@ -23,6 +24,7 @@ import {
   commitText,
   confirmLines,
   convergedLines,
+  namedDocuments,
   requireAccepted,
   showWarnings,
   toChangeOptions,
@@ -111,6 +113,11 @@ export async function commitEdit<Made extends Edit>(
   }
 }
 
+/** Returns the documents of an edit, whether or not it has changed them. */
+export function editedDocuments({ edit }: EditResult): NamedDocuments {
+  return namedDocuments(edit.tree, [...edit.puts, ...(edit.removals ?? [])]);
+}
+
 /** Prints the result of an edit, after waiting for convergence if `--wait` was given. */
 export async function reportEdit(
   session: Session,
@@ -122,7 +129,9 @@ export async function reportEdit(
   const { commit, warnings, puts, modes, weakened, seen } = edited;
   showWarnings(session, warnings);
   const dryRun = options.dryRun === true;
-  const waited = dryRun ? undefined : await waitIfRequested(session, commit, options.wait);
+  const waited = dryRun
+    ? undefined
+    : await waitIfRequested(session, commit, options.wait, editedDocuments(edited));
   const flows = dryRun
     ? await previewConnectionChanges(session, { puts, removals: [] }, weakened)
     : undefined;

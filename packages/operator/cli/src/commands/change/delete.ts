@@ -8,6 +8,7 @@ import {
   commitJson,
   commitText,
   convergedLines,
+  namedDocuments,
   requireAccepted,
   showWarnings,
   toChangeOptions,
@@ -140,7 +141,9 @@ async function remove(
   const { commit, warnings, modes } = requireAccepted(outcome, () => undefined);
   showWarnings(session, warnings);
   const dryRun = options.dryRun === true;
-  const converged = dryRun ? undefined : await waitIfRequested(session, commit, options.wait);
+  const converged = dryRun
+    ? undefined
+    : await waitIfRequested(session, commit, options.wait, namedDocuments(tree, removals));
   const notice = dryRun ? [] : await openConnectionNotice(session, tree.head, commit);
   const deleted = removals.map(({ layer, path }) => `${layer}/${path}`);
   const data = { dryRun, commit: dryRun ? null : commitJson(commit), deleted, modes, warnings };

@@ -35,7 +35,7 @@ import {
 } from "../shared/commit-result.ts";
 import { addCommitOptions, readCount } from "../shared/options.ts";
 import { previewConnectionChanges } from "../shared/preview-connections.ts";
-import { commitEdit, type EditOptions, type EditResult } from "./commit-edit.ts";
+import { commitEdit, type EditOptions, type EditResult, editedDocuments } from "./commit-edit.ts";
 import { checkExpected } from "./expected-count.ts";
 import {
   findInfrastructure,
@@ -310,7 +310,9 @@ async function report(
     ]);
   }
   try {
-    const converged = dryRun ? undefined : await waitIfRequested(session, commit, wait);
+    const converged = dryRun
+      ? undefined
+      : await waitIfRequested(session, commit, wait, editedDocuments(edited));
     out.result({ ...document, ...(converged && { converged }) }, () => convergedLines(converged));
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;

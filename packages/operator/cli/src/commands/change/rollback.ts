@@ -31,6 +31,7 @@ import {
   commitText,
   confirmLines,
   convergedLines,
+  namedDocuments,
   requireAccepted,
   showWarnings,
   toChangeOptions,
@@ -104,8 +105,10 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
     ...hidden.map((key) => out.paint.yellow(`no effect, because an overlay hides it: ${key}`)),
     `${countsText(restored)}; plan ${restored.planSha256}`,
   ];
+  const { puts, removals } = planChange(restored);
+  const named = namedDocuments({ files: now.config?.files ?? [] }, [...puts, ...removals]);
   if (!restored.hasChanges) {
-    const converged = await waitIfRequested(session, now.config?.commit, options.wait);
+    const converged = await waitIfRequested(session, now.config?.commit, options.wait, named);
     out.result(
       { ...document, unchanged: true, commit: null, ...(converged && { converged }) },
       () => [...lines(), "nothing to restore", ...convergedLines(converged)],
@@ -144,7 +147,7 @@ async function rollback(session: Session, options: RollbackOptions): Promise<voi
     ]);
     return;
   }
-  const converged = await waitIfRequested(session, committed.commit, options.wait);
+  const converged = await waitIfRequested(session, committed.commit, options.wait, named);
   const notice = await openConnectionNotice(session, now.config?.commit, committed.commit);
   out.result(
     {

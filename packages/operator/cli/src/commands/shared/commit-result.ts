@@ -7,6 +7,7 @@ import {
   isoTime,
   listServices,
   type ModeEffect,
+  type NamedDocuments,
   OVERRIDE_HINT,
   shortHex,
   timeText,
@@ -148,14 +149,24 @@ export interface ConvergenceResult {
   readonly hasGuests?: true;
 }
 
+/** Names the documents that a command writes or removes, unchanged ones too. Without any, it names all. */
+export function namedDocuments(
+  { files }: Pick<NamedDocuments, "files">,
+  named: readonly { readonly path: string }[],
+): NamedDocuments {
+  const paths = new Set(named.map(({ path }) => path));
+  return { files, isNamed: (path) => paths.size === 0 || paths.has(path) };
+}
+
 /**
- * Warns about unready services and, with `--wait`, waits for the commit to converge. When nothing
- * changed, callers pass the head commit, so rerunning a command cannot hide a failed rollout.
+ * Warns about unready services and, with `--wait`, waits until `documents` are in force, whichever
+ * commit wrote them. When nothing changed, callers pass the head commit.
  */
 export async function waitIfRequested(
   session: Session,
   commit: CommitAccepted | CommitSummary | undefined,
   wait: number | true | undefined,
+  documents: NamedDocuments,
 ): Promise<ConvergenceResult | undefined> {
   if (commit?.inputs === undefined) return undefined;
   const { configSequence } = commit.inputs;
@@ -174,7 +185,7 @@ export async function waitIfRequested(
   try {
     const state = await waitConverged(
       operator,
-      { configSequence, sentAtMs },
+      { configSequence, isOwnCommit: committedAtMs !== undefined, sentAtMs, documents },
       seconds,
       session.interrupted,
     );
@@ -197,10 +208,10 @@ export function convergedLines(converged: ConvergenceResult | undefined): string
   if (converged === undefined) return [];
   const { agents, seconds, hasGuests, earlierCommit } = converged;
   const time = `${seconds.toFixed(2)} s`;
-  const when = earlierCommit ? `(earlier commit; waited ${time})` : `after ${time}`;
+  if (earlierCommit) return [`converged: the documents are in force (waited ${time})`];
   return [
     agents === 0
       ? "converged: no workload's policy changed"
-      : `converged: ${count(agents, countedNoun(hasGuests))} ${when}`,
+      : `converged: ${count(agents, countedNoun(hasGuests))} after ${time}`,
   ];
 }

@@ -89,8 +89,8 @@ function overrideOption(): Option {
 export function waitOption(): Option {
   return new Option(
     "--wait [seconds]",
-    "wait until every affected workload has the change; on timeout, list the pending " +
-      "workloads and exit with 7 (default: 30)",
+    "wait until the documents are in force, even if nothing changed; on timeout, list the " +
+      "pending workloads and exit with 7 (default: 30)",
   ).argParser(readSeconds);
 }
 

@@ -23,7 +23,12 @@ function wait(polls: string[][], hasRegistry = true) {
     const counts = { agents: 3, acked: 3 - missing.length, converged: missing.length === 0 };
     return create(ConvergenceResponseSchema, { rendered: true, missing, ...counts });
   };
-  const commit = { configSequence: 2n, sentAtMs: performance.now() };
+  const commit = {
+    configSequence: 2n,
+    isOwnCommit: true,
+    sentAtMs: performance.now(),
+    documents: { files: [], isNamed: () => true },
+  };
   return waitConverged({ call } as unknown as Operator, commit, 600, new AbortController().signal);
 }
 

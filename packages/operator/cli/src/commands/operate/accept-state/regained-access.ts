@@ -5,9 +5,10 @@ import {
   listWorkloads,
   type Operator,
   readConfiguration,
+  renderAll,
   unwrapResponse,
 } from "@ringwall/client";
-import { Engine, type Head } from "@ringwall/engine";
+import { Engine } from "@ringwall/engine";
 import { type Configuration, workloadSpec } from "@ringwall/policy";
 import { assemble } from "@ringwall/rendered";
 import {
@@ -113,13 +114,7 @@ function render(configuration: Configuration, workloads: readonly WorkloadRecord
     { kind: "configuration", configuration },
     ...workloads.map((record) => ({ kind: "workload", workload: workloadSpec(record) }) as const),
   ]);
-  engine.begin();
-  let done = engine.work();
-  while (done === undefined) done = engine.work();
-  const heads = new Map<string, Head>(
-    done.steps.flatMap(({ to, workloads }) => workloads.map((id) => [id, to] as const)),
-  );
-  return { engine, heads };
+  return { engine, heads: renderAll(engine) };
 }
 
 /** Returns the peers of a body's allow rules, single addresses without their prefix length. */

@@ -247,10 +247,10 @@ export const SUITES = [
   },
   {
     name: "faults",
-    description: "real packets while each part fails (root)",
+    description: "real packets and reported states while parts fail (root)",
     command: "node test/resilience/faults/run.ts",
     packages: NETWORK_TOOLS,
-    timeoutMinutes: 40,
+    timeoutMinutes: 60,
   },
   {
     name: "rule-mutations",

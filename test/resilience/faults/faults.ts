@@ -19,8 +19,8 @@ export interface Fault {
   readonly end: (estate: GuardedEstate, watch: PacketWatch) => Promise<unknown>;
 }
 
-const NO_MEMORY = "netlink: Error: Could not process rule: Cannot allocate memory";
-const STRANGE = "Error: Could not process rule: Invalid argument";
+export const NO_MEMORY = "netlink: Error: Could not process rule: Cannot allocate memory";
+export const STRANGE = "Error: Could not process rule: Invalid argument";
 const DAY_MS = 24 * 3600 * 1000;
 /**
  * How long to wait to see whether the control plane recovers from a lost stream without a restore.

@@ -21,6 +21,7 @@ export class FaultyNft {
     const nft = new FaultyNft(directory);
     const lines = [
       "#!/bin/sh",
+      `PATH='${process.env.PATH}'`,
       'case " $* " in *" -i "*) exit 1 ;; esac',
       `[ ! -e ${nft.#words} ] || { cat ${nft.#words} >&2; exit 1; }`,
       `[ -e ${nft.#refused} ] || exec nft "$@"`,

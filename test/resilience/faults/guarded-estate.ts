@@ -32,6 +32,8 @@ export type Declared = "before" | "after";
  * loosening host after it.
  */
 const CHANGED = { tightening: "stranger", loosening: "friend" } as const;
+/** Like port 80, for a server that a test starts. */
+export const TALKING_PORT = 82;
 const SETTLE_MS = 120_000;
 const TRY_MS = 400;
 
@@ -51,7 +53,7 @@ export class GuardedEstate implements AsyncDisposable {
   readonly plane: ControlPlane;
   readonly hosts: ReadonlyMap<HostState, GuardedHost>;
   readonly #targets: readonly Target[];
-  readonly #callers: Readonly<Record<Probe["from"], Peer>>;
+  readonly callers: Readonly<Record<Probe["from"], Peer>>;
   readonly #rest: AsyncDisposableStack;
   #commits = 0;
 
@@ -67,15 +69,18 @@ export class GuardedEstate implements AsyncDisposable {
     this.plane = plane;
     this.hosts = hosts;
     this.#targets = targets;
-    this.#callers = callers;
+    this.callers = callers;
     this.#rest = rest;
   }
 
   /**
    * Starts the control plane and the targets, and waits until the initial policy is in
-   * force.
+   * force. `prepare` gets each host before its agent starts.
    */
-  static async open(targets: readonly Target[]): Promise<GuardedEstate> {
+  static async open(
+    targets: readonly Target[],
+    prepare?: (host: GuardedHost) => void,
+  ): Promise<GuardedEstate> {
     await using made = new AsyncDisposableStack();
     const directory = await mkdtemp(join(tmpdir(), "ringwall-faults-"));
     made.defer(() => rm(directory, { recursive: true, force: true }));
@@ -97,6 +102,7 @@ export class GuardedEstate implements AsyncDisposable {
       const address = `10.1.1.${index + 1}`;
       const host = await GuardedHost.add(lab, state, address, nft, BUS_URLS.v4);
       hosts.set(state, made.use(host));
+      prepare?.(host);
     }
     if (targets.includes("guest")) {
       const host = hosts.get(GUEST.host);
@@ -122,8 +128,7 @@ export class GuardedEstate implements AsyncDisposable {
    */
   async declare(declared: Declared, units: readonly Document[] = [GUARDED]): Promise<void> {
     this.#commits += 1;
-    const documents = [...units, FRIENDS, ...changed(declared)];
-    await this.plane.operator.commit(documents, `${declared} ${this.#commits}`);
+    await this.plane.operator.commit(documentsOf(declared, units), `${declared} ${this.#commits}`);
   }
 
   /** Registers a target. If `isWhole` is false, omits the label that selects it for enforcement. */
@@ -142,7 +147,7 @@ export class GuardedEstate implements AsyncDisposable {
     const results = await Promise.all(
       probes.map(({ state, from, port }) => {
         const address = this.#address(state);
-        return this.#callers[from].try({ protocol: "tcp", address, port }, TRY_MS);
+        return this.callers[from].try({ protocol: "tcp", address, port }, TRY_MS);
       }),
     );
     return results.map((outcome) => outcome === "open");
@@ -189,8 +194,16 @@ export class GuardedEstate implements AsyncDisposable {
   }
 }
 
-function hostOf(target: Target): HostState {
+export function hostOf(target: Target): HostState {
   return target === "guest" ? GUEST.host : target;
+}
+
+/** Returns the documents of a configuration. */
+export function documentsOf(
+  declared: Declared,
+  units: readonly Document[] = [GUARDED],
+): Document[] {
+  return [...units, FRIENDS, ...changed(declared)];
 }
 
 /** Returns all probes for a target. */
@@ -216,7 +229,13 @@ const GUARDED = inventory("yes");
 /** A version of that inventory unit whose selector matches no host. */
 export const ORPHANED = inventory("no");
 
-const FRIENDS = ruleset("friends", { host: HOST_STATES }, "friend", "80", true);
+const FRIENDS = ruleset(
+  "friends",
+  { host: HOST_STATES },
+  "friend",
+  ["80", `${TALKING_PORT}`],
+  true,
+);
 
 function inventory(guarded: string): Document {
   const body = { kind: "Inventory", selector: { guarded: [guarded] }, mode: "enforced" };
@@ -226,7 +245,7 @@ function inventory(guarded: string): Document {
 function changed(declared: Declared): readonly Document[] {
   return (["tightening", "loosening"] as const).map((state) => {
     const enabled = (declared === "before") === (state === "tightening");
-    return ruleset(state, { host: [state] }, CHANGED[state], "81", enabled);
+    return ruleset(state, { host: [state] }, CHANGED[state], ["81"], enabled);
   });
 }
 
@@ -234,10 +253,10 @@ function ruleset(
   name: string,
   scope: Readonly<Record<string, readonly string[]>>,
   role: string,
-  port: string,
+  ports: readonly string[],
   enabled: boolean,
 ): Document {
   const peers = [{ workloads: { role: [role] } }];
-  const rules = [{ name: "in", peers, entries: [{ protocol: "tcp", ports: [port] }] }];
+  const rules = [{ name: "in", peers, entries: [{ protocol: "tcp", ports }] }];
   return document("ruleset", name, { kind: "Ruleset", enabled, scope, rules });
 }

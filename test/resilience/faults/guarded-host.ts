@@ -1,5 +1,5 @@
-import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { readFile, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { inNetns, type LabHost, type Netlab, Peer, runTool } from "@ringwall/devenv";
 import { SmallDisk } from "../../support/chaos/small-disk.ts";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
@@ -18,6 +18,11 @@ export class GuardedHost implements AsyncDisposable {
   readonly stateDir: string;
   readonly #peer: Peer;
   readonly #natsUrl: string | undefined;
+  /**
+   * The nft that the agent runs. Only one that is named `nft` lets it use netlink, and only the system's
+   * has an interactive mode. With either, it checks its tables at the default interval.
+   */
+  nftKind: "wrapper" | "wrapper on the path" | "system" = "wrapper";
   #agent: AgentProcess | undefined;
   #guestArgs: readonly string[] = [];
 
@@ -68,13 +73,28 @@ export class GuardedHost implements AsyncDisposable {
 
   /** Starts the agent with extra environment variables. */
   start(environment: Readonly<Record<string, string>> = {}): AgentProcess {
+    const wrapped = ["--nft", this.nft.path, "--drift-interval-ms", "3000"];
+    const path = { PATH: `${dirname(this.nft.path)}:${process.env.PATH}` };
     this.#agent = new AgentProcess(this.host, {
       stateDir: this.stateDir,
-      args: ["--nft", this.nft.path, "--drift-interval-ms", "3000", ...this.#guestArgs],
-      environment,
+      args: [...(this.nftKind === "wrapper" ? wrapped : []), ...this.#guestArgs],
+      environment: { ...(this.nftKind === "wrapper on the path" && path), ...environment },
       ...(this.#natsUrl === undefined ? {} : { natsUrl: this.#natsUrl }),
     });
     return this.#agent;
+  }
+
+  get agent(): AgentProcess | undefined {
+    return this.#agent;
+  }
+
+  /** Sends a signal to the agent's child processes, and returns their ids. */
+  async signalHelpers(signal: NodeJS.Signals): Promise<number[]> {
+    const pid = this.#agent?.pid;
+    const listed = await readFile(`/proc/${pid}/task/${pid}/children`, "utf8").catch(() => "");
+    const helpers = listed.split(" ").filter(Boolean).map(Number);
+    for (const helper of helpers) signalIfRunning(helper, signal);
+    return helpers;
   }
 
   /** Kills the agent with SIGKILL. */
@@ -105,5 +125,13 @@ export class GuardedHost implements AsyncDisposable {
     await this.crash();
     await this.#peer[Symbol.asyncDispose]();
     await this.disk.unmount();
+  }
+}
+
+export function signalIfRunning(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal);
+  } catch {
+    // The process has ended.
   }
 }

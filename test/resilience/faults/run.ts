@@ -3,6 +3,8 @@
  * whether denied traffic got through to each kind of host, and to a guest. With `--write` it updates
  * docs/operations/faults.md, keeping the rows of faults that were not run. Exits with 1 if a change never
  * took effect, or if a denied packet got through, unless the fault is known to open hosts.
+ *
+ * It then injects two faults at a time, and checks that no command reports success for an open host.
  */
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,8 +14,10 @@ import { kernelObstacle } from "../../support/kernel/obstacle.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 import { FAULTS, type Fault } from "./faults.ts";
 import { faultsPage, type Row } from "./faults-page.ts";
+import { endsDeniedConnections } from "./flushed-connections.ts";
 import { GuardedEstate, type Probe, TARGETS } from "./guarded-estate.ts";
 import { PacketWatch } from "./packet-watch.ts";
+import { nameOf, openEstate, pairs, tellsTheTruth } from "./truth.ts";
 
 const USAGE = "usage: faults [--only TEXT]... [--write]\n";
 const PAGE = join(ROOT, "docs", "operations", "faults.md");
@@ -61,12 +65,18 @@ if (obstacle !== undefined) {
   process.stdout.write(`skipped: ${obstacle}\n0 passed, 0 failed, 1 skipped\n`);
   process.exit(0);
 }
-const faults = FAULTS.filter(
-  ({ part, what }) => only.length === 0 || only.some((text) => `${part} ${what}`.includes(text)),
-);
+const isChosen = (name: string) => only.length === 0 || only.some((text) => name.includes(text));
+const faults = FAULTS.filter(({ part, what }) => isChosen(`${part} ${what}`));
+const checks = [
+  { name: "truth: a connection that begins during a flush", run: endsDeniedConnections },
+  ...pairs().map((pair) => ({
+    name: `truth: ${nameOf(pair)}`,
+    run: (estate: GuardedEstate) => tellsTheTruth(estate, pair),
+  })),
+].filter(({ name }) => !write && isChosen(name));
 const rows: Row[] = [];
 let passed = 0;
-{
+if (faults.length > 0) {
   await using estate = await GuardedEstate.open(TARGETS);
   for (const fault of faults) {
     const sinceMs = performance.now();
@@ -83,6 +93,18 @@ let passed = 0;
     if (opened.length > 0 === (fault.opens ?? false)) passed += 1;
   }
 }
+if (checks.length > 0) {
+  await using estate = await openEstate();
+  for (const { name, run } of checks) {
+    try {
+      process.stdout.write(`${name}: ${await run(estate)}\n`);
+      passed += 1;
+    } catch (error) {
+      process.stdout.write(`FAILED ${name}: ${String(error)}\n`);
+    }
+  }
+}
+const total = faults.length + checks.length;
 if (write) await writeFile(PAGE, faultsPage(rows, await readFile(PAGE, "utf8").catch(() => "")));
-process.stdout.write(`${passed} passed, ${faults.length - passed} failed\n`);
-process.exitCode = passed === faults.length && passed > 0 ? 0 : 1;
+process.stdout.write(`${passed} passed, ${total - passed} failed\n`);
+process.exitCode = passed === total && passed > 0 ? 0 : 1;

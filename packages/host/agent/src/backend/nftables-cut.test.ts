@@ -131,8 +131,14 @@ describe("the error for a missing conntrack", () => {
 
   it("also names --cut-established when flows are to be cut", async () => {
     const load = () => Promise.reject(new Error("nothing may be loaded"));
-    const cutter = new FlowCutter({ conntrack, alwaysAccept: [], localAddresses: () => [], load });
-    await expect(cutter.cut(create(WorkloadPolicySchema))).rejects.toThrow(
+    const cutter = new FlowCutter({
+      conntrack,
+      alwaysAccept: [],
+      localAddresses: () => [],
+      load,
+      cutEstablished: true,
+    });
+    await expect(cutter.afterInstall(create(WorkloadPolicySchema), true)).rejects.toThrow(
       /: install conntrack, or omit --cut-established$/,
     );
   });

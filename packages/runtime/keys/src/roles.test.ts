@@ -1,0 +1,33 @@
+import { createHash } from "node:crypto";
+import { expect, it } from "vitest";
+import { type Role, roles } from "./roles.ts";
+
+function digest({ account, publish, subscribe, limits }: Role): string {
+  const text = JSON.stringify([account, publish, subscribe, limits]);
+  return createHash("sha256").update(text).digest("hex").slice(0, 12);
+}
+
+// Any change, even of the order, gives the role a new signing key at the next `ringwall keys init`.
+// Credentials that were issued before keep the old permissions.
+it("each role's NATS permissions change only on purpose", () => {
+  const digests = Object.entries(roles("rw")).map(([name, role]) => [name, digest(role)]);
+  expect(Object.fromEntries(digests)).toMatchInlineSnapshot(`
+    {
+      "admin": "77cec70777d3",
+      "agent": "ac185a092d68",
+      "agent-gateway": "0d36b415e02c",
+      "author": "eb57148b719f",
+      "flow-keeper": "e654e60ca58a",
+      "join": "5a1da3643621",
+      "monitor": "d5fdef39fc10",
+      "observer": "a55bfabbfe95",
+      "operator": "8d9d2c5a40b0",
+      "registrar": "5fbda1962e69",
+      "relay": "a4d15db4c7a7",
+      "renderer": "7166ba76ee6f",
+      "scoped-author": "946248c707d1",
+      "version-keeper": "792651a21b2f",
+      "viewer": "b80e3654c69a",
+    }
+  `);
+});

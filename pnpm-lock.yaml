@@ -886,6 +886,9 @@ importers:
       '@ringwall/actor':
         specifier: workspace:*
         version: link:../actor
+      '@ringwall/keys':
+        specifier: workspace:*
+        version: link:../keys
       pino:
         specifier: 10.4.0
         version: 10.4.0

@@ -1,6 +1,6 @@
 import { createHash, createPrivateKey, sign } from "node:crypto";
 import { fromJsonString } from "@bufbuild/protobuf";
-import { isReadOnlyOperation, KeyPair, matches, roles } from "@ringwall/keys";
+import { KeyPair, matches, requiresSignature, roles } from "@ringwall/keys";
 import { bodyDigest, bodyDigestBytes, encodeManifest } from "@ringwall/rendered";
 import {
   CALLS,
@@ -95,7 +95,7 @@ it("the protocol page has each operation's messages, least role and need for a s
     const role = people.find((each) =>
       roles("rw")[each].publish.some((pattern) => matches(pattern, `rw.api.${operation}`)),
     );
-    const signed = isReadOnlyOperation(operation) ? "no" : "yes";
+    const signed = requiresSignature(operation) ? "yes" : "no";
     expect(documented, name).toEqual([request.name, response.name, role, signed]);
   }
 });

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { READ_ONLY_STREAMS, READ_ONLY_VERBS } from "@ringwall/client";
+import { findOperations } from "@ringwall/keys";
 import { CALLS, ConsoleFrameSchema, PageCallKind, PageFrameSchema } from "@ringwall/wire";
 import axe from "axe-core";
 import type { Browser, Page } from "playwright-core";
@@ -185,6 +185,9 @@ describe.skipIf(NO_BROWSER !== "")("the shared console", () => {
     async (role) => {
       const page = await openAs(role, consoles.proxied);
       const verbs = Object.keys(CALLS);
+      const forwarded = findOperations(({ flags }) => flags.includes("console"));
+      const streams = forwarded.filter((verb) => verb.endsWith(".watch"));
+      const requests = forwarded.filter((verb) => !streams.includes(verb));
       const expected = (allowed: readonly string[]) =>
         Object.fromEntries(
           verbs.map((verb) => {
@@ -194,9 +197,9 @@ describe.skipIf(NO_BROWSER !== "")("the shared console", () => {
           }),
         );
       for (const kind of [PageCallKind.ONE, PageCallKind.ALL]) {
-        expect(await outcomes(page, verbs, kind)).toEqual(expected([...READ_ONLY_VERBS]));
+        expect(await outcomes(page, verbs, kind)).toEqual(expected(requests));
       }
-      expect(await outcomes(page, verbs, PageCallKind.FOLLOW)).toEqual(expected(READ_ONLY_STREAMS));
+      expect(await outcomes(page, verbs, PageCallKind.FOLLOW)).toEqual(expected(streams));
     },
   );
 

@@ -157,7 +157,6 @@ export { findImpact, type QuarantineImpact, residentsOf } from "./quarantine/imp
 export { type RendererSupport, readRendererSupport } from "./quarantine/renderers.ts";
 export { planQuarantines, selectQuarantines, selectWorkloads } from "./quarantine/targets.ts";
 export { findUnenforced } from "./quarantine/unenforced.ts";
-export { READ_ONLY_STREAMS, READ_ONLY_VERBS } from "./read-only-verbs.ts";
 export { readPrefixes } from "./read-prefixes.ts";
 export { readSelector } from "./read-selector.ts";
 export { listWorkloads, type Registry } from "./registry.ts";

@@ -1,14 +1,16 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { messageOf, OperatorError } from "@ringwall/basics";
-import { READ_ONLY_STREAMS, READ_ONLY_VERBS } from "@ringwall/client";
+import { hasFlag } from "@ringwall/keys";
 import {
   CALLS,
+  type CallName,
   ConsoleFrameSchema,
   type PageCall,
   PageCallKind,
   PageFrameSchema,
   readMessage,
   WatchFrameSchema,
+  type WatchName,
 } from "@ringwall/wire";
 import type { WebSocket } from "ws";
 import { mayCall } from "./shared/roles.ts";
@@ -89,7 +91,7 @@ export class Tab {
   }
 
   async #request(call: number, { verb, request, kind, timeoutMs }: PageCall): Promise<void> {
-    if (!READ_ONLY_VERBS.has(verb)) throw readOnlyError(verb);
+    if (!hasFlag(verb, "console") || isWatch(verb)) throw readOnlyError(verb);
     this.#checkRole(verb);
     this.#checkBus(verb);
     this.#trackInFlight(1);
@@ -110,11 +112,10 @@ export class Tab {
   }
 
   async #follow(call: number, { verb, request }: PageCall): Promise<void> {
-    const stream = READ_ONLY_STREAMS.find((each) => each === verb);
-    if (stream === undefined) throw readOnlyError(verb);
+    if (!hasFlag(verb, "console") || !isWatch(verb)) throw readOnlyError(verb);
     this.#checkRole(verb);
     this.#checkBus(verb);
-    const schema = CALLS[stream].request;
+    const schema = CALLS[verb].request;
     const asked = readMessage(schema, request);
     if (asked === undefined)
       throw new OperatorError("invalid", `the request is not a valid ${schema.typeName}`);
@@ -128,7 +129,7 @@ export class Tab {
     this.#streams.set(call, ending);
     try {
       const request = (inbox: string) => ({ ...asked, inbox });
-      const frames = this.#operator.follow(stream, request, ending.signal);
+      const frames = this.#operator.follow(verb, request, ending.signal);
       // Backpressure: pull the next frame, which grants stream credit, only after sending this one.
       for await (const frame of frames) {
         await this.send(call, { case: "answer", value: toBinary(WatchFrameSchema, frame) });
@@ -161,6 +162,10 @@ export class Tab {
       `${verb}: NATS is unreachable; the console is reconnecting`,
     );
   }
+}
+
+function isWatch(verb: CallName): verb is WatchName {
+  return verb.endsWith(".watch");
 }
 
 function readOnlyError(verb: string): OperatorError {

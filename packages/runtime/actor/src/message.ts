@@ -60,7 +60,7 @@ export type Message =
       readonly headers: Headers;
       readonly replyTo?: string;
       readonly trace?: string;
-      /** Set for API operations that are not read-only. */
+      /** Set for API operations that must be signed. */
       readonly sender?: Sender;
     }
   | { readonly kind: "appended"; readonly tag: string; readonly sequence: number }

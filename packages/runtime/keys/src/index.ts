@@ -62,9 +62,18 @@ export {
   SERVER_NAME,
 } from "./login.ts";
 export { isPublicKey, isSignedBy, type KeyKind, KeyPair } from "./nkey.ts";
-export { isReadOnlyOperation, matches } from "./operations.ts";
+export {
+  findOperations,
+  hasFlag,
+  matches,
+  OPERATIONS,
+  type OperationWith,
+  PERSON_ROLES,
+  type PersonRole,
+  requiresSignature,
+} from "./operations.ts";
 export { withPendingKey } from "./pending-key.ts";
-export { createPerson, PERSON_ROLES, type PersonRole, withRevokedUser } from "./people.ts";
+export { createPerson, withRevokedUser } from "./people.ts";
 export { type IssuedPerson, listPeople, recordPerson } from "./people-list.ts";
 export { type Refusal, RequestAuthenticator, type Sender } from "./request-authenticator.ts";
 export { MAX_REVOKED_HOST_KEYS, withRevokedHostKeys } from "./revoked-hosts.ts";

@@ -1,19 +1,8 @@
 import { createUser } from "./account.ts";
 import { type AuthorScope, SCOPED_AUTHOR, scopeTags } from "./author-scope.ts";
 import type { Credentials } from "./credentials.ts";
+import type { PersonRole } from "./operations.ts";
 import { planeOf, type Root, signerOf } from "./root.ts";
-
-/** The roles for people, from least to most privileged. Each includes the previous one's rights. */
-export const PERSON_ROLES = [
-  "monitor",
-  "viewer",
-  "observer",
-  "author",
-  "operator",
-  "admin",
-] as const;
-
-export type PersonRole = (typeof PERSON_ROLES)[number];
 
 /**
  * Creates expiring credentials for a person. Throws KeysError if the root has no keys for `prefix`,

@@ -4,7 +4,6 @@ import {
   accountToken,
   createPerson,
   createRoot,
-  isReadOnlyOperation,
   matches,
   RequestAuthenticator,
   signRequest,
@@ -68,10 +67,5 @@ describe("permission patterns", () => {
     expect(takes("a.>", "a")).toBe(false);
     expect(takes(">", "a")).toBe(true);
     expect(takes("a.b", "a.b.c")).toBe(false);
-  });
-
-  it("identify read-only operations", () => {
-    expect(["config.tree", "status.list"].every(isReadOnlyOperation)).toBe(true);
-    expect(["config.commit", "config", "token.list", ""].some(isReadOnlyOperation)).toBe(false);
   });
 });

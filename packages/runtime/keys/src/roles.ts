@@ -1,5 +1,5 @@
 import { SCOPED_AUTHOR, SCOPED_COMMIT } from "./author-scope.ts";
-import { OPERATIONS } from "./operations.ts";
+import { grantsOf } from "./operations.ts";
 
 /**
  * The NATS accounts. They are isolated: messages cross between them only when a service relays
@@ -142,29 +142,19 @@ export function roles(prefix: string) {
       ],
       [...calls("flow.*"), ...internal("flow.store.*", "flow.check", "instance.flow-keeper.*")],
     ),
-    monitor: person("reads service health and agent states", "service.status", "status.list"),
-    viewer: person("reads everything except flows and the audit log", ...OPERATIONS.viewer),
-    observer: person("also reads flows", ...OPERATIONS.viewer, ...OPERATIONS.observer),
+    monitor: person("reads service health and agent states", ...grantsOf("monitor")),
+    viewer: person("reads everything except flows and the audit log", ...grantsOf("viewer")),
+    observer: person("also reads flows", ...grantsOf("observer")),
+    // Listed by name, because a service must check the scope in each operation that this role has.
     [SCOPED_AUTHOR]: person(
       "commits configuration within the scope in its credentials",
-      ...OPERATIONS.viewer,
-      ...OPERATIONS.observer,
+      ...grantsOf("observer"),
       "config.blob",
       SCOPED_COMMIT,
     ),
-    author: person(
-      "also commits configuration",
-      ...OPERATIONS.viewer,
-      ...OPERATIONS.observer,
-      ...OPERATIONS.author,
-    ),
-    operator: person(
-      "also manages workloads",
-      ...OPERATIONS.viewer,
-      ...OPERATIONS.observer,
-      ...OPERATIONS.author,
-      ...OPERATIONS.operator,
-    ),
+    author: person("also commits configuration", ...grantsOf("author")),
+    // `config.inventory` is no operation. It is the right to commit workload labels and modes.
+    operator: person("also manages workloads", ...grantsOf("operator"), "config.inventory"),
     admin: {
       account: "control",
       is: "may do everything in the control plane",

@@ -12,7 +12,7 @@ import {
   watch,
 } from "@ringwall/bus/client";
 import { ByteOperator, type CallOptions, listServices } from "@ringwall/client";
-import { isReadOnlyOperation, type Keys, readScope, readToken } from "@ringwall/keys";
+import { type Keys, OPERATIONS, readScope, readToken } from "@ringwall/keys";
 import {
   CALLS,
   type CallName,
@@ -189,7 +189,7 @@ export class BusOperator extends ByteOperator {
 
   /** A write that NATS does not acknowledge, as with a full disk, shows only in the services' status. */
   async #explainTimeout(verb: string, error: BusError): Promise<Error> {
-    if (isReadOnlyOperation(verb)) return callFailure(verb, error);
+    if (isCallName(verb) && OPERATIONS[verb].effect === "read") return callFailure(verb, error);
     await delay(WRITE_FAILURE_DELAY_MS);
     const services = await listServices(this).catch(() => []);
     const lines = serviceProblems(services);

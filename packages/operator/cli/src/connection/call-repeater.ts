@@ -3,6 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { backoffMs, OperatorError } from "@ringwall/basics";
 import { type Api, BusError, type Outage } from "@ringwall/bus/client";
 import type { CallOptions } from "@ringwall/client";
+import { hasFlag } from "@ringwall/keys";
 import { STORE_FULL } from "@ringwall/streams";
 import type { ApiError, CallName, CallRequestInit, CallResponse } from "@ringwall/wire";
 
@@ -15,19 +16,6 @@ const PAUSE_MS = { first: 250, most: 1000 };
 const FIRST_COMMIT_TIMEOUT_MS = 5000;
 /** If the CLI's own clock is wrong, every instance refuses the request. */
 const MAX_STALE_REFUSALS = 8;
-
-/**
- * A second attempt could accept a loss or lift a freeze that the operator has not seen, or send a
- * second alert. All other writes set a state, and a commit carries a request id.
- */
-const NOT_IDEMPOTENT: ReadonlySet<CallName> = new Set<CallName>([
-  "config.accept",
-  "config.test-alert",
-  "lease.lift",
-]);
-
-/** A healthy control plane may have no service for these. */
-const OPTIONAL = /^(flow\.|config\.test-alert$)/;
 
 /** Why an attempt failed. Only after `unanswered` may it have taken effect. */
 interface Setback {
@@ -118,9 +106,9 @@ function mayRepeat(verb: CallName, setbacks: readonly Setback[]): boolean {
     case "stale":
       return count(setbacks, "stale") < MAX_STALE_REFUSALS;
     case "undelivered":
-      return !OPTIONAL.test(verb);
+      return !hasFlag(verb, "optional");
     default:
-      return !NOT_IDEMPOTENT.has(verb);
+      return !hasFlag(verb, "not-idempotent");
   }
 }
 

@@ -1,11 +1,9 @@
 import { OperatorError } from "@ringwall/basics";
-import { type CallOptions, type Operator, READ_ONLY_VERBS } from "@ringwall/client";
+import type { CallOptions, Operator } from "@ringwall/client";
+import { OPERATIONS } from "@ringwall/keys";
 import type { CallName, CallRequestInit, CallResponse } from "@ringwall/wire";
 import { ForwardingOperator } from "./forwarding-operator.ts";
 import { interruptedError, stopIfInterrupted } from "./interruption.ts";
-
-/** API verbs that leave the live state unchanged. Every other verb counts as a write. */
-const NON_MUTATING_VERBS: ReadonlySet<string> = new Set([...READ_ONLY_VERBS, "config.blob"]);
 
 /** How long to wait after Ctrl-C for the response to an in-flight write. */
 const WRITE_GRACE_MS = 5_000;
@@ -36,7 +34,8 @@ export class InterruptibleOperator extends ForwardingOperator {
     body: CallRequestInit<Name>,
     options?: CallOptions,
   ): Promise<CallResponse<Name>> {
-    const isChange = !NON_MUTATING_VERBS.has(verb) && !("dryRun" in body && body.dryRun === true);
+    const isDryRun = "dryRun" in body && body.dryRun === true;
+    const isChange = OPERATIONS[verb].effect === "write" && !isDryRun;
     if (isChange) await stopIfInterrupted(this.#interrupted, this.#completedWrites);
     if (this.#interrupted.aborted) throw interruptedError(this.#completedWrites);
     const answer = super.call(verb, body, options);

@@ -1,4 +1,4 @@
-import { READ_ONLY_STREAMS, READ_ONLY_VERBS } from "@ringwall/client";
+import { findOperations } from "@ringwall/keys";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { PendingSignIns, SIGN_IN_TIMEOUT_MS } from "./pending-sign-ins.ts";
 import { mayCall, roleOf } from "./roles.ts";
@@ -66,7 +66,7 @@ describe("roles", () => {
   });
 
   it("differ in exactly the flow verbs", () => {
-    for (const verb of [...READ_ONLY_VERBS, ...READ_ONLY_STREAMS]) {
+    for (const verb of findOperations(({ flags }) => flags.includes("console"))) {
       const isShared = verb !== "audit.list";
       expect(mayCall("observer", verb), verb).toBe(isShared);
       expect(mayCall("viewer", verb), verb).toBe(isShared && !verb.startsWith("flow."));

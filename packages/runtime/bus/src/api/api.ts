@@ -1,6 +1,6 @@
 import { NoRespondersError, RequestError, TimeoutError } from "@nats-io/nats-core";
 import { messageOf } from "@ringwall/basics";
-import { isReadOnlyOperation } from "@ringwall/keys";
+import { requiresSignature } from "@ringwall/keys";
 import { HEADER } from "@ringwall/streams";
 import {
   answerOf,
@@ -47,7 +47,7 @@ export class Api {
 
   /**
    * Sends a request to `<prefix>.api.<noun>.<verb>[.<partition>]` and returns the answer. Signs the
-   * request unless the operation is read-only. Throws BusError `no-responders`, `timeout`, `denied`
+   * request if the operation requires that. Throws BusError `no-responders`, `timeout`, `denied`
    * or `closed`.
    */
   async call<Name extends CallName>(
@@ -73,8 +73,7 @@ export class Api {
     const { names, nc } = this.#bus;
     const { partition, trace, internal = false, timeoutMs = TIMEOUT_MS } = options;
     const subject = names[internal ? "internal" : "api"](name, partition);
-    const isSigned =
-      !internal && !isReadOnlyOperation(subject.slice(`${names.prefix}.api.`.length));
+    const isSigned = !internal && requiresSignature(subject.slice(`${names.prefix}.api.`.length));
     const auth = isSigned ? this.#bus.sign(subject, payload) : undefined;
     const headers = toWire({ [HEADER.trace]: trace, [HEADER.auth]: auth });
     try {

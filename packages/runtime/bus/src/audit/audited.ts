@@ -1,8 +1,8 @@
 import { fromBinary, type Message } from "@bufbuild/protobuf";
+import { hasFlag, type OperationWith } from "@ringwall/keys";
 import {
   type ApiError,
   CALLS,
-  type CallName,
   type CallRequest,
   type CallResponse,
   JoinRequestSchema,
@@ -33,12 +33,12 @@ type AuditExtractor<Request, Response> = (
   response: Response,
 ) => string | AuditData | undefined;
 
-/**
- * The audit data extractor of each audited operation. The other operations only read, or store data
- * that is not in force yet; for those, AUDIT records only refusals.
- */
+/** The audit data extractor of each audited operation. */
 const EXTRACTORS: {
-  readonly [Name in CallName]?: AuditExtractor<CallRequest<Name>, CallResponse<Name>>;
+  readonly [Name in OperationWith<"audited">]: AuditExtractor<
+    CallRequest<Name>,
+    CallResponse<Name>
+  >;
 } = {
   "config.commit": (request, response) => {
     const done = extractCommitData(request, response);
@@ -70,12 +70,11 @@ const EXTRACTORS: {
 
 /** Returns the audit data of an answered request, or undefined if there is none. */
 export function extractAuditData(
-  operation: string,
+  name: string,
   request: Uint8Array,
   answer: Uint8Array,
 ): AuditData | undefined {
-  if (!Object.hasOwn(EXTRACTORS, operation)) return undefined;
-  const name = operation as CallName; // READINGS has only CallName keys.
+  if (!hasFlag(name, "audited")) return undefined;
   const read = EXTRACTORS[name] as AuditExtractor<Message, Message>; // Its types are those in CALLS[name].
   try {
     const response = fromBinary(CALLS[name].response, answer);

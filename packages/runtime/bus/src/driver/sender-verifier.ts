@@ -1,11 +1,6 @@
 import { repeatOnTick, type Sender } from "@ringwall/actor";
 import { DONE, failure, messageOf, type Result } from "@ringwall/basics";
-import {
-  ACCOUNT_LOOKUP,
-  isReadOnlyOperation,
-  RequestAuthenticator,
-  readToken,
-} from "@ringwall/keys";
+import { ACCOUNT_LOOKUP, RequestAuthenticator, readToken, requiresSignature } from "@ringwall/keys";
 import type { Bus } from "../connection/connect.ts";
 import type { ClockCheck } from "../service/clock-check.ts";
 
@@ -47,11 +42,11 @@ export class SenderVerifier {
     this.#operations = `${bus.names.prefix}.api.`;
   }
 
-  /** True if requests on this subject must be signed: all API operations that are not read-only. */
+  /** True if requests on this subject must be signed. */
   requiresSignature(subject: string): boolean {
     return (
       subject.startsWith(this.#operations) &&
-      !isReadOnlyOperation(subject.slice(this.#operations.length))
+      requiresSignature(subject.slice(this.#operations.length))
     );
   }
 

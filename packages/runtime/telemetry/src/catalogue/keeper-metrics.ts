@@ -1,3 +1,4 @@
+import { findOperations } from "@ringwall/keys/operations";
 import { counter, gauge, type MetricDescription } from "./metric.ts";
 
 /** Metrics of the version-keeper. */
@@ -79,18 +80,7 @@ export const KEEPER_METRICS: readonly MetricDescription[] = [
   ),
   gauge("ringwall_alert_sinks_failing", "Alert sinks that notifications do not reach"),
   counter("ringwall_api_failures_total", "API requests to the version-keeper that failed", {
-    operation: [
-      "config.blob",
-      "config.get-blob",
-      "config.commit",
-      "config.tree",
-      "config.commits",
-      "config.accept",
-      "config.trace",
-      "audit.list",
-      "policy.get",
-      "policy.history",
-    ],
+    operation: findOperations(({ service }) => service === "version-keeper"),
     code: [
       "conflict",
       "held",

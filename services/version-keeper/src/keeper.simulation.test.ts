@@ -13,7 +13,7 @@ import {
   Layer,
   requestBytes,
 } from "@ringwall/wire";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { createKeeper } from "./keeper.ts";
 import { Feeder } from "./testing/feeder.ts";
 import { serviceFile } from "./testing/rig.ts";
@@ -348,6 +348,23 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
     world.bus.restore(good);
     world.bus.runUntil("it is taken back", () => world.takenBack() > 0);
     expect(world.takenBack()).toBe(1);
+  });
+
+  it("counts a failed test alert among the API failures", () => {
+    const world = new World(1, 1);
+    // Only a keeper with an HTTP client sends alerts. Without a sink, it makes no request.
+    const env = {
+      names: world.bus.names,
+      instance: "sender",
+      environment: "prod",
+      options: OPTIONS,
+    };
+    const webhooks = { check: vi.fn(), post: vi.fn() };
+    world.keepers[0]?.stop();
+    const sender = world.bus.spawn("sender", { create: () => createKeeper({ ...env, webhooks }) });
+    expect(world.call("config.test-alert", { sink: "none" }).error?.code).toBe("not_found");
+    const labels = { operation: "config.test-alert", code: "not_found" };
+    expect(sender.metric("ringwall_api_failures_total", labels)).toBe(1);
   });
 
   it("is held and writes nothing when CONFIG is wiped", () => {

@@ -10,6 +10,7 @@ import type { Recovery } from "./commits/restore/recovery.ts";
 import { acceptState } from "./commits/state-acceptance.ts";
 import { TreeReader } from "./commits/tree-reader.ts";
 import type { KeeperLogs } from "./context.ts";
+import { failureCounter } from "./failure-counter.ts";
 import type { HoldMonitor } from "./held/hold-monitor.ts";
 import { listAudit } from "./list-audit.ts";
 import type { ContentStore } from "./versions/content/content-store.ts";
@@ -33,10 +34,9 @@ interface OperationDeps {
 
 /** Registers the keeper's API operations. They use a queue group, so any instance may respond. */
 export function keeperOperations(context: KeeperLogs, deps: OperationDeps): Operations {
-  const { names, tasks, outbox } = context;
+  const { names, tasks } = context;
   const { blobs, content, committer, recovery, timer } = deps;
-  const failed = (operation: string, code: string) =>
-    outbox.count("ringwall_api_failures_total", { operation, code });
+  const failed = failureCounter(context);
   const operations = new Operations({ names, context: tasks, queue: "keeper", failed });
   const trees = new TreeReader(context, blobs, () =>
     recovery.isSuspended ? { suspended: true, problem: SUSPENDED } : { problem: timer.problem },

@@ -12,6 +12,7 @@ import { ApiFailure, type JournalFolder, Operations } from "@ringwall/bus";
 import type { HeadTree } from "@ringwall/config-tree";
 import type { AlertSinkSpec } from "@ringwall/policy";
 import { type AlertStatus, AlertStatusSchema, type CallResponseInit } from "@ringwall/wire";
+import { failureCounter } from "../failure-counter.ts";
 import { AlertEvaluator, MAX_POLL_INTERVAL_MS } from "./alert-evaluator.ts";
 import { setSinks, trimQueue } from "./alert-queue.ts";
 import { AlertStore } from "./alert-store.ts";
@@ -128,7 +129,12 @@ export class AlertSender {
     const active = { dispatcher, isLoaded: false };
     this.#active = active;
     const { names } = context;
-    const operations = new Operations({ names, context: this.#tasks, most: MAX_CONCURRENT_TESTS });
+    const operations = new Operations({
+      names,
+      context: this.#tasks,
+      most: MAX_CONCURRENT_TESTS,
+      failed: failureCounter(context),
+    });
     operations.add("config.test-alert", ({ sink }) => this.#test(active, sink));
     operations.open();
     this.#tasks.start(this.#keepRunning(active));

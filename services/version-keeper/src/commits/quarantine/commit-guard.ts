@@ -6,6 +6,7 @@
  * A check in the CLI would miss older CLIs and other programs. A client sets `keep_quarantines` to rule
  * out a release; without it, exactly undoing a quarantine's commit counts as one.
  */
+
 import { create } from "@bufbuild/protobuf";
 import type { Task } from "@ringwall/actor";
 import {
@@ -30,6 +31,7 @@ import {
   CommitResponseSchema,
   Layer,
 } from "@ringwall/wire";
+import { failureCounter } from "../../failure-counter.ts";
 import { abbreviate } from "../abbreviate.ts";
 import { changedPaths } from "../permissions.ts";
 import { isQuarantineRuleset, type QuarantineDeps, readHeadDocuments } from "./head-documents.ts";
@@ -80,8 +82,7 @@ export function* guardQuarantines(
   );
   if (open.length === 0) return undefined;
   const message = `this would quarantine ${abbreviate(open)} outside enforced mode; run \`ringwall quarantine ${open[0]}\`, or set the mode to enforced first`;
-  const labels = { operation: "config.commit", code: "refused" };
-  deps.context.outbox.count("ringwall_api_failures_total", labels);
+  failureCounter(deps.context)("config.commit", "refused");
   return create(CommitResponseSchema, {
     result: { case: "error", value: { code: "refused", message } },
     unenforced: open,

@@ -110,4 +110,22 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
     expect(violations).toEqual([]);
     expect(shop.complaints).toEqual([]);
   });
+
+  it("moves a relabelled workload's flows to its new group, as `flows` does", async () => {
+    await open("by=role");
+    for (const [role, kind] of [
+      ["web", "used"],
+      ["cart", "denied"],
+    ]) {
+      await shop.dev.read("label", "batch-1", `role=${role}`, "--wait");
+      const { groups } = await shop.dev.read("flows", "role=api", "--group-by", "role");
+      expect(groups.filter(({ callers }) => callers[0] === "batch")).toEqual([]);
+      const callersOf = async (peer) =>
+        (await shop.dev.read("flows", "role=api", "--peer", peer)).flows.map(({ from }) => from);
+      expect(await callersOf("role=batch")).toEqual([]);
+      expect(await callersOf(`role=${role}`)).toContain("batch-1");
+      await expect.poll(async () => (await shownEdges()).has("batch → api"), POLL).toBe(false);
+      await expect.poll(async () => (await shownEdges()).get(`${role} → api`), POLL).toBe(kind);
+    }
+  });
 });

@@ -29,6 +29,7 @@ export {
   Reachability,
 } from "./connections/reachability.ts";
 export type { RecordedCaller } from "./connections/recorded-callers.ts";
+export { placeholder } from "./connections/recorded-callers.ts";
 export {
   RecordedConnections,
   type RecordedOutcome,

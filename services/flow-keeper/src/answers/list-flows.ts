@@ -20,8 +20,10 @@ import { createGapLookup } from "./evidence.ts";
 import type { QueryDeps } from "./query-deps.ts";
 import type { SelectedWorkload } from "./selection.ts";
 
-/** A response ends with the record that takes it past this size. A record is at most 512 KiB. */
+/** A response ends with the record that takes it past this size. A stored record is at most 512 KiB. */
 const RESPONSE_BYTES = 400_000;
+/** Current labels can enlarge a record. One that would take a response past this size starts the next. */
+const MAX_RESPONSE_BYTES = 925_000;
 const WORKLOADS_PER_STEP = 500;
 
 /** Parameters of `listFlows`. */
@@ -53,6 +55,8 @@ export function* listFlows(
   const missing: MissingEvidence[] = [];
   let bytes = 0;
   let looked = 0;
+  /** Where the response stood after its latest record. */
+  let last: { readonly gaps: number; readonly next: string } | undefined;
   for (const { id, labels } of selected) {
     const isSplit = id === first && day !== "";
     if (id < first || (id === first && day === "")) continue;
@@ -75,9 +79,12 @@ export function* listFlows(
       );
       // In an unfiltered list, keep empty pages: they show that there was no traffic.
       if (onlyNotAllowed && record.parties.length === 0) continue;
-      records.push(create(FlowRecordSchema, { ...record, labels: { ...labels } }));
       bytes += toBinary(FlowRecordSchema, record).length;
-      if (bytes > RESPONSE_BYTES) return { records, missing, next: cursorAfter(id, stored) };
+      if (bytes > MAX_RESPONSE_BYTES && last !== undefined)
+        return { records, missing: missing.slice(0, last.gaps), next: last.next };
+      records.push(create(FlowRecordSchema, { ...record, labels: { ...labels } }));
+      last = { gaps: missing.length, next: cursorAfter(id, stored) };
+      if (bytes > RESPONSE_BYTES) return { records, missing, next: last.next };
     }
     looked += 1;
     if (missing.length > MAX_GAPS) return { records, missing, next: id };
@@ -93,7 +100,7 @@ function cursorAfter(id: string, { day, runS }: { day: number; runS: number }): 
 /** A response ends once it has more gaps than this. Each takes about 100 bytes. */
 const MAX_GAPS = 1_000;
 
-/** Returns a view that gives flows the verdicts of the current rules, and then filters by them. */
+/** Returns a view that gives flows the current verdicts and labels, and then filters by verdict. */
 export function* flowView(
   { drafts, estate }: QueryDeps,
   { table, selected, onlyNotAllowed }: Omit<Listing, "span" | "gapSpan" | "after">,

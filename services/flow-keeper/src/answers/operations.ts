@@ -53,9 +53,10 @@ export function addFlowOperations(
     const table = deps.log.tables[outbound ? "outbound" : "inbound"];
     const calling = callers && new Set((yield* select(deps, callers, span)).map(({ id }) => id));
     const view = yield* flowView(deps, { table, selected, onlyNotAllowed });
-    const steps = groupFlows(table, selected, span, keys, (id, flow) =>
-      calling?.has(flow.source.party.workload) === false ? undefined : view(id, flow),
-    );
+    const steps = groupFlows(table, selected, span, keys, (id, recorded) => {
+      const flow = view(id, recorded);
+      return flow && calling?.has(flow.source.party.workload) === false ? undefined : flow;
+    });
     const groups = yield* finish(steps);
     const evidence = createGapLookup(table, deps, gapSpanOf(deps, span, request));
     return {

@@ -1,3 +1,4 @@
+import { placeholder } from "@ringwall/analysis";
 import { ApiFailure } from "@ringwall/bus";
 import { compareBytes } from "@ringwall/byte-order";
 import { LabelsError, matches, parseBoundedSelector } from "@ringwall/labels";
@@ -20,13 +21,12 @@ export function selectWorkloads(
   const { ids = [], selector = "", services = [] } = filter ?? {};
   const wanted = selector === "" ? undefined : readSelector(selector);
   const known = new Set(ids);
-  const roles = workloadRoles(configuration, workloads);
-  const all = [
-    ...workloads.map(({ id, rows }, at) => ({ id, rows, labels: roles[at]?.labels ?? {} })),
-    ...deleted.map(({ id, labels }) => ({ id, rows: [], labels })),
-  ];
+  // The inventory applies to deleted guests too, as it does when their flows are evaluated.
+  const all = [...workloads, ...deleted.map(placeholder)];
+  const roles = workloadRoles(configuration, all);
   return all
-    .flatMap(({ id, rows, labels }): SelectedWorkload[] => {
+    .flatMap(({ id, rows }, at): SelectedWorkload[] => {
+      const labels = roles[at]?.labels ?? {};
       const isOne =
         (known.size === 0 || known.has(id)) &&
         (wanted === undefined || matches(wanted, labels)) &&

@@ -80,6 +80,8 @@ export class ComparedFleet {
   /** Mode of each workload before and after the change. */
   readonly modesBefore: readonly ModeName[];
   readonly modes: readonly ModeName[];
+  /** Effective labels of each workload after the change. */
+  readonly labels: readonly WorkloadSpec["labels"][];
   readonly classes: AddressClasses;
   readonly before: RuleSide;
   readonly after: RuleSide;
@@ -114,6 +116,7 @@ export class ComparedFleet {
     this.#workloads = withPeerAddresses(after, workloads);
     this.modesBefore = older.map(({ mode }) => mode);
     this.modes = newer.map(({ mode }) => mode);
+    this.labels = newer.map(({ labels }) => labels);
     this.hasOutbound = sides.some(hasOutboundRules);
     const rules = sides.flatMap(rulesOf);
     const scopes = sides.flatMap(({ rulesets }) => rulesets.map(({ scope }) => scope));

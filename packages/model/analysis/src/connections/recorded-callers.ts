@@ -15,19 +15,35 @@ export interface RecordedCaller {
   readonly names?: readonly string[] | undefined;
 }
 
-/** Returns the fleet, with placeholders for removed callers, and the address classes of each caller. */
+/** A registered workload, or a stand-in for a deleted one that recorded flows. */
+export interface RecordingWorkload extends WorkloadSpec {
+  /** As the remote end of a flow, a deleted workload has the labels that were recorded with that flow. */
+  readonly isDeleted?: true;
+}
+
+/** The callers' places in a fleet that has placeholders for the removed ones. */
+export interface PlacedCallers {
+  readonly fleet: ComparedFleet;
+  /** The address classes of each caller. */
+  readonly members: readonly (readonly number[])[];
+  /** Returns the effective labels by which the rules match one of the callers' holders. */
+  labelsOf(holder: Pick<WorkloadSpec, "id" | "labels">): WorkloadSpec["labels"];
+}
+
+/** Finds each caller in the fleet. Throws FleetTooLargeError. */
 export function placeCallers(
   before: Configuration,
   after: Configuration,
-  workloads: readonly WorkloadSpec[],
+  workloads: readonly RecordingWorkload[],
   callers: readonly RecordedCaller[],
   weakened: readonly string[],
-): { readonly fleet: ComparedFleet; readonly members: readonly (readonly number[])[] } {
-  const present = new Map(workloads.map((each, at) => [each.id, at]));
+): PlacedCallers {
+  const present = new Map<string, number>();
+  for (const [at, { id, isDeleted }] of workloads.entries()) if (!isDeleted) present.set(id, at);
   const removed = new PlaceholderWorkloads(workloads.length);
-  const holderIndexes = callers.map(({ holders }) =>
-    holders.map((each) => present.get(each.id) ?? removed.indexOf(each)),
-  );
+  const indexOf = (holder: Pick<WorkloadSpec, "id" | "labels">): number =>
+    present.get(holder.id) ?? removed.indexOf(holder);
+  const holderIndexes = callers.map(({ holders }) => holders.map(indexOf));
   const routes = workloads.map(routesOf);
   const former = callers.flatMap(({ source }, at) =>
     (isHostRoute(source) ? (holderIndexes[at] ?? []) : [])
@@ -39,7 +55,7 @@ export function placeCallers(
   const members = callers.map((caller, at) =>
     membersOf(fleet, caller, holderIndexes[at] ?? [], workloads, routes),
   );
-  return { fleet, members };
+  return { fleet, members, labelsOf: (holder) => fleet.labels[indexOf(holder)] ?? holder.labels };
 }
 
 /** Returns every address class that a recorded source may belong to today. */
@@ -89,9 +105,12 @@ class PlaceholderWorkloads {
 }
 
 /** Returns a stand-in for a workload that is no longer registered. */
-export function placeholder({ id, labels }: Pick<WorkloadSpec, "id" | "labels">): WorkloadSpec {
+export function placeholder({
+  id,
+  labels,
+}: Pick<WorkloadSpec, "id" | "labels">): RecordingWorkload {
   const nothing = { addresses: [], rows: [], outbounds: [] };
-  return { id, labels, ...nothing, presence: "expired", enforced: false };
+  return { id, labels, ...nothing, presence: "expired", enforced: false, isDeleted: true };
 }
 
 function isHostRoute(source: string): boolean {

@@ -1,18 +1,17 @@
 import { isIpv6 } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
-import {
-  ALL_PORTS,
-  type Configuration,
-  type PolicyRule,
-  type PortSpan,
-  type WorkloadSpec,
-} from "@ringwall/policy";
+import { ALL_PORTS, type Configuration, type PolicyRule, type PortSpan } from "@ringwall/policy";
 import { type Decision, decide, distinctPortRanges, hasDomain } from "@ringwall/rendered/decide";
 import { icmpPort, Protocol, RuleAction, RuleDirection } from "@ringwall/wire";
 import { type BitSet, bitSet, EMPTY, type MemberTest, memberTest } from "./bit-set.ts";
 import type { ComparedFleet, RuleGroup } from "./compared-fleet.ts";
 import { allowedPeers } from "./grants.ts";
-import { placeCallers, type RecordedCaller } from "./recorded-callers.ts";
+import {
+  type PlacedCallers,
+  placeCallers,
+  type RecordedCaller,
+  type RecordingWorkload,
+} from "./recorded-callers.ts";
 import { type Condition, RecordedConditions } from "./recorded-conditions.ts";
 
 /**
@@ -56,6 +55,8 @@ const MATCH_ALL: MemberTest = () => true;
  * FleetTooLargeError.
  */
 export class RecordedConnections {
+  /** Returns the labels by which a party's holder is evaluated after the change. */
+  readonly labelsOf: PlacedCallers["labelsOf"];
   readonly #fleet: ComparedFleet;
   readonly #called: ReadonlyMap<string, CachedGroup>;
   readonly #verdicts = new Map<string, RecordedVerdict | undefined>();
@@ -68,11 +69,12 @@ export class RecordedConnections {
   constructor(
     before: Configuration,
     after: Configuration,
-    workloads: readonly WorkloadSpec[],
+    workloads: readonly RecordingWorkload[],
     callers: readonly RecordedCaller[],
     weakened: readonly string[] = [],
   ) {
     const placed = placeCallers(before, after, workloads, callers, weakened);
+    this.labelsOf = placed.labelsOf;
     this.#fleet = placed.fleet;
     this.#members = placed.members;
     this.#names = callers.map(({ names }) => names);

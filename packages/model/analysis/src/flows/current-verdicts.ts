@@ -1,5 +1,5 @@
 import { append, type Configuration, clusterHoldReason, type WorkloadSpec } from "@ringwall/policy";
-import { FlowVerdict } from "@ringwall/wire";
+import { type FlowParty, FlowVerdict } from "@ringwall/wire";
 import { bareAddress } from "../connections/address-classes.ts";
 import { FleetTooLargeError } from "../connections/compared-fleet.ts";
 import { placeholder } from "../connections/recorded-callers.ts";
@@ -7,10 +7,10 @@ import { RecordedConnections } from "../connections/recorded-connections.ts";
 import { withHosts } from "../connections/selector-filters.ts";
 import type { FlowTable } from "./flow-table.ts";
 import { protocolOf, recordedPort } from "./protocol.ts";
-import { recordedCaller } from "./source.ts";
+import { candidatesOf, recordedCaller, type Source } from "./source.ts";
 import type { ObservedFlow } from "./stored-day.ts";
 
-/** Returns a workload's flow with another verdict and rule. */
+/** Returns a workload's flow with another verdict and rule, and the labels that they hold for. */
 export type FlowEvaluator = (workload: string, flow: ObservedFlow) => ObservedFlow;
 
 /**
@@ -27,6 +27,9 @@ const AS_RECORDED: FlowEvaluator = (_, flow) => flow;
  * and its policy no longer lists a deleted peer. That verdict stays where the host knows more: for
  * its exempt ports, and if the answer depends on something that was not recorded. Ask about the
  * workloads in the order of `ids`.
+ *
+ * The remote end of each result has the labels by which it was evaluated: the current ones, or for a
+ * deleted workload the recorded ones with the current inventory. Group and filter only the results.
  */
 export function currentVerdicts(
   configuration: Configuration,
@@ -42,7 +45,6 @@ export function currentVerdicts(
   let batch = new Set<string>();
   let evaluate = AS_RECORDED;
   return (workload, flow) => {
-    if (flow.verdict === FlowVerdict.ALWAYS_ACCEPTED) return flow;
     if (!batch.has(workload)) {
       const first = ids.indexOf(workload);
       batch = new Set(ids.slice(first, first + (batch.size * BATCH_GROWTH || FIRST_BATCH_SIZE)));
@@ -65,7 +67,10 @@ function batchEvaluator(
 ): FlowEvaluator {
   const { direction } = table;
   const days = ids.flatMap((id) => table.days(id));
-  const sources = [...new Set(days.flatMap((day) => [...day.sources(0)]))];
+  const stored = [...new Set(days.flatMap((day) => [...day.sources(0)]))];
+  const shared = stored.filter(({ party }) => party.others.length > 0);
+  const byHolder = new Map(shared.map((source) => [source, splitByHolder(source)]));
+  const sources = [...stored, ...[...byHolder.values()].flat().map(({ alone }) => alone)];
   const indexes = new Map(sources.map((source, at) => [source, at]));
   const parties = sources.map(recordedCaller);
   const remote = parties
@@ -77,16 +82,26 @@ function batchEvaluator(
   });
   const involved = withHosts([...local, ...remote], (id) => byName.get(id) ?? []);
   const recorded = new RecordedConnections(configuration, configuration, involved, parties);
-  return (workload, flow) => {
-    const party = indexes.get(flow.source) ?? -1;
-    const [protocol, port] = [protocolOf(flow.protocol), recordedPort(flow.protocol, flow.port)];
-    const found = recorded.verdict(direction, workload, party, protocol, port);
+  const relabel = createRelabeller(recorded);
+
+  const verdictOf = (workload: string, source: Source, { protocol, port }: ObservedFlow) =>
+    recorded.verdict(
+      direction,
+      workload,
+      indexes.get(source) ?? -1,
+      protocolOf(protocol),
+      recordedPort(protocol, port),
+    );
+
+  const withVerdict: FlowEvaluator = (workload, flow) => {
+    if (flow.verdict === FlowVerdict.ALWAYS_ACCEPTED) return flow;
+    const found = verdictOf(workload, flow.source, flow);
     if (found === undefined) return flow;
     const { allowed, rule } = found;
     if (allowed) return { ...flow, verdict: FlowVerdict.ALLOWED, rule, deniedBy: "" };
     // If a selector allowed an unattributed address, it was a workload whose labels are unknown.
     const wasSelected =
-      parties[party]?.mayBeNonWorkload === true &&
+      parties[indexes.get(flow.source) ?? -1]?.mayBeNonWorkload === true &&
       recorded
         .rulesOf(direction, workload)
         .some(({ id, peers }) => id === flow.rule && peers.some((peer) => peer.workloads));
@@ -94,5 +109,60 @@ function batchEvaluator(
       return { ...flow, verdict: FlowVerdict.UNKNOWN, rule: "", deniedBy: "" };
     if (wasSelected || flow.verdict === FlowVerdict.UNSPECIFIED) return flow;
     return { ...flow, verdict: FlowVerdict.NOT_ALLOWED, rule: "", deniedBy: rule };
+  };
+
+  /**
+   * A flow is shown under the first holder of its address. If the holders' verdicts differ, the
+   * host's verdict stays, and an allowed flow must not be shown under a workload that is denied.
+   */
+  const shownSource = (workload: string, flow: ObservedFlow): Source => {
+    const holders = byHolder.get(flow.source);
+    if (holders === undefined || flow.verdict !== FlowVerdict.ALLOWED) return relabel(flow.source);
+    const shown =
+      holders.find(({ alone }) => verdictOf(workload, alone, flow)?.allowed !== false) ??
+      holders.find(({ alone }) => alone.party.workload === "");
+    return relabel(shown?.first ?? flow.source);
+  };
+
+  return (workload, recordedFlow) => {
+    const flow = withVerdict(workload, recordedFlow);
+    return { ...flow, source: shownSource(workload, flow) };
+  };
+}
+
+/** One of several holders of an address. */
+interface Holder {
+  /** The source with only this holder. */
+  readonly alone: Source;
+  /** The source with all holders, this one first. */
+  readonly first: Source;
+}
+
+function splitByHolder(source: Source): Holder[] {
+  const holders = candidatesOf(source.party).map((each): FlowParty => ({ ...each, others: [] }));
+  return holders.map((party) => ({
+    alone: { ...source, party },
+    first: { ...source, party: { ...party, others: holders.filter((each) => each !== party) } },
+  }));
+}
+
+/** Returns a function that gives a source the labels that `recorded` uses. Shared objects stay shared. */
+function createRelabeller(recorded: RecordedConnections): (source: Source) => Source {
+  const parties = new Map<FlowParty, FlowParty>();
+  const sources = new Map<Source, Source>();
+  const relabelParty = (party: FlowParty): FlowParty => {
+    const { workload: id, labels, others } = party;
+    const result = parties.get(party) ?? {
+      ...party,
+      labels: id === "" ? labels : recorded.labelsOf({ id, labels }),
+      others: others.map(relabelParty),
+    };
+    parties.set(party, result);
+    return result;
+  };
+  return (source) => {
+    const result = sources.get(source) ?? { ...source, party: relabelParty(source.party) };
+    sources.set(source, result);
+    return result;
   };
 }

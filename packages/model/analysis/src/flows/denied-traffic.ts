@@ -54,10 +54,11 @@ export function* deniedTraffic(fleet: RecordedFleet): Generator<void, DeniedTraf
       const enforced = new Map<string, boolean>();
       for (const page of table.days(workload)) {
         const sums = days.get(page.day);
-        for (const flow of page.flows(span.sinceS)) {
-          if (flow.verdict !== FlowVerdict.NOT_ALLOWED && flow.verdict !== FlowVerdict.UNKNOWN)
-            continue;
-          if (evaluate(workload, flow).verdict !== FlowVerdict.NOT_ALLOWED) continue;
+        for (const recorded of page.flows(span.sinceS)) {
+          const { verdict } = recorded;
+          if (verdict !== FlowVerdict.NOT_ALLOWED && verdict !== FlowVerdict.UNKNOWN) continue;
+          const flow = evaluate(workload, recorded);
+          if (flow.verdict !== FlowVerdict.NOT_ALLOWED) continue;
           if (sums) sums[page.isEnforced ? "denied" : "wouldBeDenied"] += flow.connections;
           flows.push(flow);
           enforced.set(flowKey(flow), page.isEnforced);

@@ -1,12 +1,12 @@
 import { packetCidr } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
-import type { WorkloadSpec } from "@ringwall/policy";
+import type { RecordingWorkload } from "../connections/recorded-callers.ts";
 
 /** Label values by key. */
 export type Labels = Readonly<Record<string, string>>;
 
 /** A workload with its effective labels. */
-export interface Labelled extends Pick<WorkloadSpec, "host" | "local"> {
+export interface Labelled extends Pick<RecordingWorkload, "host" | "local" | "isDeleted"> {
   readonly id: string;
   readonly labels: Labels;
   readonly addresses: readonly string[];

@@ -87,7 +87,8 @@ export function deletedGuests(
   return [...table.workloads].flatMap((id) => {
     const newest = table.days(id).at(-1);
     const isWanted = newest?.run !== undefined && newest.lastRunningS >= sinceS;
-    return isWanted && !isRegistered(id) ? [{ id, labels: newest.labels, addresses: [] }] : [];
+    if (!isWanted || isRegistered(id)) return [];
+    return [{ id, labels: newest.labels, addresses: [], isDeleted: true }];
   });
 }
 

@@ -165,7 +165,7 @@ export function flowGroupFilter(
 }
 
 /**
- * Matches flows by their remote end, with the labels and the address that it had then. A word also
+ * Matches flows by their remote end, with the labels of its verdict and the address that it had. A word also
  * matches a destination's domain name, and `group:NAME` an address group. Throws OperatorError `usage`.
  */
 export function peerMatcher(

@@ -15,9 +15,11 @@ import { createStamps, type QueryHandlers, type Sources } from "./sources.ts";
 export function flowHandlers(sources: Sources): QueryHandlers<keyof FlowQueries | "seen"> {
   const { operator, live, fleetView, flows } = sources;
   const { ofFlowPeriod, unlessLost } = createStamps(sources);
+  // A commit can change the groups and the verdicts, and the map shows them beside the new rules.
+  const ofGroups = (): string => `${live.isReading} ${live.configuration.stamp} ${ofFlowPeriod()}`;
   return {
     seen: {
-      stamp: () => unlessLost(`${live.isReading} ${ofFlowPeriod()}`),
+      stamp: () => unlessLost(ofGroups()),
       answer: (ask) => flowsAnswer(operator, fleetView, ask),
     },
     flowList: {
@@ -41,7 +43,7 @@ export function flowHandlers(sources: Sources): QueryHandlers<keyof FlowQueries 
       answer: (ask) => flowRuleAnswer({ flows, live, fleetView }, ask),
     },
     flowGroups: {
-      stamp: () => unlessLost(`${live.isReading} ${fleetView.areStatesKnown} ${ofFlowPeriod()}`),
+      stamp: () => unlessLost(`${fleetView.areStatesKnown} ${ofGroups()}`),
       answer: (ask) => flowGroupsAnswer(operator, fleetView, ask),
     },
   };

@@ -74,13 +74,13 @@ export class FlowWorld {
     return Math.floor(this.bus.wallMs / 1_000);
   }
 
-  /** Assigns a new address to a workload. */
-  move(id: string, address: string): void {
+  /** Assigns a new address and labels to a workload. */
+  move(id: string, address: string, labels: Record<string, string> = { role: id }): void {
     const { names } = this.bus;
     this.#addresses.set(id, address);
     const record = create(WorkloadRecordSchema, {
       id,
-      labels: { role: id },
+      labels,
       addresses: [address],
       presence: Presence.LIVE,
     });

@@ -188,7 +188,8 @@ function reasonOf(
       options,
     );
     const mustPass = part.kind === "allowed";
-    if (explained.allowed !== mustPass) return `: ${explained.reason.replace(/^denied: /, "")}`;
+    if (explained.allowed !== mustPass)
+      return `: ${explained.allowed ? explained.reason : explained.cause}`;
     const sender = explained.outbound?.allowed === false ? explained.outbound.workload : "";
     const isExempt = !mustPass && containsTraffic(alwaysSend.get(sender) ?? [], protocol, port);
     return isExempt ? `: it is an always-send port of ${sender}` : "";

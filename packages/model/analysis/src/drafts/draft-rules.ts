@@ -73,7 +73,7 @@ export function draftRules(
     const rules = neededRules(current, fleet, { ...attempt.asked, verdict }, isRetry);
     const found = obstaclesOf(configuration, index, verdict, rules);
     if (found.length === 0 && attempt.stage === "retry")
-      found.push(`No allow rule helps: ${verdict.reason.replace(/^(denied|passes[^:]*): /, "")}.`);
+      found.push(`No allow rule helps: ${verdict.cause ?? verdict.reason}.`);
     for (const each of found) obstacles.add(each);
     attempt.stage = found.length > 0 ? "failed" : isRetry ? "retry" : "first";
     attempt.rules = found.length > 0 ? [] : [...attempt.rules, ...rules];

@@ -3,7 +3,7 @@ import { type BitSet, EMPTY } from "../connections/bit-set.ts";
 import type { ConnectionEnd, EndReport } from "./connection-end.ts";
 import type { Path } from "./connection-paths.ts";
 import type { ConnectionExplanation, OutboundExplanation } from "./explanation.ts";
-import { allowReason, denyReason } from "./reasons.ts";
+import { allowReason, denyReason, reasonFor } from "./reasons.ts";
 import type { ResolvedEnd } from "./resolve-ends.ts";
 
 /** The evaluated paths of a connection. An end is undefined if it has no rules to ask. */
@@ -57,9 +57,9 @@ export function conclude(evaluation: Evaluation): Conclusion {
   const why = decisive === undefined ? "" : whyDenied(evaluation, decisive);
   const denied = { ...common, ...(deniedBy && { deniedBy }) };
   if (passing.length === 0)
-    return { ...denied, allowed: false, by: "none", reason: `denied: ${why}` };
-  const reason = `passes in ${decisive?.end.query.local.mode} mode: ${why}`;
-  return { ...denied, allowed: true, by: "mode", reason };
+    return { ...denied, allowed: false, by: "none", ...reasonFor("denied", why) };
+  const reason = reasonFor(`passes in ${decisive?.end.query.local.mode} mode`, why);
+  return { ...denied, allowed: true, by: "mode", ...reason };
 }
 
 function concludeAllowed(

@@ -115,6 +115,8 @@ export interface ConnectionExplanation {
   readonly onlyTypes?: string;
   /** A human-readable sentence. */
   readonly reason: string;
+  /** `reason` without its outcome, such as "denied". Absent if the rules allow the connection. */
+  readonly cause?: string;
 }
 
 /** Names a rule as `ruleset/name`, `ruleset/rules[0]` or `ruleset/outbound[0]`. */

@@ -1,8 +1,16 @@
 /** The sentences of an explanation. */
 import { abbreviateList } from "@ringwall/basics";
 import type { EndReport } from "./connection-end.ts";
-import type { Denial, RuleVerdict } from "./explanation.ts";
+import type { ConnectionExplanation, Denial, RuleVerdict } from "./explanation.ts";
 import { throughText } from "./phrases.ts";
+
+/** Returns the `reason` and `cause` of a connection that the rules do not allow. */
+export function reasonFor(
+  outcome: "denied" | "passes" | `passes in ${string} mode`,
+  cause: string,
+): Required<Pick<ConnectionExplanation, "reason" | "cause">> {
+  return { reason: `${outcome}: ${cause}`, cause };
+}
 
 /** Describes the rules that allow a connection at one end. */
 export function allowReason({ rules, passedBy }: EndReport): string {

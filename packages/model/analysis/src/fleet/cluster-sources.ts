@@ -4,6 +4,7 @@ import { isIpv6 } from "@ringwall/addresses";
 import { containsCidr, isCidr } from "@ringwall/policy";
 import { readNodeNetwork, type Tunnel, type WorkloadRecord } from "@ringwall/wire";
 import { hostRoute } from "../connections/address-classes.ts";
+import { reasonFor } from "../explain/reasons.ts";
 import { type Question, routesAt } from "./question.ts";
 import { type ConnectionVerdict, withGap, withNote } from "./verdict.ts";
 
@@ -48,7 +49,7 @@ export function withClusterSources(question: Question, decide: Decide): Connecti
   const message = `kube-proxy on ${node} has --masquerade-all, so ${called.id} sees the address of ${node}`;
   if (seen.allowed === own.allowed) return withNote(own, message);
   const verdict = seen.allowed
-    ? { ...seen, by: "masquerade" as const, reason: `passes: ${message}` }
+    ? { ...seen, by: "masquerade" as const, ...reasonFor("passes", message) }
     : seen;
   return withGap(verdict, { kind: "masquerade", workload: caller.id, message });
 }

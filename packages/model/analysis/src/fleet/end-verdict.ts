@@ -1,5 +1,7 @@
 /** Combines the rules of a connection's two ends with what their agents report. */
+
 import type { ConnectionExplanation } from "../explain/explanation.ts";
+import { reasonFor } from "../explain/reasons.ts";
 import { type AgentReport, agentReport } from "./agent-report.ts";
 import { askRules, endsOf, type Question } from "./question.ts";
 import type { ConnectionVerdict } from "./verdict.ts";
@@ -68,13 +70,13 @@ export function verdictOfEnds(question: Question): ConnectionVerdict {
   const gaps = gapsAmong(exempt);
   const but = gaps.length === 0 ? "nothing enforces them" : "they may not be in force";
   if (by === "no-agent") notes.unshift(`the rules would deny it, but ${but}`);
-  const reason = `passes: ${notes.join(by === "no-agent" ? ": " : "; ")}`;
-  return { ...verdict, allowed: true, by, uncovered: [], reason, gaps, notes };
+  const reason = reasonFor("passes", notes.join(by === "no-agent" ? ": " : "; "));
+  return { ...verdict, allowed: true, by, uncovered: [], ...reason, gaps, notes };
 }
 
 function alwaysPasses(explained: ConnectionExplanation, why: string): ConnectionVerdict {
   const passes = { ...explained, allowed: true, alwaysAccept: false, uncovered: [], gaps: [] };
   return explained.by === "rule"
     ? { ...passes, notes: [] }
-    : { ...passes, by: "own-host", reason: `passes: ${why}`, notes: [why] };
+    : { ...passes, by: "own-host", ...reasonFor("passes", why), notes: [why] };
 }

@@ -1,8 +1,10 @@
 /** Other hosts reach a masqueraded container only at its host's address and a published port. */
+
 import { isIpv6 } from "@ringwall/addresses";
 import { isWildcardAddress, publishedAddresses, siteOf } from "@ringwall/policy";
 import type { PublishedPort, WorkloadRecord } from "@ringwall/wire";
 import { hostRoute, isLocalRoute } from "../connections/address-classes.ts";
+import { reasonFor } from "../explain/reasons.ts";
 import { askRules, type Question, routesAt } from "./question.ts";
 import { type ConnectionVerdict, canPass, openness, withGap, withNote } from "./verdict.ts";
 
@@ -147,7 +149,7 @@ function unreachable(question: Question, why: string): ConnectionVerdict {
     addresses,
     allowed: false,
     by: "none",
-    reason: `denied: ${why}`,
+    ...reasonFor("denied", why),
     notes: [why],
   };
 }

@@ -11,6 +11,7 @@ import {
 import { quarantineRole } from "@ringwall/rendered/decide";
 import { enforcesLatestPolicy, memoize } from "@ringwall/wire";
 import { bareAddress } from "../connections/address-classes.ts";
+import { reasonFor } from "../explain/reasons.ts";
 import { canIsolate } from "./enforcement.ts";
 import type { FleetModel } from "./fleet-model.ts";
 import { bypassAt, type End, endsOf, ownRoutesAt, type Question } from "./question.ts";
@@ -72,7 +73,7 @@ function withHostAt(end: End, question: Question, verdict: ConnectionVerdict): C
   const { mayPass, ...rest } = verdict;
   const denied: ConnectionVerdict = {
     ...rest,
-    ...(verdict.allowed && { reason: `denied: ${why}` }),
+    ...(verdict.allowed && reasonFor("denied", why)),
     allowed: false,
     by: "none",
     uncovered: [],

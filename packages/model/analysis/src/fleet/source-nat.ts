@@ -1,7 +1,9 @@
 /** Source NAT gives a guest its host's address, which the far end's inbound rules then evaluate. */
+
 import { isIpv6 } from "@ringwall/addresses";
 import { isLocalRoute } from "../connections/address-classes.ts";
 import { ruleLabel } from "../explain/explanation.ts";
+import { reasonFor } from "../explain/reasons.ts";
 import { masqueradedRoutes } from "./guest-report.ts";
 import { endsOf, type Question, routesAt } from "./question.ts";
 import { type ConnectionVerdict, canPass, withGap, withNote } from "./verdict.ts";
@@ -51,7 +53,8 @@ export function withSourceNat(
   const seen = from(arriving);
   const isLetIn = seen.allowed && !own.allowed;
   // The host may exempt this destination, or use another of its addresses.
-  return withGap(isLetIn ? { ...seen, by: "masquerade", reason: `passes: ${message}` } : seen, {
+  const passes = reasonFor("passes", message);
+  return withGap(isLetIn ? { ...seen, by: "masquerade", ...passes } : seen, {
     kind: "masquerade",
     workload: source,
     message,

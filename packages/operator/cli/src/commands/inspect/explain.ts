@@ -132,13 +132,17 @@ async function explain(
   const detailed = single ?? sourceVerdict(configuration, model, explanation);
   const verdict = detailed ?? overall;
   if (!single && meets(verdict, options) && !meets(overall, options)) out.note(ONLY_OUTBOUND);
+  const groupsJson = groups.map(({ example, ...group }) => ({
+    ...group,
+    ...(example && { example: withoutCause(example) }),
+  }));
   const document = {
     ...asked,
     ...(detailed === undefined && overall),
-    ...detailed,
+    ...(detailed && withoutCause(detailed)),
     ...(descriptions.size > 0 && { descriptions }),
     verdict: explanation.verdict,
-    ...(!isSingle && { groups }),
+    ...(!isSingle && { groups: groupsJson }),
     ...(notes.length > 0 && { questionNotes: notes }),
     ...(deciding.length > 0 && { decidingRules: deciding }),
     ...(draft && { draft }),
@@ -160,6 +164,12 @@ async function explain(
     );
   });
   return verdict;
+}
+
+/** Leaves out `cause`, which only repeats a part of `reason`. */
+function withoutCause<Verdict extends ConnectionVerdict>(verdict: Verdict): Omit<Verdict, "cause"> {
+  const { cause: _, ...rest } = verdict;
+  return rest;
 }
 
 /** If a connection may pass although the rules deny it, neither verdict is certain. */

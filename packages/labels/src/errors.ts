@@ -5,9 +5,12 @@ export type LabelsErrorCode = "selector-syntax";
 export class LabelsError extends Error {
   override readonly name = "LabelsError";
   readonly code: LabelsErrorCode;
+  /** The message without the prefix `selector:`, to show beside an input field. */
+  readonly reason: string;
 
-  constructor(code: LabelsErrorCode, message: string) {
+  constructor(code: LabelsErrorCode, message: string, reason: string = message) {
     super(message);
     this.code = code;
+    this.reason = reason;
   }
 }

@@ -111,5 +111,6 @@ function quote(text: string): string {
 }
 
 function syntax(what: string): LabelsError {
-  return new LabelsError("selector-syntax", `selector: ${what}; the form is app=web|api env=prod`);
+  const reason = `${what}; the form is app=web|api env=prod`;
+  return new LabelsError("selector-syntax", `selector: ${reason}`, reason);
 }

@@ -27,6 +27,8 @@ export interface FindingLine {
 export interface OperatorErrorDetails {
   /** A one-line suggestion for what to do next. */
   readonly hint?: string;
+  /** The message without a prefix or an outcome, for a caller that shows it in its own context. */
+  readonly reason?: string;
   readonly findings?: readonly FindingLine[];
   /** Additional fields for the `--json` error document. */
   readonly data?: Readonly<Record<string, unknown>>;

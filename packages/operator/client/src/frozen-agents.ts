@@ -189,7 +189,9 @@ export function confirmFrozen({ frozen = [] }: FrozenAgents, expected: number): 
   if (frozen.length === expected) return;
   const what = `this change would freeze ${count(frozen.length, "agent")}`;
   const given = expected === 0 ? "" : `, ${expected} expected`;
-  throw new OperatorError("refused", `${what}${given}; nothing was written`, {
+  const reason = `${what}${given}`;
+  throw new OperatorError("refused", `${reason}; nothing was written`, {
+    reason,
     lines: [...frozen],
     hint:
       frozen.length === 0

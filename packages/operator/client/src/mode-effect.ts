@@ -95,7 +95,9 @@ export function confirmClosed(
   if (closed.length === (expected ?? isolated.length)) return [];
   const what = `${count(closed.length, "host")} would be enforced with no inbound traffic allowed`;
   const said = expected === undefined ? "" : `, ${expected} expected`;
-  throw new OperatorError("refused", `${what}${said}; nothing was written`, {
+  const reason = `${what}${said}`;
+  throw new OperatorError("refused", `${reason}; nothing was written`, {
+    reason,
     lines: [...closed],
     hint: `add a rule that allows inbound traffic, or pass --expect-closed ${closed.length} if this is intended`,
     data: { closed },

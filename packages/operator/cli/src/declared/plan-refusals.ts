@@ -53,8 +53,7 @@ async function refusalOf(check: () => unknown): Promise<OperatorError | undefine
     return undefined;
   } catch (error) {
     if (!(error instanceof OperatorError && error.code === "refused")) throw error;
-    const message = error.message.replace("; nothing was written", "");
-    return new OperatorError(error.code, message, error.details);
+    return new OperatorError(error.code, error.details.reason ?? error.message, error.details);
   }
 }
 

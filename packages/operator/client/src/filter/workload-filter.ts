@@ -95,7 +95,7 @@ function parseSelectorTerms(terms: readonly string[]): SelectorSpec {
     return selector;
   } catch (error) {
     if (!(error instanceof LabelsError)) throw error;
-    throw new OperatorError("usage", error.message, { hint: HINT });
+    throw new OperatorError("usage", error.message, { hint: HINT, reason: error.reason });
   }
 }
 

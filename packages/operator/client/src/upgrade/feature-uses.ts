@@ -56,6 +56,7 @@ export async function refuseNewFeatures(operator: Operator, puts: readonly Put[]
     ? `${old.service} ${old.instance} is too old to read ${name}`
     : `no renderer has confirmed that it can read ${name}`;
   throw new OperatorError("refused", `${reason}; nothing was written`, {
+    reason,
     lines: use.files,
     hint: `${old ? "finish the upgrade" : "start a renderer"}, or ${remedy}`,
   });

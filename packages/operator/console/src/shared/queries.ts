@@ -91,6 +91,8 @@ export interface Problem {
    */
   readonly kind: "unavailable" | "denied" | "wrong" | "too-large";
   readonly message: string;
+  /** The message without its prefix, if it has one. */
+  readonly reason?: string;
   readonly hint: string;
 }
 

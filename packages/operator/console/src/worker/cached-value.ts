@@ -87,5 +87,12 @@ export function problemOf(error: unknown): Problem {
   }
   const { code, message, details } = error;
   const kind = code === "denied" ? "denied" : code === "transport" ? "unavailable" : "wrong";
-  return { kind, message, hint: details.hint ?? "" };
+  const { hint = "", reason } = details;
+  return { kind, message, hint, ...(reason !== undefined && { reason }) };
+}
+
+/** Returns an error's text for the caption of the input field that caused it. */
+export function fieldProblemOf(error: unknown): string {
+  const { reason, message } = problemOf(error);
+  return reason ?? message;
 }

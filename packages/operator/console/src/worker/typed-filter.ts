@@ -1,4 +1,3 @@
-import { messageOf } from "@ringwall/basics";
 import {
   type FilterableWorkload,
   filterWorkloads,
@@ -6,7 +5,7 @@ import {
   nodeOfRecord,
   parseFilter,
 } from "@ringwall/client";
-import { DataUnavailableError } from "./cached-value.ts";
+import { DataUnavailableError, fieldProblemOf } from "./cached-value.ts";
 import type { FleetMember, FleetView } from "./fleet-view.ts";
 
 /** Maximum number of workloads in a list or matrix. */
@@ -26,7 +25,7 @@ export function readFilter(text: string): TypedFilter {
     parseFilter(text, []);
     return { text, problem: "" };
   } catch (error) {
-    const problem = messageOf(error);
+    const problem = fieldProblemOf(error);
     const whole = text.replace(/\s*\S*$/, "");
     return { text: whole === text ? "" : readFilter(whole).text, problem };
   }

@@ -46,7 +46,7 @@ export function FilterField(props: FilterFieldProps) {
       {isFirst === true && value === "" ? <span class="hint">/</span> : null}
       {problem === "" ? null : (
         <span class="caption wrong" role="status">
-          {problem.replace(/^selector: /, "")}
+          {problem}
         </span>
       )}
     </label>

@@ -11,7 +11,8 @@ import { updateViewState, viewState } from "../view-state.ts";
 export function RulesetsScreen() {
   const { filter = "" } = viewState.value;
   const answered = useQuery("rulesets", { filter });
-  const invalid = answered.problem?.kind === "wrong" ? answered.problem.message : "";
+  const { problem } = answered;
+  const invalid = problem?.kind === "wrong" ? (problem.reason ?? problem.message) : "";
   return (
     <div class="screen rulesets">
       <div class="head">

@@ -1,4 +1,3 @@
-import { messageOf } from "@ringwall/basics";
 import {
   type FlowMatcher,
   type LeftOutFinder,
@@ -13,6 +12,7 @@ import {
   withRecordedWorkloads,
 } from "@ringwall/client";
 import type { FlowFilterProblems, FlowParams } from "../../shared/flows.ts";
+import { fieldProblemOf } from "../cached-value.ts";
 import type { FleetView } from "../fleet-view.ts";
 import type { FlowSelection, LoadedFlows } from "../flow-store.ts";
 import { filterableMembers, filterProblem, filterStamp } from "../typed-filter.ts";
@@ -41,7 +41,7 @@ export function readFlowFilter(params: FlowParams, fleetView?: FleetView): FlowF
     try {
       return parse(params[name]);
     } catch (error) {
-      problems[name] = messageOf(error);
+      problems[name] = fieldProblemOf(error);
       return undefined;
     }
   };

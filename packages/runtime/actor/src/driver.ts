@@ -10,7 +10,13 @@ export type DriverEffect = Exclude<
 /** An effect's result: success, with an answer message if the effect has one, or failure. */
 export type Outcome =
   | { readonly ok: true; readonly message?: Message }
-  | { readonly ok: false; readonly code: FailureCode; readonly detail: string };
+  | {
+      readonly ok: false;
+      readonly code: FailureCode;
+      readonly detail: string;
+      /** Set if a write was refused by a storage limit that all streams share. */
+      readonly isStoreLimit?: true;
+    };
 
 /** Where a driver puts unsolicited messages: stream records, core NATS messages and reconnects. */
 export interface Inbox {

@@ -44,12 +44,12 @@ const FULL: ReadonlyMap<number, string> = new Map([
   [10077, "the stream has reached its own limit, or can't write to its disk"],
 ]);
 
-/** Ends the detail of a refusal by a limit that all streams share. */
-const STORE_LIMIT = /\((10002|10023|10047)\)$/;
+/** Error codes for a limit that all streams share. */
+const STORE_LIMITS = new Set([10002, 10023, 10047]);
 
 /** True if NATS refused a write that would succeed once another stream had shrunk. */
 export function isStoreLimit(outcome: Outcome): boolean {
-  return !outcome.ok && outcome.code === "full" && STORE_LIMIT.test(outcome.detail);
+  return !outcome.ok && outcome.isStoreLimit === true;
 }
 
 interface PubAck {
@@ -218,7 +218,8 @@ async function attemptOnce(bus: Bus, messages: readonly StoreMessage[]): Promise
   if (TOO_LARGE.has(code)) return { kind: "failed", outcome: failure("too-large", detail) };
   if (FULL.has(code)) {
     const outcome = failure("full", `${STORE_FULL}: ${FULL.get(code)}: ${detail}`);
-    return { kind: "failed", outcome };
+    const limit = STORE_LIMITS.has(code) && ({ isStoreLimit: true } as const);
+    return { kind: "failed", outcome: { ...outcome, ...limit } };
   }
   return ack.error?.code === 503
     ? { kind: "again", detail }

@@ -66,6 +66,7 @@ describe("a write to full storage", () => {
       const answer = await refusal(watch);
       expect(answer.code).toBe("full");
       expect(answer.detail).toContain(code);
+      expect(answer).toMatchObject({ isStoreLimit: true });
       expect(watch.problems).toEqual([expect.stringMatching(/^rw-BLOBS rejects writes: \w+/)]);
     },
   );

@@ -80,7 +80,7 @@ function validationErrors(
   if (expectedNamespace !== undefined && expectedNamespace !== namespace) {
     errors.push(`it is not in the namespace "${expectedNamespace}" that --namespace names`);
   }
-  // The last clause says how the policy would be enforced, but the cluster would never store it.
-  readNetworkPolicy(spec, namespace, (message) => errors.push(message.replace(/;[^;]*$/, "")));
+  // The effect is left out, because the cluster would never store the policy.
+  readNetworkPolicy(spec, namespace, (problem) => errors.push(problem));
   return errors;
 }

@@ -128,7 +128,7 @@ export class PolicyTranslator {
     const policy =
       namespace === undefined
         ? readAdminPolicy(spec, kind, warn)
-        : readNetworkPolicy(spec, namespace, warn);
+        : readNetworkPolicy(spec, namespace, (problem, effect) => warn(`${problem}; ${effect}`));
     const known = { policy, warnings };
     this.#known.set(object, known);
     return known;
@@ -256,8 +256,8 @@ function admissionProblem(rulesets: readonly RulesetSpec[]): string | undefined 
     if (bytes > POLICY_BYTES_MAX) return "the document is too large";
   }
   const configuration = { rulesets, services: [], addressGroups: [], routes: [], inventory: [] };
-  const finding = admit(configuration)[0];
-  if (finding !== undefined) return finding.message.split(";")[0];
+  const finding = admit(configuration, { omitsAdvice: true })[0];
+  if (finding !== undefined) return finding.message;
   for (const peers of peerLists(rulesets)) {
     const prefixes = sum(peers, countPrefixes);
     if (prefixes <= LIMITS.peersPerRule) continue;

@@ -74,14 +74,18 @@ const ACTIONS: ReadonlyMap<unknown, ActionName> = new Map([
 ]);
 
 /** Reads a NetworkPolicy's spec. If it is invalid, the policy isolates its whole namespace. */
-export function readNetworkPolicy(value: unknown, namespace: string, warn: Warn): Policy {
+export function readNetworkPolicy(
+  value: unknown,
+  namespace: string,
+  report: (problem: string, effect: string) => void,
+): Policy {
   const policy = attempt((): Policy => {
     const spec = readFields(value, "spec", ["podSelector", "policyTypes", ...DIRECTIONS]);
     const lists = affectedDirections(spec).map((direction) => {
       const rules = readList(spec[direction], direction).map((item, index) => {
         const rule = attempt(() => readNetworkPolicyRule(item, direction, namespace));
         if (!(rule instanceof UntranslatableError)) return rule;
-        warn(`${direction}[${index}]: ${rule.message}; the rule allows nothing`);
+        report(`${direction}[${index}]: ${rule.message}`, "the rule allows nothing");
         return MATCH_NOTHING;
       });
       return [direction, rules] as const;
@@ -90,7 +94,7 @@ export function readNetworkPolicy(value: unknown, namespace: string, warn: Warn)
     return { subject, ...Object.fromEntries(lists) };
   });
   if (!(policy instanceof UntranslatableError)) return policy;
-  warn(`${policy.message}; the policy isolates its whole namespace and allows nothing`);
+  report(policy.message, "the policy isolates its whole namespace and allows nothing");
   return { subject: { namespaces: inNamespace(namespace), pods: [] }, ingress: [], egress: [] };
 }
 

@@ -20,6 +20,8 @@ export interface AdmitOptions {
   readonly fullPaths?: boolean;
   /** Tree paths of unreadable documents. References to them are not reported as unknown. */
   readonly unreadable?: ReadonlySet<string>;
+  /** Leave out the advice to split a document, for one that nobody wrote. Default: false. */
+  readonly omitsAdvice?: boolean;
 }
 
 /**
@@ -33,7 +35,7 @@ export function admit(configuration: Configuration, options: AdmitOptions = {}):
     hasService: createNameLookup("Service", services, options.unreadable),
     hasAddressGroup: createNameLookup("AddressGroup", addressGroups, options.unreadable),
   };
-  return checkDocuments(configuration, known, options.fullPaths ?? false).findings;
+  return checkDocuments(configuration, known, options).findings;
 }
 
 /**
@@ -43,10 +45,11 @@ export function admit(configuration: Configuration, options: AdmitOptions = {}):
 export function checkDocuments(
   configuration: Configuration,
   known: KnownNames,
-  fullPaths: boolean,
+  { fullPaths = false, omitsAdvice = false }: AdmitOptions,
 ): { findings: Finding[]; ruleIds: Iterable<string> } {
   const findings: Finding[] = [];
-  const note: AddFinding = (path, rule, message) => {
+  const note: AddFinding = (path, rule, problem, advice) => {
+    const message = advice === undefined || omitsAdvice ? problem : `${problem}; ${advice}`;
     findings.push({ path, rule, message });
   };
   const { rulesets, services, addressGroups, routes, inventory } = configuration;

@@ -17,7 +17,7 @@ export function checkDomains({ rule, list }: AuthoredRule, path: string, note: A
   const { length } = domainsOf(rule);
   if (length > LIMITS.domainsPerRule) {
     const message = `${length} domains, but the limit is ${LIMITS.domainsPerRule}`;
-    note(`${path}.peers`, "limit", `${message}; split the rule`);
+    note(`${path}.peers`, "limit", message, "split the rule");
   }
 }
 

@@ -25,7 +25,7 @@ export function checkInterfaces(
     note(path, "interface", NO_INTERFACES);
   } else if (size > LIMITS.interfacesPerRule) {
     const message = `${size} interfaces, but the limit is ${LIMITS.interfacesPerRule}`;
-    note(path, "limit", `${message}; use a prefix such as "wg*", or split the rule`);
+    note(path, "limit", message, 'use a prefix such as "wg*", or split the rule');
   }
   interfaces.forEach((name, index) => {
     const mistake = describeMistake(name);

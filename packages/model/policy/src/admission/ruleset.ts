@@ -65,13 +65,13 @@ function checkSizes(ruleset: RulesetSpec, prefix: string, note: AddFinding): voi
     const rules = ruleset[list] ?? [];
     if (rules.length > LIMITS.rulesPerRuleset) {
       const message = `${rules.length} rules, but the limit is ${LIMITS.rulesPerRuleset}`;
-      note(joinPath(prefix, list), "limit", `${message}; split the ruleset`);
+      note(joinPath(prefix, list), "limit", message, "split the ruleset");
     }
     for (const { peers } of rules) for (const { except } of peers) excepts += except?.length ?? 0;
   }
   if (excepts > LIMITS.exceptsPerRuleset) {
     const message = `${excepts} prefixes under except, but the limit is ${LIMITS.exceptsPerRuleset}`;
-    note(prefix, "limit", `${message}; split the ruleset`);
+    note(prefix, "limit", message, "split the ruleset");
   }
 }
 

@@ -84,7 +84,7 @@ export class TreeValidator {
       return name !== "" && this.#defined.has(path);
     };
     const known = { hasService: lookUp("Service"), hasAddressGroup: lookUp("AddressGroup") };
-    const { findings, ruleIds } = checkDocuments(configuration, known, true);
+    const { findings, ruleIds } = checkDocuments(configuration, known, { fullPaths: true });
     const found = [...findings, ...findEmptyLists(configuration)];
     if (found.length > 0) this.#findings.set(located, locateFindings(found, sources));
     const workload = configuration.inventory[0]?.workload;

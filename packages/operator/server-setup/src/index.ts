@@ -15,6 +15,7 @@ export { NATS_COPY, needsNatsCopy, type Server } from "./server-folder.ts";
 export { serviceProgram } from "./service-access.ts";
 export {
   listOmissions,
+  omissionText,
   readSingleServer,
   requireHostsUrl,
   type SingleServer,

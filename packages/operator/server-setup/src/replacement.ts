@@ -9,7 +9,12 @@ import { natsUrl, parseCluster, routeAddress, serverName } from "./address.ts";
 import { type ClusterFolder, readClusterFolders } from "./cluster-folders.ts";
 import { copyConsole, copyServerKeys, writeError } from "./installation.ts";
 import { type Server, writeServerFolder } from "./server-folder.ts";
-import { listOmissions, readServerSettings, type SingleServer } from "./single-server.ts";
+import {
+  listOmissions,
+  type Omission,
+  readServerSettings,
+  type SingleServer,
+} from "./single-server.ts";
 import { CONSOLE_ENVIRONMENT_FILE, ENVIRONMENT_FILE } from "./units.ts";
 
 /** Holds the folders of replaced servers. */
@@ -102,7 +107,7 @@ export async function planReplacement(
 export async function writeReplacement(
   replacement: Replacement,
   programs: () => Promise<Programs>,
-): Promise<{ root: Root; folder: string; omissions: string[] }> {
+): Promise<{ root: Root; folder: string; omissions: Omission[] }> {
   const { directory, former, next, survivors, settings } = replacement;
   const keys = join(directory, "keys");
   const swap = (text: string) => swapAddress(text, former.address, next.address);
@@ -136,7 +141,7 @@ async function writeDraft(
   draft: string,
   replacement: Replacement,
   programs: Programs,
-): Promise<string[]> {
+): Promise<Omission[]> {
   const { directory, next, survivors, template, settings } = replacement;
   await rm(draft, { recursive: true, force: true });
   await mkdir(join(draft, "keys"), { recursive: true, mode: 0o700 });
@@ -154,10 +159,10 @@ async function writeDraft(
     ...programs,
   });
   const hosts = [template.address, ...template.peers].map(({ host }) => host);
-  const isExpected = (omission: string) =>
-    /: "?(nats-route:|(client_)?advertise:)/.test(omission) ||
-    hosts.some((host) => omission.endsWith(`=${host}`)) ||
-    (programs.keptConsole === undefined && omission.includes("console"));
+  const isExpected = ({ file, line = "" }: Omission) =>
+    /(^|: )"?(nats-route:|(client_)?advertise:)/.test(line) ||
+    hosts.some((host) => line.endsWith(`=${host}`)) ||
+    (programs.keptConsole === undefined && (file.includes("console") || line.includes("console")));
   return (await listOmissions(settings, draft)).filter((omission) => !isExpected(omission));
 }
 

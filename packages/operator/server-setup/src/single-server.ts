@@ -76,17 +76,29 @@ export function requireHostsUrl({ url }: SingleServer, urls: string): void {
   });
 }
 
+/** A file, or one of its lines, that a new server's folder lacks. */
+export interface Omission {
+  readonly file: string;
+  readonly line?: string;
+}
+
+/** Formats an omission as `FILE` or `FILE: LINE`. */
+export function omissionText({ file, line }: Omission): string {
+  return line === undefined ? file : `${file}: ${line}`;
+}
+
 /** Lists the files and the edited settings of the single server that a new server's folder lacks. */
 export async function listOmissions(
   { directory }: SingleServer,
   folder: string,
-): Promise<string[]> {
+): Promise<Omission[]> {
   const present = [...GENERATED_FILES, ...(await readdir(folder))];
-  const omissions = (await readdir(directory)).filter((name) => !present.includes(name));
+  const missing = (await readdir(directory)).filter((name) => !present.includes(name));
+  const omissions = missing.map((file): Omission => ({ file }));
   for (const name of ["nats.conf", ENVIRONMENT_FILE]) {
     const kept = await readLines(join(folder, name));
     for (const line of await readLines(join(directory, name))) {
-      if (!kept.includes(line) && !REPLACED_LINE.test(line)) omissions.push(`${name}: ${line}`);
+      if (!kept.includes(line) && !REPLACED_LINE.test(line)) omissions.push({ file: name, line });
     }
   }
   return omissions;

@@ -13,6 +13,7 @@ import { findProgram, provideNatsServer, SERVER_DIRECTORY } from "@ringwall/inst
 import type { Root } from "@ringwall/keys";
 import {
   natsUrl,
+  omissionText,
   type Programs,
   parseAddress,
   planReplacement,
@@ -67,7 +68,8 @@ export async function replaceServer(
   // The new server's services may have keys that the running servers do not know yet.
   const required = plan.survivors.map(({ name }) => name);
   await distributeAccounts(session, { directory: join(directory, "keys"), root, url, required });
-  for (const omission of omissions) out.warn(`not copied to the new server: ${omission}`);
+  for (const omission of omissions)
+    out.warn(`not copied to the new server: ${omissionText(omission)}`);
   const copy = [
     `Copy this folder to ${SERVER_DIRECTORY} on ${plan.next.name}, and start it:`,
     `  ${folder}`,

@@ -13,6 +13,7 @@ import {
   folderOf,
   listOmissions,
   natsUrl,
+  omissionText,
   parseAddress,
   parseCluster,
   readConsoleSetup,
@@ -143,7 +144,8 @@ async function init(session: Session, options: InitOptions): Promise<void> {
   });
   const folders = servers.map((server) => folderOf(installation, server));
   const omissions = origin && folders[0] ? await listOmissions(origin, folders[0]) : [];
-  for (const omission of omissions) out.warn(`not copied to the servers: ${omission}`);
+  for (const omission of omissions)
+    out.warn(`not copied to the servers: ${omissionText(omission)}`);
   out.result({ directory, url, context: join(keys, "admin"), isDefaultContext, folders }, () =>
     nextSteps(installation, isDefaultContext),
   );

@@ -12,7 +12,7 @@ export { getBlob, mapParallel, restoreLostBlobs, sha256 } from "./blobs.ts";
 export { ByteOperator } from "./byte-operator.ts";
 export { cellPorts } from "./cell-ports.ts";
 export type { Change, FrozenAgents, ModeEffect, Put, Removal } from "./change.ts";
-export { changeLines } from "./change-lines.ts";
+export { changeLines, lacksRuleName } from "./change-lines.ts";
 export { type ClusterEdit, type ClusterEditSides, readClusterEdit } from "./cluster-edit.ts";
 export {
   followedRouteMerger,

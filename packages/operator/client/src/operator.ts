@@ -1,5 +1,5 @@
 import { OperatorError, type OperatorErrorCode, type OperatorErrorDetails } from "@ringwall/basics";
-import { STORE_FULL } from "@ringwall/streams";
+import { isStoreFullError } from "@ringwall/streams";
 import type {
   ApiError,
   CallName,
@@ -81,12 +81,20 @@ const HINT_OF_MISSING: Readonly<Record<string, string>> = {
   "lease.lift": "`ringwall leases show` lists the frozen leases",
 };
 
-function hintOf(verb: string, { code, message }: ApiError): string | undefined {
+/**
+ * Recognizes the refusal that a version-keeper without scopes sends to a scoped author. It has no code
+ * of its own. Newer ones permit the role's commits, so this wording must not follow theirs.
+ */
+function isOldScopeRefusal(verb: string, { message }: ApiError): boolean {
+  return verb === "config.commit" && message.includes("role scoped-author, which does not permit");
+}
+
+function hintOf(verb: string, error: ApiError): string | undefined {
+  const { code } = error;
   if (code === "not_found") return HINT_OF_MISSING[verb];
-  // A service that knows scopes permits this role's commits, so the refusal is from an older one.
-  if (verb === "config.commit" && message.includes("role scoped-author, which does not permit"))
+  if (isOldScopeRefusal(verb, error))
     return "the version-keeper is too old for authors with a scope; upgrade it";
-  return code === "unavailable" && message.includes(STORE_FULL)
+  return isStoreFullError(error)
     ? "raise the storage limit of NATS; `ringwall doctor` shows which limit is reached"
     : HINT_OF_API[code];
 }

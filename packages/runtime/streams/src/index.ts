@@ -64,7 +64,7 @@ export {
   type StoredStatusPage,
 } from "./status/status-row.ts";
 export { StatusView } from "./status/status-view.ts";
-export { STORE_FULL } from "./store-full.ts";
+export { isStoreFullError, STORE_FULL } from "./store-full.ts";
 export { storedAtMs } from "./stored-at.ts";
 export * from "./streams.ts";
 export { encodeCheckpointParts } from "./versions/checkpoint-parts.ts";

@@ -93,6 +93,7 @@ export function serviceListBytes(record: WorkloadRecord): number {
   return toBinary(WorkloadRecordSchema, added).length;
 }
 
+/** Records store this sentence without a code, and `withDeclaredRows` recognizes it. Do not reword it. */
 function notListed(service: string): string {
   return `${service} may not be served: \`ringwall workload admit --services\` must list it`;
 }

@@ -2,6 +2,7 @@ import type { AuditRecord } from "@ringwall/wire";
 import { authorText } from "../author-text.ts";
 import type { Operator } from "../operator.ts";
 import { auditNewestFirst, seekAudit } from "./audit.ts";
+import { readStoredAuditText } from "./stored-audit-text.ts";
 import { isInRange, type TimeRange } from "./time-range.ts";
 
 /** What each audited operation did to a host. The services' own writes, as for pods, are not audited. */
@@ -63,17 +64,16 @@ export async function readHostEvents(
 }
 
 function hostEvent(record: AuditRecord): HostEvent | undefined {
-  const { verb, target, who, outcome } = record;
+  const { verb, target, outcome } = record;
   const action = ACTIONS.get(verb);
-  // A host renews its key with a join request that it signs itself.
-  const isRenewal = verb === "agent.join" && who.startsWith("host ");
+  const { isRenewal } = readStoredAuditText(record);
   if (action === undefined || outcome !== "done" || isRenewal) return undefined;
   const timeUnixMs = Number(record.timeUnixMs);
   return { timeUnixMs, who: auditAuthorText(record), verb, target, action };
 }
 
 /** Returns whether an event names a workload, or may do so because its target was truncated. */
-export function mayConcern({ target }: HostEvent, workload: string): boolean {
-  const [ids = ""] = target.split(",");
-  return ids.endsWith("…") || ids.split(" ").includes(workload);
+export function mayConcern(event: HostEvent, workload: string): boolean {
+  const { workloads, isTruncated } = readStoredAuditText(event);
+  return isTruncated || workloads.includes(workload);
 }

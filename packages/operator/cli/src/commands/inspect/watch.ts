@@ -1,12 +1,12 @@
 import {
   changeLines,
   clockText,
+  lacksRuleName,
   listWorkloads,
   modeName,
   type Operator,
   readConfiguration,
   ruleNames,
-  withRuleNames,
 } from "@ringwall/client";
 import type { VersionEvent } from "@ringwall/wire";
 import { Command } from "commander";
@@ -86,15 +86,11 @@ class RuleNameCache {
   async namesFor(event: VersionEvent): Promise<ReadonlyMap<string, string>> {
     if (this.#disabled || event.changes.length === 0) return new Map();
     const known = this.#names;
-    if (known === undefined || event.changes.some((change) => isUnnamed(change, known))) {
+    if (known === undefined || event.changes.some((change) => lacksRuleName(change, known))) {
       this.#names = ruleNames((await readConfiguration(this.#operator)).configuration);
     }
     return this.#names ?? new Map();
   }
-}
-
-function isUnnamed(change: string, names: ReadonlyMap<string, string>): boolean {
-  return /\brule |\bpeers /.test(change) && withRuleNames(change, names) === change;
 }
 
 function eventJson(event: VersionEvent) {

@@ -55,7 +55,7 @@ function printEndpoints(
     .sort((a, b) => (`${a.service} ${a.workload}` < `${b.service} ${b.workload}` ? -1 : 1));
   const listed = new Set(rows.map(({ workload }) => workload));
   // A workload whose annotations are invalid has no rows, so its services are not known.
-  const isAsked = (problem: string) => services.some((name) => problem.startsWith(`${name}: `));
+  const isAsked = (problem: string) => services.some((name) => isStoredProblemOf(name, problem));
   const problems = registry.workloads.flatMap(({ id, rows: own, endpointProblem }) =>
     endpointProblem && (own.length === 0 || listed.has(id) || isAsked(endpointProblem))
       ? { workload: id, message: endpointProblem }
@@ -163,4 +163,9 @@ function composeLines(extraHosts: readonly string[]): string[] {
     "#    extra_hosts:",
     ...extraHosts.map((entry) => `#      - "${entry}"`),
   ];
+}
+
+/** A workload's record stores its problem as `SERVICE: TEXT`, and has no field for the service. */
+function isStoredProblemOf(service: string, endpointProblem: string): boolean {
+  return endpointProblem.startsWith(`${service}: `);
 }

@@ -4,7 +4,7 @@ import { backoffMs, OperatorError } from "@ringwall/basics";
 import { type Api, BusError, type Outage } from "@ringwall/bus/client";
 import type { CallOptions } from "@ringwall/client";
 import { hasFlag } from "@ringwall/keys";
-import { STORE_FULL } from "@ringwall/streams";
+import { isStoreFullError } from "@ringwall/streams";
 import type { ApiError, CallName, CallRequestInit, CallResponse } from "@ringwall/wire";
 
 /** Longer than a cluster needs to notice a lost server, elect leaders and move the partitions. */
@@ -133,7 +133,7 @@ function setbackOf(attempt: Attempt<object>): Setback | undefined {
   const { code, message = "" } =
     error ?? (result?.case === "error" ? result.value : undefined) ?? {};
   if (code === "stale-request") return { kind: "stale", message };
-  const isTransient = code === "unavailable" && !message.includes(STORE_FULL);
+  const isTransient = code === "unavailable" && !isStoreFullError({ code, message });
   return isTransient ? { kind: "unanswered", message } : undefined;
 }
 

@@ -107,7 +107,7 @@ describe("--wait, after someone else has committed", { timeout: 240_000 }, () =>
       await plane.must(["label", "printer", `round=r${line.length}`]);
       await expectDbPending(() => plane.ringwall([...line.split(" "), "--wait=1"]));
     });
-    await plane.must([...undo.split(" "), "--wait=60"]);
+    await plane.must(undo.split(" "));
   });
 
   it("fails for a repeated rollback", async () => {
@@ -143,7 +143,15 @@ describe("--wait, after someone else has committed", { timeout: 240_000 }, () =>
   it("fails for a document that a repo has deleted", async () => {
     const repo = GitRepo.create(join(plane.directory, "repo"), "team", ["prod"]);
     const applyRepo = (seconds: number) =>
-      plane.ringwall(["apply", "--repo", repo.root, "--env", "prod", `--wait=${seconds}`]);
+      plane.ringwall([
+        "apply",
+        "--repo",
+        repo.root,
+        "--env",
+        "prod",
+        "--allow-destructive",
+        `--wait=${seconds}`,
+      ]);
     repo.put(documentPath("ruleset", "team-web"), ruleset("team-web", "web", 7001));
     repo.put(documentPath("ruleset", "team-db"), ruleset("team-db", "db", 7002));
     repo.commit();

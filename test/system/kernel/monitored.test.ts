@@ -7,6 +7,7 @@ import { NftLister } from "../../../packages/host/nftables/src/driver/nftables-l
 import { type Call, expectOpen, expectSilent } from "../../support/kernel/calls.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { enforced } from "../../support/kernel/policies.ts";
+import { quarantined } from "../../support/kernel/quarantine-policies.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const NO_DRIFT = { repaired: 0, detail: "" };
@@ -107,6 +108,15 @@ function monitored(launcher: readonly string[]): void {
     told = 0;
     unwatch = server.backend.watch(() => {
       told += 1;
+    });
+  }
+
+  /** Waits for the monitor that follows a large load, by changes that leave the table as it is. */
+  async function untilListening(): Promise<void> {
+    await eventually("a notification", async () => {
+      told = 0;
+      await server.nft("add chain inet ringwall extra; delete chain inet ringwall extra");
+      return eventually("it", () => told > 0, Boolean, 1000).catch(() => false);
     });
   }
 
@@ -219,6 +229,42 @@ function monitored(launcher: readonly string[]): void {
     await signal("monitor", name);
     await tamper();
     await expectRepair();
+  });
+
+  it("reports a change that a killed monitor has missed, also the tenth time", async () => {
+    for (let round = 0; round < 10; round += 1) {
+      await untilListening();
+      await signal("monitor", "SIGSTOP");
+      await tamper();
+      told = 0;
+      await signal("monitor", "SIGKILL");
+      await eventually("a notification", () => told > 0);
+      expect((await server.backend.repairDrift(policy)).repaired).toBe(1);
+    }
+  });
+
+  it("replaces a monitor that does not answer", async () => {
+    // The repair of a large table would replace the monitor too.
+    await allow(CROWD.slice(0, 1));
+    await untilListening();
+    await signal("monitor", "SIGSTOP");
+    told = 0;
+    await eventually("a notification from a new monitor", async () => {
+      await server.backend.repairDrift(policy);
+      return told > 0;
+    });
+  });
+
+  it("reports a change of a quarantined host's bridge table", async () => {
+    const isolated = quarantined(policy, "node", "far");
+    await server.enforce(isolated);
+    // The table's monitor may not listen yet.
+    await eventually("a notification", async () => {
+      await server.backend.repairDrift(isolated);
+      const before = told;
+      await server.nft("delete table bridge ringwall_quarantine");
+      return eventually("it", () => told > before, Boolean, 1000).catch(() => false);
+    });
   });
 
   it("does not trust a lagging monitor that a large update stops", async () => {

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { build, type Metafile, type Plugin } from "esbuild";
 import { ENTRY_POINTS } from "../../packages/base/installation/src/programs.ts";
 import { bundleConsole } from "../bundle-console.ts";
+import { packagePath } from "../workspace.ts";
 
 /** Oldest Node release line that the bundled programs run on. */
 export const OLDEST_NODE = 20;
@@ -80,7 +81,7 @@ async function bundle(
     ...COMMON_OPTIONS,
     plugins: [embedWorkers(root, workerInputs), EMBED_RELAY, JSONC_AS_MODULE],
     absWorkingDir: root,
-    entryPoints: names.map((name) => ({ in: entryPoint(name), out: name })),
+    entryPoints: names.map((name) => ({ in: entryPoint(root, name), out: name })),
     splitting,
     // Chunks lie beside the programs, because INSTALLATION_ROOT is the folder of the running file.
     // The hash keeps a process from mixing the chunks of two releases.
@@ -122,8 +123,10 @@ function embedWorkers(root: string, inputs: Metafile["inputs"]): Plugin {
   };
 }
 
-function entryPoint(name: string): string {
+/** `root` may be the checkout of a release whose packages are in other folders. */
+function entryPoint(root: string, name: string): string {
   const file = new Map(Object.entries(ENTRY_POINTS)).get(name);
   if (file === undefined) throw new Error(`unknown program "${name}": ${PROGRAMS.join(", ")}`);
-  return file;
+  const inPackage = /^packages\/[^/]+\/([^/]+\/src\/.+)$/.exec(file)?.[1];
+  return inPackage === undefined ? file : packagePath(root, inPackage);
 }

@@ -31,12 +31,12 @@ const GOES_ON_MS = 10_000;
 export const FAULTS: readonly Fault[] = [
   onHosts("agent", "killed", (host) => host.crash(), start),
   onHosts("agent", "killed, and its host restarts", (host) => host.crash(), reboot),
-  onHosts("nft", "has no memory", (host) => host.nft.fail(NO_MEMORY), mend),
-  onHosts("nft", "refuses everything", (host) => host.nft.fail(STRANGE), mend),
-  onHosts("nft", "is not installed", (host) => host.nft.vanish(), mend),
-  onHosts("nft", "has no memory for 3 s when the host restarts", restartWithoutMemory, mend),
+  onHosts("nft", "has no memory", (host) => host.nft.fail(NO_MEMORY), fix),
+  onHosts("nft", "refuses everything", (host) => host.nft.fail(STRANGE), fix),
+  onHosts("nft", "is not installed", (host) => host.nft.vanish(), fix),
+  onHosts("nft", "has no memory for 3 s when the host restarts", restartWithoutMemory, fix),
   {
-    ...onHosts("nft", "has no memory for over 15 s when the host restarts", outlastBootUnit, mend),
+    ...onHosts("nft", "has no memory for over 15 s when the host restarts", outlastBootUnit, fix),
     opens: true,
   },
   onHosts("disk", "full", (host) => host.disk.fill(), room),
@@ -94,8 +94,8 @@ async function start(host: GuardedHost): Promise<void> {
   host.start();
 }
 
-async function mend(host: GuardedHost): Promise<void> {
-  await host.nft.mend();
+async function fix(host: GuardedHost): Promise<void> {
+  await host.nft.fix();
 }
 
 async function room(host: GuardedHost): Promise<void> {
@@ -114,7 +114,7 @@ async function reboot(host: GuardedHost, watch: PacketWatch): Promise<void> {
  */
 async function restartWithoutMemory(host: GuardedHost, watch: PacketWatch): Promise<void> {
   await host.nft.fail(NO_MEMORY);
-  setTimeout(() => void host.nft.mend(), 3000);
+  setTimeout(() => void host.nft.fix(), 3000);
   await watch.without(() => host.reboot());
   await host.nft.fail(NO_MEMORY);
   host.start();

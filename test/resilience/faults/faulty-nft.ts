@@ -51,7 +51,7 @@ export class FaultyNft {
   }
 
   /** Ends all faults. */
-  async mend(): Promise<void> {
+  async fix(): Promise<void> {
     await rm(this.#words, { force: true });
     await rm(this.#refused, { force: true });
     await rename(`${this.path}.away`, this.path).catch(() => undefined);

@@ -30,7 +30,7 @@ const failing = (name: string, words: string): HostFault => ({
   needsWrapper: true,
   begin: async (host) => {
     await host.nft.fail(words);
-    return () => host.nft.mend();
+    return () => host.nft.fix();
   },
 });
 

@@ -98,7 +98,7 @@ export class FaultyProxy {
   }
 
   /** Accepts connections again after `cut`. */
-  mend(): void {
+  fix(): void {
     this.#refusing = false;
   }
 

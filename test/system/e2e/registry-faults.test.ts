@@ -61,7 +61,7 @@ it("a renderer that was cut off drops a peer whose removal marker has expired", 
   const last = { last_by_subj: subjectOf("old") };
   const stored = () => jsm.streams.getMessage(names.stream("REGISTRY"), last);
   await eventually("the marker's expiry", stored, (found) => found === null, DEADLINE_MS);
-  proxy.mend();
+  proxy.fix();
 
   await commit("allow", 54322);
   await policyWith("54322");

@@ -43,7 +43,7 @@ kernelSuite("a host that restarts without its control plane", () => {
   beforeEach(() => storePolicy([friend.cidr()]));
 
   afterEach(async () => {
-    await server.nft.mend();
+    await server.nft.fix();
     await server.crash();
     await server.run("nft", "flush", "ruleset");
     await rm(server.stateDir, { recursive: true, force: true });
@@ -83,7 +83,7 @@ kernelSuite("a host that restarts without its control plane", () => {
     expect(failed).toMatchObject({ version: "1", detail: expect.stringContaining("FAILED: ") });
     await new Promise((resolve) => setTimeout(resolve, FAULT_MS));
     expect(await reach(ANSWER_MS)).toEqual(["open", "open"]);
-    await server.nft.mend();
+    await server.nft.fix();
     await closed();
     expect((await agent.status())?.refused).toEqual([]);
   });
@@ -126,7 +126,7 @@ kernelSuite("a host that restarts without its control plane", () => {
     server.start();
     await closed();
     await server.nft.fail("Cannot allocate memory");
-    setTimeout(() => void server.nft.mend(), FAULT_MS);
+    setTimeout(() => void server.nft.fix(), FAULT_MS);
     expect(await server.reboot()).toBe(true);
     expect(await reach()).toEqual(["open", "silent"]);
   });

@@ -27,7 +27,7 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
   }, DEADLINE_MS * 2);
 
   afterEach(async () => {
-    await host.nft.mend();
+    await host.nft.fix();
     host.disk.protect(false);
     await host.disk.empty();
   });
@@ -65,7 +65,7 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
     const failing = await degraded(words ?? "was not found on this host");
     expect(failing?.parkedDigests).toEqual([]);
     expect(await isOpen()).toBe(true);
-    await host.nft.mend();
+    await host.nft.fix();
     await estate.settled("after");
     expect((await synced())?.parkedDigests).toEqual([]);
   });
@@ -93,7 +93,7 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
     await host.run("nft", "delete table inet ringwall");
     await degraded("Invalid argument");
     expect(await isOpen()).toBe(true);
-    await host.nft.mend();
+    await host.nft.fix();
     await synced();
     expect(await isOpen()).toBe(false);
   });
@@ -107,7 +107,7 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
     expect(parked?.cause).toContain("Error: refused");
     expect(parked?.parkedDigests).toHaveLength(1);
     expect(await isOpen()).toBe(false);
-    await host.nft.mend();
+    await host.nft.fix();
     await host.crash();
     host.start();
     await estate.settled("before");

@@ -14,7 +14,7 @@ export const reconnectStorm: Scenario = {
     proxy.cut();
     await writer.change(4);
     await trial.pass(1000);
-    proxy.mend();
+    proxy.fix();
     const sinceMs = performance.now();
     await trial.atHead();
     return { toHeadMs: performance.now() - sinceMs, note: "4 changes while they were away" };

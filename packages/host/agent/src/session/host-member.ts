@@ -39,7 +39,7 @@ export class HostMember implements ApplyTarget {
     this.#problems = problems;
     this.installer = new HostInstaller(boot);
     this.queue = new ApplyQueue(workload, link, this);
-    this.#rollback = new RollbackGuard(workload, this.installer, boot.rollback);
+    this.#rollback = new RollbackGuard(workload, this.installer, boot.rollback, () => link.dial());
   }
 
   get hasRefused(): boolean {

@@ -27,6 +27,12 @@ function pulse(bench: Bench, ackedVersion = 0n): void {
   bench.down({ body: { case: "pulse", value: { lastSeq: bench.seq, ackedVersion } } });
 }
 
+function reopen(bench: Bench): void {
+  bench.step({ kind: "reconnected" });
+  bench.step({ kind: "timer", id: TIMERS.hello });
+  bench.open(200n);
+}
+
 describe("a policy pushed with a deadline", () => {
   it("is rolled back at the deadline, and the next Hello claims the previous one", () => {
     const bench = armed();
@@ -63,6 +69,29 @@ describe("a policy pushed with a deadline", () => {
     bench.monotonicMs += delayMs;
     pulse(bench);
     expect(appliesAfter(bench, 60_000)).toBe(applied);
+  });
+
+  it.each([
+    ["is lost", () => undefined],
+    ["gives way to a new session", (bench: Bench) => reopen(bench)],
+  ])("is kept if the confirmation %s, and no pulse is due in time", (_name, after) => {
+    const bench = armed();
+    after(bench);
+    bench.effects.length = 0;
+    expect(appliesAfter(bench, 29_999)).toBeUndefined();
+    expect(bench.effects.map(({ kind }) => kind)).not.toContain("publish");
+    expect(appliesAfter(bench, 1)).toBeUndefined();
+    expect(bench.effects.map(({ kind }) => kind)).toContain("publish");
+    expect(bench.hello().appliedVersion).toBe(2n);
+    bench.open(300n);
+    expect(appliesAfter(bench, 30_000)).toBeUndefined();
+  });
+
+  it("is rolled back if nobody answers its Hello either", () => {
+    const bench = armed();
+    expect(appliesAfter(bench, 30_000)).toBeUndefined();
+    expect(bench.effects.at(-1)).toEqual({ kind: "timer", id: TIMERS.rollback, delayMs: 30_000 });
+    expect(appliesAfter(bench, 30_000)).toBe(1n);
   });
 
   it("returns to the policy before the first of several pushes", () => {

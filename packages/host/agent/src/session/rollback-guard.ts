@@ -17,21 +17,30 @@ const NO_EFFECTS: readonly AgentEffect[] = [];
 /**
  * Returns the host to its previous policy if a policy pushed with a deadline cuts it off from the
  * gateways. Only a push with a deadline arms the guard, and hearing from a gateway under the new
- * rules disarms it. All times are monotonic.
+ * rules disarms it. The gateway's answer can be lost, and its next pulse may be due after the deadline,
+ * so the guard dials once half of the time has passed. All times are monotonic.
  */
 export class RollbackGuard {
   readonly #workload: string;
   readonly #installer: HostInstaller;
+  readonly #dial: () => void;
   #pending: PendingRollback | undefined;
   /** Undefined until the first `check` after a restart. */
   #deadlineMs: number | undefined;
   #installedMs = Number.NEGATIVE_INFINITY;
+  #dialAtMs = Number.POSITIVE_INFINITY;
   #isApplying = false;
 
   /** `stored` is the rollback that was pending when the last process ended. */
-  constructor(workload: string, installer: HostInstaller, stored: PendingRollback | undefined) {
+  constructor(
+    workload: string,
+    installer: HostInstaller,
+    stored: PendingRollback | undefined,
+    dial: () => void,
+  ) {
     this.#workload = workload;
     this.#installer = installer;
+    this.#dial = dial;
     this.#pending = stored;
   }
 
@@ -55,7 +64,12 @@ export class RollbackGuard {
   onApplied(nowMs: number): readonly AgentEffect[] {
     this.#isApplying = false;
     this.#installedMs = nowMs;
-    return this.#isOnPrevious ? this.#disarm(true) : NO_EFFECTS;
+    if (this.#isOnPrevious) return this.#disarm(true);
+    const leftMs = this.#pending === undefined ? 0 : (this.#deadlineMs ?? nowMs) - nowMs;
+    if (leftMs <= SETTLE_MS) return NO_EFFECTS;
+    const delayMs = Math.ceil(Math.max(SETTLE_MS, leftMs / 2));
+    this.#dialAtMs = nowMs + delayMs;
+    return [timer(delayMs)];
   }
 
   /** Handles a message of the agent's own session. */
@@ -79,7 +93,13 @@ export class RollbackGuard {
     const { inForce, latest } = this.#installer;
     if (inForce === to && latest === to) return NO_EFFECTS;
     this.#deadlineMs ??= nowMs + Math.max(afterMs, RESTART_GRACE_MS);
-    if (nowMs < this.#deadlineMs) return [timer(Math.ceil(this.#deadlineMs - nowMs))];
+    if (nowMs < this.#deadlineMs) {
+      if (nowMs >= this.#dialAtMs) {
+        this.#dialAtMs = Number.POSITIVE_INFINITY;
+        this.#dial();
+      }
+      return [timer(Math.ceil(Math.min(this.#dialAtMs, this.#deadlineMs) - nowMs))];
+    }
     this.#isApplying = true;
     const message =
       "no contact with a gateway since an unconfirmed policy was installed; rolling back";
@@ -100,6 +120,7 @@ export class RollbackGuard {
   #disarm(wasDone: boolean): readonly AgentEffect[] {
     if (this.#pending === undefined) return NO_EFFECTS;
     this.#pending = undefined;
+    this.#dialAtMs = Number.POSITIVE_INFINITY;
     return [
       { kind: "cancel-timer", id: TIMERS.rollback },
       { kind: "clear-rollback", wasDone },

@@ -55,6 +55,15 @@ export {
 } from "./guest-gaps.ts";
 export { fromHex, toHex } from "./hex.ts";
 export {
+  failsToEnforce,
+  type HostFacts,
+  type NotEnforcingCause,
+  notEnforcingCause,
+  type ReportedFacts,
+  readHostFacts,
+  withoutListFacts,
+} from "./host-facts.ts";
+export {
   formatIcmpTypes,
   ICMP_TYPE_NAMES,
   type IcmpTypes,
@@ -80,7 +89,6 @@ export {
   type Tunnel,
   VXLAN_PORTS,
 } from "./node-network.ts";
-export { failsToEnforce, type NotEnforcingCause, notEnforcingCause } from "./not-enforcing.ts";
 export { formatProtocolPorts, type ProtocolPorts, parseProtocolPorts } from "./protocol-ports.ts";
 export {
   ipProtocolNumber,

@@ -22,7 +22,12 @@ import {
 } from "@ringwall/agent";
 import type { NameLearner } from "@ringwall/domain-names";
 import type { Telemetry } from "@ringwall/telemetry";
-import { type NotEnforcingCause, notEnforcingCause, ProblemKind } from "@ringwall/wire";
+import {
+  type NotEnforcingCause,
+  notEnforcingCause,
+  ProblemKind,
+  type ReportedFacts,
+} from "@ringwall/wire";
 import { readBackendOptions } from "./backend-options.ts";
 import type { ContainerHost } from "./container-host.ts";
 import type { Guests } from "./guests.ts";
@@ -72,7 +77,7 @@ export async function bootAgents(
     names,
   };
   const { alwaysAccept, alwaysSend } = parts;
-  const facts = {
+  const facts: ReportedFacts = {
     kernel: release(),
     ...(workloads.every(({ isExample }) => isExample) && { example: "yes" }),
     quarantine: "isolates",

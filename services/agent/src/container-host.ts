@@ -15,6 +15,7 @@ import {
   containerNotes,
   containerNoteView,
   ProblemKind,
+  type ReportedFacts,
   type WorkloadPolicy,
 } from "@ringwall/wire";
 import type { Guests } from "./guests.ts";
@@ -79,8 +80,8 @@ export class ContainerHost {
   }
 
   /** Keeps the fact `containers` current. `changed` must start a new session. */
-  addFactsTo(facts: Record<string, string>, changed: () => void): void {
-    const fact = (): string => (this.followed?.problem === "" ? "followed" : "ready");
+  addFactsTo(facts: ReportedFacts, changed: () => void): void {
+    const fact = () => (this.followed?.problem === "" ? "followed" : "ready");
     facts.containers = fact();
     this.followed?.watch(() => {
       if (facts.containers === fact()) return;

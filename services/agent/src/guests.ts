@@ -15,6 +15,7 @@ import {
   type GuestGapView,
   guestGapView,
   type InventoryReport,
+  type ReportedFacts,
   type SourceDropsView,
   sourceDropsView,
 } from "@ringwall/wire";
@@ -177,7 +178,7 @@ export class Guests {
    * Adds to the host's facts, and keeps them current. Facts travel only in a Hello, so `changed` must
    * start a new session. Otherwise `doctor` would go on showing NRI for a node that has fallen back.
    */
-  addFactsTo(facts: Record<string, string>, changed: () => void): void {
+  addFactsTo(facts: ReportedFacts, changed: () => void): void {
     const update = () => {
       const before = JSON.stringify(facts);
       const networks = this.enforcer.ignoresNetworks ? "unused" : this.#options.networks.join(",");

@@ -70,7 +70,6 @@ export {
   sharedNodeOf,
 } from "./fleet/enforcement.ts";
 export {
-  ALWAYS_ACCEPT_FACT,
   type ExemptPorts,
   FleetModel,
   unknownPortsText,

@@ -7,7 +7,7 @@ import {
   type InventoryReport,
   InventoryReportSchema,
   memoize,
-  notEnforcingCause,
+  readHostFacts,
 } from "@ringwall/wire";
 import { CONTAINER_GUESTS_PER_HOST, containerGuestId } from "@ringwall/wire/node";
 import type { Body } from "../content/body.ts";
@@ -231,8 +231,8 @@ export class ContainerGuests {
 
 /** Returns why an agent cannot protect containers at all, or "". */
 function agentProblem({ agent }: Session): string {
-  const { facts } = agent.profile;
-  if (notEnforcingCause(facts) !== undefined)
+  const { notEnforcing, knowsContainers } = readHostFacts(agent.profile.facts);
+  if (notEnforcing !== undefined)
     return "the agent filters no packets; start it with --backend nftables";
-  return facts.containers === undefined ? "the agent is too old for containers; upgrade it" : "";
+  return knowsContainers ? "" : "the agent is too old for containers; upgrade it";
 }

@@ -1,11 +1,14 @@
-import { createGuestGap, type GuestGap, GuestGapKind, isFilterGap } from "@ringwall/wire";
+import {
+  createGuestGap,
+  type GuestGap,
+  GuestGapKind,
+  isFilterGap,
+  readHostFacts,
+} from "@ringwall/wire";
 import type { GuestRecord } from "../logs/guest-index.ts";
 import type { SharedAddress } from "../logs/shared-addresses.ts";
 import type { GuestCoverage } from "../status/session-status.ts";
 import type { HostedGuests } from "./hosted-guests.ts";
-
-/** The values of the fact `guests` for an agent that was started with `--pods`. */
-const POD_SOURCES: ReadonlySet<string | undefined> = new Set(["nri", "registry"]);
 
 /**
  * Decides how far a guest's rules are in force. `listing` is another host's listing of the guest. That
@@ -60,8 +63,8 @@ function ownGaps(
   workload: string,
   record: GuestRecord | undefined,
 ): readonly GuestGap[] {
-  const takesOnlyPods = POD_SOURCES.has(agent.profile.facts.guests);
-  if (takesOnlyPods && record?.instance === "" && unbound.has(workload)) {
+  const isUnboundAndNoPod = record?.instance === "" && unbound.has(workload);
+  if (isUnboundAndNoPod && readHostFacts(agent.profile.facts).takesOnlyPods) {
     const detail = `${agent.workload} binds only pods; ${admit(workload, "HOST")} with a host that has --guests`;
     return [createGuestGap({ workload, kind: GuestGapKind.UNLISTED, detail })];
   }

@@ -1,5 +1,5 @@
 import type { StepClock } from "@ringwall/actor";
-import type { Hello } from "@ringwall/wire";
+import { type Hello, readHostFacts } from "@ringwall/wire";
 
 /** Tracks when an agent's last message arrived, and whether its session is open. */
 export class Presence {
@@ -21,7 +21,7 @@ export class Presence {
   constructor({ monotonicMs, wallMs }: StepClock, hello?: Hello) {
     const { services = [], describedServices = [] } = hello?.inventory ?? {};
     this.isServing =
-      services.length + describedServices.length > 0 || hello?.facts.guests_serve === "yes";
+      services.length + describedServices.length > 0 || readHostFacts(hello?.facts).guestsServe;
     this.needsPulses = this.isServing && hello?.followsPulseInterval === false;
     this.pulsedMs = monotonicMs;
     this.seenMs = monotonicMs;

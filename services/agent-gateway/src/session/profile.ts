@@ -1,6 +1,11 @@
 import { FOLLOWED_ROUTES_LEVEL } from "@ringwall/rendered";
 import { GenerationalCache } from "@ringwall/streams";
-import { type EnforcedQuarantine, type Hello, NODE_ATTRIBUTE } from "@ringwall/wire";
+import {
+  type EnforcedQuarantine,
+  type Hello,
+  NODE_ATTRIBUTE,
+  withoutListFacts,
+} from "@ringwall/wire";
 import { FACTS_LIMIT, QUARANTINES_LIMIT } from "../limits.ts";
 
 /** The build and host information from an agent's Hello. */
@@ -11,7 +16,7 @@ export interface Profile {
   readonly version: string;
   /** True for the agent of a node that can join again by itself. */
   readonly rejoins: boolean;
-  /** Host facts, for display only. If they exceed `FACTS_LIMIT`, only `backend` and `containers` are kept. */
+  /** For `readHostFacts`. If they exceed `FACTS_LIMIT`, their lists are dropped. */
   readonly facts: Readonly<Record<string, string>>;
   /** The quarantines that the agent's policy had rules for. */
   readonly quarantines: readonly EnforcedQuarantine[];
@@ -32,7 +37,7 @@ export function profileOf(hello: Hello): Profile {
     .filter(({ ruleId, prefix }) => ruleId.length <= TEXT_LIMIT && prefix.length <= TEXT_LIMIT)
     .slice(0, QUARANTINES_LIMIT)
     .map(({ $typeName, ruleId, prefix }) => ({ $typeName, ruleId, prefix }));
-  const facts = JSON.stringify(said).length > FACTS_LIMIT ? essentialFacts(said) : said;
+  const facts = JSON.stringify(said).length > FACTS_LIMIT ? withoutListFacts(said) : said;
   const rejoins = inventory?.attributes[NODE_ATTRIBUTE.rejoins] === "true";
   const isOldHost = hello.guests !== undefined && schemaLevel < FOLLOWED_ROUTES_LEVEL;
   const profile = {
@@ -47,12 +52,4 @@ export function profileOf(hello: Hello): Profile {
   const known = profiles.get(text);
   if (known === undefined) profiles.set(text, profile);
   return known ?? profile;
-}
-
-/** A long list of exempt ports must not hide that an agent is not enforcing. */
-function essentialFacts({ backend, containers }: Profile["facts"]): Profile["facts"] {
-  return {
-    ...(backend !== undefined && { backend: backend.slice(0, 64) }),
-    ...(containers !== undefined && { containers: containers.slice(0, 64) }),
-  };
 }

@@ -22,7 +22,7 @@ export interface AgentEnv {
   readonly subjects: AgentSubjects;
   /** The agent's version. Informational only. */
   readonly agentVersion: string;
-  /** Facts about the host. Informational only. */
+  /** Facts about the host, which gateways and clients read with `readHostFacts`. */
   readonly facts: Readonly<Record<string, string>>;
 }
 

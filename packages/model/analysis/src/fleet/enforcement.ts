@@ -3,6 +3,7 @@ import {
   AgentState,
   decodeReason,
   describeSourceDrops,
+  readHostFacts,
   StatusReason,
   type WorkloadRecord,
   type WorkloadStatus,
@@ -65,7 +66,7 @@ export function isEnforcementUnknown(
  * a session, because the agent has then reported no facts.
  */
 export function canIsolate(status: WorkloadStatus | undefined): boolean | undefined {
-  if (status?.facts.quarantine === "isolates") return true;
+  if (readHostFacts(status?.facts).isolatesQuarantines) return true;
   return (status?.session ?? 0n) > 0n ? false : undefined;
 }
 

@@ -7,7 +7,12 @@ import {
   type WorkloadSpec,
   workloadSpec,
 } from "@ringwall/policy";
-import { parseProtocolPorts, type WorkloadRecord, type WorkloadStatus } from "@ringwall/wire";
+import {
+  parseProtocolPorts,
+  readHostFacts,
+  type WorkloadRecord,
+  type WorkloadStatus,
+} from "@ringwall/wire";
 import {
   bareAddress,
   hostRoute,
@@ -16,9 +21,6 @@ import {
 } from "../connections/address-classes.ts";
 import { sharedNodeOf } from "./enforcement.ts";
 import { type GuestReport, guestReport } from "./guest-report.ts";
-
-/** The key under which an agent reports its `--always-accept` ports, as `tcp/22,vrrp`. */
-export const ALWAYS_ACCEPT_FACT = "always_accept";
 
 /** Traffic that agents exempt from their rules, by workload id. */
 export type ExemptPorts = ReadonlyMap<string, readonly PortRange[]>;
@@ -73,16 +75,17 @@ export class FleetModel {
     );
     // A guest has no exempt ports, and a host-network pod has its node's.
     const others = records.filter(({ host }) => host === "");
-    const reported = (fact: string): ExemptPorts =>
+    const reports = others.flatMap(({ id }) => {
+      const status = this.statuses.get(this.networkOwnerOf(id));
+      return status === undefined ? [] : { id, facts: readHostFacts(status.facts) };
+    });
+    const reported = (list: "alwaysAccept" | "alwaysSend" | "alwaysSendAgent"): ExemptPorts =>
       new Map(
-        others.flatMap(({ id }) => {
-          const text = this.statuses.get(this.networkOwnerOf(id))?.facts[fact];
-          return text === undefined ? [] : [[id, parsePorts(text)]];
-        }),
+        reports.flatMap(({ id, facts }) => (facts[list] ? [[id, parsePorts(facts[list])]] : [])),
       );
-    this.alwaysAccept = reported(ALWAYS_ACCEPT_FACT);
-    this.alwaysSend = reported("always_send");
-    this.agentSends = reported("always_send_agent");
+    this.alwaysAccept = reported("alwaysAccept");
+    this.alwaysSend = reported("alwaysSend");
+    this.agentSends = reported("alwaysSendAgent");
     this.unknown = others
       .filter(({ id, leased }) => leased || (this.statuses.get(id)?.session ?? 0n) > 0n)
       .flatMap(({ id }) => (this.alwaysAccept.has(id) ? [] : [id]));
@@ -162,8 +165,8 @@ export function unknownPortsText(unknown: readonly string[]): string {
   return `always-accept ports are unknown for ${who}: no agent report is available`;
 }
 
-function parsePorts(text: string): PortRange[] {
-  return [...new Set(text.split(","))].flatMap((entry) => {
+function parsePorts(entries: readonly string[]): PortRange[] {
+  return [...new Set(entries)].flatMap((entry) => {
     const parsed = parseProtocolPorts(entry);
     if (typeof parsed === "string") return [];
     const { protocol, ports } = parsed;

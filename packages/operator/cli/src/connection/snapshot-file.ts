@@ -1,6 +1,6 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { create, fromJsonString, toJsonString } from "@bufbuild/protobuf";
-import { ALWAYS_ACCEPT_FACT, FleetModel } from "@ringwall/analysis";
+import { FleetModel } from "@ringwall/analysis";
 import { messageOf, OperatorError } from "@ringwall/basics";
 import {
   getBlob,
@@ -26,7 +26,9 @@ import {
   type GetBlobRequest,
   type GetTreeRequest,
   nodeNetworkAttributes,
+  type ReportedFacts,
   readBridgeAddresses,
+  readHostFacts,
   readNodeNetwork,
   toHex,
   type WorkloadRecord,
@@ -57,7 +59,7 @@ export async function writeSnapshotFile(operator: Operator, file: string): Promi
     workloads: workloads.map(keepPolicyFields),
     alwaysAccept: Object.fromEntries(
       statuses.flatMap(({ workload, facts }) => {
-        const ports = facts[ALWAYS_ACCEPT_FACT];
+        const ports = readHostFacts(facts).alwaysAccept?.join();
         return ports === undefined ? [] : [[workload, ports]];
       }),
     ),
@@ -203,7 +205,7 @@ export class SnapshotOperator implements Operator {
         return {
           workloads: [
             ...Object.entries(alwaysAccept).map(([workload, ports]) => {
-              return { workload, facts: { [ALWAYS_ACCEPT_FACT]: ports } };
+              return { workload, facts: { always_accept: ports } satisfies ReportedFacts };
             }),
             ...this.#snapshot.guestStatuses,
           ],

@@ -4,7 +4,9 @@ import { groupBy, messageOf } from "@ringwall/basics";
 import { count, listStatus, listWorkloads, type Operator } from "@ringwall/client";
 import {
   AgentState,
+  type HostFacts,
   masqueradesOf,
+  readHostFacts,
   type WorkloadRecord,
   type WorkloadStatus,
 } from "@ringwall/wire";
@@ -56,7 +58,9 @@ function checkPodSource(pods: string, socket: string): Check {
 /** Checks how the fleet's guests are enforced. Returns nothing for a fleet without guests. */
 export async function readGuestChecks(operator: Operator): Promise<readonly Check[]> {
   const statuses = await listStatus(operator);
-  const needsRecords = statuses.some(({ facts }) => facts.guests === "nri" || facts.routed);
+  const needsRecords = statuses
+    .map(({ facts }) => readHostFacts(facts))
+    .some(({ guestSource, routedPool }) => guestSource === "nri" || routedPool.length > 0);
   const records = needsRecords ? (await listWorkloads(operator)).workloads : [];
   return [...guestChecks(statuses, records), ...fleetPoolChecks(statuses, records)];
 }
@@ -66,16 +70,19 @@ export function guestChecks(
   statuses: readonly WorkloadStatus[],
   records: readonly WorkloadRecord[],
 ): readonly Check[] {
-  const hostsWith = (source: string) => statuses.filter(({ facts }) => facts.guests === source);
+  const hostsWith = (source: HostFacts["guestSource"]) =>
+    statuses.filter(({ facts }) => readHostFacts(facts).guestSource === source);
   const withNetworks = new Set(
     records.filter(({ guestNetworks }) => guestNetworks.length > 0).map(({ id }) => id),
   );
   const nri = hostsWith("nri");
   const fallbacks = hostsWith("registry");
-  const lackNetworks = nri.filter(
-    ({ workload, facts }) =>
-      facts.guest_networks === "unused" || (!facts.guest_networks && !withNetworks.has(workload)),
-  );
+  const lackNetworks = nri.filter(({ workload, facts }) => {
+    const { guestNetworks } = readHostFacts(facts);
+    return (
+      guestNetworks === "unused" || (guestNetworks === "not-given" && !withNetworks.has(workload))
+    );
+  });
   const checks: Check[] = [];
   if (fallbacks.length > 0) {
     checks.push(warn("nodes without NRI", listedIds(fallbacks), `${WITHOUT_NRI}; ${ENABLE_NRI}`));

@@ -9,6 +9,7 @@ import {
 } from "@ringwall/client";
 import { NAMESPACE_LABEL, SERVICE_ACCOUNT_LABEL } from "@ringwall/kubernetes";
 import { readNewPodDecision } from "@ringwall/rendered";
+import { readHostFacts } from "@ringwall/wire";
 import type { ClusterAddress } from "../connection/cluster-url.ts";
 import { type Check, ok, warn } from "./check.ts";
 import { COMPONENT_LABEL, natsAccessCheck } from "./nats-access-check.ts";
@@ -59,7 +60,7 @@ async function findHostingCluster(
   known: ClusterAddress | undefined,
 ): Promise<HostingCluster | undefined> {
   const nodes = (await listStatus(operator)).filter(
-    ({ facts }) => facts.guests === "nri" || facts.guests === "registry",
+    ({ facts }) => readHostFacts(facts).takesOnlyPods,
   );
   const [node] = nodes;
   if (node === undefined && known === undefined) return undefined;
@@ -72,7 +73,7 @@ async function findHostingCluster(
   const namespace = known?.namespace ?? registrar?.labels[NAMESPACE_LABEL];
   if (namespace === undefined) return undefined;
   const uid = fleet.records.get(registrar?.workload.id ?? "")?.attributes.cluster;
-  const ignoresDecision = nodes.some(({ facts }) => facts.close_unknown === "always");
+  const ignoresDecision = nodes.some(({ facts }) => readHostFacts(facts).alwaysClosesUnknown);
   const reading =
     ignoresDecision || node === undefined
       ? undefined

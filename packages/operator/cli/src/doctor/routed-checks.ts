@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { isIpv6 } from "@ringwall/addresses";
 import { isInPool, parseRoutedPool } from "@ringwall/agent";
 import { messageOf } from "@ringwall/basics";
-import type { WorkloadRecord, WorkloadStatus } from "@ringwall/wire";
+import { readHostFacts, type WorkloadRecord, type WorkloadStatus } from "@ringwall/wire";
 import { agentSetting, type Variables } from "./agent-settings.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
 
@@ -81,7 +81,7 @@ export function fleetPoolChecks(
   read: ReadCommand = readCommand,
 ): Check[] {
   const all = statuses.flatMap(({ workload: host, facts }) =>
-    reportedPool(facts.routed ?? "").map((prefix) => ({ host, prefix })),
+    reportedPool(readHostFacts(facts).routedPool).map((prefix) => ({ host, prefix })),
   );
   if (all.length === 0) return [];
   const overlaps = (a: PoolPrefix, b: PoolPrefix) =>
@@ -109,9 +109,9 @@ export function fleetPoolChecks(
 }
 
 /** A fact comes from an agent, so it may be anything. */
-function reportedPool(fact: string): readonly string[] {
+function reportedPool(prefixes: readonly string[]): readonly string[] {
   try {
-    return parseRoutedPool(fact);
+    return parseRoutedPool(prefixes.join());
   } catch {
     return [];
   }

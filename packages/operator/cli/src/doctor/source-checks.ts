@@ -4,6 +4,7 @@ import {
   describeSourceDrops,
   EnforcementMode,
   isRoutingDrop,
+  readHostFacts,
   type WorkloadStatus,
 } from "@ringwall/wire";
 import { type Check, listed, MAX_LISTED, ok, warn } from "./check.ts";
@@ -38,11 +39,8 @@ export function sourceChecks(statuses: readonly WorkloadStatus[]): Check[] {
           `quarantine the sender, or exempt it if it is a router; see ${GUIDE}`,
         );
   });
-  const exempting = groupBy(
-    statuses.filter(({ facts }) => facts.any_source),
-    ({ facts }) => facts.any_source,
-  );
-  const exempt = [...exempting]
+  const exempt = [...groupBy(statuses, ({ facts }) => readHostFacts(facts).anySource)]
+    .filter(([guests]) => guests !== "")
     .slice(0, MAX_LISTED)
     .map(([guests, hosts]) =>
       ok("any source", `${guests} on ${listed(hosts.map(({ workload }) => workload))}`),
@@ -56,10 +54,10 @@ function uncheckedHosts(statuses: readonly WorkloadStatus[]): Check[] {
   const withGuests = new Set(statuses.map(({ host }) => host));
   const checking = new Set(enforced.map(({ host }) => host));
   const hosts = statuses
-    .filter(
-      ({ facts }) =>
-        ["file", "containers"].includes(facts.guests ?? "") && facts.close_unknown !== "always",
-    )
+    .filter(({ facts }) => {
+      const { guestSource, takesOnlyPods, alwaysClosesUnknown } = readHostFacts(facts);
+      return guestSource !== undefined && !takesOnlyPods && !alwaysClosesUnknown;
+    })
     .map(({ workload }) => workload)
     .filter((id) => withGuests.has(id) && !checking.has(id));
   if (enforced.length === 0 || hosts.length === 0) return [];
@@ -68,9 +66,10 @@ function uncheckedHosts(statuses: readonly WorkloadStatus[]): Check[] {
 }
 
 function learningBridges(statuses: readonly WorkloadStatus[]): Check[] {
-  const bridges = statuses.flatMap(({ workload, facts }) =>
-    facts.learning_bridges ? `${facts.learning_bridges} on ${workload}` : [],
-  );
+  const bridges = statuses.flatMap(({ workload, facts }) => {
+    const names = readHostFacts(facts).learningBridges;
+    return names === "" ? [] : `${names} on ${workload}`;
+  });
   if (bridges.length === 0) return [];
   return [
     warn(

@@ -1,5 +1,4 @@
 import {
-  ALWAYS_ACCEPT_FACT,
   canIsolate,
   hasNeverEnforced,
   hostOf,
@@ -13,9 +12,9 @@ import {
   decodeReason,
   enforcesLatestPolicy,
   masqueradesOf,
-  notEnforcingCause,
   ProblemKind,
   readBridgeAddresses,
+  readHostFacts,
   StatusReason,
   type WorkloadStatus,
 } from "@ringwall/wire";
@@ -95,14 +94,15 @@ export function findGaps(
     if (hasAgent && (mode === "enforced" || hosts.has(id))) enforcing.push(id);
     else (hosts.has(id) ? withoutAgent : notEnforced).push(id);
   }
-  const exempt = (fact: string): ExemptTraffic[] => {
+  const factsOf = (id: string) => readHostFacts(byId.get(id)?.facts);
+  const exempt = (list: "alwaysAccept" | "alwaysSend" | "alwaysSendAgent"): ExemptTraffic[] => {
     const entries = enforcing.flatMap((id) =>
-      (byId.get(id)?.facts[fact] ?? "").split(",").map((traffic) => ({ id, traffic })),
+      (factsOf(id)[list] ?? []).map((traffic) => ({ id, traffic })),
     );
     return Array.from(
       groupBy(entries, ({ traffic }) => traffic),
       ([traffic, found]) => ({ traffic, workloads: [...new Set(found.map(({ id }) => id))] }),
-    ).filter(({ traffic }) => traffic !== "");
+    );
   };
   const isGuest = (id: string) => hostOf(records.get(id)) !== "";
   const guests = [...hosts].filter(isGuest);
@@ -111,7 +111,7 @@ export function findGaps(
     .map(({ id }) => id);
   const notReachable = enforcing.filter((id) => frozen.includes(id) || !takesUpdates(byId.get(id)));
   const agentOf = (id: string) => hostOf(records.get(id)) || id;
-  const isEnforcing = (id: string) => notEnforcingCause(byId.get(agentOf(id))?.facts) === undefined;
+  const isEnforcing = (id: string) => factsOf(agentOf(id)).notEnforcing === undefined;
   const isolates = (id: string) => canIsolate(byId.get(agentOf(id)));
   const isOld = (id: string) => isEnforcing(id) && isolates(id) === false;
   const fileBackend = enforcing.filter((id) => !isEnforcing(id));
@@ -134,12 +134,10 @@ export function findGaps(
     withoutAddress: quarantines.flatMap(({ workload, addresses }) =>
       addresses.length === 0 && !records.get(workload)?.localAddresses.length ? [workload] : [],
     ),
-    alwaysAccept: exempt(ALWAYS_ACCEPT_FACT),
-    alwaysSend: exempt("always_send"),
-    alwaysSendAgent: exempt("always_send_agent"),
-    unknownPorts: enforcing.filter(
-      (id) => !isGuest(id) && byId.get(id)?.facts[ALWAYS_ACCEPT_FACT] === undefined,
-    ),
+    alwaysAccept: exempt("alwaysAccept"),
+    alwaysSend: exempt("alwaysSend"),
+    alwaysSendAgent: exempt("alwaysSendAgent"),
+    unknownPorts: enforcing.filter((id) => !isGuest(id) && factsOf(id).alwaysAccept === undefined),
     ...(guests.length > 0 && { guests }),
     ...(guestsOfHosts.length > 0 && { guestsOfHosts }),
     unfilteredGuests: [...guests, ...guestsOfHosts].filter(

@@ -1,4 +1,3 @@
-import { ALWAYS_ACCEPT_FACT } from "@ringwall/analysis";
 import { listStatus, NOT_SYNCED, type Operator } from "@ringwall/client";
 import { AgentState, type WorkloadStatus } from "@ringwall/wire";
 import type { CachedValue } from "./cached-value.ts";
@@ -105,8 +104,7 @@ function isSame(one: WorkloadStatus, other: WorkloadStatus | undefined): boolean
   return (
     one.state === other?.state &&
     one.detail === other.detail &&
-    one.facts[ALWAYS_ACCEPT_FACT] === other.facts[ALWAYS_ACCEPT_FACT] &&
-    one.facts.backend === other.facts.backend &&
+    JSON.stringify(one.facts) === JSON.stringify(other.facts) &&
     one.headVersion === other.headVersion &&
     one.ackedVersion === other.ackedVersion
   );

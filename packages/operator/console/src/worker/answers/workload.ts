@@ -19,7 +19,7 @@ import {
   workloadViews,
 } from "@ringwall/client";
 import { findQuarantines } from "@ringwall/policy";
-import { RuleDirection, type WorkloadRecord } from "@ringwall/wire";
+import { RuleDirection, readHostFacts, type WorkloadRecord } from "@ringwall/wire";
 import type { Loadable, VersionRow, WorkloadAnswer } from "../../shared/workloads.ts";
 import { problemOf } from "../cached-value.ts";
 import { type FleetMember, type FleetView, hasFileBackend, rowOf } from "../fleet-view.ts";
@@ -136,10 +136,9 @@ export function sendNote(
   }
   if (hasFileBackend(status)) return `Denied traffic still leaves: ${FILE_BACKEND}.`;
   if (hostOf(record) !== "") return isEnforcementUnknown(record, status) ? HOST_OFFLINE : "";
-  const { always_send: everyone, always_send_agent: agent } = status?.facts ?? {};
-  if (everyone === undefined) return "Its always-send ports are unknown.";
-  const common = everyone.split(",").filter(Boolean);
-  const own = (agent ?? "").split(",").filter((port) => port !== "" && !common.includes(port));
+  const { alwaysSend: common, alwaysSendAgent = [] } = readHostFacts(status?.facts);
+  if (common === undefined) return "Its always-send ports are unknown.";
+  const own = alwaysSendAgent.filter((port) => !common.includes(port));
   const listed = (title: string, ports: readonly string[]) =>
     ports.length === 0 ? [] : [`${title}: ${ports.join(", ")}.`];
   return [...listed("Always sent", common), ...listed("From the agent's user", own)].join(" ");

@@ -1,7 +1,9 @@
 import { partitionOf, type StatusRow } from "@ringwall/streams";
 import {
+  Absence,
   AgentState,
   decodeReason,
+  EnforcementMode,
   encodeReason,
   failsToEnforce,
   notEnforcingCause,
@@ -24,6 +26,11 @@ const OFFLINE = { state: AgentState.OFFLINE, ...encodeReason(StatusReason.OTHER,
 const UNKNOWN_POLICY_STATES: ReadonlySet<AgentState> = new Set([
   AgentState.UNKNOWN,
   AgentState.HELD,
+]);
+
+const WEAKER_MODES: ReadonlySet<EnforcementMode> = new Set([
+  EnforcementMode.VISIBILITY,
+  EnforcementMode.SIMULATION,
 ]);
 
 interface DeliveryStatesDeps {
@@ -94,6 +101,23 @@ export class DeliveryStates {
     const member = this.#session(workload);
     if (member === undefined) return this.#entry(workload)?.failsToEnforce === true;
     return failsToEnforce(member.agent.profile.facts, modeOf(member, this.#head(workload)));
+  }
+
+  /** True for an offline host that has a key. No agent is expected on the others. */
+  missesAgent(workload: string, state: AgentState): boolean {
+    if (state !== AgentState.OFFLINE || this.hostOf(workload) !== "") return false;
+    return this.#deps.logs.registry.keysOf(workload).length > 0;
+  }
+
+  absence({ workload, state, mode }: WorkloadStatus): Absence {
+    if (state !== AgentState.OFFLINE || this.hostOf(workload) !== "") return Absence.UNSPECIFIED;
+    if (!this.missesAgent(workload, state)) return Absence.EXPECTED;
+    if (!WEAKER_MODES.has(mode)) return Absence.MAY_BE_ENFORCED;
+    for (const guest of this.#deps.logs.registry.guests.of(workload)) {
+      const head = this.#head(guest);
+      if (head.version > 0 && !WEAKER_MODES.has(head.mode)) return Absence.MAY_BE_ENFORCED;
+    }
+    return Absence.NOT_ENFORCED;
   }
 
   /** True if a guest's host does not filter its packets, according to its latest report. */

@@ -1,6 +1,6 @@
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { HEADER } from "@ringwall/streams";
-import { EnforcementMode, fromHex } from "@ringwall/wire";
+import { Absence, EnforcementMode, fromHex } from "@ringwall/wire";
 import { expect, it } from "vitest";
 import { Bench } from "../testing/bench.ts";
 import { GatewayPair } from "../testing/gateway-pair.ts";
@@ -39,6 +39,34 @@ it.each([
   pair.run(10);
   expect(totals(pair, "hosts_offline")).toEqual([0, 0]);
 });
+
+it.each([
+  [EnforcementMode.VISIBILITY, EnforcementMode.SIMULATION, Absence.NOT_ENFORCED],
+  [EnforcementMode.VISIBILITY, EnforcementMode.ENFORCED, Absence.MAY_BE_ENFORCED],
+  [EnforcementMode.ENFORCED, EnforcementMode.VISIBILITY, Absence.MAY_BE_ENFORCED],
+])(
+  "lists a silent host in mode %i, with a guest in mode %i, as absence %i",
+  (own, guest, absence) => {
+    const pair = pairWith("vm");
+    const [scene] = pair.scenes;
+    pair.both((each) => {
+      each.render(canonical({ ...A, mode: own }), [HOST]);
+      each.render(canonical({ ...A, mode: guest }), ["vm"]);
+    });
+    const list = (request: object) =>
+      scene.bench.list(request).workloads.map((each) => [each.workload, each.absence]);
+    pair.connect(HOST, scene);
+    pair.run(10);
+    expect(list({ missingAgents: true })).toEqual([]);
+    pair.hosts.clear();
+    pair.run(70);
+    expect(list({ missingAgents: true })).toEqual([[HOST, absence]]);
+    pair.both((each) => each.register(HOST, { [HEADER.keys]: "" }));
+    pair.run(1);
+    expect(list({ missingAgents: true })).toEqual([]);
+    expect(list({ ids: [HOST] })).toEqual([[HOST, Absence.EXPECTED]]);
+  },
+);
 
 it("both gateways count a guest that stays unfiltered, also after its host's agent has died", () => {
   const pair = pairWith("vm");

@@ -1,6 +1,5 @@
 import { AgentState, StatusReason } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
-import type { Logs } from "../logs/logs.ts";
 import type { DeliveryState, DeliveryStates } from "./delivery-states.ts";
 import { Tally } from "./tally.ts";
 
@@ -15,7 +14,6 @@ export class FleetCounts {
   /** The states of the hosts that have a session or a key. No agent is expected on the others. */
   readonly agents: Tally<AgentState> = new Tally();
   readonly #context: GatewayContext;
-  readonly #logs: Logs;
   readonly #states: DeliveryStates;
   /** The monotonic time at which each workload entered each condition. */
   readonly #sinceMs: Readonly<Record<FleetCondition, Map<string, number>>> = {
@@ -24,9 +22,8 @@ export class FleetCounts {
     "not-enforcing": new Map(),
   };
 
-  constructor(context: GatewayContext, logs: Logs, states: DeliveryStates) {
+  constructor(context: GatewayContext, states: DeliveryStates) {
     this.#context = context;
-    this.#logs = logs;
     this.#states = states;
   }
 
@@ -36,7 +33,7 @@ export class FleetCounts {
     const isGuest = states.hostOf(workload) !== "";
     const [guest, host] = isGuest ? [delivery, undefined] : [undefined, delivery];
     const isOffline = host?.state === AgentState.OFFLINE;
-    const isExpected = !isOffline || this.#logs.registry.keysOf(workload).length > 0;
+    const isExpected = !isOffline || states.missesAgent(workload, host.state);
     const isUnfiltered =
       guest !== undefined &&
       (guest.reason === StatusReason.NOT_ENFORCED || states.isUnfiltered(workload));

@@ -34,14 +34,16 @@ export class StatusQueries {
     const { index, states } = this.#deps;
     const groups = [...index.byState(request.ids)].sort(([a], [b]) => a - b);
     const limit = Math.min(request.limit === 0 ? LIST_DEFAULT : request.limit, LIST_LIMIT);
-    const chosen = request.notEnforcing
-      ? [index.notEnforcing]
-      : groups
-          .filter(([state]) => request.states.length === 0 || request.states.includes(state))
-          .map(([, group]) => group);
+    let chosen = groups
+      .filter(([state]) => request.states.length === 0 || request.states.includes(state))
+      .map(([, group]) => group);
+    if (request.notEnforcing) chosen = [index.notEnforcing];
+    else if (request.missingAgents) chosen = [index.missingAgents];
     const ids = chosen.flatMap((group) => group.after(request.after, limit + 1)).sort();
+    const statuses = ids.slice(0, limit).map((id) => states.status(id));
+    for (const status of statuses) status.absence = states.absence(status);
     return create(ListStatusResponseSchema, {
-      workloads: fitGaps(ids.slice(0, limit).map((id) => states.status(id))),
+      workloads: fitGaps(statuses),
       more: ids.length > limit,
       counts: groups
         .map(([state, group]) => ({ state, workloads: group.countAfter(request.after) }))

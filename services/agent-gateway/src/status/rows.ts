@@ -1,5 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import {
+  Absence,
   AgentState,
   EnforcementMode,
   fromHex,
@@ -73,6 +74,7 @@ export function statusOf(member: Member, gateway: string, heads: HeadLookup): Wo
     sharesFlowsUntil: status.sharesFlowsUntil,
     guestFlowsUntilUnixS: status.guestFlowsUntilUnixS,
     ticket: 0,
+    absence: Absence.UNSPECIFIED,
   };
 }
 

@@ -31,6 +31,7 @@ export class StatusIndex {
   readonly #byState = new Map<AgentState, SortedIds>();
   readonly #alwaysAffected = new Set<string>();
   #notEnforcing = new SortedIds();
+  #missingAgents = new SortedIds();
   /** By commit sequence, least recently queried first. */
   readonly #commits = new Map<bigint, { readonly rollout: Rollout; readonly askedMs: number }>();
   #heads: Rollout;
@@ -45,7 +46,7 @@ export class StatusIndex {
     this.#logs = logs;
     this.#states = states;
     this.#heads = new Rollout(logs, states, 0n);
-    this.#counts = new FleetCounts(context, logs, states);
+    this.#counts = new FleetCounts(context, states);
   }
 
   start(): void {
@@ -102,6 +103,12 @@ export class StatusIndex {
   get notEnforcing(): SortedIds {
     this.#update();
     return this.#notEnforcing;
+  }
+
+  /** The listed hosts that are offline, although they have a key. */
+  get missingAgents(): SortedIds {
+    this.#update();
+    return this.#missingAgents;
   }
 
   /** The totals as of the last update. Undefined while the index waits to be rebuilt. */
@@ -169,7 +176,8 @@ export class StatusIndex {
       this.#advanced.clear();
       this.#acked.clear();
       this.#notEnforcing = new SortedIds();
-      this.#counts = new FleetCounts(this.#context, this.#logs, this.#states);
+      this.#missingAgents = new SortedIds();
+      this.#counts = new FleetCounts(this.#context, this.#states);
       this.#heads = new Rollout(this.#logs, this.#states, 0n);
       this.#changed = this.#states.all();
     }
@@ -209,6 +217,8 @@ export class StatusIndex {
     this.#counts.update(workload, isListed ? delivery : undefined);
     if (isListed && this.#states.isNotEnforcing(workload)) this.#notEnforcing.add(workload);
     else this.#notEnforcing.delete(workload);
+    if (isListed && this.#states.missesAgent(workload, state)) this.#missingAgents.add(workload);
+    else this.#missingAgents.delete(workload);
     if (this.#states.isAlwaysAffected(workload, state)) this.#alwaysAffected.add(workload);
     else this.#alwaysAffected.delete(workload);
     this.#heads.update(workload, delivery);

@@ -343,7 +343,7 @@ class Service<Own extends object> implements RunningService {
       traceRatio: this.telemetry.traceRatio,
       streamsProblem: () => this.#streams?.problem ?? "",
       infrastructure: () => ({
-        storeProblems: [...store.warnings, ...store.problems],
+        storeProblems: this.#storeProblems(),
         expiries: this.#expiry.latest,
         servers: this.#servers?.report,
       }),
@@ -412,6 +412,8 @@ class Service<Own extends object> implements RunningService {
           timeUnixMs: BigInt(Date.now()),
           host: hostname(),
           ...own,
+          storeProblems: this.#storeProblems(),
+          hasRefusedWrite: (this.#store?.problems.length ?? 0) > 0,
           store: this.#sync && {
             syncWarning: this.#sync.warnings[0] ?? "",
             usedRatio: this.#store?.usedShare ?? 0,
@@ -459,5 +461,9 @@ class Service<Own extends object> implements RunningService {
     metrics.gauge({ name: "ringwall_streams_refusing", value: this.#store?.refusing ?? 0 });
     metrics.gauge({ name: "ringwall_store_used_ratio", value: this.#store?.usedShare ?? 0 });
     metrics.gauge({ name: "ringwall_mailbox_dropped", value: this.#actor?.dropped ?? 0 });
+  }
+
+  #storeProblems(): string[] {
+    return [...(this.#store?.warnings ?? []), ...(this.#store?.problems ?? [])];
   }
 }

@@ -376,6 +376,22 @@ importers:
         specifier: 2.9.1
         version: 2.9.1
 
+  packages/model/problems:
+    dependencies:
+      '@ringwall/analysis':
+        specifier: workspace:*
+        version: link:../analysis
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+    devDependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+
   packages/operator/backup:
     dependencies:
       '@nats-io/jetstream':
@@ -472,6 +488,9 @@ importers:
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../../model/policy
+      '@ringwall/problems':
+        specifier: workspace:*
+        version: link:../../model/problems
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../../rendered
@@ -536,6 +555,9 @@ importers:
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../../model/policy
+      '@ringwall/problems':
+        specifier: workspace:*
+        version: link:../../model/problems
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../../rendered
@@ -587,6 +609,9 @@ importers:
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../../model/policy
+      '@ringwall/problems':
+        specifier: workspace:*
+        version: link:../../model/problems
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../../rendered
@@ -1222,6 +1247,9 @@ importers:
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../../packages/model/policy
+      '@ringwall/problems':
+        specifier: workspace:*
+        version: link:../../packages/model/problems
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../../packages/rendered
@@ -1322,6 +1350,9 @@ importers:
       '@ringwall/policy':
         specifier: workspace:*
         version: link:../packages/model/policy
+      '@ringwall/problems':
+        specifier: workspace:*
+        version: link:../packages/model/problems
       '@ringwall/registrar':
         specifier: workspace:*
         version: link:../services/registrar

@@ -43,6 +43,7 @@ const PURE = new Set([
   "policy",
   "engine",
   "analysis",
+  "problems",
   "config-tree",
   "declared",
   "client",

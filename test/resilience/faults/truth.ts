@@ -115,11 +115,12 @@ async function watch(
       await sleep(200);
       continue;
     }
-    const { synced, hasConverged } = await read(estate, declared);
+    const { synced, hasConverged, isHealthy } = await read(estate, declared);
     // Only what was open both before and after the reading was open during it.
     const open = (await findOpen()).filter((target) => before.includes(target));
     const lies = [
       ...(hasConverged ? ["apply --wait exits with 0"] : []),
+      ...(isHealthy ? ["status --check exits with 0"] : []),
       ...open.filter((id) => synced.has(id)).map((id) => `${id} is SYNCED`),
     ];
     if (open.length > 0 && lies.length > 0) throw new Error(`${open} open, but ${lies.join(", ")}`);
@@ -128,15 +129,17 @@ async function watch(
   return `open, as ${readings} readings said`;
 }
 
-/** Returns the workloads that are shown as SYNCED, and whether a repeated `apply --wait` succeeds. */
+/** Returns the workloads that are shown as SYNCED, and whether `status --check` and a repeated `apply --wait` succeed. */
 async function read(estate: GuardedEstate, declared: Declared) {
   const { plane } = estate;
-  const [listed, waited] = await Promise.all([
+  const [listed, checked, waited] = await Promise.all([
     plane.must(["get", "workloads"]),
+    plane.ringwall(["status", "--check"]),
     apply(estate, declared, 0.5),
   ]);
   const synced = new Set(TARGETS.filter((id) => new RegExp(`^${id} .*SYNCED`, "m").test(listed)));
-  return { synced, hasConverged: waited.code === 0, output: listed + waited.stderr };
+  const output = listed + checked.stdout + waited.stderr;
+  return { synced, hasConverged: waited.code === 0, isHealthy: checked.code === 0, output };
 }
 
 function apply({ plane }: GuardedEstate, declared: Declared, seconds: number) {
@@ -159,7 +162,8 @@ async function recover(estate: GuardedEstate, declared: Declared): Promise<void>
   await eventually(
     "every command reports success",
     () => read(estate, declared),
-    ({ synced, hasConverged }) => synced.size === TARGETS.length && hasConverged,
+    ({ synced, hasConverged, isHealthy }) =>
+      synced.size === TARGETS.length && hasConverged && isHealthy,
     RECOVERY_MS,
   );
 }

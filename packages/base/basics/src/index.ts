@@ -1,6 +1,7 @@
 export { abbreviateLines, abbreviateList, andMore } from "./abbreviate.ts";
 export { AgentError, type AgentErrorCode } from "./agent-error.ts";
 export { Backoff, backoffMs } from "./backoff.ts";
+export { count } from "./count.ts";
 export { type Deferred, deferred } from "./deferred.ts";
 export { describeError, type ErrorReport, reportError } from "./error-report.ts";
 export { escapeControls, UNSAFE_CHARACTERS } from "./escape-controls.ts";
@@ -22,5 +23,7 @@ export {
   unwrap,
 } from "./result.ts";
 export { RingwallError, type RingwallErrorOptions } from "./ringwall-error.ts";
+export { sanitizeControlCharacters } from "./sanitize.ts";
 export { firstAfter, SortedIds } from "./sorted-ids.ts";
 export { messageOf, systemCode } from "./thrown.ts";
+export { clockText, isoTime, timeText } from "./time.ts";

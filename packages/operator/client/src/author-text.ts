@@ -1,4 +1,4 @@
-import { sanitizeControlCharacters } from "./sanitize.ts";
+import { sanitizeControlCharacters } from "@ringwall/basics";
 
 /** Who signed a change, and the unverified name that the signer gave with `--author`. */
 interface Authored {

@@ -10,7 +10,7 @@ import {
   routeEffect,
   SetNames,
 } from "@ringwall/analysis";
-import { OperatorError } from "@ringwall/basics";
+import { count, OperatorError } from "@ringwall/basics";
 import {
   type Configuration,
   readTree,
@@ -22,7 +22,6 @@ import { type AlwaysAcceptPort, unaffectedPorts, unaffectedSendPorts } from "./a
 import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change } from "./change.ts";
 import { clusterMerger } from "./cluster-policies.ts";
-import { count } from "./count.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";
 

@@ -1,5 +1,5 @@
 import { dataplaneOf } from "@ringwall/analysis";
-import { OperatorError } from "@ringwall/basics";
+import { count, OperatorError } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import {
   CLOSED_IN,
@@ -30,7 +30,6 @@ import {
 import type { WorkloadRecord, WorkloadStatus } from "@ringwall/wire";
 import { type BeforeAfter, readConfigurations } from "./before-after.ts";
 import type { Change, FrozenAgents } from "./change.ts";
-import { count } from "./count.ts";
 import { formatIdList } from "./id-list.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";

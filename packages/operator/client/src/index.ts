@@ -1,3 +1,4 @@
+export { clockText, count, isoTime, sanitizeControlCharacters, timeText } from "@ringwall/basics";
 export { PARTITIONS } from "@ringwall/streams";
 export { parseDuration } from "@ringwall/text-formats/duration";
 export { type Admission, admitWorkload } from "./admit-workload.ts";
@@ -21,6 +22,7 @@ export {
   readClusterSummary,
   withLivePolicies,
 } from "./cluster-policies.ts";
+export { readClusterStatus } from "./cluster-status.ts";
 export {
   type CommitOutcome,
   conflictError,
@@ -44,7 +46,6 @@ export {
   testChange,
 } from "./connection-tests.ts";
 export { convergenceOf, hasReachedOnlineHosts } from "./convergence.ts";
-export { count } from "./count.ts";
 export { findDanglingReferences, unmatchedSelectors } from "./dangling-references.ts";
 export { ENDPOINT_STATE_TEXTS } from "./endpoint-states.ts";
 export {
@@ -116,7 +117,6 @@ export {
   workloadDetail,
   workloadViews,
 } from "./inventory-view.ts";
-export * from "./issues/index.ts";
 export { type LayerName, type LiveFile, layerName, wireLayer } from "./live-file.ts";
 export {
   BY_ID,
@@ -136,13 +136,12 @@ export {
   fileBackendText,
   findNotEnforcing,
   listNotEnforcing,
-  NOT_ENFORCING_FIX,
-  NOT_ENFORCING_REASONS,
   type NotEnforcing,
 } from "./not-enforcing.ts";
 export { apiFailure, type CallOptions, type Operator, unwrapResponse } from "./operator.ts";
-export { isoTime, pendingCommitJson, pendingCommitText } from "./pending-commit.ts";
+export { pendingCommitJson, pendingCommitText } from "./pending-commit.ts";
 export { type PolicyReading, readPolicy } from "./policy.ts";
+export { renderFacts, serviceFacts, workloadFacts } from "./problem-facts.ts";
 export {
   findSharedAddresses,
   readFreedAddress,
@@ -170,12 +169,12 @@ export {
   routeModelOf,
   routeView,
 } from "./route-view.ts";
-export { sanitizeControlCharacters } from "./sanitize.ts";
-export { adviceForHold, latestServerReport } from "./servers.ts";
+export { latestServerReport } from "./servers.ts";
 export { environmentFor, listServices } from "./services.ts";
 export {
   countStates,
   listStatus,
+  listStatusPages,
   modeName,
   NOT_SYNCED,
   stateName,
@@ -190,7 +189,6 @@ export {
   readFleetSummary,
   readHeadSummary,
 } from "./summaries.ts";
-export { clockText, timeText } from "./time.ts";
 export {
   effectiveFile,
   inventoryPath,

@@ -1,4 +1,4 @@
-import { OperatorError } from "@ringwall/basics";
+import { count, OperatorError } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import {
   type Configuration,
@@ -11,7 +11,6 @@ import {
 } from "@ringwall/policy";
 import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change, ModeEffect } from "./change.ts";
-import { count } from "./count.ts";
 import { frozenLines } from "./frozen-agents.ts";
 import { formatIdList } from "./id-list.ts";
 import type { Operator } from "./operator.ts";

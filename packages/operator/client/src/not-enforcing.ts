@@ -1,3 +1,4 @@
+import { NOT_ENFORCING_REASONS } from "@ringwall/problems";
 import { type NotEnforcingCause, notEnforcingCause, type WorkloadStatus } from "@ringwall/wire";
 import { formatIdList } from "./id-list.ts";
 import type { Operator } from "./operator.ts";
@@ -8,15 +9,6 @@ export interface NotEnforcing {
   readonly id: string;
   readonly cause: NotEnforcingCause;
 }
-
-/** What each cause means for one workload. */
-export const NOT_ENFORCING_REASONS: Readonly<Record<NotEnforcingCause, string>> = {
-  "file-backend": "the agent only writes its rules to a file, so nothing is blocked",
-  example: "the example's agents only write their rules to files",
-};
-
-/** How to make an agent with the file backend enforce. */
-export const NOT_ENFORCING_FIX = "restart it with --backend nftables";
 
 /** Returns the agents among `statuses` that filter no packets. */
 export function findNotEnforcing(statuses: readonly WorkloadStatus[]): NotEnforcing[] {

@@ -1,4 +1,4 @@
-import { sanitizeControlCharacters } from "./sanitize.ts";
+import { sanitizeControlCharacters } from "@ringwall/basics";
 
 /** Shortens a commit's Git revision to 12 digits, and keeps a suffix such as `-dirty`. */
 export function revisionText(revision: string): string {

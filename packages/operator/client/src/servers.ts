@@ -12,14 +12,3 @@ export function latestServerReport(
     .filter(({ ageMs }) => ageMs <= MAX_REPORT_AGE_MS)
     .sort((a, b) => a.ageMs - b.ageMs)[0];
 }
-
-/**
- * Returns what to do about a held control plane if a faulty server may be the cause. A restore or
- * `accept-state` would then give up commits that the other servers still have.
- */
-export function adviceForHold(report: ServerReport | undefined): string | undefined {
-  const faulty =
-    report?.problems.filter(({ kind }) => kind !== "clock").map(({ server }) => server) ?? [];
-  if (faulty.length === 0) return undefined;
-  return `repair ${faulty.join(" and ")} first, and restart services that stay held; a restore or accept-state could give up commits`;
-}

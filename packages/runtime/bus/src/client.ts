@@ -9,7 +9,7 @@ export {
   EXPIRY_KINDS,
   type Expiry,
   type ExpiryKind,
-  isExpiring,
+  findNearExpiries,
   readExpiries,
 } from "./connection/expiry.ts";
 export { startFailover } from "./connection/failover.ts";

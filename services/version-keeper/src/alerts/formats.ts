@@ -1,6 +1,7 @@
+import { ALERTS, alertName } from "@ringwall/problems";
 import type { AlertFormat } from "@ringwall/wire";
-import { type AlertLinks, alertName, type LinkSettings, linksOf, runbookSection } from "./links.ts";
-import { EVENTS, type NotificationBody } from "./notification.ts";
+import { type AlertLinks, type LinkSettings, linksOf, runbookSection } from "./links.ts";
+import type { NotificationBody } from "./notification.ts";
 
 const MINUTE_MS = 60_000;
 /** PagerDuty's limit for a summary, which is the lowest of all receivers. */
@@ -73,7 +74,7 @@ function truncate(text: string): string {
 /** Labels identify an alert in Alertmanager, so everything that can change is an annotation. */
 function formatAlertmanager(notification: LinkedNotification, { nowMs }: RequestContext): object {
   const { alertId, event, status, environment, text, startedAt, time, subjects } = notification;
-  const { severity, isOneOff } = EVENTS[event];
+  const { severity, isOneOff } = ALERTS[event];
   const { links } = notification;
   const labels = { alertname: alertName(event), event, environment, severity };
   // Alertmanager ignores an earlier end unless it has passed on its own clock (`Alert.Merge`).
@@ -113,7 +114,7 @@ function formatPagerDuty(notification: LinkedNotification, { routingKey }: Reque
     payload: {
       summary: text,
       source: `ringwall-${environment}`,
-      severity: EVENTS[event].severity,
+      severity: ALERTS[event].severity,
       timestamp: time,
       class: event,
       custom_details: { count, subjects },

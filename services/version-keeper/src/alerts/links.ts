@@ -1,3 +1,4 @@
+import { alertName } from "@ringwall/problems";
 import type { NotificationBody } from "./notification.ts";
 
 /** Leaves room for the text in every receiver's limits. */
@@ -23,11 +24,6 @@ export function parseLinkUrl(text: string): string | undefined {
   if (url.username !== "" || url.password !== "" || url.href.includes("#")) return undefined;
   // In chat tools, `|` ends a link's address.
   return url.href.length > MAX_URL_LENGTH ? undefined : url.href.replaceAll("|", "%7C");
-}
-
-/** Returns an event's name in Alertmanager and in the runbook, such as RingwallHostOffline. */
-export function alertName(event: NotificationBody["event"]): string {
-  return `Ringwall${event.replace(/(?:^|-)(.)/g, (_match, letter: string) => letter.toUpperCase())}`;
 }
 
 /** Returns the address of an event's section in a copy of the runbook. */

@@ -1,5 +1,5 @@
 import { abbreviateList } from "@ringwall/basics";
-import type { AlertEvent } from "@ringwall/wire";
+import { ALERTS, type EventName } from "@ringwall/problems";
 
 /** The things that an alert is about, such as workloads: a description of each, by id. */
 export type Subjects = ReadonlyMap<string, string>;
@@ -7,50 +7,6 @@ export type Subjects = ReadonlyMap<string, string>;
 const MAX_SUBJECTS = 20;
 const MAX_IDS_IN_TEXT = 5;
 const MAX_DETAIL_LENGTH = 200;
-
-type EventName = AlertEvent | "test";
-
-interface EventTraits {
-  readonly title: string;
-  readonly severity: "critical" | "warning" | "info";
-  /** True if the event's subjects are workloads or services. */
-  readonly listsIds?: true;
-  /** True if the event has no duration, and so is never resolved. */
-  readonly isOneOff?: true;
-}
-
-/** How each event is presented. */
-export const EVENTS: Readonly<Record<EventName, EventTraits>> = {
-  held: { title: "Policy delivery is held", severity: "critical" },
-  "host-degraded": { title: "Degraded", severity: "warning", listsIds: true },
-  "host-offline": { title: "Offline", severity: "warning", listsIds: true },
-  "drift-repaired": {
-    title: "Firewall drift repaired",
-    severity: "warning",
-    listsIds: true,
-    isOneOff: true,
-  },
-  "duplicate-identity": { title: "Duplicate identity", severity: "critical", listsIds: true },
-  "mass-expiry": { title: "Mass expiry", severity: "critical" },
-  "commit-rolled-back": {
-    title: "Unconfirmed commit rolled back",
-    severity: "warning",
-    isOneOff: true,
-  },
-  "store-nearly-full": { title: "Store nearly full", severity: "critical" },
-  "certificate-expiring": { title: "Certificate expiring", severity: "warning" },
-  "route-empty": { title: "Route without endpoints", severity: "critical", listsIds: true },
-  "route-panicking": {
-    title: "Route lacks healthy endpoints",
-    severity: "warning",
-    listsIds: true,
-  },
-  "route-fallback": { title: "Route uses a fallback", severity: "warning", listsIds: true },
-  "route-share-refused": { title: "Route refuses a share", severity: "warning", listsIds: true },
-  "server-unhealthy": { title: "Server unhealthy", severity: "critical" },
-  "quorum-lost": { title: "Quorum lost", severity: "critical" },
-  test: { title: "Test notification", severity: "info", isOneOff: true },
-};
 
 /** One message about an alert. */
 export interface Notification {
@@ -85,7 +41,7 @@ export function encodeNotification(notification: Notification): { id: string; bo
     .sort()
     .slice(0, MAX_SUBJECTS)
     .map((key) => ({ id: key, detail: (subjects.get(key) ?? "").slice(0, MAX_DETAIL_LENGTH) }));
-  const { title, listsIds } = EVENTS[event];
+  const { title, listsIds } = ALERTS[event];
   const ids = listed.map((each) => each.id);
   // A workload's detail comes from its host, so it stays out of the text that people trust.
   const about = listsIds

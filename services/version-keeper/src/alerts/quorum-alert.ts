@@ -1,12 +1,13 @@
 import { Context, type Message, pause, type Task } from "@ringwall/actor";
 import { Journal, type JournalFolder, type JournalFormat } from "@ringwall/bus";
 import type { AlertSinkSpec } from "@ringwall/policy";
+import { alertSubjects, findProblems } from "@ringwall/problems";
 import { hasQuorum, type ServerReport } from "@ringwall/wire";
 import { MAX_POLL_INTERVAL_MS } from "./alert-evaluator.ts";
 import { MAX_SINKS } from "./alert-queue.ts";
 import { encodeDestination } from "./destination.ts";
 import { encodeNotification } from "./notification.ts";
-import { type ObserverDeps, serverSubjects } from "./observe.ts";
+import type { ObserverDeps } from "./observe.ts";
 import { resultOf, type Webhooks } from "./webhooks.ts";
 
 const EVENT = "quorum-lost";
@@ -94,11 +95,15 @@ export class QuorumAlert {
     this.#journal.set(String(startedMs), { startedMs });
     this.#journal.save();
     const alert = { environment, event: EVENT, startedMs, nowMs: startedMs } as const;
+    const problems = findProblems({ servers: report });
     const firing = encodeNotification({
       ...alert,
       status: "firing",
       number: 1,
-      subjects: serverSubjects(report),
+      subjects: new Map([
+        ...alertSubjects("server-unhealthy", problems),
+        ...alertSubjects(EVENT, problems),
+      ]),
     });
     let pending = sinks;
     for (; report === undefined || !hasQuorum(report); report = this.#report()) {

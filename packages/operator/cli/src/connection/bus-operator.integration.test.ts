@@ -22,6 +22,7 @@ it.each([
   const status = create(ServiceStatusResponseSchema, {
     service: "registrar",
     reason: "NATS rejects writes",
+    hasRefusedWrite: true,
   });
   bus.nc.subscribe(bus.names.api("service.status"), {
     callback: (_error, message) =>

@@ -24,7 +24,7 @@ import {
 } from "@ringwall/wire";
 import type { Globals } from "../globals.ts";
 import type { Out } from "../output/out.ts";
-import { serviceProblems } from "../service-problems.ts";
+import { serviceProblems } from "../problems/service-problems.ts";
 import { CallRepeater, type RepeaterDeps } from "./call-repeater.ts";
 import { findContext } from "./context.ts";
 import { tunnelFor } from "./open-tunnel.ts";
@@ -192,10 +192,9 @@ export class BusOperator extends ByteOperator {
     if (isCallName(verb) && OPERATIONS[verb].effect === "read") return callFailure(verb, error);
     await delay(WRITE_FAILURE_DELAY_MS);
     const services = await listServices(this).catch(() => []);
-    const lines = serviceProblems(services);
-    if (!lines.some((line) => line.includes("rejects writes"))) return callFailure(verb, error);
+    if (!services.some(({ hasRefusedWrite }) => hasRefusedWrite)) return callFailure(verb, error);
     return new OperatorError("transport", error.message, {
-      lines,
+      lines: serviceProblems(services),
       hint: "see `ringwall doctor`, and check whether the change took effect before you repeat it",
     });
   }

@@ -1,18 +1,14 @@
-import { EXPIRY_KINDS, type Expiry, isExpiring } from "@ringwall/bus/client";
-import { count, timeText } from "@ringwall/client";
-import { type Check, fail, ok, warn } from "./check.ts";
-
-const DAY_MS = 86_400_000;
+import { isoTime, timeText } from "@ringwall/basics";
+import { EXPIRY_KINDS, type Expiry, findNearExpiries } from "@ringwall/bus/client";
+import { type Check, ok } from "./check.ts";
+import { problemChecks } from "./problem-checks.ts";
 
 /** Returns one check for each certificate, and one for credentials that have an expiry date. */
 export function expiryChecks(expiries: readonly Expiry[], nowMs: number): Check[] {
-  return expiries.map(({ kind, atMs, server }) => {
-    const { name, renewal } = EXPIRY_KINDS[kind];
-    const date = `${timeText(new Date(atMs).toISOString())}${server ? ` (${server})` : ""}`;
-    if (atMs <= nowMs) return fail(name, `expired ${date}`, renewal);
-    if (!isExpiring({ kind, atMs }, nowMs)) return ok(name, `valid until ${date}`);
-    const days = Math.floor((atMs - nowMs) / DAY_MS);
-    const left = days === 0 ? "less than a day" : count(days, "day");
-    return warn(name, `${left} left, until ${date}`, renewal);
+  return expiries.flatMap((expiry) => {
+    const { kind, atMs, server } = expiry;
+    const problems = problemChecks({ expiries: findNearExpiries([expiry], nowMs) });
+    const date = `${timeText(isoTime(atMs))}${server ? ` (${server})` : ""}`;
+    return problems.length > 0 ? problems : ok(EXPIRY_KINDS[kind].name, `valid until ${date}`);
   });
 }

@@ -35,23 +35,20 @@ it("doctor checks the guests file and the NRI socket that the agent is set to us
   ]);
 });
 
-it("doctor names nodes without NRI or pod CIDRs, and degraded guests", () => {
+it("doctor names nodes without NRI or pod CIDRs", () => {
   const host = (workload: string, facts: Record<string, string>) =>
     create(WorkloadStatusSchema, { workload, facts });
-  const guest = { workload: "shop_db", host: "n1", state: AgentState.DEGRADED, detail: "why" };
   const statuses = [
     host("n1", { guests: "nri" }),
     host("n2", { guests: "nri", guest_networks: "10.2.0.0/24" }),
     host("n3", { guests: "nri" }),
     host("calico", { guests: "nri", guest_networks: "unused" }),
     host("n4", { guests: "registry" }),
-    create(WorkloadStatusSchema, guest),
   ];
   const records = [create(WorkloadRecordSchema, { id: "n1", guestNetworks: ["10.1.0.0/24"] })];
   expect(lines(guestChecks(statuses, records))).toEqual([
     "warn nodes without NRI: n4",
     "warn unknown pod CIDRs: n3, calico",
-    "warn degraded guests: shop_db",
   ]);
   expect(lines(guestChecks(statuses.slice(0, 2), records))).toEqual([
     "ok pod addresses: from NRI on 2 nodes",

@@ -95,7 +95,6 @@ export function guestChecks(
   }
   return [
     ...checks,
-    ...degradedGuestChecks(statuses),
     ...strandedGuestChecks(statuses),
     ...masqueradeChecks(statuses),
     ...containerNoteChecks(statuses),
@@ -149,17 +148,6 @@ function masqueradeChecks(statuses: readonly WorkloadStatus[]): readonly Check[]
   return [...byDetail]
     .slice(0, MAX_LISTED)
     .map(([detail, group]) => warn("masqueraded guests", listedIds(group), `${detail}; ${todo}`));
-}
-
-/** One warning for each reason why guests are degraded, most frequent first. */
-function degradedGuestChecks(statuses: readonly WorkloadStatus[]): readonly Check[] {
-  const degraded = statuses.filter(
-    ({ host, state }) => host !== "" && state === AgentState.DEGRADED,
-  );
-  return [...groupBy(degraded, ({ detail }) => detail)]
-    .sort(([, a], [, b]) => b.length - a.length)
-    .slice(0, MAX_LISTED)
-    .map(([reason, guests]) => warn("degraded guests", listedIds(guests), reason));
 }
 
 function listedIds(statuses: readonly WorkloadStatus[]): string {

@@ -186,7 +186,10 @@ it("doctor names the pods on a bridge or an overlay whose nodes do not check the
     node(3, { kind: "wireguard", bridges: ["172.17.0.0/16", "not a prefix"] }),
   ];
   const pods = [pod("bridged", 1, 2), pod("tunnelled", 2, 2), pod("routed", 3, 2)];
-  const check = (...nodes) => found(configured([]), [...nodes, ...pods], undefined)["bridged pods"];
+  const check = (...nodes) =>
+    found(configured([]), [...nodes, ...pods, { ...node(9), enforced: true }], undefined)[
+      "bridged pods"
+    ];
   const checking = (record) => ({
     ...record,
     attributes: { ...record.attributes, checks_sources: "true" },
@@ -197,4 +200,17 @@ it("doctor names the pods on a bridge or an overlay whose nodes do not check the
   expect(check(checking(bridged), overlay)).toMatch(/^warn: 1 pod .*: rw_tunnelled$/);
   expect(check(checking(bridged), checking(overlay), encrypted)).toMatch(/^ok/);
   expect(check(encrypted)).toBeUndefined();
+});
+
+it("doctor advises on forged addresses only once a rule is enforced, and only what applies", () => {
+  const advice = (...pods) =>
+    nodeChecks(configured([]), [node(1), node(2), ...pods], undefined, "rw")
+      .filter(({ subject }) => subject === "bridged pods")
+      .map(({ verdict, todo }) => `${verdict} ${todo.split(";")[0]}`);
+  const [first, second] = [pod("a", 1, 2), pod("b", 2, 2)];
+  expect(advice(first, second)).toEqual(["ok "]);
+  expect(advice({ ...first, enforced: true }, second)).toEqual([
+    "warn upgrade their nodes' agents",
+    "warn enforce a pod on each of their nodes",
+  ]);
 });

@@ -1,6 +1,8 @@
 /** Checks the nodes of the cluster that the control plane runs in. */
+
 import { packetCidr } from "@ringwall/addresses";
 import { connectionVerdict, FleetModel } from "@ringwall/analysis";
+import { groupBy } from "@ringwall/basics";
 import { count } from "@ringwall/client";
 import { NODE_LABEL, nodeWorkloadId } from "@ringwall/kubernetes";
 import { type Configuration, findQuarantines } from "@ringwall/policy";
@@ -118,14 +120,24 @@ function forgeryChecks(records: readonly WorkloadRecord[]): Check[] {
     return !hostNetwork && (isBridged || tunnels.some(({ kind }) => kind !== "wireguard"));
   });
   if (exposed.length === 0) return [];
-  const ids = exposed
-    .filter(({ node }) => !nodes.get(node)?.attributes[NODE_ATTRIBUTE.checksSources])
-    .map(({ id }) => id);
-  if (ids.length === 0) return [ok(BRIDGED_PODS, "their nodes check their source addresses")];
-  const found = `${count(ids.length, "pod")} can forge another's address: ${listed(ids)}`;
-  const todo =
-    "upgrade their nodes' agents, and enforce pods there; see docs/kubernetes/nodes.md#forged-addresses";
-  return [warn(BRIDGED_PODS, found, todo)];
+  const unchecked = exposed.filter(
+    ({ node }) => !nodes.get(node)?.attributes[NODE_ATTRIBUTE.checksSources],
+  );
+  if (unchecked.length === 0) return [ok(BRIDGED_PODS, "their nodes check their source addresses")];
+  // A forged address gains nothing while no rule is enforced.
+  if (!records.some(({ enforced }) => enforced))
+    return [ok(BRIDGED_PODS, "their source addresses are checked once pods are enforced")];
+  const enforcing = new Set(
+    records.filter(({ enforced, hostNetwork }) => enforced && !hostNetwork).map(({ node }) => node),
+  );
+  return [...groupBy(unchecked, ({ node }) => enforcing.has(node))].map(([hasEnforced, pods]) => {
+    const ids = pods.map(({ id }) => id);
+    const found = `${count(ids.length, "pod")} can forge another's address: ${listed(ids)}`;
+    const step = hasEnforced
+      ? "upgrade their nodes' agents"
+      : "enforce a pod on each of their nodes";
+    return warn(BRIDGED_PODS, found, `${step}; see docs/kubernetes/nodes.md#forged-addresses`);
+  });
 }
 
 function liesIn(address: string, prefix: string): boolean {

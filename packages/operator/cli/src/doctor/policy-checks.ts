@@ -5,11 +5,12 @@ import { matchesInterface } from "@ringwall/addresses";
 import { ANY_WORKLOAD, FileStore } from "@ringwall/agent";
 import { OperatorError } from "@ringwall/basics";
 import { count } from "@ringwall/client";
+import { EnforcementMode } from "@ringwall/wire";
 import { isOnlyInFile, patternsIn } from "../commands/operate/agent/local.ts";
 import { readNamesView } from "../commands/operate/agent/running-agent.ts";
 import type { Variables } from "./agent-settings.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
-import { enforcementChecks } from "./enforcement-checks.ts";
+import { problemChecks } from "./problem-checks.ts";
 import { readResolverChecks } from "./resolver-check.ts";
 import { timestampChecks } from "./timestamp-check.ts";
 
@@ -22,8 +23,9 @@ export async function policyChecks(environment: Variables, stateDir: string): Pr
   const record = stored?.record;
   const { interfaces, domains } = patternsIn(record?.policy);
   const isInFile = record !== undefined && (await isOnlyInFile({ stateDir, nft: "nft" }, record));
+  const isEnforced = record?.policy.mode === EnforcementMode.ENFORCED;
   return [
-    ...enforcementChecks(isInFile ? [{ id: "this host", cause: "file-backend" }] : []),
+    ...problemChecks({ fileBackends: isInFile ? [{ id: "this host", isEnforced }] : [] }),
     ...interfaceChecks(interfaces),
     ...(record ? await readResolverChecks(environment, record.policy) : []),
     ...(await timestampChecks(record?.policy.outboundRoutes ?? [])),

@@ -14,10 +14,9 @@ import {
 } from "@ringwall/bus/client";
 import type { StoreStatus } from "@ringwall/wire";
 import { type Check, fail, ok, warn } from "./check.ts";
+import { problemChecks } from "./problem-checks.ts";
 
 const RESERVE = "reserve";
-const RAISE_LIMIT =
-  "raise the NATS storage limit: a full store accepts only quarantines and revocations";
 const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])$/;
 
 /**
@@ -32,7 +31,7 @@ export async function roomChecks(
   try {
     const usages = await fetchStoreUsages(bus, url);
     return [
-      checkUsage(usages[0], url ? [] : reports),
+      ...checkUsage(usages[0], url ? [] : reports),
       await checkReserve(bus, usages, reports),
       ...(url ? await checkDisk(url) : []),
     ];
@@ -41,17 +40,19 @@ export async function roomChecks(
   }
 }
 
-function checkUsage(use: StoreUsage | undefined, reports: readonly StoreStatus[]): Check {
+function checkUsage(use: StoreUsage | undefined, reports: readonly StoreStatus[]): Check[] {
   const subject = "room";
   if (use === undefined && reports.length === 0) {
-    return ok(subject, "no storage limit is visible to this client");
+    return [ok(subject, "no storage limit is visible to this client")];
   }
   const share = Math.max(use?.share ?? 0, ...reports.map(({ usedRatio }) => usedRatio));
   const found =
     use?.share === share
       ? `${mib(use.usedBytes)} of ${mib(use.limitBytes)} MiB of ${use.what} are used`
       : `the store is ${Math.floor(share * 100)}% full`;
-  return share < STORE_WARN_RATIO ? ok(subject, found) : warn(subject, found, RAISE_LIMIT);
+  return share < STORE_WARN_RATIO
+    ? [ok(subject, found)]
+    : problemChecks({ storeProblems: [found] });
 }
 
 async function checkReserve(

@@ -1,4 +1,4 @@
-import { NO_ALERT_SENDER } from "@ringwall/client";
+import { NO_ALERT_SENDER } from "@ringwall/problems";
 import type { ServiceStatusResponse } from "@ringwall/wire";
 
 /** The `alerts` field of `status --json`. */

@@ -1,10 +1,5 @@
-import {
-  fileBackendText,
-  NOT_ENFORCING_FIX,
-  NOT_ENFORCING_REASONS,
-  type NotEnforcing,
-  type WorkloadView,
-} from "@ringwall/client";
+import { fileBackendText, type NotEnforcing, type WorkloadView } from "@ringwall/client";
+import { NOT_ENFORCING_FIX, NOT_ENFORCING_REASONS } from "@ringwall/problems";
 import { foldLine } from "./fold-line.ts";
 import type { Out } from "./out.ts";
 import type { Paint } from "./paint.ts";

@@ -1,6 +1,5 @@
-import { serverProblemLines } from "@ringwall/wire";
+import type { Problem } from "@ringwall/problems";
 import type { Survey } from "../survey.ts";
-import type { Out } from "./out.ts";
 
 /** The `servers` field of `status --json`. */
 export interface ServersJson {
@@ -35,13 +34,12 @@ export function serversJson({ isClustered, servers }: Survey): { servers?: Serve
   };
 }
 
-/** Describes a cluster's servers. Returns no line for a single server. */
-export function serverLines({ paint }: Out, { isClustered, servers }: Survey): string[] {
-  if (!isClustered) return [];
-  if (servers === undefined) return [paint.yellow(`not checked: ${UNCHECKED}`)];
-  const problems = serverProblemLines(servers);
-  return [
-    ...(problems.length === 0 ? [servers.summary] : problems.map((line) => paint.red(line))),
-    ...servers.unchecked.map((reason) => paint.yellow(`not checked: ${reason}`)),
-  ];
+/** Returns what to say about a cluster's servers besides their problems. */
+export function serverNotes(survey: Survey, problems: readonly Problem[]): string[] {
+  if (!survey.isClustered) return [];
+  if (survey.servers === undefined) return [`not checked: ${UNCHECKED}`];
+  const hasProblem = problems.some(
+    ({ name, type }) => type.topic === "servers" && name !== "server-unchecked",
+  );
+  return hasProblem ? [] : [survey.servers.summary];
 }

@@ -1,7 +1,7 @@
 /** The draft that `explain` offers for denied connections, in words. */
 import { draftRules, type FleetModel, type RuleDraft } from "@ringwall/analysis";
+import { count } from "@ringwall/basics";
 import { type Configuration, rulesetText } from "@ringwall/policy";
-import { count } from "../count.ts";
 import { formatIdList } from "../id-list.ts";
 import type { Explanation } from "./explain-question.ts";
 

@@ -5,8 +5,7 @@ import {
   hostRoute,
   ruleLabel,
 } from "@ringwall/analysis";
-import { groupBy } from "@ringwall/basics";
-import { count } from "../count.ts";
+import { count, groupBy } from "@ringwall/basics";
 import { formatIdList } from "../id-list.ts";
 
 /** What happens to one connection. `passes`: no rule allows it, but nothing blocks it. */

@@ -3,7 +3,7 @@
  * its flows. Lists of flows must say so.
  */
 import type { ObservedFlow } from "@ringwall/analysis";
-import { count } from "../count.ts";
+import { count } from "@ringwall/basics";
 import type { FilterableWorkload } from "./filter-terms.ts";
 import {
   type FlowEnds,

@@ -1,4 +1,4 @@
-import { count } from "../count.ts";
+import { count } from "@ringwall/basics";
 import { type FilterableWorkload, type FilterWord, matchesWord } from "./filter-terms.ts";
 import { type FilterTerm, matchesFilter, parseFilter } from "./workload-filter.ts";
 

@@ -1,5 +1,5 @@
+import { count } from "@ringwall/basics";
 import { PARTITIONS } from "@ringwall/streams";
-import { count } from "../count.ts";
 import type { CommitTrace } from "./commit-trace.ts";
 
 /** Shown with a trace whose `isExact` is false. */

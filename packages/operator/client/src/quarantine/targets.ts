@@ -1,4 +1,4 @@
-import { OperatorError } from "@ringwall/basics";
+import { count, OperatorError } from "@ringwall/basics";
 import { matches } from "@ringwall/labels";
 import {
   containsCidr,
@@ -13,7 +13,6 @@ import {
 } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
 import { isWorkloadId } from "@ringwall/wire";
-import { count } from "../count.ts";
 import { type FleetSnapshot, findWorkload } from "../fleet.ts";
 import { readPrefixes } from "../read-prefixes.ts";
 import { readSelector } from "../read-selector.ts";

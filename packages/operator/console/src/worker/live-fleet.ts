@@ -1,7 +1,5 @@
 import { equals } from "@bufbuild/protobuf";
 import {
-  adviceForHold,
-  type ClusterStatus,
   commitsNewestFirst,
   convergenceOf,
   type LiveConfiguration,
@@ -13,6 +11,7 @@ import {
   withLivePolicies,
 } from "@ringwall/client";
 import { clusterHoldReason, followsCluster, readsCluster } from "@ringwall/policy";
+import { adviceForHold, type ClusterStatus } from "@ringwall/problems";
 import {
   type CommitSummary,
   type ConvergenceResponse,

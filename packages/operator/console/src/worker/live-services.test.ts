@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { NEEDED_SERVICES } from "@ringwall/client";
+import { NEEDED_SERVICES } from "@ringwall/problems";
 import { ServiceStatusResponseSchema } from "@ringwall/wire";
 import { expect, it } from "vitest";
 import { ServiceTracker } from "./live-services.ts";

@@ -1,4 +1,4 @@
-import { findDownServices, NEEDED_SERVICES } from "@ringwall/client";
+import { findDownServices, NEEDED_SERVICES } from "@ringwall/problems";
 import type { ServiceStatusResponse } from "@ringwall/wire";
 
 /** Consecutive missed polls before a service counts as down. A busy service may miss one. */

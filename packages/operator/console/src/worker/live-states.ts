@@ -104,6 +104,8 @@ function isSame(one: WorkloadStatus, other: WorkloadStatus | undefined): boolean
   return (
     one.state === other?.state &&
     one.detail === other.detail &&
+    one.absence === other.absence &&
+    one.mode === other.mode &&
     JSON.stringify(one.facts) === JSON.stringify(other.facts) &&
     one.headVersion === other.headVersion &&
     one.ackedVersion === other.ackedVersion

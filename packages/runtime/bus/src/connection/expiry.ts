@@ -50,6 +50,16 @@ export function isExpiring({ kind, atMs }: Expiry, nowMs: number): boolean {
   return atMs - nowMs < WARN_DAYS[kind] * DAY_MS;
 }
 
+/** Describes the expiries that have passed or are near, for the catalogue of problems. */
+export function findNearExpiries(
+  expiries: readonly Expiry[],
+  nowMs: number,
+): (Expiry & { name: string; renewal: string; leftMs: number })[] {
+  return expiries
+    .filter((expiry) => isExpiring(expiry, nowMs))
+    .map((expiry) => ({ ...expiry, ...EXPIRY_KINDS[expiry.kind], leftMs: expiry.atMs - nowMs }));
+}
+
 const DEFAULT_PORT = 4222;
 const PROBE_TIMEOUT_MS = 5000;
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;

@@ -7,7 +7,6 @@ import {
   findWorkload,
   formatIdList,
   listNotEnforcing,
-  NOT_ENFORCING_FIX,
   ownUnit,
   readFleet,
   readSelector,
@@ -18,6 +17,7 @@ import {
 } from "@ringwall/client";
 import { matches } from "@ringwall/labels";
 import { editUnit, type ModeName, modeEdit, newUnit } from "@ringwall/policy";
+import { NOT_ENFORCING_FIX } from "@ringwall/problems";
 import { isWorkloadId, NodeRole } from "@ringwall/wire";
 import { Argument, Command, Option } from "commander";
 import { readWorkloadName } from "../../input/workload-name.ts";

@@ -1,46 +1,55 @@
 import { OperatorError } from "@ringwall/basics";
 import {
   authorText,
-  type ClusterStatus,
   convergenceOf,
   count,
   countStates,
   hasReachedOnlineHosts,
-  NOT_ENFORCING_REASONS,
   type NotEnforcing,
   pendingCommitJson,
   readHeadSummary,
-  type StatusFacts,
-  type StatusIssue,
   shortHex,
-  sinkText,
   stateName,
-  statusIssues,
   timeText,
-  type UnconfirmedPeers,
-  unconfirmedPeers,
 } from "@ringwall/client";
-import { AgentState, type ServiceStatusResponse, serverProblemLines } from "@ringwall/wire";
+import {
+  adviceForHold,
+  type ClusterStatus,
+  findProblems,
+  NOT_ENFORCING_REASONS,
+  type Problem,
+  type ProblemName,
+  sinkText,
+  withoutEffectsOfHold,
+} from "@ringwall/problems";
+import type { ServiceStatusResponse } from "@ringwall/wire";
 import { Command } from "commander";
-import { type CopiedHost, copiedHosts } from "../../copied-hosts.ts";
 import { type AlertsJson, alertsJson } from "../../output/alerts.ts";
 import { countedNoun } from "../../output/counted-noun.ts";
 import { foldLine } from "../../output/fold-line.ts";
 import { type FollowedRouteStatus, followedRouteStatus } from "../../output/followed-routes.ts";
 import { type RouteStatus, routeStatus } from "../../output/route-status.ts";
-import { serverLines, serversJson } from "../../output/server-status.ts";
+import { serverNotes, serversJson } from "../../output/server-status.ts";
 import { paintState } from "../../output/states.ts";
-import { serviceProblems } from "../../service-problems.ts";
+import {
+  type FleetFacts,
+  listedStates,
+  MAX_FAULTY_CHECKED,
+  MAX_OFFLINE_CHECKED,
+  readFacts,
+  surveyFacts,
+} from "../../problems/read-facts.ts";
+import { problemSentence } from "../../problems/service-problems.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { type Survey, survey } from "../../survey.ts";
 import { checkStatus } from "./status/status-check.ts";
 import {
-  listedStates,
-  MAX_FAULTY_CHECKED,
-  MAX_OFFLINE_CHECKED,
-  readStatusFacts,
-} from "./status/status-facts.ts";
-import { type StatusLine, statusLines } from "./status/status-lines.ts";
+  type CopiedHost,
+  copiedHosts,
+  type UnconfirmedPeers,
+  unconfirmedPeers,
+} from "./status/status-json.ts";
+import { remedyLine, type StatusLine, statusLines } from "./status/status-lines.ts";
 
 const TITLE_WIDTH = 15;
 
@@ -49,9 +58,12 @@ export function statusCommand(context: CommandContext): Command {
   return new Command()
     .description(
       "Shows every service instance, the head of the configuration, whether it has converged, " +
-        "the number of agents in each state, and the issues that need attention.",
+        "the number of agents in each state, and each problem with its remedy.",
     )
-    .option("--check", "only check the services and servers; exit with 6 if one is unhealthy")
+    .option(
+      "--check",
+      "exit with 6 if a service or server is unhealthy, or if a workload may not enforce its latest policy",
+    )
     .action((options: { readonly check?: boolean }, command: Command) =>
       withSession(context, command, options.check === true ? checkStatus : status),
     );
@@ -59,12 +71,13 @@ export function statusCommand(context: CommandContext): Command {
 
 async function status(session: Session): Promise<void> {
   const found = await survey(session);
-  const { services, unresponsive, servers } = found;
-  const lines = servers ? serverProblemLines(servers) : [];
+  const { services, unresponsive } = found;
+  const faults = findProblems(surveyFacts(found)).filter(({ type }) => type.failsCheck);
+  const lines = faults.filter(({ type }) => type.topic === "servers").map(problemSentence);
   if (services.length === 0) {
     const isRunning = lines.length > 0 || unresponsive.length > 0;
     throw new OperatorError("transport", "no control plane service is responding", {
-      lines: isRunning ? [...lines, ...serviceProblems(services, unresponsive)] : [],
+      lines: isRunning ? faults.map(problemSentence) : [],
       hint: isRunning
         ? "see `ringwall doctor`"
         : "start it (`ringwall dev`), or check --context and --prefix",
@@ -84,16 +97,16 @@ async function showStatus(session: Session, found: Survey): Promise<void> {
   const tree = await readHeadSummary(operator);
   const sequence = tree.head?.inputs?.configSequence ?? 0n;
   const [agents, convergence] = await Promise.all([countStates(operator), convergenceOf(operator)]);
-  const facts = await readStatusFacts(operator, found, tree, convergence);
-  const { fleet, kubernetes, notEnforcing, statuses } = facts;
-  const issues = statusIssues(facts);
-  const having = (kind: StatusIssue["kind"]) => issues.filter((issue) => issue.kind === kind);
+  const facts = await readFacts(operator, found, tree, convergence);
+  const { fleet, kubernetes, notEnforcing } = facts;
+  const problems = withoutEffectsOfHold(findProblems(facts));
+  const having = (name: ProblemName) => problems.filter((problem) => problem.name === name);
   const frozen = having("old-agent").map(({ subject }) => subject);
   const unfiltered = having("unfiltered").map(({ subject, text }) => ({
     id: subject,
     cause: text,
   }));
-  const offlineBehind = having("offline").map(({ subject }) => subject);
+  const offlineBehind = having("behind").map(({ subject }) => subject);
   const unchecked = convergence.offline === 0 ? 0 : (agents.OFFLINE ?? 0) - MAX_OFFLINE_CHECKED;
   const faulty = listedStates(convergence.heldReason).map((state) => agents[stateName(state)] ?? 0);
   const unlisted = faulty.reduce((sum, each) => sum + each, 0) - MAX_FAULTY_CHECKED;
@@ -129,7 +142,7 @@ async function showStatus(session: Session, found: Survey): Promise<void> {
           },
     heldReason: convergence.heldReason,
     agents,
-    copied: copiedHosts(statuses.filter(({ state }) => state === AgentState.DEGRADED)),
+    copied: copiedHosts(facts),
     ...(offlineBehind.length === 0 ? {} : { offlineBehind }),
     ...(unchecked > 0 && { offlineUnchecked: unchecked }),
     ...(unlisted > 0 && { faultyUnchecked: unlisted }),
@@ -141,18 +154,17 @@ async function showStatus(session: Session, found: Survey): Promise<void> {
     ...(kubernetes && { kubernetes }),
     ...(gatewayRoutes && { gatewayRoutes }),
     ...(alerts && { alerts }),
-    ...unconfirmedPeers(services, facts.leases),
+    ...unconfirmedPeers(facts),
   };
   const counted = `${countedNoun(convergence.hasGuests)}s`;
-  out.result(document, () => {
-    const lines = statusLines(issues, notes(facts, document), out.paint);
-    return formatStatus(session, found, document, lines, counted);
-  });
+  out.result(document, () =>
+    formatStatus(session, found, document, problems, notes(facts, document), counted),
+  );
 }
 
-/** Returns the lines that are no issues: what is followed, the working sinks, and what is unknown. */
+/** Returns the lines that are no problems: what is followed, the working sinks, and what is unknown. */
 function notes(
-  { services, notEnforcing, fleet }: StatusFacts,
+  { services, notEnforcing, fleet }: FleetFacts,
   { kubernetes, gatewayRoutes, offlineUnchecked, faultyUnchecked }: StatusDocument,
 ): StatusLine[] {
   const lines: StatusLine[] = [];
@@ -161,7 +173,7 @@ function notes(
     lines.push(["offline", text]);
   }
   if (faultyUnchecked !== undefined) {
-    const text = `${count(faultyUnchecked, "workload")} with issues; see \`ringwall get workloads\``;
+    const text = `${count(faultyUnchecked, "workload")} with problems; see \`ringwall get workloads\``;
     lines.push(["not listed", text]);
   }
   if (notEnforcing.some(({ cause }) => cause === "example"))
@@ -237,7 +249,8 @@ function formatStatus(
   session: Session,
   found: Survey,
   { environment, head, convergence, heldReason, agents }: StatusDocument,
-  topics: readonly StatusLine[],
+  problems: readonly Problem[],
+  notes: readonly StatusLine[],
   counted: string,
 ): string[] {
   const { out } = session;
@@ -253,7 +266,12 @@ function formatStatus(
     ],
     found.services,
   );
-  const lines = serverLines(out, found).map((line) => "servers".padEnd(TITLE_WIDTH) + line);
+  const titled = ([title, line]: StatusLine): string => title.padEnd(TITLE_WIDTH) + line;
+  const held = problems.find(({ name }) => name === "held");
+  const ofServers = problems.filter(({ type }) => type.topic === "servers");
+  const others = problems.filter((problem) => problem !== held && problem.type.topic !== "servers");
+  const aboutServers = serverNotes(found, problems).map((note): StatusLine => ["servers", note]);
+  const lines = statusLines(ofServers, aboutServers, paint).map(titled);
   lines.push(
     head === null
       ? `configuration  ${heldReason === "" ? "no commit yet" : paint.red(`held: ${heldReason}`)}`
@@ -262,15 +280,18 @@ function formatStatus(
   );
   if (convergence !== null)
     lines.push(`convergence    ${convergenceText(session, convergence, counted)}`);
+  // A faulty server may only seem to have lost the store.
+  const hasNextSteps = head === null && !(held && adviceForHold(found.servers));
+  if (held !== undefined && !hasNextSteps) lines.push(titled(remedyLine(held.remedy, paint)));
   const counts = Object.entries(agents).sort(([a], [b]) => (a < b ? -1 : 1));
   const text = counts.map(([state, total]) => `${total} ${paintState(state, paint)}`).join(", ");
   lines.push(`${counted.padEnd(TITLE_WIDTH)}${text || "none"}`);
-  for (const [title, line] of topics) lines.push(title.padEnd(TITLE_WIDTH) + line);
+  lines.push(...statusLines(others, notes, paint).map(titled));
   return [
     ...table,
     "",
-    ...lines.flatMap((line) => foldLine(line, out.columns, line.startsWith(" ") ? 0 : TITLE_WIDTH)),
-    ...(head === null ? ["", ...nextSteps(heldReason !== "", counts.length > 0)] : []),
+    ...lines.flatMap((line) => foldLine(line, out.columns, line.startsWith(" ") ? 2 : TITLE_WIDTH)),
+    ...(hasNextSteps ? ["", ...nextSteps(heldReason !== "", counts.length > 0)] : []),
   ];
 }
 

@@ -2,6 +2,7 @@ import { failure, messageOf, OperatorError, success } from "@ringwall/basics";
 import { isClustered, readExpiries } from "@ringwall/bus/client";
 import { latestServerReport } from "@ringwall/client";
 import { accountOf } from "@ringwall/keys";
+import { findProblems } from "@ringwall/problems";
 import { Command } from "commander";
 import { connectOperator } from "../../connection/bus-operator.ts";
 import { parseClusterUrl } from "../../connection/cluster-url.ts";
@@ -10,7 +11,7 @@ import { withNatsUrl } from "../../connection/open-tunnel.ts";
 import { surveyServices } from "../../connection/survey-services.ts";
 import { busChecks } from "../../doctor/bus-checks.ts";
 import { type Check, fail, type Verdict } from "../../doctor/check.ts";
-import { controlPlaneChecks } from "../../doctor/control-plane-checks.ts";
+import { type ControlPlaneReport, inspectControlPlane } from "../../doctor/control-plane-checks.ts";
 import { expiryChecks } from "../../doctor/expiry-checks.ts";
 import { hasAgent, hostChecks } from "../../doctor/host-checks.ts";
 import {
@@ -19,6 +20,7 @@ import {
   withHostingCluster,
 } from "../../doctor/kubernetes-checks.ts";
 import { nodeCheck } from "../../doctor/node-check.ts";
+import { withProblems } from "../../doctor/problem-checks.ts";
 import { revocationChecks } from "../../doctor/revocation-check.ts";
 import { serverChecks } from "../../doctor/server-checks.ts";
 import { EXIT_CODES, ExitStatus } from "../../errors.ts";
@@ -89,23 +91,36 @@ async function remoteChecks({
     const { bus } = operator;
     const hasCluster = isClustered(bus.nc);
     const inspection = await inspectIfAllowed(bus, interrupted);
-    const survey = await surveyServices(operator, bus).then(success, (error: unknown) =>
+    const asked = await surveyServices(operator, bus).then(success, (error: unknown) =>
       failure(messageOf(error)),
     );
-    const services = survey.ok ? survey.value.services : [];
+    const { services = [], unresponsive = [] } = asked.ok ? asked.value : {};
     const servers = inspection?.report ?? latestServerReport(services);
+    const survey = { services, unresponsive, servers, isClustered: hasCluster };
     const reports = services.flatMap(({ store }) => store ?? []);
     const url = context.environment.RINGWALL_NATS_MONITOR_URL;
     const expected = { version: cliVersion(), environment: globals.environment };
-    const checks = [
+    const ofNats = [
       ...(await busChecks(bus, { url, reports }, address !== undefined, inspection)),
-      ...serverChecks(servers, hasCluster),
+      ...serverChecks(survey),
       ...(await revocationChecks(bus, accountOf(findContext(globals).keys()), globals.context)),
-      ...(survey.ok
-        ? await controlPlaneChecks(operator, survey.value, servers, expected)
-        : [fail("services", survey.reason, "run `ringwall status` for details")]),
     ];
-    return await withHostingCluster(checks, operator, address);
+    const { checks, facts }: ControlPlaneReport = asked.ok
+      ? await inspectControlPlane(operator, survey, expected)
+      : {
+          checks: [fail("services", asked.reason, "run `ringwall status` for details")],
+          facts: {},
+        };
+    // The checks of NATS have the servers' problems, and an admin's more precise measure of the store.
+    const hasRoom = ofNats.every(({ subject, verdict }) => subject !== "room" || verdict === "ok");
+    const problems = findProblems(facts).filter(
+      ({ name, type }) => type.topic !== "servers" && (hasRoom || name !== "store-full"),
+    );
+    return await withHostingCluster(
+      withProblems([...ofNats, ...checks], problems),
+      operator,
+      address,
+    );
   } catch (error) {
     if (!(error instanceof OperatorError) || error.code === "usage") throw error;
     const checks = [fail("NATS", error.message, error.details.hint ?? "start NATS")];

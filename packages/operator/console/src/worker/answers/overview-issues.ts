@@ -1,51 +1,17 @@
 import {
   findKept,
-  findNotEnforcing,
   hasAlertSinks,
   latestRenderSummary,
   latestServerReport,
-  STATUS_ISSUE_KINDS,
-  type StatusFacts,
-  type StatusIssue,
-  type StatusIssueKind,
-  statusIssues,
+  renderFacts,
+  serviceFacts,
   unmatchedSelectors,
+  workloadFacts,
 } from "@ringwall/client";
+import { type Facts, findProblems, type Problem, withoutEffectsOfHold } from "@ringwall/problems";
 import type { Issue } from "../../shared/overview.ts";
 import type { FleetView } from "../fleet-view.ts";
 import type { LiveFleet } from "../live-fleet.ts";
-
-/** A kind's heading, and the command with the details. Without a command, its subjects are workloads. */
-type Presentation = readonly [title: string, command?: string, defaultSubject?: string];
-
-const PRESENTATIONS: Readonly<Record<StatusIssueKind, Presentation>> = {
-  held: ["Control plane held", "doctor", "control plane"],
-  server: ["Server unhealthy", "doctor", "NATS"],
-  "server-unchecked": ["Server not checked", "doctor", "NATS"],
-  service: ["Service unhealthy", "doctor"],
-  alert: ["Alert", "status"],
-  "alert-delivery": ["Alerts not sent", "status", "alerts"],
-  "pods-held": ["Pods not updated", "status", "Kubernetes"],
-  "cluster-policy": ["Network policy", "status", "Kubernetes"],
-  "routes-held": ["Gateway routes", "status", "Kubernetes"],
-  "followed-route": ["Gateway route", "status", "Kubernetes"],
-  "missing-pods": ["Missing pods", "status", "Kubernetes"],
-  "frozen-leases": ["Leases frozen", "leases show", "leases"],
-  "route-failing": ["Route failing", "get endpoints"],
-  route: ["Route", "get endpoints"],
-  waiting: ["Awaiting confirmation", "confirm", "configuration"],
-  offline: ["Offline and behind"],
-  "no-agent": ["No agent"],
-  copied: ["DEGRADED"],
-  "old-agent": ["DEGRADED"],
-  unfiltered: ["DEGRADED"],
-  degraded: ["DEGRADED"],
-  "not-enforcing": ["Not enforcing"],
-  "agent-held": ["HELD"],
-  unknown: ["UNKNOWN"],
-  annotation: ["Annotation"],
-  kept: ["Mode mismatch"],
-};
 
 /** The workloads to look at for an alert. The sender does not report an alert's subjects. */
 const ALERT_FILTERS: ReadonlyMap<string, string> = new Map([
@@ -54,14 +20,14 @@ const ALERT_FILTERS: ReadonlyMap<string, string> = new Map([
   ["duplicate-identity", "state=DEGRADED"],
 ]);
 
-/** Lists the issues of `ringwall status`, and then those of `get rows` and `get configuration`. */
+/** Lists the problems, critical ones first, and then the selectors that match nothing. */
 export function overviewIssues(live: LiveFleet, fleetView: FleetView): Issue[] {
+  const found = withoutEffectsOfHold(findProblems(factsOf(live, fleetView)));
+  const problems = ["critical", "warning"].flatMap((severity) =>
+    found.filter(({ type }) => type.severity === severity),
+  );
   return [
-    ...statusIssues(statusFacts(live, fleetView))
-      // Until the registry has loaded, every offline host would seem to be enforced.
-      .filter(({ kind }) => kind !== "offline" || !isLoadingRegistry(live))
-      .map((issue) => present(live, issue)),
-    ...endpointIssues(live),
+    ...problems.map((problem, at) => present(live, problem, problems[at - 1])),
     // A held control plane may lack its configuration.
     ...(live.held === "" ? selectorIssues(fleetView) : []),
   ];
@@ -82,65 +48,54 @@ function isLoadingRegistry({ workloads }: LiveFleet): boolean {
   return workloads.value?.isWhole !== true && workloads.problem === undefined;
 }
 
-function statusFacts(live: LiveFleet, fleetView: FleetView): StatusFacts {
+function factsOf(live: LiveFleet, fleetView: FleetView): Facts {
   const services = live.serviceTracker.recent?.filter(({ service }) =>
     fleetView.isServiceAvailable(service),
   );
   const tree = live.configuration.value?.tree;
   const records = live.workloads.value;
   const statuses = fleetView.areStatesKnown ? [...(live.states.value?.values() ?? [])] : [];
-  const rendered = latestRenderSummary(services ?? []);
   const workloads = fleetView.isRuled && live.held === "" ? fleetView.estate?.workloads : undefined;
   return {
-    services,
+    ...(services && serviceFacts(services)),
+    ...workloadFacts(statuses),
+    // Until the registry has loaded, every offline workload would seem to be enforced.
+    ...(isLoadingRegistry(live) && { behind: [] }),
+    ...renderFacts(latestRenderSummary(services ?? [])),
     servers: latestServerReport(services ?? []),
     heldReason: live.held,
     waiting: tree?.waiting,
     hasAlertSinks: hasAlertSinks(tree?.files ?? []),
-    statuses,
     records: records?.isWhole ? records.byId : undefined,
-    notEnforcing: findNotEnforcing(statuses),
-    fleet: { kept: findKept(workloads ?? []), ...(rendered && { rendered }) },
+    kept: findKept(workloads ?? []),
     kubernetes: live.cluster.value?.status,
-    leases: live.leases.value,
+    freezes: live.leases.value?.frozen,
+    refusedRows: live.refused.value,
   };
 }
 
-function present(live: LiveFleet, { kind, subject, text, details = [] }: StatusIssue): Issue {
-  const [title, command, defaultSubject = ""] = PRESENTATIONS[kind];
-  const mayAccept = kind === "held" && live.holdAdvice === "";
+/** States a remedy only for the first of the problems that share it. */
+function present(live: LiveFleet, problem: Problem, previous: Problem | undefined): Issue {
+  const { name, type, subject, text, details = [], remedy } = problem;
+  const mayAccept = name === "held" && live.holdAdvice === "";
+  const command = type.command ?? `get workloads ${subject}`.trim();
   return {
-    kind,
-    title,
-    tone: STATUS_ISSUE_KINDS[kind] === "critical" ? "bad" : "warn",
-    subject: subject || defaultSubject,
-    link: subject === "" ? undefined : linkOf(kind, subject),
+    kind: name,
+    title: type.title,
+    tone: type.severity === "critical" ? "bad" : "warn",
+    subject: subject || type.topic,
+    link: linkOf(problem),
     caption: text,
-    details,
-    command: mayAccept ? live.acceptCommand : (command ?? `get workloads ${subject}`.trim()),
+    details: remedy === previous?.remedy ? details : [...details, `→ ${remedy}`],
+    command: mayAccept ? live.acceptCommand : command,
   };
 }
 
-function linkOf(kind: StatusIssueKind, id: string): Issue["link"] {
-  // The subject of a route's issue is a service, which has a slash, or a node.
-  if (kind === "route" || kind === "route-failing")
-    return { view: id.includes("/") ? "services" : "workloads", id };
-  const filter = kind === "alert" ? ALERT_FILTERS.get(id) : undefined;
+function linkOf({ name, type, subject: id }: Problem): Issue["link"] {
+  const filter = name === "alert" ? ALERT_FILTERS.get(id) : undefined;
   if (filter !== undefined) return { view: "workloads", filter };
-  return PRESENTATIONS[kind][1] === undefined ? { view: "workloads", id } : undefined;
-}
-
-function endpointIssues(live: LiveFleet): Issue[] {
-  return (live.refused.value ?? []).map(({ workload, row, reason }) => ({
-    kind: "refused-row",
-    title: "Endpoint not used",
-    tone: "warn",
-    subject: workload,
-    link: { view: "workloads", id: workload },
-    caption: `its endpoint for ${row?.service ?? "a service"} is not used: ${reason}`,
-    details: [],
-    command: "get rows",
-  }));
+  if (id === "" || type.about === undefined) return undefined;
+  return { view: type.about === "service" ? "services" : "workloads", id };
 }
 
 function selectorIssues(fleetView: FleetView): Issue[] {

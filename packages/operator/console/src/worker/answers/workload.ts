@@ -10,7 +10,6 @@ import { OperatorError } from "@ringwall/basics";
 import {
   alwaysAcceptPorts,
   changeLines,
-  NOT_ENFORCING_REASONS,
   type Operator,
   readPolicy,
   ruleNames,
@@ -19,6 +18,7 @@ import {
   workloadViews,
 } from "@ringwall/client";
 import { findQuarantines } from "@ringwall/policy";
+import { NOT_ENFORCING_REASONS } from "@ringwall/problems";
 import { RuleDirection, readHostFacts, type WorkloadRecord } from "@ringwall/wire";
 import type { Loadable, VersionRow, WorkloadAnswer } from "../../shared/workloads.ts";
 import { problemOf } from "../cached-value.ts";

@@ -4,8 +4,6 @@ import {
   filterWorkloads,
   keptEnforcedLines,
   listStatus,
-  NOT_ENFORCING_FIX,
-  NOT_ENFORCING_REASONS,
   partWordNotes,
   readFleet,
   toFilterable,
@@ -13,6 +11,7 @@ import {
   type WorkloadView,
   workloadViews,
 } from "@ringwall/client";
+import { NOT_ENFORCING_FIX, NOT_ENFORCING_REASONS } from "@ringwall/problems";
 import { Command } from "commander";
 import { writeSnapshotFile } from "../../../connection/snapshot-file.ts";
 import { FILTER_HELP } from "../../../help/filter-help.ts";

@@ -1,24 +1,44 @@
-import { serverProblemLines } from "@ringwall/wire";
+import { abbreviateLines } from "@ringwall/basics";
+import { workloadFacts } from "@ringwall/client";
+import { type Facts, findProblems } from "@ringwall/problems";
 import { EXIT_CODES, ExitStatus } from "../../../errors.ts";
 import { foldLine } from "../../../output/fold-line.ts";
-import { serverLines, serversJson } from "../../../output/server-status.ts";
-import { serviceProblems } from "../../../service-problems.ts";
+import { serverNotes, serversJson } from "../../../output/server-status.ts";
+import { readSuspectStatuses, surveyFacts } from "../../../problems/read-facts.ts";
+import { problemSentence } from "../../../problems/service-problems.ts";
 import type { Session } from "../../../session.ts";
-import { survey } from "../../../survey.ts";
+import { type Survey, survey } from "../../../survey.ts";
 
-/** `ringwall status --check`. It needs only the services' status, so the monitor role can run it. */
+const MAX_LINES = 20;
+
+/** `ringwall status --check`. It reads only what the monitor role may. */
 export async function checkStatus(session: Session): Promise<void> {
   const { out } = session;
   const found = await survey(session);
-  const { services, unresponsive, servers } = found;
-  const ofServices = serviceProblems(services, unresponsive);
-  const problems = [...(servers ? serverProblemLines(servers) : []), ...ofServices];
+  const all = findProblems({ ...surveyFacts(found), ...(await readWorkloadFacts(session, found)) });
+  const problems = all.filter(({ type }) => type.failsCheck).map(problemSentence);
   const ok = problems.length === 0;
-  out.result({ ok, problems, ...serversJson(found) }, () => [
-    ...serverLines(out, found).flatMap((line) => foldLine(line, out.columns, 2)),
-    ...(ofServices.length === 0
-      ? [`all ${services.length} service instances are ready`]
-      : ofServices),
-  ]);
+  const unchecked = all.filter(({ name }) => name === "server-unchecked").map(problemSentence);
+  const healthy = [
+    `all ${found.services.length} service instances are ready`,
+    "no enforced host is offline, and no agent reports a fault",
+  ];
+  out.result({ ok, problems, ...serversJson(found) }, () =>
+    [
+      ...serverNotes(found, all),
+      ...unchecked,
+      ...(ok ? healthy : abbreviateLines(problems, MAX_LINES)),
+    ].flatMap((line) => foldLine(line, out.columns, 2)),
+  );
   if (!ok) throw new ExitStatus(EXIT_CODES.refused);
+}
+
+/** Without a ready gateway the hosts are unknown, and the check fails for that gateway. */
+async function readWorkloadFacts(session: Session, { services }: Survey): Promise<Facts> {
+  if (!services.some(({ service, ready }) => service === "agent-gateway" && ready)) return {};
+  // Only the registry tells which of the workloads that are behind are enforced.
+  const { behind: _, ...facts } = workloadFacts(
+    await readSuspectStatuses(await session.operator()),
+  );
+  return facts;
 }

@@ -1,6 +1,7 @@
 import { ANY_WORKLOAD, FileStore, type PolicyRecord, readDrainState } from "@ringwall/agent";
 import { OperatorError } from "@ringwall/basics";
-import { count, modeName, NOT_ENFORCING_FIX, NOT_ENFORCING_REASONS } from "@ringwall/client";
+import { count, modeName } from "@ringwall/client";
+import { NOT_ENFORCING_FIX, NOT_ENFORCING_REASONS } from "@ringwall/problems";
 import { bodyRules, hasOrderedRules, rulesInOrder } from "@ringwall/rendered";
 import {
   containerNoteView,

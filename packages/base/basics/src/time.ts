@@ -7,3 +7,8 @@ export function timeText(iso: string): string {
 export function clockText(unixMs: bigint): string {
   return new Date(Number(unixMs)).toISOString().slice(11, 23);
 }
+
+/** Formats Unix milliseconds as ISO 8601. */
+export function isoTime(unixMs: bigint | number): string {
+  return new Date(Number(unixMs)).toISOString();
+}

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { NEEDED_SERVICES } from "@ringwall/client";
 import { SERVICE_NAMES } from "@ringwall/keys";
+import { NEEDED_SERVICES } from "@ringwall/problems";
 import { ServiceStatusResponseSchema } from "@ringwall/wire";
 import { expect, it } from "vitest";
 import { serviceProblems } from "./service-problems.ts";

@@ -1,0 +1,157 @@
+import { create } from "@bufbuild/protobuf";
+import {
+  AgentState,
+  ALERT_EVENTS,
+  ServiceStatusResponseSchema,
+  WorkloadRecordSchema,
+  type WorkloadStatus,
+  WorkloadStatusSchema,
+} from "@ringwall/wire";
+import { describe, expect, it } from "vitest";
+import { ALERTS, alertSubjects } from "./alerts.ts";
+import { findProblems, PROBLEMS, withoutEffectsOfHold } from "./catalogue.ts";
+import type { Facts } from "./facts.ts";
+import { NEEDED_SERVICES } from "./table/services.ts";
+
+const services = NEEDED_SERVICES.map((service) =>
+  create(ServiceStatusResponseSchema, { service, ready: true }),
+);
+
+const issues = (facts: Facts) =>
+  withoutEffectsOfHold(findProblems({ services, ...facts })).map(
+    (each) => `${each.name} ${each.subject}: ${each.text}`,
+  );
+
+const having = (flag: "failsCheck" | "failsDoctor") =>
+  Object.entries(PROBLEMS).flatMap(([name, type]) => (type[flag] ? name : []));
+
+function offline(workload: string, fields: Partial<WorkloadStatus> = {}): WorkloadStatus {
+  const behind = { state: AgentState.OFFLINE, session: 1n, headVersion: 2n, ackedVersion: 1n };
+  return { ...create(WorkloadStatusSchema, behind), ...fields, workload };
+}
+
+function enforced(ids: readonly string[], leased = true) {
+  return new Map(
+    ids.map((id) => [id, create(WorkloadRecordSchema, { id, leased, enforced: true })]),
+  );
+}
+
+describe("an offline workload that is behind", () => {
+  it("is a problem only if it is enforced", () => {
+    const behind = [offline("a"), offline("watched")];
+    expect(issues({ behind, records: enforced(["a", "b"]) })).toEqual([
+      expect.stringMatching(/^behind a: enforced, offline and behind/),
+    ]);
+  });
+
+  it("is a problem if the registry cannot tell whether it is enforced", () => {
+    expect(issues({ behind: [offline("a")], records: undefined })).toEqual([
+      "behind a: offline and behind; its mode is unknown",
+    ]);
+  });
+
+  it("counts once for its host if it is a guest", () => {
+    const behind = ["p1", "p2"].map((id) => offline(id, { host: "node" }));
+    expect(issues({ behind, records: enforced(["p1", "p2"]) })).toEqual([
+      expect.stringMatching(/^behind node: offline, and its enforced guests/),
+    ]);
+  });
+
+  it("is not said to be behind if a gateway has forgotten it, or it never had an agent", () => {
+    const behind = [offline("a", { session: 0n, ackedVersion: 0n })];
+    expect(issues({ behind, records: enforced(["a"]) }).join()).toMatch(/that it runs is unknown/);
+    expect(issues({ behind, records: enforced(["a"], false) }).join()).toMatch(/^no-agent a/);
+  });
+});
+
+it("sinks without a sender are a problem", () => {
+  expect(issues({})).toEqual([]);
+  expect(issues({ hasAlertSinks: true })).toEqual([
+    expect.stringMatching(/firing ones are unknown/),
+  ]);
+});
+
+it("a hold is reported without the HELD agents that it causes", () => {
+  const agents = [offline("a", { state: AgentState.HELD })];
+  expect(issues({ agents, heldReason: "no CONFIG" })).toEqual(["held : held: no CONFIG"]);
+});
+
+it("names an offline host once", () => {
+  const missingAgents = ["a", "b"].map((id) => ({ id, isEnforced: true, detail: "no heartbeat" }));
+  expect(issues({ missingAgents, behind: [offline("a")], records: enforced(["a"]) })).toEqual([
+    expect.stringMatching(/^behind a/),
+    "silent b: no heartbeat",
+  ]);
+});
+
+it("finds nothing without facts", () => {
+  expect(findProblems({})).toEqual([]);
+});
+
+describe("what releases promise", () => {
+  it("doctor fails for these problems only", () => {
+    expect(having("failsDoctor")).toEqual([
+      "server-fault",
+      "quorum-lost",
+      "quorum-unknown",
+      "quorum-at-risk",
+      "expired",
+      "held",
+      "service-down",
+      "service-unresponsive",
+      "service-unready",
+      "environments",
+      "pods-held",
+      "routes-held",
+    ]);
+  });
+
+  it("status --check fails for these problems only", () => {
+    expect(having("failsCheck")).toEqual([
+      "server-fault",
+      "quorum-lost",
+      "quorum-unknown",
+      "quorum-at-risk",
+      "held",
+      "service-down",
+      "service-unresponsive",
+      "service-unready",
+      "instance-unready",
+      "behind",
+      "silent",
+      "copied",
+      "old-agent",
+      "unfiltered",
+      "degraded",
+      "delayed",
+      "not-enforcing",
+      "agent-held",
+      "unknown",
+    ]);
+  });
+
+  it("these alerts are critical", () => {
+    const critical = ALERT_EVENTS.filter((event) => ALERTS[event].severity === "critical");
+    expect(critical).toEqual([
+      "held",
+      "duplicate-identity",
+      "mass-expiry",
+      "store-nearly-full",
+      "route-empty",
+      "server-unhealthy",
+      "quorum-lost",
+    ]);
+  });
+
+  it("each alert that has a duration has a problem", () => {
+    const raised = new Set(Object.values(PROBLEMS).flatMap(({ alert }) => alert ?? []));
+    expect(raised).toEqual(new Set(ALERT_EVENTS.filter((event) => !ALERTS[event].isOneOff)));
+  });
+
+  it("the alert `held` has one subject, and none of the hosts' words", () => {
+    const agents = ["a", "b"].map((id) => offline(id, { state: AgentState.HELD, detail: "@all" }));
+    expect([...alertSubjects("held", findProblems({ agents }))]).toEqual([
+      ["control-plane", "agents whose policy is newer than the store: 2"],
+    ]);
+  });
+});

@@ -1,0 +1,44 @@
+import type { Facts } from "./facts.ts";
+import type { Finding, ProblemType } from "./problem-type.ts";
+import { KUBERNETES_PROBLEMS } from "./table/kubernetes.ts";
+import { ROUTE_PROBLEMS } from "./table/routes.ts";
+import { SERVER_PROBLEMS } from "./table/servers.ts";
+import { SERVICE_PROBLEMS } from "./table/services.ts";
+import { WORKLOAD_PROBLEMS } from "./table/workloads.ts";
+
+const TABLE = {
+  ...SERVER_PROBLEMS,
+  ...SERVICE_PROBLEMS,
+  ...WORKLOAD_PROBLEMS,
+  ...KUBERNETES_PROBLEMS,
+  ...ROUTE_PROBLEMS,
+};
+
+export type ProblemName = keyof typeof TABLE;
+
+/** Every problem. A cause comes before its usual effects. */
+export const PROBLEMS: Readonly<Record<ProblemName, ProblemType>> = TABLE;
+
+// The keys of an object literal are exactly those of its type.
+const NAMES = Object.keys(TABLE) as ProblemName[];
+
+/** A finding, with its row of the catalogue. */
+export interface Problem extends Finding {
+  readonly name: ProblemName;
+  readonly type: ProblemType;
+  readonly remedy: string;
+}
+
+/** Returns the problems that the facts show, in the catalogue's order. */
+export function findProblems(facts: Facts): Problem[] {
+  return NAMES.flatMap((name) => {
+    const type = PROBLEMS[name];
+    return type.find(facts).map((finding) => ({ remedy: type.remedy, ...finding, name, type }));
+  });
+}
+
+/** A hold makes every agent HELD and services unready. This keeps only their cause. */
+export function withoutEffectsOfHold(problems: readonly Problem[]): Problem[] {
+  const isHeld = problems.some(({ name }) => name === "held");
+  return problems.filter(({ type }) => !(isHeld && type.followsHold));
+}

@@ -1,0 +1,65 @@
+/** Turns the API's answers into the facts of the catalogue of problems. */
+import { type Facts, isOfflineAndBehind } from "@ringwall/problems";
+import {
+  Absence,
+  AgentState,
+  EnforcementMode,
+  failsToEnforce,
+  notEnforcingCause,
+  type RenderSummary,
+  type ServiceStatusResponse,
+  type WorkloadStatus,
+} from "@ringwall/wire";
+
+/** Returns what the services' own answers show. */
+export function serviceFacts(services: readonly ServiceStatusResponse[]): Facts {
+  const reporter = services.find(({ storeProblems }) => storeProblems.length > 0);
+  return { services, storeProblems: reporter?.storeProblems };
+}
+
+export function renderFacts(summary: RenderSummary | undefined): Facts {
+  return { routes: summary?.routes, annotations: summary };
+}
+
+/** Returns what delivery states show. Each workload must be listed once. */
+export function workloadFacts(statuses: readonly WorkloadStatus[]): Facts {
+  const absent = statuses.filter(({ state }) => state === AgentState.OFFLINE);
+  return {
+    agents: statuses,
+    behind: absent.filter(isOfflineAndBehind),
+    missingAgents: absent.flatMap((status) => {
+      const absence = absenceOf(status);
+      if (absence === Absence.UNSPECIFIED || absence === Absence.EXPECTED) return [];
+      const isEnforced = absence !== Absence.NOT_ENFORCED;
+      return { id: status.workload, isEnforced, detail: status.detail };
+    }),
+    delayed: statuses.filter(isDelayed).map(({ workload, detail }) => ({ id: workload, detail })),
+    fileBackends: statuses
+      .filter(
+        ({ facts, absence }) =>
+          notEnforcingCause(facts) === "file-backend" && absence !== Absence.EXPECTED,
+      )
+      .map(({ workload, facts, mode }) => ({
+        id: workload,
+        isEnforced: failsToEnforce(facts, mode),
+      })),
+  };
+}
+
+/** A gateway of 0.7.0 does not say. A host that has had a session with it counts as missing. */
+function absenceOf({ absence, host, session, mode }: WorkloadStatus): Absence {
+  if (absence !== Absence.UNSPECIFIED || host !== "" || session === 0n) return absence;
+  return mayBeEnforced(mode) ? Absence.MAY_BE_ENFORCED : Absence.NOT_ENFORCED;
+}
+
+/** A push that is on its way has no detail. A guest often waits a moment for its next instance. */
+function isDelayed(status: WorkloadStatus): boolean {
+  const { state, host, detail, headVersion, mode } = status;
+  const isWaiting = state === AgentState.PENDING && host === "" && detail !== "";
+  return isWaiting && headVersion > 0n && mayBeEnforced(mode);
+}
+
+/** A gateway knows the mode only of a policy that it has loaded. */
+function mayBeEnforced(mode: EnforcementMode): boolean {
+  return mode !== EnforcementMode.VISIBILITY && mode !== EnforcementMode.SIMULATION;
+}

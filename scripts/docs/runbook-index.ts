@@ -1,0 +1,32 @@
+// Writes the catalogue of problems into the runbook.
+import { alertName, PROBLEMS, type ProblemType } from "../../packages/model/problems/src/index.ts";
+
+const GENERATED = /(?<=<!-- generated from the catalogue of problems -->\n).*?(?=<!-- end -->)/s;
+
+/** Returns the runbook with a current index. Throws if it lacks the index's place, or a heading. */
+export function withProblemIndex(runbook: string): string {
+  if (!GENERATED.test(runbook)) throw new Error("the runbook has lost its generated index");
+  const lines = [
+    "| problem | line in `status` | severity | fails | alert | remedy |",
+    "|---|---|---|---|---|---|",
+    ...Object.values(PROBLEMS).map((type) => row(type, runbook)),
+  ];
+  return runbook.replace(GENERATED, () => `\n${lines.join("\n")}\n\n`);
+}
+
+function row(type: ProblemType, runbook: string): string {
+  const { title, topic, shownBy, severity, alert, remedy } = type;
+  const heading = type.runbook ?? (alert && alertName(alert));
+  if (heading !== undefined && !runbook.includes(`\n## ${heading}\n`))
+    throw new Error(`the runbook has no heading ${heading}`);
+  const fails = [type.failsCheck && "`--check`", type.failsDoctor && "`doctor`"].filter(Boolean);
+  const cells = [
+    heading === undefined ? title : `[${title}](#${heading.toLowerCase()})`,
+    shownBy === undefined ? `\`${topic}\`` : `${shownBy} only`,
+    severity,
+    fails.join(", "),
+    alert === undefined ? "" : `\`${alert}\``,
+    remedy,
+  ];
+  return `| ${cells.join(" | ")} |`;
+}

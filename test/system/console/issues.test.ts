@@ -115,7 +115,10 @@ describe.skipIf(NO_BROWSER !== "")("a viewer's console", () => {
     expect(await issue("Offline and behind").locator(".subject").allTextContents()).toEqual([
       "bastion",
     ]);
-    expect(await status()).toContain(`offline        bastion: ${text}\n`);
+    const [caption, remedy] = text?.split("→ ") ?? [];
+    expect(await status()).toContain(
+      `offline        bastion: ${caption}\n               → ${remedy}\n`,
+    );
     expect(JSON.parse(await plane.must(["status", "--json"])).offlineBehind).toEqual(["bastion"]);
   });
 
@@ -127,7 +130,7 @@ describe.skipIf(NO_BROWSER !== "")("a viewer's console", () => {
     const unlisted = async () => {
       const printed = await status();
       const texts = await page.locator(".needs :is(.subject, .words)").allTextContents();
-      return texts.filter((text) => !printed.includes(text));
+      return texts.flatMap((text) => text.split("→ ")).filter((text) => !printed.includes(text));
     };
     await expect.poll(unlisted, WAIT).toEqual([]);
     await expectToFit(page, "issues");

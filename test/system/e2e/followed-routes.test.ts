@@ -110,7 +110,7 @@ describe("followed TCPRoutes", { timeout: 240_000 }, () => {
     await hasShares("lab_web", "1 ", `3 ${STABLE}`);
     await hasShares("shop_web", `50 ${CANARY}`, `50 ${STABLE}`);
     await until(/TCPRoute lab\/api: a share is refused: no\s+ReferenceGrant/, "status");
-    await until(/gateway routes +1 problem/, "doctor");
+    await until(/! gateway routes +TCPRoute lab\/api/, "doctor");
     await until(/routes +a share is refused: pay\/api/, "status");
   });
 

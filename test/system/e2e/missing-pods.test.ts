@@ -32,9 +32,9 @@ it("status and doctor report missing pods until the suggested command removes th
   const status = await until(/another cluster/, "status");
   expect(status).toMatch(/^missing pods .* 7 pods .*shop_p1.*and 2 more/ms);
   expect(JSON.parse(await plane.must(["status", "--json"])).missingPods.count).toBe(7);
-  expect((await plane.ringwall(["doctor"])).stdout).toMatch(/missing pods +7/);
+  expect((await plane.ringwall(["doctor"])).stdout).toMatch(/missing pods +still allowing 7/);
 
-  const [, remedy = ""] = /ringwall (import .*)/.exec(status) ?? [];
+  const [, remedy = ""] = /`ringwall (import [^`]*)/.exec(status) ?? [];
   await plane.must(remedy.split(" "), JSON.stringify({ kind: "List", items: [pod(8)] }));
   await until(/^(?!.*missing pods)/s, "status");
   expect((await until(/shop_p8/, "get", "workloads")).match(/^shop_p\d/gm)).toEqual(["shop_p8"]);

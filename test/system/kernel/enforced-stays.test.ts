@@ -120,9 +120,9 @@ kernelSuite("an enforced host", () => {
     async () => {
       await stays(() => admit());
       const words =
-        "db-1 is enforced, although its labels now select visibility: run `ringwall mode db-1";
-      expect(await plane.must(["get", "workloads"])).toContain(words);
-      expect(await plane.must(["status"])).toContain(words);
+        /db-1.* enforced, although its labels now select visibility.*run `ringwall mode db-1/s;
+      expect(await plane.must(["get", "workloads"])).toMatch(words);
+      expect(await plane.must(["status"])).toMatch(words);
       await stays(() => admit(ROLE));
     },
     DEADLINE_MS,

@@ -205,7 +205,11 @@ describe("alerts", () => {
   });
 
   it("a certificate that expires soon fires", async () => {
-    await arrival("certificate-expiring", "firing", /server certificate .* valid until/);
+    await arrival(
+      "certificate-expiring",
+      "firing",
+      /server certificate: .* left, until .*keys rotate tls/,
+    );
   });
 
   it("a host that cannot install its policy fires as degraded", async () => {
@@ -245,7 +249,7 @@ describe("alerts", () => {
 
   it("an outage of most hosts fires as a mass expiry, which resolves when they return", async () => {
     await kill("fleet");
-    await arrival("mass-expiry", "firing", /workloads stopped sending heartbeats/);
+    await arrival("mass-expiry", "firing", /workloads whose heartbeats stopped/);
     await until(/^leases .*ringwall leases lift/ms, "status");
     startAgent("fleet", ["--estate", join(directory, "estate.json")]);
     await arrival("mass-expiry", "resolved");

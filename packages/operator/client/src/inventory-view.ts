@@ -1,5 +1,6 @@
 import { detailOf, hostOf, sharedNodeOf } from "@ringwall/analysis";
 import { documentPath, type EffectiveWorkload } from "@ringwall/policy";
+import { findProblems } from "@ringwall/problems";
 import {
   type GuestGapView,
   guestGapView,
@@ -126,15 +127,11 @@ export function keptEnforcedLines(
   const kept = views.filter((view) => view.keptThough !== "");
   const rest = kept.length - KEPT_SHOWN;
   return [
-    ...kept
-      .slice(0, KEPT_SHOWN)
-      .map(({ id, keptThough: why }) => `${id} is enforced, although ${why}: ${setModeHint(id)}`),
+    ...findProblems({ kept: kept.slice(0, KEPT_SHOWN) }).map(
+      ({ subject, text, remedy }) => `${subject} is ${text}: ${remedy}`,
+    ),
     ...(rest > 0 ? [`and ${rest} more; --json lists all of them`] : []),
   ];
-}
-
-function setModeHint(id: string): string {
-  return `run \`ringwall mode ${id} visibility\` or \`… enforced\``;
 }
 
 /** True if the workload had an agent but has no key: it was revoked, or comes from store format 1. */

@@ -76,7 +76,7 @@ function fleetOf(plane: ControlPlane) {
     eventually(
       "the old agent is reported as too old",
       () => plane.must(["status"]),
-      (text) => /^frozen +agent too old.*\n +old$/m.test(text),
+      (text) => /^frozen +old: agent too old\n +→ upgrade/m.test(text),
       DEADLINE_MS,
     );
   return { start, apply, modesOf, isFrozen };

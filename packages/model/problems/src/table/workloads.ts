@@ -184,14 +184,22 @@ export const WORKLOAD_PROBLEMS = {
     severity: "warning",
     about: "workload",
     find: ({ kept = [] }) =>
-      kept.map(({ id, keptThough }) => ({ subject: id, text: `enforced, although ${keptThough}` })),
-    remedy: "run `ringwall mode ID visibility` or `… enforced`",
+      kept.map(({ id, keptThough }) => ({
+        subject: id,
+        text: `enforced, although ${keptThough}`,
+        remedy: setMode(id),
+      })),
+    remedy: setMode("ID"),
   },
 } as const satisfies Record<string, ProblemType>;
 
 /** True if a workload is offline and has not acknowledged its latest policy. */
 export function isOfflineAndBehind({ state, headVersion, ackedVersion }: WorkloadStatus): boolean {
   return state === AgentState.OFFLINE && headVersion > 0n && ackedVersion !== headVersion;
+}
+
+function setMode(id: string): string {
+  return `run \`ringwall mode ${id} visibility\` or \`… enforced\``;
 }
 
 function inState({ agents = [] }: Facts, wanted: AgentState): AgentFacts[] {

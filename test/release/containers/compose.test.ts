@@ -51,6 +51,17 @@ describe("the first start", () => {
     await untilSynced(workstation, LIST_COMMANDS.join("\n"));
   });
 
+  it("doctor and status find no problem in the new installation", async () => {
+    const isClean = (text: string) => text.includes(" 0 with warnings, 0 failed");
+    await eventually(
+      "no warning",
+      () => workstation.run(`${CLI} doctor || true`),
+      isClean,
+      SYNCED_MS,
+    );
+    await workstation.run(`${CLI} status --check`);
+  });
+
   it("the example's traffic shows in the flows, with its denied caller", async () => {
     const isShown = (text: string) =>
       /^web-1 +api-1 /m.test(text) && /^bastion-1 +db-1 .*no rule allows it/m.test(text);

@@ -45,6 +45,14 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     expect(await server.waitFor("ringwall doctor")).toMatch(/systemd +systemd \d+/);
   });
 
+  it("doctor has no warning on the new server", async () => {
+    // On a busy machine, the first estimate of the clock's offset can be wrong.
+    const doctor = async () => (await server.attempt("ringwall doctor")).output;
+    await expect
+      .poll(doctor, { timeout: 60_000, interval: 1000 })
+      .toContain(" 0 with warnings, 0 failed");
+  });
+
   it("docs/setup/install.md: a host joins, enforces and drops a real packet", async () => {
     await host.run(documented("install=join"));
     await site.expectOpen(DENIED_PORT);

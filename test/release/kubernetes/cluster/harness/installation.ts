@@ -5,7 +5,7 @@ import { CHART, provideHelm } from "../../../../../scripts/kubernetes/helm.ts";
 import { MAIN, NODE } from "../../../../support/cli/command.ts";
 import { kubectl, TEST_LABEL } from "./kubectl.ts";
 import { CONTROLS_MACHINES, RESOLVER_SERVICE } from "./machines.ts";
-import { converge } from "./ringwall.ts";
+import { converge, ringwall } from "./ringwall.ts";
 import { documentedBlock, retry, run, runDocumented } from "./shell.ts";
 
 /**
@@ -29,8 +29,15 @@ export async function install(): Promise<AsyncDisposable> {
   await runWithSuiteValues("install");
   await runDocumented("connect");
   await retry(converge);
+  // Only here is an installation new, and only on a bridged network can its pods forge addresses.
+  if (process.env.RINGWALL_CLUSTER_CNI === "flannel") await retry(checkNoWarning, 1000);
   await runDocumented("enforce");
   return stack.move();
+}
+
+async function checkNoWarning(): Promise<void> {
+  const text = await ringwall("doctor");
+  if (!text.includes(" 0 with warnings,")) throw new Error(`a new installation warns:\n${text}`);
 }
 
 /** Runs a block of the documentation, and adds the suite's values to its `helm` command. */

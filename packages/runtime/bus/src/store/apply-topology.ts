@@ -26,6 +26,8 @@ export type TopologyChange =
       readonly wanted: unknown;
       /** False if the server cannot make this change to an existing stream. */
       readonly possible: boolean;
+      /** Set if the change replaces the stream with an empty one. Only CONTENT allows that. */
+      readonly recreates?: true;
     };
 
 /** Options of topology operations. */
@@ -42,6 +44,7 @@ const IRREVERSIBLE_SETTINGS: ReadonlyMap<string, unknown> = new Map([
   ["deny_purge", true],
   ["allow_msg_ttl", true],
 ]);
+const RECREATE_ATTEMPTS = 3;
 // The server omits settings that have their type's zero value.
 const ZERO: Readonly<Record<string, unknown>> = { boolean: false, number: 0 };
 
@@ -92,8 +95,15 @@ async function compare(
     const info = infos[index];
     if (info !== undefined) {
       const differences = diffSettings(settings, info);
-      changes.push(...differences);
-      if (does === "change") await update(bus, settings, info, differences);
+      if (needsRecreation(settings, info)) {
+        changes.push(
+          ...differences.map((each) => ({ ...each, possible: true, recreates: true as const })),
+        );
+        if (does === "change") await recreate(bus, settings);
+      } else {
+        changes.push(...differences);
+        if (does === "change") await update(bus, settings, info, differences);
+      }
       continue;
     }
     changes.push({ kind: "create", stream: settings.name });
@@ -130,6 +140,28 @@ async function create(bus: Bus, settings: StreamSettings): Promise<void> {
       throw topologyError("create", settings.name, error);
     }
   }
+}
+
+/**
+ * The server cannot replicate a stream that writes asynchronously, or change that mode. Only CONTENT
+ * does, and the services store its current objects again.
+ */
+function needsRecreation(settings: StreamSettings, { config }: StreamInfo): boolean {
+  return config.persist_mode === "async" && settings.num_replicas > 1;
+}
+
+async function recreate(bus: Bus, settings: StreamSettings): Promise<void> {
+  // A running service may create the missing stream first, with its own replica count.
+  for (let attempt = 0; attempt < RECREATE_ATTEMPTS; attempt += 1) {
+    await bus.jsm.streams.delete(settings.name);
+    await create(bus, settings);
+    const info = await fetchStreamInfo(bus, settings.name);
+    if (info !== undefined && !needsRecreation(settings, info)) return;
+  }
+  throw new BusError(
+    "topology",
+    `a service keeps creating ${settings.name} with one replica; stop the services, and try again`,
+  );
 }
 
 async function update(

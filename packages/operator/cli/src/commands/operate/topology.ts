@@ -66,6 +66,10 @@ function changeText({ paint }: Out, change: TopologyChange, applied: boolean): s
     return `${paint.green("+")} ${change.stream} ${applied ? "created" : "is missing"}`;
   }
   const values = `${JSON.stringify(change.is)} → ${JSON.stringify(change.wanted)}`;
+  if (change.recreates) {
+    const effect = `${applied ? "recreated" : "needs recreating"}, which drops the text of former policy versions`;
+    return `${paint.yellow("~")} ${change.stream} ${change.setting}: ${values}, ${effect}`;
+  }
   return change.possible
     ? `${paint.yellow("~")} ${change.stream} ${change.setting}: ${values}`
     : `${paint.red("!")} ${change.stream} ${change.setting}: ${values}, can't be changed`;

@@ -182,7 +182,10 @@ class Keeper implements ServiceReducer {
       context,
       content,
       mayCollect: () => this.#slots.owned.has(COLLECTOR_SLOT) && this.#isCaughtUp && held.isClear,
-      isLowOnSpace: () => (env.infrastructure?.().storeProblems.length ?? 0) > 0,
+      isLowOnSpace: () => {
+        const { storeWarnings = [], refusedWrites = [] } = env.infrastructure?.() ?? {};
+        return storeWarnings.length + refusedWrites.length > 0;
+      },
     });
     const fleet = new Fleet(context);
     const folder = env.journals;

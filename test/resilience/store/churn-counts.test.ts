@@ -189,7 +189,7 @@ describe.each([2_000, 8_000])("CONTENT under the churn of a set of %i peers", (p
     const manifest = [...content.records].findLast(({ payload }) => payload.length < 1_000);
     content.purge(manifest?.subject ?? "");
     plane.bus.run(10_000);
-    plane.storeProblems.push("the store is 90 % full");
+    plane.storeWarnings.push("the store is 90 % full");
     plane.bus.run(11_000);
     expect(content.size.bytes).toBeLessThan(contentBytes / 8);
     expect(content.last(manifest?.subject ?? "")).toBeDefined();

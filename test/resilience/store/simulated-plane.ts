@@ -28,12 +28,16 @@ export class SimulatedPlane {
   /** For each render, the number of workloads that it changed. */
   readonly renders: number[] = [];
   /** What the version-keeper is told about the NATS store. */
-  readonly storeProblems: string[] = [];
+  readonly storeWarnings: string[] = [];
   #head = new Uint8Array();
 
   constructor({ renderer = {}, keeper = {} }: SimulatedOptions = {}) {
     const env = { names: this.bus.names, instance: "one", environment: "prod" };
-    const infrastructure = () => ({ storeProblems: this.storeProblems, expiries: [] });
+    const infrastructure = () => ({
+      storeWarnings: this.storeWarnings,
+      refusedWrites: [],
+      expiries: [],
+    });
     this.bus.spawn("registrar", { create: () => createRegistrar({ ...env, options: {} }) });
     this.bus.spawn("keeper", {
       create: () => createKeeper({ ...env, infrastructure, options: keeper }),

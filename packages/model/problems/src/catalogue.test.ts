@@ -112,6 +112,7 @@ describe("what releases promise", () => {
       "quorum-lost",
       "quorum-unknown",
       "quorum-at-risk",
+      "store-refuses",
       "held",
       "service-down",
       "service-unresponsive",

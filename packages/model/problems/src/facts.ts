@@ -17,8 +17,10 @@ export interface Facts {
   /** The services that are connected to NATS, but do not answer. */
   readonly unresponsive?: readonly string[] | undefined;
   readonly servers?: ServerReport | undefined;
-  /** Why the store is nearly full or refuses writes. */
-  readonly storeProblems?: readonly string[] | undefined;
+  /** One sentence for each stream that refuses writes. */
+  readonly refusedWrites?: readonly string[] | undefined;
+  /** Set if the store is nearly full. */
+  readonly storeWarnings?: readonly string[] | undefined;
   /** The certificates and credentials that have expired, or soon will. */
   readonly expiries?: readonly NearExpiry[] | undefined;
   /** Why the control plane is held. */

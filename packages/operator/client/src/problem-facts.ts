@@ -13,8 +13,11 @@ import {
 
 /** Returns what the services' own answers show. */
 export function serviceFacts(services: readonly ServiceStatusResponse[]): Facts {
-  const reporter = services.find(({ storeProblems }) => storeProblems.length > 0);
-  return { services, storeProblems: reporter?.storeProblems };
+  return {
+    services,
+    storeWarnings: services.find(({ storeWarnings }) => storeWarnings.length > 0)?.storeWarnings,
+    refusedWrites: [...new Set(services.flatMap(({ refusedWrites }) => refusedWrites))],
+  };
 }
 
 export function renderFacts(summary: RenderSummary | undefined): Facts {

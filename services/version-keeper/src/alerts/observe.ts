@@ -27,11 +27,12 @@ export function* observe(deps: ObserverDeps, fleet: FleetObserver): Task<Observa
   const routesRecord = yield* readLast("OWNERS", names.routeProblems);
   const routes = routesRecord && readRouteProblems(routesRecord);
   const agents = yield* fleet.connectedAgents();
-  const { storeProblems = [], expiries = [], servers } = deps.infrastructure?.() ?? {};
+  const { storeWarnings, refusedWrites, expiries = [], servers } = deps.infrastructure?.() ?? {};
   const problems = findProblems({
     heldReason: deps.held.reason,
     servers,
-    storeProblems,
+    storeWarnings,
+    refusedWrites,
     expiries: findNearExpiries(expiries, moment().wallMs),
     freezes: (freezeRecord && readLeaseFreeze(freezeRecord))?.frozen,
     agents,

@@ -89,11 +89,16 @@ describe.skipIf(NO_BROWSER !== "")("the problems of services", () => {
     await places.expectHealthy();
   });
 
+  const except = {
+    console: "it cannot ask NATS who is connected, so it takes the service for down",
+  };
+
   it("a frozen renderer", async () => {
     const renderer = places.plane.process("renderer");
     onTestFinished(() => renderer.thaw());
     renderer.freeze();
-    await places.expectProblem("service-unresponsive", "no instance answers in time");
+    await places.expectProblem("service-unresponsive", "no instance answers in time", { except });
+    await places.page.locator(".needs li", { hasText: "restart it if it hangs" }).waitFor();
     renderer.thaw();
     await places.expectHealthy();
   });
@@ -102,7 +107,7 @@ describe.skipIf(NO_BROWSER !== "")("the problems of services", () => {
     const keeper = places.plane.process("flow-keeper");
     onTestFinished(() => keeper.thaw());
     keeper.freeze();
-    await places.expectProblem("flows-unresponsive", "no instance answers in time");
+    await places.expectProblem("flows-unresponsive", "no instance answers in time", { except });
     keeper.thaw();
     await places.expectHealthy();
   });

@@ -53,6 +53,26 @@ describe.skipIf(NO_BROWSER !== "")("the problems of the store", () => {
     await places.expectHealthy();
   });
 
+  it("a stream that refuses writes", async () => {
+    const { plane } = places;
+    const { streams } = plane.bus.jsm;
+    const { config, state } = await streams.info(plane.bus.names.stream("CONFIG"));
+    await streams.update(config.name, {
+      ...config,
+      max_msgs: state.messages,
+      discard: "new",
+    });
+    const service = JSON.stringify({
+      kind: "Service",
+      name: "ssh",
+      entries: [{ protocol: "tcp", ports: [22] }],
+    });
+    expect((await plane.ringwall(["--no-retry", "apply", "-f", "-"], service)).code).not.toBe(0);
+    await places.expectProblem("store-refuses", "CONFIG rejects writes");
+    await streams.update(config.name, config);
+    await places.expectHealthy();
+  });
+
   it("a lost registry", async () => {
     const { plane } = places;
     await plane.must(["workload", "admit", "db-1", ...ADMITTED, "role=db"]);

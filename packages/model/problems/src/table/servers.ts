@@ -15,8 +15,6 @@ const QUORUM = {
   failsDoctor: true,
 } as const;
 
-const RECONNECT = "get most servers running and connected; hosts keep their policy meanwhile";
-
 const EXPIRY = {
   topic: "certificates",
   remedy: "renew it, on every server",
@@ -47,7 +45,7 @@ export const SERVER_PROBLEMS = {
     ...QUORUM,
     title: "Quorum lost",
     find: ({ servers }) => quorumFinding(servers, servers?.quorum === "lost"),
-    remedy: RECONNECT,
+    remedy: "get most servers running and connected; hosts keep their policy meanwhile",
     alert: "quorum-lost",
   },
   "quorum-unknown": {
@@ -58,7 +56,7 @@ export const SERVER_PROBLEMS = {
         servers,
         servers !== undefined && !hasQuorum(servers) && servers.quorum !== "lost",
       ),
-    remedy: RECONNECT,
+    remedy: "start or reconnect each server that is down; hosts keep their policy meanwhile",
     runbook: "RingwallQuorumLost",
   },
   "quorum-at-risk": {
@@ -87,7 +85,7 @@ export const SERVER_PROBLEMS = {
     severity: "warning",
     find: ({ servers }) =>
       servers?.unchecked.flatMap((part) => single(`not checked: ${part}`)) ?? [],
-    remedy: "run `ringwall doctor` as an admin once every server answers",
+    remedy: "a fault there would go unnoticed; remove that cause, and check again",
     command: "doctor",
   },
   "store-full": {
@@ -95,10 +93,22 @@ export const SERVER_PROBLEMS = {
     topic: "store",
     component: "room",
     severity: "critical",
-    find: ({ storeProblems }) => single(storeProblems?.join("; ")),
+    find: ({ storeWarnings }) => single(storeWarnings?.join("; ")),
     remedy: "raise the NATS storage limit: a full store accepts only quarantines and revocations",
     command: "doctor",
     alert: "store-nearly-full",
+  },
+  "store-refuses": {
+    title: "Store refuses writes",
+    topic: "store",
+    severity: "critical",
+    find: ({ refusedWrites }) => single(refusedWrites?.join("; ")),
+    remedy:
+      "make room in the store, or start a NATS server that is down; `ringwall doctor` checks both",
+    command: "doctor",
+    alert: "store-nearly-full",
+    runbook: "RingwallStoreRefuses",
+    failsCheck: true,
   },
   expired: {
     ...EXPIRY,
@@ -134,6 +144,7 @@ function expiryFinding({ kind, name, server, atMs, leftMs, renewal }: NearExpiry
     text: leftMs <= 0 ? `expired ${date}` : `${left} left, until ${date}`,
     remedy: renewal,
     component: name,
-    alertId: kind + where,
+    // An alert is sent again only when its ids change.
+    alertId: kind + where + (leftMs <= 0 ? " expired" : ""),
   };
 }

@@ -56,7 +56,7 @@ export const SERVICE_PROBLEMS = {
         .filter((name) => !unresponsive.includes(name))
         .map((name) => ({
           ...ofService(name, "no instance answers"),
-          remedy: `start the ${name}`,
+          remedy: `start the ${name}, or restart it if it hangs`,
         })),
     remedy: "read its log, and start it",
     runbook: "RingwallServiceDown",
@@ -131,7 +131,7 @@ export const SERVICE_PROBLEMS = {
     topic: "alerts",
     severity: "critical",
     find: (facts) => alertsOf(facts)?.firing.map((subject) => ({ subject, text: "firing" })) ?? [],
-    remedy: "see its section in the runbook; it is resolved a minute after its cause",
+    remedy: "see its section in the runbook; it is resolved some time after its cause has ended",
     command: "status",
   },
   "alert-delivery": {

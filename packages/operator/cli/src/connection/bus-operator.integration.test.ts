@@ -22,7 +22,7 @@ it.each([
   const status = create(ServiceStatusResponseSchema, {
     service: "registrar",
     reason: "NATS rejects writes",
-    hasRefusedWrite: true,
+    refusedWrites: ["NATS rejects writes"],
   });
   bus.nc.subscribe(bus.names.api("service.status"), {
     callback: (_error, message) =>

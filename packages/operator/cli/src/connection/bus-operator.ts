@@ -192,7 +192,8 @@ export class BusOperator extends ByteOperator {
     if (isCallName(verb) && OPERATIONS[verb].effect === "read") return callFailure(verb, error);
     await delay(WRITE_FAILURE_DELAY_MS);
     const services = await listServices(this).catch(() => []);
-    if (!services.some(({ hasRefusedWrite }) => hasRefusedWrite)) return callFailure(verb, error);
+    if (services.every(({ refusedWrites }) => refusedWrites.length === 0))
+      return callFailure(verb, error);
     return new OperatorError("transport", error.message, {
       lines: serviceProblems(services),
       hint: "see `ringwall doctor`, and check whether the change took effect before you repeat it",

@@ -46,6 +46,7 @@ function toCheck(group: ProblemGroup): Check {
   const { type, component, details = [], remedy } = group.first;
   const subject = component ?? type.component ?? type.topic;
   const subjects = group.subjects.filter((each) => each !== subject);
-  const found = [headline({ ...group, subjects }), ...details.map((line) => line.trim())].join(" ");
+  let found = headline({ ...group, subjects });
+  for (const line of details) found += (/[,:]$/.test(found) ? " " : ", ") + line.trim();
   return { subject, verdict: type.failsDoctor ? "fail" : "warn", found, todo: remedy };
 }

@@ -52,7 +52,7 @@ function checkUsage(use: StoreUsage | undefined, reports: readonly StoreStatus[]
       : `the store is ${Math.floor(share * 100)}% full`;
   return share < STORE_WARN_RATIO
     ? [ok(subject, found)]
-    : problemChecks({ storeProblems: [found] });
+    : problemChecks({ storeWarnings: [found] });
 }
 
 async function checkReserve(

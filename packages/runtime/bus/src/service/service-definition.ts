@@ -17,8 +17,10 @@ import type { ServiceOptions } from "./options.ts";
 
 /** What a service's process has measured about NATS and its own keys. */
 export interface InfrastructureHealth {
-  /** Messages about a store that is nearly full or refuses writes. */
-  readonly storeProblems: readonly string[];
+  /** Set if the store is nearly full. */
+  readonly storeWarnings: readonly string[];
+  /** One message for each stream that refuses writes. */
+  readonly refusedWrites: readonly string[];
   readonly expiries: readonly Expiry[];
   /** Set only for the service that watches the servers of a cluster. */
   readonly servers?: ServerReport | undefined;

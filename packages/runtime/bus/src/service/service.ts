@@ -343,7 +343,8 @@ class Service<Own extends object> implements RunningService {
       traceRatio: this.telemetry.traceRatio,
       streamsProblem: () => this.#streams?.problem ?? "",
       infrastructure: () => ({
-        storeProblems: this.#storeProblems(),
+        storeWarnings: store.warnings,
+        refusedWrites: store.problems,
         expiries: this.#expiry.latest,
         servers: this.#servers?.report,
       }),
@@ -412,8 +413,8 @@ class Service<Own extends object> implements RunningService {
           timeUnixMs: BigInt(Date.now()),
           host: hostname(),
           ...own,
-          storeProblems: this.#storeProblems(),
-          hasRefusedWrite: (this.#store?.problems.length ?? 0) > 0,
+          storeWarnings: [...(this.#store?.warnings ?? [])],
+          refusedWrites: [...(this.#store?.problems ?? [])],
           store: this.#sync && {
             syncWarning: this.#sync.warnings[0] ?? "",
             usedRatio: this.#store?.usedShare ?? 0,
@@ -461,9 +462,5 @@ class Service<Own extends object> implements RunningService {
     metrics.gauge({ name: "ringwall_streams_refusing", value: this.#store?.refusing ?? 0 });
     metrics.gauge({ name: "ringwall_store_used_ratio", value: this.#store?.usedShare ?? 0 });
     metrics.gauge({ name: "ringwall_mailbox_dropped", value: this.#actor?.dropped ?? 0 });
-  }
-
-  #storeProblems(): string[] {
-    return [...(this.#store?.warnings ?? []), ...(this.#store?.problems ?? [])];
   }
 }

@@ -2,7 +2,7 @@ import { failure, messageOf, OperatorError, success } from "@ringwall/basics";
 import { isClustered, readExpiries } from "@ringwall/bus/client";
 import { latestServerReport } from "@ringwall/client";
 import { accountOf } from "@ringwall/keys";
-import { findProblems } from "@ringwall/problems";
+import { findProblems, withoutEffectsOfHold } from "@ringwall/problems";
 import { Command } from "commander";
 import { connectOperator } from "../../connection/bus-operator.ts";
 import { parseClusterUrl } from "../../connection/cluster-url.ts";
@@ -113,7 +113,7 @@ async function remoteChecks({
         };
     // The checks of NATS have the servers' problems, and an admin's more precise measure of the store.
     const hasRoom = ofNats.every(({ subject, verdict }) => subject !== "room" || verdict === "ok");
-    const problems = findProblems(facts).filter(
+    const problems = withoutEffectsOfHold(findProblems(facts)).filter(
       ({ name, type }) => type.topic !== "servers" && (hasRoom || name !== "store-full"),
     );
     return await withHostingCluster(

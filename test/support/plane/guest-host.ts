@@ -16,7 +16,8 @@ import { AGENT_KEY, accessTo } from "@ringwall/testkit";
 import type { InventoryReport, WorkloadPolicy } from "@ringwall/wire";
 import type { GuestFlowSource } from "../../../packages/host/flow-recorder/src/guests/guest-flow-source.ts";
 
-const CURRENT_AGENT = {
+/** The classes of this release's agent. */
+export const CURRENT_AGENT = {
   AgentRuntime,
   FileStore,
   GuestFileStore,
@@ -111,7 +112,12 @@ export class GuestHost implements AsyncDisposable {
 
   /** Reports the host's own address. */
   setAddress(address: string): void {
-    this.#started.agent.report(inventoryReport({ addresses: [address] }));
+    this.report({ addresses: [address] });
+  }
+
+  /** Reports the host's own addresses, services and checks. */
+  report(inventory: Parameters<typeof inventoryReport>[0]): void {
+    this.#started.agent.report(inventoryReport(inventory));
   }
 
   get guests(): MemoryGuests {

@@ -242,14 +242,14 @@ describe("alerts", () => {
   it("an enforced host with the file backend fires as degraded", async () => {
     await until(/./, "mode", "m-1", "enforced", "--expect-closed=1");
     expect(await arrival("host-degraded", "firing", /m-1/)).toMatchObject({
-      subjects: [{ id: "m-1", detail: expect.stringMatching(/^not enforcing/) }],
+      subjects: [{ id: "m-1", detail: expect.stringMatching(/only writes its rules to a file/) }],
     });
     await until(/./, "mode", "m-1", "visibility");
   });
 
   it("an outage of most hosts fires as a mass expiry, which resolves when they return", async () => {
     await kill("fleet");
-    await arrival("mass-expiry", "firing", /workloads whose heartbeats stopped/);
+    await arrival("mass-expiry", "firing", /workloads stopped sending heartbeats/);
     await until(/^leases .*ringwall leases lift/ms, "status");
     startAgent("fleet", ["--estate", join(directory, "estate.json")]);
     await arrival("mass-expiry", "resolved");

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import {
+  Absence,
   AgentState,
   ALERT_EVENTS,
   ServiceStatusResponseSchema,
@@ -81,6 +82,16 @@ it("names an offline host once", () => {
   expect(issues({ missingAgents, behind: [offline("a")], records: enforced(["a"]) })).toEqual([
     expect.stringMatching(/^behind a/),
     "silent b: no heartbeat",
+  ]);
+});
+
+it("names an enforced host that has a key, but has never connected, once", () => {
+  const behind = [
+    offline("a", { session: 0n, ackedVersion: 0n, absence: Absence.MAY_BE_ENFORCED }),
+  ];
+  const missingAgents = [{ id: "a", isEnforced: true, detail: "no session" }];
+  expect(issues({ missingAgents, behind, records: enforced(["a"], false) })).toEqual([
+    "silent a: no session",
   ]);
 });
 

@@ -9,8 +9,8 @@ import { WORKLOAD_PROBLEMS } from "./table/workloads.ts";
 const TABLE = {
   ...SERVER_PROBLEMS,
   ...SERVICE_PROBLEMS,
-  ...WORKLOAD_PROBLEMS,
   ...KUBERNETES_PROBLEMS,
+  ...WORKLOAD_PROBLEMS,
   ...ROUTE_PROBLEMS,
 };
 

@@ -4,8 +4,7 @@ import type { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../../support/plane/estate.ts";
 import { CURRENT_AGENT, GuestHost } from "../../../support/plane/guest-host.ts";
 import type { Agent } from "./agents.ts";
-
-export const WAIT = { timeout: 90_000, interval: 200 };
+import { WAIT } from "./places.ts";
 
 /** The hosts of one test. They are retired at its end, so that the next test has no problem of theirs. */
 export class Fleet implements AsyncDisposable {

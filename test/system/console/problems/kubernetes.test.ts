@@ -4,8 +4,8 @@ import { pod, route, service } from "../../../support/kubernetes/route-objects.t
 import { type Cluster, startCluster } from "../../../support/plane/cluster.ts";
 import type { GuestHost } from "../../../support/plane/guest-host.ts";
 import { oldAgent, onNode } from "./agents.ts";
-import { apply, Fleet, startAgent, WAIT } from "./fleet.ts";
-import { Places } from "./places.ts";
+import { apply, Fleet, startAgent } from "./fleet.ts";
+import { Places, WAIT } from "./places.ts";
 
 const NODE_ADDRESS = "10.1.0.1";
 const PODS = [

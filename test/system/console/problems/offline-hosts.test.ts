@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NO_BROWSER } from "../../../support/browser/browser.ts";
-import { allow, apply, Fleet, startAgent, VAULTS, WAIT } from "./fleet.ts";
-import { Places } from "./places.ts";
+import { allow, apply, Fleet, startAgent, VAULTS } from "./fleet.ts";
+import { Places, WAIT } from "./places.ts";
 
 const SHORT_LEASES = { RINGWALL_HEARTBEAT_MS: "1000", RINGWALL_STALE_AFTER_MS: "6000" };
 const BEHIND = "enforced, offline and behind";
@@ -44,7 +44,7 @@ describe.skipIf(NO_BROWSER !== "")("the problems of hosts whose agent has stoppe
     await using fleet = new Fleet(plane);
     const rack = await Promise.all([1, 2, 3].map((n) => fleet.join(`rack-${n}`, `10.1.1.${n}`)));
     await Promise.all(rack.map((host) => host[Symbol.asyncDispose]()));
-    await places.expectProblem("frozen-leases", "3 workloads");
+    await places.expectProblem("frozen-leases", "3 workloads", { inAlert: "expiry is frozen" });
     expect(await plane.must(["leases", "show"])).toMatch(/rack-1.*rack-2.*rack-3/s);
     await plane.must(["leases", "lift", "--reason", "the rack was retired"]);
     await expect.poll(() => plane.must(["status"]), WAIT).not.toMatch(/^leases /m);

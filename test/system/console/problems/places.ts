@@ -10,7 +10,17 @@ import { launchBrowser } from "../../../support/browser/browser.ts";
 import { ConsoleProcess } from "../../../support/browser/console-process.ts";
 import { ControlPlane, type PlaneOptions } from "../../../support/plane/control-plane.ts";
 
-const WAIT = { timeout: 90_000, interval: 300 };
+export const WAIT = { timeout: 90_000, interval: 300 };
+
+/** The problems whose remedy depends on the case. */
+const OWN_REMEDIES: readonly ProblemName[] = [
+  "server-fault",
+  "held",
+  "service-down",
+  "journals",
+  "alert-delivery",
+  "kept",
+];
 
 export type Place = "status" | "check" | "doctor" | "console" | "alert";
 
@@ -103,8 +113,15 @@ export class Places implements AsyncDisposable {
     const { inAlert = mention, inCheck = mention, except = {} } = more;
     const shows = (place: Place) => !(place in except) && (type.shownBy ?? place) === place;
     if (shows("status")) {
-      await expect.poll(() => this.#statusTopic(type.topic), WAIT).toContain(mention);
-      expect(await this.#statusTopic(type.topic)).toContain("→");
+      // Only the remedy tells the problems of one topic apart.
+      const remedy = OWN_REMEDIES.includes(name) ? "→" : `→ ${type.remedy}`;
+      const missing = async () => {
+        const lines = await this.#statusTopic(type.topic);
+        return [mention, remedy].flatMap((text) =>
+          lines.includes(text) ? [] : `"${text}" in: ${lines}`,
+        );
+      };
+      await expect.poll(missing, WAIT).toEqual([]);
     }
     if (shows("doctor")) {
       const verdict = type.failsDoctor ? "fail" : "warn";

@@ -5,8 +5,8 @@ import { WorkloadRecordSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NO_BROWSER } from "../../../support/browser/browser.ts";
 import type { GuestHost } from "../../../support/plane/guest-host.ts";
-import { apply, Fleet, WAIT } from "./fleet.ts";
-import { Places } from "./places.ts";
+import { apply, Fleet } from "./fleet.ts";
+import { Places, WAIT } from "./places.ts";
 
 const [API, SPARE] = ["10.1.0.2", "10.1.0.3"];
 const ANNOTATIONS = { "endpoint.aether.io/port": "8080", "endpoint.ringwall.io/check": "tcp" };

@@ -22,7 +22,7 @@ export const KUBERNETES_PROBLEMS = {
     component: "network policies",
     severity: "warning",
     find: ({ kubernetes }) => (kubernetes?.heldReason === "" ? objectFindings(kubernetes) : []),
-    remedy: "correct the policy; the registrar's log lists all of them",
+    remedy: "see docs/kubernetes/network-policies.md; the registrar's log lists all of them",
     command: "status",
   },
   "routes-held": {

@@ -62,7 +62,7 @@ export const ROUTE_PROBLEMS = {
     title: "Route too large",
     severity: "warning",
     find: ({ routes }) => each(routes?.oversized, "too large, left to kube-proxy"),
-    remedy: "use fewer backends or ports in that namespace's routes",
+    remedy: "use fewer backends or ports in the routes that its callers get",
   },
   "route-old-agent": {
     ...ROUTE,
@@ -96,7 +96,7 @@ export const ROUTE_PROBLEMS = {
         subject: workload,
         text: `its endpoint for ${row?.service ?? "a service"} is not used: ${reason}`,
       })),
-    remedy: "correct the annotations that `ringwall get rows` names",
+    remedy: "register the workload again; `ringwall get rows` gives the reason",
     command: "get rows",
     runbook: "RingwallRefusedRows",
     shownBy: "console",

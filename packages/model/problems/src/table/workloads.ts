@@ -2,6 +2,7 @@
 import { hasNeverEnforced } from "@ringwall/analysis";
 import { count } from "@ringwall/basics";
 import {
+  Absence,
   AgentState,
   decodeReason,
   type NotEnforcingCause,
@@ -55,6 +56,9 @@ export const WORKLOAD_PROBLEMS = {
       "`ringwall leases show` lists them; if they are gone, run `ringwall leases lift --reason TEXT`",
     command: "leases show",
     alert: "mass-expiry",
+    // The count grows during the first seconds, and an alert is not sent again for a new text.
+    summarize: () =>
+      "too many workloads stopped sending heartbeats, and their expiry is frozen; see ringwall leases show",
   },
   behind: {
     ...UNSAFE,
@@ -88,7 +92,8 @@ export const WORKLOAD_PROBLEMS = {
     about: "workload",
     find: (facts) =>
       enforcedAndBehind(facts)
-        .filter(({ status, record }) => lacksAgent(status, record))
+        // A host that has a key is expected to connect, and counts as offline.
+        .filter(({ status, record }) => lacksAgent(status, record) && !missesAgent(status))
         .map(({ status }) => ({
           subject: status.workload,
           text: "enforced, but no agent has installed its policy",
@@ -137,7 +142,7 @@ export const WORKLOAD_PROBLEMS = {
     title: "Policy not delivered",
     topic: "PENDING",
     find: ({ delayed = [] }) => delayed.map(({ id, detail }) => ({ subject: id, text: detail })),
-    remedy: `it ${MAY_ALLOW}; if this lasts, read the gateway's log`,
+    remedy: `it ${MAY_ALLOW}; if this lasts, fix that cause`,
   },
   "not-enforcing": {
     ...UNSAFE,
@@ -163,7 +168,7 @@ export const WORKLOAD_PROBLEMS = {
     topic: "HELD",
     find: (facts) => inState(facts, AgentState.HELD).map((agent) => agentFinding(agent)),
     remedy:
-      "after a restore, run `ringwall accept-state`; on a host from another control plane, remove the state directory",
+      "after a restore, run `ringwall accept-state --expect-commits N`; on a host from another control plane, remove the state directory",
     // After a restore of the whole store, only the agents know that commits are missing.
     alert: "held",
     summarize: (agents) => `agents whose policy is newer than the store: ${agents}`,
@@ -247,6 +252,10 @@ function enforcedAndBehind({ behind = [], records }: Facts): Behind[] {
   return behind
     .map((status) => ({ status, record: records?.get(status.workload) }))
     .filter(({ record }) => records === undefined || record?.enforced === true);
+}
+
+function missesAgent({ absence }: WorkloadStatus): boolean {
+  return absence === Absence.MAY_BE_ENFORCED || absence === Absence.NOT_ENFORCED;
 }
 
 function lacksAgent(status: WorkloadStatus, record: WorkloadRecord | undefined): boolean {

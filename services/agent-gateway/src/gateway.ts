@@ -132,7 +132,7 @@ class Gateway implements ServiceReducer {
     const unanswered = new UnansweredHellos();
     const withdrawal = new Withdrawal(context, sessions, env.streamsProblem);
     const peers = { watch, unanswered, withdrawal };
-    const queries = new StatusQueries({ logs, states, index });
+    const queries = new StatusQueries({ logs, states, index, bodies: content.bodies });
     this.#operations = createOperations(context, queries, events);
     this.#context = context;
     this.#logs = logs;

@@ -10,7 +10,10 @@ export function createOperations(
   events: VersionEvents,
 ): Operations {
   const operations = new Operations({ names, context: tasks, queue: "gateway" });
-  operations.addDirect("status.list", (request, reply) => reply(queries.list(request)));
+  operations.addDirect("status.list", (request, reply) => {
+    if (request.missingAgents) tasks.start(queries.listWithModes(request, reply));
+    else reply(queries.list(request));
+  });
   operations.addDirect("status.convergence", (request, reply) =>
     reply(queries.convergence(request)),
   );

@@ -1,9 +1,7 @@
 import { partitionOf, type StatusRow } from "@ringwall/streams";
 import {
-  Absence,
   AgentState,
   decodeReason,
-  EnforcementMode,
   encodeReason,
   failsToEnforce,
   notEnforcingCause,
@@ -26,11 +24,6 @@ const OFFLINE = { state: AgentState.OFFLINE, ...encodeReason(StatusReason.OTHER,
 const UNKNOWN_POLICY_STATES: ReadonlySet<AgentState> = new Set([
   AgentState.UNKNOWN,
   AgentState.HELD,
-]);
-
-const WEAKER_MODES: ReadonlySet<EnforcementMode> = new Set([
-  EnforcementMode.VISIBILITY,
-  EnforcementMode.SIMULATION,
 ]);
 
 interface DeliveryStatesDeps {
@@ -107,17 +100,6 @@ export class DeliveryStates {
   missesAgent(workload: string, state: AgentState): boolean {
     if (state !== AgentState.OFFLINE || this.hostOf(workload) !== "") return false;
     return this.#deps.logs.registry.keysOf(workload).length > 0;
-  }
-
-  absence({ workload, state, mode }: WorkloadStatus): Absence {
-    if (state !== AgentState.OFFLINE || this.hostOf(workload) !== "") return Absence.UNSPECIFIED;
-    if (!this.missesAgent(workload, state)) return Absence.EXPECTED;
-    if (!WEAKER_MODES.has(mode)) return Absence.MAY_BE_ENFORCED;
-    for (const guest of this.#deps.logs.registry.guests.of(workload)) {
-      const head = this.#head(guest);
-      if (head.version > 0 && !WEAKER_MODES.has(head.mode)) return Absence.MAY_BE_ENFORCED;
-    }
-    return Absence.NOT_ENFORCED;
   }
 
   /** True if a guest's host does not filter its packets, according to its latest report. */

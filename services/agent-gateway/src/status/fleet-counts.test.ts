@@ -1,6 +1,13 @@
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { HEADER } from "@ringwall/streams";
-import { Absence, EnforcementMode, fromHex } from "@ringwall/wire";
+import {
+  Absence,
+  EnforcementMode,
+  fromHex,
+  ListStatusRequestSchema,
+  ListStatusResponseSchema,
+} from "@ringwall/wire";
 import { expect, it } from "vitest";
 import { Bench } from "../testing/bench.ts";
 import { GatewayPair } from "../testing/gateway-pair.ts";
@@ -67,6 +74,24 @@ it.each([
     expect(list({ ids: [HOST] })).toEqual([[HOST, Absence.EXPECTED]]);
   },
 );
+
+it("loads the policies of a host that never connected, before it says that none is enforced", () => {
+  const pair = pairWith("vm");
+  const [{ bench }] = pair.scenes;
+  pair.both((each) =>
+    each.render(canonical({ ...A, mode: EnforcementMode.SIMULATION }), [HOST, "vm"]),
+  );
+  const request = toBinary(
+    ListStatusRequestSchema,
+    create(ListStatusRequestSchema, { missingAgents: true }),
+  );
+  bench.deliver(bench.names.api("status.list"), request, "group", "reply");
+  pair.run(2);
+  const { payload } = bench.all("reply").at(-1) ?? expect.fail("no answer");
+  expect(fromBinary(ListStatusResponseSchema, payload).workloads).toMatchObject([
+    { workload: HOST, absence: Absence.NOT_ENFORCED },
+  ]);
+});
 
 it("both gateways count a guest that stays unfiltered, also after its host's agent has died", () => {
   const pair = pairWith("vm");

@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { pause, type Task } from "@ringwall/actor";
 import {
   type ConvergenceRequest,
   type ConvergenceResponse,
@@ -7,18 +8,24 @@ import {
   type ListStatusResponse,
   ListStatusResponseSchema,
 } from "@ringwall/wire";
+import type { BodyCache } from "../content/body-cache.ts";
 import type { Logs } from "../logs/logs.ts";
+import { Absences } from "./absences.ts";
 import type { DeliveryStates } from "./delivery-states.ts";
 import { fitGaps } from "./fit-gaps.ts";
 import type { StatusIndex } from "./status-index.ts";
 
 const LIST_DEFAULT = 500;
 const LIST_LIMIT = 1000;
+/** A list of missing agents waits for their modes in this many pauses, well within a client's timeout. */
+const MODE_PAUSES = 20;
+const MODE_PAUSE_MS = 50;
 
 interface QueryDeps {
   readonly logs: Logs;
   readonly states: DeliveryStates;
   readonly index: StatusIndex;
+  readonly bodies: BodyCache;
 }
 
 /** Answers delivery status queries from the index. */
@@ -29,8 +36,24 @@ export class StatusQueries {
     this.#deps = deps;
   }
 
+  /** Like `list`, but first gives the policies of offline hosts a moment to load. */
+  *listWithModes(
+    request: ListStatusRequest,
+    reply: (answer: ListStatusResponse) => void,
+  ): Task<void> {
+    for (let pauses = 0; ; pauses += 1) {
+      const absences = this.#createAbsences();
+      const answer = this.list(request, absences);
+      if (!absences.isLoading || pauses === MODE_PAUSES) return reply(answer);
+      yield* pause(MODE_PAUSE_MS);
+    }
+  }
+
   /** Lists delivery states, sorted bytewise by workload id. */
-  list(request: ListStatusRequest): ListStatusResponse {
+  list(
+    request: ListStatusRequest,
+    absences: Absences = this.#createAbsences(),
+  ): ListStatusResponse {
     const { index, states } = this.#deps;
     const groups = [...index.byState(request.ids)].sort(([a], [b]) => a - b);
     const limit = Math.min(request.limit === 0 ? LIST_DEFAULT : request.limit, LIST_LIMIT);
@@ -41,7 +64,7 @@ export class StatusQueries {
     else if (request.missingAgents) chosen = [index.missingAgents];
     const ids = chosen.flatMap((group) => group.after(request.after, limit + 1)).sort();
     const statuses = ids.slice(0, limit).map((id) => states.status(id));
-    for (const status of statuses) status.absence = states.absence(status);
+    for (const status of statuses) status.absence = absences.of(status);
     return create(ListStatusResponseSchema, {
       workloads: fitGaps(statuses),
       more: ids.length > limit,
@@ -70,5 +93,10 @@ export class StatusQueries {
     const heldReason = this.#deps.logs.held;
     const converged = rendered && progress.acked === progress.agents && heldReason === "";
     return create(ConvergenceResponseSchema, { ...progress, rendered, heldReason, converged });
+  }
+
+  #createAbsences(): Absences {
+    const { logs, states, bodies } = this.#deps;
+    return new Absences(logs, states, bodies);
   }
 }

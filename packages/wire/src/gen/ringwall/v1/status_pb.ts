@@ -477,7 +477,7 @@ export type ListStatusRequest = Message<"ringwall.v1.ListStatusRequest"> & {
 
   /**
    * Lists the offline hosts that have a key, instead of `ids` and `states`. A gateway before 0.8.0
-   * ignores this field.
+   * ignores this field. The answer waits up to a second for their policies to load.
    *
    * @generated from field: bool missing_agents = 6;
    */
@@ -1749,7 +1749,7 @@ export const Absence = {
   NOT_ENFORCED: 2,
 
   /**
-   * Its agent is missing, and the host or a guest is enforced, or has a mode that the gateway lacks.
+   * Its agent is missing, and the host or a guest is enforced, or has a policy that is not loaded yet.
    *
    * @generated from enum value: ABSENCE_MAY_BE_ENFORCED = 3;
    */

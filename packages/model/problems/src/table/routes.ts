@@ -47,7 +47,7 @@ export const ROUTE_PROBLEMS = {
     title: "Route refuses a share",
     severity: "warning",
     find: ({ routes }) => each(routes?.refusedShares, "a share is refused"),
-    remedy: "`ringwall explain route POD SERVICE` shows the reason",
+    remedy: "`ringwall explain route CALLER SERVICE` shows the reason",
     alert: "route-share-refused",
   },
   "route-slices": {

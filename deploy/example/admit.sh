@@ -4,9 +4,10 @@ set -eu
 . "$(dirname "$0")/retry.sh"
 for folder in "${1:-/hosts}"/*; do
   host=${folder##*/}
+  role=${host%-*}
   # An interrupted join also leaves a key folder, but no policy.
   if [ -d "$folder/keys" ] && [ -f "$folder/policy" ]; then continue; fi
   # A token whose answer was lost is harmless: nobody has its private key.
   retry "create a join token for $host" ringwall token create \
-    --id "$host" --namespace shop --labels app=shop "role=${host%-*}" > "$folder/join"
+    --id "$host" --namespace shop --services "shop/$role" --labels app=shop "role=$role" > "$folder/join"
 done

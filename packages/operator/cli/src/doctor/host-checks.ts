@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { accessSync, constants, existsSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, readFileSync, statSync } from "node:fs";
 import { platform, release } from "node:os";
 import {
   type Casualty,
@@ -50,9 +50,18 @@ const PROBE = `table inet ringwall_doctor {
 }
 `;
 
+const CAP_NET_ADMIN = 1n << 12n;
+
 /** True if an agent has run on this host. */
 export function hasAgent(environment: Variables): boolean {
   return existsSync(environment.RINGWALL_STATE_DIR || AGENT_STATE_DIRECTORY);
+}
+
+/** True if this process has CAP_NET_ADMIN, as an agent needs. */
+export function mayChangeFirewall(): boolean {
+  if (platform() !== "linux") return false;
+  const [, mask = "0"] = /^CapEff:\s*(\w+)/m.exec(readFileSync("/proc/self/status", "utf8")) ?? [];
+  return (BigInt(`0x${mask}`) & CAP_NET_ADMIN) !== 0n;
 }
 
 /** Checks that this host can run an enforcing agent. */

@@ -13,7 +13,7 @@ import { busChecks } from "../../doctor/bus-checks.ts";
 import { type Check, fail, type Verdict } from "../../doctor/check.ts";
 import { type ControlPlaneReport, inspectControlPlane } from "../../doctor/control-plane-checks.ts";
 import { expiryChecks } from "../../doctor/expiry-checks.ts";
-import { hasAgent, hostChecks } from "../../doctor/host-checks.ts";
+import { hasAgent, hostChecks, mayChangeFirewall } from "../../doctor/host-checks.ts";
 import {
   kubernetesChecks,
   type RemoteResult,
@@ -38,7 +38,7 @@ export function doctorCommand(context: CommandContext): Command {
         "durability, streams, each server and the quorum, expiry of certificates and of your credentials) and the control " +
         "plane (services, versions, configuration, agents, documents that would block a " +
         "downgrade). If that runs in Kubernetes, it also " +
-        "checks admission webhooks and access to NATS, and this host only if it has an agent." +
+        "checks admission webhooks and access to NATS. Then, or without CAP_NET_ADMIN, it checks this host only if it has an agent." +
         "\nExits with 6 if a check fails. Unless the services have it, set " +
         "RINGWALL_NATS_MONITOR_URL to the server's monitoring endpoint.",
     )
@@ -52,8 +52,9 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
   const { out } = session;
   const { environment } = session.context;
   const remote = hostOnly ? undefined : await remoteChecks(session);
-  // A cluster's agents run on its nodes, so nothing depends on the admin's own kernel.
-  const isWorkstation = remote?.cluster !== undefined && !hasAgent(environment);
+  // Nothing depends on the kernel of a cluster's admin, or of a user who could run no agent.
+  const isRemote = remote?.cluster !== undefined || !mayChangeFirewall();
+  const isWorkstation = !hostOnly && isRemote && !hasAgent(environment);
   const checks = [
     nodeCheck(process.versions.node),
     ...(isWorkstation ? [] : await hostChecks(environment)),

@@ -126,7 +126,7 @@ describe.skipIf(NO_BROWSER !== "")("a viewer's console", () => {
     await plane.must(["workload", "admit", "node-1", "--node"]);
     cluster.server.put(route("lab/api", { api: 3, canary: 1 }));
     await issue("TCPRoute lab/api").waitFor(WAIT);
-    await issue("pay/api").getByText("a share is refused", { exact: true }).waitFor(WAIT);
+    await issue("pay/api").getByText("Route refuses a share").waitFor(WAIT);
     const unlisted = async () => {
       const printed = await status();
       const texts = await page.locator(".needs :is(.subject, .words)").allTextContents();
@@ -156,7 +156,7 @@ describe.skipIf(NO_BROWSER !== "")("a viewer's console", () => {
     await issue("host-offline").waitFor(WAIT);
     await plane.stop(["version-keeper"]);
     await issue("the firing ones are unknown").waitFor(WAIT);
-    await issue("no instance answers").getByText("version-keeper").waitFor(WAIT);
+    await issue("no instance answers").getByText("version-keeper", { exact: true }).waitFor(WAIT);
     await page.locator(".unknown", { hasText: "alerts, because the version-keeper" }).waitFor(WAIT);
     expect(await issue("host-offline").count()).toBe(0);
   });

@@ -117,7 +117,9 @@ export class Places implements AsyncDisposable {
       const remedy = OWN_REMEDIES.includes(name) ? "→" : `→ ${type.remedy}`;
       const missing = async () => {
         const lines = await this.#statusTopic(type.topic);
-        return [mention, remedy].flatMap((text) =>
+        // A `status` that cannot read the store names the cause, and leaves the remedy to `doctor`.
+        const advice = lines.startsWith("error:") ? "→" : remedy;
+        return [mention, advice].flatMap((text) =>
           lines.includes(text) ? [] : `"${text}" in: ${lines}`,
         );
       };

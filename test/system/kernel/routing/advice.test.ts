@@ -84,6 +84,8 @@ kernelSuite("what the CLI advises is true", () => {
   it("doctor --host suggests the sysctl only for an endpoint with two addresses", async () => {
     const hostDoctor = () => web.sh(`${RINGWALL} doctor --host || true`);
     await web.sh("sysctl -w net.ipv4.tcp_timestamps=1");
+    // Conntrack forgets a connection 10 s after its reset, and doctor can take longer on a busy machine.
+    await web.sh("sysctl -w net.netfilter.nf_conntrack_tcp_timeout_close=300");
     expect(await hostDoctor()).not.toContain("TCP timestamps");
     await answers();
     await web.peer.spread({ protocol: "tcp", address: "10.1.0.2", port: 8080 }, 1, 1, 20_000);

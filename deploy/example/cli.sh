@@ -10,6 +10,6 @@ if [ "$RINGWALL_CONTEXT" = /run/ringwall/keys ]; then
   RINGWALL_CONTEXT=/tmp/keys
 fi
 export HOME=/tmp
-# The image has an agent's state directory, for which doctor would check this container as a host.
+# The image has an agent's state directory, so doctor would take this container for a host.
 export RINGWALL_STATE_DIR=/tmp/no-agent
 exec setpriv --reuid "$user" --regid "$group" --clear-groups node /opt/ringwall/entrypoint.mjs ringwall "$@"

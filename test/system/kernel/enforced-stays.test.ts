@@ -119,10 +119,10 @@ kernelSuite("an enforced host", () => {
     "stays enforced when it is reported without the label that enforced it",
     async () => {
       await stays(() => admit());
-      const words =
-        /db-1.* enforced, although its labels now select visibility.*run `ringwall mode db-1/s;
-      expect(await plane.must(["get", "workloads"])).toMatch(words);
-      expect(await plane.must(["status"])).toMatch(words);
+      const cause = "enforced, although its labels now select visibility";
+      const remedy = "run `ringwall mode db-1";
+      expect(await plane.must(["get", "workloads"])).toContain(`db-1 is ${cause}: ${remedy}`);
+      expect(await plane.must(["status"])).toContain(`db-1: ${cause}\n               → ${remedy}`);
       await stays(() => admit(ROLE));
     },
     DEADLINE_MS,

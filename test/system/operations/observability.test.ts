@@ -97,7 +97,7 @@ describe("the alert rules", () => {
   });
 
   it("match the runbook's sections one to one", () => {
-    const parts = [...read("docs/runbook.md").matchAll(/^## (Ringwall\w+)$/gm)].map(
+    const parts = [...read("docs/runbook.md").matchAll(/^## (?!Index$)(\w+)$/gm)].map(
       ([, name]) => name,
     );
     const alerts = new Set([...rules.map(({ alert }) => alert), ...BUILT_IN_ALERTS]);

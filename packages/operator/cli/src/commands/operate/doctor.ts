@@ -38,7 +38,7 @@ export function doctorCommand(context: CommandContext): Command {
         "durability, streams, each server and the quorum, expiry of certificates and of your credentials) and the control " +
         "plane (services, versions, configuration, agents, documents that would block a " +
         "downgrade). If that runs in Kubernetes, it also " +
-        "checks admission webhooks and access to NATS. Then, or without CAP_NET_ADMIN, it checks this host only if it has an agent." +
+        "checks admission webhooks and access to NATS. In that case, or without CAP_NET_ADMIN, it skips this host unless it has an agent." +
         "\nExits with 6 if a check fails. Unless the services have it, set " +
         "RINGWALL_NATS_MONITOR_URL to the server's monitoring endpoint.",
     )

@@ -21,7 +21,7 @@ export async function checkStatus(session: Session): Promise<void> {
   const unchecked = all.filter(({ name }) => name === "server-unchecked").map(problemSentence);
   const healthy = [
     `all ${found.services.length} service instances are ready`,
-    "no enforced host is offline, and no agent reports a fault",
+    "no enforced host has lost its agent, and no agent reports a fault",
   ];
   out.result({ ok, problems, ...serversJson(found) }, () =>
     [

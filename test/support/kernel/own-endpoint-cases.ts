@@ -122,7 +122,7 @@ export function ownEndpointTests(machines: () => Machines): void {
     const guests = guestTable(
       { routed1: caller, bridged1: caller, bridged2: container ?? "open" },
       { uplinks: ["eth0"], guestBridges: ["cni0"], ...own },
-      container && { publishedPorts, networks: [], closesNewBridges: false },
+      container && { publishedPorts, networks: [], closedBridges: [], closesNewBridges: false },
     );
     const options = { hasGuests: true, ...(isServing && own) };
     await lab.nft("node", fullScript(compileRuleset(host, options)) + fullScript(guests));

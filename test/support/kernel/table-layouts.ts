@@ -109,6 +109,7 @@ const ENGINE = {
   networks: [
     create(ContainerNetworkSchema, { bridge: "podman1", subnets: NETWORKS, hasResolver: true }),
   ],
+  closedBridges: ["podman1"],
   closesNewBridges: true,
 };
 

@@ -112,6 +112,7 @@ kernelSuite("the tables of a host with containers", () => {
         networks: [
           create(ContainerNetworkSchema, { bridge, subnets: [SUBNET], hasResolver: true }),
         ],
+        closedBridges: [bridge],
         closesNewBridges: true,
       },
     };

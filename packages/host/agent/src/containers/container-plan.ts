@@ -18,14 +18,13 @@ import { containerGuestId } from "@ringwall/wire/node";
 import { type ContainerPlan, type LocalGuest, prefixMatcher } from "../guests/bindings.ts";
 import type { GuestBinding } from "../guests/guest-backend.ts";
 import { isInPool } from "../guests/table/routed-pool.ts";
+import { enforcedNetworks, type NetworkUser, networksOf, useNetworks } from "./closed-networks.ts";
 
 /** Bounds the memory of a host whose services keep getting new names. */
 const MAX_KNOWN_GUESTS = 2000;
 
 /** A guest that has had containers on this host. */
-export interface KnownGuest extends Pick<ContainerName, "project" | "service"> {
-  /** True if one of them was on an engine's default network. */
-  readonly usedDefaultNetwork: boolean;
+export interface KnownGuest extends NetworkUser {
   /** The addresses that the registry last had for it, and that its peers' rules allow. */
   readonly registered: readonly string[];
 }
@@ -54,25 +53,24 @@ export function holderOfContainer(host: string, { name, title }: Container): str
   return name ? containerGuestId(host, name) : `container:${title.replaceAll("/", "")}`;
 }
 
-/** Returns `known` with the guests that have containers in `list`. */
-export function rememberGuests({
-  host,
-  projects,
-  list,
-  known,
-}: Pick<ContainerInputs, "host" | "projects" | "list" | "known">): ReadonlyMap<string, KnownGuest> {
-  const isDefault = prefixMatcher(subnetsOf(list.networks.filter((each) => each.isDefault)));
+/** Returns `known` with the guests that have containers in `list`. `former` is the list before it. */
+export function rememberGuests(
+  { host, projects, list, known }: Pick<ContainerInputs, "host" | "projects" | "list" | "known">,
+  former: ContainerList = list,
+): ReadonlyMap<string, KnownGuest> {
+  const formerRuns = new Set(former.containers.map(({ run }) => run));
   const next = new Map(known);
-  for (const { name, addresses } of list.containers) {
+  for (const [id, own] of groupBy(list.containers, (each) => holderOfContainer(host, each))) {
+    const name = own[0]?.name;
     if (name === undefined || !projects.has(name.project)) continue;
-    const id = containerGuestId(host, name);
-    const { usedDefaultNetwork = false, registered = [] } = next.get(id) ?? {};
+    const before = next.get(id);
+    const isReplaced = !own.some(({ run }) => formerRuns.has(run));
     next.delete(id);
     next.set(id, {
       project: name.project,
       service: name.service,
-      usedDefaultNetwork: usedDefaultNetwork || addresses.some(isDefault),
-      registered,
+      ...useNetworks(before, networksOf(own, list.networks), isReplaced),
+      registered: before?.registered ?? [],
     });
   }
   return new Map([...next].slice(-MAX_KNOWN_GUESTS));
@@ -134,8 +132,11 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
   for (const address of reused) fix(address, holders.get(address) ?? "", "closed");
   for (const [workload] of problem === "" ? [] : known)
     gaps.push(createGuestGap({ workload, kind: GuestGapKind.NOT_FOLLOWED, detail: problem }));
-  const closesDefault = problem !== "" || known.some(([, guest]) => mayUseDefault(guest, projects));
-  const closed = list.networks.filter(({ isDefault }) => closes && (closesDefault || !isDefault));
+  // Without a current list, an enforced container could stay unnoticed on any network.
+  const isBlind = closes && problem !== "";
+  const closed = isBlind
+    ? list.networks
+    : enforcedNetworks(list, projects, [...inputs.known.values()]);
   return {
     projects,
     guests,
@@ -148,23 +149,17 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
     runs,
     fixed,
     reused,
-    closedNetworks: subnetsOf(closed),
     engine: {
       publishedPorts: [
         ...guests.flatMap(({ publishedPorts = [] }) => publishedPorts),
         ...excessPorts,
       ],
       networks: list.networks,
+      closedBridges: closed.map(({ bridge }) => bridge),
       closesNewBridges: closes,
     },
     gaps,
   };
-}
-
-/** Compose gives a project a network of its own, but `docker run` joins the default one. */
-function mayUseDefault(guest: KnownGuest, projects: AdmittedProjects): boolean {
-  const isEnforced = projects.get(guest.project)?.isEnforced === true;
-  return isEnforced && (guest.usedDefaultNetwork || guest.service === "");
 }
 
 /** Splits a guest's containers at the limit of addresses. Those that are registered keep their place. */
@@ -240,8 +235,4 @@ function findGaps(
     add(GuestGapKind.TOO_MANY_ADDRESSES, `${cause}; use fewer replicas or networks`);
   }
   return gaps;
-}
-
-function subnetsOf(networks: readonly ContainerNetwork[]): string[] {
-  return networks.flatMap(({ subnets }) => subnets);
 }

@@ -182,7 +182,8 @@ export class Containers {
 
   #update(change: Partial<ContainerMemory>): void {
     const next = { ...this.#memory, ...change };
-    this.#memory = { ...next, known: rememberGuests({ ...next, host: this.#deps.host }) };
+    const known = rememberGuests({ ...next, host: this.#deps.host }, this.#memory.list);
+    this.#memory = { ...next, known };
     for (const changed of this.#listeners) changed();
     this.#isStored ||= next.projects.size > 0;
     if (next.projects.size > 0 || change.projects) void this.#saves.run(() => this.#save());

@@ -55,8 +55,6 @@ export interface ContainerPlan {
   readonly fixed: ReadonlyMap<string, GuestBinding>;
   /** The addresses that are closed, because the registry still has them for another guest. */
   readonly reused: readonly string[];
-  /** The prefixes in which an address without a binding is closed. */
-  readonly closedNetworks: readonly string[];
   readonly engine: EngineLayout;
   readonly gaps: readonly GuestGap[];
 }
@@ -200,7 +198,12 @@ export function bindGuests(inputs: BindingInputs): Bindings {
       closesUnbound,
       ...(containers && { engine: containers.engine }),
       ...(containers?.engine.closesNewBridges && {
-        networks: [...(closesUnbound ? networks : []), ...containers.closedNetworks],
+        networks: [
+          ...(closesUnbound ? networks : []),
+          ...containers.engine.networks.flatMap(({ bridge, subnets }) =>
+            containers.engine.closedBridges.includes(bridge) ? subnets : [],
+          ),
+        ],
         closesUnbound: true,
       }),
     },

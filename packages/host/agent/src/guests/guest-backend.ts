@@ -36,6 +36,8 @@ export interface EngineLayout {
   /** The ports that lead to the containers of admitted projects, whose own rules alone decide them. */
   readonly publishedPorts: readonly PublishedPort[];
   readonly networks: readonly ContainerNetwork[];
+  /** The bridges of those `networks` on which an enforced container can turn up. */
+  readonly closedBridges: readonly string[];
   /** If true, an engine's bridge that `networks` lacks is closed, because it may hold any container. */
   readonly closesNewBridges: boolean;
 }

@@ -11,6 +11,7 @@ const port = { protocol: Protocol.TCP, hostAddress: "0.0.0.0", hostPort: 8080, p
 const engine = {
   publishedPorts: [create(PublishedPortSchema, { ...port, addresses: [WEB] })],
   networks: [],
+  closedBridges: [],
   closesNewBridges: false,
 };
 const inMode = (mode: EnforcementMode) => [body([[RuleAction.ALLOW, 80, ["10.0.0.1/32"]]], mode)];

@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/containers.proto.
  */
 export const file_ringwall_v1_containers: GenFile = /*@__PURE__*/
-  fileDesc("ChxyaW5nd2FsbC92MS9jb250YWluZXJzLnByb3RvEgtyaW5nd2FsbC52MSIxCg1Db250YWluZXJOYW1lEg8KB3Byb2plY3QYASABKAkSDwoHc2VydmljZRgCIAEoCSKCAQoNUHVibGlzaGVkUG9ydBInCghwcm90b2NvbBgBIAEoDjIVLnJpbmd3YWxsLnYxLlByb3RvY29sEhQKDGhvc3RfYWRkcmVzcxgCIAEoCRIRCglob3N0X3BvcnQYAyABKA0SDAoEcG9ydBgEIAEoDRIRCglhZGRyZXNzZXMYBSADKAkilQEKDUNvbnRhaW5lckxpc3QSKgoKY29udGFpbmVycxgBIAMoCzIWLnJpbmd3YWxsLnYxLkNvbnRhaW5lchIvCghuZXR3b3JrcxgCIAMoCzIdLnJpbmd3YWxsLnYxLkNvbnRhaW5lck5ldHdvcmsSDwoHcHJvYmxlbRgDIAEoCRIWCg5yb290bGVzc191c2VycxgEIAMoCSKyAgoJQ29udGFpbmVyEg0KBXRpdGxlGAEgASgJEgsKA3J1bhgCIAEoCRIoCgRuYW1lGAMgASgLMhoucmluZ3dhbGwudjEuQ29udGFpbmVyTmFtZRIRCglhZGRyZXNzZXMYBCADKAkSMwoPcHVibGlzaGVkX3BvcnRzGAUgAygLMhoucmluZ3dhbGwudjEuUHVibGlzaGVkUG9ydBIQCghzZXJ2aWNlcxgGIAMoCRI8Cgthbm5vdGF0aW9ucxgHIAMoCzInLnJpbmd3YWxsLnYxLkNvbnRhaW5lci5Bbm5vdGF0aW9uc0VudHJ5EhMKC3VucHJvdGVjdGVkGAggASgJGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKDAQoQQ29udGFpbmVyTmV0d29yaxINCgV0aXRsZRgBIAEoCRIOCgZicmlkZ2UYAiABKAkSDwoHc3VibmV0cxgDIAMoCRIVCg1sb2NhbF9zdWJuZXRzGAQgAygJEhIKCmlzX2RlZmF1bHQYBSABKAgSFAoMaGFzX3Jlc29sdmVyGAYgASgIIlsKDUNvbnRhaW5lck5vdGUSLAoEa2luZBgBIAEoDjIeLnJpbmd3YWxsLnYxLkNvbnRhaW5lck5vdGVLaW5kEg0KBW5hbWVzGAIgAygJEg0KBWNvdW50GAMgASgNKvQBChFDb250YWluZXJOb3RlS2luZBIjCh9DT05UQUlORVJfTk9URV9LSU5EX1VOU1BFQ0lGSUVEEAASJAogQ09OVEFJTkVSX05PVEVfS0lORF9OT1RfQURNSVRURUQQARIjCh9DT05UQUlORVJfTk9URV9LSU5EX1VOUFJPVEVDVEVEEAISIAocQ09OVEFJTkVSX05PVEVfS0lORF9ST09UTEVTUxADEiEKHUNPTlRBSU5FUl9OT1RFX0tJTkRfSVBWNl9QT1JUEAQSKgomQ09OVEFJTkVSX05PVEVfS0lORF9VTkxJU1RFRF9ORUlHSEJPVVIQBWIGcHJvdG8z", [file_ringwall_v1_policy]);
+  fileDesc("ChxyaW5nd2FsbC92MS9jb250YWluZXJzLnByb3RvEgtyaW5nd2FsbC52MSIxCg1Db250YWluZXJOYW1lEg8KB3Byb2plY3QYASABKAkSDwoHc2VydmljZRgCIAEoCSKCAQoNUHVibGlzaGVkUG9ydBInCghwcm90b2NvbBgBIAEoDjIVLnJpbmd3YWxsLnYxLlByb3RvY29sEhQKDGhvc3RfYWRkcmVzcxgCIAEoCRIRCglob3N0X3BvcnQYAyABKA0SDAoEcG9ydBgEIAEoDRIRCglhZGRyZXNzZXMYBSADKAkilQEKDUNvbnRhaW5lckxpc3QSKgoKY29udGFpbmVycxgBIAMoCzIWLnJpbmd3YWxsLnYxLkNvbnRhaW5lchIvCghuZXR3b3JrcxgCIAMoCzIdLnJpbmd3YWxsLnYxLkNvbnRhaW5lck5ldHdvcmsSDwoHcHJvYmxlbRgDIAEoCRIWCg5yb290bGVzc191c2VycxgEIAMoCSKyAgoJQ29udGFpbmVyEg0KBXRpdGxlGAEgASgJEgsKA3J1bhgCIAEoCRIoCgRuYW1lGAMgASgLMhoucmluZ3dhbGwudjEuQ29udGFpbmVyTmFtZRIRCglhZGRyZXNzZXMYBCADKAkSMwoPcHVibGlzaGVkX3BvcnRzGAUgAygLMhoucmluZ3dhbGwudjEuUHVibGlzaGVkUG9ydBIQCghzZXJ2aWNlcxgGIAMoCRI8Cgthbm5vdGF0aW9ucxgHIAMoCzInLnJpbmd3YWxsLnYxLkNvbnRhaW5lci5Bbm5vdGF0aW9uc0VudHJ5EhMKC3VucHJvdGVjdGVkGAggASgJGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKVAQoQQ29udGFpbmVyTmV0d29yaxINCgV0aXRsZRgBIAEoCRIOCgZicmlkZ2UYAiABKAkSDwoHc3VibmV0cxgDIAMoCRIVCg1sb2NhbF9zdWJuZXRzGAQgAygJEhIKCmlzX2RlZmF1bHQYBSABKAgSFAoMaGFzX3Jlc29sdmVyGAYgASgIEhAKCHByb2plY3RzGAcgAygJIlsKDUNvbnRhaW5lck5vdGUSLAoEa2luZBgBIAEoDjIeLnJpbmd3YWxsLnYxLkNvbnRhaW5lck5vdGVLaW5kEg0KBW5hbWVzGAIgAygJEg0KBWNvdW50GAMgASgNKsMCChFDb250YWluZXJOb3RlS2luZBIjCh9DT05UQUlORVJfTk9URV9LSU5EX1VOU1BFQ0lGSUVEEAASJAogQ09OVEFJTkVSX05PVEVfS0lORF9OT1RfQURNSVRURUQQARIjCh9DT05UQUlORVJfTk9URV9LSU5EX1VOUFJPVEVDVEVEEAISIAocQ09OVEFJTkVSX05PVEVfS0lORF9ST09UTEVTUxADEiEKHUNPTlRBSU5FUl9OT1RFX0tJTkRfSVBWNl9QT1JUEAQSKgomQ09OVEFJTkVSX05PVEVfS0lORF9VTkxJU1RFRF9ORUlHSEJPVVIQBRInCiNDT05UQUlORVJfTk9URV9LSU5EX0RFRkFVTFRfTkVUV09SSxAGEiQKIENPTlRBSU5FUl9OT1RFX0tJTkRfT1BFTl9ORVRXT1JLEAdiBnByb3RvMw", [file_ringwall_v1_policy]);
 
 /**
  * What a container is called by its labels. On one host, all containers of one name form one guest.
@@ -252,6 +252,14 @@ export type ContainerNetwork = Message<"ringwall.v1.ContainerNetwork"> & {
    * @generated from field: bool has_resolver = 6;
    */
   hasResolver: boolean;
+
+  /**
+   * The projects whose containers can start on it: the one that created it, and those that have a container
+   * on it, also a stopped one. Sorted.
+   *
+   * @generated from field: repeated string projects = 7;
+   */
+  projects: string[];
 };
 
 /**
@@ -341,6 +349,20 @@ export const ContainerNoteKind = {
    * @generated from enum value: CONTAINER_NOTE_KIND_UNLISTED_NEIGHBOUR = 5;
    */
   UNLISTED_NEIGHBOUR: 5,
+
+  /**
+   * They are admitted and use the engine's default network, where image builds are cut off once they are enforced.
+   *
+   * @generated from enum value: CONTAINER_NOTE_KIND_DEFAULT_NETWORK = 6;
+   */
+  DEFAULT_NETWORK: 6,
+
+  /**
+   * The names are of networks whose bridge leads to other machines, so a new container is open until it is listed.
+   *
+   * @generated from enum value: CONTAINER_NOTE_KIND_OPEN_NETWORK = 7;
+   */
+  OPEN_NETWORK: 7,
 } as const;
 
 /**

@@ -1,0 +1,72 @@
+/**
+ * Decides on which of the engines' networks an enforced container can turn up. Only there is a container
+ * closed until it is listed. On all others, containers and image builds work as they do without Ringwall.
+ */
+import type { AdmittedProjects } from "@ringwall/rendered";
+import type { Container, ContainerList, ContainerNetwork } from "@ringwall/wire";
+import { prefixMatcher } from "../guests/bindings.ts";
+
+/** Bounds the memory of a guest whose networks keep getting new names. */
+const MAX_USED_NETWORKS = 32;
+
+/** Where a guest's containers have run. */
+export interface UsedNetworks {
+  /** True if one was on an engine's default network, and the guest has not moved away since. */
+  readonly usedDefaultNetwork: boolean;
+  /** The titles of the other networks, oldest first. Absent if an agent before 0.8 saw the guest last. */
+  readonly networks?: readonly string[];
+}
+
+/** A guest that has had containers on this host. */
+export interface NetworkUser extends UsedNetworks {
+  readonly project: string;
+  readonly service: string;
+}
+
+/** Returns the networks in which these containers have an address. */
+export function networksOf(
+  containers: readonly Pick<Container, "addresses">[],
+  networks: readonly ContainerNetwork[],
+): ContainerNetwork[] {
+  const addresses = containers.flatMap((each) => each.addresses);
+  return networks.filter(({ subnets }) => addresses.some(prefixMatcher(subnets)));
+}
+
+/**
+ * Adds the `current` networks to those of `before`. A guest leaves the default network when all its containers
+ * are replaced, because image builds need that network back.
+ */
+export function useNetworks(
+  before: UsedNetworks | undefined,
+  current: readonly ContainerNetwork[],
+  isReplaced: boolean,
+): UsedNetworks {
+  const titles = current.filter(({ isDefault }) => !isDefault).map(({ title }) => title);
+  const former = (before?.networks ?? []).filter((title) => !titles.includes(title));
+  const staysOnDefault = before?.usedDefaultNetwork === true && !isReplaced;
+  return {
+    usedDefaultNetwork: staysOnDefault || current.some(({ isDefault }) => isDefault),
+    networks: [...former, ...titles].slice(-MAX_USED_NETWORKS),
+  };
+}
+
+/** Returns the networks that an enforced project has created, has a container on, or has used before. */
+export function enforcedNetworks(
+  { networks }: ContainerList,
+  projects: AdmittedProjects,
+  known: readonly NetworkUser[],
+): ContainerNetwork[] {
+  const isEnforced = (project: string): boolean => projects.get(project)?.isEnforced === true;
+  const guests = known.filter(({ project }) => isEnforced(project));
+  return networks.filter(
+    (network) =>
+      network.projects.some(isEnforced) || guests.some((guest) => hasUsed(guest, network)),
+  );
+}
+
+function hasUsed(guest: NetworkUser, { title, isDefault }: ContainerNetwork): boolean {
+  if (isDefault && guest.usedDefaultNetwork) return true;
+  // Without a record, keep closed what the earlier agent did. `docker run` joins the default network.
+  if (guest.networks === undefined) return !isDefault || guest.service === "";
+  return guest.networks.includes(title);
+}

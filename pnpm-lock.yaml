@@ -112,6 +112,9 @@ importers:
       '@ringwall/flow-recorder':
         specifier: workspace:*
         version: link:../flow-recorder
+      '@ringwall/host-network':
+        specifier: workspace:*
+        version: link:../host-network
       '@ringwall/nftables':
         specifier: workspace:*
         version: link:../nftables
@@ -198,6 +201,21 @@ importers:
       '@ringwall/rendered':
         specifier: workspace:*
         version: link:../../rendered
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+
+  packages/host/host-network:
+    dependencies:
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/nftables':
+        specifier: workspace:*
+        version: link:../nftables
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../wire
@@ -473,6 +491,9 @@ importers:
       '@ringwall/host-import':
         specifier: workspace:*
         version: link:../host-import
+      '@ringwall/host-network':
+        specifier: workspace:*
+        version: link:../../host/host-network
       '@ringwall/installation':
         specifier: workspace:*
         version: link:../../base/installation
@@ -989,6 +1010,9 @@ importers:
       '@ringwall/endpointmeta':
         specifier: workspace:*
         version: link:../../packages/endpointmeta
+      '@ringwall/host-network':
+        specifier: workspace:*
+        version: link:../../packages/host/host-network
       '@ringwall/keys':
         specifier: workspace:*
         version: link:../../packages/runtime/keys
@@ -1402,6 +1426,9 @@ importers:
       '@pagerduty/pdjs':
         specifier: 2.2.4
         version: 2.2.4
+      '@ringwall/host-network':
+        specifier: workspace:*
+        version: link:../packages/host/host-network
       '@slack/webhook':
         specifier: 8.0.2
         version: 8.0.2

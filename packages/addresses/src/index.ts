@@ -33,6 +33,15 @@ export {
 } from "./ip-text.ts";
 export { isCanonicalIpv4, normalizeCidr, packetCidr } from "./normalize-cidr.ts";
 export {
+  containsCidr,
+  containsPrefix,
+  type Prefix,
+  parsePrefix,
+  prefixMatcher,
+  toCidrs,
+  toPrefix,
+} from "./prefix.ts";
+export {
   AGGREGATE_PREFIX_LENGTH,
   NON_INTERNET_NETWORKS,
   PRIVATE_NETWORKS,

@@ -1,11 +1,6 @@
 import { platform } from "node:os";
 import { systemClock } from "@ringwall/actor";
-import {
-  type AgentRuntime,
-  type AgentTransport,
-  hasSourceAddress,
-  natsTransport,
-} from "@ringwall/agent";
+import { type AgentRuntime, type AgentTransport, natsTransport } from "@ringwall/agent";
 import {
   type Bus,
   connectBus,
@@ -13,6 +8,7 @@ import {
   startFailover,
   traceHeaders,
 } from "@ringwall/bus";
+import { hasSourceAddress } from "@ringwall/host-network";
 import type { Telemetry } from "@ringwall/telemetry";
 import type { Identity } from "./identity.ts";
 import type { InventoryReporter } from "./inventory-reporter.ts";

@@ -1,15 +1,14 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import {
-  createAddressReader,
   createAnnotationsReader,
-  createBridgeAddressFilter,
   type FleetWorkload,
   type GivenAnnotations,
   type HostInventory,
   parseFleetFile,
 } from "@ringwall/agent";
 import { AgentError } from "@ringwall/basics";
+import { createAddressReader, createBridgeAddressFilter } from "@ringwall/host-network";
 import { nodeWorkloadId } from "@ringwall/kubernetes";
 import { bridgeAttributes, isWorkloadId } from "@ringwall/wire";
 import type { AgentOptions } from "./options.ts";

@@ -1,9 +1,10 @@
 import { rm } from "node:fs/promises";
 import { inNetns } from "@ringwall/devenv";
+import { NetworkReader } from "@ringwall/host-network";
 import { fullScript, type Table } from "@ringwall/nftables";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { compileTable } from "../../../packages/host/agent/src/guests/table/compile-table.ts";
-import { readLinks } from "../../../packages/host/agent/src/guests/table/host-links.ts";
+import { hostOptions } from "../../../packages/host/agent/src/guests/table/host-options.ts";
 import { GUEST_FLOW_LAYOUT } from "../../../packages/host/flow-recorder/src/guests/guest-layout.ts";
 import { buildTable } from "../../../packages/host/flow-recorder/src/tables/recording-layout.ts";
 import {
@@ -87,7 +88,8 @@ kernelSuite("established TCP connections of guests", () => {
     open: readonly OpenConnection[],
     source = allGuests(),
   ): Promise<string[]> {
-    const compiled = compileTable(source, await readLinks(readHostFile, NETWORKS));
+    const network = await new NetworkReader({ read: readHostFile }).read();
+    const compiled = compileTable(source, hostOptions(source, network));
     if (!compiled.ok) throw new Error("a body was refused");
     for (const table of [compiled.table, FLOWS])
       await lab.nft("node", fullScript(withCounters(table)));

@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
+import { NetworkReader } from "@ringwall/host-network";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { ownPoolChecks } from "../../../packages/operator/cli/src/doctor/routed-checks.ts";
@@ -143,8 +144,11 @@ kernelSuite("the guests guide", () => {
     await list(one, { plain: "10.88.1.11", "web-1": WEB });
     await docker.sh(`docker network create guests --subnet 10.88.1.0/24
       docker run -d --name web-1 --network guests --ip ${WEB} busybox httpd -f -p 8080`);
+    const { routes } = await new NetworkReader({
+      read: async (path) => readOn(one)("cat", path),
+    }).read();
     const poolTodos = () =>
-      ownPoolChecks({ RINGWALL_ROUTED: POOL }, readOn(one)).map(({ todo }) => todo);
+      ownPoolChecks({ RINGWALL_ROUTED: POOL }, routes, readOn(one)).map(({ todo }) => todo);
     expect(poolTodos()).toEqual([expect.stringContaining(block("docker=network").trim())]);
     await docker.sh(block("docker=network"));
     expect(poolTodos()).toEqual([""]);

@@ -5,11 +5,11 @@ import { inNetns, Netlab, runTool } from "@ringwall/devenv";
 import { expect, it } from "vitest";
 import { kernelSuite } from "./kernel-suite.ts";
 
-const AGENT = new URL("../../../packages/host/agent/src/index.ts", import.meta.url).href;
+const MODULE = new URL("../../../packages/host/host-network/src/index.ts", import.meta.url).href;
 /** Prints the host's addresses for each line of input. */
 const READER = `
   import { createInterface } from "node:readline";
-  import { createAddressReader } from "${AGENT}";
+  import { createAddressReader } from "${MODULE}";
   const read = createAddressReader();
   const lines = createInterface({ input: process.stdin });
   lines.on("line", () => console.log(read().filter((each) => !each.startsWith("fe80")).join(" ")));

@@ -71,11 +71,7 @@ export {
 export { readServedServices, ServedServicesFile } from "./endpoint/served-services.ts";
 export { ServiceChecks } from "./endpoint/service-checks.ts";
 export { type FleetWorkload, parseFleetFile } from "./fleet-file.ts";
-export {
-  type ContainerPlan,
-  type LocalGuest,
-  NRI_SOCKET,
-} from "./guests/bindings.ts";
+export { type ContainerPlan, type LocalGuest, NRI_SOCKET } from "./guests/bindings.ts";
 export { TableEnforcer } from "./guests/enforcer.ts";
 export type { TableEnforcerOptions } from "./guests/enforcer-options.ts";
 export { parseListeners } from "./guests/gaps/docker-survey.ts";
@@ -117,9 +113,7 @@ export {
   type RuntimeWorkload,
 } from "./runtime/agent-runtime.ts";
 export { type ConntrackUsage, conntrackUsage } from "./runtime/conntrack-usage.ts";
-export { createBridgeAddressFilter, isContainerBridge } from "./runtime/container-bridges.ts";
 export type { GuestLink, HostedGuests } from "./runtime/guest-driver.ts";
-export { createAddressReader, hasSourceAddress } from "./runtime/local-addresses.ts";
 export { inspectNodeNetwork } from "./runtime/node-network.ts";
 export { networkDirectoryOf, runtimeDirectoryOf } from "./runtime/runtime-directory.ts";
 export { Semaphore } from "./runtime/semaphore.ts";

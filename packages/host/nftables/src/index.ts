@@ -18,6 +18,7 @@ export * from "./driver/table-driver.ts";
 export { adaptVerdictMaps } from "./driver/verdict-maps.ts";
 export type { Casualty } from "./kernel/kernel-options.ts";
 export { KernelSupport } from "./kernel/kernel-support.ts";
+export { readLocalRoutes } from "./kernel/own-addresses.ts";
 export { findLabelled } from "./netlink/labelled-connections.ts";
 export type { NetworkPart } from "./netlink/network-events.ts";
 export { canReadNetlink, readGeneration } from "./netlink/requests.ts";

@@ -1,4 +1,4 @@
-import { addressBits, isIpv6, packetCidr } from "@ringwall/addresses";
+import { addressBits, packetCidr } from "@ringwall/addresses";
 
 const PREFIX_LENGTH = /^(0|[1-9]\d{0,2})$/;
 
@@ -30,20 +30,4 @@ export function readCidr(text: string): ParsedCidr {
 export function isAddress(text: string): boolean {
   // `packetCidr` turns a bare address into a host route and returns invalid input unchanged.
   return !/[\s%/]/.test(text) && /\/(32|128)$/.test(packetCidr(text));
-}
-
-/** True if `outer` contains all of `inner`. False for invalid prefixes or different families. */
-export function containsCidr(outer: string, inner: string): boolean {
-  const outerText = packetCidr(outer);
-  const [outerAddress = "", outerLength = ""] = outerText.split("/");
-  const [innerAddress = "", innerLength = ""] = packetCidr(inner).split("/");
-  if (
-    isIpv6(outerAddress) !== isIpv6(innerAddress) ||
-    outerLength === "" ||
-    Number(innerLength) < Number(outerLength)
-  ) {
-    return false;
-  }
-  // `inner` is contained exactly when masking it to the outer length yields `outer`.
-  return packetCidr(`${innerAddress}/${outerLength}`) === outerText;
 }

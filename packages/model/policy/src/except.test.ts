@@ -1,6 +1,6 @@
+import { containsCidr } from "@ringwall/addresses";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { containsCidr } from "./cidr.ts";
 import { subtractPrefixes } from "./except.ts";
 
 describe("subtractPrefixes", () => {

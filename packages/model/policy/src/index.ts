@@ -1,3 +1,4 @@
+export { containsCidr } from "@ringwall/addresses";
 export { authoredIdOf } from "@ringwall/rendered/decide";
 export {
   parseProtocol,
@@ -10,7 +11,7 @@ export { findInUse } from "./admission/in-use.ts";
 export { TreeValidator } from "./admission/tree-validator.ts";
 export { append } from "./append.ts";
 export { type AuthoredRule, authoredRules, type RuleList } from "./authored-rules.ts";
-export { containsCidr, isAddress, isCidr } from "./cidr.ts";
+export { isAddress, isCidr } from "./cidr.ts";
 export { hasDomainRules, ignoredDomainNames } from "./cluster/domain-rules.ts";
 export {
   HOST_NETWORK_LABEL,

@@ -1,11 +1,12 @@
 import {
   AGGREGATE_PREFIX_LENGTH,
-  formatIp,
+  containsPrefix,
+  formatIpNumber,
   isIpv6,
-  maskIp,
   NON_INTERNET_NETWORKS,
-  packetCidr,
-  parseIp,
+  type Prefix,
+  parsePrefix,
+  toPrefix,
 } from "@ringwall/addresses";
 import { DAY_S } from "@ringwall/analysis";
 import type { WorkloadRecord } from "@ringwall/wire";
@@ -24,13 +25,7 @@ const WIDEST_GUEST_NETWORK = { 4: 16, 6: 48 } as const;
 
 const NONE: readonly string[] = [];
 
-/** An address as 16-bit groups, and a prefix length. */
-interface Prefix {
-  readonly groups: readonly number[];
-  readonly length: number;
-}
-
-const NON_INTERNET = NON_INTERNET_NETWORKS.flatMap(parsePrefix);
+const NON_INTERNET = parsePrefixes(NON_INTERNET_NETWORKS);
 
 /** The prefixes that hosts are told. */
 export interface NetworkList {
@@ -48,11 +43,11 @@ export function publicPrefixesOf(
   record: Pick<WorkloadRecord, "addresses" | "guestNetworks" | "host" | "node">,
 ): readonly string[] {
   const v4Length = record.host === "" && record.node === "" ? 32 : 24;
-  const networks = record.guestNetworks
-    .flatMap(parsePrefix)
-    .filter((each) => each.length >= WIDEST_GUEST_NETWORK[familyOf(each)]);
-  const found = [...record.addresses.flatMap(parsePrefix), ...networks]
-    .filter((each) => !NON_INTERNET.some((network) => contains(network, each)))
+  const networks = parsePrefixes(record.guestNetworks).filter(
+    (each) => each.length >= WIDEST_GUEST_NETWORK[familyOf(each)],
+  );
+  const found = [...parsePrefixes(record.addresses), ...networks]
+    .filter((each) => !NON_INTERNET.some((network) => containsPrefix(network, each)))
     .map((each) => formatPrefix(widen(each, familyOf(each) === 6 ? 64 : v4Length)));
   return found.length === 0 ? NONE : [...new Set(found)];
 }
@@ -110,7 +105,7 @@ export class FleetNetworks {
 
 /** Returns the narrowest cover of one family's prefixes that is within the limit, or else the widest. Wide ones come first. */
 function shorten(texts: readonly string[], lengths: readonly number[]): readonly Prefix[] {
-  let cover: readonly Prefix[] = texts.flatMap(parsePrefix).sort(compare);
+  let cover: readonly Prefix[] = parsePrefixes(texts).sort(compare);
   for (const length of lengths) {
     cover = merge(cover.map((each) => widen(each, length)));
     if (cover.length <= MAX_FLEET_NETWORKS) break;
@@ -123,8 +118,8 @@ function merge(sorted: readonly Prefix[]): Prefix[] {
   const merged: Prefix[] = [];
   for (let next of sorted) {
     let last = merged.at(-1);
-    if (last !== undefined && contains(last, next)) continue;
-    while (last?.length === next.length && contains(widen(last, last.length - 1), next)) {
+    if (last !== undefined && containsPrefix(last, next)) continue;
+    while (last?.length === next.length && containsPrefix(widen(last, last.length - 1), next)) {
       next = widen(last, last.length - 1);
       merged.pop();
       last = merged.at(-1);
@@ -136,32 +131,21 @@ function merge(sorted: readonly Prefix[]): Prefix[] {
 
 /** Orders by address, and a prefix before those that it contains. */
 function compare(a: Prefix, b: Prefix): number {
-  const at = a.groups.findIndex((group, index) => group !== b.groups[index]);
-  return at < 0 ? a.length - b.length : (a.groups[at] ?? 0) - (b.groups[at] ?? 0);
-}
-
-function contains(outer: Prefix, inner: Prefix): boolean {
-  if (outer.groups.length !== inner.groups.length || outer.length > inner.length) return false;
-  return compare(outer, widen(inner, outer.length)) === 0;
+  return Number(a.first - b.first) || a.length - b.length;
 }
 
 function widen(prefix: Prefix, length: number): Prefix {
-  return prefix.length <= length ? prefix : { groups: maskIp(prefix.groups, length), length };
+  return prefix.length <= length ? prefix : toPrefix(prefix.first, length, prefix.bits);
 }
 
-function familyOf({ groups }: Prefix): 4 | 6 {
-  return groups.length === 2 ? 4 : 6;
+function familyOf({ bits }: Prefix): 4 | 6 {
+  return bits === 32 ? 4 : 6;
 }
 
-/** Parses an address or a prefix. Empty if it is neither. */
-function parsePrefix(text: string): Prefix[] {
-  const [address = "", length] = packetCidr(text).split("/");
-  const groups = parseIp(address);
-  return groups !== undefined && Number(length) <= groups.length * 16
-    ? [{ groups, length: Number(length) }]
-    : [];
+function parsePrefixes(texts: readonly string[]): Prefix[] {
+  return texts.flatMap((text) => parsePrefix(text) ?? []);
 }
 
-function formatPrefix({ groups, length }: Prefix): string {
-  return `${formatIp(groups)}/${length}`;
+function formatPrefix({ first, bits, length }: Prefix): string {
+  return `${formatIpNumber({ value: first, bits })}/${length}`;
 }

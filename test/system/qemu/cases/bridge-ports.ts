@@ -1,6 +1,6 @@
 import { fullScript } from "@ringwall/nftables";
 import { expect, it } from "vitest";
-import { solicitCommands } from "../../../../packages/host/agent/src/guests/ports/ip-tool.ts";
+import { solicitCommands } from "../../../../packages/host/agent/src/guests/ports/link-commands.ts";
 import { compilePortTable } from "../../../../packages/host/agent/src/guests/ports/port-table.ts";
 import { compileTable } from "../../../../packages/host/agent/src/guests/table/compile-table.ts";
 import type { Machines, Name } from "../../../support/kernel/guest-lab.ts";

@@ -1,8 +1,8 @@
 /** The host as the only caller that its own `SocketMover`s know. */
 import { packetCidr } from "@ringwall/addresses";
+import { interfaceAddresses } from "@ringwall/host-network";
 import type { OutboundRoute, WorkloadPolicy } from "@ringwall/wire";
 import { followedRoutes } from "../resets/route-resetter.ts";
-import { interfaceAddresses } from "./interface-addresses.ts";
 
 const HOST = "host";
 

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { AgentError } from "@ringwall/basics";
+import { interfaceAddresses } from "@ringwall/host-network";
 import {
   type AgentTraffic,
   agentChain,
@@ -38,7 +39,6 @@ import type {
 import { DerivedFile } from "./derived-file.ts";
 import { FlowCutter } from "./flow-cutter.ts";
 import { identifyHost, ofHost } from "./host-caller.ts";
-import { interfaceAddresses } from "./interface-addresses.ts";
 import { endDeniedSockets } from "./mapped-sockets.ts";
 import { NamesPublisher } from "./names-publisher.ts";
 import type { NftablesBackendOptions } from "./nftables-backend-options.ts";

@@ -2,9 +2,10 @@
  * Decides on which of the engines' networks an enforced container can turn up. Only there is a container
  * closed until it is listed. On all others, containers and image builds work as they do without Ringwall.
  */
+
+import { prefixMatcher } from "@ringwall/addresses";
 import type { AdmittedProjects } from "@ringwall/rendered";
 import type { Container, ContainerList, ContainerNetwork } from "@ringwall/wire";
-import { prefixMatcher } from "../guests/bindings.ts";
 
 /** Bounds the memory of a guest whose networks keep getting new names. */
 const MAX_USED_NETWORKS = 32;

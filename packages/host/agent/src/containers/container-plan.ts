@@ -1,5 +1,6 @@
 /** Turns a list of containers into guests, and decides what applies to all other addresses. */
 import { create } from "@bufbuild/protobuf";
+import { prefixMatcher } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
 import type { AdmittedProjects } from "@ringwall/rendered";
 import {
@@ -15,7 +16,7 @@ import {
   type PublishedPort,
 } from "@ringwall/wire";
 import { containerGuestId } from "@ringwall/wire/node";
-import { type ContainerPlan, type LocalGuest, prefixMatcher } from "../guests/bindings.ts";
+import type { ContainerPlan, LocalGuest } from "../guests/bindings.ts";
 import type { GuestBinding } from "../guests/guest-backend.ts";
 import { isInPool } from "../guests/table/routed-pool.ts";
 import { enforcedNetworks, type NetworkUser, networksOf, useNetworks } from "./closed-networks.ts";

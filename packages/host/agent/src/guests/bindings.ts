@@ -1,5 +1,4 @@
-import { BlockList } from "node:net";
-import { addressBits, isIpv6, normalizeCidr, parseIp } from "@ringwall/addresses";
+import { normalizeCidr, parseIp, prefixMatcher } from "@ringwall/addresses";
 import type { BoundGuest, BoundGuests } from "@ringwall/flow-recorder";
 import type { AdmittedProjects } from "@ringwall/rendered";
 import {
@@ -308,17 +307,4 @@ function trustedNetworks({ networks }: GuestList, bound: Iterable<string>): read
   if (networks.length === 0) return networks;
   const addresses = [...bound];
   return addresses.length === 0 || addresses.some(prefixMatcher(networks)) ? networks : [];
-}
-
-/** Returns a function that tells whether an address is in one of `networks`. Invalid ones are ignored. */
-export function prefixMatcher(networks: readonly string[]): (address: string) => boolean {
-  const familyOf = (text: string) => (isIpv6(text) ? "ipv6" : "ipv4");
-  const inside = new BlockList();
-  for (const network of networks) {
-    const [address = "", length] = normalizeCidr(network).split("/");
-    if (parseIp(address) !== undefined && Number(length) <= addressBits(address)) {
-      inside.addSubnet(address, Number(length), familyOf(address));
-    }
-  }
-  return (address) => inside.check(address, familyOf(address));
 }

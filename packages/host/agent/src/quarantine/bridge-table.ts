@@ -1,6 +1,7 @@
 /** Stops a quarantined host from bridging. Without br_netfilter, its own table never sees those frames. */
 
 import { AgentError } from "@ringwall/basics";
+import { listLinks } from "@ringwall/host-network";
 import {
   type DriftReport,
   FAMILIES,
@@ -13,7 +14,6 @@ import {
   type TableListener,
 } from "@ringwall/nftables";
 import type { WorkloadPolicy } from "@ringwall/wire";
-import { listLinks } from "../guests/ports/ip-tool.ts";
 import { LOAD_GUARD_SETS } from "../host-table/load-guard.ts";
 import { allowedMatch, deniedCallers, deniedPeers } from "./denied-peers.ts";
 import { DROP, spare } from "./exemptions.ts";

@@ -1,11 +1,10 @@
 /** Finds out how a Kubernetes node reaches the pods of other nodes. */
 import { get } from "node:http";
 import { text } from "node:stream/consumers";
-import { addressBits, packetCidr } from "@ringwall/addresses";
+import { addressBits, packetCidr, prefixMatcher } from "@ringwall/addresses";
+import { listLinks, listWithIp } from "@ringwall/host-network";
 import { FAMILIES, familyOf } from "@ringwall/nftables";
 import type { NodeNetwork, Tunnel } from "@ringwall/wire";
-import { listLinks, listWithIp } from "../guests/ports/ip-tool.ts";
-import { contains, prefixOf } from "../guests/table/host-links.ts";
 
 const TUNNEL_KINDS = ["vxlan", "ipip", "geneve", "wireguard"];
 /** kube-proxy shows its settings at its default metrics address, in every mode. */
@@ -56,11 +55,9 @@ async function readBridges(): Promise<string[]> {
 }
 
 function coveringPrefix(source: string, targets: readonly string[]): string {
-  const inner = targets.map(prefixOf);
   for (let length: number = addressBits(source); ; length -= 1) {
     const prefix = packetCidr(`${source}/${length}`);
-    const outer = prefixOf(prefix);
-    if (length === 0 || inner.every((each) => contains(outer, each))) return prefix;
+    if (length === 0 || targets.every(prefixMatcher([prefix]))) return prefix;
   }
 }
 

@@ -1,5 +1,6 @@
+import { containsCidr } from "@ringwall/addresses";
 import { type AuthoredRule, authoredRules, type RuleList } from "../authored-rules.ts";
-import { containsCidr, isCidr, readCidr } from "../cidr.ts";
+import { isCidr, readCidr } from "../cidr.ts";
 import { LIMITS } from "../limits.ts";
 import type { PeerSpec, RuleSpec, RulesetSpec } from "../model.ts";
 import { authoredRuleId } from "../rule-id.ts";

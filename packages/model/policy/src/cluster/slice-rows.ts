@@ -1,8 +1,9 @@
 /** Turns hand-written EndpointSlices into service rows, for the renderer and for every view. */
+
+import { containsCidr } from "@ringwall/addresses";
 import { DEFAULT_WEIGHT } from "@ringwall/endpointmeta";
 import { VIRTUAL_V4_CIDR, VIRTUAL_V6_CIDR } from "@ringwall/routes/virtual-addresses";
 import { Protocol } from "@ringwall/wire";
-import { containsCidr } from "../cidr.ts";
 import type { EndpointState } from "../inventory/serving.ts";
 import type { ClusterServiceSpec, RowSpec } from "../model.ts";
 import { Isolation } from "../quarantine/isolation.ts";

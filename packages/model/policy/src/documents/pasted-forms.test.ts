@@ -1,7 +1,7 @@
+import { containsCidr } from "@ringwall/addresses";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { admitTree } from "../admission/admit.ts";
-import { containsCidr } from "../cidr.ts";
 import { authoredRuleId } from "../rule-id.ts";
 import { readTree } from "./policy-tree.ts";
 import { readDocument } from "./read-document.ts";

@@ -2,8 +2,8 @@
  * The notations of iptables and security groups: `6000:6010`, netmasks and address ranges. Each is
  * read as its canonical form, so it gives the same rule id.
  */
-import { expandPrefixes } from "@ringwall/addresses";
-import { containsCidr, isCidr, readCidr } from "../cidr.ts";
+import { containsCidr, expandPrefixes } from "@ringwall/addresses";
+import { isCidr, readCidr } from "../cidr.ts";
 import { LIMITS } from "../limits.ts";
 import type { PeerSpec } from "../model.ts";
 import type { Cursor } from "./cursor.ts";

@@ -1,3 +1,4 @@
+import { containsCidr } from "@ringwall/addresses";
 import { matches } from "@ringwall/labels";
 import {
   appliesTo,
@@ -6,7 +7,6 @@ import {
   distinctProtocols,
 } from "@ringwall/rendered/decide";
 import { RuleAction, RuleDirection } from "@ringwall/wire";
-import { containsCidr } from "../cidr.ts";
 import { joinPolicyRules, type PolicyRule } from "../compile-ruleset.ts";
 import { peerPrefixes } from "../except.ts";
 import type { Configuration, WorkloadSpec } from "../model.ts";

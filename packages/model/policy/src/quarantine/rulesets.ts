@@ -5,8 +5,8 @@
  */
 
 import { hash } from "node:crypto";
+import { containsCidr } from "@ringwall/addresses";
 import { EVERY_WORKLOAD, isLabelValue } from "@ringwall/labels";
-import { containsCidr } from "../cidr.ts";
 import { rulesetDocument } from "../documents/ruleset-document.ts";
 import type { Configuration, PeerSpec, RuleSpec, RulesetSpec, SelectorSpec } from "../model.ts";
 import { authoredRuleId } from "../rule-id.ts";

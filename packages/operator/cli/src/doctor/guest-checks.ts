@@ -2,6 +2,7 @@ import { readFileSync, statSync } from "node:fs";
 import { NRI_SOCKET, parseGuestsFile } from "@ringwall/agent";
 import { groupBy, messageOf } from "@ringwall/basics";
 import { count, listStatus, listWorkloads, type Operator } from "@ringwall/client";
+import { NetworkReader } from "@ringwall/host-network";
 import {
   AgentState,
   type HostFacts,
@@ -62,7 +63,8 @@ export async function readGuestChecks(operator: Operator): Promise<readonly Chec
     .map(({ facts }) => readHostFacts(facts))
     .some(({ guestSource, routedPool }) => guestSource === "nri" || routedPool.length > 0);
   const records = needsRecords ? (await listWorkloads(operator)).workloads : [];
-  return [...guestChecks(statuses, records), ...fleetPoolChecks(statuses, records)];
+  const { routes } = await new NetworkReader().read();
+  return [...guestChecks(statuses, records), ...fleetPoolChecks(statuses, records, routes)];
 }
 
 /** Derives the checks of `readGuestChecks` from the fleet's statuses and registry records. */

@@ -9,6 +9,7 @@ import {
   nftChecker,
 } from "@ringwall/agent";
 import { systemCode } from "@ringwall/basics";
+import { NetworkReader } from "@ringwall/host-network";
 import { AGENT_STATE_DIRECTORY } from "../agent-unit.ts";
 import type { Variables } from "./agent-settings.ts";
 import { agentUnitChecks } from "./agent-unit-checks.ts";
@@ -67,6 +68,7 @@ export function mayChangeFirewall(): boolean {
 /** Checks that this host can run an enforcing agent. */
 export async function hostChecks(environment: Variables): Promise<readonly Check[]> {
   const stateDir = environment.RINGWALL_STATE_DIR || AGENT_STATE_DIRECTORY;
+  const network = await new NetworkReader().readWithLinks();
   return [
     ...(platform() === "linux"
       ? [
@@ -77,12 +79,12 @@ export async function hostChecks(environment: Variables): Promise<readonly Check
           ...(await checkKernelOptions()),
           await checkNetlink(),
           conntrackCheck(conntrackUsage()),
-          addressCheck(environment),
+          addressCheck(environment, network),
           ...agentUnitChecks(),
           ...(hasAgent(environment) ? containerChecks(environment) : []),
           ...guestSourceChecks(environment),
-          ...ownPoolChecks(environment),
-          ...(await policyChecks(environment, stateDir)),
+          ...ownPoolChecks(environment, network.routes),
+          ...(await policyChecks(environment, stateDir, network)),
         ]
       : [nonLinuxWarning()]),
     checkStateDirectory(stateDir),

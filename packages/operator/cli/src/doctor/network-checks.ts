@@ -1,18 +1,11 @@
-import { spawnSync } from "node:child_process";
-import { type ConntrackUsage, isContainerBridge } from "@ringwall/agent";
-import { agentSetting } from "./agent-settings.ts";
+import type { ConntrackUsage } from "@ringwall/agent";
+import { type HostNetwork, isPrivate } from "@ringwall/host-network";
+import { agentSetting, type Variables } from "./agent-settings.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 
 const CONNTRACK_WARN_PERCENT = 80;
 /** A full table hovers just below its limit, because entries expire all the time. */
 const CONNTRACK_FULL_PERCENT = 99;
-const LINKS_LIMIT_BYTES = 64 * 1024 * 1024;
-
-/** The fields of `ip -json address` that are used here. */
-interface Link {
-  readonly ifname?: string;
-  readonly addr_info?: readonly { readonly local?: string; readonly scope?: string }[];
-}
 
 /** Reports how full the connection tracking table is. */
 export function conntrackCheck(usage: ConntrackUsage | undefined): Check {
@@ -32,9 +25,8 @@ export function conntrackCheck(usage: ConntrackUsage | undefined): Check {
  * Warns if this host's agent reports container bridge addresses. Many hosts share such an address,
  * so a rule that allows this host would also allow that address on every peer.
  */
-export function addressCheck(environment: Readonly<Record<string, string | undefined>>): Check {
+export function addressCheck(environment: Variables, { links, bridges }: HostNetwork): Check {
   const subject = "addresses";
-  const links = listLinks();
   if (links === undefined) {
     return warn(
       subject,
@@ -43,13 +35,13 @@ export function addressCheck(environment: Readonly<Record<string, string | undef
     );
   }
   const configured = configuredAddresses(environment);
+  const isReported = (address: string) => configured.length === 0 || configured.includes(address);
   const claimed = links
-    .filter(({ ifname = "" }) => isContainerBridge(ifname))
-    .flatMap(({ ifname, addr_info = [] }) =>
-      addr_info
-        .filter(({ scope }) => scope === "global")
-        .filter(({ local = "" }) => configured.length === 0 || configured.includes(local))
-        .map(({ local }) => `${local} (${ifname})`),
+    .filter(({ name }) => isPrivate(bridges.get(name)))
+    .flatMap(({ name, addresses = [] }) =>
+      addresses
+        .filter(({ address, isGlobal }) => isGlobal && isReported(address))
+        .map(({ address }) => `${address} (${name})`),
     );
   return claimed.length === 0
     ? ok(subject, "this host reports no container bridge address as its own")
@@ -60,21 +52,8 @@ export function addressCheck(environment: Readonly<Record<string, string | undef
       );
 }
 
-function listLinks(): readonly Link[] | undefined {
-  const run = spawnSync("ip", ["-json", "address"], {
-    encoding: "utf8",
-    maxBuffer: LINKS_LIMIT_BYTES,
-  });
-  try {
-    const links: unknown = run.status === 0 ? JSON.parse(run.stdout) : undefined;
-    return Array.isArray(links) ? links : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
 /** Bare addresses of RINGWALL_ADDRESSES, from the environment or the packaged agent's settings. */
-function configuredAddresses(environment: Readonly<Record<string, string | undefined>>): string[] {
+function configuredAddresses(environment: Variables): string[] {
   return agentSetting(environment, "RINGWALL_ADDRESSES")
     .split(",")
     .map((entry) =>

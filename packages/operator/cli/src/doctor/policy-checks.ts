@@ -1,10 +1,10 @@
 /** Checks this host's stored policy: its backend, and what its routes and its rules by interface and name need. */
 
-import { readFileSync } from "node:fs";
 import { matchesInterface } from "@ringwall/addresses";
 import { ANY_WORKLOAD, FileStore } from "@ringwall/agent";
 import { OperatorError } from "@ringwall/basics";
 import { count } from "@ringwall/client";
+import type { HostNetwork } from "@ringwall/host-network";
 import { EnforcementMode } from "@ringwall/wire";
 import { isOnlyInFile, patternsIn } from "../commands/operate/agent/local.ts";
 import { readNamesView } from "../commands/operate/agent/running-agent.ts";
@@ -17,7 +17,11 @@ import { timestampChecks } from "./timestamp-check.ts";
 const NAMES = "domain names";
 
 /** Returns no check for an enforcing host that uses neither kind of rule. */
-export async function policyChecks(environment: Variables, stateDir: string): Promise<Check[]> {
+export async function policyChecks(
+  environment: Variables,
+  stateDir: string,
+  network: HostNetwork,
+): Promise<Check[]> {
   // Another check reports a state directory that cannot be used.
   const stored = await new FileStore(ANY_WORKLOAD, stateDir).load().catch(() => undefined);
   const record = stored?.record;
@@ -26,17 +30,15 @@ export async function policyChecks(environment: Variables, stateDir: string): Pr
   const isEnforced = record?.policy.mode === EnforcementMode.ENFORCED;
   return [
     ...problemChecks({ fileBackends: isInFile ? [{ id: "this host", isEnforced }] : [] }),
-    ...interfaceChecks(interfaces),
-    ...(record ? await readResolverChecks(environment, record.policy) : []),
+    ...interfaceChecks(interfaces, network.names),
+    ...(record ? await readResolverChecks(environment, record.policy, network) : []),
     ...(await timestampChecks(record?.policy.outboundRoutes ?? [])),
     ...(await nameChecks(environment, domains.length > 0)),
   ];
 }
 
-function interfaceChecks(patterns: readonly string[]): Check[] {
+function interfaceChecks(patterns: readonly string[], present: readonly string[]): Check[] {
   if (patterns.length === 0) return [];
-  // Node lists only interfaces that are up and have an address.
-  const present = readFileSync("/proc/net/dev", "utf8").match(/[^\s:]+(?=:)/g) ?? [];
   const missing = patterns.filter((each) => !present.some((name) => matchesInterface(each, name)));
   if (missing.length === 0) return [ok("interfaces", listed(patterns))];
   const todo = "rules admit nothing through a missing interface; create it, or correct the rule";

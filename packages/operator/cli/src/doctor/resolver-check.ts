@@ -1,17 +1,17 @@
 /** Checks that enforcing this host would not cut its containers off from a resolver on their bridge. */
+
 import { spawnSync } from "node:child_process";
 import { readFile } from "node:fs/promises";
-import { networkInterfaces } from "node:os";
 import { normalizeCidr } from "@ringwall/addresses";
 import {
   type AlwaysAccept,
   containerListPath,
   evaluateFlows,
-  isContainerBridge,
   parseAlwaysAccept,
   parseListeners,
   readContainerList,
 } from "@ringwall/agent";
+import { type HostNetwork, isPrivate } from "@ringwall/host-network";
 import { readAdmittedProjects } from "@ringwall/rendered";
 import { FlowVerdict, type WorkloadPolicy } from "@ringwall/wire";
 import { agentSetting, type Variables } from "./agent-settings.ts";
@@ -30,8 +30,9 @@ export interface BridgeResolver {
 export async function readResolverChecks(
   environment: Variables,
   policy: WorkloadPolicy,
+  network: HostNetwork,
 ): Promise<Check[]> {
-  const resolvers = findBridgeResolvers();
+  const resolvers = findBridgeResolvers(network);
   if (resolvers.length === 0) return [];
   const name = "RINGWALL_CONTAINER_LIST";
   const reading = await readContainerList(
@@ -50,16 +51,16 @@ async function readAlwaysAccept(environment: Variables): Promise<readonly Always
 }
 
 /** Lists the resolvers that listen at the address of a container bridge. Empty if `ss` fails. */
-function findBridgeResolvers(): BridgeResolver[] {
+function findBridgeResolvers({ links = [], bridges }: HostNetwork): BridgeResolver[] {
   const run = spawnSync("ss", ["-Hlntue", `sport = :${DNS.port}`], { encoding: "utf8" });
   const listening = parseListeners(run.stdout ?? "").map(({ hostAddress }) => hostAddress);
-  return Object.entries(networkInterfaces()).flatMap(([bridge, addresses = []]) =>
-    addresses.flatMap(({ address, cidr, scopeid }) =>
-      cidr && !scopeid && listening.includes(address) && isContainerBridge(bridge)
-        ? { bridge, subnet: normalizeCidr(cidr) }
-        : [],
-    ),
-  );
+  return links
+    .filter(({ name }) => isPrivate(bridges.get(name)))
+    .flatMap(({ name: bridge, addresses = [] }) =>
+      addresses
+        .filter(({ address, isGlobal }) => isGlobal && listening.includes(address))
+        .map(({ address, length }) => ({ bridge, subnet: normalizeCidr(`${address}/${length}`) })),
+    );
 }
 
 /** Warns of the resolvers that `policy` denies to their bridges. `followed` has the bridges whose resolver the follower lists. */

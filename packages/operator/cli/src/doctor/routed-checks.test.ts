@@ -1,8 +1,13 @@
+import { RouteTable } from "@ringwall/host-network";
 import { expect, it } from "vitest";
 import { fleetPoolChecks, ownPoolChecks, type ReadCommand } from "./routed-checks.ts";
 
 const POOL = "10.88.0.0/16";
-const NETWORK = "10.88.1.0/24 dev br-1 proto kernel scope link src 10.88.1.1";
+/** Lines of /proc/net/route, for 10.88.1.0/24 on a bridge and for two routes through a gateway. */
+const NETWORK = "br-1 0001580A 00000000 0001 0 0 0 00FFFFFF";
+const DEFAULT_ROUTE = "eth0 00000000 FE08140A 0003 0 0 0 00000000";
+const POOL_ROUTE = "eth0 0000580A 0108140A 0003 0 0 0 0000FFFF";
+const routesOf = (line: string) => new RouteTable({ ip: `Iface\n${line}` });
 const USER_CHAIN = ":DOCKER-USER - [0:0]";
 const RULE = `DOCKER-USER ! -s ${POOL} -d ${POOL} -j ACCEPT`;
 
@@ -23,10 +28,14 @@ it.each([
   ["Docker's nftables", { "in__br-1": 'drop comment "UNPUBLISHED PORT DROP"' }, "nat-unprotected"],
   ["an unprotected network", { "in__br-1": "accept" }, "ok"],
   ["no permission", {}, "as root"],
-  ["no network", { root: "" }, "default-address-pools"],
 ])("checks a host's own pool with %s", (_, outputs, expected) => {
-  const [check] = ownPoolChecks({ RINGWALL_ROUTED: POOL }, machine({ root: NETWORK, ...outputs }));
+  const [check] = ownPoolChecks({ RINGWALL_ROUTED: POOL }, routesOf(NETWORK), machine(outputs));
   expect(check?.todo || check?.verdict).toContain(expected);
+});
+
+it("names a pool without a network", () => {
+  const [check] = ownPoolChecks({ RINGWALL_ROUTED: POOL }, routesOf(DEFAULT_ROUTE), machine({}));
+  expect(check?.todo).toContain("default-address-pools");
 });
 
 it("prints a missing route, and fails for pools that overlap", () => {
@@ -34,10 +43,10 @@ it("prints a missing route, and fails for pools that overlap", () => {
     pools.map((routed, at) => ({ workload: `hv-${at + 1}`, facts: { routed } }));
   const records = [1, 2].map((n) => ({ id: `hv-${n}`, addresses: ["172.17.0.1", `10.20.8.${n}`] }));
   const check = (match: string, ...pools: string[]) =>
-    fleetPoolChecks(hosts(...pools), records, machine({ match }));
-  expect(check("default via 10.20.8.254", POOL, "nonsense")).toMatchObject([
+    fleetPoolChecks(hosts(...pools), records, routesOf(match));
+  expect(check(DEFAULT_ROUTE, POOL, "nonsense")).toMatchObject([
     { verdict: "warn", todo: expect.stringContaining(`ip route add ${POOL} via 10.20.8.1`) },
   ]);
-  expect(check(`${POOL} via 10.20.8.1`, POOL)).toMatchObject([{ verdict: "ok" }]);
+  expect(check(POOL_ROUTE, POOL)).toMatchObject([{ verdict: "ok" }]);
   expect(check("", POOL, "10.88.4.0/24")).toMatchObject([{ verdict: "fail" }]);
 });

@@ -1,8 +1,10 @@
 /** Checks what `--routed` needs and Ringwall does not install: routes, and a way through Docker's filter. */
+
 import { spawnSync } from "node:child_process";
 import { isIpv6 } from "@ringwall/addresses";
 import { isInPool, parseRoutedPool } from "@ringwall/agent";
 import { messageOf } from "@ringwall/basics";
+import type { RouteTable } from "@ringwall/host-network";
 import { readHostFacts, type WorkloadRecord, type WorkloadStatus } from "@ringwall/wire";
 import { agentSetting, type Variables } from "./agent-settings.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
@@ -26,20 +28,23 @@ const readCommand: ReadCommand = (program, ...args) => {
 };
 
 /** Checks this host's own pool, if it has one. */
-export function ownPoolChecks(environment: Variables, read: ReadCommand = readCommand): Check[] {
+export function ownPoolChecks(
+  environment: Variables,
+  routes: RouteTable,
+  read: ReadCommand = readCommand,
+): Check[] {
   try {
     const pool = parseRoutedPool(agentSetting(environment, "RINGWALL_ROUTED"));
-    return pool.map((prefix) => checkOwnPrefix(prefix, read));
+    return pool.map((prefix) => checkOwnPrefix(prefix, routes.linksWithin([prefix]), read));
   } catch (error) {
     return [fail(SUBJECT, messageOf(error), "correct RINGWALL_ROUTED")];
   }
 }
 
-function checkOwnPrefix(prefix: string, read: ReadCommand): Check {
+function checkOwnPrefix(prefix: string, bridges: readonly string[], read: ReadCommand): Check {
   const [family, iptables, version] = isIpv6(prefix)
     ? ["ip6", "ip6tables", 6]
     : ["ip", "iptables", 4];
-  const bridges = localLinks(prefix, read);
   if (bridges.length === 0) {
     const todo = `set the engine's "default-address-pools" to it (docs/setup/guests.md)`;
     return warn(SUBJECT, `no network of this host is in ${prefix}`, todo);
@@ -78,7 +83,7 @@ function checkOwnPrefix(prefix: string, read: ReadCommand): Check {
 export function fleetPoolChecks(
   statuses: readonly Pick<WorkloadStatus, "workload" | "facts">[],
   records: readonly Pick<WorkloadRecord, "id" | "addresses">[],
-  read: ReadCommand = readCommand,
+  routes: RouteTable,
 ): Check[] {
   const all = statuses.flatMap(({ workload: host, facts }) =>
     reportedPool(readHostFacts(facts).routedPool).map((prefix) => ({ host, prefix })),
@@ -91,7 +96,10 @@ export function fleetPoolChecks(
     const names = listed(shared.map(({ host, prefix }) => `${host} (${prefix})`));
     return [fail("routed pools", `overlap: ${names}`, "give each host its own RINGWALL_ROUTED")];
   }
-  const missing = all.filter(({ prefix }) => !hasRoute(prefix, read));
+  // A route other than the default one leads to the prefix, or it is this machine's own.
+  const hasRoute = (prefix: string) =>
+    routes.lookUp(prefix)?.isHostRoute === false || routes.linksWithin([prefix]).length > 0;
+  const missing = all.filter(({ prefix }) => !hasRoute(prefix));
   if (missing.length === 0) return [ok("routed pools", listed(all.map(({ prefix }) => prefix)))];
   return missing.map(({ host, prefix }) => {
     const others = new Set(records.flatMap(({ id, addresses }) => (id === host ? [] : addresses)));
@@ -115,23 +123,4 @@ function reportedPool(prefixes: readonly string[]): readonly string[] {
   } catch {
     return [];
   }
-}
-
-/** True if a route other than the default one leads to the prefix, or if it is this machine's own. */
-function hasRoute(prefix: string, read: ReadCommand): boolean {
-  const covering = listRoutes(read, "match", prefix).filter((line) => !line.startsWith("default"));
-  return covering.length + localLinks(prefix, read).length > 0;
-}
-
-/** Returns the links that have a subnet within the prefix. */
-function localLinks(prefix: string, read: ReadCommand): string[] {
-  const links = listRoutes(read, "root", prefix).flatMap(
-    (line) => /^\S+ dev (\S+)/.exec(line)?.[1] ?? [],
-  );
-  return [...new Set(links)];
-}
-
-function listRoutes(read: ReadCommand, selector: "match" | "root", prefix: string): string[] {
-  const output = read("ip", isIpv6(prefix) ? "-6" : "-4", "route", "show", selector, prefix) ?? "";
-  return output.split("\n").filter((line) => /^\S/.test(line));
 }

@@ -5,9 +5,9 @@
  */
 
 import { readFile } from "node:fs/promises";
-import { networkInterfaces } from "node:os";
 import { type Connection, listFlows, readConnections } from "@ringwall/agent";
 import { groupBy } from "@ringwall/basics";
+import { interfaceAddresses } from "@ringwall/host-network";
 import type { OutboundRoute } from "@ringwall/wire";
 import { type Check, warn } from "./check.ts";
 
@@ -71,8 +71,6 @@ export function findDialledTwice(
 /** Leaves out guests, which have a sysctl of their own. Empty without root or conntrack. */
 async function ownConnections(): Promise<Connection[]> {
   const tracked = await listFlows(["conntrack"], ["-p", "tcp"]).catch(() => "");
-  const own = new Set(
-    Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address)),
-  );
+  const own = new Set(interfaceAddresses());
   return readConnections(tracked).filter(({ caller }) => own.has(caller));
 }

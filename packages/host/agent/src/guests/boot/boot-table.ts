@@ -1,6 +1,6 @@
+import { containsCidr } from "@ringwall/addresses";
 import type { GuestBinding, GuestTable } from "../guest-backend.ts";
 import { closedNetworks, isClosed, isEnforcing, isPod } from "../table/compile-table.ts";
-import { contains, prefixOf } from "../table/host-links.ts";
 
 /**
  * Returns what applies from boot until the agent runs, or undefined if nothing is closed. It has no
@@ -10,7 +10,7 @@ import { contains, prefixOf } from "../table/host-links.ts";
 export function bootTableOf(table: GuestTable, closesNetworks: boolean): GuestTable | undefined {
   const networks = closesNetworks ? closedNetworks(table) : [];
   const isInNetworks = (address: string) =>
-    networks.some((network) => contains(prefixOf(network), prefixOf(address)));
+    networks.some((network) => containsCidr(network, address));
   const bindings = new Map<string, GuestBinding>();
   for (const [address, binding] of table.bindings) {
     if (isPod(binding)) continue;

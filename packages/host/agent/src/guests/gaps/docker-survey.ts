@@ -1,4 +1,6 @@
 /** Reads, without Docker's socket, which ports it publishes and what listens on the host. */
+
+import type { ReadHostFile } from "@ringwall/host-network";
 import {
   FAMILIES,
   type Family,
@@ -7,7 +9,6 @@ import {
   terseListCommand,
 } from "@ringwall/nftables";
 import type { PortProtocolName } from "@ringwall/wire";
-import type { ReadHostFile } from "../table/host-links.ts";
 import { ANY_ADDRESS, isPort, type ProxiedPort, toAddress } from "../table/published-ports.ts";
 import { findLegacyNat } from "./legacy-nat.ts";
 import { createTimedRunner, type RunListing } from "./timed-runner.ts";

@@ -1,7 +1,7 @@
 /** Finds the NAT table of legacy iptables, and parses the source NAT rules that `iptables-legacy-save` prints. */
 
+import type { ReadHostFile } from "@ringwall/host-network";
 import type { Family } from "@ringwall/nftables";
-import type { ReadHostFile } from "../table/host-links.ts";
 import {
   addressMatch,
   type NatAction,

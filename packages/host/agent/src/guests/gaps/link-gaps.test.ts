@@ -1,6 +1,6 @@
+import { RouteTable } from "@ringwall/host-network";
 import { GuestGapKind } from "@ringwall/wire";
 import { expect, it } from "vitest";
-import { readRouteTable } from "../table/host-links.ts";
 import { findLinkGaps } from "./link-gaps.ts";
 
 const { BYPASS, UNKNOWN_LINK } = GuestGapKind;
@@ -21,11 +21,11 @@ async function gapsOf(links: string, length: number, isPod: boolean, seenOn?: st
   const guests = new Map(
     [FIRST, SECOND].map((holder) => [holder, { holder, isPod, isClosed: true }]),
   );
-  const gaps = await findLinkGaps(guests, {
+  const gaps = findLinkGaps(guests, {
     links: new Map(parsed.map((link) => [link.name, link])),
-    routes: await readRouteTable(async (path) => (path.endsWith("ipv6_route") ? table : "")),
+    routes: new RouteTable({ ip6: table }),
     bridgeOf: (address) => (address === FIRST ? seenOn : undefined),
-    filters: async () => true,
+    filtering: { ip: [], ip6: parsed.map(({ name }) => name) },
   });
   return [FIRST, SECOND].map((address) => gaps.get(address)?.kind);
 }

@@ -1,20 +1,17 @@
 /** Decides for each address whether the packets of its link pass this host's nftables. */
+
+import { BRIDGE_SWITCH, type InspectedNetwork, type Link } from "@ringwall/host-network";
 import type { Family } from "@ringwall/nftables";
 import { familyOf } from "@ringwall/nftables";
 import { GuestGapKind } from "@ringwall/wire";
-import type { Link } from "../ports/ip-tool.ts";
 import type { CompiledBinding } from "../table/bindings.ts";
-import { BRIDGE_SWITCH, type RouteTable } from "../table/host-links.ts";
 import type { AddressGap } from "./address-gap.ts";
 
-/** What is known about the host's interfaces. */
-export interface HostNetwork {
+/** The host's network, with its links by name. */
+export interface GuestLinks extends Pick<InspectedNetwork, "routes" | "filtering"> {
   readonly links: ReadonlyMap<string, Link>;
-  readonly routes: RouteTable;
   /** Returns the bridge on one of whose ports the address has announced itself. */
   bridgeOf(address: string): string | undefined;
-  /** True if the bridge passes its packets to netfilter. */
-  filters(bridge: string, family: Family): Promise<boolean>;
 }
 
 type Guest = Pick<CompiledBinding, "holder" | "isPod" | "isClosed">;
@@ -42,23 +39,20 @@ export const DETACHED: AddressGap = {
 };
 
 /** Returns the gap of each address that has one. */
-export async function findLinkGaps(
+export function findLinkGaps(
   guests: ReadonlyMap<string, Guest>,
-  host: HostNetwork,
-): Promise<Map<string, AddressGap>> {
+  host: GuestLinks,
+): Map<string, AddressGap> {
   const found = attachments(guests, host);
   // The registry has a pod's address for a while after its link is gone. All pods of a node use the
   // same network plugin, so one that is attached vouches for the others.
   const hasAttachedPod = found.some(({ guest, how }) => guest.isPod && how.kind !== "detached");
-  const filtering = new Map<string, boolean>();
   const gaps = new Map<string, AddressGap>();
   for (const { address, guest, how } of found) {
     if (how.kind === "bridged") {
       const family = familyOf(address);
       for (const bridge of how.bridges) {
-        const key = `${bridge} ${family}`;
-        if (!filtering.has(key)) filtering.set(key, await host.filters(bridge, family));
-        if (!filtering.get(key)) gaps.set(address, bridgeGap(bridge, family));
+        if (!host.filtering[family].includes(bridge)) gaps.set(address, bridgeGap(bridge, family));
       }
     } else if (how.kind === "detached") {
       if (!(guest.isPod && hasAttachedPod)) gaps.set(address, DETACHED);
@@ -73,7 +67,7 @@ export async function findLinkGaps(
   return gaps;
 }
 
-function attachments(guests: ReadonlyMap<string, Guest>, host: HostNetwork) {
+function attachments(guests: ReadonlyMap<string, Guest>, host: GuestLinks) {
   const { links, routes } = host;
   const seenOn = new Map<string, string>();
   for (const [address, { holder, isPod }] of guests) {
@@ -103,7 +97,7 @@ function attachments(guests: ReadonlyMap<string, Guest>, host: HostNetwork) {
 
 function followRoute(
   address: string,
-  { links, routes }: HostNetwork,
+  { links, routes }: GuestLinks,
   isSilent: boolean,
 ): Attachment {
   const route = routes.lookUp(address);

@@ -1,6 +1,5 @@
+import { classifyBridges, type Link, RouteTable } from "@ringwall/host-network";
 import { expect, it } from "vitest";
-import type { Link } from "../ports/ip-tool.ts";
-import { readRouteTable } from "../table/host-links.ts";
 import { parseLegacyHook } from "./legacy-nat.ts";
 import { findLocality } from "./local-addresses.ts";
 
@@ -14,10 +13,13 @@ const DOCKER = `${OWN} ! -o br0 -j MASQUERADE`;
 async function localityUnder(rules: string[], port = "veth", address = "172.18.0.2") {
   const link = (name: string, kind: string, master?: string) => ({ name, kind, master }) as Link;
   const saved = ["*nat", ":POSTROUTING ACCEPT", ":INNER -", ...rules, "COMMIT"].join("\n");
+  const routes = new RouteTable({ ip: ROUTES });
+  const links = [link("br0", "bridge"), link("port0", port, "br0")];
   return findLocality(address, {
     hooks: [parseLegacyHook("ip", saved)],
-    routes: await readRouteTable(async (path) => (path === "/proc/net/route" ? ROUTES : "")),
-    links: [link("br0", "bridge"), link("port0", port, "br0")],
+    routes,
+    links,
+    bridges: classifyBridges(["br0"], links, routes),
   });
 }
 

@@ -2,9 +2,9 @@
  * Decides which addresses no other machine sees. Other hosts forget such an address, so it counts as
  * local only beyond doubt. `findTranslation` errs the other way, because it only causes a warning.
  */
+import { prefixMatcher } from "@ringwall/addresses";
+import { type HostNetwork, isPrivate } from "@ringwall/host-network";
 import { familyOf } from "@ringwall/nftables";
-import type { Link } from "../ports/ip-tool.ts";
-import { contains, prefixOf, type RouteTable } from "../table/host-links.ts";
 import { evaluate, MAX_DEPTH, type NatHook, type NatMatch } from "./nat-rules.ts";
 
 /**
@@ -15,28 +15,26 @@ import { evaluate, MAX_DEPTH, type NatHook, type NatMatch } from "./nat-rules.ts
 export type Locality = "local" | "visible" | "undecided";
 
 /** What decides the locality of a host's guests. */
-export interface HostNat {
+export interface HostNat extends Pick<HostNetwork, "routes" | "links" | "bridges"> {
   readonly hooks: readonly NatHook[];
-  readonly routes: RouteTable;
-  readonly links: readonly Link[];
 }
 
 /** The fate of a packet in a chain. With `escapes`, it may be accepted untranslated. */
 type Outcome = "translated" | "escapes" | "returns";
 
 const GUEST_LINKS: ReadonlySet<string> = new Set(["veth", "tun", "netkit"]);
-const NOT_UNICAST = ["224.0.0.0/3", "ff00::/8"].map(prefixOf);
+const isNotUnicast = prefixMatcher(["224.0.0.0/3", "ff00::/8"]);
 
 export async function findLocality(address: string, host: HostNat): Promise<Locality> {
   const route = host.routes.lookUp(address);
   if (route === undefined) return "undecided";
   const { device, hasGateway, isHostRoute } = route;
-  if (hasGateway || !isPrivate(device, isHostRoute, host)) return "visible";
+  if (hasGateway || !isPrivateLink(device, isHostRoute, host)) return "visible";
   const staysHere = (prefix: string) => {
     const other = host.routes.lookUp(prefix);
     // A prefix that merely begins with a host route is not covered by it.
     const isOnLink = other?.device === device && !other.hasGateway && !other.isHostRoute;
-    return isOnLink || NOT_UNICAST.some((each) => contains(each, prefixOf(prefix)));
+    return isOnLink || isNotUnicast(prefix);
   };
   const test = (match: NatMatch) =>
     match.field === "destination" &&
@@ -51,13 +49,10 @@ export async function findLocality(address: string, host: HostNat): Promise<Loca
 }
 
 /** True if the link's only way out is the host. A bridge with a NIC or a tunnel spans machines. */
-function isPrivate(device: string, isHostRoute: boolean, { routes, links }: HostNat): boolean {
-  const kind = links.find(({ name }) => name === device)?.kind ?? "";
-  if (routes.uplinks.includes(device)) return false;
-  if (kind !== "bridge") return isHostRoute && GUEST_LINKS.has(kind);
-  return links
-    .filter(({ master }) => master === device)
-    .every((port) => port.kind === "dummy" || (GUEST_LINKS.has(port.kind) && !port.hasLocalPeer));
+function isPrivateLink(device: string, isHostRoute: boolean, host: HostNat): boolean {
+  if (host.routes.uplinks.includes(device)) return false;
+  const kind = host.links?.find(({ name }) => name === device)?.kind ?? "";
+  return isPrivate(host.bridges.get(device)) || (isHostRoute && GUEST_LINKS.has(kind));
 }
 
 /** `test` returns undefined for a condition that only some packets meet. */

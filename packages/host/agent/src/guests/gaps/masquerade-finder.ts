@@ -1,8 +1,7 @@
 import { messageOf } from "@ringwall/basics";
+import type { NetworkReader, ReadHostFile } from "@ringwall/host-network";
 import { type Family, familyOf, listFlows } from "@ringwall/nftables";
 import { GuestGapKind } from "@ringwall/wire";
-import type { Link } from "../ports/ip-tool.ts";
-import { type ReadHostFile, readRouteTable } from "../table/host-links.ts";
 import { isInPool } from "../table/routed-pool.ts";
 import type { AddressGap, AddressGaps } from "./address-gap.ts";
 import { findLegacyNat, parseLegacyHook } from "./legacy-nat.ts";
@@ -17,6 +16,7 @@ export interface MasqueradeFinderOptions {
   /** Returns the command that runs another program on the host. */
   readonly commandOf: (program: string) => readonly string[];
   readonly read: ReadHostFile;
+  readonly network: NetworkReader;
   /** The prefixes of `--routed`, which most NAT rules do not affect towards the fleet. Default: none. */
   readonly pool?: readonly string[] | undefined;
   readonly warn?: ((message: string) => void) | undefined;
@@ -57,13 +57,11 @@ export class MasqueradeFinder {
   }
 
   /** Never rejects. If the rules or links cannot be read, every address is undecided. */
-  async findLocalities(
-    addresses: readonly string[],
-    listLinks: () => Promise<readonly Link[]>,
-  ): Promise<ReadonlyMap<string, Locality>> {
+  async findLocalities(addresses: readonly string[]): Promise<ReadonlyMap<string, Locality>> {
     const found = await this.#attempt(async (run) => {
-      const routes = await readRouteTable(this.#options.read);
-      const host = { routes, links: await listLinks(), ...(await this.#readHooks(addresses, run)) };
+      const network = await this.#options.network.readWithLinks();
+      if (network.linkError !== undefined) throw network.linkError;
+      const host = { ...network, ...(await this.#readHooks(addresses, run)) };
       const localities = new Map<string, Locality>();
       for (const address of addresses) {
         const hooks = this.#hooksFor(address, host.hooks);
@@ -101,7 +99,7 @@ export class MasqueradeFinder {
 
   async #search(addresses: readonly string[], run: RunListing): Promise<AddressGaps> {
     const gaps = new Map<string, AddressGap>();
-    const routes = await readRouteTable(this.#options.read);
+    const { routes } = await this.#options.network.read();
     const { hooks, isComplete } = await this.#readHooks(addresses, run);
     const add = (address: string, all: readonly string[]) => {
       const exempt = all.filter((prefix) => !NOT_UNICAST.test(prefix));

@@ -1,7 +1,12 @@
 /** Follows a guest's new outbound connection through the host's source NAT rules. */
-import { addressBits, parseIp } from "@ringwall/addresses";
+import {
+  addressBits,
+  containsCidr,
+  containsPrefix,
+  parseIp,
+  parsePrefix,
+} from "@ringwall/addresses";
 import { familyOf } from "@ringwall/nftables";
-import { contains, prefixOf } from "../table/host-links.ts";
 
 /** A condition of a rule. Values are prefixes or ranges, or interface names that may end in `*`. */
 export type NatMatch =
@@ -60,7 +65,7 @@ export async function findTranslation(
     await walk({ hook, source, found }, hook.chain, [], 0);
   }
   const covers = (list: readonly string[], prefix: string) =>
-    list.some((each) => contains(prefixOf(each), prefixOf(prefix)));
+    list.some((each) => containsCidr(each, prefix));
   if (found.length === 0) return undefined;
   return [...new Set(found.flat())].filter((prefix) => found.every((list) => covers(list, prefix)));
 }
@@ -144,7 +149,8 @@ export function evaluate(
 
 function includes(value: string, address: string): boolean {
   const [from = "", to = from] = value.split("-");
-  return contains({ ...prefixOf(from), last: prefixOf(to).last }, prefixOf(address));
+  const [first, last] = [parsePrefix(from), parsePrefix(to)];
+  return containsPrefix(first && last && { ...first, last: last.last }, parsePrefix(address));
 }
 
 /** Returns a match on addresses, or an unknown one for a named set or an irregular mask. */

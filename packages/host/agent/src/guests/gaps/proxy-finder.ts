@@ -17,7 +17,7 @@ import {
   toProxiedPort,
 } from "./docker-survey.ts";
 import { findUnknownProxy, type KnownPort, updateKnownPorts } from "./known-ports.ts";
-import type { HostNetwork } from "./link-gaps.ts";
+import type { GuestLinks } from "./link-gaps.ts";
 
 export interface ProxyFinderOptions extends DockerHost {
   /** The agent's state directory. */
@@ -69,7 +69,7 @@ export class ProxyFinder {
   /** Returns the enforced containers that docker-proxy may reach through a port that is not known. */
   async findGaps(
     table: GuestTable,
-    host: Pick<HostNetwork, "links" | "routes">,
+    host: Pick<GuestLinks, "links" | "routes">,
   ): Promise<AddressGaps> {
     const { links, routes } = host;
     const withContainers = new Set(

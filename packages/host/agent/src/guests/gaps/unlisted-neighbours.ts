@@ -1,13 +1,16 @@
 /** Finds the containers and VMs that share a private bridge with a guest of the guests file. */
-import { isGuestPort, type Link, listWithIp } from "../ports/ip-tool.ts";
+import {
+  type HostNetwork,
+  hostOnlyBridges,
+  isGuestPort,
+  listWithIp,
+  type ReadHostFile,
+} from "@ringwall/host-network";
 import type { Placement } from "../ports/placements.ts";
-import { hostOnlyBridges } from "../ports/port-binder.ts";
 import type { CompiledTable } from "../table/compile-table.ts";
-import type { ReadHostFile, RouteTable } from "../table/host-links.ts";
 
 interface BridgeHost {
-  readonly links: readonly Link[];
-  readonly routes: RouteTable;
+  readonly network: HostNetwork;
   /** Empty unless the table enforces. */
   readonly placements: readonly Placement[];
   /** The command that runs `ip`. */
@@ -21,11 +24,12 @@ const ARP_ENTRY = /^(?<address>[\d.]+) +\w+ +0x[1-9a-f]\w* +(?<mac>\S+)/gm;
 /** Names each neighbour by its address if the host knows that, or else by its port. Never rejects. */
 export async function findUnlistedNeighbours(
   { bindings, options }: CompiledTable,
-  { links, routes, placements, ip, read }: BridgeHost,
+  { network, placements, ip, read }: BridgeHost,
 ): Promise<readonly string[]> {
   const inFile = placements.filter(({ address, run }) => !run && !bindings.get(address)?.isPod);
   if (inFile.length === 0) return [];
-  const bridges = hostOnlyBridges(links, routes);
+  const { links = [] } = network;
+  const bridges = hostOnlyBridges(network);
   // A guest network closes unlisted addresses.
   for (const name of options.guestBridges) bridges.delete(name);
   const masters = new Map(links.map(({ index, master }) => [index, master]));

@@ -1,10 +1,9 @@
 /** The chains of the port table that keep each guest from sending as another workload. */
-import { isIpv6, parseV6 } from "@ringwall/addresses";
+import { isIpv6, parsePrefix, parseV6 } from "@ringwall/addresses";
 import { type Chain, type Family, peerCover, regularChain } from "@ringwall/nftables";
 import { SourceDropKind } from "@ringwall/wire";
 import { refuse, refuseChain, type SourceField } from "../sources/drop-counters.ts";
 import type { Bindings } from "../table/bindings.ts";
-import { prefixOf } from "../table/host-links.ts";
 import { ANY_SOURCE_MARK } from "../table/marks.ts";
 import {
   CLAIM_SETS,
@@ -111,7 +110,9 @@ function targetChains(bindings: Bindings, { placements, placed, others }: PortBi
       : [refuse(`${TARGET} { ${targets.join(", ")} }`, FORGED_NEIGHBOUR, why)];
   };
   const { hosts6, nets6 } = peerCover(others, "other workloads");
-  const networks = [...nets6].map(prefixOf).map(({ first, last }) => `${hex(first)}-${hex(last)}`);
+  const networks = [...nets6]
+    .flatMap((each) => parsePrefix(each) ?? [])
+    .map(({ first, last }) => `${hex(first)}-${hex(last)}`);
   return [
     regularChain("other_targets", [
       ...forged(hosts6, "another workload"),

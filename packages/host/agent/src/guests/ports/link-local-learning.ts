@@ -1,4 +1,5 @@
-import { ignoreLinkLocal, type Link } from "./ip-tool.ts";
+import type { Link } from "@ringwall/host-network";
+import { ignoreLinkLocal } from "./link-commands.ts";
 import type { Placement } from "./placements.ts";
 
 /**

@@ -1,7 +1,7 @@
 /** Decides which bridge port belongs to which guest. */
 import { groupBy } from "@ringwall/basics";
+import { isGuestPort, type Link } from "@ringwall/host-network";
 import type { Bindings } from "../table/bindings.ts";
-import { isGuestPort, type Link } from "./ip-tool.ts";
 
 /** A bound address that a port has announced by ARP or neighbour discovery. */
 export interface Claim {

@@ -1,11 +1,11 @@
 /** Keeps track of which guest has which bridge port, and of those whose port is in doubt. */
+
+import { toCidrs } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
+import { type HostNetwork, hostOnlyBridges, isGuestPort, type Link } from "@ringwall/host-network";
 import { peerSet } from "@ringwall/rendered";
-import { toCidrs } from "../sources/fleet-addresses.ts";
 import type { Bindings } from "../table/bindings.ts";
-import type { RouteTable } from "../table/host-links.ts";
 import type { PortBinding } from "./binding-sets.ts";
-import { isGuestPort, type Link, PORT_KINDS } from "./ip-tool.ts";
 import { type Locations, type Whereabouts, whereabouts } from "./locate.ts";
 import { type Claim, type Placement, Placements } from "./placements.ts";
 
@@ -16,12 +16,6 @@ export interface PortGuests {
   readonly isEnforcing: boolean;
   /** The CIDRs of other workloads, and the networks in which an unbound address is closed. */
   readonly others: readonly string[];
-}
-
-/** The host's network. `links` is undefined if `ip` has never listed them. */
-export interface PortHost {
-  readonly links: readonly Link[] | undefined;
-  readonly routes: RouteTable;
 }
 
 const MAY_FORGE = "so it may send from another workload's address";
@@ -43,15 +37,15 @@ export class PortBinder {
   }
 
   /** Returns how the table must bind ports now. Undefined if it need not. */
-  follow(guests: PortGuests, host: PortHost): PortBinding | undefined {
+  follow(guests: PortGuests, host: HostNetwork): PortBinding | undefined {
     const { bindings, isEnforcing } = guests;
-    const { links = [], routes } = host;
+    const { links = [] } = host;
     this.#placements.prune(isEnforcing ? bindings : new Map(), host.links);
     const { all: placements } = this.#placements;
     this.#isBinding =
       isEnforcing && (this.#isBinding || placements.length + this.#sought(guests, host).size > 0);
     if (!this.#isBinding) return undefined;
-    const hostOnly = hostOnlyBridges(links, routes);
+    const hostOnly = hostOnlyBridges(host);
     const bridges = new Map(links.map(({ index, master = "" }) => [index, master]));
     const isStrict = ({ address, port }: Placement) =>
       bindings.get(address)?.isPod || hostOnly.has(bridges.get(port) ?? "");
@@ -71,7 +65,7 @@ export class PortBinder {
   grant(
     claims: readonly Claim[],
     guests: PortGuests,
-    host: PortHost,
+    host: HostNetwork,
     shared: ReadonlySet<number>,
   ): void {
     const sought = this.#sought(guests, host);
@@ -80,7 +74,7 @@ export class PortBinder {
   }
 
   /** Returns where to ask for guests, and which ones may forge addresses. */
-  locate(guests: PortGuests, host: PortHost): Locations {
+  locate(guests: PortGuests, host: HostNetwork): Locations {
     const sought = this.#sought(guests, host);
     const ports = new Map(host.links?.map((link) => [link.index, link]));
     const owned = new Set(this.placements.map(({ port }) => port));
@@ -109,7 +103,7 @@ export class PortBinder {
   /** A guest from a file without a policy may still be on another host, and answer through the uplink. */
   #sought(
     { bindings, isEnforcing }: PortGuests,
-    { links, routes }: PortHost,
+    { links, routes }: HostNetwork,
   ): Map<string, Whereabouts> {
     const sought = new Map<string, Whereabouts>();
     if (!isEnforcing || links === undefined) return sought;
@@ -138,13 +132,4 @@ export class PortBinder {
     }
     return this.#others.cidrs;
   }
-}
-
-/** Returns the bridges, such as `docker0` and `virbr0`, whose only way out is the host. */
-export function hostOnlyBridges(links: readonly Link[], routes: RouteTable): Set<string> {
-  const bridges = new Set(routes.addressed.filter((name) => !routes.uplinks.includes(name)));
-  for (const { master = "", kind, hasLocalPeer } of links) {
-    if (hasLocalPeer || ![...PORT_KINDS, "dummy"].includes(kind)) bridges.delete(master);
-  }
-  return bridges;
 }

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { AgentError } from "@ringwall/basics";
+import { type Link, type NetworkReader, watchNewLinks } from "@ringwall/host-network";
 import {
   type DriftReport,
   NO_DRIFT,
@@ -12,14 +13,13 @@ import {
 import { Semaphore } from "../../runtime/semaphore.ts";
 import { type Counters, readCounters } from "../sources/read-drops.ts";
 import { isSameBindings } from "../table/bindings.ts";
-import type { RouteTable } from "../table/host-links.ts";
 import { readClaims, readPlacements } from "./binding-sets.ts";
-import { type Link, listLinks, solicit } from "./ip-tool.ts";
 import { type Learned, learnedPorts, learnedScript, readLearned } from "./learned.ts";
+import { solicit } from "./link-commands.ts";
 import { LinkLocalLearning } from "./link-local-learning.ts";
 import { type Locations, locateGuests } from "./locate.ts";
 import type { Placement } from "./placements.ts";
-import { PortBinder, type PortGuests, type PortHost } from "./port-binder.ts";
+import { PortBinder, type PortGuests } from "./port-binder.ts";
 import {
   COMMON_SET_NAMES,
   compilePortTable,
@@ -28,12 +28,11 @@ import {
   portsOf,
   SHARED_PORTS,
 } from "./port-table.ts";
-import { watchNewLinks } from "./watch-new-links.ts";
 
 export interface PortGuardOptions {
   readonly nft: readonly string[] | undefined;
   readonly ip: readonly string[];
-  readonly readRoutes: () => Promise<RouteTable>;
+  readonly network: NetworkReader;
   /** True while a new link may end a gap that the caller has reported. */
   readonly awaitsLink: () => boolean;
 }
@@ -174,28 +173,27 @@ export class PortGuard {
   async #follow(): Promise<boolean> {
     const guests = this.#guests ?? NO_GUESTS;
     const { bindings, isEnforcing } = guests;
-    const routes = await this.#options.readRoutes();
+    const { network } = this.#options;
+    const quick = await network.read();
     this.#exposed = [...bindings].flatMap(([address, { isPod }]) => {
-      const route = isPod ? routes.lookUp(address) : undefined;
-      const isBridge = this.#links?.some((link) => link.master === route?.device);
+      const route = isPod ? quick.routes.lookUp(address) : undefined;
+      const isBridge = quick.links?.some((link) => link.master === route?.device);
       return isEnforcing && (route?.isHostRoute !== true || isBridge) ? address : [];
     });
     // The table closes unlisted addresses without `ip` too, so its failure must not stop the load.
     const needsLinks = this.#exposed.length + this.placements.length > 0;
-    const failure = needsLinks
-      ? await this.#readLinks().catch((thrown: unknown) => thrown)
-      : undefined;
+    const host = needsLinks ? await network.readWithLinks() : quick;
+    this.#links = host.links;
     this.#binder ??= new PortBinder(
       isEnforcing ? await readPlacements(this.#driver.lister, this.#indexes) : [],
     );
     const binder = this.#binder;
-    const host: PortHost = { links: this.#links, routes };
     const load = () => this.#load(compilePortTable(bindings, binder.follow(guests, host)));
     await load();
-    if (failure !== undefined) throw failure;
+    if (host.linkError !== undefined) throw host.linkError;
     const survey = (): Locations => {
       const closed = this.#table.listed.filter(({ isClosed }) => isClosed);
-      const listed = locateGuests(closed, this.#learned, this.#links ?? [], routes);
+      const listed = locateGuests(closed, this.#learned, this.#links ?? [], host.routes);
       const bound = binder.locate(guests, host);
       return {
         targets: [...listed.targets, ...bound.targets],
@@ -259,10 +257,6 @@ export class PortGuard {
     return reload !== undefined && (await this.#driver.load(table, reload)).ok;
   }
 
-  async #readLinks(): Promise<void> {
-    this.#links = await listLinks(this.#options.ip);
-  }
-
   get #indexes(): ReadonlyMap<string, number> {
     return new Map(this.#links?.map(({ name, index }) => [name, index]));
   }
@@ -273,7 +267,7 @@ export class PortGuard {
     // A host that routes all its guests never learns anything.
     if (this.#learned.size === 0 && (await lister.areKnownEmpty(COMMON_SET_NAMES))) return;
     const live = await lister.listSets();
-    await this.#readLinks();
+    this.#links = await this.#options.network.listLinks();
     if (live !== undefined) this.#learned = readLearned(live, this.#indexes);
   }
 

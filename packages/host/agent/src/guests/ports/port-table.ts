@@ -2,6 +2,8 @@
  * The layout of the table that binds bridge ports to guests, and closes a bridged guest's unlisted
  * addresses. For the latter, the kernel itself learns where each guest is attached.
  */
+
+import { PORT_KINDS } from "@ringwall/host-network";
 import {
   type AddressSet,
   BRIDGE_ESSENTIAL,
@@ -28,7 +30,6 @@ import {
   portAddressSets,
   portBindingSets,
 } from "./binding-sets.ts";
-import { PORT_KINDS } from "./ip-tool.ts";
 
 export const PORT_TABLE = "bridge ringwall_ports";
 

@@ -1,9 +1,10 @@
+import { prefixMatcher } from "@ringwall/addresses";
+import { isGuestPort, type Link, listLinks } from "@ringwall/host-network";
 import { parseEndpoint } from "@ringwall/routes";
 import { memoize, type OutboundRoute } from "@ringwall/wire";
-import { prefixMatcher } from "../bindings.ts";
-import type { HostNetwork } from "../gaps/link-gaps.ts";
+import type { GuestLinks } from "../gaps/link-gaps.ts";
 import type { GuestBinding, GuestTable } from "../guest-backend.ts";
-import { isGuestPort, type Link, listLinks, turnOnHairpin } from "../ports/ip-tool.ts";
+import { turnOnHairpin } from "../ports/link-commands.ts";
 
 const endpointAddresses = memoize(({ splits }: OutboundRoute): ReadonlySet<string> => {
   const endpoints = splits.flatMap((split) => split.endpoints);
@@ -43,7 +44,7 @@ export async function allowContainerHairpins(
  */
 export function findHairpinProblem(
   { bindings }: GuestTable,
-  { links, routes }: Pick<HostNetwork, "links" | "routes">,
+  { links, routes }: Pick<GuestLinks, "links" | "routes">,
   portOf: (address: string) => Link | undefined,
 ): string | undefined {
   for (const [address, binding] of bindings) {

@@ -1,7 +1,7 @@
 /** The addresses of the other workloads, as a gateway has sent them. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { packetCidr, parseIp } from "@ringwall/addresses";
+import { toCidrs } from "@ringwall/addresses";
 import { messageOf } from "@ringwall/basics";
 import { isJsonObject } from "@ringwall/nftables";
 import type { FleetAddressChange } from "@ringwall/wire";
@@ -29,15 +29,6 @@ export function changeFleetAddresses(
     return [...new Set([...before.filter((each) => !dropped.has(each)), ...toCidrs(come)])];
   };
   return { all: change(all, added, removed), nodes: change(nodes, addedNodes, removedNodes) };
-}
-
-/** Returns the canonical form of each valid address or prefix. */
-export function toCidrs(texts: readonly unknown[]): string[] {
-  return texts.flatMap((text) => {
-    const cidr = packetCidr(String(text));
-    const [, address = "", length] = /^(.+)\/(\d{1,3})$/.exec(cidr) ?? [];
-    return Number(length) <= (parseIp(address)?.length ?? -1) * 16 ? cidr : [];
-  });
 }
 
 /** Keeps the addresses on disk, so that the checks hold after a restart without a control plane. */

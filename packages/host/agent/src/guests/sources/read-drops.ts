@@ -1,7 +1,8 @@
 /** Reads the counters of the source checks, and assigns them to guests. */
+
+import type { Link } from "@ringwall/host-network";
 import { isJsonObject, type NftLister } from "@ringwall/nftables";
 import { createSourceDrops, isLinkText, SourceDropKind, type SourceDrops } from "@ringwall/wire";
-import type { Link } from "../ports/ip-tool.ts";
 import { DROP_SETS, UNBOUND_PORT } from "./drop-counters.ts";
 
 /** One element of a set of counters. */

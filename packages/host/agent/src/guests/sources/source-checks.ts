@@ -1,23 +1,27 @@
 /** What the guests' backend knows for its source checks, and what those have dropped. */
+
+import { toCidrs } from "@ringwall/addresses";
+import {
+  type HostNetwork,
+  type Link,
+  type NetworkReader,
+  PORT_KINDS,
+  type RouteTable,
+} from "@ringwall/host-network";
 import type { NftLister } from "@ringwall/nftables";
 import type { SourceDrops } from "@ringwall/wire";
 import type { GuestTable } from "../guest-backend.ts";
 import { holderOf } from "../guest-backend.ts";
-import { type Link, listLinks, PORT_KINDS } from "../ports/ip-tool.ts";
 import type { PortGuard } from "../ports/port-guard.ts";
 import { closedNetworks } from "../table/compile-table.ts";
-import { type ReadHostFile, type RouteTable, readRouteTable } from "../table/host-links.ts";
-import { type FleetAddresses, FleetAddressFile, toCidrs } from "./fleet-addresses.ts";
-import { type HostSurvey, NO_SURVEY, surveyHost } from "./host-survey.ts";
+import { type FleetAddresses, FleetAddressFile } from "./fleet-addresses.ts";
 import { assignDrops, readCounters, type Senders } from "./read-drops.ts";
 import { type SourceSettings, sourceSettings } from "./source-settings.ts";
 
 interface SourceChecksOptions {
   /** The agent's state directory. */
   readonly directory: string;
-  readonly ip: readonly string[];
-  readonly bridge: readonly string[];
-  readonly read: ReadHostFile;
+  readonly network: NetworkReader;
   readonly anySource: readonly string[];
   readonly warn: ((message: string) => void) | undefined;
 }
@@ -27,9 +31,7 @@ export class SourceChecks {
   readonly #file: FleetAddressFile;
   #sent: FleetAddresses | undefined;
   #used: FleetAddresses | undefined;
-  #survey: HostSurvey = NO_SURVEY;
-  /** The interfaces with a subnet or a gateway at the last survey. */
-  #surveyed: string | undefined;
+  #wantsFleet = false;
   #others: { readonly inputs: readonly unknown[]; readonly cidrs: readonly string[] } | undefined;
 
   constructor(options: SourceChecksOptions) {
@@ -38,7 +40,7 @@ export class SourceChecks {
   }
 
   get wantsFleetAddresses(): boolean {
-    return this.#survey.hasBridge || this.#survey.tunnels.length > 0;
+    return this.#wantsFleet;
   }
 
   /** The addresses of all workloads, as of the last call of `settings`. */
@@ -55,39 +57,12 @@ export class SourceChecks {
     this.#sent = addresses;
   }
 
-  /** Reads the host's routes, including those of the other tables at the last survey. */
-  readRoutes(): Promise<RouteTable> {
-    return readRouteTable(this.#options.read, this.#survey.sideRoutes);
-  }
-
-  /**
-   * Returns the settings for a table. Running `ip` would delay a starting pod, so unless `isThorough` is
-   * set, that happens only if the routes have new interfaces or do not lead to every guest.
-   */
-  async settings(
-    table: GuestTable,
-    gatewayLinks: readonly string[],
-    isThorough: boolean,
-  ): Promise<SourceSettings> {
-    const { ip, bridge, anySource } = this.#options;
-    let routes = await this.readRoutes();
-    const interfaces = [...routes.addressed, ...gatewayLinks].join();
-    const isUnrouted = (address: string) => {
-      const route = routes.lookUp(address);
-      return route?.hasGateway !== false || routes.uplinks.includes(route.device);
-    };
-    if (
-      isThorough ||
-      interfaces !== this.#surveyed ||
-      [...table.bindings.keys()].some(isUnrouted)
-    ) {
-      // Without `ip`, every guest has a gap that says so.
-      this.#survey = await surveyHost(ip, bridge).catch(() => this.#survey);
-      this.#surveyed = interfaces;
-      routes = await this.readRoutes();
-    }
+  /** Returns the settings for a table. */
+  async settings(table: GuestTable, { survey, routes }: HostNetwork): Promise<SourceSettings> {
+    const { anySource } = this.#options;
+    this.#wantsFleet = survey.hasBridge || survey.tunnels.length > 0;
     this.#used = await this.#file.follow(this.#sent);
-    return sourceSettings(table, { survey: this.#survey, routes, fleet: this.#used, anySource });
+    return sourceSettings(table, { survey, routes, fleet: this.#used, anySource });
   }
 
   /**
@@ -111,8 +86,9 @@ export class SourceChecks {
       (each) => each ?? [],
     );
     if (counters.length === 0) return [];
-    const links = await listLinks(this.#options.ip);
-    const senders = sendersOf(table, ports, await this.readRoutes());
+    const { links = [], routes, linkError } = await this.#options.network.readWithLinks();
+    if (linkError !== undefined) throw linkError;
+    const senders = sendersOf(table, ports, routes);
     return counters.flatMap((each) => assignDrops(each, links, senders));
   }
 

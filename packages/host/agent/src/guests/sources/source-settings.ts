@@ -1,10 +1,10 @@
 /** Gathers what the source checks of the guests' table need to know about the host and the fleet. */
+import { containsCidr } from "@ringwall/addresses";
+import type { HostSurvey, OpenTunnel, RouteTable, SideRoute } from "@ringwall/host-network";
 import { peerSet } from "@ringwall/rendered";
 import type { GuestTable } from "../guest-backend.ts";
-import { contains, prefixOf, type RouteTable } from "../table/host-links.ts";
 import { matchesAnySource } from "./any-source.ts";
 import type { FleetAddresses } from "./fleet-addresses.ts";
-import type { HostSurvey, OpenTunnel, SideRoute } from "./host-survey.ts";
 
 export interface SourceSettings {
   /** The patterns of `--any-source`. */
@@ -47,9 +47,7 @@ export function sourceSettings(
   // No route may let a guest send from the address of another, or from any address.
   const isSafe = ({ device, prefix }: SideRoute) =>
     ![...guestLinks].some(([address, link]) =>
-      prefix === undefined
-        ? link === device
-        : link !== device && contains(prefixOf(prefix), prefixOf(address)),
+      prefix === undefined ? link === device : link !== device && containsCidr(prefix, address),
     );
   // A guest is not a node merely because the host routes a network to it.
   const peers = survey.peers.filter((cidr) => !bindings.has(cidr.replace(/\/.*/, "")));

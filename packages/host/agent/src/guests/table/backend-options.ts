@@ -1,7 +1,6 @@
 import type { NameLearner } from "@ringwall/domain-names";
+import type { ListInterfaces, ReadHostFile } from "@ringwall/host-network";
 import type { ReadOwnAddresses } from "../../host-table/own-endpoints.ts";
-import type { ReadHostFile } from "./host-links.ts";
-import type { ListInterfaces } from "./ipvs-host.ts";
 
 export interface NftablesGuestBackendOptions {
   /** The agent's state directory, for the boot rules. Temporary scripts go into a directory below it. */

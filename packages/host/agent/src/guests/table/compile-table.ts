@@ -61,7 +61,7 @@ export interface TableOptions
   readonly proxiedPorts?: readonly ProxiedPort[] | undefined;
   /** Absent without `--routed`. */
   readonly routed?: RoutedPool | undefined;
-  /** The result of `readLookalikeLinks`. Default: none. */
+  /** The result of `lookalikeLinks`. Default: none. */
   readonly lookalikeLinks?: readonly string[] | undefined;
   /** Default: no tunnels, no other routing tables and no exempt guests. */
   readonly sources?: SourceSettings | undefined;

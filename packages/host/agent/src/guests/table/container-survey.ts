@@ -1,14 +1,15 @@
 import { isDeepStrictEqual } from "node:util";
+import { type HostNetwork, type NetworkReader, watchNewLinks } from "@ringwall/host-network";
 import { ProxyFinder, type ProxyFinderOptions } from "../gaps/proxy-finder.ts";
 import type { GuestTable } from "../guest-backend.ts";
-import { watchNewLinks } from "../ports/watch-new-links.ts";
 import type { TableOptions } from "./compile-table.ts";
-import { readLookalikeLinks } from "./engine-bridges.ts";
+import { lookalikeLinks } from "./engine-bridges.ts";
 
 type ContainerOptions = Pick<TableOptions, "proxiedPorts" | "lookalikeLinks">;
 
 interface ContainerSurveyOptions extends ProxyFinderOptions {
   readonly ip: readonly string[];
+  readonly network: NetworkReader;
 }
 
 /** Reads from the host what the rules for containers need, and notices when that changes. */
@@ -25,8 +26,12 @@ export class ContainerSurvey {
   }
 
   /** Returns the options for the next table. Never rejects. */
-  async follow(source: GuestTable, isThorough: boolean): Promise<ContainerOptions> {
-    const options = await this.#read(source, isThorough);
+  async follow(
+    source: GuestTable,
+    network: HostNetwork,
+    isThorough: boolean,
+  ): Promise<ContainerOptions> {
+    const options = await this.#read(source, network, isThorough);
     this.#last = { source, options };
     this.#updateWatcher();
     return options;
@@ -45,11 +50,15 @@ export class ContainerSurvey {
     this.#updateWatcher();
   }
 
-  async #read(source: GuestTable, isThorough: boolean): Promise<ContainerOptions> {
+  async #read(
+    source: GuestTable,
+    network: HostNetwork,
+    isThorough: boolean,
+  ): Promise<ContainerOptions> {
     const closes = source.engine?.closesNewBridges;
     return {
       proxiedPorts: await this.proxies.find(source, isThorough),
-      lookalikeLinks: closes ? await readLookalikeLinks(this.#options.read) : [],
+      lookalikeLinks: closes ? lookalikeLinks(network) : [],
     };
   }
 
@@ -66,8 +75,9 @@ export class ContainerSurvey {
   /** Docker adds a port's rule a moment after the container's link, so that search is repeated. */
   async #search(): Promise<boolean> {
     const last = this.#last;
-    if (last && !isDeepStrictEqual(await this.#read(last.source, true), last.options))
-      this.#changed?.();
+    if (last === undefined) return false;
+    const options = await this.#read(last.source, await this.#options.network.read(), true);
+    if (!isDeepStrictEqual(options, last.options)) this.#changed?.();
     return this.proxies.hasDocker;
   }
 }

@@ -1,5 +1,6 @@
 /** The rules for the bridges of Docker and Podman. */
-import { isInterfacePattern } from "@ringwall/addresses";
+import { containsCidr, isInterfacePattern, toCidrs } from "@ringwall/addresses";
+import { ENGINE_BRIDGE, type HostNetwork } from "@ringwall/host-network";
 import {
   type Chain,
   DIALLED_PORT,
@@ -13,8 +14,6 @@ import {
 } from "@ringwall/nftables";
 import type { ContainerNetwork } from "@ringwall/wire";
 import type { EngineLayout } from "../guest-backend.ts";
-import { toCidrs } from "../sources/fleet-addresses.ts";
-import { contains, prefixOf, type ReadHostFile } from "./host-links.ts";
 
 /** What the fixed chains need to know of an engine's bridges. */
 export interface EngineBridges {
@@ -26,9 +25,6 @@ export interface EngineBridges {
   readonly resolvers: readonly string[];
 }
 
-/** The names that the engines give to the bridge of a network. */
-const ENGINE_BRIDGE = /^(br-[0-9a-f]{12}|podman\d+)$/;
-
 /** nft can match only the start of a name, so the host's own links that start alike are excepted. */
 const PREFIXES = [...Array.from("0123456789abcdef", (digit) => `br-${digit}`), "podman"];
 
@@ -38,14 +34,13 @@ const LINK = { outbound: "iif", inbound: "oif" } as const;
 export const UNLISTED_CHAIN = "unlisted_container";
 
 /** Returns the host's links that the rules for new bridges would match, although no engine made them. */
-export async function readLookalikeLinks(read: ReadHostFile): Promise<string[]> {
-  const names = (await read("/proc/net/dev"))?.match(/[^\s:]+(?=:)/g) ?? [];
-  return names
-    .filter((name) => hasEnginePrefix(name) && !ENGINE_BRIDGE.test(name) && isLinkName(name))
-    .sort();
+export function lookalikeLinks({ names }: HostNetwork): string[] {
+  return names.filter(
+    (name) => hasEnginePrefix(name) && !ENGINE_BRIDGE.test(name) && isLinkName(name),
+  );
 }
 
-/** `closedNetworks` has canonical prefixes, and `lookalikes` the result of `readLookalikeLinks`. */
+/** `closedNetworks` has canonical prefixes, and `lookalikes` the result of `lookalikeLinks`. */
 export function engineBridges(
   engine: EngineLayout | undefined,
   closedNetworks: readonly string[],
@@ -55,7 +50,7 @@ export function engineBridges(
   const bridgesOf = (some: readonly ContainerNetwork[]) =>
     [...new Set(some.map(({ bridge }) => bridge))].sort();
   const isClosed = (subnet: string) =>
-    closedNetworks.some((closed) => contains(prefixOf(closed), prefixOf(subnet)));
+    closedNetworks.some((closed) => containsCidr(closed, subnet));
   return {
     closed: bridgesOf(networks.filter(({ subnets }) => toCidrs(subnets).some(isClosed))),
     notNew: engine?.closesNewBridges

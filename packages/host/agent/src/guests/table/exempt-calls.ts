@@ -1,8 +1,7 @@
+import { containsCidr, toCidrs } from "@ringwall/addresses";
 import { type Connection, L4, PORT_L4 } from "@ringwall/nftables";
 import type { GuestTable } from "../guest-backend.ts";
-import { toCidrs } from "../sources/fleet-addresses.ts";
 import { isClosed } from "./compile-table.ts";
-import { contains, prefixOf } from "./host-links.ts";
 import { enginePorts } from "./published-ports.ts";
 
 /** Returns a test for the connections that a table exempts from the host's rules. Undefined without an engine. */
@@ -18,12 +17,12 @@ export function findExemptCalls(
         : [];
     }),
   );
-  const resolving = table.engine.networks
-    .flatMap(({ hasResolver, subnets }) => (hasResolver ? toCidrs(subnets) : []))
-    .map(prefixOf);
+  const resolving = table.engine.networks.flatMap(({ hasResolver, subnets }) =>
+    hasResolver ? toCidrs(subnets) : [],
+  );
   return ({ protocol, caller, dialledPort, callee, port }) =>
     published.has([protocol, dialledPort, callee, port].join()) ||
     (dialledPort === 53 &&
       (protocol === L4.udp || protocol === L4.tcp) &&
-      resolving.some((subnet) => [caller, callee].every((end) => contains(subnet, prefixOf(end)))));
+      resolving.some((subnet) => [caller, callee].every((end) => containsCidr(subnet, end))));
 }

@@ -1,5 +1,11 @@
 import { join } from "node:path";
 import {
+  interfaceAddresses,
+  NetworkReader,
+  type ReadHostFile,
+  readLocalFile,
+} from "@ringwall/host-network";
+import {
   forgetListings,
   GUEST_TABLE,
   type NftResponse,
@@ -10,7 +16,6 @@ import {
 } from "@ringwall/nftables";
 import { type BodyDigest, GuestGapKind, type SourceDrops } from "@ringwall/wire";
 import type { DriftReport } from "../../backend/backend.ts";
-import { interfaceAddresses } from "../../backend/interface-addresses.ts";
 import { PendingReleases } from "../../backend/pending-releases.ts";
 import { PolicyDriver } from "../../backend/policy-driver.ts";
 import { guestReleases } from "../../quarantine/released-connections.ts";
@@ -20,12 +25,10 @@ import type { AddressGap, AddressGaps } from "../gaps/address-gap.ts";
 import { DETACHED, findLinkGaps } from "../gaps/link-gaps.ts";
 import type { Locality } from "../gaps/local-addresses.ts";
 import { MasqueradeFinder } from "../gaps/masquerade-finder.ts";
-import { refreshPromiscuity } from "../gaps/promiscuity.ts";
 import { findUnlistedNeighbours } from "../gaps/unlisted-neighbours.ts";
 import type { GuestBody } from "../guest.ts";
 import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
 import { isClosingStandIn } from "../guest-record.ts";
-import { listLinks } from "../ports/ip-tool.ts";
 import { PortGuard } from "../ports/port-guard.ts";
 import { GuestRouter } from "../routes/guest-router.ts";
 import { allowContainerHairpins, findHairpinProblem } from "../routes/hairpin.ts";
@@ -39,7 +42,6 @@ import { shapeOf } from "./body-chains.ts";
 import {
   bodiesOf,
   type CompiledTable,
-  closedNetworks,
   compileTable,
   isEnforcing,
   isSameNetwork,
@@ -48,14 +50,7 @@ import {
 import { ContainerSurvey } from "./container-survey.ts";
 import { FormerConnections } from "./former-connections.ts";
 import { describeFoundTable } from "./found-table.ts";
-import {
-  bridgeFilters,
-  findForeignNetworks,
-  type ReadHostFile,
-  readLinks,
-  readLocalFile,
-} from "./host-links.ts";
-import { readIpvsHost } from "./ipvs-host.ts";
+import { hostOptions, needsSurvey } from "./host-options.ts";
 import { planTable } from "./plan-table.ts";
 
 /** A body that nft rejects. */
@@ -78,6 +73,7 @@ export class NftablesGuestBackend implements GuestBackend {
   readonly ownHostCalls: OwnHostCalls;
   readonly #options: NftablesGuestBackendOptions;
   readonly #read: ReadHostFile;
+  readonly #network: NetworkReader;
   readonly #driver: PolicyDriver<CompiledTable>;
   readonly #ports: PortGuard;
   readonly #sources: SourceChecks;
@@ -108,7 +104,10 @@ export class NftablesGuestBackend implements GuestBackend {
     this.ownHostCalls = this.#router.ownHostCalls;
     const commandOf = (program: string) => [...nft.slice(0, -1), program];
     this.#ip = options.ip ?? commandOf("ip");
-    const host = { nft, commandOf, warn, read: this.#read };
+    const access = { ip: this.#ip, bridge: commandOf("bridge"), read: this.#read };
+    const network = new NetworkReader({ ...access, listInterfaces: options.listInterfaces });
+    this.#network = network;
+    const host = { nft, commandOf, warn, read: this.#read, network };
     this.#masquerades = new MasqueradeFinder({ ...host, conntrack, pool: options.routedPool });
     this.#containers = new ContainerSurvey({ ...host, ip: this.#ip, directory: options.directory });
     const localAddresses = () => interfaceAddresses(options.listInterfaces);
@@ -116,14 +115,11 @@ export class NftablesGuestBackend implements GuestBackend {
     const awaitsLink = () => this.#awaitsLink;
     this.#sources = new SourceChecks({
       directory: options.directory,
-      ip: this.#ip,
-      bridge: commandOf("bridge"),
-      read: this.#read,
+      network,
       anySource: options.anySource ?? [],
       warn,
     });
-    const readRoutes = () => this.#sources.readRoutes();
-    this.#ports = new PortGuard({ awaitsLink, readRoutes, nft: options.nft, ip: this.#ip });
+    this.#ports = new PortGuard({ awaitsLink, network, nft: options.nft, ip: this.#ip });
     const acceptsBridgeTable = (table: Table) => this.#ports.accepts(table);
     this.#boot = new BootFiles({
       directory: options.directory,
@@ -253,22 +249,16 @@ export class NftablesGuestBackend implements GuestBackend {
     if (!bindings?.size) this.unlistedNeighbours = [];
     if (!table || !bindings?.size || source === undefined) return new Map();
     await allowContainerHairpins(source, this.#ip);
-    // In this order, a link that is created in between has no route yet.
-    const routes = await this.#sources.readRoutes();
-    const listed = await listLinks(this.#ip).catch(() => undefined);
-    if (listed === undefined) return new Map([...bindings.keys()].map((each) => [each, NO_IP]));
-    const links = await refreshPromiscuity(listed, [...bindings.keys()], routes, this.#read);
-    const network = { routes, links: new Map(links.map((link) => [link.name, link])) };
+    const inspected = await this.#network.inspect();
+    const { links = [], routes, filtering, linkError } = inspected;
+    if (linkError !== undefined) return new Map([...bindings.keys()].map((each) => [each, NO_IP]));
+    const network = { routes, filtering, links: new Map(links.map((link) => [link.name, link])) };
     const { placements } = this.#ports;
-    const bridged = { links, routes, placements, ip: this.#ip, read: this.#read };
+    const bridged = { network: inspected, placements, ip: this.#ip, read: this.#read };
     this.unlistedNeighbours = await findUnlistedNeighbours(table, bridged);
     const portOf = (address: string) => this.#ports.portOf(address);
     this.#router.hairpinProblem = findHairpinProblem(source, network, portOf);
-    const gaps = await findLinkGaps(bindings, {
-      ...network,
-      bridgeOf: (address) => portOf(address)?.bridge,
-      filters: (bridge, family) => bridgeFilters(this.#read, bridge, family),
-    });
+    const gaps = findLinkGaps(bindings, { ...network, bridgeOf: (each) => portOf(each)?.bridge });
     this.#awaitsLink = [...gaps.values()].includes(DETACHED);
     for (const [address, detail] of this.#ports.gaps) {
       if (!gaps.has(address)) gaps.set(address, { kind: GuestGapKind.OTHER_ADDRESSES, detail });
@@ -283,11 +273,13 @@ export class NftablesGuestBackend implements GuestBackend {
   }
 
   findLocalities(addresses: readonly string[]): Promise<ReadonlyMap<string, Locality>> {
-    return this.#masquerades.findLocalities(addresses, () => listLinks(this.#ip));
+    return this.#masquerades.findLocalities(addresses);
   }
 
-  findForeignNetworks(networks: readonly string[]): Promise<readonly string[]> {
-    return findForeignNetworks(this.#read, networks);
+  async findForeignNetworks(networks: readonly string[]): Promise<readonly string[]> {
+    if (networks.length === 0) return [];
+    const { routes } = await this.#network.read();
+    return networks.filter((each) => routes.hasRemotePart(each));
   }
 
   async repairDrift(): Promise<DriftReport> {
@@ -331,13 +323,20 @@ export class NftablesGuestBackend implements GuestBackend {
   }
 
   async #tableOptions(source: GuestTable, isThorough = false): Promise<TableOptions> {
-    const links = await readLinks(this.#read, closedNetworks(source));
-    const ipvs = await readIpvsHost(this.#read, this.#options.listInterfaces);
+    const quick = isThorough ? undefined : await this.#network.read();
+    const network = quick && !needsSurvey(source, quick) ? quick : await this.#network.survey();
     const { logPerSecond, ownNamespace, routedPool: pool = [] } = this.#options;
-    const sources = await this.#sources.settings(source, links.gatewayLinks, isThorough);
-    const containers = await this.#containers.follow(source, isThorough);
+    const sources = await this.#sources.settings(source, network);
+    const containers = await this.#containers.follow(source, network, isThorough);
     const routed = pool.length === 0 ? undefined : { pool, fleet: this.#sources.fleet };
-    return { ...links, ...containers, routed, ipvs, sources, logPerSecond, ownNamespace };
+    return {
+      ...hostOptions(source, network),
+      ...containers,
+      routed,
+      sources,
+      logPerSecond,
+      ownNamespace,
+    };
   }
 
   #endReleased(next: GuestTable, previous?: GuestTable): Promise<void> {

@@ -1,11 +1,11 @@
 /** Keeps the source addresses of a host's containers in their calls to the fleet (`--routed`). */
+import { containsCidr } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
 import { parsePrefixes } from "@ringwall/flow-recorder";
 import { baseChain, familyOf, GUEST_HOOKS, peerCover, type Table } from "@ringwall/nftables";
 import { peerSet } from "@ringwall/rendered";
 import { memoize } from "@ringwall/wire";
 import { SET_KINDS } from "../../host-table/rule-chains.ts";
-import { contains, prefixOf } from "./host-links.ts";
 
 /** The chain that keeps the source addresses. */
 export const ROUTED_CHAIN = "routed";
@@ -29,7 +29,7 @@ export function parseRoutedPool(text: string): readonly string[] {
 
 /** True if an address or a prefix lies within the pool. */
 export function isInPool(pool: readonly string[], address: string): boolean {
-  return pool.some((prefix) => contains(prefixOf(prefix), prefixOf(address)));
+  return pool.some((prefix) => containsCidr(prefix, address));
 }
 
 const coverOf = memoize((fleet: readonly string[]) => peerCover(peerSet(fleet), "the fleet"));

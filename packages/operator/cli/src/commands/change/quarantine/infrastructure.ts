@@ -1,11 +1,11 @@
 import { getServers } from "node:dns";
 import { lookup } from "node:dns/promises";
-import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { tunnelsTo } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import type { FleetSnapshot } from "@ringwall/client";
 import { residentsOf } from "@ringwall/client";
+import { interfaceAddresses } from "@ringwall/host-network";
 import { NAMESPACE_LABEL, NODE_LABEL, SERVICE_ACCOUNT_LABEL } from "@ringwall/kubernetes";
 import { matches } from "@ringwall/labels";
 import { containsCidr, type EffectiveWorkload, rulesetCompiler } from "@ringwall/policy";
@@ -43,8 +43,7 @@ export async function findInfrastructure(globals: Globals): Promise<Infrastructu
   const resolved = await Promise.all(natsHosts(globals).filter(Boolean).map(resolve));
   const servers = resolved.flat().map(normalizeCidr);
   const isLocal = servers.some((server) => server.startsWith("127.") || server === "::1/128");
-  const interfaces = isLocal ? Object.values(networkInterfaces()) : [];
-  const localAddresses = interfaces.flatMap((each = []) => each.map(({ address }) => address));
+  const localAddresses = isLocal ? interfaceAddresses() : [];
   return [
     { name: "NATS", port: 4222, servers, localAddresses },
     { name: "DNS", port: 53, servers: getServers().map(normalizeCidr) },

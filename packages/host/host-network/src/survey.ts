@@ -1,8 +1,10 @@
 /** Reads with `ip` what /proc does not show: the host's tunnels, and its other routing tables. */
+
+import { toCidrs } from "@ringwall/addresses";
 import { isJsonObject } from "@ringwall/nftables";
 import { isLinkText } from "@ringwall/wire";
-import { type Link, listLinks, listWithIp } from "../ports/ip-tool.ts";
-import { toCidrs } from "./fleet-addresses.ts";
+import { listWithIp } from "./ip-tool.ts";
+import type { Link } from "./links.ts";
 
 /** An interface that takes the inner packet out of any outer one, without asking who sent it. */
 export interface OpenTunnel {
@@ -51,10 +53,10 @@ interface Route extends SideRoute {
 
 /** `ip` and `bridge` are the commands that run those programs. Rejects if either fails. */
 export async function surveyHost(
-  ip: readonly string[],
-  bridge: readonly string[],
+  all: readonly Link[],
+  { ip, bridge }: Readonly<Record<"ip" | "bridge", readonly string[]>>,
 ): Promise<HostSurvey> {
-  const links = (await listLinks(ip)).filter(({ name, isUp }) => isUp && isLinkText(name));
+  const links = all.filter(({ name, isUp }) => isUp && isLinkText(name));
   const routes = (await listWithIp(ip, "route show table all", "routes")).flatMap(readRoute);
   const kinds = new Map(links.map(({ name, kind }) => [name, kind]));
   const tunnels = links.flatMap(tunnelOf);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { findForeignNetworks } from "./host-links.ts";
+import { RouteTable } from "./routes.ts";
 
 /** Returns a line of /proc/net/ipv6_route for a prefix below fd44::/16. */
 function route(group: string, length: number, flags: string): string {
@@ -14,8 +14,9 @@ it.each([
   ["only another network is routed through a gateway", route("0002", 64, "00000003"), false],
   ["a wider prefix is routed through a gateway", route("0000", 16, "00000003"), false],
   ["a guest has advertised a route into it", route("00010040", 122, "00840003"), false],
-])("tells whether a network is foreign if %s", async (_, line, isForeign) => {
-  const read = async (path: string) => (path.endsWith("ipv6_route") ? line : undefined);
-  const found = await findForeignNetworks(read, ["fd44:1::/32", "10.244.1.0/24", "not a prefix"]);
+])("tells whether a network is foreign if %s", (_, line, isForeign) => {
+  const routes = new RouteTable({ ip6: line });
+  const networks = ["fd44:1::/32", "10.244.1.0/24", "not a prefix"];
+  const found = networks.filter((network) => routes.hasRemotePart(network));
   expect(found).toEqual(isForeign ? ["fd44:1::/32"] : []);
 });

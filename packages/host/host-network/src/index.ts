@@ -1,0 +1,27 @@
+export {
+  type BridgeRole,
+  classifyBridges,
+  ENGINE_BRIDGE,
+  hostOnlyBridges,
+  isPrivate,
+} from "./bridges.ts";
+export { listWithIp, runIp } from "./ip-tool.ts";
+export { isGuestPort, type Link, listLinks, PORT_KINDS } from "./links.ts";
+export {
+  BRIDGE_SWITCH,
+  type HostNetwork,
+  type InspectedNetwork,
+  NetworkReader,
+  type ReadHostFile,
+  readLocalFile,
+} from "./network-reader.ts";
+export {
+  createAddressReader,
+  createBridgeAddressFilter,
+  hasSourceAddress,
+  interfaceAddresses,
+  type ListInterfaces,
+} from "./own-addresses.ts";
+export { RouteTable } from "./routes.ts";
+export type { HostSurvey, OpenTunnel, SideRoute } from "./survey.ts";
+export { watchNewLinks } from "./watch-new-links.ts";

@@ -1,0 +1,66 @@
+/** The host's own addresses. These readers are synchronous, and need no program. */
+import { networkInterfaces, platform } from "node:os";
+import { packetCidr, interfaceAddresses as routableAddresses } from "@ringwall/addresses";
+import { readLocalRoutes } from "@ringwall/nftables";
+import { type BridgeRole, isPrivate, readBridgeRole, roleByName } from "./bridges.ts";
+
+/** Returns the host's addresses by interface, as `os.networkInterfaces` does. */
+export type ListInterfaces = () => NodeJS.Dict<readonly { readonly address: string }[]>;
+
+const UNROUTABLE = /^(127\.|169\.254\.|::1$|fe80:)/;
+
+/** Returns the addresses of all interfaces. */
+export function interfaceAddresses(list: ListInterfaces = networkInterfaces): readonly string[] {
+  return Object.values(list())
+    .flatMap((entries) => entries ?? [])
+    .map(({ address }) => address);
+}
+
+/**
+ * Returns a function that reads this host's addresses. Node omits interfaces without a carrier, so
+ * a previously seen address is kept for as long as the kernel has it. Otherwise peers would block a
+ * host whose cable was briefly unplugged.
+ */
+export function createAddressReader(): () => readonly string[] {
+  let former: readonly string[] = [];
+  return () => {
+    const found = routableAddresses(networkInterfaces());
+    const missing = former.filter((address) => !found.includes(address));
+    former = [...found, ...(platform() === "linux" ? missing.filter(isLocalAddress) : [])].sort();
+    return former;
+  };
+}
+
+/** True if this Linux host still has a socket's source address, even on an interface without a carrier. */
+export function hasSourceAddress(source: string): boolean {
+  const address = source.replace(/^::ffff:(?=\d+\.)|%.*$/g, "");
+  return interfaceAddresses().includes(address) || isLocalAddress(address);
+}
+
+/**
+ * Returns a function that picks the private bridges' addresses from this host's addresses, and
+ * removes their prefix lengths. It remembers each address's interface, because Node omits a bridge
+ * once its last container has stopped.
+ */
+export function createBridgeAddressFilter(): (cidrs: readonly string[]) => string[] {
+  const devices = new Map<string, string>();
+  return (cidrs) => {
+    const addresses = cidrs
+      .map((cidr) => cidr.replace(/\/\d+$/, ""))
+      .filter((address) => !UNROUTABLE.test(address));
+    for (const [name, entries = []] of Object.entries(networkInterfaces())) {
+      for (const { address } of entries) devices.set(address, name);
+    }
+    for (const address of devices.keys()) if (!addresses.includes(address)) devices.delete(address);
+    const on = (roleOf: (name: string) => BridgeRole) =>
+      addresses.filter((address) => isPrivate(roleOf(devices.get(address) ?? "")));
+    const found = on(readBridgeRole);
+    // If no address is left, one of these bridges is the uplink, for example through a VPN's tap.
+    return found.length < addresses.length ? found : on(roleByName);
+  };
+}
+
+/** True if the kernel has this address as a local address. */
+function isLocalAddress(cidr: string): boolean {
+  return readLocalRoutes().includes(packetCidr(cidr.replace(/\/\d+$/, "")));
+}

@@ -1,4 +1,9 @@
-import { type BackendDeps, parseAlwaysAccept, parseAlwaysSend } from "@ringwall/agent";
+import {
+  type AlwaysAccept,
+  type BackendDeps,
+  parseAlwaysAccept,
+  parseAlwaysSend,
+} from "@ringwall/agent";
 import { AgentError } from "@ringwall/basics";
 import { usableAddresses } from "@ringwall/endpointmeta";
 import type { AgentOptions } from "./options.ts";
@@ -45,10 +50,15 @@ export async function readBackendOptions(
   return {
     addresses: usableAddresses(values.addresses.split(",").map((each) => each.trim())),
     hostsFile,
-    alwaysAccept: parseAlwaysAccept(await readListOption(values.alwaysAccept)),
+    alwaysAccept: await readAlwaysAccept(values),
     alwaysSend: parseAlwaysSend(await readListOption(values.alwaysSend)),
     nft,
     logPerSecond,
     cutEstablished: cutEstablished === "yes",
   };
+}
+
+/** Returns the ports of `--always-accept`. */
+export async function readAlwaysAccept(values: AgentOptions): Promise<readonly AlwaysAccept[]> {
+  return parseAlwaysAccept(await readListOption(values.alwaysAccept));
 }

@@ -135,7 +135,8 @@ export class ContainerHost {
     const unlisted = containerNotes(ContainerNoteKind.UNLISTED_NEIGHBOUR, neighbours);
     if (followed === undefined || followed.problem !== "") return unlisted;
     const listed = this.#guests?.fileAddresses ?? new Set();
-    return [...noteContainers(followed.list, followed.projects, listed), ...unlisted];
+    const open = containerNotes(ContainerNoteKind.OPEN_NETWORK, this.#guests?.openNetworks ?? []);
+    return [...noteContainers(followed.list, followed.projects, listed), ...unlisted, ...open];
   }
 
   #follow(guests: Guests): void {

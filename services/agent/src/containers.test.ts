@@ -213,7 +213,7 @@ describe("an admitted project", () => {
     expect(waiting()).toContain("not installed yet");
     await binds({ "172.18.0.2": "closed", "172.18.0.3": "closed", "172.18.0.9": "open" });
     await becomes(() => [...reports.keys()].sort(), [DB, WEB]);
-    expect(backend.table).toMatchObject({ closesUnbound: true, networks: [SHOP, SHOP6] });
+    expect(guests?.closedNetworks).toEqual([SHOP, SHOP6]);
     await push({ [WEB]: ["172.18.0.2"] });
     await becomes(waiting, `no policy has arrived for ${DB}`);
     await push({ ...held, [DB]: ["172.18.0.3"] });
@@ -229,7 +229,7 @@ describe("an admitted project", () => {
     await push({ [WEB]: ["172.18.0.2"] });
     // Another guest is enforced, but this project closes nothing.
     await binds({ "172.18.0.2": WEB, "172.18.0.3": "open" });
-    expect(backend.table?.networks).toEqual([]);
+    expect(guests?.closedNetworks).toEqual([]);
     admit("enforced");
     expect(waiting()).toContain("not installed yet");
     await binds({ "172.18.0.2": WEB, "172.18.0.3": "closed" });
@@ -316,7 +316,7 @@ describe("an admitted project", () => {
     await binds({ "172.17.0.2": WEB });
     await writeList([]);
     await binds({});
-    expect(backend.table?.networks).toContain(DEFAULT);
+    expect(guests?.closedNetworks).toContain(DEFAULT);
   });
 
   it("says why a new service stays closed once the project's document is gone", async () => {
@@ -350,7 +350,7 @@ describe("an admitted project", () => {
     await start("enforced", ["--guests", file, "--guest-networks", "172.18.0.8/29"]);
     await push({ vm: [], [WEB]: [], [DB]: [] });
     await binds({ "172.18.0.2": WEB, "172.18.0.3": "vm" });
-    expect(backend.table?.networks).toContain("172.18.0.8/29");
+    expect(guests?.closedNetworks).toContain("172.18.0.8/29");
     await becomes(gaps, [`${DB} unlisted`]);
   });
 
@@ -378,7 +378,7 @@ describe("without a current list", () => {
         await becomes(unfollowed, expect.stringContaining(reason));
         await becomes(() => gaps().sort(), [`${DB} not-followed`, `${WEB} not-followed`]);
         expect(bindings()).toEqual(ENFORCED);
-        expect(backend.table?.networks).toEqual([DEFAULT, SHOP, SHOP6]);
+        expect(guests?.closedNetworks).toEqual([DEFAULT, SHOP, SHOP6]);
       }
       await writeList([web]);
       await binds({ "172.18.0.2": WEB });
@@ -413,7 +413,7 @@ describe("without a current list", () => {
     await stopFollower();
     backend = new MemoryGuestBackend();
     await start("enforced");
-    expect([bindings(), backend.table?.networks]).toEqual([{}, [DEFAULT, SHOP, SHOP6]]);
+    expect([bindings(), guests?.closedNetworks]).toEqual([{}, [DEFAULT, SHOP, SHOP6]]);
     await writeList([container("web", ["172.18.0.7"])]);
     await binds({ "172.18.0.7": WEB });
   });

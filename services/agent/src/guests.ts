@@ -5,6 +5,7 @@ import {
   type AgentLog,
   type ContainerPlan,
   type Containers,
+  closedSubnets,
   GuestsFileCopy,
   isEnforcing,
   type LocalGuest,
@@ -160,6 +161,13 @@ export class Guests {
     return takesPods(this.#options);
   }
 
+  /** The titles of an enforced project's networks that stay open, because other machines are on their bridges. */
+  get openNetworks(): readonly string[] {
+    const { networks = [] } = this.enforcer.table?.engine ?? {};
+    const unclosed = this.#backend.unclosedBridges ?? [];
+    return networks.flatMap(({ title, bridge }) => (unclosed.includes(bridge) ? title : []));
+  }
+
   /** The open containers and VMs that share a private bridge with a guest of the file. */
   get unlistedNeighbours(): readonly string[] {
     return this.#backend.unlistedNeighbours ?? [];
@@ -208,7 +216,8 @@ export class Guests {
   /** The networks in which an address without a binding is closed. */
   get closedNetworks(): readonly string[] {
     const { table } = this.enforcer;
-    return table?.closesUnbound ? table.networks : [];
+    const ofEngines = closedSubnets(table?.engine, this.#backend.unclosedBridges);
+    return [...(table?.closesUnbound ? table.networks : []), ...ofEngines];
   }
 
   /** True while no guest can send from another workload's address, unless its status says so. */

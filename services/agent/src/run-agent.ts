@@ -21,6 +21,7 @@ import {
   nodeNetworkAttributes,
   sourceDropKindName,
 } from "@ringwall/wire";
+import { readAlwaysAccept } from "./backend-options.ts";
 import { bootAgents } from "./boot-agents.ts";
 import {
   areRulesLoaded,
@@ -341,6 +342,7 @@ export class AgentProcess {
       directory: stateDir,
       nft: [nft],
       logPerSecond,
+      alwaysAccept: await readAlwaysAccept(this.#options.own),
       anySource: options.anySource,
       routedPool: options.routedPool,
       names: this.#domainNames?.learner,

@@ -103,7 +103,7 @@ kernelSuite("the tables of a host with containers", () => {
         [OTHER, { workload: "other", rules: "open", run: "other 1", ...other }],
       ]),
       bodies: [],
-      networks: [SUBNET],
+      networks: [],
       closesUnbound: true,
       engine: {
         publishedPorts: ["0.0.0.0", "::"].map((hostAddress) =>

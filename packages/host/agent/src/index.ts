@@ -81,6 +81,7 @@ export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";
 export { parseAnySource } from "./guests/sources/any-source.ts";
 export { isEnforcing } from "./guests/table/compile-table.ts";
+export { closedSubnets } from "./guests/table/engine-bridges.ts";
 export { findExemptCalls } from "./guests/table/exempt-calls.ts";
 export { MemoryGuestBackend } from "./guests/table/memory-guest-backend.ts";
 export { NftablesGuestBackend } from "./guests/table/nftables-guest-backend.ts";

@@ -12,7 +12,7 @@ import type { RouteTable } from "./routes.ts";
  */
 export type BridgeRole = "uplink" | "shared" | "private" | "containers";
 
-type Port = Pick<Link, "name" | "kind" | "hasLocalPeer">;
+type Port = Pick<Link, "name" | "kind" | "hasLocalPeer"> & Partial<Pick<Link, "bridge">>;
 
 /** The names that Docker and Podman give to the bridge of a new network. */
 export const ENGINE_BRIDGE: RegExp = /^(br-[0-9a-f]{12}|podman\d+)$/;
@@ -76,8 +76,10 @@ function roleByPorts(ports: readonly Port[]): BridgeRole {
   return ports.every(isContainer) ? "containers" : "private";
 }
 
-function leadsElsewhere({ name, kind, hasLocalPeer }: Port): boolean {
-  if (kind === "veth") return hasLocalPeer === true || NIC_NAME.test(name);
+function leadsElsewhere({ name, kind, hasLocalPeer, bridge }: Port): boolean {
+  // Docker has both ends of a container's veth here while that starts or stops, but without a carrier.
+  if (kind === "veth")
+    return (hasLocalPeer === true && bridge !== undefined) || NIC_NAME.test(name);
   return !LOCAL_KINDS.includes(kind);
 }
 

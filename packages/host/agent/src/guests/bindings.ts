@@ -196,15 +196,6 @@ export function bindGuests(inputs: BindingInputs): Bindings {
       networks,
       closesUnbound,
       ...(containers && { engine: containers.engine }),
-      ...(containers?.engine.closesNewBridges && {
-        networks: [
-          ...(closesUnbound ? networks : []),
-          ...containers.engine.networks.flatMap(({ bridge, subnets }) =>
-            containers.engine.closedBridges.includes(bridge) ? subnets : [],
-          ),
-        ],
-        closesUnbound: true,
-      }),
     },
     bodies,
     unbound,

@@ -359,7 +359,10 @@ export class TableEnforcer implements GuestEnforcer {
     const { source, table } = installed;
     if (this.#wait.reason(source, this.#list, true) !== "") return;
     try {
-      await backend.persist(bootTableOf(table, !bootsOpenNetworks), verifies);
+      await backend.persist(
+        bootTableOf(table, !bootsOpenNetworks, backend.unclosedBridges),
+        verifies,
+      );
       this.#bootError = undefined;
     } catch (thrown) {
       const { message } = AgentError.from(thrown, "store-unwritable");

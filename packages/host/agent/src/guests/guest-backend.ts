@@ -23,7 +23,7 @@ export interface GuestTable {
   readonly bindings: ReadonlyMap<string, GuestBinding>;
   /** Bodies to keep loaded, so that binding an address to one is a small change. */
   readonly bodies: readonly GuestBody[];
-  /** The prefixes from which guests get their addresses. */
+  /** The prefixes from which guests get their addresses, apart from an engine's. */
   readonly networks: readonly string[];
   /** If true, an address in `networks` without a binding is closed in both directions. */
   readonly closesUnbound: boolean;
@@ -38,6 +38,8 @@ export interface EngineLayout {
   readonly networks: readonly ContainerNetwork[];
   /** The bridges of those `networks` on which an enforced container can turn up. */
   readonly closedBridges: readonly string[];
+  /** Addresses that a guest has given up, but that its peers' rules may still allow. Default: none. */
+  readonly givenUp?: readonly string[];
   /** If true, an engine's bridge that `networks` lacks is closed, because it may hold any container. */
   readonly closesNewBridges: boolean;
 }
@@ -95,6 +97,8 @@ export interface GuestBackend {
   readonly learningBridges?: readonly string[];
   /** The open containers and VMs that share a private bridge with a listed guest, as of `findGaps`. */
   readonly unlistedNeighbours?: readonly string[];
+  /** Those of `EngineLayout.closedBridges` that stay open, because other machines are behind them. */
+  readonly unclosedBridges?: readonly string[];
   /** Returns what the source checks have dropped lately. */
   findDrops?(): Promise<readonly SourceDrops[]>;
   /** Lets routes take over ClusterIPs for this long from now; 0 ends that. Never rejects. */

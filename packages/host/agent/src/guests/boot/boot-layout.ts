@@ -2,6 +2,7 @@
  * The guests' two tables as they are at boot. They have the names of the agent's own, so every release
  * of the agent replaces each in one transaction, and keeps the bridge ports that the kernel has learned.
  */
+
 import {
   type AddressSet,
   BRIDGE_ESSENTIAL,
@@ -20,6 +21,7 @@ import type { Bindings } from "../table/bindings.ts";
 import { compileTable, type TableOptions } from "../table/compile-table.ts";
 import { GUEST_FIELD } from "../table/fixed-chains.ts";
 import { MARKED_GROUP_FRAME } from "../table/marks.ts";
+import { allClosedNetworks } from "../table/perimeter.ts";
 
 /** Only the tables of the boot rules have this chain. */
 export const BOOT_CHAIN = "boot";
@@ -40,7 +42,7 @@ export function compileBootTables(source: GuestTable, options: TableOptions): Bo
     bridge: {
       ...ports,
       addressSets: [...ports.addressSets, ...closedSets(table.bindings)],
-      chains: [...ports.chains, ...bridgeChains(source.networks)],
+      chains: [...ports.chains, ...bridgeChains(allClosedNetworks(table.perimeter))],
     },
   };
 }

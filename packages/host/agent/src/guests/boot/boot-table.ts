@@ -1,16 +1,23 @@
-import { containsCidr } from "@ringwall/addresses";
+import { prefixMatcher } from "@ringwall/addresses";
 import type { GuestBinding, GuestTable } from "../guest-backend.ts";
 import { closedNetworks, isClosed, isEnforcing, isPod } from "../table/compile-table.ts";
+import { closedSubnets } from "../table/engine-bridges.ts";
 
 /**
  * Returns what applies from boot until the agent runs, or undefined if nothing is closed. It has no
  * policies, so a change of rules or peers leaves it as it is. Pods and an engine's containers get new
- * addresses after a reboot, so only their networks are closed.
+ * addresses after a reboot, so only their networks are closed, unless their bridge is one of `unclosedBridges`.
  */
-export function bootTableOf(table: GuestTable, closesNetworks: boolean): GuestTable | undefined {
+export function bootTableOf(
+  table: GuestTable,
+  closesNetworks: boolean,
+  unclosedBridges: readonly string[] = [],
+): GuestTable | undefined {
   const networks = closesNetworks ? closedNetworks(table) : [];
-  const isInNetworks = (address: string) =>
-    networks.some((network) => containsCidr(network, address));
+  const isInNetworks = prefixMatcher([
+    ...networks,
+    ...closedSubnets(table.engine, unclosedBridges),
+  ]);
   const bindings = new Map<string, GuestBinding>();
   for (const [address, binding] of table.bindings) {
     if (isPod(binding)) continue;

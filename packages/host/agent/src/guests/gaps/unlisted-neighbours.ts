@@ -23,7 +23,7 @@ const ARP_ENTRY = /^(?<address>[\d.]+) +\w+ +0x[1-9a-f]\w* +(?<mac>\S+)/gm;
 
 /** Names each neighbour by its address if the host knows that, or else by its port. Never rejects. */
 export async function findUnlistedNeighbours(
-  { bindings, options }: CompiledTable,
+  { bindings, perimeter }: CompiledTable,
   { network, placements, ip, read }: BridgeHost,
 ): Promise<readonly string[]> {
   const inFile = placements.filter(({ address, run }) => !run && !bindings.get(address)?.isPod);
@@ -31,7 +31,8 @@ export async function findUnlistedNeighbours(
   const { links = [] } = network;
   const bridges = hostOnlyBridges(network);
   // A guest network closes unlisted addresses.
-  for (const name of options.guestBridges) bridges.delete(name);
+  for (const name of perimeter.guestBridges) bridges.delete(name);
+  for (const { name } of perimeter.bridges.closed) bridges.delete(name);
   const masters = new Map(links.map(({ index, master }) => [index, master]));
   const shared = new Set(inFile.map(({ port }) => masters.get(port)));
   const placed = new Set(placements.map(({ port }) => port));

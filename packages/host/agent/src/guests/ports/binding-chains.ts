@@ -6,6 +6,7 @@ import { refuse, refuseChain, type SourceField } from "../sources/drop-counters.
 import type { Bindings } from "../table/bindings.ts";
 import { ANY_SOURCE_MARK } from "../table/marks.ts";
 import {
+  BOUND_SETS,
   CLAIM_SETS,
   OWN_SETS,
   otherSets,
@@ -14,9 +15,6 @@ import {
   PORT_SETS,
   type PortBinding,
 } from "./binding-sets.ts";
-
-/** The sets of all bound addresses. */
-export const BOUND_SETS = { ip: "bound4", ip6: "bound6" } as const;
 
 /** `meta protocol` also matches behind a VLAN tag. */
 const SOURCES: Readonly<Record<"arp" | Family, SourceField>> = {
@@ -33,14 +31,22 @@ const OWN_MAC = `iif . ether saddr @${PORT_SETS.ownMacs}`;
 const { FORGED_ADDRESS, FORGED_MAC, FORGED_NEIGHBOUR, ROUTER_ADVERTISEMENT, VLAN_TAG } =
   SourceDropKind;
 
-/** The first rules for a frame from a guest's port. Nearly every frame leaves after two lookups. */
-export const SOURCE_RULES: readonly string[] = [
+/** The first rules for a frame from a guest's port. Nearly every frame leaves after these two lookups. */
+export const OWN_SOURCE_RULES: readonly string[] = [
   `ether type ip iif . ip saddr @${OWN_SETS.ip} ${OWN_MAC} accept comment "own address"`,
   `ether type ip6 meta l4proto != 58 iif . ip6 saddr @${OWN_SETS.ip6} ${OWN_MAC} accept comment "own address"`,
-  `iif != @${PORT_SETS.transit} jump check_source comment "source checks"`,
 ];
 
-/** Returns the chains that `SOURCE_RULES` need. */
+/** The rule for all other frames. */
+export const CHECK_SOURCE_RULE: string = `iif != @${PORT_SETS.transit} jump check_source comment "source checks"`;
+
+/** An open container may route for other workloads, which the reverse-path check verifies. It cannot announce them. */
+const ROUTED_BY_OPEN: Readonly<Record<string, readonly string[]>> = {
+  ip: ["meta protocol ip"],
+  ip6: ["meta l4proto != 58", "icmpv6 type != 133-137"],
+};
+
+/** Returns the chains that `CHECK_SOURCE_RULE` needs. */
 export function bindingChains(bindings: Bindings, binding: PortBinding): Chain[] {
   const sources = Object.entries(SOURCES);
   return [
@@ -53,7 +59,10 @@ export function bindingChains(bindings: Bindings, binding: PortBinding): Chain[]
       claimRule(SOURCES.arp, ""),
       claimRule(SOURCES.ip6, " icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert }"),
     ]),
-    ...sources.map(([name, source]) => regularChain(`check_${name}`, addressRules(source))),
+    ...sources.map(([name, source]) => {
+      const routed = binding.guarded?.length ? ROUTED_BY_OPEN[name] : undefined;
+      return regularChain(`check_${name}`, addressRules(source, routed));
+    }),
     ...targetChains(bindings, binding),
     regularChain("check_source", [
       `iif @${PORT_SETS.exempt} meta mark set ${ANY_SOURCE_MARK} goto claim comment "any source"`,
@@ -79,7 +88,10 @@ export function bindingChains(bindings: Bindings, binding: PortBinding): Chain[]
 }
 
 /** A port without a guest may be an uplink, so only the addresses of this host's ports are denied to it. */
-function addressRules({ family, match, field }: SourceField): string[] {
+function addressRules(
+  { family, match, field }: SourceField,
+  routed: readonly string[] = [],
+): string[] {
   const forged = (set: string, why: string) =>
     refuse(`${match} ${field} @${set}`, FORGED_ADDRESS, why);
   return [
@@ -87,6 +99,7 @@ function addressRules({ family, match, field }: SourceField): string[] {
     forged(PLACED_SETS[family], "another port"),
     `iif != @${PORT_SETS.owned} return comment "no guest"`,
     forged(BOUND_SETS[family], "another guest"),
+    ...routed.map((each) => `iif @${PORT_SETS.open} ${each} return comment "open container"`),
     ...otherSets(family).map((set) => forged(set, "another workload")),
   ];
 }

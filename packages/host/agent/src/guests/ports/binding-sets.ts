@@ -27,6 +27,10 @@ export interface PortBinding {
   readonly strict: readonly number[];
   /** The ports that lead to another bridge of this host, which has checked their frames. */
   readonly transit: readonly number[];
+  /** The closed subnets that enforced containers share with open ones. Default: none. */
+  readonly guarded?: readonly string[];
+  /** The ports of the open containers there. Default: none. */
+  readonly open?: readonly number[];
   /** The index of each interface by name, because nft lists names. */
   readonly indexes: ReadonlyMap<string, number>;
 }
@@ -35,11 +39,14 @@ export const PORT_SETS = {
   owned: "owned",
   strict: "strict",
   transit: "transit",
+  open: "open_ports",
   exempt: "any_source",
   macs: "macs",
   ownMacs: "own_macs",
   claiming: "claiming",
 } as const;
+/** The sets of all bound addresses. */
+export const BOUND_SETS = { ip: "bound4", ip6: "bound6" } as const;
 export const OWN_SETS = { ip: "own4", ip6: "own6" } as const;
 export const PLACED_SETS = { ip: "placed4", ip6: "placed6" } as const;
 /** The placed addresses of containers, whose frames may go only to their holders' ports. */
@@ -106,7 +113,7 @@ export function ownPorts(
 
 /** A granted claim has its holder and run as a comment, so that the next process can take it over. */
 export function portBindingSets(bindings: Bindings, binding: PortBinding): BindingSet[] {
-  const { placements, strict, transit, indexes } = binding;
+  const { placements, strict, transit, open = [], indexes } = binding;
   const set = (name: string, key: string, entries: readonly (readonly [string, string])[]) => ({
     name,
     declaration: `set ${name} { typeof ${key}; }`,
@@ -131,6 +138,7 @@ export function portBindingSets(bindings: Bindings, binding: PortBinding): Bindi
     set(PORT_SETS.owned, "iif", portsOf(placements)),
     set(PORT_SETS.strict, "iif", plain(strict)),
     set(PORT_SETS.transit, "iif", plain(transit)),
+    set(PORT_SETS.open, "iif", plain(open)),
     set(PORT_SETS.exempt, "iif", portsOf(exempt)),
     set(PORT_SETS.macs, "ether saddr", plain(stations.map(({ mac }) => mac))),
     set(

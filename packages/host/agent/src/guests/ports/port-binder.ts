@@ -1,22 +1,13 @@
 /** Keeps track of which guest has which bridge port, and of those whose port is in doubt. */
 
-import { toCidrs } from "@ringwall/addresses";
+import { prefixMatcher, toCidrs } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
 import { type HostNetwork, hostOnlyBridges, isGuestPort, type Link } from "@ringwall/host-network";
 import { peerSet } from "@ringwall/rendered";
-import type { Bindings } from "../table/bindings.ts";
 import type { PortBinding } from "./binding-sets.ts";
 import { type Locations, type Whereabouts, whereabouts } from "./locate.ts";
 import { type Claim, type Placement, Placements } from "./placements.ts";
-
-/** The guests, as the guests' table has them. */
-export interface PortGuests {
-  readonly bindings: Bindings;
-  /** Ports are bound only while some guest can be denied traffic. */
-  readonly isEnforcing: boolean;
-  /** The CIDRs of other workloads, and the networks in which an unbound address is closed. */
-  readonly others: readonly string[];
-}
+import type { PortGuests } from "./port-guests.ts";
 
 const MAY_FORGE = "so it may send from another workload's address";
 
@@ -49,8 +40,16 @@ export class PortBinder {
     const bridges = new Map(links.map(({ index, master = "" }) => [index, master]));
     const isStrict = ({ address, port }: Placement) =>
       bindings.get(address)?.isPod || hostOnly.has(bridges.get(port) ?? "");
+    const isShared = prefixMatcher(guests.shared);
+    const closed = new Set(
+      placements.flatMap(({ address, port }) => (bindings.get(address)?.isClosed ? port : [])),
+    );
+    const isOpen = ({ address, port, run }: Placement) =>
+      run !== undefined && isShared(address) && !closed.has(port);
     return {
       placements,
+      guarded: guests.shared,
+      open: placements.filter(isOpen).map(({ port }) => port),
       placed: this.#placements.placed(bindings, host.links),
       others: this.#othersOf(guests, links),
       strict: placements.filter(isStrict).map(({ port }) => port),
@@ -70,7 +69,16 @@ export class PortBinder {
   ): void {
     const sought = this.#sought(guests, host);
     const holders = new Map([...guests.bindings].filter(([address]) => sought.has(address)));
-    this.#doubtful = this.#placements.grant(claims, holders, host.links ?? [], shared);
+    // A container on two networks may announce each of its addresses on both.
+    const isPlausible = ({ address, port }: Claim) =>
+      holders.get(address)?.run === undefined ||
+      sought.get(address)?.candidates.some(({ index }) => index === port) === true;
+    this.#doubtful = this.#placements.grant(
+      claims.filter(isPlausible),
+      holders,
+      host.links ?? [],
+      shared,
+    );
   }
 
   /** Returns where to ask for guests, and which ones may forge addresses. */

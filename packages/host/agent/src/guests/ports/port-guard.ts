@@ -19,7 +19,8 @@ import { solicit } from "./link-commands.ts";
 import { LinkLocalLearning } from "./link-local-learning.ts";
 import { type Locations, locateGuests } from "./locate.ts";
 import type { Placement } from "./placements.ts";
-import { PortBinder, type PortGuests } from "./port-binder.ts";
+import { PortBinder } from "./port-binder.ts";
+import type { PortGuests } from "./port-guests.ts";
 import {
   COMMON_SET_NAMES,
   compilePortTable,
@@ -40,7 +41,7 @@ export interface PortGuardOptions {
 /** How long a guest has to answer before it is reported. */
 const ANSWER_MS = 100;
 
-const NO_GUESTS: PortGuests = { bindings: new Map(), isEnforcing: false, others: [] };
+const NO_GUESTS: PortGuests = { bindings: new Map(), isEnforcing: false, others: [], shared: [] };
 
 /**
  * Keeps the port table in the kernel while the host has guests other than pods, or must bind ports, and
@@ -84,6 +85,11 @@ export class PortGuard {
     return this.#linkLocal.remaining;
   }
 
+  /** The subnets that the table in the kernel closes port by port. */
+  get guardedSubnets(): readonly string[] {
+    return this.#driver.installed?.guarded ?? [];
+  }
+
   get placements(): readonly Placement[] {
     return this.#binder?.placements ?? [];
   }
@@ -113,7 +119,10 @@ export class PortGuard {
   /** Follows the guests' table. Once this resolves, every guest that answers is bound to its port. */
   async update(guests: PortGuests): Promise<void> {
     const before = this.#guests;
-    const isSame = before?.isEnforcing === guests.isEnforcing && before.others === guests.others;
+    const isSame =
+      before?.isEnforcing === guests.isEnforcing &&
+      before.others === guests.others &&
+      before.shared.join() === guests.shared.join();
     if (isSame && isSameBindings(before.bindings, guests.bindings)) return;
     this.#guests = guests;
     await this.#attempt(() => this.#follow());
@@ -282,10 +291,11 @@ export class PortGuard {
   }
 
   async #searchNewLinks(): Promise<boolean> {
-    const before = this.#gaps.size;
+    const [before, guarded] = [this.#gaps.size, this.guardedSubnets.join()];
     const isSought = await this.#follow();
     // A new gap waits for the periodic check, because every guest has one while it boots.
-    if (this.#gaps.size < before || this.#options.awaitsLink()) this.#changed?.();
+    const hasImproved = this.#gaps.size < before || this.guardedSubnets.join() !== guarded;
+    if (hasImproved || this.#options.awaitsLink()) this.#changed?.();
     return isSought || this.#options.awaitsLink();
   }
 }

@@ -20,8 +20,9 @@ import {
 import { DROP_COUNTERS } from "../sources/drop-counters.ts";
 import type { Bindings } from "../table/bindings.ts";
 import { GROUP_FRAME, type ListedAddress, listedAddresses, TO_HOST_MARK } from "../table/marks.ts";
-import { BOUND_SETS, bindingChains, SOURCE_RULES } from "./binding-chains.ts";
+import { bindingChains, CHECK_SOURCE_RULE, OWN_SOURCE_RULES } from "./binding-chains.ts";
 import {
+  BOUND_SETS,
   CLAIMS,
   OWN_SETS,
   PINNED_SETS,
@@ -30,6 +31,7 @@ import {
   portAddressSets,
   portBindingSets,
 } from "./binding-sets.ts";
+import { type OpenPortRules, openPortRules } from "./open-ports.ts";
 
 export const PORT_TABLE = "bridge ringwall_ports";
 
@@ -39,6 +41,8 @@ export interface PortTable extends Table {
   /** The dynamic sets in which the kernel learns where the listed guests are. */
   readonly learnedSets: readonly DynamicSet[];
   readonly bindsPorts: boolean;
+  /** The subnets whose unlisted addresses it closes at all ports but those of open containers. */
+  readonly guarded: readonly string[];
 }
 
 /** A station is a MAC address on a port. */
@@ -102,8 +106,17 @@ export function compilePortTable(bindings: Bindings, binding?: PortBinding): Por
       elements: SetElements.of([...bindings.keys()].filter((each) => familyOf(each) === family)),
     }),
   );
+  const guarded = binding?.guarded ?? [];
+  const open = openPortRules(guarded);
+  const sourceRules = [
+    ...OWN_SOURCE_RULES,
+    ...open.beforeChecks,
+    CHECK_SOURCE_RULE,
+    ...open.afterChecks,
+  ];
   return {
     name: PORT_TABLE,
+    guarded,
     listed,
     learnedSets,
     bindsPorts: binding !== undefined,
@@ -113,10 +126,14 @@ export function compilePortTable(bindings: Bindings, binding?: PortBinding): Por
     chains: [
       ...(binding ? bindingChains(bindings, binding) : []),
       ...(closesUnlisted
-        ? [...learningChains(listed), unlistedSource(), ...inboundChains(closed, pinned.length > 0)]
+        ? [
+            ...learningChains(listed),
+            unlistedSource(),
+            ...inboundChains(closed, pinned.length > 0, open),
+          ]
         : []),
       regularChain("from_port", [
-        ...(binding ? SOURCE_RULES : []),
+        ...(binding ? sourceRules : []),
         ...(closesUnlisted ? outboundRules(closed) : []),
       ]),
       // Before br_netfilter (0), which tracks and translates the packet.
@@ -172,7 +189,11 @@ function outboundRules(closed: readonly ListedAddress[]): string[] {
   ];
 }
 
-function inboundChains(closed: readonly ListedAddress[], hasPinned: boolean): Chain[] {
+function inboundChains(
+  closed: readonly ListedAddress[],
+  hasPinned: boolean,
+  open: OpenPortRules,
+): Chain[] {
   // A container that reuses an address may get its MAC address too, and so datagrams without any ARP.
   const pinned = (hasPinned ? FAMILIES : []).map(
     (family) =>
@@ -203,11 +224,13 @@ function inboundChains(closed: readonly ListedAddress[], hasPinned: boolean): Ch
     // After br_netfilter (-1), so that other programs' forward rules never see the mark.
     baseChain("forward", { hook: "forward", priority: 200 }, [
       ...pinned,
+      ...open.forward,
       `oif @${IDENTIFIED_PORTS} goto to_port comment "guest port"`,
     ]),
     // Routed packets pass this hook too, but none of them has a link-local source.
     baseChain("output", { hook: "output", priority: 200 }, [
       ...pinned,
+      ...open.output,
       'ip6 saddr fe80::/10 accept comment "the host itself"',
       `${RECEIVER} @stations goto to_port comment "guest"`,
     ]),

@@ -13,7 +13,8 @@ import type { SourceDrops } from "@ringwall/wire";
 import type { GuestTable } from "../guest-backend.ts";
 import { holderOf } from "../guest-backend.ts";
 import type { PortGuard } from "../ports/port-guard.ts";
-import { closedNetworks } from "../table/compile-table.ts";
+import type { CompiledTable } from "../table/compile-table.ts";
+import { subnetsOf } from "../table/engine-bridges.ts";
 import { type FleetAddresses, FleetAddressFile } from "./fleet-addresses.ts";
 import { assignDrops, readCounters, type Senders } from "./read-drops.ts";
 import { type SourceSettings, sourceSettings } from "./source-settings.ts";
@@ -69,11 +70,12 @@ export class SourceChecks {
    * Returns the CIDRs that no guest's port may use, as the same list while they stay the same. A free
    * address in this host's own networks is no workload's, unless it is closed.
    */
-  othersOf(table: GuestTable): readonly string[] {
-    const closed = closedNetworks(table);
-    const inputs = [this.#used, table.networks.join(), closed.join()];
+  othersOf({ source, perimeter }: CompiledTable): readonly string[] {
+    const unshared = perimeter.bridges.closed.filter(({ open }) => open.length === 0);
+    const closed = [...perimeter.closedNetworks, ...subnetsOf(unshared)];
+    const inputs = [this.#used, source.networks.join(), closed.join()];
     if (!this.#others?.inputs.every((input, at) => input === inputs[at])) {
-      const own = new Set(toCidrs(table.networks));
+      const own = new Set(toCidrs(source.networks));
       const fleet = this.#used?.all.filter((cidr) => !own.has(cidr)) ?? [];
       this.#others = { inputs, cidrs: [...fleet, ...closed] };
     }

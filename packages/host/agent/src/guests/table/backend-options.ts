@@ -1,5 +1,6 @@
 import type { NameLearner } from "@ringwall/domain-names";
 import type { ListInterfaces, ReadHostFile } from "@ringwall/host-network";
+import type { AlwaysAccept } from "@ringwall/nftables";
 import type { ReadOwnAddresses } from "../../host-table/own-endpoints.ts";
 
 export interface NftablesGuestBackendOptions {
@@ -21,6 +22,8 @@ export interface NftablesGuestBackendOptions {
   readonly ownAddresses?: ReadOwnAddresses | undefined;
   /** Returns the TCP ports on which this agent reaches NATS. */
   readonly natsPorts?: () => readonly number[];
+  /** The host's ports that stay open. Default: none. */
+  readonly alwaysAccept?: readonly AlwaysAccept[];
   /** The Kubernetes namespace in which Ringwall runs. */
   readonly ownNamespace?: string | undefined;
   /** Learns the addresses of domains. Without it, they keep the addresses that the kernel has. */

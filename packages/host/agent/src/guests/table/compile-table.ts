@@ -30,10 +30,11 @@ import { type BodyChains, chainsKey, compileBody } from "./body-chains.ts";
 import { guestRules } from "./body-rules.ts";
 import { containerParts } from "./container-parts.ts";
 import { RENEWAL_SETS } from "./dhcp.ts";
-import { engineBridges } from "./engine-bridges.ts";
-import { fixedChains, type Perimeter, waitingChain } from "./fixed-chains.ts";
+import { type BridgeOptions, engineBridges } from "./engine-bridges.ts";
+import { fixedChains, waitingChain } from "./fixed-chains.ts";
 import { guestDemand } from "./guest-names.ts";
 import { markMap } from "./marks.ts";
+import type { Perimeter } from "./perimeter.ts";
 import type { ProxiedPort } from "./published-ports.ts";
 import { type RoutedPool, routedParts } from "./routed-pool.ts";
 import { assignSharedRules, NO_SHARED_RULES, type SharedRules } from "./shared-rules.ts";
@@ -44,6 +45,7 @@ export interface CompiledTable extends PolicyTable {
   readonly source: GuestTable;
   readonly options: TableOptions;
   readonly bindings: Bindings;
+  readonly perimeter: Perimeter;
   readonly sets: SharedSets;
   readonly sharedRules: SharedRules;
   /** By `chainsKey`, for the next compilation. */
@@ -56,19 +58,16 @@ type BoundChains = BodyChains & Pick<CompiledBinding, "routes">;
 
 /** What compilation needs to know about the host. */
 export interface TableOptions
-  extends Omit<Perimeter, "isEnforcing" | "closedNetworks" | "sources" | "bridges"> {
+  extends Omit<Perimeter, "isEnforcing" | "closedNetworks" | "sources" | "bridges">,
+    BridgeOptions {
   /** The ports that Docker publishes for guests from a file. Default: none. */
   readonly proxiedPorts?: readonly ProxiedPort[] | undefined;
   /** Absent without `--routed`. */
   readonly routed?: RoutedPool | undefined;
-  /** The result of `lookalikeLinks`. Default: none. */
-  readonly lookalikeLinks?: readonly string[] | undefined;
   /** Default: no tunnels, no other routing tables and no exempt guests. */
   readonly sources?: SourceSettings | undefined;
   /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
   readonly logPerSecond?: number | undefined;
-  /** The TCP ports on which this agent reaches NATS. */
-  readonly natsPorts?: readonly number[] | undefined;
   /** The addresses at which the host can be an endpoint. Default: none. */
   readonly ownAddresses?: readonly string[] | undefined;
   /** The Kubernetes namespace in which Ringwall runs. */
@@ -147,7 +146,7 @@ export function compileTable(
       sources,
       isEnforcing: isEnforcing(source),
       closedNetworks: closedNetworks(source),
-      bridges: engineBridges(source.engine, closedNetworks(source), options.lookalikeLinks ?? []),
+      bridges: engineBridges(source.engine, bindings, closedNetworks(source), options),
     };
     const containers = containerParts(
       source,
@@ -163,6 +162,7 @@ export function compileTable(
       name: GUEST_TABLE,
       source,
       options,
+      perimeter,
       sets,
       sharedRules,
       bodyChains,
@@ -275,7 +275,7 @@ export function bodiesOf({ bindings, bodies }: GuestTable): readonly GuestBody[]
   return [...distinct.values()];
 }
 
-/** Returns the canonical prefixes in which unbound addresses are closed. */
+/** Returns the canonical prefixes in which unbound addresses are closed, apart from an engine's. */
 export function closedNetworks({ closesUnbound, networks }: GuestTable): readonly string[] {
   return closesUnbound ? [...new Set(networks.map(checkNetwork))].sort() : [];
 }

@@ -10,7 +10,8 @@ import type { Endpoint } from "@ringwall/routes";
 import { logRules } from "../../host-table/denial-rules.ts";
 import type { GuestTable } from "../guest-backend.ts";
 import type { Bindings } from "./bindings.ts";
-import { type EngineBridges, resolverRules } from "./engine-bridges.ts";
+import { resolverRules } from "./bridge-rules.ts";
+import type { EngineBridges } from "./engine-bridges.ts";
 import {
   enginePorts,
   type ProxiedPort,

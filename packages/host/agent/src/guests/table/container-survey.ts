@@ -3,9 +3,9 @@ import { type HostNetwork, type NetworkReader, watchNewLinks } from "@ringwall/h
 import { ProxyFinder, type ProxyFinderOptions } from "../gaps/proxy-finder.ts";
 import type { GuestTable } from "../guest-backend.ts";
 import type { TableOptions } from "./compile-table.ts";
-import { lookalikeLinks } from "./engine-bridges.ts";
+import { bridgeOptions } from "./engine-bridges.ts";
 
-type ContainerOptions = Pick<TableOptions, "proxiedPorts" | "lookalikeLinks">;
+type ContainerOptions = Pick<TableOptions, "proxiedPorts" | "foreignBridges" | "lookalikeLinks">;
 
 interface ContainerSurveyOptions extends ProxyFinderOptions {
   readonly ip: readonly string[];
@@ -55,10 +55,9 @@ export class ContainerSurvey {
     network: HostNetwork,
     isThorough: boolean,
   ): Promise<ContainerOptions> {
-    const closes = source.engine?.closesNewBridges;
     return {
       proxiedPorts: await this.proxies.find(source, isThorough),
-      lookalikeLinks: closes ? lookalikeLinks(network) : [],
+      ...bridgeOptions(source.engine, network),
     };
   }
 
@@ -76,7 +75,11 @@ export class ContainerSurvey {
   async #search(): Promise<boolean> {
     const last = this.#last;
     if (last === undefined) return false;
-    const options = await this.#read(last.source, await this.#options.network.read(), true);
+    const options = await this.#read(
+      last.source,
+      await this.#options.network.readWithLinks(),
+      true,
+    );
     if (!isDeepStrictEqual(options, last.options)) this.#changed?.();
     return this.proxies.hasDocker;
   }

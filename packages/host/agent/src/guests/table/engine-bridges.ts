@@ -1,117 +1,150 @@
-/** The rules for the bridges of Docker and Podman. */
-import { containsCidr, isInterfacePattern, toCidrs } from "@ringwall/addresses";
+/**
+ * Sorts the bridges of Docker and Podman by what the guests' table does on them. It leaves alone a bridge
+ * with other machines behind it, because closing that could cut off the host.
+ */
+import { containsCidr, isInterfacePattern, prefixMatcher, toCidrs } from "@ringwall/addresses";
+import { groupBy } from "@ringwall/basics";
 import { ENGINE_BRIDGE, type HostNetwork } from "@ringwall/host-network";
-import {
-  type Chain,
-  DIALLED_PORT,
-  type Direction,
-  familyOf,
-  HOST_TRAFFIC,
-  L4,
-  PORT_L4,
-  regularChain,
-  TO_RESOLVER,
-} from "@ringwall/nftables";
 import type { ContainerNetwork } from "@ringwall/wire";
 import type { EngineLayout } from "../guest-backend.ts";
+import type { Bindings } from "./bindings.ts";
+
+/** A bridge with canonical subnets. */
+export interface EngineBridge {
+  readonly name: string;
+  readonly subnets: readonly string[];
+}
+
+/** A bridge on which an enforced container can turn up, so that what has no binding is closed. */
+export interface ClosedBridge extends EngineBridge {
+  /** The addresses of its open containers. Whatever is behind their ports passes. */
+  readonly open: readonly string[];
+  /** True if the port table closes its unlisted addresses, port by port. Otherwise this table closes them all. */
+  readonly isGuarded: boolean;
+}
 
 /** What the fixed chains need to know of an engine's bridges. */
 export interface EngineBridges {
-  /** The listed bridges on which an address without a binding is closed. */
-  readonly closed: readonly string[];
+  readonly closed: readonly ClosedBridge[];
+  /** The other bridges that only containers use. Only a forged source that leaves them is dropped. */
+  readonly open: readonly EngineBridge[];
+  /** The containers that have addresses on several bridges, one of them closed. */
+  readonly multihomed: readonly Readonly<Record<"addresses" | "bridges", readonly string[]>>[];
+  /** See `EngineLayout.givenUp`. */
+  readonly givenUp: readonly string[];
   /** Present if new bridges are closed: the names that look like one, but are not. */
   readonly notNew: readonly string[] | undefined;
-  /** Alternative matches, on the input hook, for a call to the resolver of the caller's own bridge. */
-  readonly resolvers: readonly string[];
+  /** The bridges at whose address the engine answers DNS queries. */
+  readonly resolvers: readonly EngineBridge[];
+}
+
+/** What the host's network says about an engine's bridges. */
+export interface BridgeOptions {
+  /** The engine's bridges that also serve the host's uplink, other machines or VMs. Default: none. */
+  readonly foreignBridges?: readonly string[] | undefined;
+  /** The links that the rules for new bridges would match, although they are no container's. Default: none. */
+  readonly lookalikeLinks?: readonly string[] | undefined;
+  /** The subnets that the port table in the kernel closes. Default: none. */
+  readonly guardedSubnets?: readonly string[] | undefined;
 }
 
 /** nft can match only the start of a name, so the host's own links that start alike are excepted. */
-const PREFIXES = [...Array.from("0123456789abcdef", (digit) => `br-${digit}`), "podman"];
+export const NEW_BRIDGE_PREFIXES: readonly string[] = [
+  ...Array.from("0123456789abcdef", (digit) => `br-${digit}`),
+  "podman",
+];
 
-const LINK = { outbound: "iif", inbound: "oif" } as const;
-
-/** The chain for a packet to a container that the engine has not listed yet. */
-export const UNLISTED_CHAIN = "unlisted_container";
-
-/** Returns the host's links that the rules for new bridges would match, although no engine made them. */
-export function lookalikeLinks({ names }: HostNetwork): string[] {
-  return names.filter(
-    (name) => hasEnginePrefix(name) && !ENGINE_BRIDGE.test(name) && isLinkName(name),
-  );
-}
-
-/** `closedNetworks` has canonical prefixes, and `lookalikes` the result of `lookalikeLinks`. */
-export function engineBridges(
+/** Returns the options that follow from the host's links. A bridge that does not exist yet is the engine's. */
+export function bridgeOptions(
   engine: EngineLayout | undefined,
-  closedNetworks: readonly string[],
-  lookalikes: readonly string[],
-): EngineBridges {
-  const networks = (engine?.networks ?? []).filter(({ bridge }) => isLinkName(bridge));
-  const bridgesOf = (some: readonly ContainerNetwork[]) =>
-    [...new Set(some.map(({ bridge }) => bridge))].sort();
-  const isClosed = (subnet: string) =>
-    closedNetworks.some((closed) => containsCidr(closed, subnet));
+  { names, bridges }: HostNetwork,
+): Pick<BridgeOptions, "foreignBridges" | "lookalikeLinks"> {
+  const isForeign = (name: string): boolean => (bridges.get(name) ?? "containers") !== "containers";
+  const isLookalike = (name: string): boolean =>
+    hasEnginePrefix(name) && isLinkName(name) && (!ENGINE_BRIDGE.test(name) || isForeign(name));
   return {
-    closed: bridgesOf(networks.filter(({ subnets }) => toCidrs(subnets).some(isClosed))),
-    notNew: engine?.closesNewBridges
-      ? [...bridgesOf(networks).filter(hasEnginePrefix), ...lookalikes]
-      : undefined,
-    resolvers: networks.filter(({ hasResolver }) => hasResolver).flatMap(resolverMatches),
+    foreignBridges: (engine?.networks ?? []).map(({ bridge }) => bridge).filter(isForeign),
+    lookalikeLinks: engine?.closesNewBridges ? names.filter(isLookalike) : [],
   };
 }
 
-/** Returns the rules that precede the lookup of a binding, because an address may be in use again. */
-export function newBridgeRules(direction: Direction, { notNew }: EngineBridges): string[] {
-  const link = LINK[direction];
-  return (notNew === undefined ? [] : ["br-", "podman"]).map(
-    (prefix) =>
-      `${link}name "${prefix}*" meta ${link}kind "bridge" jump new_bridge_${direction} comment "new bridge"`,
-  );
+/** `guestNetworks` has the canonical prefixes that the operator has closed. */
+export function engineBridges(
+  engine: EngineLayout | undefined,
+  bindings: Bindings,
+  guestNetworks: readonly string[],
+  { foreignBridges = [], lookalikeLinks = [], guardedSubnets = [] }: BridgeOptions,
+): EngineBridges {
+  const networks = (engine?.networks ?? []).filter(({ bridge }) => isLinkName(bridge));
+  const all = toBridges(networks);
+  const own = all.filter(({ name }) => !foreignBridges.includes(name));
+  const containers = [...bindings].filter(([, { run }]) => run !== undefined);
+  const containersOn = ({ subnets }: EngineBridge) => {
+    const isOnBridge = prefixMatcher(subnets);
+    return containers.filter(([address]) => isOnBridge(address));
+  };
+  const isOperators = ({ subnets }: EngineBridge): boolean =>
+    subnets.some((subnet) => guestNetworks.some((network) => containsCidr(network, subnet)));
+  const isClosed = (bridge: EngineBridge): boolean =>
+    engine?.closedBridges.includes(bridge.name) === true || isOperators(bridge);
+  const closed = own.filter(isClosed).map((bridge): ClosedBridge => {
+    // Following an engine must not open what `--guest-networks` closes.
+    const sharing = isOperators(bridge) ? [] : containersOn(bridge);
+    const open = sharing.flatMap(([address, binding]) => (binding.isClosed ? [] : address)).sort();
+    const isGuarded =
+      open.length > 0 && bridge.subnets.every((each) => guardedSubnets.includes(each));
+    return { ...bridge, open, isGuarded };
+  });
+  const hasExempt = (bridge: EngineBridge): boolean =>
+    containersOn(bridge).some(([, { mayUseAnySource }]) => mayUseAnySource);
+  const open = own.filter((bridge) => !isClosed(bridge) && !hasExempt(bridge));
+  const multihomed = [...groupBy(containers, ([, { run }]) => run).values()].flatMap((entries) => {
+    if (entries.length < 2) return [];
+    const addresses = entries.map(([address]) => address).sort();
+    const attached = all.filter(({ subnets }) => addresses.some(prefixMatcher(subnets)));
+    const needsRule = attached.length > 1 && attached.some((bridge) => !open.includes(bridge));
+    return needsRule ? { addresses, bridges: attached.map(({ name }) => name) } : [];
+  });
+  const known = all.map(({ name }) => name).filter(hasEnginePrefix);
+  return {
+    closed,
+    open,
+    multihomed,
+    givenUp: engine?.givenUp ?? [],
+    notNew: engine?.closesNewBridges ? [...new Set([...known, ...lookalikeLinks])] : undefined,
+    resolvers: toBridges(networks.filter(({ hasResolver }) => hasResolver)),
+  };
 }
 
-/** Returns the chains of one direction. `closedChain` handles a guest without a policy. */
-export function bridgeChains(
-  direction: Direction,
-  { closed, notNew }: EngineBridges,
-  closedChain: string,
-): Chain[] {
-  const field = `${LINK[direction]}name`;
-  const hasUnlisted = direction === "inbound" && (closed.length > 0 || notNew !== undefined);
-  const target = hasUnlisted ? UNLISTED_CHAIN : closedChain;
-  const newBridge = regularChain(`new_bridge_${direction}`, [
-    ...(notNew ?? []).map((name) => `${field} "${name}" return comment "known"`),
-    ...PREFIXES.map((prefix) => `${field} "${prefix}*" goto ${target} comment "new bridge"`),
-  ]);
-  return [...(hasUnlisted ? [unlistedChain(closedChain)] : []), ...(notNew ? [newBridge] : [])];
+/** Returns the engine's subnets in which unlisted addresses are closed. See `GuestBackend.unclosedBridges`. */
+export function closedSubnets(
+  engine: EngineLayout | undefined,
+  unclosed: readonly string[] = [],
+): string[] {
+  const isClosed = ({ bridge }: ContainerNetwork) =>
+    engine?.closedBridges.includes(bridge) && !unclosed.includes(bridge);
+  return (engine?.networks ?? []).filter(isClosed).flatMap(({ subnets }) => subnets);
 }
 
-/** Returns the rules that label calls to the resolvers. */
-export function resolverRules({ resolvers }: EngineBridges): string[] {
-  return resolvers.map((match) => `${match} ${TO_RESOLVER.set} accept comment "resolver"`);
+/** Returns the subnets of some bridges. */
+export function subnetsOf(bridges: readonly EngineBridge[]): string[] {
+  return bridges.flatMap(({ subnets }) => subnets);
 }
 
-/** The container's published ports are not known yet, so any process of the host may be their proxy. */
-function unlistedChain(closedChain: string): Chain {
-  const withPorts = `meta l4proto { ${Object.values(PORT_L4).join(", ")} }`;
-  return regularChain(UNLISTED_CHAIN, [
-    `meta pkttype { broadcast, multicast } goto ${closedChain} comment "group"`,
-    `${withPorts} ct direction original ${HOST_TRAFFIC} counter drop comment "may be a proxy"`,
-    `goto ${closedChain} comment "no policy"`,
-  ]);
+/** Returns the closed bridges that have an open container. */
+export function sharedBridges({ closed }: EngineBridges): ClosedBridge[] {
+  return closed.filter(({ open }) => open.length > 0);
 }
 
-/** Podman may redirect port 53 to another one, so this matches the dialled port. */
-function resolverMatches({ bridge, subnets }: ContainerNetwork): string[] {
-  return toCidrs(subnets).flatMap((subnet) =>
-    [L4.udp, L4.tcp].map(
-      (protocol) =>
-        `iifname "${bridge}" ${familyOf(subnet)} daddr ${subnet} meta l4proto ${protocol} ${DIALLED_PORT} 53`,
-    ),
-  );
+function toBridges(networks: readonly ContainerNetwork[]): EngineBridge[] {
+  const byName = groupBy(networks, ({ bridge }) => bridge);
+  return [...byName]
+    .map(([name, own]) => ({ name, subnets: toCidrs(own.flatMap(({ subnets }) => subnets)) }))
+    .sort((one, other) => (one.name < other.name ? -1 : 1));
 }
 
 function hasEnginePrefix(name: string): boolean {
-  return PREFIXES.some((prefix) => name.startsWith(prefix));
+  return NEW_BRIDGE_PREFIXES.some((prefix) => name.startsWith(prefix));
 }
 
 function isLinkName(name: string): boolean {

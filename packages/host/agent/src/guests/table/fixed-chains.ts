@@ -6,13 +6,14 @@ import {
   connectionRules,
   DIRECTIONS,
   type Direction,
+  exemptionMatches,
   FAMILIES,
   familyOf,
-  GUEST_ESSENTIAL,
   GUEST_HOOKS,
   GUEST_LABELS,
   HOST_TRAFFIC,
   inexpressible,
+  joinRule,
   LABEL_BEFORE_NAT,
   LABEL_HANDSHAKE,
   regularChain,
@@ -24,18 +25,21 @@ import {
 import { EnforcementMode } from "@ringwall/wire";
 import { logRules, modeRule } from "../../host-table/denial-rules.ts";
 import { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "../../host-table/ruleset.ts";
-import { UNROUTED_CHAIN, unroutedChains } from "../sources/reverse-path.ts";
-import type { SourceSettings } from "../sources/source-settings.ts";
-import { tunnelChains, tunnelRules } from "../sources/tunnel-guard.ts";
+import { leavingRules } from "../sources/open-containers.ts";
+import { sourceChains, sourceRules } from "../sources/source-chains.ts";
+import { tunnelRules } from "../sources/tunnel-guard.ts";
 import { type Bindings, boundMatch, GUEST_SETS, mapName } from "./bindings.ts";
+import { bridgeChains, newBridgeRules, unlistedRules } from "./bridge-rules.ts";
 import { FROM_DHCP_CLIENT, RENEWAL_CHAIN } from "./dhcp.ts";
+import type { EngineBridges } from "./engine-bridges.ts";
+import { MARK_MAP, MARKED_GROUP_FRAME } from "./marks.ts";
 import {
-  bridgeChains,
-  type EngineBridges,
-  newBridgeRules,
-  UNLISTED_CHAIN,
-} from "./engine-bridges.ts";
-import { ANY_SOURCE_MARK, MARK_MAP, MARKED_GROUP_FRAME, TO_HOST_MARK } from "./marks.ts";
+  allClosedNetworks,
+  essentialRules,
+  GUEST_LINKS,
+  guestMatches,
+  type Perimeter,
+} from "./perimeter.ts";
 import {
   checkRepliesRule,
   checkReplyChain,
@@ -44,21 +48,7 @@ import {
   REVERSED_CHAIN,
   reversedPrologue,
 } from "./reversed.ts";
-import { type RemoteLinks, settleChains, settledRule, settleRule } from "./settled.ts";
-
-/** The settings that shape the fixed chains. */
-export interface Perimeter extends RemoteLinks {
-  /** True if any guest can be denied traffic. Otherwise the table drops nothing at all. */
-  readonly isEnforcing: boolean;
-  /** Prefixes in which an address without a binding is closed. */
-  readonly closedNetworks: readonly string[];
-  /** Bridges that serve only `closedNetworks`. */
-  readonly guestBridges: readonly string[];
-  /** Present if kube-proxy uses IPVS. Every other local address then belongs to a Service. */
-  readonly ipvs?: { readonly ownAddresses: readonly string[] } | undefined;
-  readonly sources: SourceSettings;
-  readonly bridges: EngineBridges;
-}
+import { settleChains, settledRule, settleRule } from "./settled.ts";
 
 /** The field that holds the guest's own address. */
 export const GUEST_FIELD = { outbound: "saddr", inbound: "daddr" } as const;
@@ -66,10 +56,7 @@ export const GUEST_FIELD = { outbound: "saddr", inbound: "daddr" } as const;
 /** `HOST_TRAFFIC` misses the segments that no process owns, such as a reset or the last ACK. */
 const HOST_DNS_SEGMENT = `${UNTRACKED_DNS_ANSWERS.tcp} fib saddr type local`;
 
-/** The kinds of interface that routed guests have. */
-const GUEST_LINKS = ['"veth"', '"netkit"', '"tun" meta iiftype ether'].map(
-  (kind) => `meta iifkind ${kind}`,
-);
+const OUTSIDE_CHAIN = "from_outside";
 
 const MODE_NAMES = new Map<EnforcementMode, string>([
   [EnforcementMode.ENFORCED, "enforced"],
@@ -108,7 +95,12 @@ export function fixedChains(
   bindings: Bindings,
   logPerSecond: number | undefined,
 ): Chain[] {
-  const { sources, bridges } = perimeter;
+  const { sources, bridges, isEnforcing } = perimeter;
+  const checks = (base: "outbound" | "to_host") => [
+    ...(isEnforcing ? leavingRules(bridges, base) : []),
+    ...tunnelRules(sources, base),
+  ];
+  const rescue = rescueRules(perimeter);
   return [
     ...(perimeter.isEnforcing ? sourceChains(perimeter, bindings) : []),
     regularChain("unfiltered", ['accept comment "no policy yet"']),
@@ -123,25 +115,23 @@ export function fixedChains(
         ...logRules(`guest ${direction} without a policy`, logPerSecond),
         'counter drop comment "no policy"',
       ]),
-      ...bridgeChains(direction, bridges, waitingChain(direction, "closed")),
+      ...bridgeChains(direction, bridges, waitingChain(direction, "closed"), perimeter),
       regularChain(`unbound_${direction}`, unboundRules(direction, perimeter)),
       ...(direction === "outbound"
         ? [regularChain("dhcp_client", lookupRules(direction, bridges))]
         : []),
       checkReplyChain(direction, lookupRules(direction, bridges)),
-      ...settleChains(direction, perimeter, guestMatches("daddr", perimeter)),
+      ...settleChains(direction, perimeter, guestMatches("daddr", allClosedNetworks(perimeter))),
       guestChain(
         direction,
-        dispatchRules(
-          direction,
-          bridges,
-          direction === "outbound" ? tunnelRules(sources, direction) : [],
-          [settleRule(direction)],
-        ),
+        dispatchRules(direction, bridges, direction === "outbound" ? checks(direction) : [], [
+          settleRule(direction),
+        ]),
       ),
     ]),
     ...(perimeter.ipvs ? [guestChain("services", serviceRules(perimeter.ipvs.ownAddresses))] : []),
-    guestChain("to_host", dispatchRules("outbound", bridges, tunnelRules(sources, "to_host"), [])),
+    ...(rescue.length > 0 ? [outsideChain(perimeter)] : []),
+    guestChain("to_host", dispatchRules("outbound", bridges, checks("to_host"), rescue)),
     guestChain("from_host", fromHostRules(perimeter)),
     guestChain(SOURCES_CHAIN, [
       LABEL_BEFORE_NAT,
@@ -150,43 +140,20 @@ export function fixedChains(
   ];
 }
 
-function sourceChains(perimeter: Perimeter, bindings: Bindings): Chain[] {
-  const { sources, closedNetworks } = perimeter;
-  return [
-    ...unroutedChains(sources, bindings, closedNetworks),
-    ...tunnelChains(sources, bindings, {
-      from: [...guestMatches("saddr", perimeter), ...guestInterfaces(perimeter)],
-      to: closedNetworks.map((network) => `${familyOf(network)} daddr ${network}`),
-    }),
-    regularChain("link_local", [
-      'ct state established,related ct direction reply accept comment "established"',
-      ...essentialRules("outbound"),
-      'counter drop comment "link-local source"',
-    ]),
-    regularChain("reverse_path", [
-      // A guest's link-local address has no binding, so it would escape the outbound rules.
-      'ip6 saddr fe80::/10 goto link_local comment "link-local"',
-      'ip6 saddr :: goto link_local comment "no address yet"',
-      'ip saddr 0.0.0.0 goto link_local comment "no address yet"',
-      `fib saddr . iif oif missing counter goto ${UNROUTED_CHAIN} comment "forged source"`,
-    ]),
-  ];
-}
-
 function dispatchRules(
   direction: Direction,
   bridges: EngineBridges,
-  tunnels: readonly string[],
-  settle: readonly string[],
+  checks: readonly string[],
+  shortcuts: readonly string[],
 ): string[] {
   const [, established] = connectionRules(GUEST_LABELS[direction], "established");
   const neverReplies = direction === "outbound" ? FROM_DHCP_CLIENT : [];
   return [
     settledRule(direction),
-    ...tunnels,
+    ...checks,
     ...neverReplies.map((match) => `${match} goto dhcp_client comment "DHCP"`),
     ...(direction === "outbound" ? [LABEL_HANDSHAKE] : []),
-    ...settle,
+    ...shortcuts,
     checkRepliesRule(direction),
     'ct state established,related ct direction reply accept comment "reply"',
     established,
@@ -224,10 +191,6 @@ function exemptRules(direction: Direction, { isEnforcing }: Perimeter): string[]
   ];
 }
 
-function essentialRules(direction: Direction): string[] {
-  return GUEST_ESSENTIAL[direction].map(({ match, why }) => `${match} accept comment "${why}"`);
-}
-
 function deniedChains(
   direction: Direction,
   { resolvers }: EngineBridges,
@@ -250,7 +213,7 @@ function deniedChains(
 function unboundRules(direction: Direction, perimeter: Perimeter): string[] {
   if (!perimeter.isEnforcing) return [];
   // A lookup in a map can miss while its element is replaced, so bound addresses are matched too.
-  const matches = guestMatches(GUEST_FIELD[direction], perimeter);
+  const matches = guestMatches(GUEST_FIELD[direction], perimeter.closedNetworks);
   // Broadcast, multicast and link-local destinations reach every guest on a bridge.
   if (direction === "inbound") matches.push(...perimeter.guestBridges.map((n) => `oifname "${n}"`));
   const close = (match: string) =>
@@ -260,11 +223,25 @@ function unboundRules(direction: Direction, perimeter: Perimeter): string[] {
     `${MARKED_GROUP_FRAME} meta mark vmap @${MARK_MAP} comment "guest port"`,
     close(MARKED_GROUP_FRAME),
   ];
-  if (direction === "outbound") return matches.map(close);
-  const unlisted = perimeter.bridges.closed.map(
-    (name) => `oifname "${name}" goto ${UNLISTED_CHAIN} comment "unbound guest"`,
-  );
+  const unlisted = unlistedRules(direction, perimeter.bridges, waitingChain(direction, "closed"));
+  if (direction === "outbound") return [...matches.map(close), ...unlisted];
   return [...unlisted, ...matches.map(close), ...marked];
+}
+
+/** Keeps the always-accept ports open to other machines, even if a guest network includes their addresses. */
+function rescueRules({ closedNetworks, alwaysAccept = [] }: Perimeter): string[] {
+  return (closedNetworks.length === 0 ? [] : alwaysAccept)
+    .flatMap(exemptionMatches)
+    .map((match) => joinRule(match, `jump ${OUTSIDE_CHAIN} comment "always accept"`));
+}
+
+function outsideChain({ uplinks, outerBridges = [] }: Perimeter): Chain {
+  return regularChain(OUTSIDE_CHAIN, [
+    ...FAMILIES.map((family) => `${boundMatch(family, "saddr")} return comment "guest"`),
+    ...[...uplinks, ...outerBridges].map((name) => `iifname "${name}" accept comment "uplink"`),
+    ...['meta iifkind "bridge"', ...GUEST_LINKS].map((match) => `${match} return comment "guest"`),
+    'accept comment "another machine"',
+  ]);
 }
 
 /** Labels calls to Services. A node port is dialled at one of `ownAddresses`, so it gets no label. */
@@ -281,58 +258,9 @@ function serviceRules(ownAddresses: readonly string[]): string[] {
 }
 
 function fromHostRules(perimeter: Perimeter): string[] {
-  return guestMatches("daddr", perimeter).map(
+  return guestMatches("daddr", allClosedNetworks(perimeter)).map(
     (match) => `ct state new ${match} ${TO_GUEST.set} comment "to a guest"`,
   );
-}
-
-/**
- * Applies the reverse-path check to packets that claim a guest's address, and to all packets from
- * the kinds of interface that guests have. The second part stops a guest that sends from a foreign
- * address to escape its outbound rules, even before it is bound. Uplinks and shared bridges carry
- * other machines' traffic, whose routes may be asymmetric.
- *
- * The first rule accepts only what the others would. It asks the routing table, because a set of
- * interfaces and addresses would lag behind a route that moves.
- */
-function sourceRules(perimeter: Perimeter, bindings: Bindings): string[] {
-  const check = (why: string) => (match: string) => `${match} goto reverse_path comment "${why}"`;
-  const hasExempt = [...bindings.values()].some(({ mayUseAnySource }) => mayUseAnySource);
-  const isUnmarked = hasExempt ? `meta mark != ${ANY_SOURCE_MARK} ` : "";
-  return [
-    `${isUnmarked}ip saddr != 0.0.0.0 fib saddr . iif oif exists accept comment "route back"`,
-    'iif "lo" accept comment "loopback"',
-    `meta mark ${TO_HOST_MARK} meta mark set 0 goto link_local comment "unlisted address"`,
-    ...(hasExempt
-      ? [`meta mark ${ANY_SOURCE_MARK} meta mark set 0 accept comment "any source"`]
-      : []),
-    ...perimeter.guestBridges.map((name) => `iifname "${name}"`).map(check("guest bridge")),
-    // An engine's bridge may have no route, or may not have existed when the routes were read.
-    ...perimeter.bridges.closed
-      .filter((name) => !perimeter.guestBridges.includes(name))
-      .map((name) => `iifname "${name}" ip6 saddr fe80::/10 goto link_local comment "link-local"`),
-    'meta iifkind "bridge" accept comment "shared bridge"',
-    ...guestMatches("saddr", perimeter).map(check("guest address")),
-    ...perimeter.uplinks.map((name) => `iifname "${name}" accept comment "uplink"`),
-    ...GUEST_LINKS.map(check("guest interface")),
-  ];
-}
-
-/** Returns alternative matches for a packet from an interface that only guests have. */
-function guestInterfaces({ guestBridges, uplinks }: Perimeter): string[] {
-  const isNoUplink = uplinks.map((name) => ` iifname != "${name}"`).join("");
-  return [
-    ...guestBridges.map((name) => `iifname "${name}"`),
-    ...GUEST_LINKS.map((match) => match + isNoUplink),
-  ];
-}
-
-/** Returns alternative matches for a packet whose address in `field` belongs to a guest. */
-function guestMatches(field: "saddr" | "daddr", { closedNetworks }: Perimeter): string[] {
-  return [
-    ...FAMILIES.map((family) => boundMatch(family, field)),
-    ...closedNetworks.map((network) => `${familyOf(network)} ${field} ${network}`),
-  ];
 }
 
 function jumpToExempt(direction: Direction): string {

@@ -3,7 +3,10 @@ import type { HostNetwork } from "@ringwall/host-network";
 import type { GuestTable } from "../guest-backend.ts";
 import { closedNetworks, type TableOptions } from "./compile-table.ts";
 
-export type HostOptions = Pick<TableOptions, "uplinks" | "gatewayLinks" | "guestBridges" | "ipvs">;
+export type HostOptions = Pick<
+  TableOptions,
+  "uplinks" | "gatewayLinks" | "guestBridges" | "outerBridges" | "ipvs"
+>;
 
 export function hostOptions(table: GuestTable, network: HostNetwork): HostOptions {
   const { routes, bridges, ipvs } = network;
@@ -12,6 +15,7 @@ export function hostOptions(table: GuestTable, network: HostNetwork): HostOption
     uplinks: routes.trustedUplinks,
     gatewayLinks: routes.gatewayLinks,
     guestBridges: serving.filter((name) => bridges.has(name) && bridges.get(name) !== "uplink"),
+    outerBridges: serving.filter((name) => bridges.get(name) === "shared"),
     ipvs,
   };
 }

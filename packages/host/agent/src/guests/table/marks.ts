@@ -16,6 +16,15 @@ export const TO_HOST_MARK: number = MARK_PREFIX + MARK_COUNT;
 /** Marks a packet from the port of a guest that may use any source address. */
 export const ANY_SOURCE_MARK: number = TO_HOST_MARK - 1;
 
+/**
+ * Marks a packet whose address has no binding, but whose bridge port is an open container's. Other programs
+ * may see this mark and the next, so the bits that they use are clear.
+ */
+export const OPEN_PORT_MARK = 0x5300_0000;
+
+/** Marks an open container's packet without a route back. It must stay on its bridge. */
+export const UNROUTED_MARK = 0x5400_0000;
+
 /** Matches a broadcast or multicast frame. */
 export const GROUP_FRAME = "meta pkttype { broadcast, multicast }";
 

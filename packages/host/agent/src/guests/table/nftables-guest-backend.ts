@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import {
+  type HostNetwork,
   interfaceAddresses,
   NetworkReader,
   type ReadHostFile,
@@ -30,6 +31,7 @@ import type { GuestBody } from "../guest.ts";
 import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
 import { isClosingStandIn } from "../guest-record.ts";
 import { PortGuard } from "../ports/port-guard.ts";
+import { portGuests } from "../ports/port-guests.ts";
 import { GuestRouter } from "../routes/guest-router.ts";
 import { allowContainerHairpins, findHairpinProblem } from "../routes/hairpin.ts";
 import type { OwnHostCalls } from "../routes/own-host-calls.ts";
@@ -148,7 +150,8 @@ export class NftablesGuestBackend implements GuestBackend {
     const before = this.#table;
     const natsPorts = this.#options.natsPorts?.();
     const ownAddresses = this.#options.ownAddresses?.();
-    const plan = planTable(source, { ...options, natsPorts, ownAddresses }, before);
+    const { guardedSubnets } = this.#ports;
+    const plan = planTable(source, { ...options, natsPorts, ownAddresses, guardedSubnets }, before);
     if (!plan.ok) return plan.refused;
     const { table, isCompiled } = plan;
     this.#connections ??= await this.#inheritConnections();
@@ -163,16 +166,19 @@ export class NftablesGuestBackend implements GuestBackend {
     // A body that was already installed says nothing about a refused one of the same shape.
     for (const body of this.#newBodies(source)) this.#classifier.recordAccepted(shapeOf(body));
     this.#table = table;
-    const others = this.#sources.othersOf(source);
     await this.#ports.update({
-      bindings: table.bindings,
+      ...portGuests(table.bindings, table.perimeter.bridges),
       isEnforcing: isEnforcing(source),
-      others,
+      others: this.#sources.othersOf(table),
     });
     if (isCompiled) await this.#connections.update(table.bindings);
     if (isCompiled) await this.#router.follow(table);
     await allowContainerHairpins(source, this.#ip);
-    return NONE_REFUSED;
+    // This table leaves a subnet to the port table only once that is in the kernel.
+    const isGuardedNow = (subnet: string) => !guardedSubnets.includes(subnet);
+    return this.#ports.guardedSubnets.some(isGuardedNow)
+      ? this.#install(source, options)
+      : NONE_REFUSED;
   }
 
   followFleet(addresses: FleetAddresses): void {
@@ -181,6 +187,12 @@ export class NftablesGuestBackend implements GuestBackend {
 
   get wantsFleetAddresses(): boolean {
     return this.#sources.wantsFleetAddresses;
+  }
+
+  get unclosedBridges(): readonly string[] {
+    const { source, options } = this.#table ?? {};
+    const wanted = source?.engine?.closedBridges ?? [];
+    return wanted.filter((name) => options?.foreignBridges?.includes(name));
   }
 
   get learningBridges(): readonly string[] {
@@ -204,11 +216,14 @@ export class NftablesGuestBackend implements GuestBackend {
   async persist(table: GuestTable | undefined, verifies: boolean): Promise<void> {
     // The addresses of Services and the routes to other hosts change too often, and open nothing.
     const { uplinks = [], guestBridges = [], logPerSecond, sources } = this.#table?.options ?? {};
-    const { proxiedPorts, lookalikeLinks } = this.#table?.options ?? {};
+    const { proxiedPorts, lookalikeLinks, foreignBridges, outerBridges } =
+      this.#table?.options ?? {};
+    const links = { uplinks, guestBridges, outerBridges, lookalikeLinks, foreignBridges };
     const routed = { ...NO_SOURCE_SETTINGS, sideRoutes: sources?.sideRoutes ?? [] };
+    const { alwaysAccept } = this.#options;
     await this.#boot.write(
       table,
-      { uplinks, guestBridges, logPerSecond, proxiedPorts, lookalikeLinks, sources: routed },
+      { ...links, logPerSecond, proxiedPorts, alwaysAccept, sources: routed },
       verifies,
     );
   }
@@ -323,9 +338,8 @@ export class NftablesGuestBackend implements GuestBackend {
   }
 
   async #tableOptions(source: GuestTable, isThorough = false): Promise<TableOptions> {
-    const quick = isThorough ? undefined : await this.#network.read();
-    const network = quick && !needsSurvey(source, quick) ? quick : await this.#network.survey();
-    const { logPerSecond, ownNamespace, routedPool: pool = [] } = this.#options;
+    const network = await this.#readNetwork(source, isThorough);
+    const { logPerSecond, ownNamespace, alwaysAccept, routedPool: pool = [] } = this.#options;
     const sources = await this.#sources.settings(source, network);
     const containers = await this.#containers.follow(source, network, isThorough);
     const routed = pool.length === 0 ? undefined : { pool, fleet: this.#sources.fleet };
@@ -336,7 +350,16 @@ export class NftablesGuestBackend implements GuestBackend {
       sources,
       logPerSecond,
       ownNamespace,
+      alwaysAccept,
     };
+  }
+
+  /** Runs `ip` only if it must, because that would delay a starting pod. */
+  async #readNetwork(source: GuestTable, isThorough: boolean): Promise<HostNetwork> {
+    if (isThorough) return this.#network.survey();
+    // Its ports decide whether an engine's bridge may be closed.
+    const network = await (source.engine ? this.#network.readWithLinks() : this.#network.read());
+    return needsSurvey(source, network) ? this.#network.survey() : network;
   }
 
   #endReleased(next: GuestTable, previous?: GuestTable): Promise<void> {

@@ -1,0 +1,42 @@
+/**
+ * The rules of the port table for a bridge that enforced containers share with open ones. An address without
+ * a binding is open at an open container's port, as a second address is, and closed at every other.
+ */
+import { FAMILIES, familyOf } from "@ringwall/nftables";
+import { OPEN_PORT_MARK } from "../table/marks.ts";
+import { BOUND_SETS, PORT_SETS } from "./binding-sets.ts";
+
+const OPEN = `@${PORT_SETS.open}`;
+const MARK = `meta mark set ${OPEN_PORT_MARK}`;
+
+/** The rules, by their place in the table. */
+export type OpenPortRules = Readonly<
+  Record<"beforeChecks" | "afterChecks" | "forward" | "output", readonly string[]>
+>;
+
+/** Returns the rules for the subnets of such bridges. */
+export function openPortRules(subnets: readonly string[]): OpenPortRules {
+  const close = (port: "iif" | "oif", field: "saddr" | "daddr", match = "") =>
+    subnets.map((subnet) => {
+      const [family, address] = [familyOf(subnet), `${familyOf(subnet)} ${field}`];
+      return `${address} ${subnet} ${address} != @${BOUND_SETS[family]} ${port} != ${OPEN}${match} counter drop comment "unlisted container"`;
+    });
+  // The guests' table decides broadcasts, and has left these to this table.
+  const output = close("oif", "daddr", " ether daddr != ff:ff:ff:ff:ff:ff");
+  const families = subnets.length === 0 ? [] : FAMILIES;
+  return {
+    beforeChecks: close("iif", "saddr"),
+    afterChecks: families.map(
+      (family) =>
+        `iif ${OPEN} iif != @${PORT_SETS.exempt} meta protocol ${family} ${MARK} comment "open container"`,
+    ),
+    forward: [
+      ...output,
+      ...families.map(
+        (family) =>
+          `oif ${OPEN} ${family} daddr != @${BOUND_SETS[family]} ${MARK} accept comment "open container"`,
+      ),
+    ],
+    output,
+  };
+}

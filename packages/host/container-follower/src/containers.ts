@@ -10,7 +10,7 @@ import {
 } from "@ringwall/wire";
 import type { ContainerDetails, Labels } from "./engine-api.ts";
 import { readLabels } from "./labels.ts";
-import type { EngineNetwork } from "./networks.ts";
+import { type EngineNetwork, findNetwork } from "./networks.ts";
 
 /** A running container, as its engine describes it. */
 export interface InspectedContainer {
@@ -93,9 +93,7 @@ function readAttachments(
   const addresses: string[] = [];
   const drivers = new Set<string>();
   for (const [name, attachment] of Object.entries(NetworkSettings.Networks ?? {})) {
-    const network =
-      networks.find(({ id }) => id === attachment.NetworkID) ??
-      networks.find((each) => each.name === name);
+    const network = findNetwork(networks, name, attachment);
     if (network?.bridge !== undefined) {
       const { IPAddress = "", GlobalIPv6Address = "" } = attachment;
       addresses.push(...[IPAddress, GlobalIPv6Address].flatMap((ip) => canonicalAddress(ip) ?? []));

@@ -20,7 +20,9 @@ export interface EngineEvent {
 export interface ContainerSummary {
   readonly Id: string;
   readonly State: string;
-  readonly NetworkSettings?: unknown;
+  readonly ImageID?: string;
+  readonly Labels?: Labels | null;
+  readonly NetworkSettings?: Pick<ContainerDetails["NetworkSettings"], "Networks"> | null;
 }
 
 /** A container's attachment to one network. */
@@ -67,6 +69,7 @@ export interface DockerNetwork {
   readonly Internal?: boolean;
   readonly IPAM?: { readonly Config?: readonly { readonly Subnet?: string }[] | null };
   readonly Options?: Labels | null;
+  readonly Labels?: Labels | null;
 }
 
 /** One entry of Podman's `GET /libpod/networks/json`. Its Docker API does not name the bridge. */
@@ -78,4 +81,5 @@ export interface PodmanNetwork {
   readonly subnets?: readonly { readonly subnet: string }[] | null;
   readonly dns_enabled?: boolean;
   readonly options?: Labels | null;
+  readonly labels?: Labels | null;
 }

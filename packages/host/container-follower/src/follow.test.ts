@@ -43,7 +43,7 @@ class FakeEngine {
 
   #answer(url: string): unknown {
     if (url === "/networks") return [{ Id: "n", Name: "shop", Driver: "bridge" }];
-    if (url === "/containers/json") {
+    if (url === "/containers/json?all=true") {
       return [...this.containers.keys()].map((Id) => ({ Id, State: "running" }));
     }
     const Id = url.split("/")[2] ?? "";

@@ -24,6 +24,18 @@ export function hasRelevantLabels(labels: Labels): boolean {
   return [GUEST, PROJECT].some((key) => key in labels);
 }
 
+/** Returns the projects that a network's labels name. */
+export function creatorsOfNetwork(labels: Labels): string[] {
+  return [...new Set([PROJECT, "io.podman.compose.project"].flatMap((key) => labels[key] || []))];
+}
+
+/** Returns the projects that a container may belong to. Without the image's labels, any label may be its own. */
+export function possibleProjects(labels: Labels, imageLabels: Labels | undefined): string[] {
+  if (imageLabels === undefined) return [GUEST, PROJECT].flatMap((key) => labels[key] || []);
+  const { name } = readLabels(labels, imageLabels);
+  return name === undefined ? [] : [name.project];
+}
+
 /** Reads a container's labels, which the engine has merged with those of its image. */
 export function readLabels(
   labels: Labels,

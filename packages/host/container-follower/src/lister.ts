@@ -10,7 +10,8 @@ import type {
   PodmanNetwork,
 } from "./engine-api.ts";
 import type { EngineConnection } from "./engine-connection.ts";
-import { hasRelevantLabels } from "./labels.ts";
+import { hasRelevantLabels, possibleProjects } from "./labels.ts";
+import { describeNetworks, type NetworkUser } from "./network-users.ts";
 import { type EngineNetwork, readDockerNetwork, readPodmanNetwork } from "./networks.ts";
 
 /** What one engine runs. */
@@ -32,6 +33,8 @@ export class Lister {
   readonly #connection: EngineConnection;
   readonly #kind: EngineKind;
   #cache = new Map<string, CacheEntry>();
+  /** The labels of the images in use, by id. */
+  #images = new Map<string, Labels | undefined>();
 
   constructor(connection: EngineConnection, kind: EngineKind) {
     this.#connection = connection;
@@ -43,10 +46,16 @@ export class Lister {
    * summaries, but an inspection waits for the container's lock, and so for the whole change.
    */
   async list(changed: ReadonlySet<string>): Promise<Listing> {
-    // Without `all`, Podman leaves out containers that are paused or stopping.
-    const path = `/containers/json${this.#kind.name === "podman" ? "?all=true" : ""}`;
+    const path = "/containers/json?all=true";
+    const users: NetworkUser[] = [];
+    const images = new Map<string, Labels | undefined>();
     const cache = new Map<string, CacheEntry>();
     for (const entry of await this.#connection.list<ContainerSummary>(path)) {
+      const { ImageID: image = "", Labels: labels, NetworkSettings: settings } = entry;
+      const imageLabels = await this.#findImageLabels(image, labels ?? {});
+      if (this.#images.has(image)) images.set(image, this.#images.get(image));
+      const projects = possibleProjects(labels ?? {}, imageLabels);
+      users.push({ projects, attachments: settings?.Networks ?? {} });
       if (!ALIVE.has(entry.State)) continue;
       const summary = JSON.stringify(entry.NetworkSettings ?? null);
       const known = this.#cache.get(entry.Id);
@@ -55,13 +64,12 @@ export class Lister {
       if (inspected !== undefined) cache.set(entry.Id, { ...inspected, summary });
     }
     this.#cache = cache;
+    this.#images = images;
     // Networks come second, so that those of every listed container are among them.
     const networks = await this.#listNetworks();
     return {
       containers: describeContainers([...cache.values()], networks),
-      networks: networks
-        .flatMap(({ bridge }) => bridge ?? [])
-        .sort((one, other) => (one.bridge < other.bridge ? -1 : 1)),
+      networks: describeNetworks(networks, users),
     };
   }
 
@@ -80,14 +88,17 @@ export class Lister {
         HostConfig: { NetworkMode: HostConfig.NetworkMode ?? "" },
         NetworkSettings,
       },
-      imageLabels: known?.imageLabels ?? (await this.#findImageLabels(details)),
+      imageLabels: known?.imageLabels ?? (await this.#findImageLabels(Image, Config.Labels ?? {})),
     };
   }
 
-  async #findImageLabels({ Image, Config }: ContainerDetails): Promise<Labels | undefined> {
-    if (/^(sha256:)?$/.test(Image) || !hasRelevantLabels(Config.Labels ?? {})) return {};
-    const image = await this.#connection.find<ImageDetails>(`/images/${Image}/json`);
-    return image && (image.Config?.Labels ?? {});
+  async #findImageLabels(id: string, labels: Labels): Promise<Labels | undefined> {
+    if (/^(sha256:)?$/.test(id) || !hasRelevantLabels(labels)) return {};
+    if (!this.#images.has(id)) {
+      const image = await this.#connection.find<ImageDetails>(`/images/${id}/json`);
+      this.#images.set(id, image && (image.Config?.Labels ?? {}));
+    }
+    return this.#images.get(id);
   }
 
   async #listNetworks(): Promise<EngineNetwork[]> {

@@ -1,7 +1,8 @@
 import { create } from "@bufbuild/protobuf";
 import { isIpv6, normalizeCidr } from "@ringwall/addresses";
 import { type ContainerNetwork, ContainerNetworkSchema } from "@ringwall/wire";
-import type { DockerNetwork, PodmanNetwork } from "./engine-api.ts";
+import type { Attachment, DockerNetwork, Labels, PodmanNetwork } from "./engine-api.ts";
+import { creatorsOfNetwork } from "./labels.ts";
 
 /** A network of either engine. */
 export interface EngineNetwork {
@@ -33,12 +34,14 @@ export function readDockerNetwork(network: DockerNetwork, apiMinor: number): Eng
     return option("gateway_mode_ipv6") !== "routed";
   };
   const subnets = canonicalSubnets(network.IPAM?.Config?.map(({ Subnet }) => Subnet ?? "") ?? []);
+  const isDefault = option("default_bridge") === "true";
   const bridge = create(ContainerNetworkSchema, {
     title: name,
     bridge: option("name") || `br-${id.slice(0, BRIDGE_ID_DIGITS)}`,
     subnets,
     localSubnets: subnets.filter(isLocal),
-    isDefault: option("default_bridge") === "true",
+    isDefault,
+    projects: firstProjects(network.Labels, isDefault || option("name") !== ""),
   });
   return { id, name, driver, bridge };
 }
@@ -48,6 +51,7 @@ export function readPodmanNetwork(network: PodmanNetwork): EngineNetwork {
   const { id, name, driver } = network;
   if (driver !== "bridge") return { id, name, driver };
   const subnets = canonicalSubnets(network.subnets?.map(({ subnet }) => subnet) ?? []);
+  const isOwnBridge = /^(cni-)?podman\d+$/.test(network.network_interface ?? "");
   const bridge = create(ContainerNetworkSchema, {
     title: name,
     bridge: network.network_interface ?? "",
@@ -55,8 +59,30 @@ export function readPodmanNetwork(network: PodmanNetwork): EngineNetwork {
     localSubnets: network.options?.mode === "unmanaged" ? [] : subnets,
     isDefault: name === "podman",
     hasResolver: network.dns_enabled === true,
+    projects: firstProjects(network.labels, name === "podman" || !isOwnBridge),
   });
   return { id, name, driver, bridge };
+}
+
+/** Finds the network of a container's attachment. Before the first start, that has only a name or an id. */
+export function findNetwork(
+  networks: readonly EngineNetwork[],
+  name: string,
+  { NetworkID }: Attachment,
+): EngineNetwork | undefined {
+  return (
+    networks.find(({ id }) => id === NetworkID) ??
+    networks.find((each) => each.name === name) ??
+    networks.find(({ id }) => id.startsWith(name))
+  );
+}
+
+/**
+ * A network without any project stays closed. One that `mayBeShared` must not: builds use the default
+ * bridge, and a bridge that someone has named can have virtual machines.
+ */
+function firstProjects(labels: Labels | null | undefined, mayBeShared: boolean): string[] {
+  return [...(mayBeShared ? [""] : []), ...creatorsOfNetwork(labels ?? {})];
 }
 
 function canonicalSubnets(subnets: readonly string[]): string[] {

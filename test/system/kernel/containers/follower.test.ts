@@ -106,6 +106,26 @@ kernelSuite("what the follower lists", () => {
       expect((await listed(/^heir$/))?.name).toBeUndefined();
     });
 
+    it("names a network's projects before their containers start", async () => {
+      await engine.sh(`for name in unused early; do docker network create $name; done
+        docker network create --label com.docker.compose.project=blog blog_default
+        docker create --network early --label ringwall.io/guest=vault busybox httpd
+        docker create --network early built httpd`);
+      const projects = (list?: ContainerList) =>
+        Object.fromEntries(
+          list?.networks.map((each) => [each.isDefault ? "default" : each.title, each.projects]) ??
+            [],
+        );
+      const list = await until("both are known", (each) => projects(each).early?.length === 2);
+      expect(projects(list)).toEqual({
+        default: [""],
+        shop_default: ["shop"],
+        blog_default: ["blog"],
+        early: ["", "vault"],
+        unused: [],
+      });
+    });
+
     it("follows a container through a second network, a pause, a restart and its end", async () => {
       await engine.sh("docker network create back");
       await run("tool", "--network shop_default --label ringwall.io/guest=tool");

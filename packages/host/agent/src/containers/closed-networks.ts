@@ -51,7 +51,10 @@ export function useNetworks(
   };
 }
 
-/** Returns the networks that an enforced project has created, has a container on, or has used before. */
+/**
+ * Returns the networks that an enforced project has created, has a container on, or has used before, and
+ * those whose users are not known yet.
+ */
 export function enforcedNetworks(
   { networks }: ContainerList,
   projects: AdmittedProjects,
@@ -59,15 +62,18 @@ export function enforcedNetworks(
 ): ContainerNetwork[] {
   const isEnforced = (project: string): boolean => projects.get(project)?.isEnforced === true;
   const guests = known.filter(({ project }) => isEnforced(project));
-  return networks.filter(
-    (network) =>
-      network.projects.some(isEnforced) || guests.some((guest) => hasUsed(guest, network)),
-  );
+  const hasEnforced = [...projects.keys()].some(isEnforced);
+  return networks.filter((network) => {
+    const isUnclaimed = network.projects.length === 0 && !network.isDefault;
+    if (isUnclaimed) return hasEnforced;
+    return network.projects.some(isEnforced) || guests.some((guest) => hasUsed(guest, network));
+  });
 }
 
-function hasUsed(guest: NetworkUser, { title, isDefault }: ContainerNetwork): boolean {
+function hasUsed(guest: NetworkUser, { title, isDefault, projects }: ContainerNetwork): boolean {
   if (isDefault && guest.usedDefaultNetwork) return true;
-  // Without a record, keep closed what the earlier agent did. `docker run` joins the default network.
-  if (guest.networks === undefined) return !isDefault || guest.service === "";
+  // With an earlier release's record or list, keep closed what it did. `docker run` joins the default network.
+  if (guest.networks === undefined || projects.length === 0)
+    return !isDefault || guest.service === "";
   return guest.networks.includes(title);
 }

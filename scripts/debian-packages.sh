@@ -35,3 +35,15 @@ unpack_debian() {
     rm "$package"
   done
 }
+
+# with_debian_libraries PACKAGE...: prints the packages, and all libraries that they need.
+with_debian_libraries() {
+  local known='' found
+  found=$(printf '%s\n' "$@")
+  while [ "$found" != "$known" ]; do
+    known=$found
+    found=$(apt-cache "${apt_options[@]}" depends --important $known |
+      awk '/^[^ ]/ { print $1 } $1 ~ /Depends:$/ && $2 ~ /^lib/ { print $2 }' | sort -u)
+  done
+  echo "$known"
+}

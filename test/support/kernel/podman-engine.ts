@@ -4,8 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { type ContainerEngine, imageScript } from "./container-engine.ts";
+import type { EngineType } from "./container-host.ts";
 import { EngineSandbox } from "./engine-sandbox.ts";
 import type { Machine } from "./machine.ts";
+import { newestEnginesSetup } from "./newest-engines.ts";
 
 const START_MS = 60_000;
 
@@ -32,31 +34,36 @@ shift
 exec podman-compose "$@"
 `;
 
+const VERSIONS = `echo "Running $(podman --version), $(/usr/lib/podman/netavark --version)"`;
+
 /** A rootful Podman in a machine's network namespace. It shares no socket or file with another engine. */
 export class PodmanEngine implements ContainerEngine {
   readonly socket: string;
   readonly #netns: string;
   readonly #directory: string;
+  readonly #setup: string;
   #sandbox: EngineSandbox | undefined;
   #ended: Promise<unknown> | undefined;
 
-  private constructor(netns: string, directory: string) {
+  private constructor(netns: string, directory: string, setup: string) {
     this.socket = join(directory, "socket");
     this.#netns = netns;
     this.#directory = directory;
+    this.#setup = setup;
   }
 
-  /** Starts Podman's API service, with the image `busybox`. */
-  static async start({ host }: Pick<Machine, "host">): Promise<PodmanEngine> {
+  /** Starts the API service of the machine's Podman, with the image `busybox`. `setup` runs in its sandbox first. */
+  static async start({ host }: Pick<Machine, "host">, setup = ""): Promise<PodmanEngine> {
     const directory = await mkdtemp(join(tmpdir(), "podman-"));
     for (const folder of ["bin", "data"]) await mkdir(join(directory, folder));
     await writeFile(join(directory, "containers.conf"), SETTINGS);
     await writeFile(join(directory, "storage.conf"), STORAGE);
     await writeFile(join(directory, "bin/docker"), AS_DOCKER, { mode: 0o755 });
-    const engine = new PodmanEngine(host.netns, directory);
+    const engine = new PodmanEngine(host.netns, directory, setup);
     try {
       await engine.resume();
       await engine.sh(imageScript("busybox", `${directory}/image`, ["busybox"]));
+      process.stdout.write(await engine.sh(VERSIONS));
       return engine;
     } catch (error) {
       await engine[Symbol.asyncDispose]();
@@ -83,7 +90,8 @@ export class PodmanEngine implements ContainerEngine {
   async resume(): Promise<void> {
     const isBoot = this.#sandbox === undefined;
     const setup = `mount -t tmpfs tmpfs /dev/shm; mkdir -p /var/lib/containers
-      mount --bind ${this.#directory}/data /var/lib/containers`;
+      mount --bind ${this.#directory}/data /var/lib/containers
+      ${this.#setup}`;
     this.#sandbox ??= await EngineSandbox.open(this.#netns, [], setup);
     // As podman-restart.service does.
     if (isBoot) await this.sh("podman start --all --filter restart-policy=always");
@@ -103,6 +111,11 @@ export class PodmanEngine implements ContainerEngine {
   #withSettings(script: string): string {
     const folder = this.#directory;
     return `export PATH=${folder}/bin:$PATH CONTAINERS_CONF=${folder}/containers.conf
-      export CONTAINERS_STORAGE_CONF=${folder}/storage.conf\n${script}`;
+      export CONTAINERS_STORAGE_CONF=${folder}/storage.conf PODMAN_IGNORE_CGROUPSV1_WARNING=1\n${script}`;
   }
 }
+
+/** The newest Podman that Debian has, whose netavark writes nftables rules. */
+export const NEWEST_PODMAN: EngineType = {
+  start: async (machine) => PodmanEngine.start(machine, await newestEnginesSetup()),
+};

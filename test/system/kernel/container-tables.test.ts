@@ -1,4 +1,5 @@
 /** The guests' tables beside a real Docker engine. The test plays the agent, so it decides what is listed. */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import { findExemptCalls, KernelFlowTable, NftablesGuestBackend } from "@ringwall/agent";
@@ -10,10 +11,12 @@ import {
   GuestGapKind,
   Protocol,
   PublishedPortSchema,
+  type WorkloadPolicy,
 } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { bootTableOf } from "../../../packages/host/agent/src/guests/boot/boot-table.ts";
 import type {
+  EngineLayout,
   GuestBinding,
   GuestTable,
 } from "../../../packages/host/agent/src/guests/guest-backend.ts";
@@ -23,12 +26,14 @@ import { guestBody } from "../../support/kernel/guest-lab.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { EVERYBODY, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { admitting, enforced, policyOf } from "../../support/kernel/policies.ts";
-import { quarantined } from "../../support/kernel/quarantine-policies.ts";
+import { denying, quarantined } from "../../support/kernel/quarantine-policies.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const [SUBNET, GATEWAY, WEB, OTHER] = ["10.88.1.0/24", "10.88.1.1", "10.88.1.10", "10.88.1.11"];
 const [HOST, HOST6, FRIEND] = ["10.20.9.1", "[fd20:9::1]", "10.20.9.2"];
 const ONLY_FRIEND = enforced([{ to: "tcp 80", from: [`${FRIEND}/32`] }]);
+const FRIEND6 = "fd20:9::2";
+const PUBLIC = enforced([{ to: "tcp 80", from: EVERYBODY }]);
 
 /** A machine, or the name of a container. */
 type Caller = Machine | string;
@@ -184,14 +189,11 @@ kernelSuite("the tables of a host with containers", () => {
     table = fromEngine();
     await install(table);
     await readPorts();
-    await expectCalls(
-      [[friend, `${HOST}:8080`]],
-      [
-        [stranger, `${HOST}:8080`],
-        [stranger, `${HOST6}:8080`],
-      ],
-    );
+    await expectCalls([[friend, `${HOST}:8080`]], [[stranger, `${HOST}:8080`]]);
     expect(await readPorts()).toEqual([8081]);
+    // The container cannot record a call that docker-proxy takes, so the host does, also a denied one.
+    await expectCalls([], [[stranger, `${HOST6}:8080`]]);
+    expect((await readPorts()).sort()).toEqual([8080, 8081]);
     expect((await host.counters()).wouldDrops).not.toContainEqual(
       expect.objectContaining({ source: stranger.address() }),
     );
@@ -207,6 +209,103 @@ kernelSuite("the tables of a host with containers", () => {
     }
     await host.enforce(denying("ordinary"));
     await expectCalls([call]);
+  });
+
+  it("applies a container's rules to the callers of docker-proxy, in their order", async () => {
+    const [byFriend, byStranger]: [Call, Call] = [
+      [friend, `${HOST6}:8080`],
+      [stranger, `${HOST6}:8080`],
+    ];
+    const hairpin: Call = ["other", `${HOST}:8080`];
+    const own: Call = ["web", `${HOST}:8080`];
+    const withRules = (policy: WorkloadPolicy) => install(fromEngine({ rules: guestBody(policy) }));
+    await host.enforce(admitting(enforced([])));
+    await withRules(PUBLIC);
+    await expectCalls([byFriend, byStranger, hairpin, own]);
+    expect((await backend.repairDrift()).detail).toBe("");
+    // Only the members of a set change.
+    await withRules(enforced([{ to: "tcp 80", from: [`${FRIEND6}/128`, `${OTHER}/32`] }]));
+    await expectCalls([byFriend, hairpin], [byStranger]);
+    await withRules(enforced([{ to: "tcp 80", from: ["fd20:9::3/128", `${FRIEND}/32`] }]));
+    await expectCalls([byStranger, own], [byFriend, hairpin]);
+    await withRules(
+      withOrdered(PUBLIC, [
+        ["in", "admin", "pass", "tcp/80", [`${FRIEND6}/128`]],
+        ["in", "admin", "deny", "tcp/80", ["fd20:9::/64"]],
+        ["in", "admin", "deny", "tcp/8080", EVERYBODY],
+      ]),
+    );
+    await expectCalls([byFriend, hairpin], [byStranger]);
+    await withRules(
+      withOrdered(enforced([{ to: "tcp 8080", from: EVERYBODY }]), [
+        ["in", "ordinary", "allow", "tcp/80", EVERYBODY, { interfaces: ["eth0"] }],
+      ]),
+    );
+    await expectCalls([], [byFriend, hairpin]);
+    const silent = withOrdered(enforced([]), [["out", "admin", "deny", "any", EVERYBODY]]);
+    await install(fromEngine({ rules: guestBody(PUBLIC) }, { rules: guestBody(silent) }));
+    await expectCalls([byFriend], [hairpin]);
+    await withRules(denying(PUBLIC, "bridged1"));
+    await expectCalls([byFriend, hairpin]);
+    await withRules(quarantined(PUBLIC, "bridged1"));
+    await expectCalls([], [byFriend, hairpin]);
+    await withRules(PUBLIC);
+    for (const policy of [
+      withOrdered(enforced([]), [["in", "admin", "deny", "tcp/8080", EVERYBODY]]),
+      quarantined(enforced([]), "node"),
+    ]) {
+      await host.enforce(admitting(policy));
+      await expectCalls([], [byFriend, hairpin]);
+    }
+    await host.enforce(admitting(enforced([])));
+  });
+
+  it("keeps an open call through docker-proxy past the host's cuts, but not past a quarantine", async () => {
+    const answer = join(host.directory, "answer");
+    /** Connects, makes the change, and only then sends the request. */
+    async function ask(change: () => Promise<unknown>, seconds: number): Promise<string> {
+      await install(fromEngine({ rules: guestBody(PUBLIC) }));
+      await friend.sh(`rm -f ${answer}*`);
+      const asking = friend.sh(`timeout 60 bash -c 'exec 3<>/dev/tcp/fd20:9::1/8080
+        touch ${answer}.open; until [ -e ${answer}.go ]; do sleep 0.1; done
+        printf "GET / HTTP/1.0\\r\\n\\r\\n" >&3; timeout ${seconds} cat <&3' || true`);
+      await eventually("the call is open", () => existsSync(`${answer}.open`), Boolean, ANSWER_MS);
+      await change();
+      await friend.sh(`touch ${answer}.go`);
+      return asking;
+    }
+    const narrow = () => host.enforce(admitting(enforced([{ to: "tcp 22", from: EVERYBODY }])));
+    expect(await ask(narrow, ANSWER_MS / 1000)).toContain("served");
+    const isolated = fromEngine({ rules: guestBody(quarantined(PUBLIC, "bridged1")) });
+    expect(await ask(() => install(isolated), 2)).toBe("");
+  });
+
+  it("opens no other program's port beside a published one, or after it", async () => {
+    await host.peer.serve([{ protocol: "tcp", port: 8085 }]);
+    const connects = async (address: string, seconds: number) =>
+      (
+        await friend.sh(
+          `busybox nc -w ${seconds} ${address} 8085 -e /bin/true 2>&1 && echo open || true`,
+        )
+      ).includes("open");
+    const publishing = (hostAddress: string, more: Partial<EngineLayout> = {}) => {
+      const { engine, ...table } = fromEngine({ rules: guestBody(PUBLIC) });
+      const port = { protocol: Protocol.TCP, hostAddress, hostPort: 8085, port: 80 };
+      const publishedPorts = [create(PublishedPortSchema, { ...port, addresses: [WEB] })];
+      return install({
+        ...table,
+        ...(engine && { engine: { ...engine, publishedPorts, ...more } }),
+      });
+    };
+    await publishing("0.0.0.0");
+    expect([await connects(HOST, ANSWER_MS / 1000), await connects("fd20:9::1", 1)]).toEqual([
+      true,
+      false,
+    ]);
+    await publishing(GATEWAY);
+    expect(await connects(HOST, 1)).toBe(false);
+    await publishing("0.0.0.0", { isOutdated: true });
+    expect(await connects(HOST, 1)).toBe(false);
   });
 
   it("returns the port to the host's rules while the container is not enforced, or has no table", async () => {

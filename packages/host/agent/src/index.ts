@@ -45,6 +45,7 @@ export {
   containerListPath,
   readContainerList,
 } from "./containers/container-list.ts";
+export { ContainerMemoryFile } from "./containers/container-memory.ts";
 export { noteContainers } from "./containers/container-notes.ts";
 export { Containers, type ContainersDeps } from "./containers/containers.ts";
 export { describeWaiting } from "./containers/waiting-containers.ts";

@@ -117,10 +117,7 @@ export class FlowCutter {
     // The cut sets are keyed by ports, so they cannot hold these flows.
     const portless = portlessFlowsToCut(policy, alwaysAccept, readPortlessFlows(tracked, local));
     for (const flow of portless) await forgetFlow(conntrack, flow);
-    await this.#resetter.reset(
-      await cutEndings(policy, cut, { nft, alwaysAccept, local }),
-      retries,
-    );
+    await this.#resetter.reset(await cutEndings(policy, cut, { nft, alwaysAccept }), retries);
   }
 
   async #fillCutSets(cut: readonly Flow[]): Promise<void> {

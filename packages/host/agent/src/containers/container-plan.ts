@@ -158,6 +158,7 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
       networks: list.networks,
       closedBridges: closed.map(({ bridge }) => bridge),
       closesNewBridges: closes,
+      ...(problem !== "" && { isOutdated: true }),
     },
     gaps,
   };

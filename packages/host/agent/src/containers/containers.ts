@@ -72,6 +72,11 @@ export class Containers {
     return this.#memory.list;
   }
 
+  /** The guests that have had containers on this host. */
+  get known(): ContainerMemory["known"] {
+    return this.#memory.known;
+  }
+
   /** Why `list` may be out of date, with the fix. Empty if it is current. */
   get problem(): string {
     return this.#problem;

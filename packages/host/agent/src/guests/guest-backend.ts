@@ -42,6 +42,8 @@ export interface EngineLayout {
   readonly givenUp?: readonly string[];
   /** If true, an engine's bridge that `networks` lacks is closed, because it may hold any container. */
   readonly closesNewBridges: boolean;
+  /** Set while the list may be out of date, so that a port's container may be gone. */
+  readonly isOutdated?: true;
 }
 
 /** The rules in the kernel, which a previous agent may have left. */

@@ -60,6 +60,12 @@ export interface InputLayout {
 /** Chain that applies only the admin tier, to a call that a container's own rules decide. */
 const TO_CONTAINER_CHAIN = "published_container";
 
+/** The same for a call that docker-proxy takes. */
+const TO_PROXY_CHAIN = "proxied_container";
+
+/** A routed call gets the label before NAT, which may then lead it to any program of the host. */
+const UNTRANSLATED = "ct status & dnat == 0";
+
 /** Chain that accepts a locally redirected connection if its caller dialled an always-accept port. */
 const REDIRECTED_CHAIN = "redirected";
 
@@ -110,24 +116,24 @@ export function inputChains(
     jump(PATHS.published.rules),
   ];
   const redirected = `${REDIRECTED_HERE} jump ${REDIRECTED_CHAIN} comment "redirected"`;
+  const toProxy = (match: string) =>
+    hasContainers ? [toContainer(joinRule(match, UNTRANSLATED), TO_PROXY_CHAIN)] : [];
   const [loopback = "", ...baseline] = baselineRules(alwaysAccept);
   const input: Chain = {
     name: INPUT_CHAIN,
     hook: "type filter hook input priority filter; policy accept;",
     rules: [
       loopback,
-      ...FAMILIES.flatMap((family) =>
-        cutRules(
-          `ct state established ${family} saddr . meta l4proto . th sport . th dport @${CUT_SETS[family]}`,
-          PATHS.input,
-          hasInterfaces,
-        ),
-      ),
+      ...FAMILIES.flatMap((family) => {
+        const match = `ct state established ${family} saddr . meta l4proto . th sport . th dport @${CUT_SETS[family]}`;
+        return [...toProxy(match), ...cutRules(match, PATHS.input, hasInterfaces)];
+      }),
       ...baseline,
       ...(hasContainers
         ? [`${TO_RESOLVER.match} counter accept comment "baseline: resolver"`]
         : []),
       ...labelling.guards.input,
+      ...toProxy(""),
       redirected,
       `${TO_OWN_CLIENT} jump ${OWN_CLIENT_CHAIN} comment "reversed"`,
       jump(PATHS.input.rules),
@@ -138,7 +144,12 @@ export function inputChains(
   return [
     regularChain(PATHS.input.denied, denial),
     regularChain(PATHS.published.denied, publishedDenial),
-    ...(hasContainers ? [toContainerChain(TO_CONTAINER_CHAIN, PATHS.published, layout)] : []),
+    ...(hasContainers
+      ? [
+          toContainerChain(TO_CONTAINER_CHAIN, PATHS.published, layout),
+          toContainerChain(TO_PROXY_CHAIN, PATHS.input, layout),
+        ]
+      : []),
     ...(servesGuests
       ? mappedCallChains(
           alwaysAccept,
@@ -164,8 +175,8 @@ function cutRules(match: string, path: PacketPath, hasInterfaces: boolean): stri
   return hasInterfaces ? [`${match} ${jump(path.rules)}`, drop] : [drop];
 }
 
-function toContainer(match: string): string {
-  return joinRule(match, `${LEFT_TO_GUEST.match} goto ${TO_CONTAINER_CHAIN} comment "container"`);
+function toContainer(match: string, chain = TO_CONTAINER_CHAIN): string {
+  return joinRule(match, `${LEFT_TO_GUEST.match} goto ${chain} comment "container"`);
 }
 
 function toContainerChain(

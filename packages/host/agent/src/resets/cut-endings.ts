@@ -21,7 +21,6 @@ export interface CutFlow extends Flow {
 export interface CutContext {
   readonly nft: readonly string[];
   readonly alwaysAccept: readonly AlwaysAccept[];
-  readonly local: ReadonlySet<string>;
 }
 
 /**
@@ -31,7 +30,7 @@ export interface CutContext {
 export async function cutEndings(
   policy: WorkloadPolicy,
   flows: readonly CutFlow[],
-  { nft, alwaysAccept, local }: CutContext,
+  { nft, alwaysAccept }: CutContext,
 ): Promise<Ending[]> {
   const open = flows.flatMap((flow) => {
     const entry = readOpenTcpEntry(flow.line);
@@ -52,7 +51,7 @@ export async function cutEndings(
     const { verdict, deniedBy = "" } = evaluations[at] ?? {};
     if (verdict !== FlowVerdict.NOT_ALLOWED || quarantineRole({ id: deniedBy })) return [];
     const [far, near] = original.source === source ? [original, reply] : [reply, original];
-    const mayBeSpared = hasContainers && !local.has(near.source) && !adminRules.has(deniedBy);
+    const mayBeSpared = hasContainers && !adminRules.has(deniedBy);
     return { near, far, mayBeSpared };
   });
   if (!denied.some(({ mayBeSpared }) => mayBeSpared)) return denied;

@@ -45,6 +45,9 @@ export const GUEST_HOOKS = {
   container_forward: { hook: "forward", priority: -50 },
   /** After IPVS (99), which takes packets for a virtual address out of this hook. */
   to_host: { hook: "input", priority: 101 },
+  /** After flow recording and the caller's own rules, which must see a call that is dropped here. */
+  proxy_input: { hook: "input", priority: 105 },
+  proxy_output: { hook: "output", priority: -50 },
   /** After destination NAT (-100), and before the host's own outbound rules and flow recording. */
   from_host: { hook: "output", priority: -50 },
 } as const;

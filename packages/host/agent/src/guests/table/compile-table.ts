@@ -152,7 +152,7 @@ export function compileTable(
       source,
       bindings,
       perimeter.bridges,
-      { ...options, ownEndpoints },
+      { ...options, ownEndpoints, ruleSets },
       before,
     );
     const routed = routedParts(options.routed);

@@ -74,14 +74,18 @@ export function enginePorts(engine: EngineLayout | undefined): EnginePort[] {
   });
 }
 
-/** Returns alternative matches for an untranslated packet for one of these ports. */
-export function proxyMatches(ports: readonly ProxiedPort[]): string[] {
+/** Returns alternative matches for an untranslated packet for one of these ports, or for its reply. */
+export function proxyMatches(
+  ports: readonly ProxiedPort[],
+  host: "callee" | "replier" = "callee",
+): string[] {
+  const [addressField, portField] = host === "callee" ? ["daddr", "dport"] : ["saddr", "sport"];
   const groups = groupBy(ports, ({ protocol, hostAddress }) => {
     const family = familyOf(hostAddress);
     const destination = isWildcard(hostAddress)
       ? `meta nfproto ${NFPROTO[family]}`
-      : `${family} daddr ${hostAddress}`;
-    return `${destination} ${protocol} dport`;
+      : `${family} ${addressField} ${hostAddress}`;
+    return `${destination} ${protocol} ${portField}`;
   });
   return Array.from(groups, ([match, own]) => {
     const numbers = [...new Set(own.map(({ hostPort }) => hostPort))].sort((a, b) => a - b);

@@ -160,6 +160,7 @@ export {
   addressesOnSite,
   isLocalAddress,
   isWildcardAddress,
+  listeningAddresses,
   publishedAddresses,
   siteOf,
   visibleAddresses,

@@ -40,21 +40,26 @@ export function addressesOnSite(
   };
 }
 
-/**
- * Returns the addresses at which other machines call a published port. The kernel translates only
- * within one IP version, and the host's container bridges are of no use to them.
- */
-export function publishedAddresses(
-  { hostAddress, addresses }: PublishedPortSpec,
+/** Returns the addresses at which other machines call a published port. A bridge's are of no use to them. */
+export function listeningAddresses(
+  { hostAddress }: PublishedPortSpec,
   host: WorkloadSpec | undefined,
 ): readonly string[] {
   const isWildcard = isWildcardAddress(hostAddress);
-  const isAlike = (address: string) => isIpv6(address) === isIpv6(hostAddress);
-  if (host === undefined || !addresses.some(isAlike)) return [];
-  return host.addresses.filter(
+  return (host?.addresses ?? []).filter(
     (each) =>
-      (isWildcard ? isAlike(each) : each === hostAddress) && !host.bridgeAddresses?.includes(each),
+      (isWildcard ? isIpv6(each) === isIpv6(hostAddress) : each === hostAddress) &&
+      !host?.bridgeAddresses?.includes(each),
   );
+}
+
+/** Returns the `listeningAddresses` that need no proxy. The kernel translates only within one IP version. */
+export function publishedAddresses(
+  published: PublishedPortSpec,
+  host: WorkloadSpec | undefined,
+): readonly string[] {
+  const isAlike = (address: string) => isIpv6(address) === isIpv6(published.hostAddress);
+  return published.addresses.some(isAlike) ? listeningAddresses(published, host) : [];
 }
 
 /** True if a port that is published at this address is open at all of its IP version. */

@@ -3,32 +3,29 @@ import { groupBy } from "@ringwall/basics";
 import {
   containsTraffic,
   isWildcardAddress,
-  publishedAddresses,
   siteOf,
   visibleAddresses,
   type WorkloadSpec,
 } from "@ringwall/policy";
 import { compareRules, decide } from "@ringwall/rendered/decide";
-import { type Protocol, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
-import { hostRoute } from "../connections/address-classes.ts";
+import { RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
+import { hostRoute, routesOf } from "../connections/address-classes.ts";
 import { type BitSet, bitSet, EMPTY, memberTest } from "../connections/bit-set.ts";
 import type { ComparedFleet } from "../connections/compared-fleet.ts";
 import { ANY_PATTERN } from "../connections/conditions.ts";
 import { allowedPeers, type Grant } from "../connections/grants.ts";
 import type { RuleSide } from "../connections/rule-side.ts";
 import type { FleetModel } from "../fleet/fleet-model.ts";
+import type { PublishedSocket } from "../fleet/published-sockets.ts";
 import type { Destination } from "./test-parties.ts";
 import type { Check } from "./violations.ts";
 
 /** A published port at one address of a host. */
-interface Socket {
-  readonly container: string;
-  readonly protocol: Protocol;
-  readonly hostAddress: string;
-  readonly hostPort: number;
-  readonly port: number;
+interface Socket extends PublishedSocket {
   /** The class of the host's address. */
   readonly member: number;
+  /** The container's own classes, unless another shares them. It always reaches itself. */
+  readonly itself: BitSet;
 }
 
 /** What a destination's rules and those of its callers allow, if they call it directly. */
@@ -67,16 +64,14 @@ export class SiteReach {
       );
       const local = this.#localOn.get(site) ?? EMPTY;
       this.#callersOn.set(site, local | bitSet(classesOf(visible), classes.size));
-      const host = members.find(([, { id }]) => id === site)?.[1];
-      const sockets = (model.publishers.get(site) ?? []).flatMap(({ id, publishedPorts }) =>
-        publishedPorts.flatMap((published) =>
-          classesOf(publishedAddresses(published, host)).map((member) => ({
-            ...published,
-            container: id,
-            member,
-          })),
-        ),
-      );
+      const sockets = model.socketsOn(site).flatMap((socket) => {
+        const held = model
+          .find(socket.container)
+          .flatMap((spec) => routesOf(spec).flatMap((route) => classes.ofHeld(spec, route)));
+        const own = bitSet(held, classes.size);
+        const itself = classes.localGuestsIn(own).join() === socket.container ? own : EMPTY;
+        return classesOf(socket.routes).map((member) => ({ ...socket, member, itself }));
+      });
       this.#sockets.set(site, sockets);
     }
   }
@@ -112,6 +107,7 @@ export class SiteReach {
 
   /** Returns the connections that reach a destination, with those through published ports. */
   passing(rules: RuleSide, destination: Destination, direct: DirectCalls): readonly Grant[] {
+    const { classes } = this.#fleet;
     const { workloads, endpoint } = destination;
     const [called] = workloads;
     if (called === undefined || !this.#callersOn.has(siteOf(called))) return direct.passing;
@@ -121,7 +117,10 @@ export class SiteReach {
     if (called.id === host) {
       const sockets = (this.#sockets.get(host) ?? []).filter(
         ({ member, hostAddress }) =>
-          isWildcardAddress(hostAddress) || member === (endpoint?.member ?? member),
+          endpoint === undefined ||
+          (isWildcardAddress(hostAddress)
+            ? classes.familyOf(member) === classes.familyOf(endpoint.member)
+            : member === endpoint.member),
       );
       return [
         ...sockets.reduce(withoutPort, direct.passing),
@@ -178,7 +177,8 @@ export class SiteReach {
         each.port === port &&
         classes.familyOf(each.member) !== family,
     );
-    const callers = allowedPeers(accepted, protocol, port) & (isDualStack ? family : classes.all);
+    const admitted = allowedPeers(accepted, protocol, port) | socket.itself;
+    const callers = admitted & (isDualStack ? family : classes.all);
     const direction = RuleDirection.INBOUND;
     const admin = rules
       .rulesOf(this.#profiles.get(host) ?? 0, direction)

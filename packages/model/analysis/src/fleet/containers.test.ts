@@ -54,6 +54,12 @@ tier: admin
 scope: is=docker
 rules: [{ action: deny, peers: [{ workloads: is=docker }], entries: [tcp/8080] }]
 `;
+const PUBLIC = `---
+kind: Ruleset
+name: public
+scope: compose/service=api
+rules: [{ peers: [{ cidr: 0.0.0.0/0 }, { cidr: "::/0" }], entries: [tcp/80] }]
+`;
 
 const host = (id: string, address: string) => ({
   id,
@@ -92,13 +98,14 @@ const RECORDS = [
   ...[container("api", "b", 2), container("web", "b", 3), container("db", "b", 4)],
 ];
 
-function setUp(more = "") {
+function setUp(more = "", agentVersion = "") {
   const model = new FleetModel(
     RECORDS.map((each) => create(WorkloadRecordSchema, { ...each, enforced: true })),
     RECORDS.map(({ id }) =>
       create(WorkloadStatusSchema, {
         workload: id,
         session: 1n,
+        agentVersion,
         ackedVersion: 1n,
         state: AgentState.SYNCED,
         facts: { always_accept: "", always_send: "" },
@@ -178,12 +185,31 @@ describe("explain", () => {
 
   it("lets the host's admin tier and the container decide a published port, and no other rule", () => {
     expect(verdict("office", "b", 8080)).toMatchObject({ allowed: false, destination: "api-b" });
-    expect(verdict("office", "fd00::2", 8080).reason).toContain("docker-proxy");
+    expect(verdict("office", "fd00::2", 8080)).toMatchObject({
+      allowed: false,
+      notes: expect.arrayContaining([expect.stringContaining("docker-proxy")]),
+    });
     expect(setUp(GUARD).verdict("web-a", "api-b", 80)).toMatchObject({
       allowed: false,
       destination: "b",
       deniedBy: { rule: { ruleset: "guard" } },
     });
+  });
+
+  it("applies a container's rules to the callers of docker-proxy", () => {
+    const open = setUp(PUBLIC).verdict;
+    expect(open("office", "fd00::2", 8080)).toMatchObject({ by: "rule", destination: "api-b" });
+    expect(open("db-a", "a", 8080)).toMatchObject({ by: "rule", gaps: [] });
+    expect(setUp(PUBLIC, "0.7.0").verdict("db-a", "a", 8080).gaps).toHaveLength(1);
+    expect(verdict("db-a", "a", 8080)).toMatchObject({ allowed: false, gaps: [] });
+    expect(verdict("api-a", "a", 8080)).toMatchObject({ allowed: true, gaps: [] });
+  });
+
+  it("has a gap only if a neighbour's outbound rules tell the two ports apart", () => {
+    for (const more of [egress("compose/service=api", 80), egress("is=docker", 8080)])
+      expect(setUp(more).verdict("web-a", "a", 8080).gaps).toMatchObject([
+        { kind: "docker-proxy" },
+      ]);
   });
 
   it("applies the sender's outbound rules to the address and port that it dials", () => {
@@ -198,7 +224,7 @@ describe("explain", () => {
 });
 
 describe("connection tests", () => {
-  it.each(["", GUARD, egress("compose/service=api", 80), egress("is=docker", 8080)])(
+  it.each(["", GUARD, PUBLIC, egress("compose/service=api", 80), egress("is=docker", 8080)])(
     "agree with explain on every pair (%#)",
     (more) => {
       const { verdict, failures } = setUp(more);
@@ -217,6 +243,15 @@ describe("connection tests", () => {
       }
     },
   );
+
+  it("follow calls through docker-proxy", () => {
+    const overIpv6 = ["fd00::9", "fd00::2"] as const;
+    expect(setUp(PUBLIC).failures(...overIpv6, "allowed: [8080/tcp]")).toEqual([]);
+    expect(setUp(PUBLIC).failures(...overIpv6, "denied: [8080/tcp]")).toHaveLength(1);
+    expect(setUp().failures(...overIpv6, "denied: [8080/tcp]")).toEqual([]);
+    expect(setUp().failures("db-a", "a", "denied: [8080/tcp]")).toEqual([]);
+    expect(setUp().failures("api-a", "a", "allowed: [8080/tcp]")).toEqual([]);
+  });
 
   it("expect each copy of a stack to reach only its own unpublished containers", () => {
     const { failures } = setUp();

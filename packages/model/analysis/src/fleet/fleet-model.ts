@@ -21,6 +21,7 @@ import {
 } from "../connections/address-classes.ts";
 import { sharedNodeOf } from "./enforcement.ts";
 import { type GuestReport, guestReport } from "./guest-report.ts";
+import { type PublishedSocket, publishedSockets } from "./published-sockets.ts";
 
 /** Traffic that agents exempt from their rules, by workload id. */
 export type ExemptPorts = ReadonlyMap<string, readonly PortRange[]>;
@@ -121,6 +122,11 @@ export class FleetModel {
         .filter((outer) => !spec.bridgeAddresses?.includes(bareAddress(outer)))
         .filter((outer) => routes.some((route) => isIpv6(route) === isIpv6(outer))),
     );
+  }
+
+  /** Returns the ports that a host publishes. */
+  socketsOn(host: string): PublishedSocket[] {
+    return publishedSockets(this.find(host)[0], this.publishers.get(host));
   }
 
   /** Returns the workload whose addresses and rules apply: `id`, or a host-network pod's node. */

@@ -1,10 +1,11 @@
 /** Other hosts reach a masqueraded container only at its host's address and a published port. */
 
 import { isIpv6 } from "@ringwall/addresses";
-import { isWildcardAddress, publishedAddresses, siteOf } from "@ringwall/policy";
-import type { PublishedPort, WorkloadRecord } from "@ringwall/wire";
+import { siteOf } from "@ringwall/policy";
+import type { WorkloadRecord } from "@ringwall/wire";
 import { hostRoute, isLocalRoute } from "../connections/address-classes.ts";
 import { reasonFor } from "../explain/reasons.ts";
+import { listensAt, type PublishedSocket } from "./published-sockets.ts";
 import { askRules, type Question, routesAt } from "./question.ts";
 import { type ConnectionVerdict, canPass, openness, withGap, withNote } from "./verdict.ts";
 
@@ -21,7 +22,7 @@ export function withPublishedPorts(question: Question, decide: Decide): Connecti
   const [caller, called] = [fleet.recordOf(question.from), fleet.recordOf(question.to)];
   if (called === undefined || caller?.id === called.id) return decide(question);
   const site = caller && (caller.host || caller.id);
-  if (fleet.publishers.has(called.id)) return toHost(question, called.id, site, decide);
+  if (fleet.publishers.has(called.id)) return toHost(question, called.id, decide);
   const local = routesAt(question, "destination").filter((route) =>
     called.localAddresses.some((address) => hostRoute(address) === route),
   );
@@ -33,24 +34,21 @@ export function withPublishedPorts(question: Question, decide: Decide): Connecti
 
 function toContainer(
   question: Question,
-  container: WorkloadRecord,
+  { id, host }: WorkloadRecord,
   local: readonly string[],
   decide: Decide,
 ): ConnectionVerdict {
-  const { id, host, publishedPorts } = container;
   if (question.destination?.kind === "address")
     return unreachable(
       question,
       `only ${host} knows this address of ${id}; other hosts call a published port`,
     );
   const addresses = routesAt(question, "destination").filter((route) => !local.includes(route));
-  const [outer] = question.fleet.find(host);
-  const verdicts = publishedPorts
-    .filter(({ protocol, port }) => protocol === question.protocol && port === question.port)
-    .flatMap((published) => {
-      const routes = publishedAddresses(published, outer).flatMap((each) => hostRoute(each) ?? []);
-      return routes.length === 0 ? [] : through(question, container, published, routes, decide);
-    });
+  const sockets = question.fleet
+    .socketsOn(host)
+    .filter(({ container }) => container === id)
+    .filter(({ protocol, port }) => protocol === question.protocol && port === question.port);
+  const verdicts = throughEach(question, host, sockets, decide);
   if (addresses.length > 0) verdicts.push(decide({ ...question, destination: { addresses } }));
   return mostOpen(verdicts) ?? unreachable(question, unpublishedText(host, id));
 }
@@ -73,65 +71,66 @@ function toListedGuest(
   return verdict.allowed ? withNote(verdict, note) : verdict;
 }
 
-function toHost(
-  question: Question,
-  host: string,
-  site: string | undefined,
-  decide: Decide,
-): ConnectionVerdict {
+function toHost(question: Question, host: string, decide: Decide): ConnectionVerdict {
   const dialled = routesAt(question, "destination");
-  const matching = (question.fleet.publishers.get(host) ?? []).flatMap((container) =>
-    container.publishedPorts
-      .filter(
-        ({ protocol, hostPort }) => protocol === question.protocol && hostPort === question.port,
-      )
-      .map((published) => ({ container, published, routes: dialled.filter(listensAt(published)) }))
-      .filter(({ routes }) => routes.length > 0),
-  );
-  const verdict = mostOpen(
-    matching
-      .filter(({ published }) =>
-        published.addresses.some((each) => isIpv6(each) === isIpv6(published.hostAddress)),
-      )
-      .map(({ container, published, routes }) =>
-        through(question, container, published, routes, decide),
-      ),
-  );
-  const id = matching[0]?.container.id;
-  const isEnforced =
-    id !== undefined &&
-    askRules({ ...question, to: id, destination: undefined }).mode === "enforced";
-  const dropped = `${host} drops the calls that docker-proxy would carry to ${id}`;
-  if (verdict === undefined)
-    return isEnforced
-      ? unreachable(question, `${dropped}, which has no address in this IP version`)
-      : decide(question);
-  if (!isEnforced || site !== host || !verdict.allowed) return verdict;
-  const message = `${dropped}; on the same host, call that container directly`;
-  return withGap(verdict, { kind: "docker-proxy", workload: id, message });
+  const sockets = question.fleet
+    .socketsOn(host)
+    .filter(
+      ({ protocol, hostPort }) => protocol === question.protocol && hostPort === question.port,
+    )
+    .map((socket) => ({ ...socket, routes: dialled.filter((route) => listensAt(socket, route)) }));
+  return mostOpen(throughEach(question, host, sockets, decide)) ?? decide(question);
 }
 
-function listensAt({ hostAddress }: PublishedPort): (route: string) => boolean {
-  const isWildcard = isWildcardAddress(hostAddress);
-  return (route) =>
-    isWildcard ? isIpv6(route) === isIpv6(hostAddress) : route === hostRoute(hostAddress);
+/** A caller dials an address of its own IP version, or another if there is none. */
+function throughEach(
+  question: Question,
+  host: string,
+  sockets: readonly PublishedSocket[],
+  decide: Decide,
+): ConnectionVerdict[] {
+  const versions = new Set(routesAt(question, "source").map(isIpv6));
+  const open = sockets.filter(({ routes }) => routes.length > 0);
+  const alike = open.filter(({ hostAddress }) => versions.has(isIpv6(hostAddress)));
+  return (alike.length > 0 ? alike : open).map((each) => through(question, host, each, decide));
 }
 
 /** The host's admin tier decides first. Its other rules count only until the container is enforced. */
 function through(
   question: Question,
-  { id, host }: WorkloadRecord,
-  { port, hostPort }: PublishedPort,
-  addresses: readonly string[],
+  host: string,
+  { container: id, port, hostPort, hostAddress, addresses, routes }: PublishedSocket,
   decide: Decide,
 ): ConnectionVerdict {
-  const destination = { name: host, addresses };
+  const caller = question.fleet.recordOf(question.from);
+  const destination = { name: host, addresses: routes };
   const atHost = decide({ ...question, to: host, port: hostPort, destination });
   const inside = decide({ ...question, to: id, port, dialledPort: hostPort, destination });
-  const isFinal = atHost.inboundDeniedBy?.rule?.tier === "admin" || inside.mode !== "enforced";
+  const isFinal =
+    atHost.inboundDeniedBy?.rule?.tier === "admin" ||
+    inside.mode !== "enforced" ||
+    (caller?.id === id && atHost.deniedBy?.end === "source");
   const stopsAtHost = isFinal && !atHost.allowed && (canPass(inside) || !canPass(atHost));
-  const verdict = stopsAtHost ? { ...atHost, destination: host } : { ...inside, destination: id };
-  return withNote(verdict, `port ${hostPort} of ${host} leads to port ${port} of ${id}`);
+  let verdict = withNote(
+    stopsAtHost ? { ...atHost, destination: host } : { ...inside, destination: id },
+    `port ${hostPort} of ${host} leads to port ${port} of ${id}`,
+  );
+  const isNeighbour = caller?.host === host;
+  const isProxied = isNeighbour || !addresses.some((each) => isIpv6(each) === isIpv6(hostAddress));
+  if (isProxied && !stopsAtHost && inside.rules.length === 0 && !inside.allowed) {
+    const remedy = `allow the caller's own address at port ${port} of ${id}`;
+    verdict = withNote(verdict, `the rules also decide calls through docker-proxy; ${remedy}`);
+  }
+  const isOldAgent = question.fleet.statuses.get(host)?.agentVersion.startsWith("0.7.");
+  if (isProxied && isOldAgent && verdict.allowed && inside.mode === "enforced") {
+    const message = `the agent of ${host} drops all calls that docker-proxy would carry to ${id}; upgrade it`;
+    return withGap(verdict, { kind: "docker-proxy", workload: host, message });
+  }
+  if (!isNeighbour || (!verdict.allowed && verdict.deniedBy?.end !== "source")) return verdict;
+  const direct = decide({ ...question, to: id, port, destination: undefined });
+  if (direct.allowed === verdict.allowed) return verdict;
+  const message = `without docker-proxy, the caller's outbound rules see port ${port} of ${id}; allow both`;
+  return withGap(verdict, { kind: "docker-proxy", workload: id, message });
 }
 
 function mostOpen(verdicts: readonly ConnectionVerdict[]): ConnectionVerdict | undefined {

@@ -98,6 +98,7 @@ export { missingGuestEvidence } from "./flows/guest-evidence.ts";
 export { closingHeldPods } from "./flows/held-pods.ts";
 export type { OmittedFlow } from "./flows/omitted-flows.ts";
 export { protocolOf, recordedPort, targetText } from "./flows/protocol.ts";
+export { withPublishedCalls } from "./flows/published-calls.ts";
 export { deletedGuests, isRevisionLabel } from "./flows/replicas.ts";
 export { type FlowRule, ruleForFlow } from "./flows/rule-for-flow.ts";
 export {

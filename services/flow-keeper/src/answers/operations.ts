@@ -1,6 +1,13 @@
 import type { Task } from "@ringwall/actor";
-import { deletedGuests, groupFlows, type Span } from "@ringwall/analysis";
+import {
+  deletedGuests,
+  type FlowTable,
+  groupFlows,
+  type Span,
+  withPublishedCalls,
+} from "@ringwall/analysis";
 import { ApiFailure, type Operations } from "@ringwall/bus";
+import { withClusterPolicies } from "@ringwall/policy";
 import type { WorkloadFilter } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { checkDraft, finish } from "./check-draft.ts";
@@ -29,7 +36,7 @@ export function addFlowOperations(
     const { filter, sinceUnixMs, onlyNotAllowed, after, outbound } = request;
     const span = spanSince(deps.context, sinceUnixMs);
     const selected = yield* select(deps, filter, span);
-    const table = deps.log.tables[outbound ? "outbound" : "inbound"];
+    const table = yield* tableOf(deps, outbound);
     return {
       outbound,
       sample: table.hasSample,
@@ -50,7 +57,7 @@ export function addFlowOperations(
     }
     const span = spanSince(deps.context, sinceUnixMs);
     const selected = yield* select(deps, filter, span);
-    const table = deps.log.tables[outbound ? "outbound" : "inbound"];
+    const table = yield* tableOf(deps, outbound);
     const calling = callers && new Set((yield* select(deps, callers, span)).map(({ id }) => id));
     const view = yield* flowView(deps, { table, selected, onlyNotAllowed });
     const steps = groupFlows(table, selected, span, keys, (id, recorded) => {
@@ -79,6 +86,12 @@ export function addFlowOperations(
   readers.add("flow.check", (request) => checkDraft(deps, request));
   guard.add("flow.check", (request) => checkDraft(deps, request));
   summaries.add("flow.summary", (request) => summarizeFlows(deps, request));
+}
+
+function* tableOf({ drafts, estate, log }: QueryDeps, outbound: boolean): Task<FlowTable> {
+  if (outbound) return log.tables.outbound;
+  const configuration = withClusterPolicies(yield* drafts.head(), estate.cluster);
+  return withPublishedCalls(log.tables.inbound, configuration, estate.members(drafts.log));
 }
 
 function gapSpanOf(

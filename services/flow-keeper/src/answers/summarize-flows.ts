@@ -10,6 +10,7 @@ import {
   groupReadiness,
   isRevisionLabel,
   unusedRules,
+  withPublishedCalls,
 } from "@ringwall/analysis";
 import { ApiFailure } from "@ringwall/bus";
 import { withClusterPolicies } from "@ringwall/policy";
@@ -43,12 +44,15 @@ export function* summarizeFlows(
     const missing = (id: string) => known.get(id) ?? known.set(id, lookUp(id)).get(id) ?? [];
     return { table, missing };
   };
+  const workloads = estate.members(drafts.log);
+  const inbound = withPublishedCalls(log.tables.inbound, configuration, workloads);
+  const { outbound } = log.tables;
   const fleet = {
     configuration,
-    workloads: estate.members(drafts.log),
+    workloads,
     span,
-    inbound: evidence(log.tables.inbound),
-    outbound: evidence(log.tables.outbound),
+    inbound: evidence(inbound),
+    outbound: evidence(outbound),
   };
   const readiness = groupReadiness({
     ...fleet,
@@ -70,7 +74,6 @@ export function* summarizeFlows(
   );
   const existed = sinceInstallation(deps, span);
   const isYoung = existed !== span;
-  const { inbound, outbound } = log.tables;
   const recent = isYoung && {
     inbound: evidence(inbound, existed),
     outbound: evidence(outbound, existed),

@@ -18,6 +18,7 @@ import type { FlowTable, Span } from "./flow-table.ts";
 import { closingHeldPods } from "./held-pods.ts";
 import { splitNoise } from "./noise.ts";
 import { protocolOf, recordedPort, targetText, VRRP } from "./protocol.ts";
+import { withPublishedCalls } from "./published-calls.ts";
 import { type ReplicaHistory, replicaHistories } from "./replicas.ts";
 import {
   candidatesOf,
@@ -126,7 +127,8 @@ interface CountedDay {
  * FleetTooLargeError.
  */
 export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck, void> {
-  const { before, after, workloads, weakened, table, outbound, span } = question;
+  const { before, after, workloads, weakened, missing, outbound, span } = question;
+  const table = withPublishedCalls(question.table, after, workloads);
   const closing = closingWorkloads(before, after, workloads, weakened);
   yield;
   const registered = new Set(workloads.map(({ id }) => id));
@@ -142,7 +144,7 @@ export function* checkFlows(question: FlowCheckInput): Generator<void, FlowCheck
     ];
   };
   // Take a snapshot: these lists are immutable, even if the tables change between yields.
-  const ends = [...endsOf("inbound", question), ...endsOf("outbound", outbound)];
+  const ends = [...endsOf("inbound", { table, missing }), ...endsOf("outbound", outbound)];
   const standby = standbyAdvertisements(table, outbound?.table, workloads, span);
   const callers = new Callers(question.holdersSince, sizeOf(ends.flatMap(({ days }) => days)));
   for (const [at, end] of ends.entries()) {

@@ -12,6 +12,8 @@ export interface Span {
   readonly untilS: number;
 }
 
+type DaysChange = (workload: string, days: readonly StoredDay[]) => readonly StoredDay[];
+
 /** The recorded flows of one direction, in memory, by workload and day. */
 export class FlowTable {
   readonly direction: FlowDirection;
@@ -85,6 +87,11 @@ export class FlowTable {
     return this.#workloads.get(workload) ?? NO_DAYS;
   }
 
+  /** Returns a table to read, in which each workload has the days that `change` returns when they are first read. */
+  view(change: DaysChange): FlowTable {
+    return new ChangedTable(this, change);
+  }
+
   /**
    * Yields a workload's flows seen since `sinceS`, once for each day on which they occurred.
    */
@@ -93,5 +100,35 @@ export class FlowTable {
     { sinceS }: Pick<Span, "sinceS">,
   ): Generator<ObservedFlow, void, void> {
     for (const day of this.days(workload)) yield* day.flows(sinceS);
+  }
+}
+
+class ChangedTable extends FlowTable {
+  readonly #table: FlowTable;
+  readonly #change: DaysChange;
+  readonly #days = new Map<string, readonly StoredDay[]>();
+
+  constructor(table: FlowTable, change: DaysChange) {
+    super(table.direction);
+    this.#table = table;
+    this.#change = change;
+  }
+
+  override get size(): number {
+    return this.#table.size;
+  }
+
+  override get hasSample(): boolean {
+    return this.#table.hasSample;
+  }
+
+  override get workloads(): Iterable<string> {
+    return this.#table.workloads;
+  }
+
+  override days(workload: string): readonly StoredDay[] {
+    const days = this.#days.get(workload) ?? this.#change(workload, this.#table.days(workload));
+    this.#days.set(workload, days);
+    return days;
   }
 }

@@ -7,6 +7,7 @@ import {
   type FlowPage,
   FlowPageSchema,
   type FlowParty,
+  FlowPartySchema,
   type FlowRecord,
   FlowRecordSchema,
   FlowSchema,
@@ -219,6 +220,21 @@ export class StoredDay {
       known.set(flow.source, source);
       return { ...flow, source };
     });
+    return this.#encode(workload, flows);
+  }
+
+  /** Returns the page with more or fewer flows. */
+  withFlows(flows: readonly ObservedFlow[]): StoredDay {
+    if (flows.length === this.size) return this;
+    const record = { ...this.#encode("", flows), host: this.host };
+    if (record.page && this.isEnforced) record.page.mode = EnforcementMode.ENFORCED;
+    const sources = flows.map(({ source }) => source).values();
+    const intern: Intern = (cidr) =>
+      sources.next().value ?? { cidr, party: create(FlowPartySchema) };
+    return new StoredDay(record, intern, this.direction);
+  }
+
+  #encode(workload: string, flows: readonly ObservedFlow[]): FlowRecord {
     const parties = [...new Set(flows.map(({ source }) => source.party))];
     const places = new Map(parties.map((party, at) => [party, at]));
     const rules = new Map<string, number>([["", 0]]);

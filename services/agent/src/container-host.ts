@@ -136,7 +136,8 @@ export class ContainerHost {
     if (followed === undefined || followed.problem !== "") return unlisted;
     const listed = this.#guests?.fileAddresses ?? new Set();
     const open = containerNotes(ContainerNoteKind.OPEN_NETWORK, this.#guests?.openNetworks ?? []);
-    return [...noteContainers(followed.list, followed.projects, listed), ...unlisted, ...open];
+    const { list, projects, known } = followed;
+    return [...noteContainers(list, projects, listed, [...known.values()]), ...unlisted, ...open];
   }
 
   #follow(guests: Guests): void {

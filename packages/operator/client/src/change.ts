@@ -81,4 +81,16 @@ export interface ModeEffect extends ModeChange, FrozenAgents {
   readonly closed: readonly string[];
   /** The pods among `closed` that a NetworkPolicy isolates. Absent if there are none. */
   readonly isolated?: readonly string[];
+  /** The container projects that get their first enforced guest on a host. Empty lists are omitted. */
+  readonly enforcedProjects?: readonly HostProject[];
+  /** Those of them that close their engine's default network, which image builds need. */
+  readonly stopsBuilds?: readonly HostProject[];
+  /** Those whose host has more projects on that network than it can name. */
+  readonly mayStopBuilds?: readonly HostProject[];
+}
+
+/** A container project on one host. */
+export interface HostProject {
+  readonly host: string;
+  readonly project: string;
 }

@@ -55,6 +55,7 @@ export {
   listClusterServices,
   unknownEndpoints,
 } from "./endpoint-views.ts";
+export { DEFAULT_NETWORK_FIX } from "./enforced-projects.ts";
 export { enumName } from "./enum-name.ts";
 export { refuseEssentialServices } from "./essential-services.ts";
 export * from "./explain/index.ts";

@@ -11,9 +11,11 @@ import {
 } from "@ringwall/policy";
 import { type BeforeAfter, readBeforeAfter } from "./before-after.ts";
 import type { Change, ModeEffect } from "./change.ts";
+import { findEnforcedProjects, findStoppedBuilds, stoppedBuildLines } from "./enforced-projects.ts";
 import { frozenLines } from "./frozen-agents.ts";
 import { formatIdList } from "./id-list.ts";
 import type { Operator } from "./operator.ts";
+import { tryListStatus } from "./status.ts";
 
 /** The effect of a commit that changes no mode. */
 export const NO_EFFECT: ModeEffect = { weakened: [], kept: [], closed: [] };
@@ -27,7 +29,13 @@ export async function modeEffect(
   { puts, removals }: Pick<Change, "puts" | "removals">,
 ): Promise<ModeEffect> {
   if (!touchesInventory({ puts, removals })) return NO_EFFECT;
-  return computeModeEffect(await readBeforeAfter(operator, { puts, removals }));
+  const effect = computeModeEffect(await readBeforeAfter(operator, { puts, removals }));
+  const { enforcedProjects } = effect;
+  if (enforcedProjects === undefined) return effect;
+  const statuses = await tryListStatus(operator, [
+    ...new Set(enforcedProjects.map(({ host }) => host)),
+  ]);
+  return { ...effect, ...findStoppedBuilds(enforcedProjects, statuses ?? []) };
 }
 
 /** True if a change writes or removes an Inventory or Containers document, and so may affect modes. */
@@ -36,7 +44,9 @@ export function touchesInventory({ puts, removals }: Pick<Change, "puts" | "remo
 }
 
 /** Like `modeEffect`, for before and after configurations that are already loaded. */
-export function computeModeEffect({ before, after, workloads }: BeforeAfter): ModeEffect {
+export function computeModeEffect(sides: BeforeAfter): ModeEffect {
+  const { before, after, workloads, model } = sides;
+  const enforcedProjects = findEnforcedProjects(sides);
   const closed = findLockedOutWorkloads(before, after, workloads);
   const ids = new Set(closed);
   const isolated = isolatedPods(
@@ -47,6 +57,8 @@ export function computeModeEffect({ before, after, workloads }: BeforeAfter): Mo
     ...modeChange(before, after, workloads),
     closed,
     ...(isolated.length > 0 && { isolated }),
+    ...(enforcedProjects.length > 0 && { enforcedProjects }),
+    ...findStoppedBuilds(enforcedProjects, model?.statuses.values() ?? []),
   };
 }
 
@@ -61,7 +73,7 @@ function isolatedPods(configuration: Configuration, workloads: readonly Workload
     .map(({ workload }) => workload.id);
 }
 
-/** Formats a mode effect, with one line each for weakened, kept and closed hosts, then frozen agents. */
+/** Formats a mode effect, with one line each for weakened, kept and closed hosts, then image builds and frozen agents. */
 export function modeLines(effect: ModeEffect): string[] {
   const { weakened, kept, closed } = effect;
   const lines: string[] = [];
@@ -79,7 +91,7 @@ export function modeLines(effect: ModeEffect): string[] {
       `${count(closed.length, "host")} enforced with no inbound traffic allowed: ${formatIdList(closed)}`,
     );
   }
-  return [...lines, ...frozenLines(effect)];
+  return [...lines, ...stoppedBuildLines(effect), ...frozenLines(effect)];
 }
 
 /**

@@ -7,16 +7,19 @@ import {
   ContainerNoteKind,
   containerNotes,
 } from "@ringwall/wire";
+import { enforcedNetworks, type NetworkUser } from "./closed-networks.ts";
 
 /**
  * Returns the containers that no rules protect, or that need attention. Those with one of the
- * `listed` addresses have the rules of a guest in the guests file.
+ * `listed` addresses have the rules of a guest in the guests file. `known` has the guests that have had containers here.
  */
 export function noteContainers(
-  { containers, rootlessUsers }: ContainerList,
+  list: ContainerList,
   projects: AdmittedProjects,
   listed: Pick<ReadonlySet<string>, "has">,
+  known: readonly NetworkUser[],
 ): ContainerNote[] {
+  const { containers, rootlessUsers } = list;
   const isAdmitted = ({ name }: Container): boolean =>
     name !== undefined && projects.has(name.project);
   const isListed = ({ addresses }: Container): boolean =>
@@ -38,7 +41,28 @@ export function noteContainers(
       ContainerNoteKind.IPV6_PORT,
       containers.filter(isAdmitted).flatMap(ipv6Ports),
     ),
+    ...containerNotes(
+      ContainerNoteKind.DEFAULT_NETWORK,
+      [...projects.keys()].flatMap((project) => defaultNetworkUse(list, project, known)),
+    ),
   ];
+}
+
+/** Names a project that closes the default network if it is enforced, with the services that cause it. */
+function defaultNetworkUse(
+  list: ContainerList,
+  project: string,
+  known: readonly NetworkUser[],
+): string[] {
+  const enforced = new Map([[project, { isEnforced: true }]]);
+  const networks = list.networks.filter(({ isDefault }) => isDefault);
+  const guests = known.filter((guest) => guest.project === project);
+  if (enforcedNetworks({ ...list, networks }, enforced, guests).length === 0) return [];
+  const services = guests
+    .filter(({ usedDefaultNetwork, service }) => usedDefaultNetwork && service !== "")
+    .map(({ service }) => service)
+    .sort();
+  return [services.length === 0 ? project : `${project} (${services.join(", ")})`];
 }
 
 /** Names the IPv6 ports of a container that only a proxy on the host could serve. */

@@ -1,4 +1,5 @@
 import { abbreviateList } from "@ringwall/basics";
+import { DEFAULT_NETWORK_FIX } from "@ringwall/client";
 import { type ContainerNote, ContainerNoteKind } from "@ringwall/wire";
 
 /** How a kind of note is titled, and what to do about it. */
@@ -33,7 +34,7 @@ const TEXTS: ReadonlyMap<ContainerNoteKind, NoteText> = new Map([
     ContainerNoteKind.IPV6_PORT,
     {
       subject: "IPv6 ports",
-      todo: "they are unreachable over IPv6 once enforced; enable IPv6 on the container's network, or publish them on 0.0.0.0",
+      todo: "these containers have no IPv6 address, so only docker-proxy serves IPv6 callers; allow those in the containers' rules, such as with ::/0, or publish the ports on 0.0.0.0",
     },
   ],
   [
@@ -41,6 +42,20 @@ const TEXTS: ReadonlyMap<ContainerNoteKind, NoteText> = new Map([
     {
       subject: "unlisted neighbours",
       todo: "they share a guest's bridge and have no rules; list them in the guests file, or set RINGWALL_GUEST_NETWORKS",
+    },
+  ],
+  [
+    ContainerNoteKind.DEFAULT_NETWORK,
+    {
+      subject: "default network",
+      todo: `image builds have no network while these projects are enforced; ${DEFAULT_NETWORK_FIX}`,
+    },
+  ],
+  [
+    ContainerNoteKind.OPEN_NETWORK,
+    {
+      subject: "open networks",
+      todo: "their bridges lead to other machines, so a new container there is open until it is listed; use a network with a bridge of its own",
     },
   ],
 ]);

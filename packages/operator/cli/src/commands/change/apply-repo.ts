@@ -40,6 +40,7 @@ import {
 import { uncheckedText } from "../../declared/stale-check.ts";
 import { confirmReverts } from "../../input/reverted-commits.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
+import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
 import { openConnectionLines } from "../../output/open-connections.ts";
 import { PLAIN } from "../../output/paint.ts";
 import type { Session } from "../../session.ts";
@@ -55,7 +56,11 @@ import {
   toChangeOptions,
   waitIfRequested,
 } from "../shared/commit-result.ts";
-import { openConnectionNotice, previewConnectionChanges } from "../shared/preview-connections.ts";
+import {
+  openConnectionNotice,
+  previewConnectionChanges,
+  previewEnforcing,
+} from "../shared/preview-connections.ts";
 
 /** Options of `ringwall apply --repo`, including those shared with `--file`. */
 export interface ApplyRepoOptions extends Omit<RepoOptions, "repo">, GateOptions, CommitOptions {
@@ -109,13 +114,25 @@ export async function applyRepo(
     const modes = isLive ? (await commit(session, planned, options)).modes : NO_EFFECT;
     const flows = isLive ? await previewConnectionChanges(session, change) : undefined;
     const connections = flows === undefined ? {} : { connections: connectionsJson(flows) };
+    const { environment } = repo.target;
+    const base = { head: planned.reading.config?.commit, environment, files: [] };
+    const draft = { base, ...change, message: "", environment, dryRun: true };
+    const seen = await previewEnforcing(session, draft, modes);
     out.result(
-      { ...document, modes, ...connections, refusals: refusals.map(refusalJson), commit: null },
+      {
+        ...document,
+        modes,
+        ...connections,
+        ...(seen && { seen: flowVerdictJson(seen) }),
+        refusals: refusals.map(refusalJson),
+        commit: null,
+      },
       () => [
         ...formatPlanned(planned, out, options),
         ...modeLines(modes),
         ...(flows === undefined ? [] : connectionLines(flows, out.paint, options)),
         ...openConnectionLines(flows),
+        ...(seen === undefined ? [] : verdictLines(seen, out.paint, options)),
         ...refusalLines(refusals, out.paint),
         "nothing was written (--dry-run)",
       ],

@@ -5,6 +5,7 @@ import {
   confirmClosed,
   effectivePuts,
   environmentFor,
+  type FlowImpact,
   findDanglingReferences,
   type LayerName,
   type LiveTree,
@@ -27,6 +28,7 @@ import { confirmReverts, findRevertedCommits } from "../../input/reverted-commit
 import { readStandardInput } from "../../input/standard-input.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
 import { foldLine } from "../../output/fold-line.ts";
+import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
 import { openConnectionLines } from "../../output/open-connections.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import {
@@ -50,7 +52,11 @@ import {
   previewClusterEdit,
   refuseClusterEditOptions,
 } from "../shared/preview-cluster-edit.ts";
-import { openConnectionNotice, previewConnectionChanges } from "../shared/preview-connections.ts";
+import {
+  openConnectionNotice,
+  previewConnectionChanges,
+  previewEnforcing,
+} from "../shared/preview-connections.ts";
 import { type ApplyRepoOptions, addApplyRepoOptions, applyRepo } from "./apply-repo.ts";
 
 interface ApplyOptions extends ApplyRepoOptions, ClusterEditOptions {
@@ -197,11 +203,12 @@ async function apply(
         namedDocuments(tree, sources.puts),
       );
   const flows = change.dryRun ? await previewConnectionChanges(session, change) : undefined;
+  const seen = change.dryRun ? await previewEnforcing(session, change, committed.modes) : undefined;
   const notice = change.dryRun
     ? openConnectionLines(flows)
     : await openConnectionNotice(session, tree.head, committed.commit);
   const applied = { tree, sources, puts, restored, committed, warnings, waited, change, flows };
-  report(session, { ...applied, notice }, options);
+  report(session, { ...applied, seen, notice }, options);
 }
 
 /** Returns a function from a path to the layer at which a write takes effect. */
@@ -273,12 +280,15 @@ interface Applied {
   readonly change: { readonly dryRun: boolean; readonly environment: string };
   /** Connections that would open or close. Set only in a dry run that could read the registry. */
   readonly flows: ConnectionEffect | undefined;
+  /** The observed flows that would be denied. Set only in a dry run that enforces containers. */
+  readonly seen: FlowImpact | undefined;
   /** What becomes of open connections. */
   readonly notice: readonly string[];
 }
 
 function report(session: Session, applied: Applied, options: ApplyOptions): void {
   const { tree, sources, puts, restored, committed, warnings, waited, change, flows } = applied;
+  const { seen } = applied;
   const { out } = session;
   const held = new Set(tree.files.map(({ layer, path }) => `${layer}/${path}`));
   const names = puts.map(({ layer, path }) => `${layer}/${path}`).sort();
@@ -296,6 +306,7 @@ function report(session: Session, applied: Applied, options: ApplyOptions): void
     modes: committed.modes,
     warnings,
     ...(flows === undefined ? {} : { connections: connectionsJson(flows) }),
+    ...(seen === undefined ? {} : { seen: flowVerdictJson(seen) }),
     ...(waited === undefined ? {} : { converged: waited }),
   };
   out.result(document, () => {
@@ -317,6 +328,7 @@ function report(session: Session, applied: Applied, options: ApplyOptions): void
         foldLine(line, out.columns),
       ),
       ...applied.notice,
+      ...(seen === undefined ? [] : verdictLines(seen, out.paint, options)),
       ...convergedLines(waited),
     ];
   });

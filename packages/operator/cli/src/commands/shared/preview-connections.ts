@@ -7,6 +7,7 @@ import {
   connectionEffect,
   count,
   type FlowImpact,
+  type ModeEffect,
   OVERRIDE_HINT,
 } from "@ringwall/client";
 import type { CommitAccepted, CommitSummary } from "@ringwall/wire";
@@ -65,6 +66,15 @@ export function previewDeniedFlows(
   return tryFlowCheck(session, async () =>
     checkFlowImpact(await session.operator(), change, weakened, Date.now(), windowMs),
   );
+}
+
+/** Like `previewDeniedFlows`, but only for a change that starts to enforce a container project. */
+export async function previewEnforcing(
+  session: Session,
+  change: Change,
+  { enforcedProjects, weakened }: ModeEffect,
+): Promise<FlowImpact | undefined> {
+  return enforcedProjects && previewDeniedFlows(session, change, weakened);
 }
 
 /** Runs a check against observed flows. Warns and returns undefined if it fails. */

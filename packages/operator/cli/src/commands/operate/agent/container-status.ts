@@ -2,6 +2,7 @@
 import {
   CONTAINER_LIST_MAX_AGE_MS,
   CONTAINER_LIST_TOO_OLD,
+  ContainerMemoryFile,
   containerListPath,
   GuestsFileCopy,
   noteContainers,
@@ -36,5 +37,8 @@ export async function readContainerStatus(
     return { projects, problem: CONTAINER_LIST_TOO_OLD, notes: [] };
   const inFile = (await new GuestsFileCopy(stateDir).load()) ?? [];
   const listed = new Set(inFile.flatMap(({ addresses }) => addresses));
-  return { projects, problem: "", notes: noteContainers(reading.list, admitted, listed) };
+  // The agent reports a damaged file, and starts without it.
+  const memory = await new ContainerMemoryFile(stateDir).load().catch(() => undefined);
+  const known = [...(memory?.known.values() ?? [])];
+  return { projects, problem: "", notes: noteContainers(reading.list, admitted, listed, known) };
 }

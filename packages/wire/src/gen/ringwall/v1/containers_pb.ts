@@ -337,7 +337,7 @@ export const ContainerNoteKind = {
   ROOTLESS: 3,
 
   /**
-   * They publish a port over IPv6 but have no IPv6 address, so it is unreachable once they are enforced.
+   * They publish a port over IPv6 but have no IPv6 address, so only docker-proxy can serve those callers.
    *
    * @generated from enum value: CONTAINER_NOTE_KIND_IPV6_PORT = 4;
    */
@@ -352,6 +352,7 @@ export const ContainerNoteKind = {
 
   /**
    * They are admitted and use the engine's default network, where image builds are cut off once they are enforced.
+   * Each name is a project, followed by its services on that network if it has any: "shop (api, db)".
    *
    * @generated from enum value: CONTAINER_NOTE_KIND_DEFAULT_NETWORK = 6;
    */

@@ -290,6 +290,31 @@ kernelSuite("the bridges of a container engine", () => {
     );
   });
 
+  it("gives nothing to a container at the address of a job that ended before it was asked", async () => {
+    await attach("web", 1, 10);
+    await install(tableOf({ web: ["10.88.1.10"] }));
+    const withJob = tableOf({ web: ["10.88.1.10"], job: ["10.88.1.20"] });
+    await install(withJob);
+    await attach("next", 1, 20);
+    const calls: Datagram[] = [
+      ["next", "", "10.88.1.10", "web"],
+      ["friend", "", "10.88.1.20", "next"],
+    ];
+    await expectDatagrams([], calls);
+    await backend.repairDrift();
+    await expectDatagrams([], calls);
+    await install(tableOf({ web: ["10.88.1.10"], next: ["10.88.1.20"] }));
+    await expectDatagrams(calls);
+    // The search for its port runs in the background.
+    const own = () => sh("hv", "nft list set bridge ringwall_ports own4");
+    await eventually(
+      "the port is bound",
+      own,
+      (text) => text.includes('10.88.1.20 comment "next@'),
+      ANSWER_MS,
+    );
+  });
+
   it("leaves another project's bridge open, but lets no forged source leave it", async () => {
     await attach("web", 1, 10);
     await attach("listed", 2, 10);

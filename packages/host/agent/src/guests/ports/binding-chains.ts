@@ -11,6 +11,7 @@ import {
   OWN_SETS,
   otherSets,
   ownPorts,
+  PINNED_SETS,
   PLACED_SETS,
   PORT_SETS,
   type PortBinding,
@@ -47,7 +48,11 @@ const ROUTED_BY_OPEN: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Returns the chains that `CHECK_SOURCE_RULE` needs. */
-export function bindingChains(bindings: Bindings, binding: PortBinding): Chain[] {
+export function bindingChains(
+  bindings: Bindings,
+  binding: PortBinding,
+  hasPinned: boolean,
+): Chain[] {
   const sources = Object.entries(SOURCES);
   return [
     refuseChain(
@@ -61,7 +66,7 @@ export function bindingChains(bindings: Bindings, binding: PortBinding): Chain[]
     ]),
     ...sources.map(([name, source]) => {
       const routed = binding.guarded?.length ? ROUTED_BY_OPEN[name] : undefined;
-      return regularChain(`check_${name}`, addressRules(source, routed));
+      return regularChain(`check_${name}`, addressRules(source, hasPinned, routed));
     }),
     ...targetChains(bindings, binding),
     regularChain("check_source", [
@@ -90,6 +95,7 @@ export function bindingChains(bindings: Bindings, binding: PortBinding): Chain[]
 /** A port without a guest may be an uplink, so only the addresses of this host's ports are denied to it. */
 function addressRules(
   { family, match, field }: SourceField,
+  hasPinned: boolean,
   routed: readonly string[] = [],
 ): string[] {
   const forged = (set: string, why: string) =>
@@ -97,6 +103,7 @@ function addressRules(
   return [
     `${match} iif . ${field} @${OWN_SETS[family]} return comment "own"`,
     forged(PLACED_SETS[family], "another port"),
+    ...(hasPinned ? [forged(PINNED_SETS[family], "another container")] : []),
     `iif != @${PORT_SETS.owned} return comment "no guest"`,
     forged(BOUND_SETS[family], "another guest"),
     ...routed.map((each) => `iif @${PORT_SETS.open} ${each} return comment "open container"`),
@@ -114,7 +121,8 @@ function claimRule({ family, match, field }: SourceField, messages: string): str
 }
 
 /** `addressRules` for a target. nft cannot look up a raw field in a set of addresses, so these are rules. */
-function targetChains(bindings: Bindings, { placements, placed, others }: PortBinding): Chain[] {
+function targetChains(bindings: Bindings, binding: PortBinding): Chain[] {
+  const { placed, others } = binding;
   const hex = (number: bigint | undefined) => `0x${(number ?? 0n).toString(16)}`;
   const forged = (addresses: Iterable<string>, why: string) => {
     const targets = [...addresses].filter(isIpv6).map((each) => hex(parseV6(each)));
@@ -132,7 +140,7 @@ function targetChains(bindings: Bindings, { placements, placed, others }: PortBi
       ...networks.map((range) => refuse(`${TARGET} ${range}`, FORGED_NEIGHBOUR, "guest network")),
     ]),
     regularChain("check_target", [
-      ...ownPorts(bindings, placements)
+      ...ownPorts(bindings, binding)
         .filter(([address]) => isIpv6(address))
         .map(
           ([address, port]) =>

@@ -27,9 +27,11 @@ export interface PortBinding {
   readonly strict: readonly number[];
   /** The ports that lead to another bridge of this host, which has checked their frames. */
   readonly transit: readonly number[];
-  /** The closed subnets that enforced containers share with open ones. Default: none. */
+  /** For a container's address without a placement, the only ports that may use it. Default: none. */
+  readonly possible?: ReadonlyMap<string, readonly number[]>;
+  /** The engine's subnets whose unlisted addresses are closed. Default: none. */
   readonly guarded?: readonly string[];
-  /** The ports of the open containers there. Default: none. */
+  /** The ports of the open containers there, at which they are not. Default: none. */
   readonly open?: readonly number[];
   /** The index of each interface by name, because nft lists names. */
   readonly indexes: ReadonlyMap<string, number>;
@@ -49,7 +51,7 @@ export const PORT_SETS = {
 export const BOUND_SETS = { ip: "bound4", ip6: "bound6" } as const;
 export const OWN_SETS = { ip: "own4", ip6: "own6" } as const;
 export const PLACED_SETS = { ip: "placed4", ip6: "placed6" } as const;
-/** The placed addresses of containers, whose frames may go only to their holders' ports. */
+/** The addresses of containers, whose frames may use only their holders' ports. */
 export const PINNED_SETS = { ip: "pinned4", ip6: "pinned6" } as const;
 export const CLAIM_SETS = { ip: "claims4", ip6: "claims6" } as const;
 
@@ -89,8 +91,9 @@ export function portAddressSets({ placed, others }: PortBinding): AddressSet[] {
 }
 
 /** Returns `PINNED_SETS`. */
-export function pinnedSets({ placements }: PortBinding): AddressSet[] {
+export function pinnedSets({ placements, possible }: PortBinding): AddressSet[] {
   const pinned = new Set(placements.flatMap(({ address, run }) => (run ? address : [])));
+  for (const address of possible?.keys() ?? []) pinned.add(address);
   return FAMILIES.map((family) => ({
     name: PINNED_SETS[family],
     type: family === "ip" ? "ipv4_addr" : "ipv6_addr",
@@ -102,11 +105,12 @@ export function pinnedSets({ placements }: PortBinding): AddressSet[] {
 /** Returns each address with the ports of its holder. A guest may send any of them through any port. */
 export function ownPorts(
   bindings: Bindings,
-  placements: readonly Placement[],
+  { placements, possible }: PortBinding,
 ): [address: string, port: number][] {
   const byHolder = groupBy(placements, ({ holder }) => holder);
   return [...bindings].flatMap(([address, { holder }]) => {
     const ports = new Set(byHolder.get(holder)?.map(({ port }) => port));
+    for (const port of possible?.get(address) ?? []) ports.add(port);
     return [...ports].map((port): [string, number] => [address, port]);
   });
 }
@@ -133,7 +137,7 @@ export function portBindingSets(bindings: Bindings, binding: PortBinding): Bindi
       run ? `${holder}@${run}` : holder,
     ]),
   );
-  const own = ownPorts(bindings, placements);
+  const own = ownPorts(bindings, binding);
   return [
     set(PORT_SETS.owned, "iif", portsOf(placements)),
     set(PORT_SETS.strict, "iif", plain(strict)),

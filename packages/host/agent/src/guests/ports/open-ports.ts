@@ -1,6 +1,7 @@
 /**
- * The rules of the port table for a bridge that enforced containers share with open ones. An address without
- * a binding is open at an open container's port, as a second address is, and closed at every other.
+ * The rules of the port table for an engine's closed bridges. An address without a binding is open at an open
+ * container's port, as a second address is, and closed at every other. So a new container stays closed until this table
+ * has pinned its address, although the guests' table binds it first.
  */
 import { FAMILIES, familyOf } from "@ringwall/nftables";
 import { OPEN_PORT_MARK } from "../table/marks.ts";
@@ -21,7 +22,7 @@ export function openPortRules(subnets: readonly string[]): OpenPortRules {
       const [family, address] = [familyOf(subnet), `${familyOf(subnet)} ${field}`];
       return `${address} ${subnet} ${address} != @${BOUND_SETS[family]} ${port} != ${OPEN}${match} counter drop comment "unlisted container"`;
     });
-  // The guests' table decides broadcasts, and has left these to this table.
+  // The guests' table decides broadcasts, and may have left the rest to this table.
   const output = close("oif", "daddr", " ether daddr != ff:ff:ff:ff:ff:ff");
   const families = subnets.length === 0 ? [] : FAMILIES;
   return {

@@ -5,6 +5,7 @@ import { groupBy } from "@ringwall/basics";
 import { type HostNetwork, hostOnlyBridges, isGuestPort, type Link } from "@ringwall/host-network";
 import { peerSet } from "@ringwall/rendered";
 import type { PortBinding } from "./binding-sets.ts";
+import { FirstPorts } from "./first-ports.ts";
 import { type Locations, type Whereabouts, whereabouts } from "./locate.ts";
 import { type Claim, type Placement, Placements } from "./placements.ts";
 import type { PortGuests } from "./port-guests.ts";
@@ -13,6 +14,7 @@ const MAY_FORGE = "so it may send from another workload's address";
 
 export class PortBinder {
   readonly #placements: Placements;
+  readonly #firstPorts = new FirstPorts();
   /** Stays true while the table enforces, so that a bridge without ports causes no reloads. */
   #isBinding = false;
   #doubtful: readonly Claim[] = [];
@@ -32,9 +34,12 @@ export class PortBinder {
     const { bindings, isEnforcing } = guests;
     const { links = [] } = host;
     this.#placements.prune(isEnforcing ? bindings : new Map(), host.links);
+    this.#firstPorts.follow(bindings, guests.links);
     const { all: placements } = this.#placements;
     this.#isBinding =
-      isEnforcing && (this.#isBinding || placements.length + this.#sought(guests, host).size > 0);
+      isEnforcing &&
+      (this.#isBinding ||
+        guests.closed.length + placements.length + this.#sought(guests, host).size > 0);
     if (!this.#isBinding) return undefined;
     const hostOnly = hostOnlyBridges(host);
     const bridges = new Map(links.map(({ index, master = "" }) => [index, master]));
@@ -48,7 +53,11 @@ export class PortBinder {
       run !== undefined && isShared(address) && !closed.has(port);
     return {
       placements,
-      guarded: guests.shared,
+      possible: this.#firstPorts.possiblePorts(bindings, placements, host),
+      // This table cannot name a bridge, so it leaves a subnet alone while that may be elsewhere.
+      guarded: guests.closed.filter(
+        (subnet) => isShared(subnet) || hostOnly.has(host.routes.lookUp(subnet)?.device ?? ""),
+      ),
       open: placements.filter(isOpen).map(({ port }) => port),
       placed: this.#placements.placed(bindings, host.links),
       others: this.#othersOf(guests, links),
@@ -70,9 +79,12 @@ export class PortBinder {
     const sought = this.#sought(guests, host);
     const holders = new Map([...guests.bindings].filter(([address]) => sought.has(address)));
     // A container on two networks may announce each of its addresses on both.
-    const isPlausible = ({ address, port }: Claim) =>
-      holders.get(address)?.run === undefined ||
-      sought.get(address)?.candidates.some(({ index }) => index === port) === true;
+    const isPlausible = ({ address, port }: Claim): boolean => {
+      const run = holders.get(address)?.run;
+      if (run === undefined) return true;
+      const isOnItsBridge = sought.get(address)?.candidates.some(({ index }) => index === port);
+      return isOnItsBridge === true && this.#firstPorts.mayHave(run, port);
+    };
     this.#doubtful = this.#placements.grant(
       claims.filter(isPlausible),
       holders,

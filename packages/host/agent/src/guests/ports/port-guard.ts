@@ -1,6 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { AgentError } from "@ringwall/basics";
-import { type Link, type NetworkReader, watchNewLinks } from "@ringwall/host-network";
+import {
+  type HostNetwork,
+  type Link,
+  type NetworkReader,
+  watchNewLinks,
+} from "@ringwall/host-network";
 import {
   type DriftReport,
   NO_DRIFT,
@@ -12,7 +17,6 @@ import {
 } from "@ringwall/nftables";
 import { Semaphore } from "../../runtime/semaphore.ts";
 import { type Counters, readCounters } from "../sources/read-drops.ts";
-import { isSameBindings } from "../table/bindings.ts";
 import { readClaims, readPlacements } from "./binding-sets.ts";
 import { type Learned, learnedPorts, learnedScript, readLearned } from "./learned.ts";
 import { solicit } from "./link-commands.ts";
@@ -20,7 +24,7 @@ import { LinkLocalLearning } from "./link-local-learning.ts";
 import { type Locations, locateGuests } from "./locate.ts";
 import type { Placement } from "./placements.ts";
 import { PortBinder } from "./port-binder.ts";
-import type { PortGuests } from "./port-guests.ts";
+import { differsInContainers, isSameGuests, type PortGuests } from "./port-guests.ts";
 import {
   COMMON_SET_NAMES,
   compilePortTable,
@@ -38,10 +42,22 @@ export interface PortGuardOptions {
   readonly awaitsLink: () => boolean;
 }
 
+interface Followed {
+  readonly guests: PortGuests;
+  readonly host: HostNetwork;
+  readonly binder: PortBinder;
+}
+
 /** How long a guest has to answer before it is reported. */
 const ANSWER_MS = 100;
 
-const NO_GUESTS: PortGuests = { bindings: new Map(), isEnforcing: false, others: [], shared: [] };
+const NO_GUESTS: PortGuests = {
+  bindings: new Map(),
+  isEnforcing: false,
+  others: [],
+  closed: [],
+  shared: [],
+};
 
 /**
  * Keeps the port table in the kernel while the host has guests other than pods, or must bind ports, and
@@ -53,7 +69,12 @@ export class PortGuard {
   readonly #driver: TableDriver<PortTable>;
   readonly #linkLocal: LinkLocalLearning;
   readonly #mutex = new Semaphore(1);
+  /** One search runs at a time. It takes the mutex only to read answers, so that an update need not wait for it. */
+  readonly #searches = new Semaphore(1);
+  #queuedSearch: Promise<boolean> | undefined;
   #guests: PortGuests | undefined;
+  /** What the table was made for. Undefined after a failure. */
+  #followed: Followed | undefined;
   #table: PortTable = compilePortTable(new Map());
   /** Outlasts the table, so that a guest cannot get out by staying silent after a reload. */
   #learned: Learned = new Map();
@@ -116,16 +137,17 @@ export class PortGuard {
     );
   }
 
-  /** Follows the guests' table. Once this resolves, every guest that answers is bound to its port. */
+  /**
+   * Follows the guests' table. Once this resolves, every guest that answers is bound to its port. Only containers
+   * that come and go on known networks are sought in the background, because each would delay the next.
+   */
   async update(guests: PortGuests): Promise<void> {
     const before = this.#guests;
-    const isSame =
-      before?.isEnforcing === guests.isEnforcing &&
-      before.others === guests.others &&
-      before.shared.join() === guests.shared.join();
-    if (isSame && isSameBindings(before.bindings, guests.bindings)) return;
+    if (before !== undefined && isSameGuests(before, guests)) return;
     this.#guests = guests;
     await this.#attempt(() => this.#follow());
+    if (before !== undefined && differsInContainers(before, guests)) void this.#searchAndReport();
+    else await this.#search();
   }
 
   /** Repairs drift, forgets ports that are gone, and looks for guests whose port is unknown. */
@@ -141,6 +163,7 @@ export class PortGuard {
       }
       await this.#follow();
     });
+    await this.#search();
     return report;
   }
 
@@ -156,7 +179,7 @@ export class PortGuard {
     this.#guests = undefined;
     return this.#mutex.run(() => {
       this.#exposed = [];
-      this.#binder = undefined;
+      this.#binder = this.#followed = undefined;
       return this.#load(compilePortTable(new Map()));
     });
   }
@@ -170,6 +193,7 @@ export class PortGuard {
   #attempt(work: () => Promise<unknown>): Promise<unknown> {
     return this.#mutex.run(() =>
       work().catch((thrown: unknown) => {
+        this.#followed = undefined;
         const [cause] = AgentError.from(thrown, "backend-unavailable").message.split("\n");
         const gap = `a bridged guest may use addresses that are not its own (${cause}): install iproute2, and use a kernel with CONFIG_NF_TABLES_BRIDGE`;
         const hasPorts = this.#links?.some(({ bridge }) => bridge !== undefined) ?? true;
@@ -178,8 +202,8 @@ export class PortGuard {
     );
   }
 
-  /** Brings the table to the guests and the links. Returns true if some guest's port is unknown. */
-  async #follow(): Promise<boolean> {
+  /** Brings the table to the guests and the links. */
+  async #follow(): Promise<void> {
     const guests = this.#guests ?? NO_GUESTS;
     const { bindings, isEnforcing } = guests;
     const { network } = this.#options;
@@ -197,38 +221,60 @@ export class PortGuard {
       isEnforcing ? await readPlacements(this.#driver.lister, this.#indexes) : [],
     );
     const binder = this.#binder;
-    const load = () => this.#load(compilePortTable(bindings, binder.follow(guests, host)));
-    await load();
+    await this.#load(compilePortTable(bindings, binder.follow(guests, host)));
     if (host.linkError !== undefined) throw host.linkError;
-    const survey = (): Locations => {
-      const closed = this.#table.listed.filter(({ isClosed }) => isClosed);
-      const listed = locateGuests(closed, this.#learned, this.#links ?? [], host.routes);
-      const bound = binder.locate(guests, host);
-      return {
-        targets: [...listed.targets, ...bound.targets],
-        gaps: new Map([...bound.gaps, ...listed.gaps]),
-      };
+    const former = this.#followed?.guests.bindings;
+    const hasSameRun = ([address]: [string, string]) =>
+      former?.get(address)?.run === bindings.get(address)?.run;
+    this.#gaps = new Map([...this.#gaps].filter(hasSameRun));
+    this.#followed = { guests, host, binder };
+  }
+
+  /** Asks the guests without a port where they are. Returns true if some port stays unknown. Never rejects. */
+  #search(): Promise<boolean> {
+    this.#queuedSearch ??= this.#searches.run(async () => {
+      // A free semaphore starts this before the assignment above.
+      await Promise.resolve();
+      this.#queuedSearch = undefined;
+      let found = this.#locate();
+      if (found !== undefined && found.targets.length > 0) {
+        const asking = solicit(this.#options.ip, found.targets);
+        await asking.catch(() => undefined);
+        await this.#attempt(() => asking.then(() => this.#readAnswers()));
+        found = this.#locate();
+      }
+      if ([...(found?.gaps.keys() ?? [])].some((address) => !this.#gaps.has(address))) {
+        await delay(ANSWER_MS);
+        await this.#attempt(() => this.#readAnswers());
+      }
+      await this.#linkLocal.turnOff(this.#links ?? [], this.placements);
+      found = this.#locate();
+      this.#gaps = found?.gaps ?? this.#gaps;
+      return found !== undefined && found.targets.length > 0;
+    });
+    return this.#queuedSearch;
+  }
+
+  #locate(): Locations | undefined {
+    if (this.#followed === undefined) return undefined;
+    const { guests, host, binder } = this.#followed;
+    const closed = this.#table.listed.filter(({ isClosed }) => isClosed);
+    const listed = locateGuests(closed, this.#learned, this.#links ?? [], host.routes);
+    const bound = binder.locate(guests, host);
+    return {
+      targets: [...listed.targets, ...bound.targets],
+      gaps: new Map([...bound.gaps, ...listed.gaps]),
     };
-    const readAnswers = async () => {
-      await this.#readLearned();
-      if (!this.#table.bindsPorts) return survey();
-      const shared = new Set(learnedPorts(this.#learned, SHARED_PORTS));
-      binder.grant(await readClaims(this.#driver.lister, this.#indexes), guests, host, shared);
-      await load();
-      return survey();
-    };
-    let found = survey();
-    if (found.targets.length > 0) {
-      await solicit(this.#options.ip, found.targets);
-      found = await readAnswers();
-    }
-    if ([...found.gaps.keys()].some((address) => !this.#gaps.has(address))) {
-      await delay(ANSWER_MS);
-      found = await readAnswers();
-    }
-    await this.#linkLocal.turnOff(this.#links ?? [], this.placements);
-    this.#gaps = found.gaps;
-    return found.targets.length > 0;
+  }
+
+  async #readAnswers(): Promise<void> {
+    if (this.#followed === undefined) return;
+    const { guests, host, binder } = this.#followed;
+    await this.#readLearned();
+    if (!this.#table.bindsPorts) return;
+    const shared = new Set(learnedPorts(this.#learned, SHARED_PORTS));
+    binder.grant(await readClaims(this.#driver.lister, this.#indexes), guests, host, shared);
+    await this.#load(compilePortTable(guests.bindings, binder.follow(guests, host)));
   }
 
   /** Brings the kernel to `table`. */
@@ -266,6 +312,11 @@ export class PortGuard {
     return reload !== undefined && (await this.#driver.load(table, reload)).ok;
   }
 
+  /** How many of the shared subnets the guests' table can leave to this one. */
+  get #guardedShared(): number {
+    return this.guardedSubnets.filter((subnet) => this.#guests?.shared.includes(subnet)).length;
+  }
+
   get #indexes(): ReadonlyMap<string, number> {
     return new Map(this.#links?.map(({ name, index }) => [name, index]));
   }
@@ -285,16 +336,18 @@ export class PortGuard {
     if (changed === undefined || this.#table.listed.length + this.#exposed.length === 0) {
       for (const stop of this.#unwatch.splice(0)) stop();
     } else if (this.#unwatch.length === 0) {
-      const search = async () => (await this.#attempt(() => this.#searchNewLinks())) === true;
+      const search = () => this.#searchAndReport(() => this.#follow());
       this.#unwatch = [this.#driver.watch(changed), watchNewLinks(this.#options.ip, search)];
     }
   }
 
-  async #searchNewLinks(): Promise<boolean> {
-    const [before, guarded] = [this.#gaps.size, this.guardedSubnets.join()];
-    const isSought = await this.#follow();
+  /** Searches, after `prepare` if there is one, and has the caller check again if that has ended a gap. */
+  async #searchAndReport(prepare?: () => Promise<void>): Promise<boolean> {
+    const [before, guarded] = [this.#gaps.size, this.#guardedShared];
+    if (prepare !== undefined) await this.#attempt(prepare);
+    const isSought = await this.#search();
     // A new gap waits for the periodic check, because every guest has one while it boots.
-    const hasImproved = this.#gaps.size < before || this.guardedSubnets.join() !== guarded;
+    const hasImproved = this.#gaps.size < before || this.#guardedShared > guarded;
     if (hasImproved || this.#options.awaitsLink()) this.#changed?.();
     return isSought || this.#options.awaitsLink();
   }

@@ -1,6 +1,6 @@
 /** What the port table takes from the guests' table. */
 import { prefixMatcher } from "@ringwall/addresses";
-import type { Bindings } from "../table/bindings.ts";
+import { type Bindings, isSameBindings } from "../table/bindings.ts";
 import { type EngineBridges, sharedBridges, subnetsOf } from "../table/engine-bridges.ts";
 
 /** The guests, as the guests' table has them. */
@@ -10,8 +10,12 @@ export interface PortGuests {
   readonly isEnforcing: boolean;
   /** The CIDRs of other workloads, and the networks in which an unbound address is closed at every port. */
   readonly others: readonly string[];
-  /** The closed subnets that enforced containers share with open ones. */
+  /** The subnets of an engine's closed bridges. */
+  readonly closed: readonly string[];
+  /** Those of them that enforced containers share with open ones. */
   readonly shared: readonly string[];
+  /** The indexes of the links, listed after the engine's containers. Undefined if they are not known. */
+  readonly links?: ReadonlySet<number> | undefined;
 }
 
 /**
@@ -21,8 +25,9 @@ export interface PortGuests {
 export function portGuests(
   all: Bindings,
   bridges: EngineBridges,
-): Pick<PortGuests, "bindings" | "shared"> {
-  const isOnClosed = prefixMatcher(subnetsOf(bridges.closed));
+): Pick<PortGuests, "bindings" | "closed" | "shared"> {
+  const closed = subnetsOf(bridges.closed);
+  const isOnClosed = prefixMatcher(closed);
   const kept = new Set<string>();
   for (const [address, { run, isWaiting, isClosed }] of all) {
     if (run !== undefined && (isClosed || !isWaiting || isOnClosed(address))) kept.add(run);
@@ -30,6 +35,35 @@ export function portGuests(
   const entries = [...all].filter(([, { run }]) => run === undefined || kept.has(run));
   return {
     bindings: entries.length === all.size ? all : new Map(entries),
+    closed,
     shared: subnetsOf(sharedBridges(bridges)),
   };
+}
+
+/** True if only an engine's containers have come or gone. Their addresses are safe before their ports are known. */
+export function differsInContainers(before: PortGuests, after: PortGuests): boolean {
+  const others = ({ bindings }: PortGuests): Bindings =>
+    new Map([...bindings].filter(([, { run }]) => run === undefined));
+  return (
+    after.closed.length > 0 &&
+    hasSameNetworks(before, after) &&
+    isSameBindings(others(before), others(after))
+  );
+}
+
+/** True if both need the same port table. */
+export function isSameGuests(before: PortGuests, after: PortGuests): boolean {
+  return (
+    before.others === after.others &&
+    hasSameNetworks(before, after) &&
+    isSameBindings(before.bindings, after.bindings)
+  );
+}
+
+function hasSameNetworks(before: PortGuests, after: PortGuests): boolean {
+  return (
+    before.isEnforcing === after.isEnforcing &&
+    before.closed.join() === after.closed.join() &&
+    before.shared.join() === after.shared.join()
+  );
 }

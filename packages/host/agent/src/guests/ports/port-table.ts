@@ -124,7 +124,7 @@ export function compilePortTable(bindings: Bindings, binding?: PortBinding): Por
     dynamicSets: [...learnedSets, ...(binding ? [...CLAIMS, ...DROP_COUNTERS] : [])],
     bindingSets: binding ? portBindingSets(bindings, binding) : [],
     chains: [
-      ...(binding ? bindingChains(bindings, binding) : []),
+      ...(binding ? bindingChains(bindings, binding, pinned.length > 0) : []),
       ...(closesUnlisted
         ? [
             ...learningChains(listed),

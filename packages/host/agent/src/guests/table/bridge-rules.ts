@@ -96,20 +96,20 @@ export function bridgeChains(
   const hasUnlisted = direction === "inbound" && (closed.length > 0 || notNew !== undefined);
   const target = hasUnlisted ? UNLISTED_CHAIN : closedChain;
   // The host may get a bridge of its own with such a name while the agent is down.
-  const spared = direction === "outbound" ? alwaysAccept.flatMap(exemptionMatches) : [];
+  const spared =
+    direction === "outbound"
+      ? alwaysAccept
+          .flatMap(exemptionMatches)
+          .map((match) => joinRule(match, "fib daddr type local"))
+      : natsPorts.map((port) => `meta l4proto ${L4.tcp} ${DIALLED_PORT} ${port} ${HOST_TRAFFIC}`);
   const newBridge = regularChain(`new_bridge_${direction}`, [
     ...(notNew ?? []).map((name) => `${field} "${name}" return comment "known"`),
-    ...spared.map((match) =>
-      joinRule(match, 'fib daddr type local return comment "always accept"'),
-    ),
+    ...spared.map((match) => `${match} return comment "lifeline"`),
     ...NEW_BRIDGE_PREFIXES.map(
       (prefix) => `${field} "${prefix}*" goto ${target} comment "new bridge"`,
     ),
   ]);
-  return [
-    ...(hasUnlisted ? [unlistedChain(closedChain, natsPorts)] : []),
-    ...(notNew ? [newBridge] : []),
-  ];
+  return [...(hasUnlisted ? [unlistedChain(closedChain)] : []), ...(notNew ? [newBridge] : [])];
 }
 
 /** Returns the rules that label calls to the resolvers. Podman may redirect port 53, so they match the dialled port. */
@@ -149,15 +149,12 @@ function routedToOpenPorts({ name, subnets, open, isGuarded }: ClosedBridge): st
 }
 
 /** The container's published ports are not known yet, so any process of the host may be their proxy. */
-function unlistedChain(closedChain: string, natsPorts: readonly number[]): Chain {
+function unlistedChain(closedChain: string): Chain {
   const withPorts = `meta l4proto { ${Object.values(PORT_L4).join(", ")} }`;
   return regularChain(UNLISTED_CHAIN, [
     `${MARKED_GROUP_FRAME} meta mark vmap @${MARK_MAP} comment "guest port"`,
     `${GROUP_FRAME} goto ${closedChain} comment "group"`,
     `ip6 daddr fe80::/10 goto ${closedChain} comment "link-local"`,
-    ...natsPorts.map(
-      (port) => `meta l4proto ${L4.tcp} ${DIALLED_PORT} ${port} goto ${closedChain} comment "NATS"`,
-    ),
     `${withPorts} ct direction original ${HOST_TRAFFIC} counter drop comment "may be a proxy"`,
     `goto ${closedChain} comment "no policy"`,
   ]);

@@ -90,6 +90,8 @@ export class NftablesGuestBackend implements GuestBackend {
   #connections: FormerConnections | undefined;
   /** True while a guest may have been listed before its link exists. */
   #awaitsLink = false;
+  /** The links that existed when the table's options were read. */
+  #linkIndexes: ReadonlySet<number> | undefined;
   /** The table that was installed last. */
   #table: CompiledTable | undefined;
 
@@ -166,19 +168,21 @@ export class NftablesGuestBackend implements GuestBackend {
     // A body that was already installed says nothing about a refused one of the same shape.
     for (const body of this.#newBodies(source)) this.#classifier.recordAccepted(shapeOf(body));
     this.#table = table;
+    const guests = portGuests(table.bindings, table.perimeter.bridges);
+    // The port table opens a container's address, which must be free of former connections by then.
+    if (isCompiled) await this.#connections.update(table.bindings);
     await this.#ports.update({
-      ...portGuests(table.bindings, table.perimeter.bridges),
+      links: this.#linkIndexes,
+      ...guests,
       isEnforcing: isEnforcing(source),
       others: this.#sources.othersOf(table),
     });
-    if (isCompiled) await this.#connections.update(table.bindings);
     if (isCompiled) await this.#router.follow(table);
     await allowContainerHairpins(source, this.#ip);
     // This table leaves a subnet to the port table only once that is in the kernel.
-    const isGuardedNow = (subnet: string) => !guardedSubnets.includes(subnet);
-    return this.#ports.guardedSubnets.some(isGuardedNow)
-      ? this.#install(source, options)
-      : NONE_REFUSED;
+    const isGuardedNow = (subnet: string) =>
+      !guardedSubnets.includes(subnet) && this.#ports.guardedSubnets.includes(subnet);
+    return guests.shared.some(isGuardedNow) ? this.#install(source, options) : NONE_REFUSED;
   }
 
   followFleet(addresses: FleetAddresses): void {
@@ -339,6 +343,8 @@ export class NftablesGuestBackend implements GuestBackend {
 
   async #tableOptions(source: GuestTable, isThorough = false): Promise<TableOptions> {
     const network = await this.#readNetwork(source, isThorough);
+    const links = source.engine && network.linkError === undefined ? network.links : undefined;
+    this.#linkIndexes = links && new Set(links.map(({ index }) => index));
     const { logPerSecond, ownNamespace, alwaysAccept, routedPool: pool = [] } = this.#options;
     const sources = await this.#sources.settings(source, network);
     const containers = await this.#containers.follow(source, network, isThorough);

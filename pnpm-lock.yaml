@@ -995,6 +995,9 @@ importers:
       '@ringwall/actor':
         specifier: workspace:*
         version: link:../../packages/runtime/actor
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../packages/addresses
       '@ringwall/agent':
         specifier: workspace:*
         version: link:../../packages/host/agent

@@ -25,6 +25,12 @@ export {
   MAX_GUEST_ADDRESSES,
   shortenContainerNotes,
 } from "./container-notes.ts";
+export {
+  type ContainerSubnets,
+  hasContainerSubnets,
+  readContainerSubnets,
+  withContainerSubnets,
+} from "./container-subnets.ts";
 export { type Encoded, encoded, encodedField } from "./encoded.ts";
 export * from "./gen/ringwall/v1/alerts_pb.ts";
 export * from "./gen/ringwall/v1/audit_pb.ts";

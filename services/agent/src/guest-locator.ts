@@ -14,6 +14,8 @@ export interface Placement
   > {
   /** The addresses of which the agent cannot tell now whether they are local. */
   readonly undecidedAddresses?: readonly string[];
+  /** True if its containers have stopped. One that runs may have no address either. */
+  readonly isStopped?: boolean;
 }
 
 /** Says for each address whether other machines see it. Never rejects. */

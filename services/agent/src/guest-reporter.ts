@@ -76,6 +76,9 @@ export class GuestReporter {
       ...inventoryReport({ addresses, ...serving, ...checks?.results }),
       instance,
       ...(container && { container }),
+      ...(container &&
+        addresses.length === 0 &&
+        !placement.isStopped && { runsWithoutAddress: true }),
       localAddresses: [...localAddresses],
       undecidedAddresses: [...undecidedAddresses],
       publishedPorts: [...publishedPorts],

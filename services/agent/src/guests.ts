@@ -286,7 +286,12 @@ export class Guests {
     const stopped = (workload: string): Placement => {
       const container = this.#plan?.names.get(workload);
       const instance = before.get(workload)?.instance ?? "";
-      return { workload, addresses: [], instance, ...(container && { container }) };
+      return {
+        workload,
+        addresses: [],
+        instance,
+        ...(container && { container, isStopped: true }),
+      };
     };
     const next = new Map<string, Placement>(running.map((each) => [each.workload, each]));
     for (const guest of unbound) next.set(guest, next.get(guest) ?? stopped(guest));
@@ -324,7 +329,7 @@ export class Guests {
   }
 }
 
-function isSamePlacement(a: Partial<LocalGuest>, b: Partial<LocalGuest>): boolean {
+function isSamePlacement(a: Partial<Placement>, b: Partial<Placement>): boolean {
   const fields = [
     "addresses",
     "instance",
@@ -332,6 +337,7 @@ function isSamePlacement(a: Partial<LocalGuest>, b: Partial<LocalGuest>): boolea
     "container",
     "localAddresses",
     "publishedPorts",
+    "isStopped",
   ] as const;
   return fields.every((field) => isDeepStrictEqual(a[field], b[field]));
 }

@@ -20,6 +20,7 @@ import {
   type NodeNetwork,
   nodeNetworkAttributes,
   sourceDropKindName,
+  withContainerSubnets,
 } from "@ringwall/wire";
 import { readAlwaysAccept } from "./backend-options.ts";
 import { bootAgents } from "./boot-agents.ts";
@@ -35,6 +36,7 @@ import { Connections } from "./connections.ts";
 import { ContainerHost } from "./container-host.ts";
 import { readDnsOptions } from "./dns-options.ts";
 import { DomainNames } from "./domain-names.ts";
+import { createLinkReader, EngineSubnets } from "./engine-subnets.ts";
 import { type GuestOptions, readGuestOptions, takesPods } from "./guest-options.ts";
 import { Guests } from "./guests.ts";
 import { retireGuests } from "./guests-retirement.ts";
@@ -66,6 +68,7 @@ export class AgentProcess {
   readonly #observers: Required<Pick<AgentRuntimeOptions, "log" | "count">>;
   #guests: Guests | undefined;
   #containers: ContainerHost | undefined;
+  #subnets: EngineSubnets | undefined;
   #guestBackend: NftablesGuestBackend | undefined;
   #domainNames: DomainNames | undefined;
   #bootGate: ReturnType<typeof runBootGate> | undefined;
@@ -147,6 +150,7 @@ export class AgentProcess {
     this.#inventory.stop();
     await this.#bootGate?.stopped;
     await this.#containers?.stop();
+    await this.#subnets?.stop();
     await this.#runtime.stop();
     await this.#guests?.stop();
     this.#guestBackend?.close();
@@ -186,6 +190,7 @@ export class AgentProcess {
         log: this.#observers.log,
         clock: systemClock,
       });
+      await this.#followSubnets(guestOptions.routedPool);
       if (guestOptions.source.kind !== "containers") await this.#startGuests(guestOptions);
     }
     for (const config of own.backend === "nftables" ? workloads : []) {
@@ -300,7 +305,28 @@ export class AgentProcess {
       status: this.#runtime.get(workload)?.status,
     });
     const gate = this.#bootGate && { [NODE_ATTRIBUTE.bootGate]: this.#bootGate.gate.state };
-    return { ...own, ...gate, ...nodeNetworkAttributes(this.#network) };
+    const attributes = { ...own, ...gate, ...nodeNetworkAttributes(this.#network) };
+    const subnets = this.#subnets?.update(this.#containers?.followed?.list.networks ?? []);
+    return subnets === undefined ? attributes : withContainerSubnets(attributes, subnets);
+  }
+
+  /** Reports each change of the engines' networks at once, because one may not last until the next poll. */
+  async #followSubnets(routedPool: readonly string[]): Promise<void> {
+    const containers = this.#containers?.followed;
+    if (containers === undefined) return;
+    this.#subnets = await EngineSubnets.load({
+      stateDir: this.#options.own.stateDir,
+      routedPool,
+      readLinks: createLinkReader(),
+      nowMs: Date.now,
+      log: this.#observers.log,
+    });
+    let reported = "";
+    containers.watch(() => {
+      const listed = containers.list.networks.flatMap(({ subnets }) => subnets).join();
+      if (listed !== reported) void this.#inventory.refresh();
+      reported = listed;
+    });
   }
 
   /**

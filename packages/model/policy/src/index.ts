@@ -82,7 +82,8 @@ export {
   sortedContainers,
   withinGrants,
 } from "./containers/grants.ts";
-export { containerLabels, PROJECT_LABEL } from "./containers/labels.ts";
+export { containerLabels, PROJECT_LABEL, SERVICE_LABEL } from "./containers/labels.ts";
+export { ContainerPools, POOL_REASON, POOL_REMEDY } from "./containers/pools.ts";
 export { ProjectDecider } from "./containers/project-decider.ts";
 export { diffLists } from "./diff-lists.ts";
 export {

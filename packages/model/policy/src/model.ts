@@ -343,6 +343,8 @@ export interface WorkloadSpec {
   readonly addresses: readonly string[];
   /** Those of `addresses` that belong to a bridge for the host's own containers or VMs. */
   readonly bridgeAddresses?: readonly string[];
+  /** The subnets of a host's container engines, as its agent reports them. No policy depends on them. */
+  readonly containerSubnets?: Readonly<Record<"local" | "routed", readonly string[]>>;
   /** Set for a guest with addresses that its host masquerades. */
   readonly local?: LocalSpec;
   /** The id of the workload that this one runs on, if it is a guest. */

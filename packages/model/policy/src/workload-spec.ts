@@ -2,10 +2,12 @@ import { DEFAULT_WEIGHT, type ServicePortMapping } from "@ringwall/endpointmeta"
 import {
   type ClusterPort,
   type EndpointRow,
+  hasContainerSubnets,
   PortClass,
   Presence,
   Protocol,
   readBridgeAddresses,
+  readContainerSubnets,
   Silence,
   type WorkloadRecord,
 } from "@ringwall/wire";
@@ -60,6 +62,9 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
     ...(record.hasOldAgent && { hasOldAgent: true }),
     ...(container && { container: { project: container.project, namespace } }),
     ...(bridgeAddresses.length > 0 && { bridgeAddresses }),
+    ...(hasContainerSubnets(record.attributes) && {
+      containerSubnets: readContainerSubnets(record.attributes),
+    }),
     ...(record.rows.length > 0 && healthOf(record)),
     ...(record.localAddresses.length > 0 && localOf(record)),
   };

@@ -162,6 +162,7 @@ export class ReportForwarder {
       localAddresses: inventory.localAddresses,
       undecidedAddresses: inventory.undecidedAddresses,
       publishedPorts: inventory.publishedPorts,
+      runsWithoutAddress: inventory.runsWithoutAddress,
       id: workload,
       instance: inventory.instance,
       source: WorkloadSource.AGENT,

@@ -34,6 +34,7 @@ describe("RecordInterner", () => {
       check: {},
       hasRowChecks: true,
       hasOldAgent: true,
+      runsWithoutAddress: true,
       endpointProblem: "x",
       confirmId: 1n,
       allowedServices: { patterns: ["shop/*"] },

@@ -69,6 +69,8 @@ export class RecordInterner {
     if (record.silence !== undefined) copy.silence = record.silence;
     if (record.check !== undefined) copy.check = record.check;
     if (record.hasRowChecks !== undefined) copy.hasRowChecks = record.hasRowChecks;
+    if (record.runsWithoutAddress !== undefined)
+      copy.runsWithoutAddress = record.runsWithoutAddress;
     if (record.hasOldAgent !== undefined) copy.hasOldAgent = record.hasOldAgent;
     if (record.endpointProblem !== undefined) copy.endpointProblem = record.endpointProblem;
     if (record.confirmId !== undefined) copy.confirmId = record.confirmId;

@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import {
   bridgeAttributes,
+  hasContainerSubnets,
   NodeRole,
   nodeNetworkAttributes,
   Presence,
@@ -8,9 +9,11 @@ import {
   type RowProblem,
   RowProblemSchema,
   readBridgeAddresses,
+  readContainerSubnets,
   readNodeNetwork,
   type WorkloadRecord,
   WorkloadSource,
+  withContainerSubnets,
 } from "@ringwall/wire";
 import type { ParsedServices } from "./parse-result.ts";
 import { readAddresses } from "./report-addresses.ts";
@@ -177,7 +180,7 @@ function applyInventory(
       request.draining,
     ),
     enforced: false,
-    attributes: sortedMap(request.attributes),
+    attributes: withAgentSubnets(request.attributes, fromAgent ? request : existing),
     timeUnixMs: BigInt(context.wallMs),
     namespace,
     draining: request.draining,
@@ -207,10 +210,11 @@ function applyInventory(
   if (leased && existing?.silence !== undefined) record.silence = existing.silence;
   if (fromAgent && request.confirmId !== undefined) record.confirmId = request.confirmId;
   if (fromAgent ? request.hasOldAgent : existing?.hasOldAgent) record.hasOldAgent = true;
+  if (fromAgent && request.runsWithoutAddress) record.runsWithoutAddress = true;
   return { record, problems: [...services.problems, ...addresses.problems] };
 }
 
-/** Applies an agent's report to a declared workload. Only liveness and draining change. */
+/** Applies an agent's report to a declared workload. Only liveness, draining and the containers' subnets change. */
 function applyLiveness(
   request: ReportWorkloadRequest,
   existing: WorkloadRecord,
@@ -218,6 +222,7 @@ function applyLiveness(
 ): BuiltRecord {
   const record = {
     ...existing,
+    attributes: withAgentSubnets(existing.attributes, request),
     rows: applyDrains(existing.rows, request.drainedServices),
     presence: presenceOf(Presence.LIVE, request.draining),
     draining: request.draining,
@@ -242,16 +247,31 @@ function applyMetadata(
   const record = {
     ...existing,
     labels: sortedMap(request.labels),
-    attributes: sortedMap({
-      ...request.attributes,
-      ...bridgeAttributes(readBridgeAddresses(existing.attributes)),
-      ...nodeNetworkAttributes(readNodeNetwork(existing.attributes)),
-    }),
+    attributes: withAgentSubnets(
+      {
+        ...request.attributes,
+        ...bridgeAttributes(readBridgeAddresses(existing.attributes)),
+        ...nodeNetworkAttributes(readNodeNetwork(existing.attributes)),
+      },
+      existing,
+    ),
     timeUnixMs: BigInt(context.wallMs),
     keys: keysAfter(request.keys, existing),
     ...restrictToNamespace(context.namespace, existing, context.scopes),
   };
   return { record, problems: [] };
+}
+
+/** Only an agent knows its host's container subnets, so they are kept whoever gives the other attributes. */
+function withAgentSubnets(
+  attributes: WorkloadRecord["attributes"],
+  agent: Pick<WorkloadRecord, "attributes"> | undefined,
+): WorkloadRecord["attributes"] {
+  const reported = agent?.attributes ?? {};
+  const hasAny = hasContainerSubnets(attributes) || hasContainerSubnets(reported);
+  return sortedMap(
+    hasAny ? withContainerSubnets(attributes, readContainerSubnets(reported)) : attributes,
+  );
 }
 
 /** Returns the rows and addresses that a workload may keep when it moves to `namespace`. */

@@ -38,6 +38,7 @@ export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
     a.endpointProblem === b.endpointProblem &&
     a.confirmId === b.confirmId &&
     a.hasOldAgent === b.hasOldAgent &&
+    a.runsWithoutAddress === b.runsWithoutAddress &&
     a.hasRowChecks === b.hasRowChecks &&
     a.check?.failure === b.check?.failure &&
     a.check?.passing.join() === b.check?.passing.join() &&

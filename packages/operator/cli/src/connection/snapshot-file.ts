@@ -28,11 +28,13 @@ import {
   nodeNetworkAttributes,
   type ReportedFacts,
   readBridgeAddresses,
+  readContainerSubnets,
   readHostFacts,
   readNodeNetwork,
   toHex,
   type WorkloadRecord,
   WorkloadRecordSchema,
+  withContainerSubnets,
 } from "@ringwall/wire";
 import { decodeInput } from "../input/read-input.ts";
 import { readSnapshotHistory } from "./snapshot-history.ts";
@@ -89,6 +91,7 @@ function keepPolicyFields(record: WorkloadRecord): WorkloadRecord {
     leased,
     attributes: {
       ...bridgeAttributes(readBridgeAddresses(record.attributes)),
+      ...withContainerSubnets({}, readContainerSubnets(record.attributes)),
       ...nodeNetworkAttributes(readNodeNetwork(record.attributes)),
     },
     host: record.host,

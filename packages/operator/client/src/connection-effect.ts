@@ -13,6 +13,7 @@ import {
 import { count, OperatorError } from "@ringwall/basics";
 import {
   type Configuration,
+  ContainerPools,
   readTree,
   type TreeFile,
   type WorkloadSpec,
@@ -25,12 +26,15 @@ import { clusterMerger } from "./cluster-policies.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";
 
+/** Describes sets of workloads, and knows which other addresses are those of containers. */
+export type FleetNames = SetNames & { readonly pools?: ContainerPools };
+
 /** The connections that a change to the live tree opens, closes or reroutes. */
 export interface ConnectionEffect extends ConnectionChanges, RouteEffect {
   /** What else opens and closes once the unenforced workloads are enforced; absent if nothing does. */
   readonly onceEnforced?: ConnectionChanges;
   /** Describes sets of workloads for display, using their labels after the change. */
-  readonly names: SetNames;
+  readonly names: FleetNames;
   /** Ports within `opens` and `closes` that agents keep open to everyone; absent if not read. */
   readonly alwaysAccept?: readonly AlwaysAcceptPort[];
   /** Ports within `outbound` that agents always let out; absent if not read or without `outbound`. */
@@ -135,7 +139,7 @@ function effectOf(
     return {
       ...changes,
       ...(onceEnforced && { onceEnforced }),
-      names: new SetNames(after, owners),
+      names: Object.assign(new SetNames(after, owners), { pools: new ContainerPools(workloads) }),
       ...routeEffect(before, after, workloads, { model, weakened }),
     };
   });

@@ -45,6 +45,7 @@ export {
   type TestedTree,
   testChange,
 } from "./connection-tests.ts";
+export { type ContainerFlow, splitContainerFlows } from "./container-flows.ts";
 export { convergenceOf, hasReachedOnlineHosts } from "./convergence.ts";
 export { findDanglingReferences, unmatchedSelectors } from "./dangling-references.ts";
 export { ENDPOINT_STATE_TEXTS } from "./endpoint-states.ts";

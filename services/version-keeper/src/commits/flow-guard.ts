@@ -12,6 +12,7 @@ import { abbreviateLines } from "@ringwall/basics";
 import { callService } from "@ringwall/bus";
 import {
   type Configuration,
+  ContainerPools,
   clusterHoldReason,
   type Finding,
   type WorkloadSpec,
@@ -63,7 +64,7 @@ export function* guardFindings(
     ];
   }
   if (answer.error !== undefined) return [unknown(answer.error.message)];
-  const findings = findingsOf(answer);
+  const findings = findingsOf(answer, new ContainerPools(draft.workloads));
   const [first] = findings;
   return first === undefined ? [] : [...findings, { ...first, message: windowText(options.guard) }];
 }
@@ -82,14 +83,21 @@ function windowText(guardMs: number): string {
 }
 
 /** Converts a flow check response to findings. The result is empty only for the verdict SAFE. */
-export function findingsOf(answer: CheckFlowsResponse): readonly Finding[] {
+export function findingsOf(
+  answer: CheckFlowsResponse,
+  pools = new ContainerPools([]),
+): readonly Finding[] {
   const { verdict, broken, missing, brokenCount, missingCount } = answer;
   if (verdict === FlowCheckVerdict.SAFE) return [];
   const gaps = missing.map(
     ({ workload, reason }) => `flow data for ${workload} is incomplete: ${reason}`,
   );
   const findings = [
-    ...abbreviateLines(broken.map(describeFlow), MAX_LISTED, brokenCount).map(denied),
+    ...abbreviateLines(
+      broken.map((each) => describeFlow(each, pools)),
+      MAX_LISTED,
+      brokenCount,
+    ).map(denied),
     ...abbreviateLines(gaps, MAX_LISTED, missingCount).map(unknown),
   ];
   return findings.length > 0
@@ -97,15 +105,18 @@ export function findingsOf(answer: CheckFlowsResponse): readonly Finding[] {
     : [unknown("the flow-keeper did not confirm that the commit is safe")];
 }
 
-function describeFlow({ workload, caller, flow, outbound }: BrokenFlow): string {
+function describeFlow(
+  { workload, caller, flow, outbound }: BrokenFlow,
+  pools: ContainerPools,
+): string {
   const { protocol = 0, port = 0, connections = 0n } = flow ?? {};
   const target = port === 0 ? targetText(protocol, port) : `port ${port}`;
   const address = flow === undefined ? "" : cidrOf(flow.source, flow.prefixLength);
   const names = namesText(flow && destinationNames(flow));
   const party = caller?.workload || (names && `${names} (${address})`) || caller?.addressGroup;
-  const [from, to] = outbound
-    ? [workload, party || address]
-    : [party || "an address outside the fleet", workload];
+  const isPooled = flow !== undefined && pools.ownerOf({ workload }, address) !== undefined;
+  const stranger = isPooled ? "an unknown container" : "an address outside the fleet";
+  const [from, to] = outbound ? [workload, party || address] : [party || stranger, workload];
   return `${from} called ${to} at ${target} ${connections} times`;
 }
 

@@ -1,5 +1,11 @@
 /** Drafts the rulesets that would allow denied connections, and checks them by evaluating them. */
-import { admit, type Configuration, effectiveWorkloads, type RulesetSpec } from "@ringwall/policy";
+import {
+  admit,
+  type Configuration,
+  ContainerPools,
+  effectiveWorkloads,
+  type RulesetSpec,
+} from "@ringwall/policy";
 import { connectionVerdict } from "../fleet/connection-verdict.ts";
 import type { FleetModel } from "../fleet/fleet-model.ts";
 import { translate } from "../fleet/translation.ts";
@@ -13,7 +19,7 @@ import {
   neededRules,
   type RemoteEnd,
 } from "./needed-rules.ts";
-import { baselineNotes, networkPolicyAdvice, obstaclesOf } from "./obstacles.ts";
+import { baselineNotes, networkPolicyAdvice, obstaclesOf, poolObstacles } from "./obstacles.ts";
 
 /** Ordinary rulesets that allow denied connections. */
 export interface RuleDraft extends DraftEffects {
@@ -57,6 +63,7 @@ export function draftRules(
   const members = effectiveWorkloads(configuration, fleet.workloads);
   const labelled = members.map(({ workload, labels }) => ({ ...workload, labels }));
   const index = new FleetIndex(labelled);
+  const pools = new ContainerPools(fleet.workloads);
   const obstacles = new Set<string>();
   const attempts = connections
     .flatMap((each) => toEndpoints(configuration, fleet, each))
@@ -71,7 +78,10 @@ export function draftRules(
   const advance = (attempt: Attempt, current: Configuration, verdict: ConnectionVerdict) => {
     const isRetry = attempt.stage === "first";
     const rules = neededRules(current, fleet, { ...attempt.asked, verdict }, isRetry);
-    const found = obstaclesOf(configuration, index, verdict, rules);
+    const found = [
+      ...obstaclesOf(configuration, index, verdict, rules),
+      ...poolObstacles(pools, index, rules),
+    ];
     if (found.length === 0 && attempt.stage === "retry")
       found.push(`No allow rule helps: ${verdict.cause ?? verdict.reason}.`);
     for (const each of found) obstacles.add(each);

@@ -2,9 +2,12 @@
 import { matches } from "@ringwall/labels";
 import {
   type Configuration,
+  type ContainerPools,
   findQuarantines,
   holdReasonOf,
   isClusterRuleset,
+  POOL_REASON,
+  POOL_REMEDY,
   type RulesetSpec,
   type TierName,
 } from "@ringwall/policy";
@@ -38,6 +41,23 @@ export function obstaclesOf(
       return held ? `No new rule reaches the pods while ${holdReasonOf(held)}.` : [];
     }),
   ];
+}
+
+/** Refuses the rules that would name an address which a container engine hands out. */
+export function poolObstacles(
+  pools: ContainerPools,
+  index: FleetIndex,
+  needed: readonly NeededRule[],
+): string[] {
+  return needed.flatMap(({ workload, remote }) => {
+    const labels = pickLabels(index.labelsOf(remote.workload ?? "") ?? {});
+    if (remote.domain !== undefined || Object.keys(labels).length > 0) return [];
+    return remote.addresses.flatMap((address) => {
+      const host = pools.ownerOf({ workload }, address);
+      if (host === undefined) return [];
+      return `${address} is in a container network of ${host}, and ${POOL_REASON}. ${POOL_REMEDY}`;
+    });
+  });
 }
 
 /** Names the baseline rules that a draft overrides, because ordinary rules come first. */

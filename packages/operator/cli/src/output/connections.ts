@@ -15,6 +15,7 @@ import {
   observedTraffic,
   onceEnforcedParts,
   openText,
+  outboundParts,
   outboundText,
   warningText,
 } from "@ringwall/client";
@@ -89,11 +90,6 @@ export function connectionParts(
     );
     return changes.length === 0 ? [] : [{ title, lines }];
   };
-  const leaving = (verb: string, changes: readonly OutboundChange[]) => {
-    const title = `${verb} ${changes.length} to addresses outside the fleet`;
-    const lines = changes.map((change) => outboundText(change, names));
-    return changes.length === 0 ? [] : [{ title, lines }];
-  };
   const lines = moves.map((move) => moveText(move, names));
   const warnings = routeWarnings.map((warning) => warningText(warning, names));
   const ofGuests = [...guestCaveatLines(guestCaveats), ...(guests ? [OWN_HOST_TEXT] : [])];
@@ -102,8 +98,8 @@ export function connectionParts(
   return [
     ...part(`Opens ${opens.length}`, opens),
     ...part(`Closes ${closes.length}`, closes, effect),
-    ...leaving("Opens", outbound.opens),
-    ...leaving("Closes", outbound.closes),
+    ...outboundParts("Opens", outbound.opens, names),
+    ...outboundParts("Closes", outbound.closes, names),
     ...onceEnforcedParts(onceEnforced, names).map((each) => ({
       ...each,
       title: `Once all workloads are enforced, ${each.title}`,

@@ -8,15 +8,31 @@ import type {
 } from "@ringwall/analysis";
 import { isAggregated, namesText } from "@ringwall/analysis";
 import { abbreviateLines, groupBy } from "@ringwall/basics";
-import { count, targetJson } from "@ringwall/client";
-import { containsCidr, type RulesetSpec, rulesetText } from "@ringwall/policy";
+import { type ContainerFlow, count, targetJson } from "@ringwall/client";
+import {
+  containsCidr,
+  POOL_REASON,
+  POOL_REMEDY,
+  type RulesetSpec,
+  rulesetText,
+} from "@ringwall/policy";
 import { stringify } from "yaml";
+import { foldLine } from "./fold-line.ts";
 
 /** Maximum number of omitted flows listed for each reason. */
 const OMITTED_SHOWN = 10;
 const NEVER_PUBLIC = [...PRIVATE_NETWORKS, "224.0.0.0/3", "ff00::/8"];
 
-const HEADINGS: Readonly<Record<OmittedFlow["reason"], string>> = {
+const HINT_COLUMNS = 80;
+
+/** A flow that got no rule. */
+type LeftOut = OmittedFlow | ContainerFlow;
+
+/** A suggestion with all the flows that got no rule. */
+type WithLeftOut<Result> = Omit<Result, "omitted"> & { readonly omitted: readonly LeftOut[] };
+
+const HEADINGS: Readonly<Record<LeftOut["reason"], string>> = {
+  "container-address": `left out: ${POOL_REASON}`,
   denied: "left out: a deny rule decides these flows (`ringwall explain` names it)",
   "ephemeral-port": "left out: temporary ports (for passive FTP or RPC, allow the port range)",
   "other-protocol": "left out: the host reported an invalid IP protocol number",
@@ -61,7 +77,7 @@ export function suggestionFormatter({
 }
 
 /** Lists the flows that suggested rulesets do not cover, and the peers that need a review. */
-export function rulesetNoteLines(suggestion: Suggestion): readonly string[] {
+export function rulesetNoteLines(suggestion: WithLeftOut<Suggestion>): readonly string[] {
   return [
     ...omittedLines(suggestion.omitted),
     ...section("review: these prefixes also admit workloads", suggestion.prefixesWithWorkloads),
@@ -70,7 +86,7 @@ export function rulesetNoteLines(suggestion: Suggestion): readonly string[] {
 }
 
 /** Points to `--dns-observe` if outbound rules have public addresses, which tend to change. */
-function nameHintLines({ rulesets }: Suggestion): readonly string[] {
+function nameHintLines({ rulesets }: Pick<Suggestion, "rulesets">): readonly string[] {
   const hasPublicAddress = rulesets
     .flatMap(({ outbound = [] }) => outbound)
     .filter(({ entries = [] }) =>
@@ -100,7 +116,7 @@ export function policyNoteLines({
   omitted,
   ambiguous,
   skipped,
-}: PolicySuggestion): readonly string[] {
+}: WithLeftOut<PolicySuggestion>): readonly string[] {
   return [
     ...omittedLines(omitted),
     ...section(AMBIGUOUS_HEADING, ambiguous.map(flowText)),
@@ -114,16 +130,19 @@ export function policyNoteLines({
 }
 
 /** Lists the flows that got no rule, by reason. */
-function omittedLines(omitted: readonly OmittedFlow[]): readonly string[] {
+function omittedLines(omitted: readonly LeftOut[]): readonly string[] {
   return [...groupBy(omitted, ({ reason }) => reason)].flatMap(([reason, flows]) => {
+    const lines = section(HEADINGS[reason], flows.map(flowText));
+    if (reason === "container-address")
+      return [...lines, ...foldLine(`  ${POOL_REMEDY}`, HINT_COLUMNS, 0)];
     const isForPrefix = reason === "workload-prefix" || reason === "pod-address";
     const hasPrefix = isForPrefix && flows.some(({ flow }) => isAggregated(flow.source.cidr));
-    return [...section(HEADINGS[reason], flows.map(flowText)), ...(hasPrefix ? PREFIX_HINT : [])];
+    return [...lines, ...(hasPrefix ? PREFIX_HINT : [])];
   });
 }
 
 /** Converts the flows that got no rule to JSON. */
-export function omittedJson(omitted: readonly OmittedFlow[]) {
+export function omittedJson(omitted: readonly LeftOut[]) {
   return distinct(omitted.map((each) => ({ ...flowJson(each), reason: each.reason })));
 }
 

@@ -14,16 +14,18 @@ import {
   type SetNames,
   throughText,
 } from "@ringwall/analysis";
-import { andMore } from "@ringwall/basics";
+import { andMore, groupBy } from "@ringwall/basics";
 import { formatSelector } from "@ringwall/labels";
 import { formatIcmpTargets, type PortRange, uncoveredTraffic } from "@ringwall/policy";
 import { tagsText } from "@ringwall/routes";
 import { Protocol, protocolHasPorts, protocolName } from "@ringwall/wire";
 import { type AlwaysAcceptPort, OWN_HOST_TEXT } from "../always-accept.ts";
-import type { ConnectionEffect } from "../connection-effect.ts";
+import type { ConnectionEffect, FleetNames } from "../connection-effect.ts";
 
 const NAMES_SHOWN = 3;
 const NO_CHANGES = { opens: [], closes: [] };
+const OUTSIDE = "outside the fleet";
+const IN_POOL = "in a container network";
 const ALWAYS_SEND_TITLE = "outbound traffic that stays allowed (always-send)";
 const ALWAYS_ACCEPT_TITLE = "ports that stay open to everyone (always-accept)";
 
@@ -59,12 +61,11 @@ export function effectSections(
   const sentence = (kind: EffectSection["kind"], title: string): EffectSection =>
     section(kind, title, [], String);
   const hasLines = ({ lines }: EffectSection): boolean => lines.length > 0;
-  const outside = (["opens", "closes"] as const)
-    .map((verb) => {
-      const title = `${verb} ${outbound[verb].length} to addresses outside the fleet`;
-      return section(verb, title, outbound[verb], (change) => outboundText(change, names));
-    })
-    .filter(hasLines);
+  const outside = (["opens", "closes"] as const).flatMap((verb) =>
+    outboundParts(verb, outbound[verb], names).map(({ title, lines }) =>
+      section(verb, title, lines, String),
+    ),
+  );
   const later = onceEnforcedParts(onceEnforced, names).map(({ title, lines }) =>
     section("warning", `once all workloads are enforced, ${title}`, lines, String),
   );
@@ -92,7 +93,7 @@ export function effectSections(
 /** Lists the changes that take effect only once more workloads are enforced. Omits empty lists. */
 export function onceEnforcedParts(
   changes: ConnectionChanges | undefined,
-  names: SetNames,
+  names: FleetNames,
 ): Pick<EffectSection, "title" | "lines">[] {
   if (changes === undefined) return [];
   const { outbound = NO_CHANGES } = changes;
@@ -102,12 +103,34 @@ export function onceEnforcedParts(
         title: `${verb} ${changes[verb].length}`,
         lines: changes[verb].map((change) => changeText(change, names)),
       },
-      {
-        title: `${verb} ${outbound[verb].length} to addresses outside the fleet`,
-        lines: outbound[verb].map((change) => outboundText(change, names)),
-      },
+      ...outboundParts(verb, outbound[verb], names),
     ])
     .filter(({ lines }) => lines.length > 0);
+}
+
+/** Lists the changes of the connections to addresses that no workload has. Omits empty lists. */
+export function outboundParts(
+  verb: string,
+  changes: readonly OutboundChange[],
+  names: FleetNames,
+): Pick<EffectSection, "title" | "lines">[] {
+  const placeOf = ({ callers, destinations, domains }: OutboundChange): string => {
+    const isPooled = destinations.every((part) => isInPool(part, callers, names));
+    return isPooled && domains === undefined ? IN_POOL : OUTSIDE;
+  };
+  return Array.from(groupBy(changes, placeOf), ([place, own]) => ({
+    title: `${verb} ${own.length} to addresses ${place}`,
+    lines: own.map((change) => outboundText(change, names)),
+  }));
+}
+
+/** True if one of these workloads sees a container engine's addresses in a prefix. */
+function isInPool(
+  { prefix }: PrefixPart,
+  workloads: readonly string[],
+  { pools }: FleetNames,
+): boolean {
+  return workloads.some((workload) => pools?.ownerOf({ workload }, prefix) !== undefined);
 }
 
 /** Formats an always-accept port, such as `22/tcp on role=db (3)`. */
@@ -165,10 +188,10 @@ function trafficText({ ports, interfaces, exceptInterfaces }: ConnectionSet): st
 }
 
 /** Formats a change of connections, such as `role=api (2) → role=db (1)  tcp/5432`. */
-export function changeText(change: ConnectionChange, names: SetNames): string {
+export function changeText(change: ConnectionChange, names: FleetNames): string {
   const { called, kind, partly, connections } = change;
   const to = `${partly ? "some addresses of " : ""}${nameText(names.ofWorkloads(called))}`;
-  const from = ({ callers }: ConnectionSet) => callersText(callers, names);
+  const from = ({ callers }: ConnectionSet) => callersText(callers, called, names);
   if (kind === "these") {
     return connections.map((set) => `${from(set)} → ${to}  ${trafficText(set)}`).join("; ");
   }
@@ -176,10 +199,17 @@ export function changeText(change: ConnectionChange, names: SetNames): string {
   return `everything → ${to}${passing.length === 0 ? "" : `, except ${joinTruncated(passing, "; ")}`}`;
 }
 
-function callersText({ prefixes, whole, addresses }: Callers, names: SetNames): string {
-  const parts = joinTruncated(prefixes.map(prefixText));
-  if (whole) return parts;
-  const outside = prefixes.length === 0 ? [] : [`${parts} outside the fleet`];
+function callersText(
+  { prefixes, whole, addresses }: Callers,
+  called: readonly string[],
+  names: FleetNames,
+): string {
+  if (whole) return joinTruncated(prefixes.map(prefixText));
+  const byPlace = groupBy(prefixes, (part) => (isInPool(part, called, names) ? IN_POOL : OUTSIDE));
+  const outside = Array.from(
+    byPlace,
+    ([place, own]) => `${joinTruncated(own.map(prefixText))} ${place}`,
+  );
   const inside = addresses.length === 0 ? [] : [nameText(names.ofAddresses(addresses))];
   return [...outside, ...inside].join(" and ");
 }

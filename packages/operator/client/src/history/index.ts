@@ -16,6 +16,7 @@ export {
   moveText,
   onceEnforcedParts,
   openText,
+  outboundParts,
   outboundText,
   warningText,
 } from "./effect-text.ts";

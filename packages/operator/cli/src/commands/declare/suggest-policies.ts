@@ -1,5 +1,6 @@
 import {
   candidatesOf,
+  type FlowDirection,
   FlowTable,
   type PodIdentity,
   type PodReader,
@@ -14,9 +15,15 @@ import {
   namespacesSelector,
   type Operator,
   type RecordedFlows,
+  splitContainerFlows,
 } from "@ringwall/client";
 import { NAMESPACE_LABEL, podIdentity } from "@ringwall/kubernetes";
-import { effectiveWorkload, indexInventory, type WorkloadSpec } from "@ringwall/policy";
+import {
+  type ContainerPools,
+  effectiveWorkload,
+  indexInventory,
+  type WorkloadSpec,
+} from "@ringwall/policy";
 import {
   flowsJson,
   networkPolicyLines,
@@ -26,7 +33,7 @@ import {
 import type { Session } from "../../session.ts";
 
 /** The options and the fleet, which both formats of `suggest` need. */
-type Request = Omit<SuggestionRequest, "table">;
+type Request = Omit<SuggestionRequest, "table"> & { readonly pools: ContainerPools };
 
 /** `ringwall suggest --format networkpolicy`. */
 export async function suggestPolicies(
@@ -37,9 +44,13 @@ export async function suggestPolicies(
 ): Promise<void> {
   const { out } = session;
   const [inbound, outbound] = await readFlows(await session.operator(), request);
-  const tables = { inbound: new FlowTable("inbound"), outbound: new FlowTable("outbound") };
-  for (const record of inbound.records) tables.inbound.put(record);
-  for (const record of outbound.records) tables.outbound.put(record);
+  const split = (direction: FlowDirection, { records }: RecordedFlows) => {
+    const table = new FlowTable(direction);
+    for (const record of records) table.put(record);
+    return splitContainerFlows(table, request.span, request.pools);
+  };
+  const [received, sent] = [split("inbound", inbound), split("outbound", outbound)];
+  const tables = { inbound: received.table, outbound: sent.table };
   const suggestion = suggestNetworkPolicies({
     ...request,
     // A policy always stays within its namespace.
@@ -49,12 +60,17 @@ export async function suggestPolicies(
     readPod: createPodReader(snapshot),
   });
   const { policies, skipped } = suggestion;
+  const pooled = [...(isEgressOnly ? [] : received.omitted), ...sent.omitted];
+  const omitted = [
+    ...suggestion.omitted,
+    ...pooled.filter(({ workload }) => suggestion.pods.includes(workload)),
+  ];
   const data = {
-    omitted: omittedJson(suggestion.omitted),
+    omitted: omittedJson(omitted),
     ambiguous: flowsJson(suggestion.ambiguous),
     skipped,
   };
-  out.note(policyNoteLines(suggestion));
+  out.note(policyNoteLines({ ...suggestion, omitted }));
   if (policies.length === 0) {
     throw new OperatorError("refused", "the selector matches no pod with labels and flow data", {
       hint: "nodes report flows once a minute; `ringwall flows` lists them",

@@ -1,7 +1,8 @@
 import { FlowTable, suggestRules } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import { count, listFlows, readFleet, readSelector } from "@ringwall/client";
+import { count, listFlows, readFleet, readSelector, splitContainerFlows } from "@ringwall/client";
 import { isLabelKey } from "@ringwall/labels";
+import { ContainerPools } from "@ringwall/policy";
 import { Command, InvalidArgumentError, Option } from "commander";
 import {
   addDocuments,
@@ -31,7 +32,8 @@ export function suggestCommand(context: CommandContext): Command {
       "Writes rulesets that allow the observed flows to these workloads, for you to review and apply. " +
         "Scopes stay within the selector, and peers are as narrow as their labels allow. " +
         "A destination outside the fleet is written by name if its host recorded one. " +
-        "Closed ports, past ephemeral ports and flows that a deny rule decides get no rule.\n" +
+        "Closed ports, past ephemeral ports, containers that are known only by their address, " +
+        "and flows that a deny rule decides get no rule.\n" +
         "With --format networkpolicy, it writes one policy for each application, for `kubectl apply`. " +
         "Each restricts ingress and egress, or with --outbound only egress, and allows DNS.",
     )
@@ -95,12 +97,16 @@ async function suggest(session: Session, selector: string, options: SuggestOptio
     span: { sinceS: Math.floor(sinceMs / 1000), untilS: Math.ceil(nowMs / 1000) },
     ...(groupBy && { groupBy }),
   };
-  if (found === undefined) return suggestPolicies(session, snapshot, request, outbound);
-  const table = new FlowTable(outbound ? "outbound" : "inbound");
-  for (const record of found.records) table.put(record);
-  const suggestion = suggestRules({ ...request, table });
-  const { rulesets, pairs, omitted, prefixesWithWorkloads } = suggestion;
-  out.note(rulesetNoteLines(suggestion));
+  const pools = new ContainerPools(workloads.map(({ workload }) => workload));
+  if (found === undefined)
+    return suggestPolicies(session, snapshot, { ...request, pools }, outbound);
+  const recorded = new FlowTable(outbound ? "outbound" : "inbound");
+  for (const record of found.records) recorded.put(record);
+  const flows = splitContainerFlows(recorded, request.span, pools);
+  const suggestion = suggestRules({ ...request, table: flows.table });
+  const { rulesets, pairs, prefixesWithWorkloads } = suggestion;
+  const omitted = [...suggestion.omitted, ...flows.omitted];
+  out.note(rulesetNoteLines({ ...suggestion, omitted }));
   if (rulesets.length === 0) {
     throw new OperatorError(
       "refused",

@@ -1,11 +1,12 @@
 import { type FlowRule, type ObservedFlow, ruleForFlow } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import { closingText, count, flowRowKey } from "@ringwall/client";
-import { rulesetText } from "@ringwall/policy";
+import { closingText, count, flowRowKey, splitContainerFlows } from "@ringwall/client";
+import { ContainerPools, POOL_REASON, POOL_REMEDY, rulesetText } from "@ringwall/policy";
 import type { FlowQueries, FlowRuleAnswer } from "../../shared/flows.ts";
 import { type FlowSources, readFlowFilter, tableRows } from "./flow-list.ts";
 
 const NOT_RECORDED = "This flow is not among the recorded flows that match the filters.";
+const IN_POOL = `The other end was a container that is not a workload, and ${POOL_REASON}. ${POOL_REMEDY}`;
 const REASONS: Readonly<Record<Exclude<FlowRule["kind"], "rule">, string>> = {
   denied:
     "A deny rule in the admin tier decides this flow, so no ordinary allow rule would help. Change that rule, or put an exception before it.",
@@ -38,12 +39,15 @@ export function flowRuleAnswer(
   const [row] = tableRows(sources, loaded, workload, isWanted);
   if (row === undefined) throw new OperatorError("refused", NOT_RECORDED);
   const key = JSON.stringify([sources.fleetView.rulesStamp, loaded.span, ask]);
-  const rule = sources.fleetView.cached("flow-rule", key, () =>
-    ruleForFlow({
-      table: loaded.table,
+  const rule = sources.fleetView.cached("flow-rule", key, () => {
+    const pools = new ContainerPools(fleet.workloads.map((each) => each.workload));
+    const { table } = splitContainerFlows(loaded.table, loaded.span, pools, { workload, isWanted });
+    if (table.size === 0) return undefined;
+    return ruleForFlow({
+      table,
       span: loaded.span,
       workload,
-      isWanted,
+      isWanted: () => true,
       fleet: fleet.workloads.map(({ workload: { id, addresses, host, local }, labels }) => ({
         id,
         addresses,
@@ -51,8 +55,9 @@ export function flowRuleAnswer(
         labels,
       })),
       configuration: fleet.configuration,
-    }),
-  );
+    });
+  });
+  if (rule === undefined) return { row, yaml: "", summary: IN_POOL, warning: "" };
   if (rule.kind !== "rule") return { row, yaml: "", summary: REASONS[rule.kind], warning: "" };
   const opened = rule.suggestion.pairs.reduce((sum, each) => sum + each.opened, 0);
   const { direction } = loaded.table;

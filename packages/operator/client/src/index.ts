@@ -121,6 +121,14 @@ export {
 } from "./inventory-view.ts";
 export { type LayerName, type LiveFile, layerName, wireLayer } from "./live-file.ts";
 export {
+  BY_SERVICE,
+  groupingLabel,
+  groupingSteps,
+  groupKeyOf,
+  labelsOfGroup,
+  serviceOfGroup,
+} from "./matrix-grouping.ts";
+export {
   BY_ID,
   type MatrixQuery,
   type MatrixSide,
@@ -182,6 +190,7 @@ export {
   stateName,
   tryListStatus,
 } from "./status.ts";
+export { isStopped, shownState } from "./stopped.ts";
 export {
   type FleetSummary,
   findKept,

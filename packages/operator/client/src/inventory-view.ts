@@ -16,6 +16,7 @@ import {
 } from "@ringwall/wire";
 import type { FleetSnapshot } from "./fleet.ts";
 import { modeName, stateName } from "./status.ts";
+import { isStopped } from "./stopped.ts";
 import { effectiveFile } from "./tree.ts";
 
 /** A workload as `get workloads` shows it: registry record, effective labels and agent status. */
@@ -30,6 +31,8 @@ export interface WorkloadView {
   readonly version: bigint;
   readonly acked: bigint;
   readonly state: string;
+  /** Present for a service without a running container. Its `state` is SYNCED. */
+  readonly stopped?: boolean;
   readonly detail: string;
   /** Why its agent, or its host's, filters no packets. Absent if that agent does. */
   readonly notEnforcing?: NotEnforcingCause;
@@ -188,6 +191,7 @@ export function workloadViews(
       version: status?.headVersion ?? 0n,
       acked: status?.ackedVersion ?? 0n,
       state: status === undefined ? "OFFLINE" : stateName(status.state),
+      ...(isStopped(record, status) && { stopped: true }),
       detail: workloadDetail(effective, record, status),
       ...notEnforcingField(byId.get(hostOf(record)) ?? status),
       ...(status?.guestGaps.length ? { gaps: status.guestGaps.map(guestGapView) } : {}),

@@ -12,6 +12,7 @@ import {
 import type { Configuration, RuleList } from "@ringwall/policy";
 import type { FilterableWorkload } from "./filter/filter-terms.ts";
 import { matchesFilter, parseFilter } from "./filter/workload-filter.ts";
+import { groupKeyOf } from "./matrix-grouping.ts";
 
 /** Maximum number of groups per axis. Any others are merged into one more group. */
 const GROUPS_MAX = 40;
@@ -22,7 +23,7 @@ export const BY_ID = "id";
 
 /** Grouping and filters for a connection matrix. */
 export interface MatrixQuery {
-  /** Label key; `id` for single workloads. */
+  /** A label key or another grouping of `matrix-grouping.ts`; `id` for single workloads. */
   readonly by: string;
   /** Filters for source and destination workloads; empty matches all. */
   readonly callers: string;
@@ -81,8 +82,7 @@ export function matrixView(
     });
     const labelOf = (at: number) => {
       if (query.by === BY_ID) return workloads[at]?.id;
-      const labels = workloads[at]?.labels ?? {};
-      return Object.hasOwn(labels, query.by) ? labels[query.by] : undefined;
+      return groupKeyOf(query.by, workloads[at]?.labels ?? {});
     };
     return groupWorkloads(members, labelOf, GROUPS_MAX).map(sideOf);
   };

@@ -1,4 +1,4 @@
-import { count, keptEnforcedLines, type WorkloadView } from "@ringwall/client";
+import { count, keptEnforcedLines, shownState, type WorkloadView } from "@ringwall/client";
 import { NAMESPACE_LABEL, NODE_LABEL } from "@ringwall/kubernetes";
 import { foldLine } from "./fold-line.ts";
 import { labelText } from "./labels.ts";
@@ -29,10 +29,13 @@ export function versionText(view: Pick<WorkloadView, "version" | "acked">): stri
  */
 export function workloadTable(out: Out, views: readonly WorkloadView[], isWide: boolean): string[] {
   const isBrief = !isWide && views.some(isFromKubernetes);
-  const synced = views.filter((view) => view.state === "SYNCED").length;
+  const synced = views.filter((view) => shownState(view) === "SYNCED").length;
+  const stopped = views.filter((view) => view.stopped).length;
   return [
     ...(isBrief ? briefTable(out, views) : wideTable(out, views)),
-    out.paint.dim(`${count(views.length, "workload")}, ${synced} synced`),
+    out.paint.dim(
+      `${count(views.length, "workload")}, ${synced} synced${stopped === 0 ? "" : `, ${stopped} stopped`}`,
+    ),
     ...(isBrief ? [out.paint.dim("--wide shows labels, versions and all addresses")] : []),
     ...notEnforcingSummary(out, views),
     ...keptEnforcedLines(views),
@@ -92,6 +95,6 @@ function columns(paint: Paint): Record<ColumnName, Column<WorkloadView>> {
     },
     mode: { title: "MODE", cell: (view) => modeCell(view, paint) },
     version: { title: "VERSION", cell: versionText, align: "right" },
-    state: { title: "STATE", cell: (view) => paintState(view.state, paint) },
+    state: { title: "STATE", cell: (view) => paintState(shownState(view), paint) },
   };
 }

@@ -9,6 +9,8 @@ export interface FilterableWorkload {
   readonly labels: Readonly<Record<string, string>>;
   readonly mode: string;
   readonly state: string;
+  /** If true, the state STOPPED matches too. */
+  readonly stopped?: boolean;
   /** Addresses or prefixes. */
   readonly addresses?: readonly string[];
   /** The id of a pod's node or of a guest's host. */

@@ -18,6 +18,7 @@ export function toFilterable(fleet: FleetSnapshot, view: WorkloadView): Filterab
     labels: Object.fromEntries(view.labels.map(({ key, value }) => [key, value])),
     mode,
     state,
+    ...(view.stopped && { stopped: true }),
     addresses,
     node: nodeOfRecord(fleet.records.get(id)),
     agentVersion: agent,

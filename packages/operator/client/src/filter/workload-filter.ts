@@ -8,6 +8,7 @@ import {
   type SelectorSpec,
   selectorSizeProblem,
 } from "@ringwall/labels";
+import { shownState } from "../stopped.ts";
 import {
   type FilterableWorkload,
   type FilterWord,
@@ -128,17 +129,18 @@ function matchesTerm(term: FilterTerm, workload: FilterableWorkload): boolean {
 
 function matchesSelector(
   { selector, shadowed }: WorkloadFilter,
-  { labels, mode, state, node, agentVersion }: FilterableWorkload,
+  { labels, mode, state, stopped, node, agentVersion }: FilterableWorkload,
 ): boolean {
   if (Object.keys(selector).length === 0) return true;
   const typedStates = [...(selector.state ?? []), ...(selector["state!"] ?? [])];
+  // States are upper case, but may be typed in any case.
+  const asTyped = (name: string) => typedStates.find((each) => each.toUpperCase() === name);
   // The wildcard lets the terms match even if all of them are negated.
   return matches(
     { ...EVERY_WORKLOAD, ...selector },
     {
       ...(mode && { mode }),
-      // States are upper case, but may be typed in any case.
-      ...(state && { state: typedStates.find((each) => each.toUpperCase() === state) ?? state }),
+      ...(state && { state: asTyped(shownState({ state, stopped })) ?? asTyped(state) ?? state }),
       ...(node && !shadowed.includes("node") && { node: nodeAsTyped(selector, node) }),
       ...(agentVersion && !shadowed.includes("agent") && { agent: agentVersion }),
       ...labels,

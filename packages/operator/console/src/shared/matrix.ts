@@ -28,6 +28,15 @@ export interface MatrixGroup {
   readonly open: number;
   /** True if rules allow this source to reach every column. */
   readonly isEverywhere: boolean;
+  /** What to call it, if that is not its key: `shop/db` for a service's containers, or `no role`. */
+  readonly name?: string;
+  /** The filter terms that select its workloads. Absent or empty if none can. */
+  readonly terms?: readonly string[];
+}
+
+/** Returns what to call a choice for grouping. Only that of containers has two keys. */
+export function groupingName(by: string): string {
+  return by.includes(",") ? "project and service" : by;
 }
 
 /** The connectivity matrix. */
@@ -36,7 +45,10 @@ export interface MatrixAnswer {
   readonly flowSelector?: string;
   /** Keys by which workloads can be grouped, with the number of groups. */
   readonly keys: readonly { readonly key: string; readonly values: number }[];
+  /** The one of `keys` that is chosen, or `id`. */
   readonly by: string;
+  /** `by`, completed for the containers or hosts that lack its labels, as `--group-by` takes it. */
+  readonly grouping: string;
   readonly rows: readonly MatrixGroup[];
   readonly columns: readonly MatrixGroup[];
   readonly cells: readonly (readonly Cell[])[];

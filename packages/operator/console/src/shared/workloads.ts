@@ -38,6 +38,8 @@ export interface WorkloadsAnswer {
   /** True during the initial load, when missing data may still arrive. */
   readonly isReading: boolean;
   readonly matched: number;
+  /** True if the fleet has containers, whose ids and labels do not fit side by side. */
+  readonly hasContainers: boolean;
   /** Counts of matching workloads by state. Undefined if states are unknown. */
   readonly states: Readonly<Record<string, number>> | undefined;
   /** The filter's parse error, or empty. On error, the list uses the filter's valid prefix. */

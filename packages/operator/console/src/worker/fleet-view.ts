@@ -11,8 +11,10 @@ import {
   type FilterableWorkload,
   type FleetSnapshot,
   findNotEnforcing,
+  isStopped,
   type LiveConfiguration,
   modeName,
+  shownState,
   stateName,
   workloadDetail,
 } from "@ringwall/client";
@@ -166,6 +168,7 @@ export class FleetView {
           labels: effective.labels,
           mode: isConfigured ? (modes.get(subject) ?? effective.mode) : "",
           state: !areKnown ? "" : status === undefined ? "OFFLINE" : stateName(status.state),
+          stopped: isStopped(record, status),
           isUnfiltered: notEnforcedReason(status) !== undefined,
           isNotEnforcing: hasFileBackend(states?.get(hostOf(record) || subject)),
           detail: areKnown ? workloadDetail(effective, record, status) : "",
@@ -266,7 +269,7 @@ export function rowOf(member: FleetMember): WorkloadRow {
     isNotEnforcing: member.isNotEnforcing,
     labels: Object.entries(labels),
     addresses: effective?.workload.addresses ?? [],
-    state: state === "" ? undefined : state,
+    state: state === "" ? undefined : shownState(member),
     detail: state === "SYNCED" ? "" : detail,
   };
 }

@@ -9,10 +9,13 @@ import {
 import {
   type AlwaysAcceptPort,
   alwaysAcceptPorts,
+  BY_SERVICE,
   cellPorts,
   count,
   filterableFleet,
   findNotEnforcing,
+  groupingLabel,
+  groupingSteps,
   listStatus,
   type MatrixQuery,
   type MatrixSide,
@@ -24,6 +27,7 @@ import {
   partWordNotes,
   readFleet,
   readFleetModel,
+  serviceOfGroup,
 } from "@ringwall/client";
 import { Command, InvalidArgumentError } from "commander";
 import { FILTER_HELP } from "../../help/filter-help.ts";
@@ -47,7 +51,9 @@ export function matrixCommand(context: CommandContext): Command {
         "the addresses are allowed. Ports are open for every allowed pair, except those marked " +
         '"for some". Always-accept ports are listed as open to ' +
         "anyone. With outbound rules, both ends must allow a connection, and addresses outside " +
-        `the fleet and domain names are listed as destinations too.\n${FILTER_HELP}`,
+        `the fleet and domain names are listed as destinations too.\n` +
+        `Containers are grouped by service with --group-by ${BY_SERVICE}. A label key before or after ` +
+        `those two groups the other workloads; the first that applies decides.\n${FILTER_HELP}`,
     )
     .option("--group-by <key>", "label to group by; `id` for single workloads", readKey, "role")
     .option("--callers <filter>", "only these sources, for example 'env=prod role=web|api'", "")
@@ -58,7 +64,9 @@ export function matrixCommand(context: CommandContext): Command {
 }
 
 function readKey(text: string): string {
-  if (text.includes(",")) throw new InvalidArgumentError("The matrix groups by one label key.");
+  const labels = groupingSteps(text).filter((step) => step !== BY_SERVICE);
+  if (labels.some((key) => key.includes(",")))
+    throw new InvalidArgumentError("The matrix groups by one label key.");
   return text;
 }
 
@@ -261,8 +269,8 @@ function domainLines({ rows, domains }: MatrixView, by: string): Line[] {
 }
 
 function formatGroupName({ key, kind, groups }: MatrixSide, by: string): string {
-  if (kind === "without") return `no ${by}`;
-  return kind === "rest" ? `others (${groups})` : key;
+  if (kind === "without") return `no ${groupingLabel(by)}`;
+  return kind === "rest" ? `others (${groups})` : (serviceOfGroup(key) ?? key);
 }
 
 function formatPairCount({ pairs, of, partly }: MatrixCell): string {

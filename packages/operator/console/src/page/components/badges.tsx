@@ -1,6 +1,11 @@
 /** Symbol, colour and description of each state. Colour is never the only indicator. */
 const STATES: Readonly<Record<string, { sign: string; tone: string; means: string }>> = {
   SYNCED: { sign: "●", tone: "good", means: "runs the latest policy" },
+  STOPPED: {
+    sign: "◌",
+    tone: "quiet",
+    means: "no container runs; its policy is ready for the next",
+  },
   PENDING: { sign: "◐", tone: "busy", means: "a newer policy is being delivered" },
   DEGRADED: { sign: "▲", tone: "bad", means: "its policy may not be in force" },
   HELD: { sign: "■", tone: "bad", means: "runs a commit unknown to the control plane" },

@@ -1,5 +1,4 @@
-import { withoutLabelTerm } from "../../shared/flows.ts";
-import type { CellAnswer, MatrixGroup } from "../../shared/matrix.ts";
+import { type CellAnswer, groupingName, type MatrixGroup } from "../../shared/matrix.ts";
 import type { MatrixParams } from "../../shared/queries.ts";
 import { useQuery } from "../client.ts";
 import { ActionBadge } from "../components/badges.tsx";
@@ -153,8 +152,12 @@ interface DrillDownProps {
 }
 
 /** Narrows a filter to the workloads of one group. */
-export function groupFilter(filter: string, { kind, key }: MatrixGroup, by: string): string {
-  return `${filter} ${kind === "without" ? withoutLabelTerm(by) : `${by}=${key}`}`.trim();
+export function groupFilter(filter: string, { terms = [] }: MatrixGroup): string {
+  // A filter cannot name a key twice with one operator.
+  const startOf = (term: string): string => term.replace(/=.*/, "=");
+  const replaced = terms.map(startOf);
+  const kept = filter.split(/\s+/).filter((term) => !replaced.includes(startOf(term)));
+  return [...kept, ...terms].join(" ").trim();
 }
 
 /** Drill-down links: to finer groups, to single workloads, and then to a single connection. */
@@ -175,15 +178,15 @@ function DrillDown({ callers, called, query, next }: DrillDownProps) {
   if (callers.kind === "rest" || called.kind === "rest") return null;
   const isOutside = callers.kind === "addresses";
   const narrowed = {
-    callers: isOutside ? query.callers : groupFilter(query.callers, callers, by),
-    called: groupFilter(query.called, called, by),
+    callers: isOutside ? query.callers : groupFilter(query.callers, callers),
+    called: groupFilter(query.called, called),
     ...(viewState.value.hide === undefined ? {} : { hide: viewState.value.hide }),
   };
   return (
     <p class="further">
       {next === "" || next === "id" ? null : (
         <ViewLink class="button" to={{ view: viewState.value.view, by: next, ...narrowed }}>
-          Split by {next}
+          Split by {groupingName(next)}
         </ViewLink>
       )}
       <ViewLink class="button" to={{ view: "talk", by: "id", ...narrowed }}>

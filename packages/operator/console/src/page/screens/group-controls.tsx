@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import type { MatrixAnswer } from "../../shared/matrix.ts";
+import { groupingName, type MatrixAnswer } from "../../shared/matrix.ts";
 import type { MatrixParams } from "../../shared/queries.ts";
 import { FilterField } from "../components/filter-field.tsx";
 import { FilterHelp } from "../components/filter-help.tsx";
@@ -26,7 +26,7 @@ export function GroupControls({ answer, query, children }: GroupControlsProps) {
             <select value={answer.by} onChange={(event) => set({ by: event.currentTarget.value })}>
               {answer.keys.map(({ key, values }) => (
                 <option key={key} value={key}>
-                  {key} ({values})
+                  {groupingName(key)} ({values})
                 </option>
               ))}
               <option value="id">individual workloads ({answer.workloads})</option>

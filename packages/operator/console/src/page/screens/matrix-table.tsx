@@ -3,6 +3,7 @@ import {
   type Cell,
   type FlowsAnswer,
   flowCellKey,
+  groupingName,
   type MatrixAnswer,
   type MatrixGroup,
 } from "../../shared/matrix.ts";
@@ -19,7 +20,8 @@ const VERDICT_LABELS: Readonly<Record<Cell["verdict"], string>> = {
 };
 
 /** Returns a group's display name. */
-export function groupName({ key, kind, groups }: MatrixGroup, by: string): string {
+export function groupName({ key, kind, groups, name }: MatrixGroup, by: string): string {
+  if (name !== undefined) return name;
   switch (kind) {
     case "without":
       return `no ${by}`;
@@ -73,12 +75,12 @@ export function MatrixTable({ answer, seen }: MatrixTableProps) {
     <div class="matrix-scroller">
       <table class="matrix">
         <caption class="hidden">
-          Sources in rows and destinations in columns, grouped by {by}
+          Sources in rows and destinations in columns, grouped by {groupingName(by)}
         </caption>
         <thead>
           <tr>
             <th scope="col" class="corner">
-              {by === "id" ? "workload" : by}
+              {by === "id" ? "workload" : groupingName(by)}
             </th>
             {columns.map((group) => (
               <th key={group.key} scope="col">
@@ -136,6 +138,8 @@ function GroupButton({ group, by }: { readonly group: MatrixGroup; readonly by: 
       </span>
     );
   }
+  // A service gets a line of its own, so that its name is not broken in the middle.
+  const project = kind === "label" && group.name ? name.slice(0, name.indexOf("/") + 1) : "";
   return (
     <button
       type="button"
@@ -143,7 +147,8 @@ function GroupButton({ group, by }: { readonly group: MatrixGroup; readonly by: 
       onClick={() => updateViewState({ group: key, from: "", to: "" })}
       title={`${formatCount(size, "workload")}; show neighbours`}
     >
-      {name}
+      {project === "" ? null : <span class="project">{project}</span>}
+      {name.slice(project.length)}
       {by === "id" ? null : <span class="caption">{formatNumber(size)}</span>}
     </button>
   );

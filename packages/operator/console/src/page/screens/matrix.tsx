@@ -22,12 +22,13 @@ export function MatrixScreen() {
   const { answer: lastSeen, problem } = useQuery("seen", seenQuery);
   const isOwn = lastSeen?.matrix === matrixKey(seenQuery);
   const seen = key === "id" ? undefined : { answer: isOwn ? lastSeen : undefined, problem };
+  const grouping = answered.answer?.by === key ? answered.answer.grouping : key;
   const isPanelOpen = (from !== "" && to !== "") || group !== "";
   return (
     <div class="screen talk">
       <div class="head">
         <h1>Connectivity</h1>
-        <Command command={matrixCommand({ ...query, by: key || "role" })} />
+        <Command command={matrixCommand({ ...query, by: grouping || "role" })} />
       </div>
       <GroupControls answer={answered.answer} query={query}>
         <HideEverywhere answer={answered.answer} />

@@ -52,7 +52,10 @@ export function WorkloadsScreen() {
           <>
             <Summary answer={found} filter={filter} setFilter={setFilter} />
             <div class="scroller" ref={list.scroller} tabIndex={-1}>
-              <table class="list" aria-rowcount={found.matched + 1}>
+              <table
+                class={found.hasContainers ? "list stacked" : "list"}
+                aria-rowcount={found.matched + 1}
+              >
                 <thead>
                   <tr>
                     <th scope="col">Workload</th>
@@ -107,7 +110,12 @@ interface SummaryProps {
 
 function Summary({ answer, filter, setFilter }: SummaryProps) {
   const { total, matched, states, isReading } = answer;
-  const rest = filter.replace(/\s*\bstate=\S*/g, "").trim();
+  const rest = filter.replace(/\s*\bstate(=\S*|!=STOPPED(?!\S))/g, "").trim();
+  // A stopped service matches `state=SYNCED` too.
+  const termsOf = (state: string): string =>
+    state === "SYNCED" && states?.STOPPED && !rest.includes("state!=")
+      ? "state=SYNCED state!=STOPPED"
+      : `state=${state}`;
   return (
     <p class="summary">
       <span role="status">
@@ -123,7 +131,7 @@ function Summary({ answer, filter, setFilter }: SummaryProps) {
           type="button"
           class="chip"
           key={state}
-          onClick={() => setFilter(`${rest} state=${state}`.trim())}
+          onClick={() => setFilter(`${rest} ${termsOf(state)}`.trim())}
         >
           {formatNumber(count)} <StateBadge name={state} />
         </button>
@@ -145,7 +153,7 @@ function EmptyList({ total }: { readonly total: number }) {
 function Spacer({ height }: { readonly height: number }) {
   return height === 0 ? null : (
     <tr class="gap">
-      <td colSpan={8} style={{ height: `${height}px` }} />
+      <td colSpan={7} style={{ height: `${height}px` }} />
     </tr>
   );
 }
@@ -174,9 +182,9 @@ function Row({ index, row, isReading }: RowProps) {
   if (row === undefined) {
     return (
       <tr data-index={index} aria-rowindex={index + 2}>
-        <td colSpan={8} class="quiet">
-          …
-        </td>
+        <td class="quiet">…</td>
+        <td class="wide" />
+        <td colSpan={6} />
       </tr>
     );
   }

@@ -1,4 +1,10 @@
-import { BY_ID, type MatrixQuery, type MatrixSide, parseFilter } from "@ringwall/client";
+import {
+  BY_ID,
+  labelsOfGroup,
+  type MatrixQuery,
+  type MatrixSide,
+  parseFilter,
+} from "@ringwall/client";
 import { formatSelector, selectorTerms } from "@ringwall/labels";
 import { withoutLabelTerm } from "../../shared/flows.ts";
 import type { CellAnswer } from "../../shared/matrix.ts";
@@ -30,17 +36,20 @@ export function cellFlowLinks(
 
 function selectorOf(by: string, { key, kind }: Side, typed: string): string {
   const { selector, terms } = parseFilter(readFilter(typed).text, []);
+  const own = labelsOfGroup(by, kind === "label" ? key : undefined);
   const kept = Object.entries(selector).filter(([name, values]) =>
-    selectorTerms({ [name]: values }).every((term) => kind === "rest" || term.key !== by),
+    selectorTerms({ [name]: values }).every((term) => kind === "rest" || !own.has(term.key)),
   );
-  const labels = { ...Object.fromEntries(kept), ...(kind === "label" && { [by]: [key] }) };
+  const isGroup = kind === "label" || kind === "without";
+  const labels = isGroup ? [...own] : [];
+  const present = labels.flatMap(([name, value]) => (value === undefined ? [] : [[name, [value]]]));
   return [
-    formatSelector(labels),
+    formatSelector(Object.fromEntries([...kept, ...present])),
     // In flows, a word is exact if it is the id of a workload, even of a deleted one.
     ...terms
       .filter(({ isNegated, words }) => isNegated || words.every((word) => word.kind !== "part"))
       .map(({ text }) => text),
-    kind === "without" ? withoutLabelTerm(by) : "",
+    ...labels.flatMap(([name, value]) => (value === undefined ? withoutLabelTerm(name) : [])),
   ]
     .filter(Boolean)
     .join(" ");

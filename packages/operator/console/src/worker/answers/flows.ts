@@ -1,6 +1,6 @@
 import { hasOutboundRules, targetText } from "@ringwall/analysis";
 import { groupBy, OperatorError } from "@ringwall/basics";
-import { idsFitInRequest, type Operator, unwrapResponse } from "@ringwall/client";
+import { groupKeyOf, idsFitInRequest, type Operator, unwrapResponse } from "@ringwall/client";
 import { containsCidr } from "@ringwall/policy";
 import type { FlowGroup, GroupFlowsResponse } from "@ringwall/wire";
 import {
@@ -42,26 +42,27 @@ export async function flowsAnswer(
   if (!idsFitInRequest([...(callers?.ids ?? []), ...(filter?.ids ?? [])]))
     throw new OperatorError("usage", "the filters match too many workloads; narrow or clear them");
   const verb = "flow.groups";
+  const { grouping } = matrix;
+  // Repeating a single key gives workloads two values, which distinguishes them from address groups (one).
+  const keys = grouping.includes(",") ? grouping.split(",") : [grouping, grouping];
   const request = {
-    // Repeating the key gives workloads two values, which distinguishes them from address groups
-    // (one).
-    keys: [query.by, query.by],
+    keys,
     sinceInstallation: true,
     ...(callers && { callers }),
     ...(filter && { filter }),
   };
   const inbound = assignFlowsToCells(
     matrix,
-    unwrapResponse(verb, await operator.call(verb, request)),
+    withGroupKeys(grouping, unwrapResponse(verb, await operator.call(verb, request))),
   );
   const configuration = fleetView.estate?.configuration;
   if (configuration === undefined || !hasOutboundRules(configuration))
     return { matrix: name, ...inbound };
   // A connection that its source drops never reaches the destination, so only the source counts it.
-  const sent = unwrapResponse(
+  const response = unwrapResponse(
     verb,
     await operator.call(verb, {
-      keys: request.keys,
+      keys,
       outbound: true,
       onlyNotAllowed: true,
       ...(callers && { filter: callers }),
@@ -69,10 +70,29 @@ export async function flowsAnswer(
       sinceInstallation: true,
     }),
   );
+  const sent = withGroupKeys(grouping, response);
   const cells = addOutboundDenials(matrix, inbound.cells, sent);
   const addressGroups = configuration.addressGroups.map((group) => group.name);
-  const outbound = outboundDenials(matrix, query, sent, addressGroups);
+  const outbound = outboundDenials(matrix, { ...query, by: grouping }, sent, addressGroups);
   return { matrix: name, ...inbound, cells, outbound };
+}
+
+/** Replaces the workloads' values for several labels with the key of their group, twice. */
+function withGroupKeys(grouping: string, response: GroupFlowsResponse): GroupFlowsResponse {
+  const keys = grouping.split(",");
+  if (keys.length === 1) return response;
+  const convert = (values: string[]): string[] => {
+    if (values.length === 1) return values;
+    const labels = keys.flatMap((key, at) => (values[at] ? [[key, values[at]]] : []));
+    const group = groupKeyOf(grouping, Object.fromEntries(labels)) ?? "";
+    return [group, group];
+  };
+  const groups = response.groups.map((group) => ({
+    ...group,
+    caller: convert(group.caller),
+    callee: convert(group.callee),
+  }));
+  return { ...response, groups };
 }
 
 /** True for flows with an unknown verdict, which may have been allowed by name. */

@@ -11,14 +11,17 @@ import { OperatorError } from "@ringwall/basics";
 import {
   alwaysAcceptPorts,
   BY_ID,
+  BY_SERVICE,
   cellPorts,
   count,
   filterWorkloads,
+  groupingLabel,
   type MatrixQuery,
   type MatrixSide,
   type MatrixView,
   matrixView,
   OWN_HOST_TEXT,
+  serviceOfGroup,
 } from "@ringwall/client";
 import { formatTargets } from "@ringwall/policy";
 import type { Cell, CellAnswer, CellRule, MatrixAnswer, MatrixGroup } from "../../shared/matrix.ts";
@@ -34,11 +37,7 @@ import {
 } from "../typed-filter.ts";
 import { type CellEnd, cellRestrictions } from "./cell-restrictions.ts";
 import { cellFlowLinks, sourcesFlowSelector } from "./flow-links.ts";
-
-/** A label key with more values than this identifies workloads and is not offered for grouping. */
-const VALUES_MAX = 500;
-/** Preferred default grouping keys, which describe a workload's purpose. */
-const PREFERRED_KEYS = ["role", "app", "service", "tier"];
+import { completeGrouping, defaultGroupKey, groupTerms, keysOf } from "./grouping.ts";
 
 /** Cache key for a matrix. With a filter it includes agent states, which filters can match. */
 export function matrixCacheKey(fleetView: FleetView, { callers, called }: MatrixQuery): string {
@@ -61,15 +60,17 @@ export function matrixAnswer(fleetView: FleetView, query: MatrixQuery): MatrixAn
   const { reach } = fleetView;
   if (reach === undefined) return undefined;
   const keys = keysOf(members);
-  const by = query.by || defaultGroupKey(keys);
-  const view = viewOf(fleetView, reach, { ...query, by });
+  const by = query.by || defaultGroupKey(members, keys);
+  const grouping = completeGrouping(members, by);
+  const view = viewOf(fleetView, reach, { ...query, by: grouping });
   const enforced = enforcedAmong(members);
   const everywhere = view.cells.map((row) => row.every((cell) => verdictOf(cell) !== "none"));
   return {
     keys,
     by,
-    rows: view.rows.map((side, at) => groupOf(side, enforced, everywhere[at] === true)),
-    columns: view.columns.map((side) => groupOf(side, enforced, false)),
+    grouping,
+    rows: view.rows.map((side, at) => groupOf(grouping, side, enforced, everywhere[at] === true)),
+    columns: view.columns.map((side) => groupOf(grouping, side, enforced, false)),
     cells: view.cells.map((row) => row.map(cellOf)),
     workloads: members.length,
     flowSelector: sourcesFlowSelector(query),
@@ -88,7 +89,8 @@ export function cellAnswer(
 ): CellAnswer | undefined {
   const { estate, members, reach } = fleetView;
   if (estate === undefined || members === undefined || reach === undefined) return undefined;
-  const view = viewOf(fleetView, reach, query);
+  const grouping = completeGrouping(members, query.by);
+  const view = viewOf(fleetView, reach, { ...query, by: grouping });
   const row = view.rows.findIndex(({ key }) => key === query.from);
   const column = view.columns.findIndex(({ key }) => key === query.to);
   const [callers, called, cell] = [view.rows[row], view.columns[column], view.cells[row]?.[column]];
@@ -126,10 +128,10 @@ export function cellAnswer(
     ...cellOf(cell),
     rules,
     restrictions: cellRestrictions(estate, endOf(callers), endOf(called)),
-    callers: groupOf(callers, enforced, false),
-    called: groupOf(called, enforced, false),
+    callers: groupOf(grouping, callers, enforced, false),
+    called: groupOf(grouping, called, enforced, false),
     alwaysAccept: agentNotes(fleetView, [callers], [called]),
-    flows: cellFlowLinks(query, callers, called),
+    flows: cellFlowLinks({ ...query, by: grouping }, callers, called),
     next: drillDownKey(members, query.by, [...callers.members, ...called.members]),
   };
 }
@@ -204,33 +206,25 @@ function cellOf(cell: MatrixCell): Cell {
 }
 
 function groupOf(
+  grouping: string,
   { key, kind, groups, members, cidrs }: MatrixSide,
   enforced: ReadonlySet<number>,
   isEverywhere: boolean,
 ): MatrixGroup {
   const open = members.reduce((sum, at) => sum + Number(!enforced.has(at)), 0);
-  return { key, kind, groups, size: members.length, cidrs, open, isEverywhere };
-}
-
-/** Chooses the default grouping key. */
-function defaultGroupKey(keys: MatrixAnswer["keys"]): string {
-  const known = PREFERRED_KEYS.find((name) => keys.some(({ key }) => key === name));
-  return known ?? keys.find(({ values }) => values > 1)?.key ?? BY_ID;
-}
-
-/** Returns the label keys usable for grouping, fewest values first. */
-function keysOf(members: readonly FleetMember[]): MatrixAnswer["keys"] {
-  const values = new Map<string, Set<string>>();
-  for (const { labels } of members) {
-    for (const [key, value] of Object.entries(labels)) {
-      const known = values.get(key);
-      if (known === undefined) values.set(key, new Set([value]));
-      else known.add(value);
-    }
-  }
-  return Array.from(values, ([key, { size }]) => ({ key, values: size }))
-    .filter((each) => each.values <= VALUES_MAX)
-    .sort((a, b) => a.values - b.values || (a.key < b.key ? -1 : 1));
+  const name = kind === "without" ? `no ${groupingLabel(grouping)}` : serviceOfGroup(key);
+  const terms = groupTerms(grouping, { key, kind });
+  return {
+    key,
+    kind,
+    groups,
+    size: members.length,
+    cidrs,
+    open,
+    isEverywhere,
+    terms,
+    ...(name && { name }),
+  };
 }
 
 /**
@@ -243,5 +237,6 @@ function drillDownKey(
 ): string {
   if (by === BY_ID) return "";
   const some = inside.flatMap((at) => members[at] ?? []);
-  return keysOf(some).find(({ key, values }) => key !== by && values > 1)?.key ?? BY_ID;
+  const used = by === BY_SERVICE ? [by, ...by.split(",")] : [by];
+  return keysOf(some).find(({ key, values }) => !used.includes(key) && values > 1)?.key ?? BY_ID;
 }

@@ -1,8 +1,10 @@
+import { shownState } from "@ringwall/client";
 import type { Queries } from "../../shared/queries.ts";
 import type { WorkloadsAnswer } from "../../shared/workloads.ts";
 import { type FleetMember, type FleetView, rowOf } from "../fleet-view.ts";
 import type { LiveFleet } from "../live-fleet.ts";
 import { checkWorkloadLimit, filterMembers, filterProblem } from "../typed-filter.ts";
+import { isContainer } from "./grouping.ts";
 
 /**
  * Returns one page of the workload list, or undefined until the registry is loaded. Throws DataUnavailableError
@@ -23,6 +25,7 @@ export function workloadsAnswer(
     total: members.length,
     isReading: live.isReading,
     matched: matched.length,
+    hasContainers: members.some(isContainer),
     states: fleetView.areStatesKnown ? stateCounts(matched) : undefined,
     filterProblem: filterProblem(fleetView, text),
     from,
@@ -32,6 +35,6 @@ export function workloadsAnswer(
 
 function stateCounts(members: readonly FleetMember[]): Record<string, number> {
   const counts: Record<string, number> = {};
-  for (const { state } of members) counts[state] = (counts[state] ?? 0) + 1;
+  for (const state of members.map(shownState)) counts[state] = (counts[state] ?? 0) + 1;
   return counts;
 }

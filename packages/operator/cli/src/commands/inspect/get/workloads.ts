@@ -6,6 +6,7 @@ import {
   listStatus,
   partWordNotes,
   readFleet,
+  shownState,
   toFilterable,
   unregisteredAgentViews,
   type WorkloadView,
@@ -36,7 +37,8 @@ export function getWorkloadsCommand(context: CommandContext): Command {
     .summary("workloads with labels, mode, version and state")
     .description(
       "Lists workloads with effective labels, mode, version and the state of their agents. With one " +
-        `id, or with --json, it also shows the source of each label.\n${FILTER_HELP}`,
+        `id, or with --json, it also shows the source of each label. A Compose service without a ` +
+        `running container is STOPPED; --json has the state SYNCED and "stopped": true for it.\n${FILTER_HELP}`,
     )
     .argument(
       "[ids...]",
@@ -120,8 +122,10 @@ function describeWorkload(out: Out, view: WorkloadView): string[] {
   // The advice for an unlisted guest would contradict that for a guest that another host lists.
   const hasMoved = view.gaps?.some(({ kind }) => kind === "listed-elsewhere");
   const gaps = (view.gaps ?? []).filter(({ kind }) => !(hasMoved && kind === "unlisted"));
+  const detail =
+    view.detail || (view.stopped ? "no container runs; its policy is ready for the next" : "");
   const fields: readonly [string, string][] = [
-    ["state", `${paintState(view.state, paint)}${view.detail === "" ? "" : ` ${view.detail}`}`],
+    ["state", `${paintState(shownState(view), paint)}${detail === "" ? "" : ` ${detail}`}`],
     ["mode", `${modeCell(view, paint)} ${paint.dim(`from ${view.modeSource}`)}`],
     ...notEnforcingFields(out, view),
     ...keptEnforcedLines([view]).map((line): [string, string] => ["", line]),

@@ -1,5 +1,5 @@
 import { useMemo, useState } from "preact/hooks";
-import { type MatrixGroup, OUTSIDE_PREFIX } from "../../../shared/matrix.ts";
+import { groupingName, type MatrixGroup, OUTSIDE_PREFIX } from "../../../shared/matrix.ts";
 import { formatCount, formatNumber } from "../../components/numbers.ts";
 import { updateViewState, viewState } from "../../view-state.ts";
 import { groupName } from "../matrix-table.tsx";
@@ -8,6 +8,8 @@ import { type Link, layOut, NODE } from "./layout.ts";
 
 /** A name with more characters, such as a domain, fits its box only in smaller type. */
 const LONG_NAME = 14;
+/** The boxes grow with the longest name of a service, such as `nextcloud/notify-push`. In pixels. */
+const SERVICE_BOX = { perCharacter: 8, padding: 16, maxWidth: 280 } as const;
 
 export const EDGE_NAMES: Readonly<Record<EdgeKind, string>> = {
   denied: "denied or would be denied",
@@ -35,9 +37,15 @@ export function Diagram({ graph, by }: { readonly graph: TrafficGraph; readonly 
       }),
     )
     .sort((a, b) => (a.id < b.id ? -1 : 1));
+  const services = graph.nodes.flatMap(({ group }) => (group.kind === "label" && group.name) || []);
+  const needed = Math.max(0, ...services.map(({ length }) => length)) * SERVICE_BOX.perCharacter;
+  const nodeWidth = Math.min(
+    Math.max(NODE.width, Math.ceil(needed) + SERVICE_BOX.padding),
+    SERVICE_BOX.maxWidth,
+  );
   const { top, width, height, corners, paths } = useMemo(
-    () => layOut(links),
-    [JSON.stringify(links)],
+    () => layOut(links, nodeWidth),
+    [JSON.stringify(links), nodeWidth],
   );
   const selected = viewState.value;
   const isHighlighted = ({ from, to }: MapEdge) => {
@@ -46,9 +54,9 @@ export function Diagram({ graph, by }: { readonly graph: TrafficGraph; readonly 
     return !selected.from || (from.group.key === selected.from && to.group.key === selected.to);
   };
   return (
-    <div class="diagram">
+    <div class={services.length > 0 ? "diagram with-services" : "diagram"}>
       <svg viewBox={`0 ${top} ${width} ${height}`} style={{ "--width": `${width}px` }}>
-        <title>{`Traffic between groups by ${by}`}</title>
+        <title>{`Traffic between groups by ${groupingName(by)}`}</title>
         <defs>
           {Object.keys(EDGE_NAMES).map((kind) => (
             <Arrowhead key={kind} kind={kind} />
@@ -67,7 +75,7 @@ export function Diagram({ graph, by }: { readonly graph: TrafficGraph; readonly 
           </g>
         ))}
         {graph.nodes.map((node) => (
-          <foreignObject key={node.id} {...corners.get(node.id)} {...NODE}>
+          <foreignObject key={node.id} {...corners.get(node.id)} {...NODE} width={nodeWidth}>
             <NodeButton node={node} by={by} point={setPointed} />
           </foreignObject>
         ))}

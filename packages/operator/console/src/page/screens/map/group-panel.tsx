@@ -1,4 +1,4 @@
-import type { MatrixAnswer } from "../../../shared/matrix.ts";
+import { groupingName, type MatrixAnswer } from "../../../shared/matrix.ts";
 import type { MatrixParams } from "../../../shared/queries.ts";
 import { ViewLink } from "../../components/view-link.tsx";
 import { closePanel, groupFilter } from "../cell-panel.tsx";
@@ -19,7 +19,7 @@ export function GroupPanel({ answer, query, group: key }: GroupPanelProps) {
   const name = groupName(group, by);
   const isSelectable = group.kind === "label" || group.kind === "without";
   const [callers, called] = [query.callers, query.called].map((filter) =>
-    groupFilter(filter, group, by),
+    groupFilter(filter, group),
   );
   const drillDowns = [
     { title: `Traffic to ${name}`, callers: query.callers, called },
@@ -46,7 +46,7 @@ export function GroupPanel({ answer, query, group: key }: GroupPanelProps) {
                 class="button"
                 to={{ view: "map", by: each.key, ...filters }}
               >
-                by {each.key}
+                by {groupingName(each.key)}
               </ViewLink>
             ))}
           </p>

@@ -31,7 +31,7 @@ export interface Link {
 }
 
 /** Places the nodes in layers, so that the heaviest links run from left to right. */
-export function layOut(links: readonly Link[]): MapLayout {
+export function layOut(links: readonly Link[], nodeWidth: number = NODE.width): MapLayout {
   const graph = new Graph({ multigraph: true });
   graph.setGraph({
     rankdir: "LR",
@@ -41,7 +41,7 @@ export function layOut(links: readonly Link[]): MapLayout {
     marginx: MARGIN,
   });
   const nodes = [...new Set(links.flatMap(({ from, to }) => [from, to]))];
-  for (const id of nodes) graph.setNode(id, { ...NODE });
+  for (const id of nodes) graph.setNode(id, { ...NODE, width: nodeWidth });
   const backward = backwardLinks(links);
   const ends = (link: Link) => (backward.has(link) ? [link.to, link.from] : [link.from, link.to]);
   for (const link of links) {
@@ -51,7 +51,7 @@ export function layOut(links: readonly Link[]): MapLayout {
   const corners = new Map(
     nodes.map((id): [string, Point] => {
       const { x, y }: Point = graph.node(id);
-      return [id, { x: x - NODE.width / 2, y: y - NODE.height / 2 }];
+      return [id, { x: x - nodeWidth / 2, y: y - NODE.height / 2 }];
     }),
   );
   const waypointsOf = (link: Link): Point[] => {
@@ -63,8 +63,8 @@ export function layOut(links: readonly Link[]): MapLayout {
   };
   const pathOf = (link: Link): string =>
     link.from === link.to
-      ? loop(corners.get(link.from) ?? ORIGIN)
-      : curve([graph.node(link.from), ...waypointsOf(link), graph.node(link.to)]);
+      ? loop(corners.get(link.from) ?? ORIGIN, nodeWidth)
+      : curve([graph.node(link.from), ...waypointsOf(link), graph.node(link.to)], nodeWidth);
   // The height that dagre reports covers only the nodes, but links also pass above and below them.
   const levels = [
     ...[...corners.values()].flatMap(({ y }) => [y, y + NODE.height]),
@@ -96,9 +96,9 @@ function backwardLinks(links: readonly Link[]): Set<Link> {
  * Returns a path from the side of one node to the side of another, given the centres of the nodes
  * and of the places between. It bends only between layers, so that it crosses no node.
  */
-function curve(centres: readonly Point[]): string {
+function curve(centres: readonly Point[], nodeWidth: number): string {
   const [first = ORIGIN, second = ORIGIN] = centres;
-  const half = (Math.sign(second.x - first.x) * NODE.width) / 2;
+  const half = (Math.sign(second.x - first.x) * nodeWidth) / 2;
   // Keeps the two directions between neighbours apart.
   const shift = Math.sign(half) * 4;
   // Links leave a node at different heights, each towards its next stop.
@@ -120,6 +120,6 @@ function curve(centres: readonly Point[]): string {
 }
 
 /** Returns a small arc on a node's top edge, for traffic within a group. */
-function loop({ x, y }: Point): string {
-  return `M${x + NODE.width - 42},${y} c0,-19 24,-19 24,0`;
+function loop({ x, y }: Point, nodeWidth: number): string {
+  return `M${x + nodeWidth - 42},${y} c0,-19 24,-19 24,0`;
 }

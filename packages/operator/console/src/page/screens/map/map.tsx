@@ -26,11 +26,12 @@ export function MapScreen() {
   const isCurrent = problem === undefined && last?.matrix === matrixKey(query);
   const seen = { answer: isCurrent ? last : undefined, problem };
   const isReady = !isByLabel || isCurrent || problem !== undefined;
+  const grouping = answered.answer?.by === query.by ? answered.answer.grouping : query.by;
   return (
     <div class="screen talk map">
       <div class="head">
         <h1>Map</h1>
-        <Command command={flowsCommand(query)} />
+        <Command command={flowsCommand({ ...query, by: grouping })} />
       </div>
       <GroupControls answer={answered.answer} query={{ by, callers, called }}>
         <Switches answer={answered.answer} />

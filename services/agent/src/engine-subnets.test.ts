@@ -1,9 +1,10 @@
 import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { HostLinks } from "@ringwall/host-network";
 import { readContainerSubnets, withContainerSubnets } from "@ringwall/wire";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { EngineSubnets, type HostLinks } from "./engine-subnets.ts";
+import { EngineSubnets } from "./engine-subnets.ts";
 
 const DAY_MS = 86_400_000;
 const NONE = { local: [], routed: [] };

@@ -1,37 +1,18 @@
 /** Finds the subnets of this host's container engines, for which no rule may be suggested. */
-import { existsSync } from "node:fs";
+
 import { readFile, rename, writeFile } from "node:fs/promises";
-import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { addressBits, packetCidr, parseIp } from "@ringwall/addresses";
-import {
-  type AgentLog,
-  createBridgeAddressFilter,
-  isContainerBridge,
-  isInPool,
-  Semaphore,
-} from "@ringwall/agent";
+import { type AgentLog, isInPool, Semaphore } from "@ringwall/agent";
 import { messageOf } from "@ringwall/basics";
+import { type HostLinks, roleByName } from "@ringwall/host-network";
 import { FLOW_DAYS } from "@ringwall/streams";
 import type { ContainerNetwork, ContainerSubnets } from "@ringwall/wire";
-
-/** The bridges that Docker, Podman and nerdctl name themselves. */
-const ENGINE_BRIDGE = /^(docker_gwbridge|br-[0-9a-f]{12}|(docker|podman|cni-podman|nerdctl)\d+)$/;
 
 /** A removed network is reported for as long as flows from it can be stored. */
 const KEEP_MS = (FLOW_DAYS + 1) * 86_400_000;
 /** More than a report has room for. */
 const MAX_SUBNETS = 256;
-
-/** What the host's network looks like now. */
-export interface HostLinks {
-  /** The addresses of each interface that is up, with their prefix lengths. */
-  readonly interfaces: ReadonlyMap<string, readonly string[]>;
-  /** The bare addresses through which the host reaches other machines. */
-  readonly outerAddresses: readonly string[];
-  /** True for a bridge that exists and has other machines on it. */
-  readonly isShared: (bridge: string) => boolean;
-}
 
 export interface EngineSubnetsDeps {
   readonly stateDir: string;
@@ -139,31 +120,9 @@ function isSubnet(text: string): boolean {
 /** Finds the engines' networks on a host that runs no follower. */
 function networksByName(interfaces: HostLinks["interfaces"]): Network[] {
   return [...interfaces]
-    .filter(([name]) => ENGINE_BRIDGE.test(name))
+    .filter(([name]) => roleByName(name) === "containers")
     .map(([bridge, cidrs]) => {
       const subnets = cidrs.filter((cidr) => !cidr.startsWith("fe80:")).map(packetCidr);
       return { bridge, subnets, localSubnets: subnets };
     });
-}
-
-/** Returns a function that reads this host's links. */
-export function createLinkReader(): () => HostLinks {
-  const onBridges = createBridgeAddressFilter();
-  return () => {
-    const interfaces = new Map(
-      Object.entries(networkInterfaces()).map(([name, entries = []]) => [
-        name,
-        entries.flatMap(({ cidr }) => cidr ?? []),
-      ]),
-    );
-    const cidrs = [...interfaces.values()].flat();
-    const inner = onBridges(cidrs);
-    const addresses = cidrs.map((cidr) => cidr.replace(/\/\d+$/, ""));
-    return {
-      interfaces,
-      outerAddresses: addresses.filter((address) => !inner.includes(address)),
-      // Podman removes a network's bridge with its last container.
-      isShared: (bridge) => existsSync(`/sys/class/net/${bridge}`) && !isContainerBridge(bridge),
-    };
-  };
 }

@@ -13,6 +13,7 @@ import {
 } from "@ringwall/agent";
 import { AgentError, messageOf } from "@ringwall/basics";
 import { SERVICE_VERSION, type ServiceOptions } from "@ringwall/bus";
+import { createLinkReader } from "@ringwall/host-network";
 import { names } from "@ringwall/streams";
 import { startTelemetry, type Telemetry } from "@ringwall/telemetry";
 import {
@@ -36,7 +37,7 @@ import { Connections } from "./connections.ts";
 import { ContainerHost } from "./container-host.ts";
 import { readDnsOptions } from "./dns-options.ts";
 import { DomainNames } from "./domain-names.ts";
-import { createLinkReader, EngineSubnets } from "./engine-subnets.ts";
+import { EngineSubnets } from "./engine-subnets.ts";
 import { type GuestOptions, readGuestOptions, takesPods } from "./guest-options.ts";
 import { Guests } from "./guests.ts";
 import { retireGuests } from "./guests-retirement.ts";

@@ -4,6 +4,7 @@ export {
   ENGINE_BRIDGE,
   hostOnlyBridges,
   isPrivate,
+  roleByName,
 } from "./bridges.ts";
 export { listWithIp, runIp } from "./ip-tool.ts";
 export { isGuestPort, type Link, listLinks, PORT_KINDS } from "./links.ts";
@@ -18,6 +19,8 @@ export {
 export {
   createAddressReader,
   createBridgeAddressFilter,
+  createLinkReader,
+  type HostLinks,
   hasSourceAddress,
   interfaceAddresses,
   type ListInterfaces,

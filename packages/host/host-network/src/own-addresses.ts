@@ -1,4 +1,5 @@
 /** The host's own addresses. These readers are synchronous, and need no program. */
+import { existsSync } from "node:fs";
 import { networkInterfaces, platform } from "node:os";
 import { packetCidr, interfaceAddresses as routableAddresses } from "@ringwall/addresses";
 import { readLocalRoutes } from "@ringwall/nftables";
@@ -57,6 +58,39 @@ export function createBridgeAddressFilter(): (cidrs: readonly string[]) => strin
     const found = on(readBridgeRole);
     // If no address is left, one of these bridges is the uplink, for example through a VPN's tap.
     return found.length < addresses.length ? found : on(roleByName);
+  };
+}
+
+/** The host's addresses, and which of them other machines see. */
+export interface HostLinks {
+  /** The addresses of each interface that is up, with their prefix lengths. */
+  readonly interfaces: ReadonlyMap<string, readonly string[]>;
+  /** The bare addresses through which the host reaches other machines. */
+  readonly outerAddresses: readonly string[];
+  /** True for a bridge that exists and has other machines on it. */
+  readonly isShared: (bridge: string) => boolean;
+}
+
+/** Returns a function that reads this host's links. */
+export function createLinkReader(): () => HostLinks {
+  const onBridges = createBridgeAddressFilter();
+  return () => {
+    const interfaces = new Map(
+      Object.entries(networkInterfaces()).map(([name, entries = []]) => [
+        name,
+        entries.flatMap(({ cidr }) => cidr ?? []),
+      ]),
+    );
+    const cidrs = [...interfaces.values()].flat();
+    const inner = onBridges(cidrs);
+    const addresses = cidrs.map((cidr) => cidr.replace(/\/\d+$/, ""));
+    return {
+      interfaces,
+      outerAddresses: addresses.filter((address) => !inner.includes(address)),
+      // Podman removes a network's bridge with its last container.
+      isShared: (bridge) =>
+        existsSync(`/sys/class/net/${bridge}`) && !isPrivate(readBridgeRole(bridge)),
+    };
   };
 }
 

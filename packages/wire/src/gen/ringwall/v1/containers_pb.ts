@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/containers.proto.
  */
 export const file_ringwall_v1_containers: GenFile = /*@__PURE__*/
-  fileDesc("ChxyaW5nd2FsbC92MS9jb250YWluZXJzLnByb3RvEgtyaW5nd2FsbC52MSIxCg1Db250YWluZXJOYW1lEg8KB3Byb2plY3QYASABKAkSDwoHc2VydmljZRgCIAEoCSKCAQoNUHVibGlzaGVkUG9ydBInCghwcm90b2NvbBgBIAEoDjIVLnJpbmd3YWxsLnYxLlByb3RvY29sEhQKDGhvc3RfYWRkcmVzcxgCIAEoCRIRCglob3N0X3BvcnQYAyABKA0SDAoEcG9ydBgEIAEoDRIRCglhZGRyZXNzZXMYBSADKAkilQEKDUNvbnRhaW5lckxpc3QSKgoKY29udGFpbmVycxgBIAMoCzIWLnJpbmd3YWxsLnYxLkNvbnRhaW5lchIvCghuZXR3b3JrcxgCIAMoCzIdLnJpbmd3YWxsLnYxLkNvbnRhaW5lck5ldHdvcmsSDwoHcHJvYmxlbRgDIAEoCRIWCg5yb290bGVzc191c2VycxgEIAMoCSKyAgoJQ29udGFpbmVyEg0KBXRpdGxlGAEgASgJEgsKA3J1bhgCIAEoCRIoCgRuYW1lGAMgASgLMhoucmluZ3dhbGwudjEuQ29udGFpbmVyTmFtZRIRCglhZGRyZXNzZXMYBCADKAkSMwoPcHVibGlzaGVkX3BvcnRzGAUgAygLMhoucmluZ3dhbGwudjEuUHVibGlzaGVkUG9ydBIQCghzZXJ2aWNlcxgGIAMoCRI8Cgthbm5vdGF0aW9ucxgHIAMoCzInLnJpbmd3YWxsLnYxLkNvbnRhaW5lci5Bbm5vdGF0aW9uc0VudHJ5EhMKC3VucHJvdGVjdGVkGAggASgJGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKVAQoQQ29udGFpbmVyTmV0d29yaxINCgV0aXRsZRgBIAEoCRIOCgZicmlkZ2UYAiABKAkSDwoHc3VibmV0cxgDIAMoCRIVCg1sb2NhbF9zdWJuZXRzGAQgAygJEhIKCmlzX2RlZmF1bHQYBSABKAgSFAoMaGFzX3Jlc29sdmVyGAYgASgIEhAKCHByb2plY3RzGAcgAygJIlsKDUNvbnRhaW5lck5vdGUSLAoEa2luZBgBIAEoDjIeLnJpbmd3YWxsLnYxLkNvbnRhaW5lck5vdGVLaW5kEg0KBW5hbWVzGAIgAygJEg0KBWNvdW50GAMgASgNKsMCChFDb250YWluZXJOb3RlS2luZBIjCh9DT05UQUlORVJfTk9URV9LSU5EX1VOU1BFQ0lGSUVEEAASJAogQ09OVEFJTkVSX05PVEVfS0lORF9OT1RfQURNSVRURUQQARIjCh9DT05UQUlORVJfTk9URV9LSU5EX1VOUFJPVEVDVEVEEAISIAocQ09OVEFJTkVSX05PVEVfS0lORF9ST09UTEVTUxADEiEKHUNPTlRBSU5FUl9OT1RFX0tJTkRfSVBWNl9QT1JUEAQSKgomQ09OVEFJTkVSX05PVEVfS0lORF9VTkxJU1RFRF9ORUlHSEJPVVIQBRInCiNDT05UQUlORVJfTk9URV9LSU5EX0RFRkFVTFRfTkVUV09SSxAGEiQKIENPTlRBSU5FUl9OT1RFX0tJTkRfT1BFTl9ORVRXT1JLEAdiBnByb3RvMw", [file_ringwall_v1_policy]);
+  fileDesc("ChxyaW5nd2FsbC92MS9jb250YWluZXJzLnByb3RvEgtyaW5nd2FsbC52MSIxCg1Db250YWluZXJOYW1lEg8KB3Byb2plY3QYASABKAkSDwoHc2VydmljZRgCIAEoCSKCAQoNUHVibGlzaGVkUG9ydBInCghwcm90b2NvbBgBIAEoDjIVLnJpbmd3YWxsLnYxLlByb3RvY29sEhQKDGhvc3RfYWRkcmVzcxgCIAEoCRIRCglob3N0X3BvcnQYAyABKA0SDAoEcG9ydBgEIAEoDRIRCglhZGRyZXNzZXMYBSADKAkizQEKDUNvbnRhaW5lckxpc3QSKgoKY29udGFpbmVycxgBIAMoCzIWLnJpbmd3YWxsLnYxLkNvbnRhaW5lchIvCghuZXR3b3JrcxgCIAMoCzIdLnJpbmd3YWxsLnYxLkNvbnRhaW5lck5ldHdvcmsSDwoHcHJvYmxlbRgDIAEoCRIWCg5yb290bGVzc191c2VycxgEIAMoCRIPCgdpc19sYXRlGAUgASgIEiUKBWVuZGVkGAYgAygLMhYucmluZ3dhbGwudjEuQ29udGFpbmVyItUDCglDb250YWluZXISDQoFdGl0bGUYASABKAkSCwoDcnVuGAIgASgJEigKBG5hbWUYAyABKAsyGi5yaW5nd2FsbC52MS5Db250YWluZXJOYW1lEhEKCWFkZHJlc3NlcxgEIAMoCRIzCg9wdWJsaXNoZWRfcG9ydHMYBSADKAsyGi5yaW5nd2FsbC52MS5QdWJsaXNoZWRQb3J0EhAKCHNlcnZpY2VzGAYgAygJEjwKC2Fubm90YXRpb25zGAcgAygLMicucmluZ3dhbGwudjEuQ29udGFpbmVyLkFubm90YXRpb25zRW50cnkSEwoLdW5wcm90ZWN0ZWQYCCABKAkSKgoGY2xhaW1zGAkgAygLMhoucmluZ3dhbGwudjEuQ29udGFpbmVyTmFtZRITCgtsYWNrc19pbWFnZRgKIAEoCBIVCg1uZXR3b3JrX293bmVyGAsgASgJEjAKDGNvdmVyZWRfbmFtZRgMIAEoCzIaLnJpbmd3YWxsLnYxLkNvbnRhaW5lck5hbWUSFwoPc3RhcnRlZF91bml4X21zGA0gASgEGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKVAQoQQ29udGFpbmVyTmV0d29yaxINCgV0aXRsZRgBIAEoCRIOCgZicmlkZ2UYAiABKAkSDwoHc3VibmV0cxgDIAMoCRIVCg1sb2NhbF9zdWJuZXRzGAQgAygJEhIKCmlzX2RlZmF1bHQYBSABKAgSFAoMaGFzX3Jlc29sdmVyGAYgASgIEhAKCHByb2plY3RzGAcgAygJIlsKDUNvbnRhaW5lck5vdGUSLAoEa2luZBgBIAEoDjIeLnJpbmd3YWxsLnYxLkNvbnRhaW5lck5vdGVLaW5kEg0KBW5hbWVzGAIgAygJEg0KBWNvdW50GAMgASgNKuMCChFDb250YWluZXJOb3RlS2luZBIjCh9DT05UQUlORVJfTk9URV9LSU5EX1VOU1BFQ0lGSUVEEAASJAogQ09OVEFJTkVSX05PVEVfS0lORF9OT1RfQURNSVRURUQQARIjCh9DT05UQUlORVJfTk9URV9LSU5EX1VOUFJPVEVDVEVEEAISIAocQ09OVEFJTkVSX05PVEVfS0lORF9ST09UTEVTUxADEiEKHUNPTlRBSU5FUl9OT1RFX0tJTkRfSVBWNl9QT1JUEAQSKgomQ09OVEFJTkVSX05PVEVfS0lORF9VTkxJU1RFRF9ORUlHSEJPVVIQBRInCiNDT05UQUlORVJfTk9URV9LSU5EX0RFRkFVTFRfTkVUV09SSxAGEiQKIENPTlRBSU5FUl9OT1RFX0tJTkRfT1BFTl9ORVRXT1JLEAcSHgoaQ09OVEFJTkVSX05PVEVfS0lORF9DTE9TRUQQCGIGcHJvdG8z", [file_ringwall_v1_policy]);
 
 /**
  * What a container is called by its labels. On one host, all containers of one name form one guest.
@@ -126,6 +126,22 @@ export type ContainerList = Message<"ringwall.v1.ContainerList"> & {
    * @generated from field: repeated string rootless_users = 4;
    */
   rootlessUsers: string[];
+
+  /**
+   * True if `problem` says only that an engine is slow. The list may then lack changes, but is newer than
+   * every list before it.
+   *
+   * @generated from field: bool is_late = 5;
+   */
+  isLate: boolean;
+
+  /**
+   * The containers that have ended in the last 30 s, oldest first, with the addresses that they were seen
+   * with. Those may have changed hands.
+   *
+   * @generated from field: repeated ringwall.v1.Container ended = 6;
+   */
+  ended: Container[];
 };
 
 /**
@@ -156,7 +172,7 @@ export type Container = Message<"ringwall.v1.Container"> & {
   run: string;
 
   /**
-   * Absent if its labels give it none.
+   * Absent if its labels give it none. With `covered_name`, the name of the container whose network it shares.
    *
    * @generated from field: ringwall.v1.ContainerName name = 3;
    */
@@ -196,6 +212,41 @@ export type Container = Message<"ringwall.v1.Container"> & {
    * @generated from field: string unprotected = 8;
    */
   unprotected: string;
+
+  /**
+   * Without `name`: the names in those of its labels that may be its image's.
+   *
+   * @generated from field: repeated ringwall.v1.ContainerName claims = 9;
+   */
+  claims: ContainerName[];
+
+  /**
+   * True if its `claims`, or else the services that it says it serves, cannot be verified because its image is gone.
+   *
+   * @generated from field: bool lacks_image = 10;
+   */
+  lacksImage: boolean;
+
+  /**
+   * The title of the container whose network it shares, if there is one.
+   *
+   * @generated from field: string network_owner = 11;
+   */
+  networkOwner: string;
+
+  /**
+   * Its own name, if it shares the network of another service of its project, or of a removed container.
+   *
+   * @generated from field: ringwall.v1.ContainerName covered_name = 12;
+   */
+  coveredName?: ContainerName | undefined;
+
+  /**
+   * When it started, in Unix milliseconds; 0 if that is unknown.
+   *
+   * @generated from field: uint64 started_unix_ms = 13;
+   */
+  startedUnixMs: bigint;
 };
 
 /**
@@ -255,7 +306,8 @@ export type ContainerNetwork = Message<"ringwall.v1.ContainerNetwork"> & {
 
   /**
    * The projects whose containers can start on it: the one that created it, and those that have a container
-   * on it, also a stopped one. Sorted.
+   * on it, also a stopped one. Sorted. "" stands for users without a project. The list is empty if the network
+   * has no user yet, or if the follower is older than this field.
    *
    * @generated from field: repeated string projects = 7;
    */
@@ -364,6 +416,13 @@ export const ContainerNoteKind = {
    * @generated from enum value: CONTAINER_NOTE_KIND_OPEN_NETWORK = 7;
    */
   OPEN_NETWORK: 7,
+
+  /**
+   * They are closed, because labels that may be their image's put them into an enforced project.
+   *
+   * @generated from enum value: CONTAINER_NOTE_KIND_CLOSED = 8;
+   */
+  CLOSED: 8,
 } as const;
 
 /**

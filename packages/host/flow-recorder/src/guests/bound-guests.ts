@@ -6,6 +6,8 @@ export interface BoundGuest {
   readonly addresses: readonly string[];
   /** When the guest started, in Unix milliseconds. Present only if it had sent no packet by then. */
   readonly startedMs?: number;
+  /** Since when it has had its addresses, in Unix milliseconds. It may have had others before. */
+  readonly heldSinceMs?: number;
 }
 
 /** The guests that hold an address, with or without a policy. Addresses are canonical. */

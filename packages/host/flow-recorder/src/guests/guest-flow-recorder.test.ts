@@ -168,6 +168,20 @@ describe("GuestFlowRecorder", () => {
     gaps: pageOf(guest)?.gaps.map(({ kind }) => kind),
   });
 
+  it("gives a job the calls that it made before it was bound, without vouching for its start", async () => {
+    await start();
+    await clock.pass(5000);
+    const heldSinceMs = clock.wallMs();
+    count(ONE, WEB);
+    await clock.pass(4000);
+    guests = [{ ...pod("job", ONE), heldSinceMs }];
+    notify();
+    stopPod("job");
+    await clock.pass(2 * MINUTE_MS);
+    expect(summary("job")).toEqual({ flows: ["10.0.0.2:80 x1"], gaps: [] });
+    expect(pageOf("job")?.run?.fromStart).toBe(false);
+  });
+
   it("sends each guest's flows from its start, with its own policy's verdicts", async () => {
     const rule = { ruleId: "web", peerCidrs: ["10.0.0.2/32"], protocol: Protocol.TCP };
     const policy = canonical(create(WorkloadPolicySchema, { version: 3n, inboundRules: [rule] }));

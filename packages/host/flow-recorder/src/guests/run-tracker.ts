@@ -66,7 +66,7 @@ export class RunTracker {
   #begin(guest: BoundGuest, nowS: number): GuestRun | undefined {
     const { last, runs } = this.#ledger;
     if (last === undefined) return undefined;
-    const { workload, instance, startedMs } = guest;
+    const { workload, instance, startedMs, heldSinceMs } = guest;
     const addresses = [...guest.addresses].sort();
     const recordedS = Math.max(...addresses.map((each) => this.#recordedSince(each)));
     if (!Number.isFinite(recordedS)) return undefined;
@@ -78,8 +78,10 @@ export class RunTracker {
     const wasMissed = startedS < last.readS && hasTraffic((lastS) => lastS >= startedS - 1);
     const isFromStart = startedS >= knownS && !wasMissed;
     const earlier = runs.filter(({ identity }) => identity.workload === workload);
+    // A short job makes its calls before it is bound.
+    const heldS = Math.min(nowS, Math.floor((heldSinceMs ?? Number.POSITIVE_INFINITY) / 1000));
     const sinceS = Math.max(
-      isFromStart ? startedS : Math.max(nowS, knownS, last.readS),
+      isFromStart ? startedS : Math.max(heldS, knownS, last.readS),
       // The start identifies the run.
       ...earlier.map(({ identity }) => identity.sinceS + 1),
     );

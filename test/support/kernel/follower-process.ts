@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
+import { dirname } from "node:path";
 import { fromJsonString } from "@bufbuild/protobuf";
 import { type ContainerList, ContainerListSchema } from "@ringwall/wire";
 import { program } from "../programs.ts";
@@ -23,6 +24,8 @@ export class FollowerProcess implements AsyncDisposable {
     const settings = {
       RINGWALL_CONTAINER_SOCKETS: sockets.join(),
       RINGWALL_CONTAINER_LIST: listPath,
+      // Beside the list's directory, which ends with the follower.
+      STATE_DIRECTORY: `${dirname(listPath)}-state`,
     };
     this.#child = spawn(process.execPath, command, {
       stdio: ["ignore", "ignore", "pipe"],

@@ -1,7 +1,8 @@
 import { Protocol } from "@ringwall/wire";
 import { describe, expect, test } from "vitest";
-import { describeContainers, type InspectedContainer } from "./containers.ts";
+import { describeContainers } from "./containers.ts";
 import type { ContainerDetails, Labels } from "./engine-api.ts";
+import type { InspectedContainer } from "./inspect.ts";
 import { readLabels } from "./labels.ts";
 import { readDockerNetwork } from "./networks.ts";
 
@@ -118,9 +119,72 @@ describe("containers", () => {
     ]);
   });
 
-  test("one whose image is gone gets no address", () => {
-    const container = one({ ...inspected("a", "bridge"), imageLabels: undefined });
-    expect(container).toMatchObject({ addresses: [], unprotected: expect.stringMatching(/image/) });
+  test("one in the network of another service of its project counts as that service", () => {
+    const service = (name: string) => ({ ...COMPOSED, "com.docker.compose.service": name });
+    const sharer = inspected(
+      "b",
+      "container:a",
+      {},
+      { ...service("torrent"), "ringwall.io/services": "shop/t" },
+    );
+    const all = [
+      inspected("a", "bridge"),
+      sharer,
+      inspected("c", "container:b", {}, service("ui")),
+    ];
+    const covered = { name: WEB, addresses: [], services: [], unprotected: "", networkOwner: "a" };
+    expect(describeContainers(all, networks).slice(1)).toMatchObject([
+      { ...covered, coveredName: { service: "torrent" } },
+      { ...covered, coveredName: { service: "ui" } },
+    ]);
+    const onHost = describeContainers([sharer, inspected("a", "host")], networks);
+    expect(onHost[0]).toMatchObject({ name: WEB, unprotected: "host network" });
+    expect(one(sharer)?.name).toBeUndefined();
+  });
+
+  const altered = (
+    labels: Labels,
+    imageLabels: Labels | undefined,
+    more = {},
+  ): InspectedContainer => {
+    const { details } = inspected("b", "bridge", { Networks: attached }, labels);
+    return { details: { ...details, ...more }, imageLabels };
+  };
+
+  test("one whose image is gone keeps its address, and a name that Compose has provably given", () => {
+    const proven = { ...COMPOSED, "com.docker.compose.image": "1" };
+    expect(one(altered(proven, undefined))).toMatchObject({ name: WEB, lacksImage: false });
+    const serving = one(altered({ ...proven, "ringwall.io/services": "shop/web" }, undefined));
+    expect(serving).toMatchObject({ name: WEB, services: [], lacksImage: true });
+    const committed = { ...COMPOSED, "com.docker.compose.image": "0" };
+    for (const labels of [COMPOSED, committed, { ...proven, "ringwall.io/guest": "db" }]) {
+      const container = one(altered(labels, undefined));
+      expect(container).toMatchObject({
+        addresses: ["172.18.0.2"],
+        unprotected: "",
+        lacksImage: true,
+      });
+      expect([container?.name, container?.claims.at(-1)]).toMatchObject([undefined, WEB]);
+    }
+  });
+
+  test("a hook has its service's name and serves nothing, but a borrower of volumes has no name", () => {
+    const beside = (container: InspectedContainer) =>
+      describeContainers([container], networks, [inspected("a", "bridge"), container])[0];
+    const hook = {
+      ...BUILT,
+      "com.docker.compose.hook": "pre_start",
+      "ringwall.io/services": "shop/a",
+    };
+    expect(one(altered(hook, BUILT))).toMatchObject({ name: WEB, services: [] });
+    expect(one(altered(hook, hook))?.name).toBeUndefined();
+    const HostConfig = { VolumesFrom: ["a"] };
+    expect(beside(altered(BUILT, BUILT, { HostConfig }))).toMatchObject({
+      name: WEB,
+      services: [],
+    });
+    expect(beside(altered(BUILT, BUILT, { HostConfig, Image: "2" }))?.name).toBeUndefined();
+    expect(beside(altered(BUILT, BUILT))?.name).toBeUndefined();
   });
 
   test("a port without a host address is published in both families", () => {

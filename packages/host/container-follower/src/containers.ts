@@ -8,18 +8,13 @@ import {
   type PublishedPort,
   PublishedPortSchema,
 } from "@ringwall/wire";
-import type { ContainerDetails, Labels } from "./engine-api.ts";
-import { readLabels } from "./labels.ts";
+import type { ContainerDetails } from "./engine-api.ts";
+import { identify, isSameName } from "./identity.ts";
+import { ALIVE, type InspectedContainer } from "./inspect.ts";
 import { type EngineNetwork, findNetwork } from "./networks.ts";
 
-/** A running container, as its engine describes it. */
-export interface InspectedContainer {
-  readonly details: ContainerDetails;
-  /** Undefined if the engine no longer has the image. */
-  readonly imageLabels: Labels | undefined;
-}
-
 const RUN_DIGITS = 16;
+const MAX_SHARING_STEPS = 8;
 const SHARED = "container:";
 const PROTOCOLS: Readonly<Record<string, Protocol>> = {
   tcp: Protocol.TCP,
@@ -27,56 +22,89 @@ const PROTOCOLS: Readonly<Record<string, Protocol>> = {
   sctp: Protocol.SCTP,
 };
 
-/** Describes an engine's containers for the agent, sorted by title. */
+/** Describes some containers for the agent. `all` has those that they may refer to, also stopped ones. */
 export function describeContainers(
-  inspected: readonly InspectedContainer[],
+  some: readonly InspectedContainer[],
   networks: readonly EngineNetwork[],
+  all: readonly InspectedContainer[] = some,
 ): Container[] {
-  const described = inspected.map((each) => ({ ...each, container: describe(each, networks) }));
-  for (const { details, container } of described) {
-    const mode = details.HostConfig.NetworkMode ?? "";
-    if (!mode.startsWith(SHARED)) continue;
-    const wanted = mode.slice(SHARED.length);
-    const owner =
-      described.find((other) => other.container.title === wanted) ??
-      described.find((other) => other.details.Id.startsWith(wanted));
-    container.unprotected ||= sharingProblem(container, owner?.container);
-  }
-  return described
-    .map(({ container }) => container)
-    .sort((one, other) => (one.title < other.title ? -1 : 1));
+  return some.map((inspected) => {
+    const container = describe(inspected, networks, all);
+    if (sharedWith(inspected) === undefined) return container;
+    const owner = findOwner(inspected, all);
+    return inNetworkOf(container, owner && describe(owner, networks, all));
+  });
 }
 
-/** A container in another's network namespace has the rules of that one, which may be its own too. */
-function sharingProblem({ name }: Container, owner: Container | undefined): string {
-  if (owner === undefined) return "shares the network of a stopped container";
-  const isSameGuest =
-    owner.name?.project === name?.project && owner.name?.service === name?.service;
-  return isSameGuest ? owner.unprotected : `shares the network and the rules of ${owner.title}`;
+function sharedWith({ details }: InspectedContainer): string | undefined {
+  const mode = details.HostConfig.NetworkMode ?? "";
+  return mode.startsWith(SHARED) ? mode.slice(SHARED.length) : undefined;
+}
+
+/** Finds the container whose network namespace it is. The one that is named may share it too. */
+function findOwner(
+  sharer: InspectedContainer,
+  all: readonly InspectedContainer[],
+): InspectedContainer | undefined {
+  let owner: InspectedContainer | undefined = sharer;
+  for (let step = 0; owner !== undefined && step < MAX_SHARING_STEPS; step++) {
+    const wanted: string | undefined = sharedWith(owner);
+    if (wanted === undefined) return owner;
+    owner =
+      all.find(({ details }) => titleOf(details) === wanted) ??
+      all.find(({ details }) => details.Id.startsWith(wanted));
+  }
+  return undefined;
+}
+
+/**
+ * A container in another's network namespace has the rules of that one. Within a project, it therefore counts
+ * as a container of that service. Its own service gets no guest, which would promise rules that do not apply.
+ */
+function inNetworkOf(container: Container, owner: Container | undefined): Container {
+  const { name, ...nameless } = container;
+  const covered = {
+    ...nameless,
+    services: [],
+    annotations: {},
+    ...(name && { coveredName: name }),
+  };
+  if (owner === undefined)
+    return { ...covered, unprotected: "shares the network of a stopped container" };
+  const shared = { networkOwner: owner.title, unprotected: owner.unprotected };
+  if (isSameName(name, owner.name)) return { ...container, ...shared };
+  if (owner.name !== undefined && owner.name.project === name?.project)
+    return { ...covered, ...shared, name: owner.name, lacksImage: false };
+  const unprotected = `shares the network and the rules of ${owner.title}`;
+  return { ...container, ...shared, unprotected };
 }
 
 function describe(
-  { details, imageLabels }: InspectedContainer,
+  inspected: InspectedContainer,
   networks: readonly EngineNetwork[],
+  all: readonly InspectedContainer[],
 ): Container {
-  const { Id, Name, State, Config, NetworkSettings } = details;
+  const { details } = inspected;
+  const { Id, State, NetworkSettings } = details;
   const joins = Object.values(NetworkSettings.Networks ?? {})
     .map(({ EndpointID, MacAddress }) => `${EndpointID} ${MacAddress}`)
     .sort();
   const run = createHash("sha256").update([Id, State.StartedAt, ...joins].join("\n"));
-  const container = create(ContainerSchema, {
-    title: Name.replace(/^\//, ""),
+  const attached = readAttachments(details, networks);
+  const addresses = ALIVE.has(State.Status) ? attached.addresses : [];
+  return create(ContainerSchema, {
+    title: titleOf(details),
     run: run.digest("hex").slice(0, RUN_DIGITS),
-    ...readLabels(Config.Labels ?? {}, imageLabels ?? {}),
+    ...identify(inspected, all),
+    addresses,
+    unprotected: attached.unprotected,
+    publishedPorts: addresses.length === 0 ? [] : readPorts(details, addresses),
+    startedUnixMs: BigInt(Math.max(0, Date.parse(State.StartedAt) || 0)),
   });
-  // Its name may be inherited, so it gets no address: that would give it the name's access.
-  if (imageLabels === undefined) {
-    const unprotected = "its image is gone, so its labels cannot be verified";
-    return { ...container, services: [], annotations: {}, unprotected };
-  }
-  const { addresses, unprotected } = readAttachments(details, networks);
-  const publishedPorts = addresses.length === 0 ? [] : readPorts(details, addresses);
-  return { ...container, addresses, unprotected, publishedPorts };
+}
+
+function titleOf({ Name }: ContainerDetails): string {
+  return Name.replace(/^\//, "");
 }
 
 function readAttachments(

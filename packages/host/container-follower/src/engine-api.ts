@@ -12,6 +12,7 @@ export type EngineKind =
 
 /** One line of `GET /events`. */
 export interface EngineEvent {
+  readonly Type?: string;
   readonly Action?: string;
   readonly Actor?: { readonly ID?: string; readonly Attributes?: Labels | null };
 }
@@ -20,9 +21,26 @@ export interface EngineEvent {
 export interface ContainerSummary {
   readonly Id: string;
   readonly State: string;
+  readonly Names?: readonly string[] | null;
   readonly ImageID?: string;
+  readonly ImageManifestDescriptor?: ContainerDetails["ImageManifestDescriptor"];
+  readonly HostConfig?: { readonly NetworkMode?: string };
   readonly Labels?: Labels | null;
   readonly NetworkSettings?: Pick<ContainerDetails["NetworkSettings"], "Networks"> | null;
+}
+
+/** One entry of Podman's `GET /libpod/containers/json`. */
+export interface PodmanSummary {
+  readonly Ports?: readonly PodmanPorts[] | null;
+}
+
+/** A range of published ports. `protocol` can name several, with commas. */
+interface PodmanPorts {
+  readonly host_ip: string;
+  readonly host_port: number;
+  readonly container_port: number;
+  readonly range?: number;
+  readonly protocol: string;
 }
 
 /** A container's attachment to one network. */
@@ -46,9 +64,14 @@ export interface ContainerDetails {
   readonly Name: string;
   /** The image's id; empty for a Podman container that runs from a directory. */
   readonly Image: string;
+  /** With Docker's containerd image store: the part of the image for this platform. */
+  readonly ImageManifestDescriptor?: { readonly digest?: string } | null | undefined;
   readonly State: { readonly Status: string; readonly StartedAt: string };
   readonly Config: { readonly Labels?: Labels | null };
-  readonly HostConfig: { readonly NetworkMode?: string };
+  readonly HostConfig: {
+    readonly NetworkMode?: string;
+    readonly VolumesFrom?: readonly string[] | null;
+  };
   readonly NetworkSettings: {
     readonly Networks?: Readonly<Record<string, Attachment>> | null;
     /** By port and protocol, such as `80/tcp`. */

@@ -80,6 +80,11 @@ export class EngineConnection implements Disposable {
     response.on("error", closed).on("close", closed);
   }
 
+  /** Ends the connection, unless it has ended already. */
+  fail(reason: unknown): void {
+    this.#end(reason instanceof Error ? reason : new Error(String(reason)));
+  }
+
   /** @throws the reason why the connection has ended, if it has. */
   throwIfEnded(): void {
     if (this.#ended !== undefined) throw this.#ended;

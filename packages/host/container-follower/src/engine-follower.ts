@@ -2,8 +2,9 @@ import { existsSync, realpathSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { Backoff, type Deferred, deferred, messageOf, systemCode } from "@ringwall/basics";
 import { ActivationGuard } from "./activation-guard.ts";
-import type { EngineEvent } from "./engine-api.ts";
 import { EngineConnection } from "./engine-connection.ts";
+import type { ImageMemory } from "./image-memory.ts";
+import { Inspector } from "./inspect.ts";
 import { Lister, type Listing } from "./lister.ts";
 
 /** How an engine's last listing relates to what the engine runs now. */
@@ -12,14 +13,18 @@ export type EngineState =
   | { readonly is: "absent" }
   /** The socket is a link to one that another follower has. */
   | { readonly is: "alias" }
-  /** A newer listing is on its way, and nothing may be written until it arrives or is late. */
+  /** The first listing is on its way, and nothing may be written until it arrives or is late. */
   | { readonly is: "listing" }
-  /** No event has arrived since the listing began. */
-  | { readonly is: "current" }
+  /** The listing follows the events. It is late while the engine leaves a request unanswered for long. */
+  | { readonly is: "current"; readonly isLate: boolean }
   | { readonly is: "outdated"; readonly problem: string };
 
-/** A listing that takes longer is reported as a problem. */
-const LATE_MS = 3_000;
+export const SLOW = "the engine is slow to list its containers";
+
+/** A request that takes longer is reported as a problem. */
+const LATE_MS = 5_000;
+/** The least time between two surveys, each of which makes the engine read all its containers. */
+const SURVEY_PAUSE_MS = 1_000;
 /** Both engines answer a request for events before they subscribe, so the first event can be lost. */
 const SUBSCRIBED_MS = 1_000;
 const FIRST_RETRY_MS = 100;
@@ -42,24 +47,33 @@ const SOCKET_ERRORS: Readonly<Record<string, string>> = {
 export class EngineFollower {
   readonly socket: string;
   state: EngineState = { is: "listing" };
-  /** The latest listing. It stays while the engine is unreachable, because containers can outlive it. */
-  listing: Listing = { containers: [], networks: [] };
+  /** The last one with a whole listing. It stays while the engine is away, because containers can outlive that. */
+  #lister: Lister | undefined;
+  readonly #images: ImageMemory;
   readonly #otherSockets: readonly string[];
   readonly #onChange: () => void;
   readonly #guard: ActivationGuard;
-  /** The ids that events have named since the latest listing began; undefined without an event. */
-  #changed: Set<string> | undefined;
   #wake: Deferred<void> = deferred();
   #late: NodeJS.Timeout | undefined;
 
-  constructor(socket: string, otherSockets: readonly string[], onChange: () => void) {
+  constructor(
+    socket: string,
+    otherSockets: readonly string[],
+    images: ImageMemory,
+    onChange: () => void,
+  ) {
+    this.#images = images;
     this.socket = socket;
     this.#otherSockets = otherSockets;
     this.#onChange = onChange;
     this.#guard = new ActivationGuard(socket);
   }
 
-  /** Lists again without an event, which finds lost events and an engine that hangs. */
+  get listing(): Listing {
+    return this.#lister?.listing() ?? { containers: [], ended: [], networks: [] };
+  }
+
+  /** Surveys the engine without an event, which finds lost events and an engine that hangs. */
   verify(): void {
     this.#wake.resolve();
   }
@@ -93,47 +107,54 @@ export class EngineFollower {
     return this.#otherSockets.some((other) => resolve(other) === resolve(this.socket));
   }
 
-  /** Lists after each event, and rejects when the connection ends. */
+  /** Follows the events, and rejects when the connection ends. */
   async #followConnection(stop: AbortSignal): Promise<never> {
     using connection = new EngineConnection(this.socket, () => this.#guard.check(), stop);
-    const lister = new Lister(connection, await connection.identify());
+    const inspector = new Inspector(connection, await connection.identify(), this.#images);
+    const overdue = new Set<Promise<void>>();
+    const changed = (): void => {
+      if (this.#lister === lister && this.state.is === "current")
+        this.#setState({ is: "current", isLate: overdue.size > 0 });
+    };
+    const watch = async (work: Promise<void>): Promise<void> => {
+      const timer = setTimeout(() => {
+        overdue.add(work);
+        changed();
+      }, LATE_MS);
+      await work.catch((error: unknown) => connection.fail(error));
+      clearTimeout(timer);
+      if (overdue.delete(work)) changed();
+    };
+    const lister = new Lister(inspector, { changed, began: (work) => void watch(work) });
+    const ended = new AbortController();
     await connection.subscribe(
-      (event) => this.#onEvent(event),
-      () => this.verify(),
+      (event) => {
+        if (IRRELEVANT.test(event.Action ?? "")) return;
+        lister.take(event);
+        this.verify();
+      },
+      () => {
+        ended.abort();
+        this.verify();
+      },
     );
     setTimeout(() => this.verify(), SUBSCRIBED_MS).unref();
     for (;;) {
       this.#wake = deferred();
-      const listing = await lister.list(this.#takeChanged());
+      await watch(lister.survey());
       connection.throwIfEnded();
-      this.listing = listing;
-      if (this.#changed === undefined) this.#setState({ is: "current" });
-      // Under a steady stream of events, a list that says that it is late is better than none.
-      else this.#onChange();
+      this.#lister = lister;
+      this.#setState({ is: "current", isLate: overdue.size > 0 });
+      await delay(SURVEY_PAUSE_MS, undefined, { signal: ended.signal }).catch(() => undefined);
       await this.#wake.promise;
       connection.throwIfEnded();
     }
   }
 
-  #takeChanged(): ReadonlySet<string> {
-    const changed = this.#changed ?? new Set();
-    this.#changed = undefined;
-    return changed;
-  }
-
-  #onEvent({ Action = "", Actor }: EngineEvent): void {
-    if (IRRELEVANT.test(Action)) return;
-    this.#changed ??= new Set();
-    for (const id of [Actor?.ID, Actor?.Attributes?.container]) if (id) this.#changed.add(id);
-    if (this.state.is === "current") this.#awaitListing();
-    this.#wake.resolve();
-  }
-
   #awaitListing(): void {
     clearTimeout(this.#late);
     this.state = { is: "listing" };
-    const problem = "the engine is slow to list its containers";
-    this.#late = setTimeout(() => this.#setState({ is: "outdated", problem }), LATE_MS);
+    this.#late = setTimeout(() => this.#setState({ is: "outdated", problem: SLOW }), LATE_MS);
   }
 
   #setState(state: EngineState): void {

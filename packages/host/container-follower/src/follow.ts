@@ -5,7 +5,8 @@ import { create, toJsonString } from "@bufbuild/protobuf";
 import { deferred, messageOf } from "@ringwall/basics";
 import { type ContainerList, ContainerListSchema } from "@ringwall/wire";
 import { CONTAINER_LIST_INTERVAL_MS } from "@ringwall/wire/node";
-import { EngineFollower } from "./engine-follower.ts";
+import { EngineFollower, SLOW } from "./engine-follower.ts";
+import { ImageMemory } from "./image-memory.ts";
 import { findContainerProcesses } from "./processes.ts";
 import type { FollowerSettings } from "./settings.ts";
 
@@ -25,11 +26,12 @@ export async function follow(
   const ended = deferred<void>();
   stop.addEventListener("abort", () => ended.resolve());
   let { rootlessUsers } = findContainerProcesses();
+  const done = new AbortController();
   let written = "";
   let logged: string | undefined;
 
   const publish = (): void => {
-    if (engines.some(({ state }) => state.is === "listing")) return;
+    if (done.signal.aborted || engines.some(({ state }) => state.is === "listing")) return;
     const list = mergeLists(engines, settings, rootlessUsers);
     const text = toJsonString(ContainerListSchema, list);
     if (text === written) return;
@@ -46,8 +48,15 @@ export async function follow(
     logged = summary;
   };
 
+  // Events come in bursts, and one version of the file can have them all.
+  let queued: NodeJS.Immediate | undefined;
+  const publishSoon = (): void => {
+    clearImmediate(queued);
+    queued = setImmediate(publish);
+  };
+  const images = new ImageMemory(settings.stateDirectory, log);
   const engines = sockets.map(
-    (socket, index) => new EngineFollower(socket, sockets.slice(0, index), publish),
+    (socket, index) => new EngineFollower(socket, sockets.slice(0, index), images, publishSoon),
   );
   const refresh = setInterval(() => {
     ({ rootlessUsers } = findContainerProcesses());
@@ -55,7 +64,6 @@ export async function follow(
     publish();
     for (const engine of engines) engine.verify();
   }, REFRESH_MS);
-  const done = new AbortController();
   const runs = engines.map((engine) => engine.run(done.signal));
   try {
     await Promise.race([ended.promise, ...runs]);
@@ -79,10 +87,14 @@ function mergeLists(
   if (!needsAll && engines.every(({ state }) => state.is === "absent")) {
     problems.push(`no engine listens on ${sockets.join(" or ")}`);
   }
+  const late = engines.filter(({ state }) => state.is === "current" && state.isLate);
+  const listings = engines.map(({ listing }) => listing);
   return create(ContainerListSchema, {
-    containers: engines.flatMap(({ listing }) => listing.containers),
-    networks: engines.flatMap(({ listing }) => listing.networks),
-    problem: problems.join("; "),
+    containers: listings.flatMap(({ containers }) => containers),
+    ended: listings.flatMap(({ ended }) => ended),
+    networks: listings.flatMap(({ networks }) => networks),
+    problem: [...problems, ...late.map(({ socket }) => `${socket}: ${SLOW}`)].join("; "),
+    isLate: problems.length === 0 && late.length > 0,
     rootlessUsers,
   });
 }

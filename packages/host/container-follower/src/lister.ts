@@ -1,113 +1,210 @@
 import type { Container, ContainerNetwork } from "@ringwall/wire";
-import { describeContainers, type InspectedContainer } from "./containers.ts";
-import type {
-  ContainerDetails,
-  ContainerSummary,
-  DockerNetwork,
-  EngineKind,
-  ImageDetails,
-  Labels,
-  PodmanNetwork,
-} from "./engine-api.ts";
-import type { EngineConnection } from "./engine-connection.ts";
-import { hasRelevantLabels, possibleProjects } from "./labels.ts";
-import { describeNetworks, type NetworkUser } from "./network-users.ts";
-import { type EngineNetwork, readDockerNetwork, readPodmanNetwork } from "./networks.ts";
+import { describeContainers } from "./containers.ts";
+import type { ContainerSummary, EngineEvent } from "./engine-api.ts";
+import { identify, possibleProjects } from "./identity.ts";
+import { ALIVE, type InspectedContainer, type Inspector } from "./inspect.ts";
+import { describeNetworks } from "./network-users.ts";
+import type { EngineNetwork } from "./networks.ts";
 
 /** What one engine runs. */
 export interface Listing {
   readonly containers: readonly Container[];
+  readonly ended: readonly Container[];
   readonly networks: readonly ContainerNetwork[];
 }
 
-interface CacheEntry extends InspectedContainer {
-  /** The parts of the container's summary that change when it restarts or joins a network. */
-  readonly summary: string;
+/** Is told what a lister does in the background. */
+export interface ListerListener {
+  changed(): void;
+  /** Takes each piece of work, which rejects if the engine fails. */
+  began(work: Promise<void>): void;
 }
 
-/** The states in which a container has processes and a network. */
-const ALIVE: ReadonlySet<string> = new Set(["running", "paused", "stopping"]);
+/** The inspection of one container, from the moment that it is wanted. */
+interface Inspection {
+  /** True if an event has arrived since the request was sent, so that another must follow. */
+  isRepeated: boolean;
+  /** Set if such an event says that the container has given up an address. */
+  loss: "ended" | "disconnected" | undefined;
+  done: Promise<void>;
+}
 
-/** Lists an engine's containers and networks. It inspects only the containers that have changed. */
+/** Each request has a connection of its own. */
+const MAX_INSPECTIONS = 32;
+/** Long enough for the agent of a busy host to report an ended container. */
+const ENDED_MS = 30_000;
+const MAX_ENDED = 64;
+const ENDING = /^(die|died|destroy|remove)$/;
+
+/**
+ * Keeps what is known of each container current by itself, so that a busy one holds up no other. An event
+ * causes an inspection of its container, except that an end counts at once. `survey` repairs lost events.
+ */
 export class Lister {
-  readonly #connection: EngineConnection;
-  readonly #kind: EngineKind;
-  #cache = new Map<string, CacheEntry>();
-  /** The labels of the images in use, by id. */
-  #images = new Map<string, Labels | undefined>();
+  readonly #inspector: Inspector;
+  readonly #listener: ListerListener;
+  /** By id, also the stopped ones. */
+  readonly #containers = new Map<string, InspectedContainer>();
+  /** The containers that have just ended, as they were last seen, oldest first. */
+  #ended: readonly InspectedContainer[] = [];
+  readonly #inspections = new Map<string, Inspection>();
+  readonly #queue: (() => void)[] = [];
+  #active = 0;
+  #networks: readonly EngineNetwork[] = [];
+  #networkRequests = 0;
+  /** The number of the request that `#networks` answers. */
+  #networksAnswer = 0;
 
-  constructor(connection: EngineConnection, kind: EngineKind) {
-    this.#connection = connection;
-    this.#kind = kind;
+  constructor(inspector: Inspector, listener: ListerListener) {
+    this.#inspector = inspector;
+    this.#listener = listener;
   }
 
-  /**
-   * `changed` has the ids that events have named. Docker sends some events before it updates its
-   * summaries, but an inspection waits for the container's lock, and so for the whole change.
-   */
-  async list(changed: ReadonlySet<string>): Promise<Listing> {
-    const path = "/containers/json?all=true";
-    const users: NetworkUser[] = [];
-    const images = new Map<string, Labels | undefined>();
-    const cache = new Map<string, CacheEntry>();
-    for (const entry of await this.#connection.list<ContainerSummary>(path)) {
-      const { ImageID: image = "", Labels: labels, NetworkSettings: settings } = entry;
-      const imageLabels = await this.#findImageLabels(image, labels ?? {});
-      if (this.#images.has(image)) images.set(image, this.#images.get(image));
-      const projects = possibleProjects(labels ?? {}, imageLabels);
-      users.push({ projects, attachments: settings?.Networks ?? {} });
-      if (!ALIVE.has(entry.State)) continue;
-      const summary = JSON.stringify(entry.NetworkSettings ?? null);
-      const known = this.#cache.get(entry.Id);
-      const isCurrent = known?.summary === summary && !changed.has(entry.Id);
-      const inspected = isCurrent ? known : await this.#inspect(entry.Id, known);
-      if (inspected !== undefined) cache.set(entry.Id, { ...inspected, summary });
-    }
-    this.#cache = cache;
-    this.#images = images;
-    // Networks come second, so that those of every listed container are among them.
-    const networks = await this.#listNetworks();
+  listing(): Listing {
+    const all = [...this.#containers.values()];
+    const networks = this.#networks;
+    const users = all.map((each) => ({
+      projects: possibleProjects(identify(each, all)),
+      attachments: each.details.NetworkSettings.Networks ?? {},
+    }));
+    const running = describeContainers(all.filter(isAlive), networks, all);
     return {
-      containers: describeContainers([...cache.values()], networks),
+      containers: running.sort((one, other) => (one.title < other.title ? -1 : 1)),
+      ended: describeContainers(this.#ended, networks, all),
       networks: describeNetworks(networks, users),
     };
   }
 
-  async #inspect(id: string, known?: CacheEntry): Promise<InspectedContainer | undefined> {
-    const details = await this.#connection.find<ContainerDetails>(`/containers/${id}/json`);
-    if (details === undefined || !ALIVE.has(details.State.Status)) return undefined;
-    // The answer also holds the container's variables, which are often secrets. They are not kept.
-    const { Id, Name, Image, State, Config, HostConfig, NetworkSettings } = details;
-    return {
-      details: {
-        Id,
-        Name,
-        Image,
-        State: { Status: State.Status, StartedAt: State.StartedAt },
-        Config: { Labels: Config.Labels ?? {} },
-        HostConfig: { NetworkMode: HostConfig.NetworkMode ?? "" },
-        NetworkSettings,
-      },
-      imageLabels: known?.imageLabels ?? (await this.#findImageLabels(Image, Config.Labels ?? {})),
-    };
+  take({ Type, Action = "", Actor }: EngineEvent): void {
+    const isNetwork = Type === "network";
+    if (isNetwork && !Action.endsWith("connect")) {
+      this.#listener.began(this.#listNetworks());
+      return;
+    }
+    // A container's own events have its labels as attributes.
+    const id = (isNetwork && Actor?.Attributes?.container) || Actor?.ID;
+    if (!id) return;
+    const earlier = this.#inspections.get(id);
+    if (earlier !== undefined && Action === "disconnect") earlier.loss ??= "disconnected";
+    if (ENDING.test(Action)) {
+      if (earlier !== undefined) earlier.loss = "ended";
+      this.#end(id, Action.startsWith("di"));
+    }
+    this.#inspect(id);
   }
 
-  async #findImageLabels(id: string, labels: Labels): Promise<Labels | undefined> {
-    if (/^(sha256:)?$/.test(id) || !hasRelevantLabels(labels)) return {};
-    if (!this.#images.has(id)) {
-      const image = await this.#connection.find<ImageDetails>(`/images/${id}/json`);
-      this.#images.set(id, image && (image.Config?.Labels ?? {}));
+  /** Compares all containers with the engine's summaries, and inspects those that differ. */
+  async survey(): Promise<void> {
+    const missing = new Set(this.#containers.keys());
+    const inspections: Inspection[] = [];
+    for (const summary of await this.#inspector.summaries()) {
+      const id = summary.Id;
+      missing.delete(id);
+      const isNew = (): boolean => !this.#containers.has(id) && !this.#inspections.has(id);
+      if (isNew() && !ALIVE.has(summary.State)) {
+        const stopped = await this.#inspector.stopped(summary);
+        if (isNew()) this.#containers.set(id, stopped);
+      } else if (!isAsSummarized(this.#containers.get(id), summary)) {
+        inspections.push(this.#inspect(id));
+      }
     }
-    return this.#images.get(id);
+    // A summary may be older than an inspection, so it never overrules one.
+    for (const id of missing) if (this.#containers.has(id)) inspections.push(this.#inspect(id));
+    await Promise.all([this.#listNetworks(), ...inspections.map(({ done }) => done)]);
   }
 
-  async #listNetworks(): Promise<EngineNetwork[]> {
-    const kind = this.#kind;
-    if (kind.name === "podman") {
-      const networks = await this.#connection.list<PodmanNetwork>("/v4.0.0/libpod/networks/json");
-      return networks.map(readPodmanNetwork);
+  #inspect(id: string): Inspection {
+    const earlier = this.#inspections.get(id);
+    if (earlier !== undefined) {
+      earlier.isRepeated = true;
+      return earlier;
     }
-    const networks = await this.#connection.list<DockerNetwork>("/networks");
-    return networks.map((network) => readDockerNetwork(network, kind.apiMinor));
+    const inspection: Inspection = { isRepeated: false, loss: undefined, done: Promise.resolve() };
+    this.#inspections.set(id, inspection);
+    inspection.done = this.#run(id, inspection);
+    this.#listener.began(inspection.done);
+    return inspection;
   }
+
+  async #run(id: string, inspection: Inspection): Promise<void> {
+    if (this.#active < MAX_INSPECTIONS) this.#active += 1;
+    else await new Promise<void>((resolve) => this.#queue.push(resolve));
+    inspection.isRepeated = false;
+    inspection.loss = undefined;
+    try {
+      const found = await this.#inspector.container(id);
+      if (found !== undefined && !this.#knowsNetworksOf(found)) await this.#listNetworks();
+      this.#apply(id, found, inspection);
+    } finally {
+      const next = this.#queue.shift();
+      if (next === undefined) this.#active -= 1;
+      else next();
+    }
+    this.#inspections.delete(id);
+    if (inspection.isRepeated) this.#inspect(id);
+  }
+
+  /** An answer that a loss has overtaken is history, because its addresses may have changed hands. */
+  #apply(id: string, found: InspectedContainer | undefined, { loss }: Inspection): void {
+    if (found === undefined || !isAlive(found)) {
+      this.#end(id, false);
+      if (found === undefined) this.#containers.delete(id);
+      else this.#containers.set(id, found);
+      if (found !== undefined && loss === "ended") this.#noteEnded(found);
+    } else if (loss === "ended") this.#noteEnded(found);
+    else if (loss === undefined) this.#containers.set(id, found);
+    this.#listener.changed();
+  }
+
+  /** `hasRun` is true if even a container that was never seen running has run. */
+  #end(id: string, hasRun: boolean): void {
+    const known = this.#containers.get(id);
+    if (known === undefined || !(hasRun || isAlive(known))) return;
+    const State = { ...known.details.State, Status: "exited" };
+    this.#containers.set(id, { ...known, details: { ...known.details, State } });
+    this.#noteEnded(known);
+    this.#listener.changed();
+  }
+
+  #noteEnded(container: InspectedContainer): void {
+    const isOther = ({ details }: InspectedContainer) => details.Id !== container.details.Id;
+    // Only a container that was seen running has its addresses.
+    if (!isAlive(container) && !this.#ended.every(isOther)) return;
+    this.#ended = [...this.#ended.filter(isOther), container].slice(-MAX_ENDED);
+    setTimeout(() => {
+      this.#ended = this.#ended.filter((each) => each !== container);
+      this.#listener.changed();
+    }, ENDED_MS).unref();
+  }
+
+  /** Podman 4 sends no event for a new network, and gives no id that tells it from a former one. */
+  #knowsNetworksOf({ details }: InspectedContainer): boolean {
+    return Object.values(details.NetworkSettings.Networks ?? {}).every(({ NetworkID }) =>
+      this.#networks.some(({ id }) => id === NetworkID),
+    );
+  }
+
+  async #listNetworks(): Promise<void> {
+    const request = ++this.#networkRequests;
+    const networks = await this.#inspector.networks();
+    if (request < this.#networksAnswer) return;
+    this.#networksAnswer = request;
+    this.#networks = networks;
+    this.#listener.changed();
+  }
+}
+
+function isAlive({ details }: InspectedContainer): boolean {
+  return ALIVE.has(details.State.Status);
+}
+
+/** Compares what changes when a container starts, ends or joins a network. */
+function isAsSummarized(known: InspectedContainer | undefined, summary: ContainerSummary): boolean {
+  if (known === undefined || isAlive(known) !== ALIVE.has(summary.State)) return false;
+  const joins = (settings: ContainerSummary["NetworkSettings"]): string =>
+    Object.entries(settings?.Networks ?? {})
+      .map(([name, each]) => [name, each.EndpointID, each.MacAddress, each.IPAddress].join())
+      .sort()
+      .join();
+  return joins(known.details.NetworkSettings) === joins(summary.NetworkSettings);
 }

@@ -9,6 +9,8 @@ export interface FollowerSettings {
   /** True if each socket must exist. Of the default ones, one is enough. */
   readonly needsAll: boolean;
   readonly listPath: string;
+  /** Where the labels of images are remembered. Without it, they are forgotten at the end. */
+  readonly stateDirectory?: string | undefined;
 }
 
 /** Reads the follower's settings from environment variables. */
@@ -21,5 +23,6 @@ export function readSettings(variables: Record<string, string | undefined>): Fol
     sockets: named.length > 0 ? named : DEFAULT_SOCKETS,
     needsAll: named.length > 0,
     listPath: variables.RINGWALL_CONTAINER_LIST || CONTAINER_LIST_PATH,
+    stateDirectory: variables.STATE_DIRECTORY || undefined,
   };
 }

@@ -58,7 +58,7 @@ kernelSuite("what the follower lists", () => {
       const command = [program("ringwall"), "agent", "containers"];
       follower = new FollowerProcess(
         [engine.socket],
-        join(machine.directory, "list.json"),
+        join(machine.directory, "run/list.json"),
         command,
       );
       await mkdir(join(machine.directory, "shop"));

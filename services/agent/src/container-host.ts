@@ -3,6 +3,7 @@ import {
   type AgentLog,
   Containers,
   type ContainersDeps,
+  describeDoubt,
   describeWaiting,
   noteContainers,
   readAdmittedProjects,
@@ -135,9 +136,14 @@ export class ContainerHost {
     const unlisted = containerNotes(ContainerNoteKind.UNLISTED_NEIGHBOUR, neighbours);
     if (followed === undefined || followed.problem !== "") return unlisted;
     const listed = this.#guests?.fileAddresses ?? new Set();
-    const open = containerNotes(ContainerNoteKind.OPEN_NETWORK, this.#guests?.openNetworks ?? []);
-    const { list, projects, known } = followed;
-    return [...noteContainers(list, projects, listed, [...known.values()]), ...unlisted, ...open];
+    const { list, projects, known, closedByDoubt: closed } = followed;
+    const containers = list.containers.filter((each) => !closed.includes(each));
+    return [
+      ...noteContainers({ ...list, containers }, projects, listed, [...known.values()]),
+      ...containerNotes(ContainerNoteKind.CLOSED, closed.map(describeDoubt)),
+      ...containerNotes(ContainerNoteKind.OPEN_NETWORK, this.#guests?.openNetworks ?? []),
+      ...unlisted,
+    ];
   }
 
   #follow(guests: Guests): void {

@@ -360,7 +360,108 @@ describe("an admitted project", () => {
   });
 });
 
+describe("a container whose labels are in doubt", () => {
+  const doubted = (project: string, address: string, lacksImage: boolean) =>
+    container("x", [address], {
+      name: undefined,
+      claims: [{ project, service: "db" }],
+      lacksImage,
+    });
+
+  it("is closed only if it claims an enforced project and is on such a network", async () => {
+    await enforce();
+    const publishedPorts = [
+      { hostAddress: "::", hostPort: 8080, port: 80, addresses: ["172.18.0.5"] },
+    ];
+    const heir = { ...doubted("shop", "172.18.0.5", false), publishedPorts } as ContainerInit;
+    await writeList([
+      web,
+      heir,
+      doubted("blog", "172.18.0.6", true),
+      doubted("shop", "172.17.0.7", false),
+    ]);
+    await binds({
+      "172.18.0.2": WEB,
+      "172.18.0.5": "closed",
+      "172.18.0.6": "open",
+      "172.17.0.7": "open",
+    });
+    expect(backend.table?.engine?.publishedPorts).toMatchObject(publishedPorts);
+    expect(host.view().notes.map(({ kind, names }) => `${kind}: ${names}`)).toEqual([
+      "not-admitted: x-6,x-7",
+      "closed: x-5 (named only by its image; use compose run)",
+    ]);
+    expect([gaps(), waiting()]).toEqual([[], undefined]);
+  });
+
+  it.each([
+    ["enforced", "closed", "is closed"],
+    ["admitted", "open", "is without rules"],
+  ] as const)("is a gap of an %s guest if its image is gone", async (state, rules, text) => {
+    await writeList([doubted("shop", "172.18.0.3", true)]);
+    await start(state);
+    await push({ [DB]: [] });
+    await binds({ "172.18.0.3": rules });
+    const detail = () => guests?.view().gaps?.find(({ workload }) => workload === DB)?.detail;
+    await becomes(detail, expect.stringMatching(`${text}: its image is gone.*recreate it`));
+    expect(reports.get(DB)).toMatchObject({ addresses: [], container: { service: "db" } });
+  });
+});
+
+describe("a service in the network of another", () => {
+  it("has a gap only while it has a guest from earlier", async () => {
+    await enforce();
+    const coveredName = { project: "shop", service: "db" };
+    await writeList([web, container("web", [], { coveredName, networkOwner: "web-2" })]);
+    await push({ [WEB]: ["172.18.0.2"], [DB]: [] });
+    await becomes(gaps, [`${DB} bypass`]);
+    expect(guests?.view().gaps?.[0]?.detail).toContain(`workload deregister ${DB}`);
+    await push({ [WEB]: ["172.18.0.2"] });
+    await becomes(() => [gaps(), waiting(), host.view().notes], [[], undefined, []]);
+  });
+});
+
+describe("a job that has ended before it was listed", () => {
+  it("stays in its guest until the registry has had its address", async () => {
+    await writeList([web], { ended: [{ ...db, startedUnixMs: 5000n }] });
+    await start("admitted");
+    await becomes(() => reports.get(DB)?.addresses, ["172.18.0.3"]);
+    expect(guests?.enforcer.bound()?.guests.at(-1)).toMatchObject({
+      workload: DB,
+      heldSinceMs: 5000,
+    });
+    await push({ [DB]: ["172.18.0.3"] });
+    await becomes(() => reports.get(DB)?.addresses, []);
+  });
+
+  it("gets a guest, but no address that has changed hands", async () => {
+    await writeList([{ ...other, addresses: ["172.18.0.3"] }], { ended: [db] });
+    await start("admitted");
+    await becomes(() => reports.get(DB)?.addresses, []);
+  });
+
+  it("gives no access in or beside an enforced project", async () => {
+    await writeList([web], {
+      ended: [db, { ...other, name: { project: "blog", service: "job" } } as ContainerInit],
+    });
+    await start();
+    const inboundRules = ["enforced:shop", "admitted:blog"].map((each) => ({
+      ruleId: `containers:${each}/tcp`,
+    }));
+    host.followPolicy(create(WorkloadPolicySchema, { version: 6n, inboundRules }));
+    await binds({ "172.18.0.2": "closed", "172.18.0.9": "closed" });
+    await becomes(() => [...reports.keys()].sort(), ["blog_job_hv", WEB]);
+  });
+});
+
 describe("without a current list", () => {
+  it("follows a list that is only late, and says so", async () => {
+    await enforce();
+    await writeList([web], { problem: "the engine is slow", isLate: true });
+    await binds({ "172.18.0.2": WEB });
+    expect(unfollowed()).toContain("the engine is slow");
+  });
+
   const faults: [string, () => Promise<unknown>, string][] = [
     ["missing", stopFollower, "systemctl enable --now ringwall-containers"],
     ["not JSON", () => writeList("{"), "cannot use"],

@@ -48,6 +48,7 @@ export {
 export { ContainerMemoryFile } from "./containers/container-memory.ts";
 export { noteContainers } from "./containers/container-notes.ts";
 export { Containers, type ContainersDeps } from "./containers/containers.ts";
+export { describeDoubt } from "./containers/doubted-containers.ts";
 export { describeWaiting } from "./containers/waiting-containers.ts";
 export {
   createAnnotationsReader,

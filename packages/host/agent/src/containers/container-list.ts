@@ -41,7 +41,7 @@ export function containerListPath(
   return environment.RINGWALL_CONTAINER_LIST || CONTAINER_LIST_PATH;
 }
 
-/** Reads and validates the list. A list whose follower reports a problem is unusable. Never rejects. */
+/** Reads and validates the list. A list whose follower reports a problem is unusable, unless it is only late. Never rejects. */
 export async function readContainerList(path: string): Promise<ListReading> {
   try {
     const file = await open(path);
@@ -49,8 +49,8 @@ export async function readContainerList(path: string): Promise<ListReading> {
       const { ino, mtimeMs, size } = await file.stat();
       if (size > LIMIT_BYTES) throw new Error(`it has ${size} bytes; the limit is ${LIMIT_BYTES}`);
       const list = parseContainerList(await file.readFile("utf8"));
-      if (list.problem !== "")
-        return { kind: "unusable", problem: `${list.problem.slice(0, 160)}; ${READ_THE_LOG}` };
+      if (list.problem !== "" && !list.isLate)
+        return { kind: "unusable", problem: problemOf(list) };
       const ageMs = Date.now() - mtimeMs;
       const isPlausible = ageMs > -CLOCK_SLACK_MS && ageMs < uptime() * 1000 + CLOCK_SLACK_MS;
       const version = `${ino} ${mtimeMs}`;
@@ -68,10 +68,15 @@ export async function readContainerList(path: string): Promise<ListReading> {
   }
 }
 
+/** Returns the problem that the follower reports, with its fix. Empty if there is none. */
+export function problemOf({ problem }: ContainerList): string {
+  return problem && `${problem.slice(0, 160)}; ${READ_THE_LOG}`;
+}
+
 /** Parses a list, and makes its addresses canonical. Throws if any value is unfit for a rule. */
 export function parseContainerList(text: string): ContainerList {
   const list = fromJsonString(ContainerListSchema, text, { ignoreUnknownFields: true });
-  for (const container of list.containers) {
+  for (const container of [...list.containers, ...list.ended]) {
     if (container.run === "") throw new Error(`the container "${container.title}" has no run`);
     container.addresses = [...new Set(container.addresses.map(checkAddress))];
     for (const port of container.publishedPorts) checkPort(port);

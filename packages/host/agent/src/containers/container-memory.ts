@@ -57,7 +57,7 @@ export class ContainerMemoryFile {
     if (!payload.ok) throw new Error(`${this.#path} can't be used: ${payload.reason}`);
     // The checksum shows that `save` wrote this text.
     const stored: StoredMemory = JSON.parse(Buffer.from(payload.value).toString("utf8"));
-    const list = parseContainerList(stored.list);
+    const list = { ...parseContainerList(stored.list), ended: [] };
     return {
       projects: new Map(stored.projects),
       policyVersion: stored.policyVersion,

@@ -20,6 +20,9 @@ import type { ContainerPlan, LocalGuest } from "../guests/bindings.ts";
 import type { GuestBinding } from "../guests/guest-backend.ts";
 import { isInPool } from "../guests/table/routed-pool.ts";
 import { enforcedNetworks, type NetworkUser, networksOf, useNetworks } from "./closed-networks.ts";
+import { findCoveredGaps, findGaps } from "./container-gaps.ts";
+import { findClosedByDoubt, standInsOf } from "./doubted-containers.ts";
+import { findUnreportedJobs } from "./ended-jobs.ts";
 
 /** Bounds the memory of a host whose services keep getting new names. */
 const MAX_KNOWN_GUESTS = 2000;
@@ -37,6 +40,8 @@ export interface ContainerInputs {
   /** Why `list` may be out of date; empty if it is current. */
   readonly problem: string;
   readonly known: ReadonlyMap<string, KnownGuest>;
+  /** The runs that the registry has had, which need no report once they end. Default: none. */
+  readonly reportedRuns?: ReadonlySet<string>;
   /** The guest of the guests file that has each address. */
   readonly listed: ReadonlyMap<string, string>;
   /** The networks in which the operator wants unknown addresses closed. */
@@ -60,8 +65,10 @@ export function rememberGuests(
   former: ContainerList = list,
 ): ReadonlyMap<string, KnownGuest> {
   const formerRuns = new Set(former.containers.map(({ run }) => run));
+  const jobs = findUnreportedJobs(list, projects);
   const next = new Map(known);
-  for (const [id, own] of groupBy(list.containers, (each) => holderOfContainer(host, each))) {
+  const containers = [...list.containers, ...standInsOf(list, projects), ...jobs];
+  for (const [id, own] of groupBy(containers, (each) => holderOfContainer(host, each))) {
     const name = own[0]?.name;
     if (name === undefined || !projects.has(name.project)) continue;
     const before = next.get(id);
@@ -90,10 +97,15 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
   const holders = new Map<string, string>();
   const guests: LocalGuest[] = [];
   const gaps: GuestGap[] = [];
-  const excessPorts: PublishedPort[] = [];
+  const closedPorts: PublishedPort[] = [];
+  const enforced = enforcedNetworks(list, projects, [...inputs.known.values()]);
+  const doubted = findClosedByDoubt(list, projects, enforced);
+  const doubtedAddresses = new Set(doubted.flatMap(({ addresses }) => addresses));
+  const jobs = problem === "" ? findUnreportedJobs(list, projects, inputs.reportedRuns) : [];
   // Containers that share a network namespace have one address, and an admitted one decides its rules.
   const rank = ({ name }: Container): number => Number(!name || !projects.has(name.project));
-  const ordered = [...list.containers].sort((a, b) => rank(a) - rank(b));
+  const present = [...list.containers, ...standInsOf(list, projects), ...jobs];
+  const ordered = present.sort((a, b) => rank(a) - rank(b));
   for (const [id, all] of groupBy(ordered, (each) => holderOfContainer(host, each))) {
     const isFree = (address: string): boolean =>
       !listed.has(address) && !(all.some(rank) && holders.has(address));
@@ -107,14 +119,14 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
     const { fitting, excess } = fitContainers(containers, inputs.known.get(id));
     const ruleless = project === undefined ? containers : excess;
     for (const address of ruleless.flatMap(({ addresses }) => addresses)) {
-      if (project?.isEnforced) fix(address, id, "closed");
+      if (project?.isEnforced || doubtedAddresses.has(address)) fix(address, id, "closed");
       // Following an engine must not open what `--guest-networks` closes.
       else if (!isInGuestNetwork(address)) fix(address, id, "open");
       if (fixed.has(address)) holders.set(address, id);
     }
     if (name === undefined || project === undefined) continue;
     // Otherwise docker-proxy would reach the containers that are closed for lack of room.
-    excessPorts.push(...excess.flatMap(({ publishedPorts }) => publishedPorts));
+    closedPorts.push(...excess.flatMap(({ publishedPorts }) => publishedPorts));
     const guest = toGuest(id, name, fitting, list.networks, inputs.routedPool ?? []);
     const isClosed = project.isEnforced || inputs.alwaysCloses;
     const isOpen = !isClosed && !guest.addresses.some(isInGuestNetwork);
@@ -126,6 +138,13 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
     for (const address of guest.addresses) holders.set(address, id);
     gaps.push(...findGaps(id, all, excess, listed, project.isEnforced));
   }
+  // An ended job's address is free, so it must give no access to the container that takes it next.
+  const isOnEnforced = prefixMatcher(enforced.flatMap(({ subnets }) => subnets));
+  for (const address of jobs.flatMap(({ addresses }) => addresses)) {
+    const isGuarded = isOnEnforced(address) || isInGuestNetwork(address);
+    if (isGuarded && !listed.has(address)) fix(address, holders.get(address) ?? "", "closed");
+  }
+  gaps.push(...findCoveredGaps(host, list, new Set(known.map(([id]) => id))));
   // Until the control plane has rendered the change, peers allow the former holder's access.
   const reused = (closes ? known : []).flatMap(([id, { registered }]) =>
     registered.filter((address) => (holders.get(address) ?? id) !== id),
@@ -135,9 +154,7 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
     gaps.push(createGuestGap({ workload, kind: GuestGapKind.NOT_FOLLOWED, detail: problem }));
   // Without a current list, an enforced container could stay unnoticed on any network.
   const isBlind = closes && problem !== "";
-  const closed = isBlind
-    ? list.networks
-    : enforcedNetworks(list, projects, [...inputs.known.values()]);
+  const closed = isBlind ? list.networks : enforced;
   return {
     projects,
     guests,
@@ -153,7 +170,8 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
     engine: {
       publishedPorts: [
         ...guests.flatMap(({ publishedPorts = [] }) => publishedPorts),
-        ...excessPorts,
+        ...closedPorts,
+        ...doubted.flatMap(({ publishedPorts }) => publishedPorts),
       ],
       networks: list.networks,
       closedBridges: closed.map(({ bridge }) => bridge),
@@ -192,8 +210,12 @@ function toGuest(
 ): LocalGuest {
   const addresses = [...new Set(containers.flatMap((each) => each.addresses))];
   const isLocal = prefixMatcher(networks.flatMap(({ localSubnets }) => localSubnets));
-  // Replicas have the same labels, except while they are being replaced.
-  const { services = [], annotations = {} } = containers[0] ?? {};
+  // Replicas have the same labels, except while they are being replaced. Hooks and jobs serve nothing.
+  const server = containers.find((each) => each.services.length > 0);
+  const { services = [], annotations = {} } = server ?? {};
+  const starts = containers
+    .filter((each) => each.addresses.length > 0)
+    .map((each) => Number(each.startedUnixMs));
   return {
     // The guests file may name the same workload.
     key: `container/${workload}`,
@@ -206,35 +228,7 @@ function toGuest(
     publishedPorts: containers
       .flatMap(({ publishedPorts }) => publishedPorts)
       .filter((port) => port.addresses.every((address) => addresses.includes(address))),
+    ...(starts.length > 0 && !starts.includes(0) && { heldSinceMs: Math.max(...starts) }),
     ...(services.length > 0 && { serving: { services, annotations } }),
   };
-}
-
-function findGaps(
-  workload: string,
-  containers: readonly Container[],
-  excess: readonly Container[],
-  listed: ContainerInputs["listed"],
-  isEnforced: boolean,
-): GuestGap[] {
-  const gaps: GuestGap[] = [];
-  const add = (kind: GuestGapKind, detail: string): void => {
-    gaps.push(createGuestGap({ workload, kind, detail }));
-  };
-  const bypass = containers.find(({ unprotected }) => unprotected !== "");
-  if (bypass !== undefined) {
-    const cause = `the container ${bypass.title} is unprotected (${bypass.unprotected})`;
-    add(GuestGapKind.BYPASS, `${cause}; use only bridge networks`);
-  }
-  const taken = containers.flatMap(({ addresses }) => addresses).find((each) => listed.has(each));
-  if (taken !== undefined) {
-    const cause = `its container at ${taken} has the rules of ${listed.get(taken)}`;
-    add(GuestGapKind.UNLISTED, `${cause}; remove that address from the guests file`);
-  }
-  if (excess.length > 0) {
-    const state = isEnforced ? "closed" : "without rules";
-    const cause = `a guest can have ${MAX_GUEST_ADDRESSES} addresses, which leaves ${excess.length} of its containers ${state}`;
-    add(GuestGapKind.TOO_MANY_ADDRESSES, `${cause}; use fewer replicas or networks`);
-  }
-  return gaps;
 }

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Clock } from "@ringwall/actor";
 import { messageOf } from "@ringwall/basics";
 import { type AdmittedProjects, readAdmittedProjects } from "@ringwall/rendered";
-import type { ContainerList, WorkloadPolicy } from "@ringwall/wire";
+import type { Container, ContainerList, WorkloadPolicy } from "@ringwall/wire";
 import {
   type BindingInputs,
   type ContainerPlan,
@@ -12,13 +12,17 @@ import {
 import type { FoundTable } from "../guests/guest-backend.ts";
 import type { AgentLog } from "../runtime/agent-log.ts";
 import { Semaphore } from "../runtime/semaphore.ts";
+import { enforcedNetworks } from "./closed-networks.ts";
+import { coveredGuests } from "./container-gaps.ts";
+import { problemOf } from "./container-list.ts";
 import {
   type ContainerMemory,
   ContainerMemoryFile,
   confirmedByKernel,
   NO_CONTAINERS,
 } from "./container-memory.ts";
-import { planContainers, rememberGuests } from "./container-plan.ts";
+import { holderOfContainer, planContainers, rememberGuests } from "./container-plan.ts";
+import { findClosedByDoubt } from "./doubted-containers.ts";
 import { watchContainerList } from "./list-watcher.ts";
 
 export interface ContainersDeps {
@@ -46,6 +50,8 @@ export class Containers {
   /** The list of an earlier process, until `confirmWith` has checked it. */
   #unconfirmed: ContainerList | undefined;
   #problem = "";
+  /** The runs in the list whose addresses the registry has had. */
+  #reportedRuns: ReadonlySet<string> = new Set();
   #isStored = false;
   #hasPolicy = false;
   #saveError = "";
@@ -82,6 +88,12 @@ export class Containers {
     return this.#problem;
   }
 
+  /** The containers that are closed, because their labels are in doubt. */
+  get closedByDoubt(): readonly Container[] {
+    const { list, projects, known } = this.#memory;
+    return findClosedByDoubt(list, projects, enforcedNetworks(list, projects, [...known.values()]));
+  }
+
   /** True if this host has admitted a project, and `forget` has not been called since. */
   get isStored(): boolean {
     return this.#isStored;
@@ -105,14 +117,23 @@ export class Containers {
   }
 
   /** Takes the inputs of the installed table, for the addresses that the registry has. */
-  followRegistry(inputs: Pick<BindingInputs, "list" | "restored"> | undefined): void {
+  followRegistry(
+    inputs: Pick<BindingInputs, "list" | "restored" | "containers"> | undefined,
+  ): void {
     if (inputs === undefined || inputs.list.isRestored) return;
     const known = new Map(this.#memory.known);
-    let hasChanged = false;
+    const covered = coveredGuests(this.#deps.host, this.list);
+    let hasChanged = this.#followReportedRuns(inputs);
     for (const [id, guest] of known) {
       const held = inputs.list.guests.get(id);
       if (held !== undefined && inputs.restored.has(held)) continue;
-      const addresses = held === undefined || held.isDeparted ? [] : held.addresses;
+      const isRegistered = held !== undefined && !held.isDeparted;
+      if (!isRegistered && covered.has(id)) {
+        known.delete(id);
+        hasChanged = true;
+        continue;
+      }
+      const addresses = isRegistered ? held.addresses : [];
       const registered = addresses.flatMap((each) => canonicalAddress(each) ?? []).sort();
       if (registered.join() === guest.registered.join()) continue;
       known.set(id, { ...guest, registered });
@@ -143,6 +164,7 @@ export class Containers {
       guestNetworks: networks,
       alwaysCloses,
       routedPool: this.#deps.routedPool,
+      reportedRuns: this.#reportedRuns,
     };
     return planContainers({ ...this.#memory, ...settings, host, problem });
   }
@@ -175,7 +197,7 @@ export class Containers {
     this.#unwatch = await watchContainerList(path, clock, {
       loaded: (list) => {
         this.#unconfirmed = undefined;
-        this.#problem = "";
+        this.#problem = problemOf(list);
         this.#update({ list });
       },
       failed: (problem) => {
@@ -183,6 +205,27 @@ export class Containers {
         this.#update({});
       },
     });
+  }
+
+  /** Returns true if an ended job has now been reported. */
+  #followReportedRuns({ list, containers }: Pick<BindingInputs, "list" | "containers">): boolean {
+    const before = this.#reportedRuns;
+    const isReported = (container: Container): boolean => {
+      const held = list.guests.get(holderOfContainer(this.#deps.host, container));
+      const registered = held?.addresses.map(canonicalAddress);
+      return (
+        registered !== undefined &&
+        container.addresses.every(
+          (each) => registered.includes(each) && containers?.runs.get(each) === container.run,
+        )
+      );
+    };
+    const { containers: running, ended } = this.list;
+    const reported = [...running, ...ended].filter(
+      (each) => before.has(each.run) || isReported(each),
+    );
+    this.#reportedRuns = new Set(reported.map(({ run }) => run));
+    return ended.some(({ run }) => this.#reportedRuns.has(run) && !before.has(run));
   }
 
   #update(change: Partial<ContainerMemory>): void {

@@ -9,7 +9,7 @@ import {
 import { watchFile } from "./watch-file.ts";
 
 export interface ListListener {
-  /** Receives each current version of the list. */
+  /** Receives each version of the list that is current or only late. */
   loaded(list: ContainerList): void;
   /** Receives the reason why there is no current list, with its fix. */
   failed(problem: string): void;

@@ -264,6 +264,16 @@ describe("an admitted project", () => {
     await becomes(waiting, undefined);
   });
 
+  it("closes an address in the very install that registers it for its former holder", async () => {
+    await enforce();
+    await writeList([web, db, container("web", ["172.18.0.4"])]);
+    await binds({ "172.18.0.2": WEB, "172.18.0.3": DB, "172.18.0.4": WEB });
+    const installed: (string | undefined)[] = [];
+    guests?.enforcer.watch(() => installed.push(bindings()["172.18.0.4"]));
+    await push({ ...held, [DB]: ["172.18.0.3", "172.18.0.4"] });
+    expect(new Set(installed)).toEqual(new Set(["closed"]));
+  });
+
   it("closes the replicas beyond the limit of addresses, and keeps the registered ones", async () => {
     await enforce();
     const replicas = Array.from({ length: 64 }, (_, at) =>

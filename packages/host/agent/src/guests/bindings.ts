@@ -159,6 +159,14 @@ export function bindGuests(inputs: BindingInputs): Bindings {
     }
   }
   for (const [address, binding] of containers?.fixed ?? []) bindings.set(address, binding);
+  // The plan learns of a registered address only after this install, in which peers begin to allow it.
+  for (const id of containers?.engine.closesNewBridges ? containers.names.keys() : []) {
+    for (const address of list.guests.get(id)?.addresses.map(canonicalAddress) ?? []) {
+      const heir = address && containers?.runs.has(address) ? bindings.get(address) : undefined;
+      if (address && heir && heir.workload !== id)
+        bindings.set(address, { ...heir, rules: "closed" });
+    }
+  }
   const lost = stillLost(inputs);
   // A local source names every running guest, so `closesUnbound` covers those without a policy.
   if (inputs.running === undefined) {

@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, rename, rm, utimes, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { inspect } from "node:util";
 import { create, type MessageInitShape, toJsonString } from "@bufbuild/protobuf";
 import { CONTAINER_LIST_MAX_AGE_MS, MemoryGuestBackend } from "@ringwall/agent";
 import { serviceOptions } from "@ringwall/bus";
@@ -116,6 +117,7 @@ async function start(state?: Parameters<typeof admit>[0], args: string[] = [], v
     path,
     log,
     routedPool,
+    natsPorts: () => [4222],
     clock: { after },
   });
   host.addFactsTo(facts, () => {});
@@ -170,7 +172,7 @@ async function becomes(read: () => unknown, wanted: unknown): Promise<void> {
         expect(read()).toEqual(wanted);
         return "";
       } catch {
-        return JSON.stringify(read()) ?? "undefined";
+        return inspect(read());
       }
     },
     (found) => found === "",
@@ -262,6 +264,14 @@ describe("an admitted project", () => {
     await push({ [WEB]: ["172.18.0.3"], [DB]: [] });
     await binds({ "172.18.0.2": "open", "172.18.0.3": WEB });
     await becomes(waiting, undefined);
+  });
+
+  it("keeps a stopped guest's address from the open containers of its network", async () => {
+    await enforce();
+    await writeList([db, other]);
+    await becomes(() => backend.table?.engine?.givenUp, ["172.18.0.2"]);
+    await push({ ...held, [WEB]: [] });
+    await becomes(() => backend.table?.engine?.givenUp, undefined);
   });
 
   it("closes an address in the very install that registers it for its former holder", async () => {
@@ -516,6 +526,23 @@ describe("without a current list", () => {
     await start("enforced");
     expect(unfollowed()).toContain("no longer updated");
     expect([bindings(), backend.table?.engine?.closesNewBridges]).toEqual([{}, true]);
+  });
+
+  it("spares the network of a NATS server that has stopped, also after a restart", async () => {
+    const port = { hostAddress: "0.0.0.0", hostPort: 4222, port: 4222, addresses: ["172.17.0.2"] };
+    await enforce();
+    await writeList([
+      web,
+      container("nats", port.addresses, { name: undefined, publishedPorts: [port] }),
+    ]);
+    await binds({ "172.18.0.2": WEB, "172.17.0.2": "open" });
+    await writeList([web]);
+    await binds({ "172.18.0.2": WEB });
+    await stop();
+    await stopFollower();
+    await start("enforced");
+    await becomes(unfollowed, expect.stringContaining("no list"));
+    expect(guests?.closedNetworks).toEqual([SHOP, SHOP6]);
   });
 
   it("binds no address from before a reboot, and closes the last known networks", async () => {

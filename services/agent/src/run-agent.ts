@@ -188,6 +188,7 @@ export class AgentProcess {
         stateDir: own.stateDir,
         path: takesPods(guestOptions) ? undefined : containerListPath(processEnvironment),
         routedPool: guestOptions.routedPool,
+        natsPorts: () => this.#nats.traffic.ports,
         log: this.#observers.log,
         clock: systemClock,
       });

@@ -213,7 +213,7 @@ export const MUTATIONS: readonly RuleMutation[] = [
     "guest-to-host",
     "a guest's outbound rules skip traffic to its host",
     "packages/host/agent/src/guests/table/fixed-chains.ts",
-    'guestChain("to_host", dispatchRules("outbound", bridges, tunnelRules(sources, "to_host"), []))',
+    'guestChain("to_host", dispatchRules("outbound", bridges, checks("to_host"), rescue))',
     'guestChain("to_host", [])',
   ),
   mutation(

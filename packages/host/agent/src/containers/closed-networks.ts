@@ -70,6 +70,29 @@ export function enforcedNetworks(
   });
 }
 
+/**
+ * Returns the networks to close without a current list, when an enforced container could stay unnoticed on any.
+ * That of a NATS server is spared, or the commit that ends the enforcement could never arrive.
+ */
+export function blindNetworks(
+  { networks }: ContainerList,
+  enforced: readonly ContainerNetwork[],
+  natsNetworks: readonly string[],
+): ContainerNetwork[] {
+  return networks.filter((each) => enforced.includes(each) || !natsNetworks.includes(each.title));
+}
+
+/** Returns the titles of the networks whose containers publish one of these ports. Undefined if none does now. */
+export function findNatsNetworks(
+  { containers, networks }: ContainerList,
+  natsPorts: readonly number[],
+): string[] | undefined {
+  const servers = containers.filter(({ publishedPorts }) =>
+    publishedPorts.some(({ hostPort }) => natsPorts.includes(hostPort)),
+  );
+  return servers.length === 0 ? undefined : networksOf(servers, networks).map(({ title }) => title);
+}
+
 function hasUsed(guest: NetworkUser, { title, isDefault, projects }: ContainerNetwork): boolean {
   if (isDefault && guest.usedDefaultNetwork) return true;
   // With an earlier release's record or list, keep closed what it did. `docker run` joins the default network.

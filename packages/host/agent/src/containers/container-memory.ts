@@ -21,9 +21,11 @@ export interface ContainerMemory {
   readonly list: ContainerList;
   /** By workload id, oldest first. */
   readonly known: ReadonlyMap<string, KnownGuest>;
+  /** The last result of `findNatsNetworks`. */
+  readonly natsNetworks?: readonly string[] | undefined;
 }
 
-interface StoredMemory extends Pick<ContainerMemory, "policyVersion"> {
+interface StoredMemory extends Pick<ContainerMemory, "policyVersion" | "natsNetworks"> {
   readonly projects: [string, AdmittedProject][];
   readonly list: string;
   /** The kernel's boot id. */
@@ -63,17 +65,25 @@ export class ContainerMemoryFile {
       policyVersion: stored.policyVersion,
       list: stored.boot === (await bootId()) ? list : { ...list, containers: [] },
       known: new Map(stored.known),
+      natsNetworks: stored.natsNetworks,
     };
   }
 
   /** Replaces the file durably, unless this object wrote the same last. */
-  async save({ projects, policyVersion, list, known }: ContainerMemory): Promise<void> {
+  async save({
+    projects,
+    policyVersion,
+    list,
+    known,
+    natsNetworks,
+  }: ContainerMemory): Promise<void> {
     const stored: StoredMemory = {
       projects: [...projects],
       policyVersion,
       list: toJsonString(ContainerListSchema, list),
       boot: await bootId(),
       known: [...known],
+      natsNetworks,
     };
     const text = JSON.stringify(stored);
     if (text === this.#written) return;

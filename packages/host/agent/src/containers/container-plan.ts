@@ -19,7 +19,13 @@ import { containerGuestId } from "@ringwall/wire/node";
 import type { ContainerPlan, LocalGuest } from "../guests/bindings.ts";
 import type { GuestBinding } from "../guests/guest-backend.ts";
 import { isInPool } from "../guests/table/routed-pool.ts";
-import { enforcedNetworks, type NetworkUser, networksOf, useNetworks } from "./closed-networks.ts";
+import {
+  blindNetworks,
+  enforcedNetworks,
+  type NetworkUser,
+  networksOf,
+  useNetworks,
+} from "./closed-networks.ts";
 import { findCoveredGaps, findGaps } from "./container-gaps.ts";
 import { findClosedByDoubt, standInsOf } from "./doubted-containers.ts";
 import { findUnreportedJobs } from "./ended-jobs.ts";
@@ -40,6 +46,8 @@ export interface ContainerInputs {
   /** Why `list` may be out of date; empty if it is current. */
   readonly problem: string;
   readonly known: ReadonlyMap<string, KnownGuest>;
+  /** The titles of the networks on which a container has published a port of NATS. Default: none. */
+  readonly natsNetworks?: readonly string[] | undefined;
   /** The runs that the registry has had, which need no report once they end. Default: none. */
   readonly reportedRuns?: ReadonlySet<string>;
   /** The guest of the guests file that has each address. */
@@ -152,9 +160,8 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
   for (const address of reused) fix(address, holders.get(address) ?? "", "closed");
   for (const [workload] of problem === "" ? [] : known)
     gaps.push(createGuestGap({ workload, kind: GuestGapKind.NOT_FOLLOWED, detail: problem }));
-  // Without a current list, an enforced container could stay unnoticed on any network.
   const isBlind = closes && problem !== "";
-  const closed = isBlind ? list.networks : enforced;
+  const closed = isBlind ? blindNetworks(list, enforced, inputs.natsNetworks ?? []) : enforced;
   return {
     projects,
     guests,
@@ -167,6 +174,7 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
     runs,
     fixed,
     reused,
+    registered: known.flatMap(([, { registered }]) => registered),
     engine: {
       publishedPorts: [
         ...guests.flatMap(({ publishedPorts = [] }) => publishedPorts),

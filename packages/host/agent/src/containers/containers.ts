@@ -12,7 +12,7 @@ import {
 import type { FoundTable } from "../guests/guest-backend.ts";
 import type { AgentLog } from "../runtime/agent-log.ts";
 import { Semaphore } from "../runtime/semaphore.ts";
-import { enforcedNetworks } from "./closed-networks.ts";
+import { enforcedNetworks, findNatsNetworks } from "./closed-networks.ts";
 import { coveredGuests } from "./container-gaps.ts";
 import { problemOf } from "./container-list.ts";
 import {
@@ -33,6 +33,8 @@ export interface ContainersDeps {
   readonly path: string;
   /** The prefixes of `--routed`. Default: none. */
   readonly routedPool?: readonly string[];
+  /** Returns the TCP ports on which this agent reaches NATS. Default: none. */
+  readonly natsPorts?: () => readonly number[];
   readonly log: AgentLog;
   readonly clock: Pick<Clock, "after">;
 }
@@ -231,7 +233,9 @@ export class Containers {
   #update(change: Partial<ContainerMemory>): void {
     const next = { ...this.#memory, ...change };
     const known = rememberGuests({ ...next, host: this.#deps.host }, this.#memory.list);
-    this.#memory = { ...next, known };
+    const natsNetworks =
+      findNatsNetworks(next.list, this.#deps.natsPorts?.() ?? []) ?? next.natsNetworks;
+    this.#memory = { ...next, known, natsNetworks };
     for (const changed of this.#listeners) changed();
     this.#isStored ||= next.projects.size > 0;
     if (next.projects.size > 0 || change.projects) void this.#saves.run(() => this.#save());

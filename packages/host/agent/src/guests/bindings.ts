@@ -17,6 +17,7 @@ import {
   type GuestTable,
   holderOf,
 } from "./guest-backend.ts";
+import { isClosed } from "./table/compile-table.ts";
 
 /** The default socket on which containerd and CRI-O tell plugins about starting pods. */
 export const NRI_SOCKET = "/var/run/nri/nri.sock";
@@ -54,6 +55,8 @@ export interface ContainerPlan {
   readonly fixed: ReadonlyMap<string, GuestBinding>;
   /** The addresses that are closed, because the registry still has them for another guest. */
   readonly reused: readonly string[];
+  /** The addresses that the registry last had for any guest, also before the agent restarted. */
+  readonly registered: readonly string[];
   readonly engine: EngineLayout;
   readonly gaps: readonly GuestGap[];
 }
@@ -159,14 +162,7 @@ export function bindGuests(inputs: BindingInputs): Bindings {
     }
   }
   for (const [address, binding] of containers?.fixed ?? []) bindings.set(address, binding);
-  // The plan learns of a registered address only after this install, in which peers begin to allow it.
-  for (const id of containers?.engine.closesNewBridges ? containers.names.keys() : []) {
-    for (const address of list.guests.get(id)?.addresses.map(canonicalAddress) ?? []) {
-      const heir = address && containers?.runs.has(address) ? bindings.get(address) : undefined;
-      if (address && heir && heir.workload !== id)
-        bindings.set(address, { ...heir, rules: "closed" });
-    }
-  }
+  const engine = containers && withFormerHolders(containers, list, bindings);
   const lost = stillLost(inputs);
   // A local source names every running guest, so `closesUnbound` covers those without a policy.
   if (inputs.running === undefined) {
@@ -203,13 +199,43 @@ export function bindGuests(inputs: BindingInputs): Bindings {
       bodies: loaded.filter(({ digest }) => !refused.has(digest)),
       networks,
       closesUnbound,
-      ...(containers && { engine: containers.engine }),
+      ...(engine && { engine }),
     },
     bodies,
     unbound,
     unlisted: unbound.filter((id) => !named.has(id) && list.guests.get(id)?.instance === ""),
     lost,
   };
+}
+
+/**
+ * Keeps a container guest's registered addresses from other containers, because its peers allow them. It closes
+ * those in `bindings` that another container has, and returns the layout with those that none has.
+ */
+function withFormerHolders(
+  { engine, names, runs, registered }: ContainerPlan,
+  list: GuestList,
+  bindings: Map<string, GuestBinding>,
+): EngineLayout {
+  if (!engine.closesNewBridges) return engine;
+  const all = new Set(registered);
+  // The plan learns of a registered address only after this install, in which peers begin to allow it.
+  for (const id of names.keys()) {
+    for (const address of list.guests
+      .get(id)
+      ?.addresses.flatMap((each) => canonicalAddress(each) ?? []) ?? []) {
+      const heir = runs.has(address) ? bindings.get(address) : undefined;
+      if (heir !== undefined && heir.workload !== id)
+        bindings.set(address, { ...heir, rules: "closed" });
+      all.add(address);
+    }
+  }
+  // Elsewhere every unbound address is closed, and a change of this list would only cost an install.
+  const open = [...bindings].flatMap(([address, binding]) => (isClosed(binding) ? [] : address));
+  const shared = engine.networks.filter(({ subnets }) => open.some(prefixMatcher(subnets)));
+  const isShared = prefixMatcher(shared.flatMap(({ subnets }) => subnets));
+  const givenUp = [...all].filter((address) => !bindings.has(address) && isShared(address)).sort();
+  return givenUp.length === 0 ? engine : { ...engine, givenUp };
 }
 
 /** Returns the distinct bodies of the listed guests and of the running ones. */

@@ -1,5 +1,4 @@
-import { addressBits, isIpv6, normalizeCidr } from "@ringwall/addresses";
-import { findOverlap, parseRange } from "../ranges.ts";
+import { addressBits, containsCidr, normalizeCidr } from "@ringwall/addresses";
 import { sinceOf } from "../tables/recording-layout.ts";
 import type { BoundGuest, BoundGuests } from "./bound-guests.ts";
 import type { GuestLedger } from "./guest-ledger.ts";
@@ -30,7 +29,7 @@ export class RunTracker {
    */
   prefixes({ guests, networks }: BoundGuests): readonly string[] {
     const addresses = guests.flatMap((guest) => guest.addresses);
-    const outside = addresses.filter((each) => !networks.some((net) => contains(net, each)));
+    const outside = addresses.filter((each) => !networks.some((net) => containsCidr(net, each)));
     return [...networks, ...outside.map(normalizeCidr)].sort();
   }
 
@@ -96,7 +95,7 @@ export class RunTracker {
   #recordedSince(address: string): number {
     // Without known networks there is a prefix for each guest, so only networks are searched.
     const times = this.#recordedNetworks.flatMap((prefix) =>
-      contains(prefix, address) ? (this.#recorded.get(prefix) ?? []) : [],
+      containsCidr(prefix, address) ? (this.#recorded.get(prefix) ?? []) : [],
     );
     return Math.min(
       this.#recorded.get(normalizeCidr(address)) ?? Number.POSITIVE_INFINITY,
@@ -111,9 +110,4 @@ function keyOf({ workload, instance, addresses }: BoundGuest): string {
 
 function isSingleAddress(prefix: string): boolean {
   return prefix.endsWith(`/${addressBits(prefix)}`);
-}
-
-function contains(prefix: string, address: string): boolean {
-  if (isIpv6(prefix) !== isIpv6(address)) return false;
-  return findOverlap([parseRange(prefix)], parseRange(address)) !== undefined;
 }

@@ -112,9 +112,15 @@ importers:
       '@ringwall/flow-recorder':
         specifier: workspace:*
         version: link:../flow-recorder
+      '@ringwall/guest-tables':
+        specifier: workspace:*
+        version: link:../guest-tables
       '@ringwall/host-network':
         specifier: workspace:*
         version: link:../host-network
+      '@ringwall/host-table':
+        specifier: workspace:*
+        version: link:../host-table
       '@ringwall/nftables':
         specifier: workspace:*
         version: link:../nftables
@@ -205,6 +211,45 @@ importers:
         specifier: workspace:*
         version: link:../../wire
 
+  packages/host/guest-tables:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/domain-names':
+        specifier: workspace:*
+        version: link:../domain-names
+      '@ringwall/files':
+        specifier: workspace:*
+        version: link:../../base/files
+      '@ringwall/flow-recorder':
+        specifier: workspace:*
+        version: link:../flow-recorder
+      '@ringwall/host-network':
+        specifier: workspace:*
+        version: link:../host-network
+      '@ringwall/host-table':
+        specifier: workspace:*
+        version: link:../host-table
+      '@ringwall/nftables':
+        specifier: workspace:*
+        version: link:../nftables
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../../rendered
+      '@ringwall/routes':
+        specifier: workspace:*
+        version: link:../../routes
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+
   packages/host/host-network:
     dependencies:
       '@ringwall/addresses':
@@ -216,6 +261,42 @@ importers:
       '@ringwall/nftables':
         specifier: workspace:*
         version: link:../nftables
+      '@ringwall/wire':
+        specifier: workspace:*
+        version: link:../../wire
+
+  packages/host/host-table:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: 2.17.0
+        version: 2.17.0
+      '@ringwall/addresses':
+        specifier: workspace:*
+        version: link:../../addresses
+      '@ringwall/basics':
+        specifier: workspace:*
+        version: link:../../base/basics
+      '@ringwall/domain-names':
+        specifier: workspace:*
+        version: link:../domain-names
+      '@ringwall/files':
+        specifier: workspace:*
+        version: link:../../base/files
+      '@ringwall/flow-recorder':
+        specifier: workspace:*
+        version: link:../flow-recorder
+      '@ringwall/host-network':
+        specifier: workspace:*
+        version: link:../host-network
+      '@ringwall/nftables':
+        specifier: workspace:*
+        version: link:../nftables
+      '@ringwall/rendered':
+        specifier: workspace:*
+        version: link:../../rendered
+      '@ringwall/routes':
+        specifier: workspace:*
+        version: link:../../routes
       '@ringwall/wire':
         specifier: workspace:*
         version: link:../../wire
@@ -1429,9 +1510,15 @@ importers:
       '@pagerduty/pdjs':
         specifier: 2.2.4
         version: 2.2.4
+      '@ringwall/guest-tables':
+        specifier: workspace:*
+        version: link:../packages/host/guest-tables
       '@ringwall/host-network':
         specifier: workspace:*
         version: link:../packages/host/host-network
+      '@ringwall/host-table':
+        specifier: workspace:*
+        version: link:../packages/host/host-table
       '@slack/webhook':
         specifier: 8.0.2
         version: 8.0.2

@@ -8,7 +8,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { GuestPushSchema } from "@ringwall/wire";
 import { acceptPush } from "../../../packages/host/agent/src/guests/accept-push.ts";
 import { NO_GUESTS } from "../../../packages/host/agent/src/guests/guest-record.ts";
-import { NftablesGuestBackend } from "../../../packages/host/agent/src/guests/table/nftables-guest-backend.ts";
+import { NftablesGuestBackend } from "../../../packages/host/guest-tables/src/table/nftables-guest-backend.ts";
 
 const IS_CGROUP_V2 = existsSync("/sys/fs/cgroup/memory.peak");
 const read = (file: string): string => readFileSync(`/sys/fs/cgroup/${file}`, "utf8");

@@ -9,7 +9,7 @@ export interface RuleMutation extends Mutation {
 const DECIDE = "packages/rendered/src/decide/decide.ts";
 const COMPILER = "packages/model/policy/src/compile-ruleset.ts";
 const NFT_RULES = "packages/host/nftables/src/rules/";
-const NFTABLES = "packages/host/agent/src/host-table/";
+const NFTABLES = "packages/host/host-table/src/table/";
 const ADDRESSES = "packages/addresses/src/";
 const FLEET = "packages/model/analysis/src/fleet/";
 
@@ -212,7 +212,7 @@ export const MUTATIONS: readonly RuleMutation[] = [
   mutation(
     "guest-to-host",
     "a guest's outbound rules skip traffic to its host",
-    "packages/host/agent/src/guests/table/fixed-chains.ts",
+    "packages/host/guest-tables/src/table/fixed-chains.ts",
     'guestChain("to_host", dispatchRules("outbound", bridges, checks("to_host"), rescue))',
     'guestChain("to_host", [])',
   ),

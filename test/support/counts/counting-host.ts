@@ -15,9 +15,9 @@ import { planFullLoad } from "@ringwall/nftables";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
 import type { BodyDigest } from "@ringwall/wire";
-import type { GuestTable } from "../../../packages/host/agent/src/guests/guest-backend.ts";
-import type { CompiledTable } from "../../../packages/host/agent/src/guests/table/compile-table.ts";
-import { planTable } from "../../../packages/host/agent/src/guests/table/plan-table.ts";
+import type { GuestTable } from "../../../packages/host/guest-tables/src/guest-backend.ts";
+import type { CompiledTable } from "../../../packages/host/guest-tables/src/table/compile-table.ts";
+import { planTable } from "../../../packages/host/guest-tables/src/table/plan-table.ts";
 import { type HostCounts, Tally } from "./tally.ts";
 
 const NO_LINKS = { uplinks: [], guestBridges: [] };

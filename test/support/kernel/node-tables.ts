@@ -2,12 +2,12 @@
 import { fullScript } from "@ringwall/nftables";
 import type { Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
-import type { TableOptions } from "../../../packages/host/agent/src/guests/table/compile-table.ts";
-import { compileRuleset } from "../../../packages/host/agent/src/host-table/compile.ts";
 import { GUEST_FLOW_LAYOUT } from "../../../packages/host/flow-recorder/src/guests/guest-layout.ts";
 import { INBOUND_LAYOUT_ON_NODE } from "../../../packages/host/flow-recorder/src/tables/inbound-layout.ts";
 import { outboundTableLayout } from "../../../packages/host/flow-recorder/src/tables/outbound-layout.ts";
 import { buildTable } from "../../../packages/host/flow-recorder/src/tables/recording-layout.ts";
+import type { TableOptions } from "../../../packages/host/guest-tables/src/table/compile-table.ts";
+import { compileRuleset } from "../../../packages/host/host-table/src/table/compile.ts";
 import { type GuestRules, type Machines, NETWORKS } from "./guest-lab.ts";
 import { EVERYBODY, type OrderedText, withOrdered } from "./ordered-policies.ts";
 import { enforced } from "./policies.ts";

@@ -5,7 +5,7 @@ import type { Canonical } from "@ringwall/rendered";
 import { formatEndpoint } from "@ringwall/routes";
 import { Protocol, PublishedPortSchema, type WorkloadPolicy } from "@ringwall/wire";
 import { beforeAll, expect, it } from "vitest";
-import { compileRuleset } from "../../../packages/host/agent/src/host-table/compile.ts";
+import { compileRuleset } from "../../../packages/host/host-table/src/table/compile.ts";
 import { type Call, expectCalls, serve } from "./echo-calls.ts";
 import { ADDRESSES, BRIDGE, type Machines, type Name, peersOf } from "./guest-lab.ts";
 import { EVERYBODY, type OrderedText, withOrdered } from "./ordered-policies.ts";

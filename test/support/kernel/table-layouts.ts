@@ -4,13 +4,6 @@ import { nameSetName } from "@ringwall/domain-names";
 import { parseAlwaysAccept, type Table } from "@ringwall/nftables";
 import { peerSet } from "@ringwall/rendered";
 import { ContainerNetworkSchema, Protocol, PublishedPortSchema } from "@ringwall/wire";
-import { compilePortTable } from "../../../packages/host/agent/src/guests/ports/port-table.ts";
-import {
-  compileTable,
-  type TableOptions,
-} from "../../../packages/host/agent/src/guests/table/compile-table.ts";
-import { compileRuleset } from "../../../packages/host/agent/src/host-table/compile.ts";
-import { compileBridgeTable } from "../../../packages/host/agent/src/quarantine/bridge-table.ts";
 import { GUEST_FLOW_LAYOUT } from "../../../packages/host/flow-recorder/src/guests/guest-layout.ts";
 import {
   INBOUND_LAYOUT,
@@ -22,6 +15,13 @@ import {
   buildTable,
   withChain,
 } from "../../../packages/host/flow-recorder/src/tables/recording-layout.ts";
+import { compilePortTable } from "../../../packages/host/guest-tables/src/ports/port-table.ts";
+import {
+  compileTable,
+  type TableOptions,
+} from "../../../packages/host/guest-tables/src/table/compile-table.ts";
+import { compileBridgeTable } from "../../../packages/host/host-table/src/quarantine/bridge-table.ts";
+import { compileRuleset } from "../../../packages/host/host-table/src/table/compile.ts";
 import { ADDRESSES, type GuestRules, NETWORKS, peersOf, tableOf } from "./guest-lab.ts";
 import { withOrdered } from "./ordered-policies.ts";
 import { admitting, enforced, type RouteText } from "./policies.ts";

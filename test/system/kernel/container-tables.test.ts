@@ -14,12 +14,12 @@ import {
   type WorkloadPolicy,
 } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { bootTableOf } from "../../../packages/host/agent/src/guests/boot/boot-table.ts";
+import { bootTableOf } from "../../../packages/host/guest-tables/src/boot/boot-table.ts";
 import type {
   EngineLayout,
   GuestBinding,
   GuestTable,
-} from "../../../packages/host/agent/src/guests/guest-backend.ts";
+} from "../../../packages/host/guest-tables/src/guest-backend.ts";
 import { ANSWER_MS } from "../../support/kernel/calls.ts";
 import { DockerEngine } from "../../support/kernel/docker-engine.ts";
 import { guestBody } from "../../support/kernel/guest-lab.ts";

@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import {
   type CompiledTable,
   compileTable,
-} from "../../../packages/host/agent/src/guests/table/compile-table.ts";
+} from "../../../packages/host/guest-tables/src/table/compile-table.ts";
 import {
   ADDRESSES,
   GUESTS,

@@ -6,7 +6,7 @@ import { inNetns } from "@ringwall/devenv";
 import type { Canonical } from "@ringwall/rendered";
 import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { createStandIn } from "../../../packages/host/agent/src/guests/guest-record.ts";
+import { createStandIn } from "../../../packages/host/guest-tables/src/guest-body.ts";
 import { ADDRESSES, GuestLab, guestBody, tableOf } from "../../support/kernel/guest-lab.ts";
 import { OpenConnections } from "../../support/kernel/open-connections.ts";
 import { EVERYBODY, withOrdered } from "../../support/kernel/ordered-policies.ts";

@@ -3,10 +3,10 @@ import { inNetns } from "@ringwall/devenv";
 import { NetworkReader } from "@ringwall/host-network";
 import { fullScript, type Table } from "@ringwall/nftables";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
-import { compileTable } from "../../../packages/host/agent/src/guests/table/compile-table.ts";
-import { hostOptions } from "../../../packages/host/agent/src/guests/table/host-options.ts";
 import { GUEST_FLOW_LAYOUT } from "../../../packages/host/flow-recorder/src/guests/guest-layout.ts";
 import { buildTable } from "../../../packages/host/flow-recorder/src/tables/recording-layout.ts";
+import { compileTable } from "../../../packages/host/guest-tables/src/table/compile-table.ts";
+import { hostOptions } from "../../../packages/host/guest-tables/src/table/host-options.ts";
 import {
   loadReleased,
   unpackRelease,

@@ -6,7 +6,7 @@ import { GUEST_TABLE, NO_DRIFT, regularChain, TableDriver } from "@ringwall/nfta
 import { eventually } from "@ringwall/testkit";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { PORT_TABLE } from "../../../packages/host/agent/src/guests/ports/port-table.ts";
+import { PORT_TABLE } from "../../../packages/host/guest-tables/src/ports/port-table.ts";
 import { NftLister } from "../../../packages/host/nftables/src/driver/nftables-lister.ts";
 import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
 import { GuestLab, guestBody } from "../../support/kernel/guest-lab.ts";

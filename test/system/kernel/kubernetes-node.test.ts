@@ -1,7 +1,7 @@
 /** NodeLocal DNS, and the part of IPVS mode that needs no IPVS. test/system/qemu has the rest. */
 import { fullScript } from "@ringwall/nftables";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { compileRuleset } from "../../../packages/host/agent/src/host-table/compile.ts";
+import { compileRuleset } from "../../../packages/host/host-table/src/table/compile.ts";
 import { expectCalls, serve } from "../../support/kernel/echo-calls.ts";
 import { ADDRESSES, GUESTS, GuestLab, peersOf, tableOf } from "../../support/kernel/guest-lab.ts";
 import { nodeLocalDnsCases } from "../../support/kernel/node-local-dns-cases.ts";

@@ -5,7 +5,7 @@ import { GUEST_TABLE, watchNetwork } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { GuestGapKind } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { surveyDocker } from "../../../packages/host/agent/src/guests/gaps/docker-survey.ts";
+import { surveyDocker } from "../../../packages/host/guest-tables/src/gaps/docker-survey.ts";
 import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
 import { serve } from "../../support/kernel/echo-calls.ts";
 import { ADDRESSES, GuestLab } from "../../support/kernel/guest-lab.ts";

@@ -3,7 +3,7 @@
 import { runProgram } from "@ringwall/basics/run-program";
 import { fullScript, matchesModel, readLiveTable } from "@ringwall/nftables";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { compileNftables } from "../../../packages/host/agent/src/host-table/compile.ts";
+import { compileNftables } from "../../../packages/host/host-table/src/table/compile.ts";
 import {
   FIB_OPTION,
   KERNEL_OPTIONS,

@@ -24,6 +24,7 @@ export {
 } from "./result.ts";
 export { RingwallError, type RingwallErrorOptions } from "./ringwall-error.ts";
 export { sanitizeControlCharacters } from "./sanitize.ts";
+export { Semaphore } from "./semaphore.ts";
 export { firstAfter, SortedIds } from "./sorted-ids.ts";
 export { messageOf, systemCode } from "./thrown.ts";
 export { clockText, isoTime, timeText } from "./time.ts";

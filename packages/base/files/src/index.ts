@@ -1,3 +1,4 @@
+export { DerivedFile } from "./derived-file.ts";
 export {
   commitFile,
   prepareFile,
@@ -9,3 +10,4 @@ export { frame, unframe } from "./frame.ts";
 export { decodeJournal, JournalFile } from "./journal-file.ts";
 export { acquireLock, LockHeldError, type Unlock } from "./lock-file.ts";
 export { bootId } from "./process-identity.ts";
+export { unwritableError } from "./unwritable.ts";

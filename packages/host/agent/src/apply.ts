@@ -1,7 +1,7 @@
 import { AgentError } from "@ringwall/basics";
+import type { EnforcementBackend, InstalledPolicy } from "@ringwall/host-table";
 import type { Canonical } from "@ringwall/rendered";
 import { EnforcementMode, type WorkloadPolicy } from "@ringwall/wire";
-import type { EnforcementBackend, InstalledPolicy } from "./backend/backend.ts";
 import type { PolicyRecord } from "./record.ts";
 import type { PolicyStore } from "./store/policy-store.ts";
 

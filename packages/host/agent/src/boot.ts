@@ -1,7 +1,7 @@
 import { AgentError } from "@ringwall/basics";
+import type { EnforcementBackend } from "@ringwall/host-table";
 import { EnforcementMode, type Inputs } from "@ringwall/wire";
 import { type ApplyOutcome, applyPolicy } from "./apply.ts";
-import type { EnforcementBackend } from "./backend/backend.ts";
 import type { PolicyRecord } from "./record.ts";
 import type { PendingRollback, PolicyStore } from "./store/policy-store.ts";
 

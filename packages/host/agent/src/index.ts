@@ -1,3 +1,4 @@
+export { Semaphore } from "@ringwall/basics";
 export { removeDnsTable } from "@ringwall/domain-names";
 export {
   type BoundGuest,
@@ -14,6 +15,51 @@ export {
   parsePrefixes,
   removeFlowTables,
 } from "@ringwall/flow-recorder";
+export type { Locality } from "@ringwall/guest-tables";
+export {
+  closedSubnets,
+  findExemptCalls,
+  isEnforcing,
+  isInPool,
+  MemoryGuestBackend,
+  NftablesGuestBackend,
+  parseAnySource,
+  parseListeners,
+  parseRoutedPool,
+} from "@ringwall/guest-tables";
+export type {
+  BackendResult,
+  CounterReading,
+  DriftReport,
+  EnforcementBackend,
+  InstalledPolicy,
+  NftablesBackendOptions,
+  ProblemCauses,
+  WouldDropReading,
+} from "@ringwall/host-table";
+export {
+  type AlwaysAccept,
+  BACKENDS,
+  type BackendDeps,
+  type CompileOptions,
+  compileNftables,
+  createBackend,
+  FileBackend,
+  type FileBackendOptions,
+  MODE_COMMENTS,
+  NAMES_FILE,
+  NftablesBackend,
+  type NftChecker,
+  namesFile,
+  nftChecker,
+  OUTBOUND_MODE_COMMENTS,
+  outboundName,
+  type RouteShare,
+  readNamesFile,
+  routeShares,
+  SCRIPT_FILE,
+  updateHostsFile,
+} from "@ringwall/host-table";
 export {
   type AgentTraffic,
   agentExemptions,
@@ -30,13 +76,6 @@ export {
 } from "@ringwall/nftables";
 export { readAdmittedProjects } from "@ringwall/rendered";
 export { type ApplyOutcome, type ApplyRequest, applyPolicy } from "./apply.ts";
-export type * from "./backend/backend.ts";
-export { BACKENDS, type BackendDeps, createBackend } from "./backend/create-backend.ts";
-export { FileBackend, type FileBackendOptions, SCRIPT_FILE } from "./backend/file-backend.ts";
-export { NAMES_FILE } from "./backend/names-publisher.ts";
-export { type NftChecker, nftChecker } from "./backend/nft-check.ts";
-export { NftablesBackend } from "./backend/nftables-backend.ts";
-export type { NftablesBackendOptions } from "./backend/nftables-backend-options.ts";
 export { type BootState, boot } from "./boot.ts";
 export { BootGate, type BootGateOptions, turnOffBootGate } from "./boot-gate/boot-gate.ts";
 export {
@@ -76,28 +115,14 @@ export { type FleetWorkload, parseFleetFile } from "./fleet-file.ts";
 export { type ContainerPlan, type LocalGuest, NRI_SOCKET } from "./guests/bindings.ts";
 export { TableEnforcer } from "./guests/enforcer.ts";
 export type { TableEnforcerOptions } from "./guests/enforcer-options.ts";
-export { parseListeners } from "./guests/gaps/docker-survey.ts";
-export type { Locality } from "./guests/gaps/local-addresses.ts";
 export type { GuestProgress } from "./guests/guest-binder.ts";
 export type { GuestState } from "./guests/guest-record.ts";
 export { parseGuestsFile } from "./guests/guests-file.ts";
-export { parseAnySource } from "./guests/sources/any-source.ts";
-export { isEnforcing } from "./guests/table/compile-table.ts";
-export { closedSubnets } from "./guests/table/engine-bridges.ts";
-export { findExemptCalls } from "./guests/table/exempt-calls.ts";
-export { MemoryGuestBackend } from "./guests/table/memory-guest-backend.ts";
-export { NftablesGuestBackend } from "./guests/table/nftables-guest-backend.ts";
-export { isInPool, parseRoutedPool } from "./guests/table/routed-pool.ts";
-export { type AlwaysAccept, type CompileOptions, compileNftables } from "./host-table/compile.ts";
-export { namesFile, outboundName } from "./host-table/names-file.ts";
-export { type RouteShare, routeShares } from "./host-table/route-shares.ts";
-export { MODE_COMMENTS, OUTBOUND_MODE_COMMENTS } from "./host-table/ruleset.ts";
 export {
   type HostInventory,
   inventoryReport,
 } from "./inventory.ts";
 export { loadNewerBootScript } from "./load-boot-script.ts";
-export { readNamesFile, updateHostsFile } from "./names/hosts-block.ts";
 export { LinkResolvers } from "./names/link-resolvers.ts";
 export {
   type NamesDetail,
@@ -119,7 +144,6 @@ export { type ConntrackUsage, conntrackUsage } from "./runtime/conntrack-usage.t
 export type { GuestLink, HostedGuests } from "./runtime/guest-driver.ts";
 export { inspectNodeNetwork } from "./runtime/node-network.ts";
 export { networkDirectoryOf, runtimeDirectoryOf } from "./runtime/runtime-directory.ts";
-export { Semaphore } from "./runtime/semaphore.ts";
 export { type AgentTransport, type CoreConnection, natsTransport } from "./runtime/transport.ts";
 export { watchLocalFile } from "./runtime/watch-local-file.ts";
 export type {

@@ -1,8 +1,8 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { AgentError } from "@ringwall/basics";
+import { BOOT_FILE, NftablesBackend } from "@ringwall/host-table";
 import { BODY_CHAIN, runNft } from "@ringwall/nftables";
-import { BOOT_FILE, NftablesBackend } from "./backend/nftables-backend.ts";
 import { FileStore } from "./store/file-store.ts";
 
 const BODY_MARKER = new RegExp(`chain ${BODY_CHAIN}(\\w+)`);

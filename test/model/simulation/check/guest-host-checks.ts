@@ -1,11 +1,11 @@
 import type { GuestState, LocalGuest } from "@ringwall/agent";
 import { bodyDigest } from "@ringwall/rendered";
 import type { Inputs } from "@ringwall/wire";
-import type { GuestTable } from "../../../../packages/host/agent/src/guests/guest-backend.ts";
 import {
   type GuestRecord,
   hasStandIn,
 } from "../../../../packages/host/agent/src/guests/guest-record.ts";
+import type { GuestTable } from "../../../../packages/host/guest-tables/src/guest-backend.ts";
 import type { AddressSource } from "../schedule/guests.ts";
 import { short } from "./hex.ts";
 import { isOlder } from "./host-checks.ts";

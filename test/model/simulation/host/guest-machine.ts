@@ -1,7 +1,7 @@
 import type { LocalGuest } from "@ringwall/agent";
 import type { BodyDigest } from "@ringwall/wire";
-import type { GuestTable } from "../../../../packages/host/agent/src/guests/guest-backend.ts";
-import { bodiesOf } from "../../../../packages/host/agent/src/guests/table/compile-table.ts";
+import type { GuestTable } from "../../../../packages/host/guest-tables/src/guest-backend.ts";
+import { bodiesOf } from "../../../../packages/host/guest-tables/src/table/compile-table.ts";
 import type { AddressSource } from "../schedule/guests.ts";
 
 /** The parts of a host that concern guests: those that run on it, and the kernel's table for them. */

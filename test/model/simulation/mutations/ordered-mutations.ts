@@ -35,7 +35,7 @@ export const ORDERED: readonly Mutation[] = [
     firstSeed: FIRST_ORDERED_SEED,
     patches: [
       {
-        file: "agent/src/host-table/rule-chains.ts",
+        file: "host-table/src/table/rule-chains.ts",
         find: 'action === RuleAction.PASS ? "return" :',
         replace: 'action === RuleAction.PASS ? "accept" :',
       },

@@ -9,8 +9,8 @@ import {
 } from "@ringwall/agent";
 import { AgentError } from "@ringwall/basics";
 import { type InventoryReport, InventoryReportSchema } from "@ringwall/wire";
-import type { GuestBackend } from "../../../../packages/host/agent/src/guests/guest-backend.ts";
-import { isEnforcing } from "../../../../packages/host/agent/src/guests/table/compile-table.ts";
+import type { GuestBackend } from "../../../../packages/host/guest-tables/src/guest-backend.ts";
+import { isEnforcing } from "../../../../packages/host/guest-tables/src/table/compile-table.ts";
 import type { GuestHostChecks } from "../check/guest-host-checks.ts";
 import type { GuestMachine } from "../host/guest-machine.ts";
 import type { Host, HostProcess } from "../host/host.ts";

@@ -11,11 +11,11 @@ import { inNetns, Netlab, runTool } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { ContainerNetworkSchema } from "@ringwall/wire";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { bootTableOf } from "../../../../packages/host/agent/src/guests/boot/boot-table.ts";
+import { bootTableOf } from "../../../../packages/host/guest-tables/src/boot/boot-table.ts";
 import type {
   GuestBinding,
   GuestTable,
-} from "../../../../packages/host/agent/src/guests/guest-backend.ts";
+} from "../../../../packages/host/guest-tables/src/guest-backend.ts";
 import { ANSWER_MS } from "../../../support/kernel/calls.ts";
 import { guestBody } from "../../../support/kernel/guest-lab.ts";
 import { EVERYBODY, withOrdered } from "../../../support/kernel/ordered-policies.ts";

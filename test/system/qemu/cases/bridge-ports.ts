@@ -1,8 +1,8 @@
 import { fullScript } from "@ringwall/nftables";
 import { expect, it } from "vitest";
-import { solicitCommands } from "../../../../packages/host/agent/src/guests/ports/link-commands.ts";
-import { compilePortTable } from "../../../../packages/host/agent/src/guests/ports/port-table.ts";
-import { compileTable } from "../../../../packages/host/agent/src/guests/table/compile-table.ts";
+import { solicitCommands } from "../../../../packages/host/guest-tables/src/ports/link-commands.ts";
+import { compilePortTable } from "../../../../packages/host/guest-tables/src/ports/port-table.ts";
+import { compileTable } from "../../../../packages/host/guest-tables/src/table/compile-table.ts";
 import type { Machines, Name } from "../../../support/kernel/guest-lab.ts";
 import { enforced } from "../../../support/kernel/policies.ts";
 import { singleStackTable } from "../../../support/kernel/shared-bridge.ts";

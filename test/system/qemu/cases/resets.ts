@@ -2,7 +2,7 @@
 import { readOpenTcpEntry } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { beforeAll, expect, it } from "vitest";
-import { PROBE_PROGRAM } from "../../../../packages/host/agent/src/resets/probes.ts";
+import { PROBE_PROGRAM } from "../../../../packages/host/host-table/src/resets/probes.ts";
 import {
   FIRST_PROBE_PORT,
   RESET_KINDS,
@@ -10,7 +10,7 @@ import {
   resetScript,
   targetScript,
   tupleText,
-} from "../../../../packages/host/agent/src/resets/reset-table.ts";
+} from "../../../../packages/host/host-table/src/resets/reset-table.ts";
 import { ANSWER_MS } from "../../../support/kernel/calls.ts";
 import { ADDRESSES, type Machines } from "../../../support/kernel/guest-lab.ts";
 import { WatchedConnections } from "../../../support/kernel/watched-connections.ts";

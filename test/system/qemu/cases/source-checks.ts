@@ -1,9 +1,9 @@
 import { fullScript } from "@ringwall/nftables";
 import { peerSet } from "@ringwall/rendered";
 import { expect, it } from "vitest";
-import { compilePortTable } from "../../../../packages/host/agent/src/guests/ports/port-table.ts";
-import { NO_SOURCE_SETTINGS } from "../../../../packages/host/agent/src/guests/sources/source-settings.ts";
-import { compileTable } from "../../../../packages/host/agent/src/guests/table/compile-table.ts";
+import { compilePortTable } from "../../../../packages/host/guest-tables/src/ports/port-table.ts";
+import { NO_SOURCE_SETTINGS } from "../../../../packages/host/guest-tables/src/sources/source-settings.ts";
+import { compileTable } from "../../../../packages/host/guest-tables/src/table/compile-table.ts";
 import {
   arp,
   BROADCAST,

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { create, toJsonString } from "@bufbuild/protobuf";
 import { systemCode } from "@ringwall/basics";
 import { bootId, frame, removeFile, replaceFile, unframe } from "@ringwall/files";
+import { type FoundTable, holderOf } from "@ringwall/guest-tables";
 import type { AdmittedProject, AdmittedProjects } from "@ringwall/rendered";
 import { type ContainerList, ContainerListSchema } from "@ringwall/wire";
-import { type FoundTable, holderOf } from "../guests/guest-backend.ts";
 import { parseContainerList } from "./container-list.ts";
 import { holderOfContainer, type KnownGuest } from "./container-plan.ts";
 

@@ -2,6 +2,8 @@
 import { create } from "@bufbuild/protobuf";
 import { prefixMatcher } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
+import type { GuestBinding } from "@ringwall/guest-tables";
+import { isInPool } from "@ringwall/guest-tables";
 import type { AdmittedProjects } from "@ringwall/rendered";
 import {
   type Container,
@@ -17,8 +19,6 @@ import {
 } from "@ringwall/wire";
 import { containerGuestId } from "@ringwall/wire/node";
 import type { ContainerPlan, LocalGuest } from "../guests/bindings.ts";
-import type { GuestBinding } from "../guests/guest-backend.ts";
-import { isInPool } from "../guests/table/routed-pool.ts";
 import {
   blindNetworks,
   enforcedNetworks,

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Clock } from "@ringwall/actor";
-import { messageOf } from "@ringwall/basics";
+import { messageOf, Semaphore } from "@ringwall/basics";
+import type { FoundTable } from "@ringwall/guest-tables";
 import { type AdmittedProjects, readAdmittedProjects } from "@ringwall/rendered";
 import type { Container, ContainerList, WorkloadPolicy } from "@ringwall/wire";
 import {
@@ -9,9 +10,7 @@ import {
   canonicalAddress,
   type LocalGuest,
 } from "../guests/bindings.ts";
-import type { FoundTable } from "../guests/guest-backend.ts";
 import type { AgentLog } from "../runtime/agent-log.ts";
-import { Semaphore } from "../runtime/semaphore.ts";
 import { enforcedNetworks, findNatsNetworks } from "./closed-networks.ts";
 import { coveredGuests } from "./container-gaps.ts";
 import { problemOf } from "./container-list.ts";

@@ -1,6 +1,6 @@
 import type { Clock } from "@ringwall/actor";
+import { Semaphore } from "@ringwall/basics";
 import type { ContainerList } from "@ringwall/wire";
-import { Semaphore } from "../runtime/semaphore.ts";
 import {
   CONTAINER_LIST_MAX_AGE_MS,
   CONTAINER_LIST_TOO_OLD,

@@ -1,3 +1,4 @@
+import { Semaphore } from "@ringwall/basics";
 import {
   type Annotations,
   EndpointError,
@@ -7,7 +8,6 @@ import {
 } from "@ringwall/endpointmeta";
 import { socketText } from "@ringwall/routes";
 import type { CheckOutcome } from "../inventory.ts";
-import { Semaphore } from "../runtime/semaphore.ts";
 import { CheckState, PROBE_INTERVAL_MS, SUCCESSES_TO_PASS } from "./check-state.ts";
 import { type ProbeTarget, probe } from "./probe.ts";
 

@@ -1,5 +1,14 @@
 import { normalizeCidr, parseIp, prefixMatcher } from "@ringwall/addresses";
 import type { BoundGuest, BoundGuests } from "@ringwall/flow-recorder";
+import {
+  type EngineLayout,
+  type FoundTable,
+  type GuestBinding,
+  type GuestBody,
+  type GuestTable,
+  holderOf,
+  isClosed,
+} from "@ringwall/guest-tables";
 import type { AdmittedProjects } from "@ringwall/rendered";
 import {
   type BodyDigest,
@@ -9,15 +18,7 @@ import {
   type PublishedPort,
 } from "@ringwall/wire";
 import type { Description } from "../endpoint/description.ts";
-import type { Guest, GuestBody, GuestList } from "./guest.ts";
-import {
-  type EngineLayout,
-  type FoundTable,
-  type GuestBinding,
-  type GuestTable,
-  holderOf,
-} from "./guest-backend.ts";
-import { isClosed } from "./table/compile-table.ts";
+import type { Guest, GuestList } from "./guest.ts";
 
 /** The default socket on which containerd and CRI-O tell plugins about starting pods. */
 export const NRI_SOCKET = "/var/run/nri/nri.sock";

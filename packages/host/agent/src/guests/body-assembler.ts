@@ -1,4 +1,5 @@
 import { failure, type Result, success } from "@ringwall/basics";
+import { createHeldBody, type HeldBody } from "@ringwall/guest-tables";
 import {
   assembleManifest,
   type Canonical,
@@ -9,7 +10,6 @@ import {
 } from "@ringwall/rendered";
 import { type BodyManifest, type GuestPush, type SetChange, SetKind, toHex } from "@ringwall/wire";
 import { catchRendered } from "../rendered-result.ts";
-import { createHeldBody, type HeldBody } from "./guest-record.ts";
 
 const RULES = new RulePool();
 

@@ -1,7 +1,7 @@
 import type { Clock } from "@ringwall/actor";
+import type { FoundTable, GuestBackend } from "@ringwall/guest-tables";
 import type { AgentLog } from "../runtime/agent-log.ts";
-import type { FoundTable, GuestBackend } from "./guest-backend.ts";
-import type { CountDrops } from "./sources/drop-report.ts";
+import type { CountDrops } from "./drop-report.ts";
 
 export interface TableEnforcerOptions {
   readonly backend: GuestBackend;

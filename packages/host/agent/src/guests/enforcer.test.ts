@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { type GuestBody, holderOf } from "@ringwall/guest-tables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
   BodyManifestSchema,
@@ -10,8 +11,7 @@ import { describe, expect, it, vi } from "vitest";
 import type { LocalGuest } from "./bindings.ts";
 import { TableEnforcer } from "./enforcer.ts";
 import type { TableEnforcerOptions } from "./enforcer-options.ts";
-import type { Guest, GuestBody, GuestList } from "./guest.ts";
-import { holderOf } from "./guest-backend.ts";
+import type { Guest, GuestList } from "./guest.ts";
 import { FaultyBackend } from "./testing/faulty-backend.ts";
 
 function bodyOf(mode: EnforcementMode, peer: string): GuestBody {

@@ -1,15 +1,20 @@
-import { AgentError } from "@ringwall/basics";
+import { AgentError, Semaphore } from "@ringwall/basics";
 import type { BoundGuests } from "@ringwall/flow-recorder";
+import { bootTableOf } from "@ringwall/guest-tables";
 import type { BodyDigest } from "@ringwall/wire";
 import type { HostFault } from "../host-fault.ts";
-import { Semaphore } from "../runtime/semaphore.ts";
 import type { Bindings, ContainerPlan, LocalGuest } from "./bindings.ts";
-import { bootTableOf } from "./boot/boot-table.ts";
 import type { TableEnforcerOptions } from "./enforcer-options.ts";
 import { ForeignNetworks } from "./foreign-networks.ts";
-import { GapMonitor } from "./gaps/gap-monitor.ts";
-import type { GuestCheck, GuestEnforcer, GuestList, GuestStatus, HostState } from "./guest.ts";
-import { isSameStatus } from "./guest.ts";
+import { GapMonitor } from "./gap-monitor.ts";
+import {
+  type GuestCheck,
+  type GuestEnforcer,
+  type GuestList,
+  type GuestStatus,
+  type HostState,
+  isSameStatus,
+} from "./guest.ts";
 import { GuestBinder, type GuestProgress, type SourcedBindings } from "./guest-binder.ts";
 import { type GuestSource, localSource, mayBeRunning, runningGuests } from "./guest-source.ts";
 import { installTable } from "./install-table.ts";

@@ -1,5 +1,5 @@
+import type { GuestBackend } from "@ringwall/guest-tables";
 import type { GuestList } from "./guest.ts";
-import type { GuestBackend } from "./guest-backend.ts";
 
 /**
  * Tracks which of the registry's networks hold other machines' addresses. Calico ignores a node's pod

@@ -1,9 +1,9 @@
 import { AgentError } from "@ringwall/basics";
+import type { FleetAddresses } from "@ringwall/guest-tables";
 import type { BodyDigest } from "@ringwall/wire";
 import type { HostFault } from "../host-fault.ts";
 import type { GuestEnforcer, GuestList, GuestStatus } from "./guest.ts";
 import { type GuestState, isEnforced } from "./guest-record.ts";
-import type { FleetAddresses } from "./sources/fleet-addresses.ts";
 
 /**
  * Hands the guests to the enforcer, without departed ones that have stopped. The result is a

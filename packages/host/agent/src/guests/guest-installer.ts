@@ -1,3 +1,4 @@
+import { changeFleetAddresses, createStandIn, type FleetAddresses } from "@ringwall/guest-tables";
 import { AckStatus, type BodyDigest, type GuestHead, type GuestPush } from "@ringwall/wire";
 import { describeFault, type HostFault } from "../host-fault.ts";
 import type { StoredGuests } from "../store/guest-store.ts";
@@ -8,14 +9,12 @@ import type {
   SaveGuestsEffect,
 } from "./guest-effects.ts";
 import {
-  createStandIn,
   type GuestRecord,
   type GuestState,
   hasStandIn,
   isEnforced,
   NO_GUESTS,
 } from "./guest-record.ts";
-import { changeFleetAddresses, type FleetAddresses } from "./sources/fleet-addresses.ts";
 
 /** A guest whose pushed policy was not applied. */
 export interface GuestRejection {

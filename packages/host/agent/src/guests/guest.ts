@@ -1,25 +1,14 @@
-import type { Canonical } from "@ringwall/rendered";
+import type { FleetAddresses, GuestBody } from "@ringwall/guest-tables";
+import type { DriftReport } from "@ringwall/host-table";
 import {
   type BodyDigest,
-  type BodyManifest,
   type GuestGap,
   isSameGuestGaps,
   isSameSourceDrops,
   type SourceDrops,
   type WorkloadPolicy,
 } from "@ringwall/wire";
-import type { DriftReport } from "../backend/backend.ts";
 import type { HostFault } from "../host-fault.ts";
-import type { FleetAddresses } from "./sources/fleet-addresses.ts";
-
-/** A policy body of one or more guests. Guests with the same digest share one object. */
-export interface GuestBody {
-  readonly digest: BodyDigest;
-  /** Names each rule's peer set by digest, so that equal sets are found without comparing them. */
-  readonly manifest: BodyManifest;
-  /** The assembled body. Its version has no meaning. */
-  readonly policy: Canonical<WorkloadPolicy>;
-}
 
 /** A workload that this host's agent enforces: a pod, a container or a virtual machine. */
 export interface Guest {

@@ -1,6 +1,6 @@
+import type { GuestTable } from "@ringwall/guest-tables";
 import type { BodyDigest } from "@ringwall/wire";
 import type { TableEnforcerOptions } from "./enforcer-options.ts";
-import type { GuestTable } from "./guest-backend.ts";
 
 /** Like `GuestBackend.install`, but a host that needs a table only for containers keeps none without. */
 export async function installTable(

@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
+import { MemoryGuestBackend } from "@ringwall/guest-tables";
 import { markerIds } from "@ringwall/rendered";
 import { Protocol, WorkloadPolicySchema } from "@ringwall/wire";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { LocalGuest } from "./bindings.ts";
 import { TableEnforcer } from "./enforcer.ts";
-import { MemoryGuestBackend } from "./table/memory-guest-backend.ts";
 import { body, stateWith } from "./testing/pushes.ts";
 
 const LIST = stateWith(1n, { shop_db: body(80, []) });

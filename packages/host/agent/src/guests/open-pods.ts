@@ -1,8 +1,8 @@
 import type { Clock } from "@ringwall/actor";
+import { type FoundTable, holderOf } from "@ringwall/guest-tables";
 import { type NewPodDecision, readNewPodDecision } from "@ringwall/rendered";
 import type { LocalGuest } from "./bindings.ts";
 import type { HostState } from "./guest.ts";
-import { type FoundTable, holderOf } from "./guest-backend.ts";
 
 /** The control plane counts as down after this long without a session. A reconnect takes less. */
 const OUTAGE_MS = 10_000;

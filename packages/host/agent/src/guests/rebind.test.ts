@@ -1,12 +1,11 @@
 import { deepStrictEqual } from "node:assert";
+import { createHeldBody, MemoryGuestBackend } from "@ringwall/guest-tables";
 import { EnforcementMode } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type BindingInputs, type Bindings, bindGuests } from "./bindings.ts";
 import { TableEnforcer } from "./enforcer.ts";
-import { createHeldBody } from "./guest-record.ts";
 import { rebind } from "./rebind.ts";
-import { MemoryGuestBackend } from "./table/memory-guest-backend.ts";
 import { body, stateWith } from "./testing/pushes.ts";
 
 const IDS = ["a", "b", "c"];

@@ -1,6 +1,6 @@
+import type { GuestBinding } from "@ringwall/guest-tables";
 import { type BindingInputs, type Bindings, bindGuests, loadedBodies } from "./bindings.ts";
 import type { Guest } from "./guest.ts";
-import type { GuestBinding } from "./guest-backend.ts";
 
 /** Bindings, with the inputs that they follow from. */
 export interface DerivedBindings extends Bindings {

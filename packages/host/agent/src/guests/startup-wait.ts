@@ -1,5 +1,5 @@
+import type { FoundTable } from "@ringwall/guest-tables";
 import type { GuestList } from "./guest.ts";
-import type { FoundTable } from "./guest-backend.ts";
 import type { GuestSource } from "./guest-source.ts";
 
 /** How long a table that was found stays in place of policies that the store has lost. */

@@ -1,12 +1,12 @@
 import type { Clock, SpanEffect } from "@ringwall/actor";
+import type { Semaphore } from "@ringwall/basics";
 import type { FlowSource, SampleSource } from "@ringwall/flow-recorder";
-import type { EnforcementBackend } from "../backend/backend.ts";
+import type { EnforcementBackend } from "@ringwall/host-table";
 import type { PolicyRecord } from "../record.ts";
 import type { AgentEnv } from "../session/contract.ts";
 import type { PolicyStore } from "../store/policy-store.ts";
 import type { AgentLog } from "./agent-log.ts";
 import type { HostedGuests } from "./guest-driver.ts";
-import type { Semaphore } from "./semaphore.ts";
 
 /** The dependencies of one agent. */
 export interface AgentDeps {

@@ -1,5 +1,5 @@
 import type { StepClock } from "@ringwall/actor";
-import { AgentError, messageOf } from "@ringwall/basics";
+import { AgentError, messageOf, Semaphore } from "@ringwall/basics";
 import {
   FlowRecorder,
   type FlowRecorderDeps,
@@ -9,9 +9,9 @@ import {
   SampleRecorder,
   type SampleSource,
 } from "@ringwall/flow-recorder";
+import type { EnforcementBackend } from "@ringwall/host-table";
 import { type ContainerNote, type InventoryReport, ProblemKind } from "@ringwall/wire";
 import { applyPolicy } from "../apply.ts";
-import type { EnforcementBackend } from "../backend/backend.ts";
 import { type BootState, boot } from "../boot.ts";
 import type { PolicyRecord } from "../record.ts";
 import {
@@ -28,7 +28,6 @@ import { AgentSession } from "../session/session.ts";
 import type { AgentDeps } from "./agent-deps.ts";
 import { coalesce } from "./coalesce.ts";
 import { GuestDriver, type GuestLink, type HostedGuests } from "./guest-driver.ts";
-import { Semaphore } from "./semaphore.ts";
 import { TableWatchdog } from "./table-watchdog.ts";
 import type { AgentTransport } from "./transport.ts";
 

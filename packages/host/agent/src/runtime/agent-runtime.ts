@@ -1,9 +1,9 @@
 import type { Clock, SpanEffect } from "@ringwall/actor";
 import { systemClock } from "@ringwall/actor";
-import { AgentError } from "@ringwall/basics";
+import { AgentError, Semaphore } from "@ringwall/basics";
 import type { FlowSource, SampleSource } from "@ringwall/flow-recorder";
+import type { EnforcementBackend } from "@ringwall/host-table";
 import type { InventoryReport } from "@ringwall/wire";
-import type { EnforcementBackend } from "../backend/backend.ts";
 import type { AgentSubjects } from "../session/contract.ts";
 import type { Contact } from "../session/link.ts";
 import type { SessionStatus } from "../session/phase.ts";
@@ -12,7 +12,6 @@ import type { AgentDeps } from "./agent-deps.ts";
 import { AgentDriver } from "./agent-driver.ts";
 import type { AgentLog } from "./agent-log.ts";
 import type { HostedGuests } from "./guest-driver.ts";
-import { Semaphore } from "./semaphore.ts";
 import type { AgentTransport } from "./transport.ts";
 
 /** Maximum number of concurrent applies and boots in one process. */

@@ -1,6 +1,6 @@
+import { MemoryGuestBackend } from "@ringwall/guest-tables";
 import { expect, it } from "vitest";
 import { TableEnforcer } from "../guests/enforcer.ts";
-import { MemoryGuestBackend } from "../guests/table/memory-guest-backend.ts";
 import { body, stateWith } from "../guests/testing/pushes.ts";
 import { restoreGuests } from "../store/guest-store.ts";
 import { GuestBench } from "./testing/guest-bench.ts";

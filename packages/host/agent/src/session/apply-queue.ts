@@ -1,6 +1,6 @@
 import { backoffMs } from "@ringwall/basics";
+import type { DriftReport } from "@ringwall/host-table";
 import { AckStatus, type Down } from "@ringwall/wire";
-import type { DriftReport } from "../backend/backend.ts";
 import type { HostFault } from "../host-fault.ts";
 import { ackLabel } from "./ack-label.ts";
 import { DRIFT_MS, REFUSED_RETRY_INTERVAL_MS, RETRY_MS } from "./contract.ts";

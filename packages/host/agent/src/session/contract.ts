@@ -1,9 +1,9 @@
 import type { Effect, Message } from "@ringwall/actor";
 import type { FlowWatermark } from "@ringwall/flow-recorder";
+import type { CounterReading, ProblemCauses } from "@ringwall/host-table";
 import type { Canonical } from "@ringwall/rendered";
 import type { ContainerNote, FlowPage, InventoryReport, Up, WorkloadPolicy } from "@ringwall/wire";
 import type { ApplyOutcome, ApplyRequest } from "../apply.ts";
-import type { CounterReading, ProblemCauses } from "../backend/backend.ts";
 import type { GuestCheck, GuestStatus } from "../guests/guest.ts";
 import type { GuestEffect, GuestInstallOutcome } from "../guests/guest-effects.ts";
 import type { PolicyRecord } from "../record.ts";

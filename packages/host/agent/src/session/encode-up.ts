@@ -1,5 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import type { FlowWatermark } from "@ringwall/flow-recorder";
+import type { CounterReading, WouldDropReading } from "@ringwall/host-table";
+import { enforcedQuarantines } from "@ringwall/host-table";
 import { SCHEMA_LEVEL } from "@ringwall/rendered";
 import {
   type AckStatus,
@@ -23,9 +25,7 @@ import {
   type Up,
   UpSchema,
 } from "@ringwall/wire";
-import type { CounterReading, WouldDropReading } from "../backend/backend.ts";
 import { digestBytes } from "../digest.ts";
-import { enforcedQuarantines } from "../quarantine/enforced-quarantines.ts";
 import type { PolicyRecord } from "../record.ts";
 import type { AgentEnv } from "./contract.ts";
 

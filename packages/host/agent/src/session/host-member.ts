@@ -1,6 +1,6 @@
+import type { CounterReading } from "@ringwall/host-table";
 import { AckStatus, type Down, EnforcementMode, leavesPolicyIncomplete } from "@ringwall/wire";
 import type { ApplyOutcome } from "../apply.ts";
-import type { CounterReading } from "../backend/backend.ts";
 import type { BootState } from "../boot.ts";
 import { ApplyQueue, type ApplyTarget } from "./apply-queue.ts";
 import { TIMERS } from "./contract.ts";

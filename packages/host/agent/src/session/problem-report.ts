@@ -1,4 +1,6 @@
 import { create } from "@bufbuild/protobuf";
+import type { ProblemCauses } from "@ringwall/host-table";
+import { describeExcess, MAX_PATTERNS } from "@ringwall/host-table";
 import {
   type ContainerNote,
   isSameContainerNotes,
@@ -10,9 +12,7 @@ import {
   shortenContainerNotes,
   type WorkloadPolicy,
 } from "@ringwall/wire";
-import type { ProblemCauses } from "../backend/backend.ts";
 import type { GuestState } from "../guests/guest-record.ts";
-import { describeExcess, MAX_PATTERNS } from "../host-table/name-demand.ts";
 import { truncateDetail } from "./encode-up.ts";
 import type { Link } from "./link.ts";
 

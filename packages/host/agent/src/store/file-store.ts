@@ -3,13 +3,12 @@ import { uptime } from "node:os";
 import { join } from "node:path";
 import { toBinary } from "@bufbuild/protobuf";
 import { failure, systemCode } from "@ringwall/basics";
-import { commitFile, prepareFile, removeFile, replaceFile } from "@ringwall/files";
+import { commitFile, prepareFile, removeFile, replaceFile, unwritableError } from "@ringwall/files";
 import { type BodyDigest, type Inputs, InputsSchema, readMessage } from "@ringwall/wire";
 import type { PolicyRecord } from "../record.ts";
 import { decodePolicyFile, encodePolicyFile, type ReadPolicy } from "./policy-file.ts";
 import type { PendingRollback, PolicyStore, StoredState } from "./policy-store.ts";
 import { appliesTo, decodeRollbackFile, encodeRollbackFile } from "./rollback-file.ts";
-import { unwritableError } from "./unwritable.ts";
 
 const POLICY_FILE = "policy";
 const PREVIOUS_POLICY_FILE = "policy.before";

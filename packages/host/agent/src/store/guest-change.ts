@@ -1,6 +1,7 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { unwrap } from "@ringwall/basics";
+import type { HeldBody } from "@ringwall/guest-tables";
 import { type ContentSet, contentSets, setDifference } from "@ringwall/rendered";
 import { sameInputs } from "@ringwall/streams";
 import {
@@ -11,12 +12,7 @@ import {
   SetKind,
 } from "@ringwall/wire";
 import { BodyAssembler } from "../guests/body-assembler.ts";
-import {
-  type GuestRecord,
-  type GuestState,
-  type HeldBody,
-  hasStandIn,
-} from "../guests/guest-record.ts";
+import { type GuestRecord, type GuestState, hasStandIn } from "../guests/guest-record.ts";
 import { decodeHeadsFile, encodeHeadsFile, restoreHead } from "./guest-heads-file.ts";
 import { readManifestPatch, writeManifestPatch } from "./manifest-patch.ts";
 

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { AgentError, messageOf } from "@ringwall/basics";
+import { unwritableError } from "@ringwall/files";
 import { type GuestRecord, type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { describeLostPolicies } from "../guests/lost-policies.ts";
 import { staleReason } from "../policy-position.ts";
@@ -7,7 +8,6 @@ import { GuestDirectory } from "./guest-directory.ts";
 import { GuestSnapshot } from "./guest-snapshot.ts";
 import type { GuestStore, StoredGuests } from "./guest-store.ts";
 import { findLostGuests, GuestWatermark, reaches } from "./guest-watermark.ts";
-import { unwritableError } from "./unwritable.ts";
 
 const SUBDIRECTORY = "guests";
 const WATERMARK = "guests.watermark";

@@ -2,15 +2,11 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { failure, type Result, success } from "@ringwall/basics";
 import { frame, unframe } from "@ringwall/files";
+import { createStandIn, type HeldBody } from "@ringwall/guest-tables";
 import { WireWriter } from "@ringwall/rendered";
 import { EnforcementMode, GuestPushSchema, type Inputs } from "@ringwall/wire";
 import { digestToHex } from "../digest.ts";
-import {
-  createStandIn,
-  type GuestRecord,
-  type GuestState,
-  type HeldBody,
-} from "../guests/guest-record.ts";
+import type { GuestRecord, GuestState } from "../guests/guest-record.ts";
 import type { PolicyPosition } from "../policy-position.ts";
 
 const HEADS_MAGIC = "RWGUEST1";

@@ -2,14 +2,9 @@ import { readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { failure, messageOf, type Result, success, systemCode, unwrap } from "@ringwall/basics";
 import { prepareFile, syncDirectory } from "@ringwall/files";
+import { createHeldBody, type HeldBody } from "@ringwall/guest-tables";
 import { assemble } from "@ringwall/rendered";
-import {
-  createHeldBody,
-  type GuestRecord,
-  type GuestState,
-  type HeldBody,
-  hasStandIn,
-} from "../guests/guest-record.ts";
+import { type GuestRecord, type GuestState, hasStandIn } from "../guests/guest-record.ts";
 import { catchRendered } from "../rendered-result.ts";
 import {
   decodeHeadsFile,

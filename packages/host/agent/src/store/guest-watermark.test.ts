@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { deniedPeers } from "@ringwall/host-table";
 import { canonical } from "@ringwall/rendered";
 import {
   EnforcementMode,
@@ -11,7 +12,6 @@ import {
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { type GuestState, hasStandIn, isEnforced } from "../guests/guest-record.ts";
 import { body, stateWith } from "../guests/testing/pushes.ts";
-import { deniedPeers } from "../quarantine/denied-peers.ts";
 import { GuestFileStore } from "./guest-file-store.ts";
 import { type DiskImage, disk } from "./testing/crash-disk.ts";
 

@@ -2,15 +2,11 @@ import { readFile } from "node:fs/promises";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { messageOf, systemCode, unwrap } from "@ringwall/basics";
 import { decodeJournal, JournalFile } from "@ringwall/files";
+import { createStandIn } from "@ringwall/guest-tables";
+import { deniedPeers } from "@ringwall/host-table";
 import { EnforcementMode } from "@ringwall/wire";
-import {
-  createStandIn,
-  type GuestRecord,
-  type GuestState,
-  isEnforced,
-} from "../guests/guest-record.ts";
+import { type GuestRecord, type GuestState, isEnforced } from "../guests/guest-record.ts";
 import { staleReason } from "../policy-position.ts";
-import { deniedPeers } from "../quarantine/denied-peers.ts";
 import { decodeHeadsFile, encodeHeadsFile, restoreHead } from "./guest-heads-file.ts";
 
 /** The file may grow by this much, or by its initial size if that is more. */

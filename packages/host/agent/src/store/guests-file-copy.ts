@@ -1,8 +1,8 @@
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { replaceFile } from "@ringwall/files";
+import type { FoundTable } from "@ringwall/guest-tables";
 import type { LocalGuest } from "../guests/bindings.ts";
-import type { FoundTable } from "../guests/guest-backend.ts";
 import { parseGuestsFile } from "../guests/guests-file.ts";
 
 const FILE = "guests.last-valid";

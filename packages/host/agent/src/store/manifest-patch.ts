@@ -1,7 +1,7 @@
 import type { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import type { HeldBody } from "@ringwall/guest-tables";
 import { encodeManifest } from "@ringwall/rendered";
 import { toHex } from "@ringwall/wire";
-import type { HeldBody } from "../guests/guest-record.ts";
 
 /**
  * Writes a body's manifest as a patch of `base`, so that its size does not grow with the number of

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { failure, messageOf, type Result, success } from "@ringwall/basics";
 import { frame, prepareFile, unframe } from "@ringwall/files";
+import type { HeldBody } from "@ringwall/guest-tables";
 import { content } from "@ringwall/rendered";
 import { fromHex, toHex } from "@ringwall/wire";
-import type { HeldBody } from "../guests/guest-record.ts";
 
 const PACK_MAGIC = "RWGPACK1";
 

@@ -1,12 +1,12 @@
-import { bodyDigest, type Canonical } from "@ringwall/rendered";
-import type { BodyDigest, WorkloadPolicy } from "@ringwall/wire";
 import type {
   BackendResult,
   CounterReading,
   DriftReport,
   EnforcementBackend,
   InstalledPolicy,
-} from "../backend/backend.ts";
+} from "@ringwall/host-table";
+import { bodyDigest, type Canonical } from "@ringwall/rendered";
+import type { BodyDigest, WorkloadPolicy } from "@ringwall/wire";
 
 /** An in-memory backend that enforces nothing, for simulation and delivery benchmarks. */
 export class MemoryBackend implements EnforcementBackend {

@@ -1,6 +1,6 @@
 import { AgentError } from "@ringwall/basics";
+import type { GuestBackend, GuestTable } from "@ringwall/guest-tables";
 import type { BodyDigest } from "@ringwall/wire";
-import type { GuestBackend, GuestTable } from "../guest-backend.ts";
 
 /** A backend whose faults and timing a test controls. */
 export class FaultyBackend implements GuestBackend {

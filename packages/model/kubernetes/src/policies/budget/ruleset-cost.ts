@@ -1,6 +1,6 @@
 /**
  * Estimates what a ruleset adds to the peak memory of an agent's cgroup. The estimate follows the
- * layout of the guests' table (packages/host/agent/src/guests/table): rules with equal peers share their
+ * layout of the guests' table (packages/host/guest-tables/src/table): rules with equal peers share their
  * sets, and every distinct body has all of its rules. After a change of that layout, run
  * `npm run bench agent-memory` and adjust the costs.
  */

@@ -1,0 +1,21 @@
+export { bootTableOf } from "./boot/boot-table.ts";
+export { type AddressGaps, toGuestGaps } from "./gaps/address-gap.ts";
+export { parseListeners } from "./gaps/docker-survey.ts";
+export type { Locality } from "./gaps/local-addresses.ts";
+export {
+  type EngineLayout,
+  type FoundTable,
+  type GuestBackend,
+  type GuestBinding,
+  type GuestTable,
+  holderOf,
+} from "./guest-backend.ts";
+export { createHeldBody, createStandIn, type GuestBody, type HeldBody } from "./guest-body.ts";
+export { parseAnySource } from "./sources/any-source.ts";
+export { changeFleetAddresses, type FleetAddresses } from "./sources/fleet-addresses.ts";
+export { isClosed, isEnforcing } from "./table/compile-table.ts";
+export { closedSubnets } from "./table/engine-bridges.ts";
+export { findExemptCalls } from "./table/exempt-calls.ts";
+export { MemoryGuestBackend } from "./table/memory-guest-backend.ts";
+export { NftablesGuestBackend } from "./table/nftables-guest-backend.ts";
+export { isInPool, parseRoutedPool } from "./table/routed-pool.ts";

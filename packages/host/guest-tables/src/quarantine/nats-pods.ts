@@ -1,0 +1,36 @@
+/**
+ * A quarantined node needs NATS for its release, also after a restart of either. So a quarantine's rule for
+ * its peers does not apply to that port of Ringwall's own NATS pods. All other rules still do.
+ */
+
+import { DEFAULT_NATS_PORT } from "@ringwall/host-table";
+import { familyOf } from "@ringwall/nftables";
+import type { GuestTable } from "../guest-backend.ts";
+import type { GuestBody } from "../guest-body.ts";
+import { checkAddress } from "../table/bindings.ts";
+
+/** Returns the addresses of the chart's NATS pods that have this body. `namespace` is the chart's. */
+export function natsAddresses(
+  { bindings }: GuestTable,
+  body: GuestBody,
+  namespace: string | undefined,
+): string[] {
+  if (!namespace) return [];
+  const prefix = `${namespace}_nats-`;
+  return [...bindings].flatMap(([address, { workload, rules }]) =>
+    workload.startsWith(prefix) && typeof rules === "object" && rules.digest === body.digest
+      ? checkAddress(address)
+      : [],
+  );
+}
+
+/** Returns alternatives that match what `match` does, except the port of NATS at these addresses. */
+export function exceptNats(match: string, addresses: readonly string[]): string[] {
+  const family = match.includes("ip6 saddr") ? "ip6" : "ip";
+  const own = addresses.filter((address) => familyOf(address) === family);
+  if (own.length === 0) return [match];
+  const elsewhere = own.map((address) => `${family} daddr != ${address}`).join(" ");
+  return [elsewhere, "meta l4proto != 6", `tcp dport != ${DEFAULT_NATS_PORT}`].map(
+    (other) => `${match} ${other}`,
+  );
+}

@@ -1,0 +1,37 @@
+import type { NameLearner } from "@ringwall/domain-names";
+import type { ListInterfaces, ReadHostFile } from "@ringwall/host-network";
+import type { ReadOwnAddresses } from "@ringwall/host-table";
+import type { AlwaysAccept } from "@ringwall/nftables";
+
+export interface NftablesGuestBackendOptions {
+  /** The agent's state directory, for the boot rules. Temporary scripts go into a directory below it. */
+  readonly directory: string;
+  /** Command that runs nft; default `["nft"]`. */
+  readonly nft?: readonly string[];
+  /** Command that runs conntrack; default `["conntrack"]`. */
+  readonly conntrack?: readonly string[];
+  /** Command that runs ip. Default: `ip`, with the same wrapper as nft. */
+  readonly ip?: readonly string[];
+  /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
+  readonly logPerSecond?: number;
+  /** Reads /proc and /sys. Default: those of this process's network namespace. */
+  readonly readHostFile?: ReadHostFile;
+  /** Lists the host's addresses. Default: those of this process's network namespace. */
+  readonly listInterfaces?: ListInterfaces;
+  /** Absent if the host serves nothing. */
+  readonly ownAddresses?: ReadOwnAddresses | undefined;
+  /** Returns the TCP ports on which this agent reaches NATS. */
+  readonly natsPorts?: () => readonly number[];
+  /** The host's ports that stay open. Default: none. */
+  readonly alwaysAccept?: readonly AlwaysAccept[];
+  /** The Kubernetes namespace in which Ringwall runs. */
+  readonly ownNamespace?: string | undefined;
+  /** Learns the addresses of domains. Without it, they keep the addresses that the kernel has. */
+  readonly names?: NameLearner | undefined;
+  /** The guests that skip the source checks, as the result of `parseAnySource`. Default: none. */
+  readonly anySource?: readonly string[];
+  /** The result of `parseRoutedPool`. Default: none. */
+  readonly routedPool?: readonly string[];
+  /** Reports a problem that does not stop an install. */
+  readonly warn?: (message: string) => void;
+}

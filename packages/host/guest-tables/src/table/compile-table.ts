@@ -1,0 +1,355 @@
+import { hash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import { formatIp, maskIp, parseIp, parseLength } from "@ringwall/addresses";
+import { AgentError } from "@ringwall/basics";
+import { LOAD_GUARD_SETS, nameParts, type PolicyTable } from "@ringwall/host-table";
+import type { AddressSet, Chain, Table } from "@ringwall/nftables";
+import { DIRECTIONS, type Direction, GUEST_TABLE } from "@ringwall/nftables";
+import type { Endpoint } from "@ringwall/routes";
+import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
+import { type GuestBinding, type GuestTable, holderOf } from "../guest-backend.ts";
+import type { GuestBody } from "../guest-body.ts";
+import { guestQuarantine } from "../quarantine/guest-chains.ts";
+import { natsAddresses } from "../quarantine/nats-pods.ts";
+import { CallerChains } from "../routes/caller-chains.ts";
+import { LEASE_SET } from "../routes/cluster-lease.ts";
+import { mayUseAnySource } from "../sources/any-source.ts";
+import { DROP_COUNTERS } from "../sources/drop-counters.ts";
+import { NO_SOURCE_SETTINGS, type SourceSettings } from "../sources/source-settings.ts";
+import { tunnelSets } from "../sources/tunnel-guard.ts";
+import {
+  type Bindings,
+  bindingSets,
+  type CompiledBinding,
+  checkAddress,
+  isSameBindings,
+  RUN_DIGITS,
+} from "./bindings.ts";
+import { type BodyChains, chainsKey, compileBody } from "./body-chains.ts";
+import { guestRules } from "./body-rules.ts";
+import { containerParts } from "./container-parts.ts";
+import { RENEWAL_SETS } from "./dhcp.ts";
+import { type BridgeOptions, engineBridges } from "./engine-bridges.ts";
+import { fixedChains, waitingChain } from "./fixed-chains.ts";
+import { guestDemand } from "./guest-names.ts";
+import { markMap } from "./marks.ts";
+import type { Perimeter } from "./perimeter.ts";
+import type { ProxiedPort } from "./published-ports.ts";
+import { type RoutedPool, routedParts } from "./routed-pool.ts";
+import { assignSharedRules, NO_SHARED_RULES, type SharedRules } from "./shared-rules.ts";
+import { assignSets, NO_SETS, type SetMoves, type SharedSets } from "./shared-sets.ts";
+
+/** A compiled `GuestTable`. */
+export interface CompiledTable extends PolicyTable {
+  readonly source: GuestTable;
+  readonly options: TableOptions;
+  readonly bindings: Bindings;
+  readonly perimeter: Perimeter;
+  readonly sets: SharedSets;
+  readonly sharedRules: SharedRules;
+  /** By `chainsKey`, for the next compilation. */
+  readonly bodyChains: ReadonlyMap<string, BodyChains>;
+  readonly callers: CallerChains;
+  readonly ownEndpoints: readonly Endpoint[];
+}
+
+type BoundChains = BodyChains & Pick<CompiledBinding, "routes">;
+
+/** What compilation needs to know about the host. */
+export interface TableOptions
+  extends Omit<Perimeter, "isEnforcing" | "closedNetworks" | "sources" | "bridges">,
+    BridgeOptions {
+  /** The ports that Docker publishes for guests from a file. Default: none. */
+  readonly proxiedPorts?: readonly ProxiedPort[] | undefined;
+  /** Absent without `--routed`. */
+  readonly routed?: RoutedPool | undefined;
+  /** Default: no tunnels, no other routing tables and no exempt guests. */
+  readonly sources?: SourceSettings | undefined;
+  /** Log rate limit for denied packets, per second. Default: 1. 0 disables logging. */
+  readonly logPerSecond?: number | undefined;
+  /** The addresses at which the host can be an endpoint. Default: none. */
+  readonly ownAddresses?: readonly string[] | undefined;
+  /** The Kubernetes namespace in which Ringwall runs. */
+  readonly ownNamespace?: string | undefined;
+}
+
+/** A compiled table, or the bodies that cannot be expressed, with the reason. */
+export type Compilation =
+  | { readonly ok: true; readonly table: CompiledTable }
+  | { readonly ok: false; readonly refused: ReadonlyMap<BodyDigest, string> };
+
+/**
+ * Compiles the table. If `before` is given, its sets and shared chains keep their names where that is
+ * safe. Throws AgentError `option-invalid` for an address or a network that is not one.
+ */
+export function compileTable(
+  source: GuestTable,
+  options: TableOptions,
+  before?: CompiledTable,
+): Compilation {
+  const refused = new Map<BodyDigest, string>();
+  const attempt = <Result>(body: GuestBody, work: () => Result): Result[] => {
+    try {
+      return [work()];
+    } catch (thrown) {
+      refused.set(body.digest, refusalOf(thrown));
+      return [];
+    }
+  };
+  const callers = new CallerChains(before?.callers, options.ownAddresses);
+  const bodies = bodiesOf(source).flatMap((body) =>
+    attempt(body, () => ({
+      body,
+      rules: [...guestRules(body).values()],
+      routes: callers.add(body),
+    })),
+  );
+  const routeChains = callers.finish();
+  const { ownEndpoints } = callers;
+  const allBodies = bodies.map(({ body }) => body);
+  const names = guestDemand(source, allBodies, before?.names.patterns);
+  const allRules = bodies.flatMap(({ rules }) => rules);
+  const sets = assignSets(
+    allRules,
+    before?.sets ?? NO_SETS,
+    before === undefined || refused.size > 0 ? new Map() : setMoves(before.source, source),
+    (key, thrown) => {
+      const users = bodies.filter(({ rules }) => rules.some(({ setKey }) => setKey === key));
+      for (const { body } of users) refused.set(body.digest, refusalOf(thrown));
+    },
+  );
+  const ruleSets = { byKey: sets.byKey, omitted: new Set(names.omitted) };
+  const sources = (isEnforcing(source) && options.sources) || NO_SOURCE_SETTINGS;
+  const compileChains = (mayRewrite: boolean): Compilation => {
+    const former = before?.sharedRules ?? NO_SHARED_RULES;
+    const sharedRules = assignSharedRules(allRules, ruleSets, former, mayRewrite);
+    const chainsOf = new Map<BodyDigest, BoundChains>();
+    const bodyChains = new Map<string, BodyChains>();
+    for (const { body, routes } of bodies.filter(({ body }) => !refused.has(body.digest))) {
+      attempt(body, () => {
+        const nats = natsAddresses(source, body, options.ownNamespace);
+        const key = [chainsKey(body, ruleSets, sharedRules), ...nats].join(" ");
+        const chains =
+          before?.bodyChains.get(key) ?? compileBody(body, ruleSets, sharedRules, nats);
+        bodyChains.set(key, chains);
+        chainsOf.set(body.digest, { ...chains, routes });
+      });
+    }
+    if (refused.size > 0) return { ok: false, refused };
+    const bindings = compileBindings(source, chainsOf, sources.anySource, before?.bindings);
+    const keepsBindings = isSameBindings(before?.bindings, bindings);
+    // A guest that switches chains could otherwise meet a mix of its old and its new rules.
+    if (sharedRules.rewritesChains && !keepsBindings) return compileChains(false);
+    const perimeter = {
+      ...options,
+      sources,
+      isEnforcing: isEnforcing(source),
+      closedNetworks: closedNetworks(source),
+      bridges: engineBridges(source.engine, bindings, closedNetworks(source), options),
+    };
+    const containers = containerParts(
+      source,
+      bindings,
+      perimeter.bridges,
+      { ...options, ownEndpoints, ruleSets },
+      before,
+    );
+    const routed = routedParts(options.routed);
+    const quarantine = guestQuarantine(source, options.natsPorts);
+    const named = nameParts(names.patterns, before?.named);
+    const table = {
+      name: GUEST_TABLE,
+      source,
+      options,
+      perimeter,
+      sets,
+      sharedRules,
+      bodyChains,
+      callers,
+      ownEndpoints,
+      bindings,
+      addressSets: [
+        ...[...sets.byKey.values()].flatMap(({ parts }) => parts),
+        ...quarantine.addressSets,
+        ...containers.addressSets,
+        ...routed.addressSets,
+        ...tunnelSets(sources),
+        ...LOAD_GUARD_SETS,
+      ],
+      names,
+      named,
+      dynamicSets: [
+        ...RENEWAL_SETS,
+        LEASE_SET,
+        ...(perimeter.isEnforcing ? DROP_COUNTERS : []),
+        ...named.sets,
+      ],
+      bindingSets: (keepsBindings && before?.bindingSets) || [
+        ...bindingSets(bindings),
+        markMap(bindings),
+      ],
+      ...packetPaths(
+        bindings,
+        reachableSets(source, sets, [...quarantine.addressSets, ...containers.addressSets]),
+      ),
+      chains: [
+        ...fixedChains(perimeter, bindings, options.logPerSecond),
+        ...[...sharedRules.byKey.values()].map(({ chain }) => chain),
+        ...distinctChains([...chainsOf.values()]),
+        ...containers.chains,
+        ...routed.chains,
+        ...quarantine.chains,
+        ...named.chains,
+        ...routeChains,
+      ],
+    };
+    return { ok: true, table };
+  };
+  return compileChains(true);
+}
+
+/** Tells the planner which sets and peers bound guests have. Its closures keep no earlier table alive. */
+function packetPaths(
+  bindings: Bindings,
+  reachable: ReadonlySet<string>,
+): Pick<Table, "reachableSets" | "isLocalPeer"> {
+  return { isLocalPeer: (address) => bindings.has(address), reachableSets: () => reachable };
+}
+
+function reachableSets(
+  source: GuestTable,
+  sets: SharedSets,
+  fixedSets: readonly AddressSet[],
+): ReadonlySet<string> {
+  const names = new Set(fixedSets.map(({ name }) => name));
+  for (const body of bodiesOf({ ...source, bodies: [] })) {
+    for (const { setKey } of guestRules(body).values()) {
+      for (const { name } of sets.byKey.get(setKey)?.parts ?? []) names.add(name);
+    }
+  }
+  return names;
+}
+
+/** True if both tables have the same guests at the same addresses, and the same networks and ports. */
+export function isSameNetwork(from: GuestTable, to: GuestTable): boolean {
+  if (from.bindings.size !== to.bindings.size) return false;
+  for (const [address, { workload, instance, run }] of to.bindings) {
+    const former = from.bindings.get(address);
+    if (former?.workload !== workload || former.instance !== instance) return false;
+    if (former.run !== run) return false;
+  }
+  return (
+    isEnforcing(from) === isEnforcing(to) &&
+    closedNetworks(from).join() === closedNetworks(to).join() &&
+    isDeepStrictEqual(from.engine, to.engine)
+  );
+}
+
+/** True if the table denies traffic of any guest. */
+export function isEnforcing({ closesUnbound, engine, bindings }: GuestTable): boolean {
+  return (
+    closesUnbound || engine?.closesNewBridges === true || [...bindings.values()].some(isClosed)
+  );
+}
+
+/** A pod whose policy was lost is bound under its holder's name, which includes its instance. */
+export function isPod({ workload, instance }: GuestBinding): boolean {
+  return Boolean(instance) || workload.includes("/");
+}
+
+/** True if the address drops what no rule allows. */
+export function isClosed({ rules }: GuestBinding): boolean {
+  return typeof rules === "string"
+    ? rules === "closed"
+    : rules.policy.mode === EnforcementMode.ENFORCED;
+}
+
+/** Returns the bound bodies and those to keep loaded, each once. */
+export function bodiesOf({ bindings, bodies }: GuestTable): readonly GuestBody[] {
+  const distinct = new Map<BodyDigest, GuestBody>();
+  for (const { rules } of bindings.values()) {
+    if (typeof rules !== "string") distinct.set(rules.digest, rules);
+  }
+  for (const body of bodies) distinct.set(body.digest, body);
+  return [...distinct.values()];
+}
+
+/** Returns the canonical prefixes in which unbound addresses are closed, apart from an engine's. */
+export function closedNetworks({ closesUnbound, networks }: GuestTable): readonly string[] {
+  return closesUnbound ? [...new Set(networks.map(checkNetwork))].sort() : [];
+}
+
+function checkNetwork(text: string): string {
+  const slash = text.lastIndexOf("/");
+  const groups = slash < 0 ? undefined : parseIp(text.slice(0, slash));
+  const length = groups === undefined ? -1 : parseLength(text, slash + 1, groups.length * 16);
+  if (groups !== undefined && length >= 0) return `${formatIp(maskIp(groups, length))}/${length}`;
+  throw new AgentError("option-invalid", `guest network "${text}" is not a CIDR`);
+}
+
+function compileBindings(
+  { bindings }: GuestTable,
+  chainsOf: ReadonlyMap<BodyDigest, BoundChains>,
+  anySource: readonly string[],
+  before: Bindings | undefined,
+): Bindings {
+  const compiled = new Map<string, CompiledBinding>();
+  for (const [address, binding] of bindings) {
+    const { rules } = binding;
+    const chains = typeof rules === "string" ? undefined : chainsOf.get(rules.digest);
+    const entry = (direction: Direction) =>
+      chains?.[direction].entry ?? waitingChain(direction, rules === "open" ? "open" : "closed");
+    const [outbound, inbound] = [entry("outbound"), entry("inbound")];
+    const checked = before?.has(address) ? address : checkAddress(address);
+    compiled.set(checked, {
+      holder: holderOf(binding),
+      ...(binding.run !== undefined && { run: hash("sha256", binding.run).slice(0, RUN_DIGITS) }),
+      isPod: isPod(binding),
+      isClosed: isClosed(binding),
+      mayUseAnySource: mayUseAnySource(anySource, binding),
+      isWaiting: typeof rules === "string",
+      outbound,
+      inbound,
+      routes: chains?.routes,
+    });
+  }
+  return compiled;
+}
+
+function distinctChains(bodies: readonly BodyChains[]): Chain[] {
+  const all = bodies.flatMap((body) => DIRECTIONS.map((direction) => body[direction]));
+  return [...new Map(all.map(({ entry, chains }) => [entry, chains])).values()].flat();
+}
+
+/**
+ * Follows each bound guest's rules, by their ids, from one table to the next. A body that stays in
+ * the table is skipped, because its sets cannot be reused.
+ */
+function setMoves(from: GuestTable, to: GuestTable): SetMoves {
+  const moves = new Map<string, Set<string>>();
+  const followed = new Set<string>();
+  const staying = new Set(bodiesOf(to).map(({ digest }) => digest));
+  for (const [address, { rules: body }] of from.bindings) {
+    if (typeof body === "string" || staying.has(body.digest)) continue;
+    const next = to.bindings.get(address)?.rules;
+    const nextBody = typeof next === "object" ? next : undefined;
+    const pair = `${body.digest} ${nextBody?.digest}`;
+    if (followed.has(pair)) continue;
+    followed.add(pair);
+    const nextRules = nextBody && guestRules(nextBody);
+    for (const [id, { setKey }] of guestRules(body)) {
+      const targets = moves.get(setKey) ?? new Set<string>();
+      moves.set(setKey, targets);
+      const target = nextRules?.get(id)?.setKey;
+      if (target !== undefined) targets.add(target);
+    }
+  }
+  return moves;
+}
+
+function refusalOf(thrown: unknown): string {
+  if (thrown instanceof AgentError && thrown.code === "policy-not-expressible") {
+    return thrown.message;
+  }
+  throw thrown;
+}

@@ -1,0 +1,80 @@
+/** The sets and base chains that the guests' table has only on a host with containers. */
+
+import { logRules } from "@ringwall/host-table";
+import {
+  baseChain,
+  GUEST_HOOKS,
+  OWN_ENDPOINT_LABELS,
+  regularChain,
+  type Table,
+} from "@ringwall/nftables";
+import type { Endpoint } from "@ringwall/routes";
+import type { GuestTable } from "../guest-backend.ts";
+import type { Bindings } from "./bindings.ts";
+import { resolverRules } from "./bridge-rules.ts";
+import type { EngineBridges } from "./engine-bridges.ts";
+import { PROXY_DENIED_CHAIN, proxiedCalls } from "./proxied-calls.ts";
+import {
+  enginePorts,
+  type ProxiedPort,
+  PUBLISHED_SETS,
+  proxyMatches,
+  publishedChains,
+  publishedSets,
+} from "./published-ports.ts";
+import type { MatchedSets } from "./shared-sets.ts";
+
+interface ContainerPartOptions {
+  readonly ownEndpoints: readonly Endpoint[];
+  /** The sets of the guests' rules. */
+  readonly ruleSets: MatchedSets;
+  readonly proxiedPorts?: readonly ProxiedPort[] | undefined;
+  readonly logPerSecond?: number | undefined;
+}
+
+/** Once a table has these parts, its successors keep them, so that they empty in a safe order. */
+export function containerParts(
+  source: GuestTable,
+  bindings: Bindings,
+  bridges: EngineBridges,
+  { ownEndpoints, ruleSets, proxiedPorts = [], logPerSecond }: ContainerPartOptions,
+  before: Table | undefined,
+): Pick<Table, "addressSets" | "chains"> {
+  const hadParts = before?.addressSets.some(({ name }) => name === PUBLISHED_SETS.ip) === true;
+  const listed = enginePorts(source.engine);
+  const isEnforced = ({ address }: ProxiedPort) => bindings.get(address)?.isClosed === true;
+  const published = listed.filter(isEnforced);
+  const fromFile = proxiedPorts.filter(isEnforced);
+  if (!hadParts && listed.length + fromFile.length + bridges.resolvers.length === 0)
+    return { addressSets: [], chains: [] };
+  const calls = proxiedCalls(source, published, ruleSets);
+  const drop = (ports: readonly ProxiedPort[]) =>
+    proxyMatches(ports).map((match) => `${match} goto ${PROXY_DENIED_CHAIN} comment "published"`);
+  const proxyRules = drop([...published, ...fromFile]);
+  // A call on a mapped port may have dialled 53, but is none to the resolver.
+  const mappedRules = [...proxyRules, 'accept comment "routed"'].map(
+    (rule) => `${OWN_ENDPOINT_LABELS.mapped.match} ${rule}`,
+  );
+  return {
+    addressSets: publishedSets(published),
+    chains: [
+      ...publishedChains(published, ownEndpoints.length > 0),
+      regularChain(PROXY_DENIED_CHAIN, [
+        ...logRules("call to docker-proxy", logPerSecond),
+        'counter drop comment "docker-proxy"',
+      ]),
+      ...calls.chains,
+      // A call that DNAT leads to a container never comes here. docker-proxy takes all others, and
+      // connects again as the host, which no guest's rules deny.
+      baseChain("container_input", GUEST_HOOKS.container_input, [
+        'iif "lo" accept comment "the host itself"',
+        'ct direction reply accept comment "reply"',
+        ...(ownEndpoints.length > 0 ? mappedRules : []),
+        ...resolverRules(bridges),
+        ...drop([...calls.closed, ...fromFile]),
+        ...calls.admissions,
+        ...drop(calls.open),
+      ]),
+    ],
+  };
+}

@@ -1,0 +1,271 @@
+/** The chains around the guests' rules. */
+
+import { logRules, MODE_COMMENTS, modeRule, OUTBOUND_MODE_COMMENTS } from "@ringwall/host-table";
+import {
+  baseChain,
+  type Chain,
+  connectionRules,
+  DIRECTIONS,
+  type Direction,
+  exemptionMatches,
+  FAMILIES,
+  familyOf,
+  GUEST_HOOKS,
+  GUEST_LABELS,
+  HOST_TRAFFIC,
+  inexpressible,
+  joinRule,
+  LABEL_BEFORE_NAT,
+  LABEL_HANDSHAKE,
+  regularChain,
+  TO_GUEST,
+  TO_RESOLVER,
+  TO_SERVICE,
+  UNTRACKED_DNS_ANSWERS,
+} from "@ringwall/nftables";
+import { EnforcementMode } from "@ringwall/wire";
+import { leavingRules } from "../sources/open-containers.ts";
+import { sourceChains, sourceRules } from "../sources/source-chains.ts";
+import { tunnelRules } from "../sources/tunnel-guard.ts";
+import { type Bindings, boundMatch, GUEST_SETS, mapName } from "./bindings.ts";
+import { bridgeChains, newBridgeRules, unlistedRules } from "./bridge-rules.ts";
+import { FROM_DHCP_CLIENT, RENEWAL_CHAIN } from "./dhcp.ts";
+import type { EngineBridges } from "./engine-bridges.ts";
+import { MARK_MAP, MARKED_GROUP_FRAME } from "./marks.ts";
+import {
+  allClosedNetworks,
+  essentialRules,
+  GUEST_LINKS,
+  guestMatches,
+  type Perimeter,
+} from "./perimeter.ts";
+import {
+  checkRepliesRule,
+  checkReplyChain,
+  PASS_DENIED_REPLY,
+  PASS_REPLY,
+  REVERSED_CHAIN,
+  reversedPrologue,
+} from "./reversed.ts";
+import { settleChains, settledRule, settleRule } from "./settled.ts";
+
+/** The field that holds the guest's own address. */
+export const GUEST_FIELD = { outbound: "saddr", inbound: "daddr" } as const;
+
+/** `HOST_TRAFFIC` misses the segments that no process owns, such as a reset or the last ACK. */
+const HOST_DNS_SEGMENT = `${UNTRACKED_DNS_ANSWERS.tcp} fib saddr type local`;
+
+const OUTSIDE_CHAIN = "from_outside";
+
+const MODE_NAMES = new Map<EnforcementMode, string>([
+  [EnforcementMode.ENFORCED, "enforced"],
+  [EnforcementMode.SIMULATION, "simulation"],
+  [EnforcementMode.VISIBILITY, "visibility"],
+]);
+
+/** The base chain whose rules have comments only in an enforcing table. Every release tells them apart by that. */
+export const SOURCES_CHAIN = "sources";
+
+/** Returns the name of the chain that handles a denied packet. Throws for an unknown mode. */
+export function deniedChain(direction: Direction, mode: EnforcementMode): string {
+  const name = MODE_NAMES.get(mode);
+  if (name === undefined) throw inexpressible(`mode ${mode} is not known to this agent`);
+  return `denied_${direction}_${name}`;
+}
+
+/** Returns the name of the chain for a guest that has no policy yet. */
+export function waitingChain(direction: Direction, rules: "open" | "closed"): string {
+  return rules === "open" ? "unfiltered" : `closed_${direction}`;
+}
+
+/** Returns the rules that precede a policy's own. */
+export function bodyPrologue(direction: Direction): string[] {
+  return [
+    ...(direction === "outbound" ? [`jump ${RENEWAL_CHAIN.name} comment "DHCP"`] : []),
+    ...connectionRules(GUEST_LABELS[direction], "established"),
+    ...reversedPrologue(direction),
+    jumpToExempt(direction),
+  ];
+}
+
+/** Returns all fixed chains, each before the chains that refer to it. */
+export function fixedChains(
+  perimeter: Perimeter,
+  bindings: Bindings,
+  logPerSecond: number | undefined,
+): Chain[] {
+  const { sources, bridges, isEnforcing } = perimeter;
+  const checks = (base: "outbound" | "to_host") => [
+    ...(isEnforcing ? leavingRules(bridges, base) : []),
+    ...tunnelRules(sources, base),
+  ];
+  const rescue = rescueRules(perimeter);
+  return [
+    ...(perimeter.isEnforcing ? sourceChains(perimeter, bindings) : []),
+    regularChain("unfiltered", ['accept comment "no policy yet"']),
+    RENEWAL_CHAIN,
+    REVERSED_CHAIN,
+    ...DIRECTIONS.flatMap((direction) => [
+      regularChain(`exempt_${direction}`, exemptRules(direction, perimeter)),
+      ...deniedChains(direction, bridges, logPerSecond),
+      regularChain(waitingChain(direction, "closed"), [
+        PASS_REPLY,
+        jumpToExempt(direction),
+        ...logRules(`guest ${direction} without a policy`, logPerSecond),
+        'counter drop comment "no policy"',
+      ]),
+      ...bridgeChains(direction, bridges, waitingChain(direction, "closed"), perimeter),
+      regularChain(`unbound_${direction}`, unboundRules(direction, perimeter)),
+      ...(direction === "outbound"
+        ? [regularChain("dhcp_client", lookupRules(direction, bridges))]
+        : []),
+      checkReplyChain(direction, lookupRules(direction, bridges)),
+      ...settleChains(direction, perimeter, guestMatches("daddr", allClosedNetworks(perimeter))),
+      guestChain(
+        direction,
+        dispatchRules(direction, bridges, direction === "outbound" ? checks(direction) : [], [
+          settleRule(direction),
+        ]),
+      ),
+    ]),
+    ...(perimeter.ipvs ? [guestChain("services", serviceRules(perimeter.ipvs.ownAddresses))] : []),
+    ...(rescue.length > 0 ? [outsideChain(perimeter)] : []),
+    guestChain("to_host", dispatchRules("outbound", bridges, checks("to_host"), rescue)),
+    guestChain("from_host", fromHostRules(perimeter)),
+    guestChain(SOURCES_CHAIN, [
+      LABEL_BEFORE_NAT,
+      ...(perimeter.isEnforcing ? sourceRules(perimeter, bindings) : []),
+    ]),
+  ];
+}
+
+function dispatchRules(
+  direction: Direction,
+  bridges: EngineBridges,
+  checks: readonly string[],
+  shortcuts: readonly string[],
+): string[] {
+  const [, established] = connectionRules(GUEST_LABELS[direction], "established");
+  const neverReplies = direction === "outbound" ? FROM_DHCP_CLIENT : [];
+  return [
+    settledRule(direction),
+    ...checks,
+    ...neverReplies.map((match) => `${match} goto dhcp_client comment "DHCP"`),
+    ...(direction === "outbound" ? [LABEL_HANDSHAKE] : []),
+    ...shortcuts,
+    checkRepliesRule(direction),
+    'ct state established,related ct direction reply accept comment "reply"',
+    established,
+    ...lookupRules(direction, bridges),
+  ];
+}
+
+function lookupRules(direction: Direction, bridges: EngineBridges): string[] {
+  return [
+    ...newBridgeRules(direction, bridges),
+    ...FAMILIES.map(
+      (family) =>
+        `${family} ${GUEST_FIELD[direction]} vmap @${mapName(direction, family)} comment "guests"`,
+    ),
+    `goto unbound_${direction} comment "no binding"`,
+  ];
+}
+
+function exemptRules(direction: Direction, { isEnforcing }: Perimeter): string[] {
+  // The host's own addresses can lie in a guest network: that of a bridge or of a tunnel.
+  const ofHost =
+    direction === "outbound"
+      ? ["fib saddr type local"]
+      : ['oif "lo"', HOST_TRAFFIC, HOST_DNS_SEGMENT];
+  return [
+    ...(direction === "inbound" && isEnforcing
+      ? [`${MARKED_GROUP_FRAME} meta mark set 0 comment "unmark"`]
+      : []),
+    ...ofHost.map((match) => `${match} accept comment "the host itself"`),
+    ...FAMILIES.map(
+      (family) =>
+        `${family} saddr . ${family} daddr @${GUEST_SETS[family]} accept comment "the guest itself"`,
+    ),
+    ...essentialRules(direction),
+  ];
+}
+
+function deniedChains(
+  direction: Direction,
+  { resolvers }: EngineBridges,
+  logPerSecond: number | undefined,
+): Chain[] {
+  // A guest without a policy may be quarantined, so `closed_outbound` has no such rule.
+  const sparesResolver = direction === "outbound" && resolvers.length > 0;
+  const comments = direction === "inbound" ? MODE_COMMENTS : OUTBOUND_MODE_COMMENTS;
+  return [...MODE_NAMES.keys()].map((mode) =>
+    regularChain(deniedChain(direction, mode), [
+      mode === EnforcementMode.ENFORCED ? PASS_DENIED_REPLY : PASS_REPLY,
+      ...(sparesResolver ? [`${TO_RESOLVER.match} accept comment "resolver"`] : []),
+      ...logRules(`guest ${direction} not allowed`, logPerSecond),
+      modeRule(mode, comments, GUEST_LABELS[direction].set),
+    ]),
+  );
+}
+
+/** Networks are matched without a set, because a new interval set is briefly empty (load-guard.ts). */
+function unboundRules(direction: Direction, perimeter: Perimeter): string[] {
+  if (!perimeter.isEnforcing) return [];
+  // A lookup in a map can miss while its element is replaced, so bound addresses are matched too.
+  const matches = guestMatches(GUEST_FIELD[direction], perimeter.closedNetworks);
+  // Broadcast, multicast and link-local destinations reach every guest on a bridge.
+  if (direction === "inbound") matches.push(...perimeter.guestBridges.map((n) => `oifname "${n}"`));
+  const close = (match: string) =>
+    `${match} goto ${waitingChain(direction, "closed")} comment "unbound guest"`;
+  // On any other bridge, the port table marks each guest's copy of a broadcast or multicast frame.
+  const marked = [
+    `${MARKED_GROUP_FRAME} meta mark vmap @${MARK_MAP} comment "guest port"`,
+    close(MARKED_GROUP_FRAME),
+  ];
+  const unlisted = unlistedRules(direction, perimeter.bridges, waitingChain(direction, "closed"));
+  if (direction === "outbound") return [...matches.map(close), ...unlisted];
+  return [...unlisted, ...matches.map(close), ...marked];
+}
+
+/** Keeps the always-accept ports open to other machines, even if a guest network includes their addresses. */
+function rescueRules({ closedNetworks, alwaysAccept = [] }: Perimeter): string[] {
+  return (closedNetworks.length === 0 ? [] : alwaysAccept)
+    .flatMap(exemptionMatches)
+    .map((match) => joinRule(match, `jump ${OUTSIDE_CHAIN} comment "always accept"`));
+}
+
+function outsideChain({ uplinks, outerBridges = [] }: Perimeter): Chain {
+  return regularChain(OUTSIDE_CHAIN, [
+    ...FAMILIES.map((family) => `${boundMatch(family, "saddr")} return comment "guest"`),
+    ...[...uplinks, ...outerBridges].map((name) => `iifname "${name}" accept comment "uplink"`),
+    ...['meta iifkind "bridge"', ...GUEST_LINKS].map((match) => `${match} return comment "guest"`),
+    'accept comment "another machine"',
+  ]);
+}
+
+/** Labels calls to Services. A node port is dialled at one of `ownAddresses`, so it gets no label. */
+function serviceRules(ownAddresses: readonly string[]): string[] {
+  return [
+    'ct direction reply accept comment "reply"',
+    `${TO_SERVICE.match} accept comment "labelled"`,
+    'ct status dnat accept comment "redirected"',
+    ...ownAddresses.map((own) => `${familyOf(own)} daddr ${own} accept comment "the host itself"`),
+    // Covers an address that the agent has not seen yet, such as a floating one.
+    'fib daddr . iif type local accept comment "the host itself"',
+    `ct state new,established fib daddr type local ${TO_SERVICE.set} comment "to a Service"`,
+  ];
+}
+
+function fromHostRules(perimeter: Perimeter): string[] {
+  return guestMatches("daddr", allClosedNetworks(perimeter)).map(
+    (match) => `ct state new ${match} ${TO_GUEST.set} comment "to a guest"`,
+  );
+}
+
+function jumpToExempt(direction: Direction): string {
+  return `jump exempt_${direction} comment "exempt"`;
+}
+
+function guestChain(name: keyof typeof GUEST_HOOKS, rules: readonly string[]): Chain {
+  return baseChain(name, GUEST_HOOKS[name], rules);
+}

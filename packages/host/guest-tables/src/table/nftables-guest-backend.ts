@@ -1,0 +1,422 @@
+import { join } from "node:path";
+import {
+  type HostNetwork,
+  interfaceAddresses,
+  NetworkReader,
+  type ReadHostFile,
+  readLocalFile,
+} from "@ringwall/host-network";
+import type { DriftReport, OwnHostCalls } from "@ringwall/host-table";
+import { PendingReleases, PolicyDriver } from "@ringwall/host-table";
+import {
+  forgetListings,
+  GUEST_TABLE,
+  type NftResponse,
+  NO_DRIFT,
+  RefusalClassifier,
+  type Table,
+  type TableListener,
+} from "@ringwall/nftables";
+import { type BodyDigest, GuestGapKind, type SourceDrops } from "@ringwall/wire";
+import { BootFiles } from "../boot/boot-files.ts";
+import { BOOT_CHAIN } from "../boot/boot-layout.ts";
+import type { AddressGap, AddressGaps } from "../gaps/address-gap.ts";
+import { DETACHED, findLinkGaps } from "../gaps/link-gaps.ts";
+import type { Locality } from "../gaps/local-addresses.ts";
+import { MasqueradeFinder } from "../gaps/masquerade-finder.ts";
+import { findUnlistedNeighbours } from "../gaps/unlisted-neighbours.ts";
+import type { FoundTable, GuestBackend, GuestTable } from "../guest-backend.ts";
+import { type GuestBody, isClosingStandIn } from "../guest-body.ts";
+import { PortGuard } from "../ports/port-guard.ts";
+import { portGuests } from "../ports/port-guests.ts";
+import { guestReleases } from "../quarantine/guest-releases.ts";
+import { GuestRouter } from "../routes/guest-router.ts";
+import { allowContainerHairpins, findHairpinProblem } from "../routes/hairpin.ts";
+import type { FleetAddresses } from "../sources/fleet-addresses.ts";
+import { SourceChecks } from "../sources/source-checks.ts";
+import { NO_SOURCE_SETTINGS } from "../sources/source-settings.ts";
+import type { NftablesGuestBackendOptions } from "./backend-options.ts";
+import { GUEST_SETS, readHolder } from "./bindings.ts";
+import { shapeOf } from "./body-chains.ts";
+import {
+  bodiesOf,
+  type CompiledTable,
+  compileTable,
+  isEnforcing,
+  isSameNetwork,
+  type TableOptions,
+} from "./compile-table.ts";
+import { ContainerSurvey } from "./container-survey.ts";
+import { FormerConnections } from "./former-connections.ts";
+import { describeFoundTable } from "./found-table.ts";
+import { hostOptions, needsSurvey } from "./host-options.ts";
+import { planTable } from "./plan-table.ts";
+
+/** A body that nft rejects. */
+interface RejectedBody {
+  /** Leaves out the peers. If they kept changing, an unconfirmed refusal would hold up all guests. */
+  readonly key: string;
+  readonly digest: BodyDigest;
+  readonly detail: string;
+}
+
+const NO_IP: AddressGap = {
+  kind: GuestGapKind.UNKNOWN_LINK,
+  detail: "its host's agent cannot run `ip link`, so the guest's link is unknown: install iproute2",
+};
+const NONE_REFUSED: ReadonlyMap<BodyDigest, string> = new Map();
+
+/** Enforces the policies of guests in the tables `inet ringwall_guests` and `bridge ringwall_ports`. */
+export class NftablesGuestBackend implements GuestBackend {
+  unlistedNeighbours: readonly string[] = [];
+  readonly ownHostCalls: OwnHostCalls;
+  readonly #options: NftablesGuestBackendOptions;
+  readonly #read: ReadHostFile;
+  readonly #network: NetworkReader;
+  readonly #driver: PolicyDriver<CompiledTable>;
+  readonly #ports: PortGuard;
+  readonly #sources: SourceChecks;
+  readonly #router: GuestRouter;
+  readonly #boot: BootFiles;
+  readonly #releases: PendingReleases<GuestTable>;
+  readonly #ip: readonly string[];
+  readonly #masquerades: MasqueradeFinder;
+  readonly #containers: ContainerSurvey;
+  readonly #classifier = new RefusalClassifier(() => this.#check([]));
+  /** Undefined until the first install has read the table that an earlier agent left. */
+  #connections: FormerConnections | undefined;
+  /** True while a guest may have been listed before its link exists. */
+  #awaitsLink = false;
+  /** The links that existed when the table's options were read. */
+  #linkIndexes: ReadonlySet<number> | undefined;
+  /** The table that was installed last. */
+  #table: CompiledTable | undefined;
+
+  constructor(options: NftablesGuestBackendOptions) {
+    this.#options = options;
+    this.#read = options.readHostFile ?? readLocalFile;
+    const directory = join(options.directory, "guest-table");
+    this.#driver = new PolicyDriver(
+      { table: GUEST_TABLE, nft: options.nft, directory, refill: () => this.#router.refill },
+      options.names,
+    );
+    const { nft = ["nft"], conntrack = ["conntrack"], warn } = options;
+    this.#router = new GuestRouter({ nft, conntrack, warn, driver: this.#driver });
+    this.ownHostCalls = this.#router.ownHostCalls;
+    const commandOf = (program: string) => [...nft.slice(0, -1), program];
+    this.#ip = options.ip ?? commandOf("ip");
+    const access = { ip: this.#ip, bridge: commandOf("bridge"), read: this.#read };
+    const network = new NetworkReader({ ...access, listInterfaces: options.listInterfaces });
+    this.#network = network;
+    const host = { nft, commandOf, warn, read: this.#read, network };
+    this.#masquerades = new MasqueradeFinder({ ...host, conntrack, pool: options.routedPool });
+    this.#containers = new ContainerSurvey({ ...host, ip: this.#ip, directory: options.directory });
+    const localAddresses = () => interfaceAddresses(options.listInterfaces);
+    this.#releases = new PendingReleases({ conntrack, localAddresses });
+    const awaitsLink = () => this.#awaitsLink;
+    this.#sources = new SourceChecks({
+      directory: options.directory,
+      network,
+      anySource: options.anySource ?? [],
+      warn,
+    });
+    this.#ports = new PortGuard({ awaitsLink, network, nft: options.nft, ip: this.#ip });
+    const acceptsBridgeTable = (table: Table) => this.#ports.accepts(table);
+    this.#boot = new BootFiles({
+      directory: options.directory,
+      nft,
+      acceptsBridgeTable,
+      kernel: this.#driver.kernel,
+    });
+  }
+
+  async install(source: GuestTable): Promise<ReadonlyMap<BodyDigest, string>> {
+    const before = this.#table;
+    // A host has a route for each guest, so they are not read again for a mere change of policies.
+    const keepsLinks =
+      before !== undefined &&
+      !this.#sources.hasNewAddresses &&
+      isSameNetwork(before.source, source);
+    // The kernel reports a new guest's carrier up to a second late.
+    if (!keepsLinks) forgetListings(this.#ip);
+    return this.#install(source, keepsLinks ? before.options : await this.#tableOptions(source));
+  }
+
+  async #install(
+    source: GuestTable,
+    options: TableOptions,
+  ): Promise<ReadonlyMap<BodyDigest, string>> {
+    const before = this.#table;
+    const natsPorts = this.#options.natsPorts?.();
+    const ownAddresses = this.#options.ownAddresses?.();
+    const { guardedSubnets } = this.#ports;
+    const plan = planTable(source, { ...options, natsPorts, ownAddresses, guardedSubnets }, before);
+    if (!plan.ok) return plan.refused;
+    const { table, isCompiled } = plan;
+    this.#connections ??= await this.#inheritConnections();
+    if (before === undefined) await this.#connections.forget(await this.#losesQuarantine(source));
+    if (isCompiled) await this.#endReleased(source, before?.source);
+    const update = this.#driver.installed === before ? plan.update : undefined;
+    const { ok, errorText } = await this.#driver.install(table, update);
+    if (!ok) {
+      const refused = await this.#classifier.confirm(errorText, () => this.#findRejected(source));
+      return new Map(refused.map(({ digest, detail }) => [digest, detail]));
+    }
+    // A body that was already installed says nothing about a refused one of the same shape.
+    for (const body of this.#newBodies(source)) this.#classifier.recordAccepted(shapeOf(body));
+    this.#table = table;
+    const guests = portGuests(table.bindings, table.perimeter.bridges);
+    // The port table opens a container's address, which must be free of former connections by then.
+    if (isCompiled) await this.#connections.update(table.bindings);
+    await this.#ports.update({
+      links: this.#linkIndexes,
+      ...guests,
+      isEnforcing: isEnforcing(source),
+      others: this.#sources.othersOf(table),
+    });
+    if (isCompiled) await this.#router.follow(table);
+    await allowContainerHairpins(source, this.#ip);
+    // This table leaves a subnet to the port table only once that is in the kernel.
+    const isGuardedNow = (subnet: string) =>
+      !guardedSubnets.includes(subnet) && this.#ports.guardedSubnets.includes(subnet);
+    return guests.shared.some(isGuardedNow) ? this.#install(source, options) : NONE_REFUSED;
+  }
+
+  followFleet(addresses: FleetAddresses): void {
+    this.#sources.followFleet(addresses);
+  }
+
+  get wantsFleetAddresses(): boolean {
+    return this.#sources.wantsFleetAddresses;
+  }
+
+  get unclosedBridges(): readonly string[] {
+    const { source, options } = this.#table ?? {};
+    const wanted = source?.engine?.closedBridges ?? [];
+    return wanted.filter((name) => options?.foreignBridges?.includes(name));
+  }
+
+  get learningBridges(): readonly string[] {
+    return this.#ports.learningBridges;
+  }
+
+  async findDrops(): Promise<readonly SourceDrops[]> {
+    const source = this.#table?.source;
+    if (source === undefined || !isEnforcing(source)) return [];
+    return this.#sources.findDrops(source, this.#driver.lister, this.#ports);
+  }
+
+  extendClusterLease(durationMs: number): Promise<void> {
+    return this.#router.extendLease(durationMs);
+  }
+
+  get routeProblem(): string | undefined {
+    return this.#driver.kernel.explain("routes", this.#table) ?? this.#router.problem;
+  }
+
+  async persist(table: GuestTable | undefined, verifies: boolean): Promise<void> {
+    // The addresses of Services and the routes to other hosts change too often, and open nothing.
+    const { uplinks = [], guestBridges = [], logPerSecond, sources } = this.#table?.options ?? {};
+    const { proxiedPorts, lookalikeLinks, foreignBridges, outerBridges } =
+      this.#table?.options ?? {};
+    const links = { uplinks, guestBridges, outerBridges, lookalikeLinks, foreignBridges };
+    const routed = { ...NO_SOURCE_SETTINGS, sideRoutes: sources?.sideRoutes ?? [] };
+    const { alwaysAccept } = this.#options;
+    await this.#boot.write(
+      table,
+      { ...links, logPerSecond, proxiedPorts, alwaysAccept, sources: routed },
+      verifies,
+    );
+  }
+
+  /**
+   * Deletes the boot rules from the disk, and from the kernel unless an agent has replaced them. For a
+   * host that takes no guests any more. Returns false if it had none.
+   */
+  async removeBootRules(): Promise<boolean> {
+    if (!this.#boot.exists) return false;
+    const live = await this.#driver.lister.listTerse();
+    await (live === undefined || live.chains.has(BOOT_CHAIN) ? this.remove() : this.#boot.remove());
+    return true;
+  }
+
+  validatorVersion(): Promise<string> {
+    return this.#driver.validatorVersion();
+  }
+
+  async current(): Promise<FoundTable | undefined> {
+    const live = await this.#driver.lister.listFull();
+    if (live === undefined) return undefined;
+    this.#router.inherit(live);
+    return describeFoundTable(live);
+  }
+
+  async findBypass(): Promise<string> {
+    const lack = this.#driver.kernel.explain("source checks", this.#table);
+    if (lack && this.#table && isEnforcing(this.#table.source))
+      return `${lack}, so a guest that forges its source address escapes its outbound rules`;
+    return this.#releases.problem ?? this.#connections?.problem() ?? "";
+  }
+
+  async findGaps(): Promise<AddressGaps> {
+    const table = this.#table;
+    const { bindings, source } = table ?? {};
+    this.#router.hairpinProblem = undefined;
+    if (!bindings?.size) this.unlistedNeighbours = [];
+    if (!table || !bindings?.size || source === undefined) return new Map();
+    await allowContainerHairpins(source, this.#ip);
+    const inspected = await this.#network.inspect();
+    const { links = [], routes, filtering, linkError } = inspected;
+    if (linkError !== undefined) return new Map([...bindings.keys()].map((each) => [each, NO_IP]));
+    const network = { routes, filtering, links: new Map(links.map((link) => [link.name, link])) };
+    const { placements } = this.#ports;
+    const bridged = { network: inspected, placements, ip: this.#ip, read: this.#read };
+    this.unlistedNeighbours = await findUnlistedNeighbours(table, bridged);
+    const portOf = (address: string) => this.#ports.portOf(address);
+    this.#router.hairpinProblem = findHairpinProblem(source, network, portOf);
+    const gaps = findLinkGaps(bindings, { ...network, bridgeOf: (each) => portOf(each)?.bridge });
+    this.#awaitsLink = [...gaps.values()].includes(DETACHED);
+    for (const [address, detail] of this.#ports.gaps) {
+      if (!gaps.has(address)) gaps.set(address, { kind: GuestGapKind.OTHER_ADDRESSES, detail });
+    }
+    return new Map([...(await this.#containers.proxies.findGaps(source, network)), ...gaps]);
+  }
+
+  /** Leaves out pods: Kubernetes forbids NAT between them, and nearly always has it towards the outside. */
+  findMasquerades(): Promise<AddressGaps> {
+    const others = [...(this.#table?.bindings ?? [])].filter(([, { isPod }]) => !isPod);
+    return this.#masquerades.find(others.map(([address]) => address));
+  }
+
+  findLocalities(addresses: readonly string[]): Promise<ReadonlyMap<string, Locality>> {
+    return this.#masquerades.findLocalities(addresses);
+  }
+
+  async findForeignNetworks(networks: readonly string[]): Promise<readonly string[]> {
+    if (networks.length === 0) return [];
+    const { routes } = await this.#network.read();
+    return networks.filter((each) => routes.hasRemotePart(each));
+  }
+
+  async repairDrift(): Promise<DriftReport> {
+    const table = this.#table;
+    if (table === undefined) return NO_DRIFT;
+    const report = await this.#driver.repair(table);
+    // Follow new uplinks, bridges and addresses. If there are none, this changes nothing.
+    await this.#install(table.source, await this.#tableOptions(table.source, true));
+    await this.#connections?.retry();
+    await this.#router.follow(this.#table ?? table, report.repaired > 0);
+    await this.#router.retryResets();
+    await this.#endReleased(table.source);
+    const ports = await this.#ports.repair();
+    const detail = [report.detail, ports.detail].filter(Boolean).join("; ");
+    return { repaired: report.repaired + ports.repaired, detail };
+  }
+
+  watch(changed: TableListener): () => void {
+    const stops = [this.#driver, this.#ports, this.#containers].map((each) => each.watch(changed));
+    return () => {
+      for (const stop of stops) stop();
+    };
+  }
+
+  async remove(): Promise<void> {
+    this.#table = undefined;
+    this.#connections = undefined;
+    await this.#driver.remove();
+    await this.#ports.remove();
+    await this.#sources.remove();
+    this.#containers.close();
+    await this.#containers.proxies.remove();
+    await this.#boot.remove();
+  }
+
+  /** Stops the backend's nft processes. The installed rules stay. */
+  close(): void {
+    this.#driver.close();
+    this.#ports.close();
+    this.#containers.close();
+  }
+
+  async #tableOptions(source: GuestTable, isThorough = false): Promise<TableOptions> {
+    const network = await this.#readNetwork(source, isThorough);
+    const links = source.engine && network.linkError === undefined ? network.links : undefined;
+    this.#linkIndexes = links && new Set(links.map(({ index }) => index));
+    const { logPerSecond, ownNamespace, alwaysAccept, routedPool: pool = [] } = this.#options;
+    const sources = await this.#sources.settings(source, network);
+    const containers = await this.#containers.follow(source, network, isThorough);
+    const routed = pool.length === 0 ? undefined : { pool, fleet: this.#sources.fleet };
+    return {
+      ...hostOptions(source, network),
+      ...containers,
+      routed,
+      sources,
+      logPerSecond,
+      ownNamespace,
+      alwaysAccept,
+    };
+  }
+
+  /** Runs `ip` only if it must, because that would delay a starting pod. */
+  async #readNetwork(source: GuestTable, isThorough: boolean): Promise<HostNetwork> {
+    if (isThorough) return this.#network.survey();
+    // Its ports decide whether an engine's bridge may be closed.
+    const network = await (source.engine ? this.#network.readWithLinks() : this.#network.read());
+    return needsSurvey(source, network) ? this.#network.survey() : network;
+  }
+
+  #endReleased(next: GuestTable, previous?: GuestTable): Promise<void> {
+    const natsPorts = this.#options.natsPorts?.();
+    return this.#releases.end((from) => guestReleases(from, next, natsPorts), previous);
+  }
+
+  async #inheritConnections(): Promise<FormerConnections> {
+    const sets = Object.values(GUEST_SETS);
+    const listed = await Promise.all(sets.map((set) => this.#driver.lister.listElements(set)));
+    const holders = new Map(listed.flat().flatMap(readHolder));
+    return new FormerConnections(this.#options.conntrack ?? ["conntrack"], holders);
+  }
+
+  /**
+   * Returns the addresses without a policy, if an earlier process left a quarantine in the kernel. They
+   * get no such chains, so the connections that the quarantine has cut would resume.
+   */
+  async #losesQuarantine({ bindings }: GuestTable): Promise<string[]> {
+    const addresses = [...bindings].flatMap(([address, { rules }]) =>
+      rules === "closed" || (rules !== "open" && isClosingStandIn(rules)) ? address : [],
+    );
+    if (addresses.length === 0) return [];
+    const live = await this.#driver.lister.listTerse();
+    return live?.chains.has("quarantine") ? addresses : [];
+  }
+
+  /** Returns the bodies that the installed table lacks. */
+  #newBodies(source: GuestTable): GuestBody[] {
+    if (source === this.#table?.source) return [];
+    const accepted = new Set(
+      this.#table && bodiesOf(this.#table.source).map(({ digest }) => digest),
+    );
+    return bodiesOf(source).filter(({ digest }) => !accepted.has(digest));
+  }
+
+  /** Checks each new body alone. */
+  async #findRejected(source: GuestTable): Promise<RejectedBody[]> {
+    const rejected: RejectedBody[] = [];
+    for (const body of this.#newBodies(source)) {
+      const { ok, errorText } = await this.#check([body]);
+      if (!ok) rejected.push({ key: shapeOf(body), digest: body.digest, detail: errorText });
+    }
+    return rejected;
+  }
+
+  /** Has nft check a table with only these bodies. */
+  async #check(bodies: readonly GuestBody[]): Promise<NftResponse> {
+    const source = { bindings: new Map(), bodies, networks: [], closesUnbound: false };
+    const compiled = compileTable(
+      source,
+      this.#table?.options ?? (await this.#tableOptions(source)),
+    );
+    if (compiled.ok) return this.#driver.check(compiled.table);
+    return { ok: false, errorText: [...compiled.refused.values()].join("; ") };
+  }
+}

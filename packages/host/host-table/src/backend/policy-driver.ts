@@ -1,0 +1,150 @@
+import { isDeepStrictEqual } from "node:util";
+import { type NameDemand, type NameLearner, nameSets } from "@ringwall/domain-names";
+import {
+  type DriftReport,
+  type LiveTable,
+  type LoadResult,
+  planFullLoad,
+  planReload,
+  TableDriver,
+  type TableDriverOptions,
+  type TableUpdate,
+} from "@ringwall/nftables";
+import { NO_DEMAND, type PolicyTable } from "../table/name-demand.ts";
+import { byAddress, fillScript, type ListedSets, readNameElements } from "./name-elements.ts";
+
+/**
+ * Drives a table that can have name sets. No load loses their addresses, with or without a learner.
+ * An update that leaves the demand as it is does not involve the learner.
+ */
+export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> {
+  readonly #name: string;
+  readonly #learner: NameLearner | undefined;
+  /** The listing that the running drift check has taken. */
+  #listed: ListedSets;
+  #demand = NO_DEMAND;
+
+  constructor(options: TableDriverOptions, learner: NameLearner | undefined) {
+    super(options);
+    this.#name = options.table;
+    this.#learner = learner;
+  }
+
+  override async load(table: Model, update?: TableUpdate): Promise<LoadResult> {
+    const { names } = table;
+    const base = update === undefined || update.scope === "table" ? undefined : this.installed;
+    if (isDeepStrictEqual(base?.names, names)) return super.load(table, update);
+    const existing = new Set(base?.names.patterns);
+    const created = names.patterns.filter((pattern) => !existing.has(pattern));
+    await this.#learner?.prepare(this.#name, names);
+    let result: LoadResult | undefined;
+    try {
+      result = await (update ? this.#loadFilled(table, update, created) : this.#loadWhole(table));
+      return result;
+    } finally {
+      await (result?.ok ? this.#commit(names, created) : this.#commit(this.#demand, []));
+    }
+  }
+
+  override differences(
+    live: LiveTable | undefined,
+    scope?: "structure",
+  ): Promise<readonly string[]> {
+    this.#listed = live;
+    return super.differences(live, scope);
+  }
+
+  /** Also undoes what another process has done to the name sets. Their addresses do not count as drift. */
+  override async repair(table: Model): Promise<DriftReport> {
+    try {
+      const report = await super.repair(table);
+      if (table.names.patterns.length === 0) return report;
+      // A reload keeps the name sets as it finds them.
+      const live = report.repaired > 0 ? await this.lister.listSets() : this.#listed;
+      if (live) await this.#restore(table.names, live);
+      return report;
+    } catch (thrown) {
+      // Otherwise an update that changes nothing would succeed, although the table may be missing.
+      this.forget();
+      throw thrown;
+    } finally {
+      this.#listed = undefined;
+    }
+  }
+
+  override async remove(): Promise<void> {
+    await super.remove();
+    await this.#commit(NO_DEMAND, []);
+  }
+
+  /** Keeps the table if it can. A damaged one is deleted, and its addresses are copied. */
+  async #loadWhole(table: Model): Promise<LoadResult> {
+    const { patterns } = table.names;
+    // Deleting this table would also drop the answers that are held for another.
+    const holdsAnswers = patterns.length > 0 || this.#learner?.isActive;
+    // A table that cannot be listed must still be replaced.
+    const live = holdsAnswers ? await this.lister.listTerse().catch(() => undefined) : undefined;
+    if (live === undefined) return this.#loadFilled(table, planFullLoad(table), patterns);
+    const reload = planReload(table, live, new Set(nameSets(patterns).map(({ name }) => name)));
+    const missing = patterns.filter((pattern) =>
+      nameSets([pattern]).some(({ name }) => !live.members.has(name)),
+    );
+    const result = reload && (await this.#loadFilled(table, reload, missing));
+    if (result?.ok) return result;
+    const copied = await this.lister.listSets().catch(() => undefined);
+    return this.#loadFilled(table, planFullLoad(table), patterns, copied);
+  }
+
+  /** Runs an update whose first transaction also fills the sets of `patterns`. */
+  async #loadFilled(
+    table: Model,
+    update: TableUpdate,
+    patterns: readonly string[],
+    copied?: ListedSets,
+  ): Promise<LoadResult> {
+    if (patterns.length === 0) return super.load(table, update);
+    const known = await this.#learner?.addressesOf(patterns);
+    const elements = new Map<string, readonly string[]>();
+    let { size } = update;
+    for (const pattern of patterns) {
+      const own = byAddress([...readNameElements(copied, pattern), ...(known?.get(pattern) ?? [])]);
+      elements.set(pattern, [...own.values()]);
+      size += own.size;
+    }
+    const [first = "", ...rest] = update.transactions;
+    const transactions = [first + fillScript(this.#name, elements), ...rest];
+    return super.load(table, { ...update, transactions, size });
+  }
+
+  async #restore(names: NameDemand, live: ListedSets): Promise<void> {
+    const found = new Map(
+      names.patterns.map((pattern) => [pattern, byAddress(readNameElements(live, pattern))]),
+    );
+    await this.#learner?.removeUnknown(
+      this.#name,
+      new Map([...found].map(([pattern, listed]) => [pattern, [...listed.keys()]])),
+    );
+    const known = await this.#learner?.addressesOf(names.patterns);
+    const adopted = new Map<string, string[]>();
+    const incomplete: string[] = [];
+    for (const [pattern, listed] of found) {
+      const missing = [...byAddress(known?.get(pattern) ?? [])].filter(
+        ([address]) => !listed.has(address),
+      );
+      // An element with a timeout was adopted, and the learner does not write those.
+      adopted.set(
+        pattern,
+        missing.flatMap(([address, element]) => (address === element ? [] : element)),
+      );
+      if (missing.some(([address, element]) => address === element)) incomplete.push(pattern);
+    }
+    const script = fillScript(this.#name, adopted);
+    if (script !== "") await this.run(script);
+    if (incomplete.length > 0) await this.#commit(names, incomplete);
+  }
+
+  async #commit(demand: NameDemand, created: readonly string[]): Promise<void> {
+    this.#demand = demand;
+    await this.#learner?.commit(this.#name, demand, created);
+  }
+}

@@ -1,0 +1,220 @@
+import { packetCidr } from "@ringwall/addresses";
+import { AgentError } from "@ringwall/basics";
+import {
+  type Connection,
+  findLabelled,
+  forgetConnections,
+  L4,
+  listFlows,
+  OWN_ENDPOINT_LABELS,
+  readOpenTcpEntry,
+  type TcpEntry,
+} from "@ringwall/nftables";
+import { quarantineRole } from "@ringwall/rendered";
+import { type Endpoint, parseEndpoint } from "@ringwall/routes";
+import { memoize, type OutboundRoute, type WorkloadPolicy } from "@ringwall/wire";
+import { type Identify, socketOf } from "../backend/socket-mover.ts";
+import { ownAddressTest, type ReadOwnAddresses } from "../table/own-endpoints.ts";
+import { clusterPortsOf, portsOf } from "../table/route-shares.ts";
+import { ConnectionResetter, type ResetterOptions } from "./connection-resetter.ts";
+import type { Ending, ResetKind } from "./reset-table.ts";
+
+/** The number of a caller's earlier routes that are kept while their resets fail. */
+const MAX_FORMER_ROUTES = 16;
+
+/** What a route with `resetConnections` says about TCP. */
+interface Listing {
+  readonly outbound: string;
+  /** Its virtual addresses as prefixes, and the sockets that it serves at ClusterIPs. */
+  readonly dialled: ReadonlySet<string>;
+  /** Its endpoints, whatever their weights. */
+  readonly endpoints: readonly Endpoint[];
+  /** The same endpoints, as `socketOf` formats them. */
+  readonly sockets: ReadonlySet<string>;
+}
+
+type AddressTest = (address: string) => boolean;
+
+const listingsOf = memoize((routes: readonly OutboundRoute[]): readonly Listing[] =>
+  routes.filter(({ resetConnections }) => resetConnections).map(listingOf),
+);
+
+/** Returns a policy's routes. Those of a quarantined workload reset nothing, because its quarantine is silent. */
+export const followedRoutes: (policy: WorkloadPolicy) => readonly OutboundRoute[] = memoize(
+  (policy: WorkloadPolicy) =>
+    policy.orderedRules.some(({ match }) => quarantineRole({ id: match?.ruleId ?? "" }) === "self")
+      ? policy.outboundRoutes.map((route) => ({ ...route, resetConnections: false }))
+      : policy.outboundRoutes,
+);
+
+export interface RouteResetterOptions extends ResetterOptions {
+  readonly conntrack: readonly string[];
+  /** As for a `SocketMover`. */
+  readonly identify?: Identify;
+  readonly own: ReadOwnAddresses;
+}
+
+/**
+ * Resets the open TCP connections to endpoints that routes with `resetConnections` no longer list. It finds
+ * them in conntrack, so it also finds those of an earlier agent. Calls must not overlap.
+ */
+export class RouteResetter {
+  readonly #options: RouteResetterOptions;
+  readonly #resetter: ConnectionResetter;
+  #listings: ReadonlyMap<string, readonly Listing[]> = new Map();
+  /** By caller: earlier routes with an address that left together with its last endpoint. */
+  readonly #former = new Map<string, readonly Listing[]>();
+  #isDue = false;
+  #conntrackProblem: string | undefined;
+
+  constructor(kind: ResetKind, options: RouteResetterOptions) {
+    this.#options = options;
+    this.#resetter = new ConnectionResetter(kind, options);
+  }
+
+  /** Why connections may not have been reset. Undefined if they have. */
+  get problem(): string | undefined {
+    return this.#conntrackProblem ?? this.#resetter.problem;
+  }
+
+  /**
+   * Follows the routes of each caller, which must be in force. Call it after the TCP `SocketMover`, so that
+   * no handshake completes between their listings unseen. `retries` repeats the resets that have failed.
+   */
+  async follow(
+    callers: ReadonlyMap<string, readonly OutboundRoute[]>,
+    retries: boolean,
+  ): Promise<void> {
+    this.#take(new Map(Array.from(callers, ([name, routes]) => [name, listingsOf(routes)])));
+    if (!this.#isDue) return;
+    try {
+      const endings = await this.#findStale();
+      await this.#resetter.reset(endings, retries);
+      await this.#forgetClosed(endings);
+      this.#isDue = endings.length > 0 || this.#resetter.hasFailed;
+      if (!this.#isDue) this.#former.clear();
+      this.#conntrackProblem = undefined;
+    } catch (thrown) {
+      if (!(thrown instanceof AgentError)) throw thrown;
+      if (thrown.message !== this.#conntrackProblem) this.#options.warn?.(thrown.message);
+      this.#conntrackProblem = thrown.message;
+    }
+  }
+
+  #take(next: ReadonlyMap<string, readonly Listing[]>): void {
+    for (const [name, listings] of next) {
+      const before = this.#listings.get(name) ?? [];
+      if (before === listings) continue;
+      for (const now of listings) {
+        const was = before.find(({ outbound }) => outbound === now.outbound);
+        const hasLost = was !== undefined && !isSubset(was.sockets, now.sockets);
+        this.#isDue ||= was === undefined || hasLost || !isSubset(now.dialled, was.dialled);
+        if (hasLost && !isSubset(was.dialled, now.dialled))
+          this.#former.set(
+            name,
+            [...(this.#former.get(name) ?? []), was].slice(-MAX_FORMER_ROUTES),
+          );
+      }
+    }
+    for (const name of this.#former.keys()) if (!next.has(name)) this.#former.delete(name);
+    this.#listings = next;
+  }
+
+  async #findStale(): Promise<Ending[]> {
+    const { conntrack, identify = () => packetCidr, own, nft = ["nft"] } = this.#options;
+    if ([...this.#listings.values()].every(({ length }) => length === 0)) return [];
+    const listing = await listFlows(conntrack, ["-p", "tcp", "--dst-nat"]);
+    const [nameOf, isOwn] = [identify(), ownAddressTest(own())];
+    const unlisted = listing.split("\n").flatMap((line) => {
+      const entry = readOpenTcpEntry(line);
+      const name = entry && nameOf(entry.original.source);
+      const route = entry && name !== undefined && this.#routeOf(name, entry, isOwn);
+      if (!entry || !route || route.sockets.has(endpointOf(entry))) return [];
+      return { near: entry.original, far: entry.reply, listsHost: listsHost(route, entry, isOwn) };
+    });
+    if (!unlisted.some((each) => each.listsHost)) return unlisted;
+    // A call that has picked this host ends wherever its other NAT rules lead, such as at a container.
+    const pickedHost = await findLabelled(nft, OWN_ENDPOINT_LABELS.picked).catch(() => undefined);
+    if (pickedHost === undefined)
+      throw new AgentError("backend-unavailable", "conntrack labels cannot be read: install perl");
+    return unlisted.filter((each) => !(each.listsHost && pickedHost(each.near)));
+  }
+
+  /** Returns the present listing of the route through which a connection was made. */
+  #routeOf(caller: string, entry: TcpEntry, isOwn: AddressTest): Listing | undefined {
+    const { destination, destinationPort } = entry.original;
+    const isThrough = ({ dialled }: Listing) =>
+      dialled.has(packetCidr(destination)) || dialled.has(socketOf(destination, destinationPort));
+    const listings = this.#listings.get(caller) ?? [];
+    const former = this.#former
+      .get(caller)
+      ?.filter(isThrough)
+      .find((each) => each.sockets.has(endpointOf(entry)) || listsHost(each, entry, isOwn));
+    return (
+      listings.find(isThrough) ?? listings.find(({ outbound }) => outbound === former?.outbound)
+    );
+  }
+
+  /** Before Linux 6.3 the entries outlast a reset, and would catch new connections from the same ports. */
+  async #forgetClosed(endings: readonly Ending[]): Promise<void> {
+    const groups = new Map<string, Connection>();
+    const unfinished = new Set<string>();
+    for (const ending of endings) {
+      const connection = connectionOf(ending);
+      const key = JSON.stringify(connection);
+      groups.set(key, connection);
+      if (!this.#resetter.isClosed(ending)) unfinished.add(key);
+    }
+    for (const [key, each] of groups) {
+      const narrowing = ["--reply-port-src", `${each.port}`];
+      if (!unfinished.has(key)) await forgetConnections(this.#options.conntrack, each, narrowing);
+    }
+  }
+}
+
+function listingOf(route: OutboundRoute): Listing {
+  const virtual = [route.virtualAddressV4, route.virtualAddressV6].filter(Boolean);
+  const cluster = clusterPortsOf(route, portsOf(route)).filter(isTcp);
+  const endpoints = route.splits
+    .flatMap((split) => split.endpoints.map(parseEndpoint))
+    .filter(isTcp);
+  return {
+    outbound: route.outbound,
+    dialled: new Set([
+      ...virtual.map((address) => packetCidr(address)),
+      ...cluster.map(({ virtualAddress, servicePort }) => socketOf(virtualAddress, servicePort)),
+    ]),
+    endpoints,
+    sockets: new Set(endpoints.map(({ address, port }) => socketOf(address, port))),
+  };
+}
+
+function endpointOf({ reply }: TcpEntry): string {
+  return socketOf(reply.source, reply.sourcePort);
+}
+
+/** True if this host is an endpoint for the port that a connection has dialled. */
+function listsHost({ endpoints }: Listing, { original }: TcpEntry, isOwn: AddressTest): boolean {
+  return endpoints.some(
+    ({ address, servicePort }) => servicePort === original.destinationPort && isOwn(address),
+  );
+}
+
+function isTcp({ protocol }: { readonly protocol: string }): boolean {
+  return protocol === "tcp";
+}
+
+function isSubset(some: ReadonlySet<string>, all: ReadonlySet<string>): boolean {
+  return [...some].every((each) => all.has(each));
+}
+
+function connectionOf({ near, far }: Ending): Connection {
+  return {
+    protocol: L4.tcp,
+    caller: near.source,
+    dialled: near.destination,
+    dialledPort: near.destinationPort,
+    callee: far.source,
+    port: far.sourcePort,
+  };
+}

@@ -321,6 +321,8 @@ kernelSuite("the bridges of a container engine", () => {
     await attach("unlisted", 2, 11);
     await addAddress("unlisted", `${REMOTE_GUEST}/32`);
     await addAddress("unlisted", "10.88.1.10/32");
+    for (const name of ["web", "unlisted"])
+      await sh(name, "ip link set eth0 address 02:00:00:00:00:0a");
     await sh(
       "hv",
       `nft 'table ip engine { chain ports { type nat hook prerouting priority -100;

@@ -163,6 +163,15 @@ kernelSuite("the ways in which a container starts", () => {
       expect(outputs).toEqual(Array(4).fill("served\n".repeat(4)));
     });
 
+    it("gives no job the access of the one that had its address before", async () => {
+      const job = (service: string, waitS: number) =>
+        `echo ${service} $(docker run --rm --network net ${labels(service)} busybox busybox sh -c '${fetch(DB, waitS)}; :')`;
+      const stream = () =>
+        sh(`for round in 1 2 3 4; do ${job("backup", 30)}; ${job("web", 2)}; done`);
+      const outputs = await Promise.all([stream(), stream(), stream()]);
+      expect(outputs).toEqual(Array(3).fill("backup served\nweb\n".repeat(4)));
+    });
+
     // Podman removes no image that a container uses.
     if (kind !== "Docker") return;
 

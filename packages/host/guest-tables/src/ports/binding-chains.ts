@@ -54,6 +54,8 @@ export function bindingChains(
   hasPinned: boolean,
 ): Chain[] {
   const sources = Object.entries(SOURCES);
+  const forgedMac = (match: string) =>
+    refuse(`${match} iif . ether saddr != @${PORT_SETS.ownMacs}`, FORGED_MAC, "another guest");
   return [
     refuseChain(
       Object.values(SOURCES),
@@ -71,11 +73,9 @@ export function bindingChains(
     ...targetChains(bindings, binding),
     regularChain("check_source", [
       `iif @${PORT_SETS.exempt} meta mark set ${ANY_SOURCE_MARK} goto claim comment "any source"`,
-      refuse(
-        `ether saddr @${PORT_SETS.macs} iif . ether saddr != @${PORT_SETS.ownMacs}`,
-        FORGED_MAC,
-        "another guest",
-      ),
+      forgedMac(`ether saddr @${PORT_SETS.macs}`),
+      // A copy of a project may have the same fixed MAC addresses on its own bridge. Pinned frames never reach it.
+      forgedMac(`iif @${PORT_SETS.owned} ether saddr @${PORT_SETS.containerMacs}`),
       refuse(`ether type ${TAGS} iif @${PORT_SETS.strict}`, VLAN_TAG, "tag"),
       // The receiver ignores a tag with the id 0, but br_netfilter keeps such a frame from the rules.
       refuse(`ether type ${TAGS} ${VLAN_ID} 0`, VLAN_TAG, "priority tag"),

@@ -44,6 +44,7 @@ export const PORT_SETS = {
   open: "open_ports",
   exempt: "any_source",
   macs: "macs",
+  containerMacs: "container_macs",
   ownMacs: "own_macs",
   claiming: "claiming",
 } as const;
@@ -144,7 +145,12 @@ export function portBindingSets(bindings: Bindings, binding: PortBinding): Bindi
     set(PORT_SETS.transit, "iif", plain(transit)),
     set(PORT_SETS.open, "iif", plain(open)),
     set(PORT_SETS.exempt, "iif", portsOf(exempt)),
-    set(PORT_SETS.macs, "ether saddr", plain(stations.map(({ mac }) => mac))),
+    set(PORT_SETS.macs, "ether saddr", plain(stations.flatMap(({ mac, run }) => (run ? [] : mac)))),
+    set(
+      PORT_SETS.containerMacs,
+      "ether saddr",
+      plain(stations.flatMap(({ mac, run }) => (run ? mac : []))),
+    ),
     set(
       PORT_SETS.ownMacs,
       "iif . ether saddr",

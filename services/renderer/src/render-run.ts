@@ -331,6 +331,7 @@ export class RenderRun {
     const { monotonicMs: beganMs } = moment();
     const joined = this.#traces.take();
     const awaited = this.#registry.takeAwaitedPartitions();
+    const hasContainerChange = this.#registry.takeContainerChange();
     this.#registry.beginRender();
     this.#earlyMarks.reset();
     this.#debounce.close(beganMs);
@@ -372,6 +373,7 @@ export class RenderRun {
       writer.enqueueChanges(touched[partition] ?? [], needsBatch, trace);
     }
     this.#revisit(oversized);
+    if (hasContainerChange) this.#unchanged.requestReport(inputs);
     this.#unchanged.wake();
     this.#reportReadiness();
     const tookMs = moment().monotonicMs - beganMs;

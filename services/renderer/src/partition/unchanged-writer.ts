@@ -1,5 +1,5 @@
 import { EffectFailed, pause, type Task, waitForSignal } from "@ringwall/actor";
-import { append, HEADER, isLaterCommit, UnchangedLog } from "@ringwall/streams";
+import { append, HEADER, isBelow, isLaterCommit, UnchangedLog } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import type { RendererContext } from "../context.ts";
 import type { RenderGate } from "../held/render-gate.ts";
@@ -16,11 +16,16 @@ interface UnchangedWriterDeps {
 /**
  * Writes a single record that lists which of this instance's partitions the latest commits left
  * unchanged. It reads the record back, and rewrites it if it was lost or superseded.
+ *
+ * A change of a container guest is reported like a commit. Its host learns that it has given up an
+ * address only once the partitions of all peers there are known to be rendered without it.
  */
 export class UnchangedWriter {
   readonly #deps: UnchangedWriterDeps;
   readonly #log = new UnchangedLog();
   #isRead = false;
+  /** The inputs of the last render that must be reported although it may have no new commit. */
+  #requested: Inputs | undefined;
 
   constructor(deps: UnchangedWriterDeps) {
     this.#deps = deps;
@@ -48,6 +53,11 @@ export class UnchangedWriter {
       },
     );
     context.tasks.start(this.#run());
+  }
+
+  /** Has every partition reported as rendered from these inputs, or from later ones. */
+  requestReport(inputs: Inputs): void {
+    this.#requested = inputs;
   }
 
   /** Wakes the writer task to check for unreported partitions. */
@@ -83,19 +93,16 @@ export class UnchangedWriter {
     }
   }
 
-  /** Returns the up-to-date partitions for which no batch or record yet reports the head commit. */
+  /** Returns the up-to-date partitions for which no batch or record yet reports what is due. */
   #unreportedPartitions(): ReadonlyMap<number, Inputs> {
     const { heads, gate, writers } = this.#deps;
     const news = new Map<number, Inputs>();
     if (!this.#isRead || gate.reason !== undefined) return news;
+    const isOutdated = (reported: Inputs | undefined): boolean =>
+      isLaterCommit(heads.inputs, reported) || isBelow(reported, this.#requested);
     for (const [partition, { complete }] of writers.entries()) {
-      if (
-        complete !== undefined &&
-        isLaterCommit(heads.inputs, complete) &&
-        isLaterCommit(heads.inputs, this.#log.upTo(partition, complete))
-      ) {
-        news.set(partition, complete);
-      }
+      if (complete === undefined || !isOutdated(complete)) continue;
+      if (isOutdated(this.#log.upTo(partition, complete))) news.set(partition, complete);
     }
     return news;
   }

@@ -20,6 +20,7 @@ export class RegistryFeed {
   /** Partitions in which the record of a workload with an instance has changed. */
   #withInstances = new Set<number>();
   #awaitsConfirmation = false;
+  #hasContainerChange = false;
   readonly #endpointProblems = new Map<string, string>();
   /** The workloads that have changed since the last render began: true for those that it lacks. */
   readonly #isNew = new Map<string, boolean>();
@@ -77,6 +78,13 @@ export class RegistryFeed {
     return partitions;
   }
 
+  /** True if the record of a container guest was written or removed since the last call. */
+  takeContainerChange(): boolean {
+    const hasChange = this.#hasContainerChange;
+    this.#hasContainerChange = false;
+    return hasChange;
+  }
+
   /** The problem of each workload whose services or annotations have one. */
   get endpointProblems(): ReadonlyMap<string, string> {
     return this.#endpointProblems;
@@ -110,6 +118,7 @@ export class RegistryFeed {
       return { ...workloadSpec(record), enforced: this.#isEnforced(id) };
     });
     this.newPods.workloadChanged(known, workload);
+    if (known?.container || workload?.container) this.#hasContainerChange = true;
     if (workload === undefined) {
       this.#workloads.delete(id);
       return { kind: "removal", id };

@@ -71,7 +71,9 @@ class Gateway implements ServiceReducer {
       moved: () => {
         sessions.queue.addAll(sessions.reconciler.blocked);
         sessions.cluster.onLogsMoved();
+        sessions.handover.onRendered();
       },
+      confirmed: () => sessions.handover.onRendered(),
       registered: (workload) => changes.onRegistryChange(workload),
       readdressed: () => sessions.guests.reviewAddresses(),
       registryLost: () => changes.onRegistryLost(),

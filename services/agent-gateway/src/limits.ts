@@ -86,6 +86,9 @@ export const FOREIGN_GUESTS_PER_HOST = 1000;
 export const CONTAINER_REPORTS_PER_HOST = 1024;
 export const CONTAINER_REPORT_BYTES = 2 * 1024 * 1024;
 
+/** Maximum number of addresses that a container guest has given up, and that its heads still list. */
+export const GIVEN_UP_PER_GUEST = 256;
+
 /** Maximum number of gaps that are kept of those that a host reports for one guest. */
 export const GAPS_PER_GUEST = 8;
 

@@ -1,4 +1,5 @@
 import { CLOCK_SKEW_MS, isBelow } from "@ringwall/streams";
+import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Guest } from "../session/session.ts";
 
@@ -6,11 +7,12 @@ import type { Guest } from "../session/session.ts";
  * Returns why the guest's head cannot be attributed to its registered instance; empty if it can. A
  * pod can be recreated under the same id with other labels, and a head does not name its instance.
  * So the partition must be rendered from a revision that has this instance, and from none that the
- * gateway has not read, which might have the next one.
+ * gateway has not read, which might have the next one. A container guest waits for the latter too,
+ * because its head might allow an address whose holder the gateway does not know.
  */
 export function whyNotForInstance({ agent, placement }: Guest, logs: Logs): string {
   const record = logs.registry.guests.get(agent.workload);
-  if (record === undefined || record.instance === "") return "";
+  if (record === undefined || (record.instance === "" && record.project === "")) return "";
   // The host already holds a head of this instance, and heads only advance.
   const isKnown = placement.instance === record.instance;
   const { reached, inputs, refused } = logs.partition(agent.partition);
@@ -27,6 +29,11 @@ export function whyNotForInstance({ agent, placement }: Guest, logs: Logs): stri
 /** True if the host has acknowledged the guest's registered instance and addresses. */
 export function hasRecord({ agent, placement }: Guest, logs: Logs): boolean {
   return placement.delivered === logs.registry.guests.get(agent.workload);
+}
+
+/** Returns the instance and the addresses that go with the guest's next head. */
+export function recordToSend({ agent, placement }: Guest, logs: Logs): GuestRecord | undefined {
+  return placement.widened ?? logs.registry.guests.get(agent.workload);
 }
 
 /** True if the host's policy for the guest belongs to an earlier instance. */

@@ -10,10 +10,11 @@ import type { DownSender } from "../session/down-sender.ts";
 import type { DuePush, Reconciler } from "../session/reconciler.ts";
 import type { Guest } from "../session/session.ts";
 import type { MarkWriter } from "../status/mark-writer.ts";
+import type { AddressHandover } from "./address-handover.ts";
 import { takeForeignClosing } from "./foreign-closing.ts";
 import type { Gatherer } from "./gatherer.ts";
 import { coverageOf } from "./guest-coverage.ts";
-import { hasDeparted, hasEarlierInstance } from "./guest-decision.ts";
+import { hasDeparted, hasEarlierInstance, recordToSend } from "./guest-decision.ts";
 import type { GuestListings } from "./guest-listings.ts";
 import type { HostedGuests, PushInFlight, ReadyHead, SentHead } from "./hosted-guests.ts";
 import { PushBuilder } from "./push-builder.ts";
@@ -27,6 +28,7 @@ interface GuestPusherDeps {
   readonly downs: DownSender;
   readonly reconciler: Reconciler;
   readonly gatherer: Gatherer;
+  readonly handover: AddressHandover;
   readonly listings: GuestListings;
   readonly marks: MarkWriter;
   readonly traces: ChangeTraces;
@@ -49,7 +51,8 @@ export class GuestPusher {
   /** Evaluates a host's dirty guests, and sends the next push if it is due. */
   serve(hosted: HostedGuests): void {
     if (!hosted.link.presence.isOpen || hosted.claimsDue > 0) return;
-    const { gatherer } = this.#deps;
+    const { gatherer, handover } = this.#deps;
+    handover.release(hosted);
     const evaluated = new Set<Guest>();
     for (const guest of hosted.dirty) {
       if (this.#hasAdvanced(hosted, guest)) {
@@ -87,7 +90,7 @@ export class GuestPusher {
   }
 
   #evaluate(hosted: HostedGuests, guest: Guest): void {
-    const { logs, reconciler, listings } = this.#deps;
+    const { logs, reconciler, listings, handover } = this.#deps;
     const { workload } = guest.agent;
     hosted.advanced.delete(guest);
     hosted.loading.delete(guest);
@@ -101,7 +104,11 @@ export class GuestPusher {
       const ready = due && this.#prepare(hosted, guest, due);
       hosted.setReady(guest, ready);
       if (ready === undefined && this.#isLoading(guest, due)) hosted.loading.add(guest);
-    } else if (hosted.unassigned.get(workload) === guest && hasDeparted(guest, logs)) {
+    } else if (
+      hosted.unassigned.get(workload) === guest &&
+      hasDeparted(guest, logs) &&
+      !handover.isWaiting(guest)
+    ) {
       hosted.departed.add(guest);
     } else {
       hosted.departed.delete(guest);
@@ -121,7 +128,7 @@ export class GuestPusher {
   #prepare(hosted: HostedGuests, guest: Guest, { head, body, as }: DuePush): ReadyHead | undefined {
     const { logs, reconciler, marks } = this.#deps;
     marks.of(hosted.link).noteMode(guest, body.policy.mode);
-    const record = logs.registry.guests.get(guest.agent.workload);
+    const record = recordToSend(guest, logs);
     const { claimed } = guest.placement;
     if (claimed !== "") {
       const base = reconciler.loadBase(guest, claimed);
@@ -147,7 +154,7 @@ export class GuestPusher {
   }
 
   #send(hosted: HostedGuests): void {
-    const { context, logs, content, traces } = this.#deps;
+    const { context, logs, content, traces, handover } = this.#deps;
     const networks = logs.registry.guests.networksOf(hosted.link.agent.workload);
     const hasNewNetworks = networks !== hosted.networks;
     const closing = takeForeignClosing(hosted, logs, content.bodies);
@@ -155,11 +162,12 @@ export class GuestPusher {
     const fleetAddresses = hosted.wantsAddresses
       ? logs.addresses.changeSince(hosted.addresses)
       : undefined;
-    const guests = hosted.ready.size + hosted.departed.size + foreign;
+    const ready = handover.findSendable(hosted);
+    const guests = ready.length + hosted.departed.size + foreign;
     if (guests === 0 && !hasNewNetworks && fleetAddresses === undefined) return;
     const gone = [...hosted.departed].slice(0, GUESTS_PER_PUSH);
     const builder = new PushBuilder(hosted.held, content.sets);
-    const heads = this.#addHeads(hosted, builder);
+    const heads = this.#addHeads(hosted, ready, builder);
     for (const guest of gone) {
       hosted.departed.delete(guest);
       hosted.unassigned.delete(guest.agent.workload);
@@ -185,11 +193,15 @@ export class GuestPusher {
   }
 
   /** Moves ready heads into the push until it is full. The others go with the next push. */
-  #addHeads(hosted: HostedGuests, builder: PushBuilder): SentHead[] {
+  #addHeads(
+    hosted: HostedGuests,
+    sendable: [Guest, ReadyHead][],
+    builder: PushBuilder,
+  ): SentHead[] {
     const { logs, reconciler } = this.#deps;
     const heads: SentHead[] = [];
     const seq = hosted.link.sync.seq + 1;
-    const wholeFirst = [...hosted.ready].sort(([, a], [, b]) => +b.isWhole - +a.isWhole);
+    const wholeFirst = sendable.sort(([, a], [, b]) => +b.isWhole - +a.isWhole);
     for (const [guest, ready] of wholeFirst) {
       if (heads.length >= GUESTS_PER_PUSH || builder.objectBytes >= GUEST_PUSH_BYTES) break;
       const { head, body, record, isWhole, enforces } = ready;

@@ -22,6 +22,8 @@ interface GuestTableDeps {
   readonly listedSession: (workload: string) => number;
   /** Called when a host's guests need to be evaluated or pushed. */
   readonly changed: (hosted: HostedGuests) => void;
+  /** Called when a guest becomes a member, and when a member's record has changed or is gone. */
+  readonly recordChanged: (hosted: HostedGuests, guest: Guest) => void;
   /** Called when a guest stops being a member of its host's session. */
   readonly unassigned: (guest: Guest) => void;
 }
@@ -108,6 +110,8 @@ export class GuestTable {
     const guest = this.#members.get(workload);
     if (guest !== undefined) {
       guest.status.endTicket();
+      const hosted = this.of(guest.link);
+      if (hosted !== undefined) this.#deps.recordChanged(hosted, guest);
       if (!registry.isGuestOf(workload, guest.link.agent.workload)) {
         guest.placement.hasLeft = !registry.has(workload);
         this.#unassign(guest);
@@ -171,6 +175,7 @@ export class GuestTable {
     hosted.addMember(guest);
     this.#members.set(guest.agent.workload, guest);
     this.#deps.pages.add(guest);
+    this.#deps.recordChanged(hosted, guest);
     this.markDirty(guest);
   }
 
@@ -204,6 +209,7 @@ export class GuestTable {
         sentInstance: instance,
         claimed,
         delivered: undefined,
+        widened: undefined,
         held: undefined,
         number: 0,
         hasLeft: false,

@@ -12,6 +12,8 @@ export interface GuestPlacement {
    * addresses, so each session starts without one.
    */
   delivered: GuestRecord | undefined;
+  /** The record with the addresses that the guest has given up, while a peer may allow any of them. */
+  widened: GuestRecord | undefined;
   /** Digest of the claimed body until that body is loaded or found missing; otherwise empty. */
   claimed: string;
   /** The objects that the host is known to hold for the guest. */

@@ -10,6 +10,8 @@ export interface GuestRecord {
   readonly project: string;
   /** Separated by commas. */
   readonly addresses: string;
+  /** Sequence of the first record that this gateway has read with these headers. */
+  readonly revision: number;
   /** Sequence of the first record that this gateway has read for this instance. */
   readonly sinceRevision: number;
   /**
@@ -83,6 +85,7 @@ export class GuestIndex {
       instance: copyString(instance),
       project: copyString(project),
       addresses: copyString(addresses),
+      revision: record.sequence,
       sinceRevision: isSameInstance ? before.sinceRevision : record.sequence,
       placedUnixMs: isSameInstance ? before.placedUnixMs : placedUnixMs,
     };

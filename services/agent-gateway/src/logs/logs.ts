@@ -32,6 +32,8 @@ const REREAD_DELAY_MS = 5000;
 interface LogEvents {
   /** Called when a condition that blocks pushes may have changed. */
   readonly moved: () => void;
+  /** Called when the renderers have said that newer inputs leave partitions unchanged. */
+  readonly confirmed: () => void;
   /** Called when a workload was added to or removed from the registry, or its headers changed. */
   readonly registered: (workload: string) => void;
   /** Called when the list of `addresses` has changed. */
@@ -176,11 +178,14 @@ export class Logs {
       },
     );
     this.#reader.start();
-    // These records only feed the convergence status, so pushes do not wait for this reader.
+    // Without these records a partition only seems to be further behind, so it is safe to push meanwhile.
     this.#context.tasks.keepFollowing(
       { stream: "RENDERED", filters: [names.renderedUnchanged], from: "last-per-subject" },
       {
-        record: (record) => this.#unchanged.apply(record),
+        record: (record) => {
+          this.#unchanged.apply(record);
+          this.#events.confirmed();
+        },
         lost: () => this.#unchanged.clear(),
       },
     );

@@ -43,6 +43,13 @@ export function decideAction(member: Member, logs: Logs): Decision {
   const point = { epoch: partition.epoch, version: head.version, digest: head.digest };
   const hasHeadRecord = member.link === undefined || hasRecord(member, logs);
   if (hasHeadRecord && isSame(member.sync.has, point)) return { kind: "synced" };
+  const widened = member.link && member.placement.widened;
+  if (widened && member.placement.delivered === widened && isSame(member.sync.has, point)) {
+    return withhold(
+      AgentState.PENDING,
+      "a policy on its host may still allow an address that it has given up",
+    );
+  }
   const doubt = member.link === undefined ? "" : whyNotForInstance(member, logs);
   if (doubt !== "") return withhold(AgentState.PENDING, doubt);
   // The head may derive from lost state that the operator has given up by accepting. Push only what

@@ -103,10 +103,11 @@ export class LogChanges {
     record: StoredRecord,
     { partition, log, change }: AppliedVersionRecord<Partition>,
   ): void {
-    const { table, guests, reconciler, queue, events, gatherer, index } = this.#deps;
+    const { table, guests, reconciler, queue, events, gatherer, handover, index } = this.#deps;
     if (change === undefined) return;
     if (change.all) index.invalidate();
     gatherer.onVersionRecord(partition);
+    handover.onRendered(partition);
     const trace = this.#trace(record, partition, log);
     for (const advance of change.advances) {
       events.addAdvance(advance, log.epoch);

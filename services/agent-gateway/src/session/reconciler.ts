@@ -198,10 +198,12 @@ export class Reconciler {
     const due = traces.send(member);
     // The guests of one push share a span.
     const trace = member.link === undefined ? due?.change.trace : undefined;
+    const { inputs, reached, refused } = logs.partition(member.agent.partition);
     const push: PendingPush = {
       seq: sent.seq,
       head: sent.head,
-      inputs: logs.partition(member.agent.partition).inputs,
+      inputs,
+      reached: refused.has(member.agent.workload) ? undefined : reached,
       kind: sent.kind,
       enforces: sent.enforces,
       sentMs: monotonicMs,

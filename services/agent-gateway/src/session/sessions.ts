@@ -1,6 +1,7 @@
 import type { PolicyCaches } from "../content/policy-caches.ts";
 import type { GatewayContext } from "../context.ts";
 import type { OtherGateways } from "../gateways/other-gateways.ts";
+import { AddressHandover } from "../guests/address-handover.ts";
 import { ClusterConfirmer } from "../guests/cluster-confirmer.ts";
 import { ContainerGuests } from "../guests/container-guests.ts";
 import { Gatherer } from "../guests/gatherer.ts";
@@ -77,6 +78,7 @@ export function createSessions(
       }
       traces.endGuestPush(guests.of(session)?.inFlight?.span, UNACKNOWLEDGED);
       containers.forget(session);
+      handover.forget(session);
     },
     unlisted: (session) => {
       guests.forget(session);
@@ -93,6 +95,7 @@ export function createSessions(
       if (hosted !== undefined) hostQueue.add(hosted);
     },
   });
+  const handover: AddressHandover = new AddressHandover(logs, (hosted) => hostQueue.add(hosted));
   const guests: GuestTable = new GuestTable({
     context,
     logs,
@@ -100,6 +103,7 @@ export function createSessions(
     pages,
     listedSession: (workload) => others.sessionOf(workload),
     changed: (hosted) => hostQueue.add(hosted),
+    recordChanged: (hosted, guest) => handover.noteRecord(hosted, guest),
     unassigned: (guest) => {
       reconciler.stopWaiting(guest);
       reports.forget(guest);
@@ -151,7 +155,10 @@ export function createSessions(
     transfers: new ChunkedSender(context, downs),
     conflicts: new VersionConflicts(context, logs, reevaluate),
     enforcementReporter: new EnforcementReporter(context),
-    headLoaded: (session, body, isSynced) => containers.handleHead(session, body, isSynced),
+    headLoaded: (session, body, isSynced) => {
+      containers.handleHead(session, body, isSynced);
+      handover.onHostProgress(session);
+    },
   });
   const gatherer = new Gatherer(context, logs, content.bodies, queue.addGuestsOf);
   const pusher: GuestPusher = new GuestPusher({
@@ -161,6 +168,7 @@ export function createSessions(
     downs,
     reconciler,
     gatherer,
+    handover,
     listings,
     traces,
     marks: pages.marks,
@@ -186,6 +194,7 @@ export function createSessions(
     downs,
     reconciler,
     gatherer,
+    handover,
     cluster,
   };
 }

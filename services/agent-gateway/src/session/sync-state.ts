@@ -31,6 +31,8 @@ export interface PendingPush {
   readonly seq: number;
   readonly head: PolicyVersion;
   readonly inputs: Inputs | undefined;
+  /** Inputs whose changes the body has in full; undefined if the renderer has refused the workload. */
+  readonly reached?: Inputs | undefined;
   readonly kind: "snapshot" | "delta";
   /** True if the body is in enforced mode. */
   readonly enforces: boolean;
@@ -79,6 +81,8 @@ export class SyncState {
   sent: PolicyVersion;
   /** The commit and registry revision that the agent's policy was rendered from. */
   inputs: Inputs | undefined;
+  /** `PendingPush.reached` of the last push that was applied in this session. */
+  reached: Inputs | undefined;
   /** True if the host is in enforced mode, according to its Hello or the last applied push. */
   enforces: boolean;
   pending = NO_PUSHES;
@@ -240,6 +244,7 @@ export class SyncState {
     this.pending = isLast ? NO_PUSHES : this.pending.slice(index + 1);
     this.has = push.head;
     this.inputs = push.inputs;
+    this.reached = push.reached;
     this.enforces = push.enforces;
     this.#isCommitUnknown = false;
     this.refusals = markApplied(this.refusals, push.head.digest);

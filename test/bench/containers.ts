@@ -10,6 +10,7 @@ import { RouteFleet } from "../support/kernel/route-fleet.ts";
 import { report, reportMachine } from "./harness.ts";
 
 const ROUNDS = 20;
+const JOBS = { count: 60, atOnce: 4, waitS: 5 };
 /** Four of the follower's periods. */
 const IDLE_MS = 100_000;
 
@@ -22,7 +23,7 @@ mode: enforced
 kind: Ruleset
 name: db
 scope: compose/service=db
-rules: [{ peers: [{ workloads: compose/project=shop }], entries: [udp/7000] }]
+rules: [{ peers: [{ workloads: compose/project=shop }], entries: [udp/7000, tcp/80] }]
 `;
 
 /** Without an argument, it echoes. With an address, it calls every 5 ms, and prints the time to the first answer. */
@@ -42,25 +43,77 @@ until (defined recv($socket, my $data, 1, 0x40)) {
 printf "%.0f", (now() - $start) * 1000;
 `;
 
+/** Calls once over TCP, and prints the time to the answer, or -1. */
+const JOB = `sub now { open(my $file, "<", "/proc/uptime"); (split " ", <$file>)[0] }
+my $start = now();
+$SIG{ALRM} = sub { print -1; exit };
+alarm ${JOBS.waitS};
+socket(my $socket, 2, 1, 0) or die $!;
+my $isAnswered = connect($socket, pack("S n C4 x8", 2, 80, split /\\./, $ARGV[0]))
+  && syswrite($socket, "GET / HTTP/1.0\\r\\n\\r\\n") && sysread($socket, my $data, 1);
+printf "%.0f", $isAnswered ? (now() - $start) * 1000 : -1;
+`;
+
+/** Runs the jobs, and reports the time of each from its command to its end. */
+async function measureJobs(name: string, runJob: () => Promise<string>): Promise<void> {
+  const jobs: { totalMs: number; callMs: number }[] = [];
+  let left = JOBS.count;
+  const work = async (): Promise<void> => {
+    while (left-- > 0) {
+      const startMs = performance.now();
+      const callMs = Number(await runJob());
+      jobs.push({ totalMs: performance.now() - startMs, callMs });
+    }
+  };
+  await Promise.all(Array.from({ length: JOBS.atOnce }, work));
+  const calls = jobs
+    .map(({ callMs }) => callMs)
+    .filter((ms) => ms >= 0)
+    .sort((a, b) => a - b);
+  report({
+    bench: "containers",
+    case: name,
+    unit: "ms",
+    failedCalls: JOBS.count - calls.length,
+    meanJob: Math.round(jobs.reduce((sum, { totalMs }) => sum + totalMs, 0) / JOBS.count),
+    medianCall: calls[calls.length >> 1] ?? 0,
+    slowestCall: calls.at(-1) ?? 0,
+    load: loadavg()[0] ?? 0,
+  });
+}
+
 export async function bench(): Promise<void> {
   reportMachine("containers");
   await using fleet = await RouteFleet.start();
   await using host = await ContainerHost.start(fleet, 1, DockerEngine);
   const { engine, directory } = host;
-  await host.startFollower();
+  await writeFile(`${directory}/job.pl`, JOB);
   await writeFile(`${directory}/call.pl`, PROGRAM);
-  await engine.sh(`mkdir ${directory}/image; cp ${directory}/call.pl ${directory}/image
-    ${imageScript("call", `${directory}/image`, ["perl"])}; docker network create shop`);
-  await fleet.shows("get workloads hv-1", /PENDING/);
-  await fleet.ringwall("apply -f - --wait=90", DOCUMENTS);
+  await engine.sh(`mkdir ${directory}/image; cp ${directory}/*.pl ${directory}/image
+    ${imageScript("call", `${directory}/image`, ["perl", "busybox"])}; docker network create shop`);
   const label = "--label com.docker.compose";
-  const run = (flags: string, service: string, address = "") =>
+  const run = (flags: string, service: string, command: string) =>
     engine.sh(`docker run ${flags} --network shop ${label}.project=shop ${label}.service=${service} \
-      call perl /call.pl ${address}`);
-  await run("-d --name db", "db");
+      call ${command}`);
+  await run("-d --name db", "db", "perl /call.pl");
+  await engine.sh("docker exec --detach db httpd -f");
+  await run("-d", "job", "httpd -f");
   const format = "{{.NetworkSettings.Networks.shop.IPAddress}}";
   const db = (await engine.sh(`docker inspect -f '${format}' db`)).trim();
-  await run("--rm", "web", db);
+  const runJob = () => run("--rm", "job", `perl /job.pl ${db}`);
+  await host.agent?.crash();
+  await host.sh(
+    "nft list tables | grep ringwall | while read -r table; do nft delete $table; done",
+  );
+  await measureJobs("60 jobs without Ringwall", runJob);
+
+  host.startAgent();
+  await host.startFollower();
+  await fleet.shows("get workloads hv-1", /PENDING/);
+  await fleet.ringwall("apply -f - --wait=90", DOCUMENTS);
+  await fleet.shows("get workloads compose/project=shop", /2 synced/);
+  await measureJobs("60 jobs, enforced", runJob);
+  await run("--rm", "web", `perl /call.pl ${db}`);
 
   const cases = {
     "a container of a known service": () => "web",
@@ -69,7 +122,7 @@ export async function bench(): Promise<void> {
   for (const [name, serviceOf] of Object.entries(cases)) {
     const times: number[] = [];
     for (let round = 0; round < ROUNDS; round++) {
-      times.push(Number(await run("--rm", serviceOf(round), db)));
+      times.push(Number(await run("--rm", serviceOf(round), `perl /call.pl ${db}`)));
     }
     times.sort((one, other) => one - other);
     const [median = 0, slowest = 0] = [times[ROUNDS / 2], times.at(-1)];

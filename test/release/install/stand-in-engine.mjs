@@ -12,7 +12,7 @@ const ANSWERS = {
       IPAM: { Config: [{ Subnet: "172.18.0.0/16" }] },
     },
   ],
-  "/containers/json": [{ Id: "one", State: "running" }],
+  "/containers/json?all=true": [{ Id: "one", State: "running" }],
   "/containers/one/json": {
     Id: "one",
     Name: `/${process.argv[2]}`,

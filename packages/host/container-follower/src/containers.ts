@@ -10,7 +10,7 @@ import {
 } from "@ringwall/wire";
 import type { ContainerDetails } from "./engine-api.ts";
 import { identify, isSameName } from "./identity.ts";
-import { ALIVE, type InspectedContainer } from "./inspect.ts";
+import type { InspectedContainer } from "./inspect.ts";
 import { type EngineNetwork, findNetwork } from "./networks.ts";
 
 const RUN_DIGITS = 16;
@@ -90,14 +90,13 @@ function describe(
     .map(({ EndpointID, MacAddress }) => `${EndpointID} ${MacAddress}`)
     .sort();
   const run = createHash("sha256").update([Id, State.StartedAt, ...joins].join("\n"));
-  const attached = readAttachments(details, networks);
-  const addresses = ALIVE.has(State.Status) ? attached.addresses : [];
+  const { addresses, unprotected } = readAttachments(details, networks);
   return create(ContainerSchema, {
     title: titleOf(details),
     run: run.digest("hex").slice(0, RUN_DIGITS),
     ...identify(inspected, all),
     addresses,
-    unprotected: attached.unprotected,
+    unprotected,
     publishedPorts: addresses.length === 0 ? [] : readPorts(details, addresses),
     startedUnixMs: BigInt(Math.max(0, Date.parse(State.StartedAt) || 0)),
   });

@@ -2,10 +2,14 @@ import { Agent, type IncomingMessage, request } from "node:http";
 import { connect } from "node:net";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
+import { setTimeout as delay } from "node:timers/promises";
 import type { EngineEvent, EngineKind } from "./engine-api.ts";
 
 const ANSWER_MS = 30_000;
 const NOT_FOUND = 404;
+const SERVER_ERROR = 500;
+const RETRIES = 4;
+const RETRY_MS = 50;
 const MAX_QUOTED = 200;
 const OLDEST_PODMAN = 4;
 const EVENTS = `/events?filters=${encodeURIComponent('{"type":["container","network"]}')}`;
@@ -46,10 +50,15 @@ export class EngineConnection implements Disposable {
   }
 
   /** Returns a resource, or undefined if the engine does not have it. */
-  async find<T>(path: string): Promise<T | undefined> {
+  async find<T>(path: string, attempt = 0): Promise<T | undefined> {
     const response = await this.#send(path);
     const body = await text(response);
     if (response.statusCode === NOT_FOUND) return undefined;
+    // Podman answers so for a container that is removed during the request.
+    if (response.statusCode === SERVER_ERROR && attempt < RETRIES) {
+      await delay(RETRY_MS * 2 ** attempt);
+      return this.find(path, attempt + 1);
+    }
     if (response.statusCode !== 200) throw refusal(path, response, body);
     return JSON.parse(body);
   }

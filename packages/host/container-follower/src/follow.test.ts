@@ -18,6 +18,7 @@ class FakeEngine {
   readonly details = new Map<string, object>();
   /** Further answers, by path. Undefined is "not found". */
   readonly answers = new Map<string, unknown>();
+  readonly failsOnce = new Set<string>();
   readonly headers = new Map([["Api-Version", "1.47"]]);
   /** Awaited after an answer has been made, and before it is sent. */
   beforeSending: (url: string) => Promise<void> | void = () => undefined;
@@ -31,6 +32,7 @@ class FakeEngine {
     }
     const answer = this.#answer(url);
     await this.beforeSending(url);
+    if (this.failsOnce.delete(url)) return response.writeHead(500).end();
     response.writeHead(answer === undefined ? 404 : 200).end(JSON.stringify(answer));
   });
 
@@ -199,6 +201,27 @@ test("lists an answer that the container's end has overtaken only as history", a
   const list = await eventually("the job has ended", read, (each) => each?.ended.length === 1);
   expect(list?.ended).toMatchObject([{ title: "job", addresses: ["10.0.0.2"] }]);
   expect(list?.containers).toMatchObject([{ title: "heir" }]);
+});
+
+test("learns the address of a job that Podman has not cleaned up yet", async () => {
+  const engine = await startEngine("one", {});
+  start(["one"]);
+  await expectList("");
+  engine.details.set("job", { State: { Status: "stopped" } });
+  engine.run("job", "10.0.0.2");
+  const list = await eventually("the job has ended", read, (each) => each?.ended.length === 1);
+  expect(list).toMatchObject({ containers: [], ended: [{ addresses: ["10.0.0.2"] }] });
+});
+
+test("stays connected when the engine fails for a container that is being removed", async () => {
+  const engine = await startEngine("one", { job: "10.0.0.2" });
+  start(["one"]);
+  await expectList("job=10.0.0.2");
+  engine.failsOnce.add("/containers/job/json");
+  engine.end("job");
+  const asked = () => engine.requests.filter((url) => url === "/containers/job/json").length;
+  await eventually("it has asked again", asked, (count) => count >= 3);
+  expect(engine.requests.filter((url) => url === "/_ping")).toHaveLength(1);
 });
 
 test("repairs a lost event after the next one", async () => {

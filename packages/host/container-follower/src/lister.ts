@@ -150,7 +150,9 @@ export class Lister {
       this.#end(id, false);
       if (found === undefined) this.#containers.delete(id);
       else this.#containers.set(id, found);
-      if (found !== undefined && loss === "ended") this.#noteEnded(found);
+      // Podman shows the addresses of an ended container until it has cleaned up.
+      const hasJustEnded = found?.details.State.Status === "stopped";
+      if (found !== undefined && (loss === "ended" || hasJustEnded)) this.#noteEnded(found);
     } else if (loss === "ended") this.#noteEnded(found);
     else if (loss === undefined) this.#containers.set(id, found);
     this.#listener.changed();
@@ -168,8 +170,9 @@ export class Lister {
 
   #noteEnded(container: InspectedContainer): void {
     const isOther = ({ details }: InspectedContainer) => details.Id !== container.details.Id;
-    // Only a container that was seen running has its addresses.
-    if (!isAlive(container) && !this.#ended.every(isOther)) return;
+    const attachments = Object.values(container.details.NetworkSettings.Networks ?? {});
+    const hasAddress = attachments.some((each) => each.IPAddress || each.GlobalIPv6Address);
+    if (!hasAddress && !this.#ended.every(isOther)) return;
     this.#ended = [...this.#ended.filter(isOther), container].slice(-MAX_ENDED);
     setTimeout(() => {
       this.#ended = this.#ended.filter((each) => each !== container);

@@ -161,6 +161,7 @@ kernelSuite("the ways in which a container starts", () => {
       const stream = () => sh(`for round in 1 2 3 4; do ${job}; done`);
       const outputs = await Promise.all([stream(), stream(), stream(), stream()]);
       expect(outputs).toEqual(Array(4).fill("served\n".repeat(4)));
+      expect(host.follower?.log).not.toContain("the engine answered");
     });
 
     it("gives no job the access of the one that had its address before", async () => {
@@ -172,8 +173,23 @@ kernelSuite("the ways in which a container starts", () => {
       expect(outputs).toEqual(Array(3).fill("backup served\nweb\n".repeat(4)));
     });
 
-    // Podman removes no image that a container uses.
+    // Podman removes no image that a container uses, and shares no network across pods.
     if (kind !== "Docker") return;
+
+    it("fails the quarantine of a guest whose service has moved into another's network", async () => {
+      await serve("moved", `--network net ${labels("moved")}`, "busybox");
+      await fleet.shows("get workloads shop_moved_hv-1", /SYNCED/);
+      await sh(`docker rm -f moved
+        docker run -d --name moved --network container:shop-vpn-1 ${labels("moved")} busybox busybox sleep 999`);
+      await fleet.shows("get workloads shop_moved_hv-1", /DEGRADED.*workload deregister/);
+      await expect(fleet.ringwall("quarantine shop_moved_hv-1 --wait=5")).rejects.toThrow(
+        "ended with 7",
+      );
+      await fleet.ringwall("quarantine shop_moved_hv-1 --release");
+      await fleet.ringwall("workload deregister shop_moved_hv-1");
+      await fleet.ringwall("quarantine shop_web_hv-1 --wait=90");
+      expect(await fleet.ringwall("get workloads")).not.toContain("moved");
+    });
 
     it("keeps the rules and the network of containers whose image is gone", async () => {
       const rebuild = (version: number) =>

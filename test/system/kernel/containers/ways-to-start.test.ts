@@ -157,7 +157,7 @@ kernelSuite("the ways in which a container starts", () => {
     });
 
     it("answers each of a stream of jobs", async () => {
-      const job = `docker run --rm --network net ${labels("backup")} busybox busybox sh -c '${fetch(DB)}; :'`;
+      const job = `docker run --rm --network net ${labels("backup")} busybox busybox sh -c '${fetch(DB)} 2>&1; :'`;
       const stream = () => sh(`for round in 1 2 3 4; do ${job}; done`);
       const outputs = await Promise.all([stream(), stream(), stream(), stream()]);
       expect(outputs).toEqual(Array(4).fill("served\n".repeat(4)));

@@ -480,6 +480,9 @@ describe("without a current list", () => {
     await writeList([web], { problem: "the engine is slow", isLate: true });
     await binds({ "172.18.0.2": WEB });
     expect(unfollowed()).toContain("the engine is slow");
+    expect(guests?.closedNetworks).toEqual([SHOP, SHOP6]);
+    await stopFollower();
+    await becomes(() => guests?.closedNetworks, [DEFAULT, SHOP, SHOP6]);
   });
 
   const faults: [string, () => Promise<unknown>, string][] = [

@@ -1,4 +1,5 @@
 /** Turns a list of containers into guests, and decides what applies to all other addresses. */
+
 import { create } from "@bufbuild/protobuf";
 import { prefixMatcher } from "@ringwall/addresses";
 import { groupBy } from "@ringwall/basics";
@@ -27,6 +28,7 @@ import {
   useNetworks,
 } from "./closed-networks.ts";
 import { findCoveredGaps, findGaps } from "./container-gaps.ts";
+import { problemOf } from "./container-list.ts";
 import { findClosedByDoubt, standInsOf } from "./doubted-containers.ts";
 import { findUnreportedJobs } from "./ended-jobs.ts";
 
@@ -160,7 +162,8 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
   for (const address of reused) fix(address, holders.get(address) ?? "", "closed");
   for (const [workload] of problem === "" ? [] : known)
     gaps.push(createGuestGap({ workload, kind: GuestGapKind.NOT_FOLLOWED, detail: problem }));
-  const isBlind = closes && problem !== "";
+  // A late list still has every start, because each container is inspected by itself.
+  const isBlind = closes && problem !== "" && !(list.isLate && problem === problemOf(list));
   const closed = isBlind ? blindNetworks(list, enforced, inputs.natsNetworks ?? []) : enforced;
   return {
     projects,

@@ -34,7 +34,7 @@ const TEXTS: ReadonlyMap<ContainerNoteKind, NoteText> = new Map([
     ContainerNoteKind.IPV6_PORT,
     {
       subject: "IPv6 ports",
-      todo: "these containers have no IPv6 address, so only docker-proxy serves IPv6 callers; allow those in the containers' rules, such as with ::/0, or publish the ports on 0.0.0.0",
+      todo: "these containers have no IPv6 address, so only docker-proxy serves IPv6 callers; allow those in the containers' rules, such as with ::/0, or publish the ports on an IPv4 address of the host",
     },
   ],
   [
@@ -49,6 +49,13 @@ const TEXTS: ReadonlyMap<ContainerNoteKind, NoteText> = new Map([
     {
       subject: "default network",
       todo: `image builds have no network while these projects are enforced; ${DEFAULT_NETWORK_FIX}`,
+    },
+  ],
+  [
+    ContainerNoteKind.CLOSED,
+    {
+      subject: "closed",
+      todo: "labels that may be their image's name an enforced project; recreate them with Compose, or with labels of their own",
     },
   ],
   [

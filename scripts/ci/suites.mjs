@@ -139,7 +139,7 @@ export const SUITES = [
       "ethtool",
       "systemd",
     ],
-    servers: ["nginx", "postgresql"],
+    servers: ["nginx", "postgresql", "ufw"],
     timeoutMinutes: 90,
   },
   {

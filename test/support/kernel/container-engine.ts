@@ -4,6 +4,8 @@ export interface ContainerEngine extends AsyncDisposable {
   readonly socket: string;
   /** Runs a shell script on the machine, in which `docker` and `docker compose` use this engine. */
   sh(script: string): Promise<string>;
+  /** Returns the path of a container's network namespace. */
+  networkNamespace(container: string): Promise<string>;
   /** Ends the engine's service as an administrator does. */
   stop(): Promise<void>;
   /** Kills the engine and its containers, and loses /run. */

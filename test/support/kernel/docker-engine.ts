@@ -104,7 +104,6 @@ export class DockerEngine implements ContainerEngine {
       export DOCKER_HOST=unix://${this.socket} DOCKER_CONFIG=${this.#directory}\n${script}`);
   }
 
-  /** Returns the path of a container's network namespace. */
   async networkNamespace(container: string): Promise<string> {
     const pid = await this.sh(`docker inspect -f '{{.State.Pid}}' ${container}`);
     return `${this.#sandbox?.root}/proc/${pid.trim()}/ns/net`;

@@ -76,6 +76,11 @@ export class PodmanEngine implements ContainerEngine {
     return this.#sandbox.sh(this.#withSettings(script));
   }
 
+  async networkNamespace(container: string): Promise<string> {
+    const pid = await this.sh(`podman container inspect -f '{{.State.Pid}}' ${container}`);
+    return `${this.#sandbox?.root}/proc/${pid.trim()}/ns/net`;
+  }
+
   async stop(): Promise<void> {
     await this.sh("kill $(cat /run/podman.pid)");
     await this.#ended;

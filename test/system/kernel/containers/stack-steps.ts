@@ -1,8 +1,7 @@
 import { assignVirtualAddresses } from "@ringwall/routes";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { DockerEngine } from "../../../support/kernel/docker-engine.ts";
-import { PodmanEngine } from "../../../support/kernel/podman-engine.ts";
+import type { EngineType } from "../../../support/kernel/container-host.ts";
 import { DEADLINE_MS, RINGWALL } from "../../../support/kernel/route-fleet.ts";
 import { Stack } from "./stack.ts";
 
@@ -13,7 +12,7 @@ const LAST_PODMAN_ADDRESS = 30;
 const virtualAddress = (name: string) => assignVirtualAddresses([name]).get(name)?.v4;
 
 /** Defines the tests of a stack on two hosts. Each continues the one before. */
-export function stackSteps(kind: "Docker" | "Podman"): void {
+export function stackSteps(kind: "Docker" | "Podman", type: EngineType): void {
   const isDocker = kind === "Docker";
   let stack: Stack;
   const step = (title: string, body: () => Promise<void>) => it(title, body, STEP_MS);
@@ -27,9 +26,7 @@ export function stackSteps(kind: "Docker" | "Podman"): void {
   };
 
   beforeAll(async () => {
-    stack = await (isDocker
-      ? Stack.start(DockerEngine)
-      : Stack.start(PodmanEngine, LAST_PODMAN_ADDRESS));
+    stack = await Stack.start(type, isDocker ? undefined : LAST_PODMAN_ADDRESS);
   });
 
   afterAll(() => stack?.[Symbol.asyncDispose]());

@@ -15,6 +15,7 @@ import type { Variables } from "./agent-settings.ts";
 import { agentUnitChecks } from "./agent-unit-checks.ts";
 import { type Check, fail, ok, warn } from "./check.ts";
 import { containerChecks } from "./container-checks.ts";
+import { readForwardChecks } from "./forward-check.ts";
 import { guestSourceChecks } from "./guest-checks.ts";
 import { versionCheck } from "./host-versions.ts";
 import { addressCheck, conntrackCheck } from "./network-checks.ts";
@@ -68,7 +69,7 @@ export function mayChangeFirewall(): boolean {
 /** Checks that this host can run an enforcing agent. */
 export async function hostChecks(environment: Variables): Promise<readonly Check[]> {
   const stateDir = environment.RINGWALL_STATE_DIR || AGENT_STATE_DIRECTORY;
-  const network = await new NetworkReader().readWithLinks();
+  const network = await new NetworkReader().inspect();
   return [
     ...(platform() === "linux"
       ? [
@@ -82,6 +83,7 @@ export async function hostChecks(environment: Variables): Promise<readonly Check
           addressCheck(environment, network),
           ...agentUnitChecks(),
           ...(hasAgent(environment) ? containerChecks(environment) : []),
+          ...(await readForwardChecks(network)),
           ...guestSourceChecks(environment),
           ...ownPoolChecks(environment, network.routes),
           ...(await policyChecks(environment, stateDir, network)),

@@ -22,7 +22,7 @@ const SUBJECT = "routed pool";
 const OUTPUT_LIMIT_BYTES = 64 * 1024 * 1024;
 const RECREATE = "in /etc/docker/daemon.json, restart Docker, and create the networks again";
 
-const readCommand: ReadCommand = (program, ...args) => {
+export const readCommand: ReadCommand = (program, ...args) => {
   const run = spawnSync(program, args, { encoding: "utf8", maxBuffer: OUTPUT_LIMIT_BYTES });
   return run.status === 0 ? run.stdout : undefined;
 };

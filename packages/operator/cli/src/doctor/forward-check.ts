@@ -1,0 +1,187 @@
+/** Finds firewalls that drop the packets between the guests of one bridge, once `br_netfilter` shows them those. */
+import { addressBits, isIpv6, matchesInterface, normalizeCidr } from "@ringwall/addresses";
+import { groupBy } from "@ringwall/basics";
+import { type InspectedNetwork, isGuestPort, readLocalFile } from "@ringwall/host-network";
+import { containsCidr } from "@ringwall/policy";
+import { type Check, listed, ok, warn } from "./check.ts";
+import { type ForwardHook, type Match, parseIptables, parseNft } from "./forward-rules.ts";
+import { readCommand } from "./routed-checks.ts";
+
+const SUBJECT = "bridge filtering";
+/** The kernel allows no deeper jumps in nftables. */
+const MAX_DEPTH = 16;
+
+/** The first packet of a call between two guests of a bridge. */
+interface Packet {
+  readonly bridge: string;
+  readonly family: "ip" | "ip6";
+  /** Undefined if the host has no address on the bridge. */
+  readonly subnet: string | undefined;
+}
+
+/** Checks this host. Says nothing without the right to read its firewall, which `nft statements` reports. */
+export async function readForwardChecks(network: InspectedNetwork): Promise<Check[]> {
+  if (!network.links?.some(isGuestPort)) return [];
+  const hooks = await readHooks();
+  return hooks === undefined ? [] : forwardChecks(network, hooks);
+}
+
+/** Returns a warning for each firewall that cuts a bridge's guests from each other, or would with bridge filtering. */
+export function forwardChecks(
+  { links = [], filtering }: Pick<InspectedNetwork, "links" | "filtering">,
+  hooks: readonly ForwardHook[],
+): Check[] {
+  const withGuests = new Set(links.filter(isGuestPort).map(({ bridge }) => bridge));
+  const packets = links
+    .filter(({ name }) => withGuests.has(name))
+    .flatMap(({ name: bridge, addresses = [] }): Packet[] => {
+      const subnets = addresses
+        .filter(({ isGlobal }) => isGlobal)
+        .map(({ address, length }) => normalizeCidr(`${address}/${length}`));
+      const known = subnets.map(
+        (subnet): Packet => ({ bridge, family: isIpv6(subnet) ? "ip6" : "ip", subnet }),
+      );
+      return known.length > 0 ? known : [{ bridge, family: "ip", subnet: undefined }];
+    });
+  const drops = hooks.flatMap((hook) =>
+    packets
+      .filter((packet) => isDropped(hook, packet))
+      .map((packet) => ({ ...packet, ...describe(hook) })),
+  );
+  if (drops.length === 0)
+    return [ok(SUBJECT, "no forward policy drops the packets within a bridge")];
+  return [...groupBy(drops, ({ firewall }) => firewall)].map(([firewall, own]) => {
+    const bridges = [...new Set(own.map(({ bridge }) => bridge))];
+    const guests = `the containers or VMs on ${listed(bridges)} from each other`;
+    const isFiltered = own.some(({ bridge, family }) => filtering[family].includes(bridge));
+    const found = isFiltered
+      ? `the forward policy of ${firewall} cuts ${guests}`
+      : `the forward policy of ${firewall} will cut ${guests} once br_netfilter is on, as ringwall-containers needs`;
+    const commands = new Set(own.map(({ bridge, fix }) => `\`${fix(bridge)}\``));
+    return warn(SUBJECT, found, `run ${[...commands].join(" and ")}${own[0]?.afterwards}`);
+  });
+}
+
+/** Names the firewall behind a chain, and the command that lets a bridge's own packets through it. */
+function describe({ tool, family, table, chain, chains }: ForwardHook): {
+  firewall: string;
+  fix: (bridge: string) => string;
+  afterwards: string;
+} {
+  // A disabled ufw leaves its chains, but empties them.
+  if (["ufw", "ufw6"].some((name) => chains.has(`${name}-before-forward`)))
+    return {
+      firewall: "ufw",
+      fix: (bridge) => `ufw route allow in on ${bridge} out on ${bridge}`,
+      afterwards: "",
+    };
+  if (table === "firewalld") {
+    const fix = (bridge: string) => `firewall-cmd --permanent --add-interface=${bridge}`;
+    return {
+      firewall: table,
+      fix,
+      afterwards: ", then `firewall-cmd --permanent --add-forward` and `firewall-cmd --reload`",
+    };
+  }
+  const afterwards = ", and add the same to the rules that the host loads at boot";
+  if (tool === "nft") {
+    const place = `${family} ${table} ${chain}`;
+    const fix = (bridge: string) =>
+      `nft insert rule ${place} iifname ${bridge} oifname ${bridge} accept`;
+    return { firewall: `the nftables chain ${place}`, fix, afterwards };
+  }
+  const program = tool.replace("ip", family);
+  return {
+    firewall: program,
+    fix: (bridge) => `${program} -I FORWARD -i ${bridge} -o ${bridge} -j ACCEPT`,
+    afterwards,
+  };
+}
+
+function isDropped(hook: ForwardHook, packet: Packet): boolean {
+  if (hook.family !== "inet" && hook.family !== packet.family) return false;
+  return (follow(hook, hook.chain, packet, 0) ?? hook.policy) === "drop";
+}
+
+/** Returns a chain's verdict, or undefined if the packet returns from it. */
+function follow(
+  hook: ForwardHook,
+  chain: string,
+  packet: Packet,
+  depth: number,
+): "accept" | "drop" | "isolate" | undefined {
+  if (depth > MAX_DEPTH) return undefined;
+  for (const { matches, action } of hook.chains.get(chain) ?? []) {
+    if (!matches.every((match) => holds(match, packet))) continue;
+    if ("chain" in action) {
+      const verdict = follow(hook, action.chain, packet, depth + 1);
+      if (verdict !== undefined || action.kind === "goto") return verdict;
+    } else if (action.kind === "return") return undefined;
+    else return action.kind === "drop" && isMeant(chain, matches) ? "isolate" : action.kind;
+  }
+  return undefined;
+}
+
+/** True for a drop that is meant for the packets within a bridge, as Docker writes it for `icc=false`. */
+function isMeant(chain: string, matches: readonly Match[]): boolean {
+  const names = (field: Match["field"]) =>
+    matches.some((each) => each.field === field && !each.isNegated);
+  // Docker's nftables back end has a chain for each bridge.
+  return names("input") && (names("output") || chain.startsWith("filter-forward-in__"));
+}
+
+/** A match on addresses holds only if it does for the whole subnet. */
+function holds({ field, values, isNegated }: Match, { bridge, family, subnet }: Packet): boolean {
+  switch (field) {
+    case "input":
+    case "output":
+      return values.some((value) => matchesInterface(value, bridge)) !== isNegated;
+    case "state":
+      return values.includes("new") !== isNegated;
+    case "family":
+      return values.includes(family === "ip" ? "ipv4" : "ipv6") !== isNegated;
+    case "address": {
+      // firewalld rejects IPv4-mapped addresses, which `containsCidr` would take for IPv4.
+      if (subnet === undefined || values.some((value) => isIpv6(value) !== isIpv6(subnet)))
+        return false;
+      const prefixes = values.map((value) =>
+        value.includes("/") ? value : `${value}/${addressBits(value)}`,
+      );
+      if (!isNegated) return prefixes.some((prefix) => containsCidr(prefix, subnet));
+      const isApart = (prefix: string) =>
+        !containsCidr(prefix, subnet) && !containsCidr(subnet, prefix);
+      return prefixes.every(isApart);
+    }
+  }
+}
+
+/** Returns the other programs' chains at the forward hook, or undefined if they cannot be read. */
+async function readHooks(): Promise<ForwardHook[] | undefined> {
+  const chains = readCommand("nft", "--json", "list", "chains");
+  if (chains === undefined) return undefined;
+  const hooks: ForwardHook[] = [];
+  for (const { family, table, chain } of parseNft(chains)) {
+    // nft parses its arguments as commands, and another program has chosen the name.
+    if (table.startsWith("ringwall") || !/^[\w./-]+$/.test(table)) continue;
+    // nft does not show the options of iptables' own rules.
+    const saved = `${table} ${chain}` === "filter FORWARD" ? readSaved("iptables", family) : [];
+    if (saved.length > 0) {
+      hooks.push(...saved);
+      continue;
+    }
+    const listing = readCommand("nft", "--json", "list", "table", family, table);
+    if (listing === undefined) return undefined;
+    hooks.push(...parseNft(listing).filter((hook) => hook.chain === chain));
+  }
+  for (const family of ["ip", "ip6"]) {
+    // Listing a legacy table that does not exist would create it.
+    const tables = await readLocalFile(`/proc/net/${family}_tables_names`);
+    if (/^filter$/m.test(tables ?? "")) hooks.push(...readSaved("iptables-legacy", family));
+  }
+  return hooks;
+}
+
+function readSaved(tool: "iptables" | "iptables-legacy", family: string): ForwardHook[] {
+  const program = `${family}tables-${tool === "iptables" ? "nft" : "legacy"}-save`;
+  return parseIptables(tool, family, readCommand(program, "-t", "filter") ?? "");
+}

@@ -261,6 +261,7 @@ kernelSuite("the bridges of a container engine", () => {
         [from, "", "10.88.1.1", "hv"],
       ]),
       ["web", "10.88.1.201", FRIEND, "friend"],
+      ["web", "10.9.0.2", FRIEND, "friend"],
       ["web", "10.88.1.201", "10.88.1.200", "vpn"],
       ["web", "fd88:1::201", "fd88:1::12", "peer"],
       // A former guest's address, and a source that the host does not route to this bridge.
@@ -288,6 +289,19 @@ kernelSuite("the bridges of a container engine", () => {
         ["vpn", "10.88.1.200", FRIEND, "friend"],
       ],
     );
+  });
+
+  it("lets an enforced container route for others only if none of its own calls is denied", async () => {
+    await attach("web", 1, 10);
+    await sh("web", "ip address add 10.9.0.2/32 dev lo");
+    await sh("hv", "ip route add 10.9.0.0/24 via 10.88.1.10");
+    const table = tableOf({ web: ["10.88.1.10"] });
+    const routed: Datagram = ["web", "10.9.0.2", FRIEND, "friend"];
+    const router = { workload: "web", run: "web", rules: guestBody(enforced([])) };
+    await install({ ...table, bindings: new Map([["10.88.1.10", router]]) });
+    await expectDatagrams([routed]);
+    await install(table);
+    await expectDatagrams([], [routed]);
   });
 
   it("gives nothing to a container at the address of a job that ended before it was asked", async () => {

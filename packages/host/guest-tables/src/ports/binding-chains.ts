@@ -81,6 +81,12 @@ export function bindingChains(
       refuse(`ether type ${TAGS} ${VLAN_ID} 0`, VLAN_TAG, "priority tag"),
       refuse(`meta protocol ${TAGS} iif @${PORT_SETS.owned}`, VLAN_TAG, "two tags"),
       ...sources.map(([name, { match }]) => `${match} jump check_${name} comment "address"`),
+      // A closed guest's unlisted IPv6 addresses are dropped in any case.
+      refuse(
+        `iif @${PORT_SETS.confined} ip saddr != 0.0.0.0 iif . ip saddr != @${OWN_SETS.ip}`,
+        FORGED_ADDRESS,
+        "not its own",
+      ),
       refuse(
         `${SOURCES.ip6.match} icmpv6 type { nd-router-advert, nd-redirect } iif @${PORT_SETS.strict}`,
         ROUTER_ADVERTISEMENT,

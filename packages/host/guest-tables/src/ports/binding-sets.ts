@@ -42,6 +42,7 @@ export const PORT_SETS = {
   strict: "strict",
   transit: "transit",
   open: "open_ports",
+  confined: "confined",
   exempt: "any_source",
   macs: "macs",
   containerMacs: "container_macs",
@@ -132,6 +133,7 @@ export function portBindingSets(bindings: Bindings, binding: PortBinding): Bindi
   const portsOf = (some: readonly Placement[]) => plain(some.map(({ port }) => port));
   const stations = placements.filter(({ mac }) => mac !== "" && !VRRP_MAC.test(mac));
   const exempt = placements.filter(({ address }) => bindings.get(address)?.mayUseAnySource);
+  const confined = placements.filter(({ address }) => bindings.get(address)?.isConfined);
   const holders = new Map(
     placements.map(({ port, address, holder, run }) => [
       `${port} . ${address}`,
@@ -144,6 +146,7 @@ export function portBindingSets(bindings: Bindings, binding: PortBinding): Bindi
     set(PORT_SETS.strict, "iif", plain(strict)),
     set(PORT_SETS.transit, "iif", plain(transit)),
     set(PORT_SETS.open, "iif", plain(open)),
+    set(PORT_SETS.confined, "iif", portsOf(confined)),
     set(PORT_SETS.exempt, "iif", portsOf(exempt)),
     set(PORT_SETS.macs, "ether saddr", plain(stations.flatMap(({ mac, run }) => (run ? [] : mac)))),
     set(

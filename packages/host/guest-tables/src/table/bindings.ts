@@ -27,6 +27,8 @@ export interface CompiledBinding extends Readonly<Record<Direction, string>> {
   readonly isClosed: boolean;
   /** True if the operator has exempted it from the source checks. Default: false. */
   readonly mayUseAnySource?: boolean;
+  /** True for a container that is denied some calls, so that it may send only from its own addresses. */
+  readonly isConfined?: boolean;
   /** True while it has no policy on this host. Default: false. */
   readonly isWaiting?: boolean;
   /** The chain that routes its calls. Undefined if it has no routes. */

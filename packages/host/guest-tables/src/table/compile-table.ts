@@ -5,8 +5,15 @@ import { AgentError } from "@ringwall/basics";
 import { LOAD_GUARD_SETS, nameParts, type PolicyTable } from "@ringwall/host-table";
 import type { AddressSet, Chain, Table } from "@ringwall/nftables";
 import { DIRECTIONS, type Direction, GUEST_TABLE } from "@ringwall/nftables";
+import { quarantineRole } from "@ringwall/rendered";
 import type { Endpoint } from "@ringwall/routes";
-import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
+import {
+  type BodyDigest,
+  EnforcementMode,
+  type OrderedRule,
+  RuleAction,
+  RuleDirection,
+} from "@ringwall/wire";
 import { type GuestBinding, type GuestTable, holderOf } from "../guest-backend.ts";
 import type { GuestBody } from "../guest-body.ts";
 import { guestQuarantine } from "../quarantine/guest-chains.ts";
@@ -307,6 +314,7 @@ function compileBindings(
       isPod: isPod(binding),
       isClosed: isClosed(binding),
       mayUseAnySource: mayUseAnySource(anySource, binding),
+      ...(isConfined(binding) && { isConfined: true }),
       isWaiting: typeof rules === "string",
       outbound,
       inbound,
@@ -314,6 +322,18 @@ function compileBindings(
     });
   }
   return compiled;
+}
+
+/** Outbound rules are found by address, so a packet with another source would escape them. */
+function isConfined(binding: GuestBinding): boolean {
+  const { rules, run } = binding;
+  if (run === undefined || !isClosed(binding)) return false;
+  // Each workload has a rule for every quarantined one, which must not cut off a router.
+  const isOwnDenial = ({ direction, action, match }: OrderedRule): boolean =>
+    direction === RuleDirection.OUTBOUND &&
+    action === RuleAction.DENY &&
+    quarantineRole({ id: match?.ruleId ?? "" }) !== "peer";
+  return typeof rules === "string" || rules.policy.orderedRules.some(isOwnDenial);
 }
 
 function distinctChains(bodies: readonly BodyChains[]): Chain[] {

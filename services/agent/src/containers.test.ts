@@ -253,6 +253,19 @@ describe("an admitted project", () => {
     expect([gaps(), waiting()]).toEqual([[], undefined]);
   });
 
+  it("sends no route to a job that runs beside a replica", async () => {
+    await enforce();
+    const replica = { ...web, services: ["shop/web"] };
+    await writeList([replica, container("web", ["172.18.0.4"])]);
+    await becomes(() => reports.get(WEB)?.addresses, ["172.18.0.2", "172.18.0.4"]);
+    expect(reports.get(WEB)).toMatchObject({
+      services: ["shop/web"],
+      check: { passing: ["172.18.0.2"] },
+    });
+    await writeList([replica]);
+    await becomes(() => reports.get(WEB)?.check, undefined);
+  });
+
   it("closes an address until the registry no longer has it for its former holder", async () => {
     await enforce();
     await writeList([container("web", ["172.18.0.3"]), { ...other, addresses: ["172.18.0.2"] }]);

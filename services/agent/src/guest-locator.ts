@@ -8,6 +8,7 @@ export interface Placement
     | "addresses"
     | "instance"
     | "serving"
+    | "servingAddresses"
     | "container"
     | "localAddresses"
     | "publishedPorts"

@@ -1,4 +1,5 @@
-import { inventoryReport, ServiceChecks } from "@ringwall/agent";
+import { type HostInventory, inventoryReport, ServiceChecks } from "@ringwall/agent";
+import { MAX_CHECKED_ADDRESSES } from "@ringwall/endpointmeta";
 import type { InventoryReport } from "@ringwall/wire";
 import { type FindLocalities, GuestLocator, type Placement } from "./guest-locator.ts";
 
@@ -43,7 +44,7 @@ export class GuestReporter {
   }
 
   #take(placement: Placement): void {
-    const { workload, addresses, serving } = placement;
+    const { workload, addresses, serving, servingAddresses = addresses } = placement;
     if (serving === undefined) {
       this.#servers.get(workload)?.checks.stop();
       this.#servers.delete(workload);
@@ -56,7 +57,7 @@ export class GuestReporter {
       isChecked: false,
     };
     this.#servers.set(workload, Object.assign(server, { placement, isChecked: false }));
-    void server.checks.follow({ addresses, ...serving }).then(() => {
+    void server.checks.follow({ addresses: servingAddresses, ...serving }).then(() => {
       if (server.placement !== placement) return;
       server.isChecked = true;
       this.#sendChecked(server);
@@ -72,8 +73,9 @@ export class GuestReporter {
   #send(placement: Placement, checks?: ServiceChecks): void {
     const { workload, addresses, instance, serving, container } = placement;
     const { localAddresses = [], undecidedAddresses = [], publishedPorts = [] } = placement;
+    const check = checks?.results.check ?? withoutJobs(placement);
     this.#report(workload, {
-      ...inventoryReport({ addresses, ...serving, ...checks?.results }),
+      ...inventoryReport({ addresses, ...serving, ...checks?.results, check }),
       instance,
       ...(container && { container }),
       ...(container &&
@@ -84,4 +86,11 @@ export class GuestReporter {
       publishedPorts: [...publishedPorts],
     });
   }
+}
+
+/** Keeps routes away from a hook or a job that runs beside the replicas, if no health check does. */
+function withoutJobs({ servingAddresses }: Placement): HostInventory["check"] {
+  if (servingAddresses === undefined || servingAddresses.length > MAX_CHECKED_ADDRESSES)
+    return undefined;
+  return { passing: [...servingAddresses], failure: "its container runs a hook or a job" };
 }

@@ -334,6 +334,7 @@ function isSamePlacement(a: Partial<Placement>, b: Partial<Placement>): boolean 
     "addresses",
     "instance",
     "serving",
+    "servingAddresses",
     "container",
     "localAddresses",
     "publishedPorts",

@@ -222,8 +222,10 @@ function toGuest(
   const addresses = [...new Set(containers.flatMap((each) => each.addresses))];
   const isLocal = prefixMatcher(networks.flatMap(({ localSubnets }) => localSubnets));
   // Replicas have the same labels, except while they are being replaced. Hooks and jobs serve nothing.
-  const server = containers.find((each) => each.services.length > 0);
-  const { services = [], annotations = {} } = server ?? {};
+  const servers = containers.filter((each) => each.services.length > 0);
+  const { services = [], annotations = {} } = servers[0] ?? {};
+  const servingAddresses = [...new Set(servers.flatMap((each) => each.addresses))];
+  const hasOthers = servers.length > 0 && servingAddresses.length < addresses.length;
   const starts = containers
     .filter((each) => each.addresses.length > 0)
     .map((each) => Number(each.startedUnixMs));
@@ -240,6 +242,7 @@ function toGuest(
       .flatMap(({ publishedPorts }) => publishedPorts)
       .filter((port) => port.addresses.every((address) => addresses.includes(address))),
     ...(starts.length > 0 && !starts.includes(0) && { heldSinceMs: Math.max(...starts) }),
+    ...(hasOthers && { servingAddresses }),
     ...(services.length > 0 && { serving: { services, annotations } }),
   };
 }

@@ -35,6 +35,8 @@ export interface LocalGuest extends BoundGuest {
   readonly namespace?: string;
   /** What the guests file says that the guest serves. */
   readonly serving?: Description;
+  /** Set if only these of `addresses` serve, because other containers run a hook or a job. */
+  readonly servingAddresses?: readonly string[];
   /** Set if the guest stands for the containers of this name. */
   readonly container?: ContainerName;
   /** Those of `addresses` that no other machine sees, according to the container engine. */

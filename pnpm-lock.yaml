@@ -1440,6 +1440,15 @@ importers:
       '@ringwall/flow-keeper':
         specifier: workspace:*
         version: link:../services/flow-keeper
+      '@ringwall/guest-tables':
+        specifier: workspace:*
+        version: link:../packages/host/guest-tables
+      '@ringwall/host-network':
+        specifier: workspace:*
+        version: link:../packages/host/host-network
+      '@ringwall/host-table':
+        specifier: workspace:*
+        version: link:../packages/host/host-table
       '@ringwall/installation':
         specifier: workspace:*
         version: link:../packages/base/installation
@@ -1510,15 +1519,6 @@ importers:
       '@pagerduty/pdjs':
         specifier: 2.2.4
         version: 2.2.4
-      '@ringwall/guest-tables':
-        specifier: workspace:*
-        version: link:../packages/host/guest-tables
-      '@ringwall/host-network':
-        specifier: workspace:*
-        version: link:../packages/host/host-network
-      '@ringwall/host-table':
-        specifier: workspace:*
-        version: link:../packages/host/host-table
       '@slack/webhook':
         specifier: 8.0.2
         version: 8.0.2

@@ -306,18 +306,30 @@ kernelSuite("the bridges of a container engine", () => {
 
   it("gives nothing to a container at the address of a job that ended before it was asked", async () => {
     await attach("web", 1, 10);
-    await install(tableOf({ web: ["10.88.1.10"] }));
-    const withJob = tableOf({ web: ["10.88.1.10"], job: ["10.88.1.20"] });
+    await install(tableOf({ web: ["10.88.1.10", "fd88:1::10"] }));
+    const withJob = tableOf({
+      web: ["10.88.1.10", "fd88:1::10"],
+      job: ["10.88.1.20", "fd88:1::20"],
+    });
     await install(withJob);
     await attach("next", 1, 20);
     const calls: Datagram[] = [
       ["next", "", "10.88.1.10", "web"],
+      ["next", "", "fd88:1::10", "web"],
+      ["hv", "", "fd88:1::20", "next"],
       ["friend", "", "10.88.1.20", "next"],
     ];
     await expectDatagrams([], calls);
+    // Without these, a call would fail instead of waiting for the rules.
+    const neighbours = () =>
+      sh("next", "ip neighbour show nud reachable nud stale nud delay nud probe");
+    const hasBoth = (text: string) => /^10.88.1.10 /m.test(text) && /^fd88:1::10 /m.test(text);
+    await eventually("it finds its neighbour", neighbours, hasBoth, ANSWER_MS);
     await backend.repairDrift();
     await expectDatagrams([], calls);
-    await install(tableOf({ web: ["10.88.1.10"], next: ["10.88.1.20"] }));
+    await install(
+      tableOf({ web: ["10.88.1.10", "fd88:1::10"], next: ["10.88.1.20", "fd88:1::20"] }),
+    );
     await expectDatagrams(calls);
     // The search for its port runs in the background.
     const own = () => sh("hv", "nft list set bridge ringwall_ports own4");

@@ -47,6 +47,15 @@ const ROUTED_BY_OPEN: Readonly<Record<string, readonly string[]>> = {
   ip6: ["meta l4proto != 58", "icmpv6 type != 133-137"],
 };
 
+/** A new container may look for its neighbours from its predecessor's address. It gets no packet for that address. */
+const SUCCESSOR_RULES = [
+  { ...SOURCES.arp, request: "arp operation request" },
+  { ...SOURCES.ip6, request: "icmpv6 type nd-neighbor-solicit" },
+].map(
+  ({ family, match, field, request }) =>
+    `iif != @${PORT_SETS.owned} ${match} ${request} ${field} @${PINNED_SETS[family]} iif . ${field} != @${OWN_SETS[family]} accept comment "successor"`,
+);
+
 /** Returns the chains that `CHECK_SOURCE_RULE` needs. */
 export function bindingChains(
   bindings: Bindings,
@@ -74,6 +83,7 @@ export function bindingChains(
     regularChain("check_source", [
       `iif @${PORT_SETS.exempt} meta mark set ${ANY_SOURCE_MARK} goto claim comment "any source"`,
       forgedMac(`ether saddr @${PORT_SETS.macs}`),
+      ...(hasPinned ? SUCCESSOR_RULES : []),
       // A copy of a project may have the same fixed MAC addresses on its own bridge. Pinned frames never reach it.
       forgedMac(`iif @${PORT_SETS.owned} ether saddr @${PORT_SETS.containerMacs}`),
       refuse(`ether type ${TAGS} iif @${PORT_SETS.strict}`, VLAN_TAG, "tag"),

@@ -31,7 +31,7 @@ import {
   portAddressSets,
   portBindingSets,
 } from "./binding-sets.ts";
-import { type OpenPortRules, openPortRules } from "./open-ports.ts";
+import { dropExceptDiscovery, type OpenPortRules, openPortRules } from "./open-ports.ts";
 
 export const PORT_TABLE = "bridge ringwall_ports";
 
@@ -195,9 +195,12 @@ function inboundChains(
   open: OpenPortRules,
 ): Chain[] {
   // A container that reuses an address may get its MAC address too, and so datagrams without any ARP.
-  const pinned = (hasPinned ? FAMILIES : []).map(
-    (family) =>
-      `${family} daddr @${PINNED_SETS[family]} oif . ${family} daddr != @${OWN_SETS[family]} counter drop comment "another container"`,
+  const pinned = (hasPinned ? FAMILIES : []).flatMap((family) =>
+    dropExceptDiscovery(
+      family,
+      `${family} daddr @${PINNED_SETS[family]} oif . ${family} daddr != @${OWN_SETS[family]}`,
+      "another container",
+    ),
   );
   const onPort = (each: ListedAddress, rule: string) =>
     `oif @${portsOf(each)} ${rule} comment "${each.holder}"`;

@@ -103,8 +103,16 @@ kernelSuite("an agent with a list of containers", () => {
     lab = await Netlab.open("cl");
     bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
     host = await Machine.add(lab, "hv", { addresses: ["10.20.6.11/24"] });
-    for (const [name, address] of Object.entries(ADDRESSES))
-      guests.push(await host.addGuest(lab, name, address, [SQL]));
+    await host.sh(`ip link add br-shop up type bridge; ip address add 10.30.0.1/24 dev br-shop
+      sysctl -qw net.bridge.bridge-nf-call-iptables=1`);
+    for (const [name, address] of Object.entries(ADDRESSES)) {
+      const guest = await Machine.add(lab, name, { addresses: [], ports: [SQL] });
+      guests.push(guest);
+      await host.sh(
+        `ip link add veth${name} up master br-shop type veth peer name eth0 netns ${guest.host.netns}`,
+      );
+      await guest.sh(`ip link set eth0 up; ip address add ${address}/24 dev eth0`);
+    }
     await plane.must(["workload", "admit", "hv", "--key", AGENT_KEY, "role=docker"]);
     await plane.must(["apply", "-f", "-"], RULESET);
     startAgent();

@@ -54,7 +54,7 @@ export class EngineConnection implements Disposable {
     const response = await this.#send(path);
     const body = await text(response);
     if (response.statusCode === NOT_FOUND) return undefined;
-    // Podman answers so for a container that is removed during the request.
+    // Podman returns this status for a container that is removed during the request.
     if (response.statusCode === SERVER_ERROR && attempt < RETRIES) {
       await delay(RETRY_MS * 2 ** attempt);
       return this.find(path, attempt + 1);

@@ -262,7 +262,7 @@ function applyMetadata(
   return { record, problems: [] };
 }
 
-/** Only an agent knows its host's container subnets, so they are kept whoever gives the other attributes. */
+/** Only an agent knows its host's container subnets, so a report from another source keeps them. */
 function withAgentSubnets(
   attributes: WorkloadRecord["attributes"],
   agent: Pick<WorkloadRecord, "attributes"> | undefined,

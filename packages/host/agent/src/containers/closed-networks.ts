@@ -1,5 +1,5 @@
 /**
- * Decides on which of the engines' networks an enforced container can turn up. Only there is a container
+ * Decides on which of the engines' networks an enforced container can turn up. On those, a container is
  * closed until it is listed. On all others, containers and image builds work as they do without Ringwall.
  */
 

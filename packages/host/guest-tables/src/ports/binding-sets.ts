@@ -31,7 +31,7 @@ export interface PortBinding {
   readonly possible?: ReadonlyMap<string, readonly number[]>;
   /** The engine's subnets whose unlisted addresses are closed. Default: none. */
   readonly guarded?: readonly string[];
-  /** The ports of the open containers there, at which they are not. Default: none. */
+  /** The ports of open containers in those subnets, at which unlisted addresses stay open. Default: none. */
   readonly open?: readonly number[];
   /** The index of each interface by name, because nft lists names. */
   readonly indexes: ReadonlyMap<string, number>;

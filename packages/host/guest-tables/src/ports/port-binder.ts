@@ -54,7 +54,7 @@ export class PortBinder {
     return {
       placements,
       possible: this.#firstPorts.possiblePorts(bindings, placements, host),
-      // This table cannot name a bridge, so it leaves a subnet alone while that may be elsewhere.
+      // This table cannot match a bridge, so it guards only subnets that are known to be on a private one.
       guarded: guests.closed.filter(
         (subnet) => isShared(subnet) || hostOnly.has(host.routes.lookUp(subnet)?.device ?? ""),
       ),

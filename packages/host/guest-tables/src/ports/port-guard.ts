@@ -232,7 +232,7 @@ export class PortGuard {
   /** Asks the guests without a port where they are. Returns true if some port stays unknown. Never rejects. */
   #search(): Promise<boolean> {
     this.#queuedSearch ??= this.#searches.run(async () => {
-      // A free semaphore starts this before the assignment above.
+      // A free semaphore runs this at once, so wait until `#queuedSearch` has been assigned.
       await Promise.resolve();
       this.#queuedSearch = undefined;
       let found = this.#locate();

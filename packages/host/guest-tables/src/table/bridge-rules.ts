@@ -132,7 +132,7 @@ function closedPrefixes(
   return isGuarded ? givenUp.filter(prefixMatcher(subnets)) : subnets;
 }
 
-/** A routed packet reaches the port table only after this one, so that cannot have marked it. */
+/** A routed packet reaches this table before the port table, so it has no mark yet. */
 function routedToOpenPorts({ name, subnets, open, isGuarded }: ClosedBridge): string[] {
   const toBridge = `oifname "${name}"`;
   const secondAddresses = (isGuarded ? subnets : []).map(

@@ -124,6 +124,26 @@ export function guestTable(
   return compiled.table;
 }
 
+/** An enforced container and a bystander on a closed bridge. The bystander is on an open bridge too. */
+function sharedBridgeTable(peers: string[]): Table {
+  const guests = tableOf({ bridged1: ordered(peers), bridged2: "open" });
+  const bindings = new Map(
+    [...guests.bindings].map(([address, each]) => [address, { ...each, run: each.workload }]),
+  );
+  bindings.set("10.89.0.2", { workload: "bridged2", rules: "open", run: "bridged2" });
+  const open = create(ContainerNetworkSchema, {
+    bridge: "podman2",
+    subnets: ["10.89.0.0/24", "fd89::/64"],
+  });
+  const engine = { ...ENGINE, networks: [...ENGINE.networks, open], givenUp: ["10.244.1.13"] };
+  const compiled = compileTable(
+    { ...guests, networks: [], bindings, engine },
+    { ...ON_IPVS_NODE, ownAddresses: ADDRESSES.node, guardedSubnets: NETWORKS },
+  );
+  if (!compiled.ok) throw new Error([...compiled.refused.values()].join());
+  return compiled.table;
+}
+
 export const LAYOUTS: readonly Layout[] = [
   {
     name: "a host",
@@ -210,6 +230,7 @@ export const LAYOUTS: readonly Layout[] = [
         ENGINE,
       ),
   },
+  { name: "containers beside bystanders", build: sharedBridgeTable },
   {
     name: "a quarantined host",
     build: (peers) =>
@@ -279,6 +300,25 @@ export const LAYOUTS: readonly Layout[] = [
           run,
         })),
         placed: new Set(addresses),
+        others: peerSet(peers),
+        strict: [],
+        transit: [],
+        indexes: new Map(),
+      });
+    },
+  },
+  {
+    name: "bridge ports of containers and bystanders",
+    build: (peers) => {
+      const [holder, run, addresses] = ["shop_web_hv-1", "0123456789abcdef", ADDRESSES.bridged1];
+      const guest = { holder, run, inbound: "", outbound: "", isPod: false, isClosed: true };
+      const confined = { ...guest, isConfined: true };
+      return compilePortTable(new Map(addresses.map((each) => [each, confined])), {
+        placements: [{ port: 9999, mac: "02:00:00:00:00:01", address: addresses[0], holder, run }],
+        placed: new Set([addresses[0]]),
+        possible: new Map([[addresses[1], [9997, 9999]]]),
+        guarded: NETWORKS,
+        open: [9998],
         others: peerSet(peers),
         strict: [],
         transit: [],

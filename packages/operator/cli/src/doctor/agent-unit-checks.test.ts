@@ -45,3 +45,8 @@ it("doctor finds the files among the agent's settings, and a token's only before
   expect(namedFiles(settings, false)).toEqual(["/root/token", ...files]);
   expect(namedFiles({ RINGWALL_JOIN: "a-secret-token" }, false)).toEqual([]);
 });
+
+it("doctor says that a unit keeps restarting also while its next start is under way", () => {
+  const unit = { ...RUNNING, ActiveState: "activating", SubState: "start", NRestarts: "2" };
+  expect(JSON.stringify(checkUnitRuns("agent", unit))).toContain("keeps restarting");
+});

@@ -79,7 +79,10 @@ export function checkUnitRuns(
 ): Check {
   const name = unit.Id?.replace(/\.service$/, "");
   const readLog = `read \`journalctl -u ${name}\``;
-  if (unit.SubState === "auto-restart") return fail(subject, `${name} keeps restarting`, readLog);
+  const restarts = Number(unit.NRestarts ?? 0);
+  const isStartingAgain = unit.ActiveState === "activating" && restarts > 1;
+  if (unit.SubState === "auto-restart" || isStartingAgain)
+    return fail(subject, `${name} keeps restarting`, readLog);
   const enable = `systemctl enable --now ${name}`;
   if (unit.ActiveState !== "active") {
     return isEnabled(unit) || unit.ActiveState === "failed"
@@ -87,7 +90,6 @@ export function checkUnitRuns(
       : warn(subject, `${name} is ${unit.UnitFileState}, and not running`, enable);
   }
   // A process that fails soon after each start is "active" for much of the time.
-  const restarts = Number(unit.NRestarts ?? 0);
   const seconds = Math.round((nowUs - Number(unit.ExecMainStartTimestampMonotonic)) / 1e6);
   const history = `${count(restarts, "restart")}, the last ${seconds} s ago`;
   if (restarts > 1 && seconds < RECOVERY_S) {

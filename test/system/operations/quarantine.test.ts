@@ -138,12 +138,12 @@ describe("ringwall quarantine", () => {
     }
   });
 
-  it("needs --override if a connection test would fail", async () => {
+  it("only warns if a connection test fails", async () => {
     const test = "{ from: web-2, to: db-1, allowed: [5432/tcp] }";
     await plane.must(["apply", "-f", "-"], `kind: ConnectionTests\nname: sql\ntests: [${test}]`);
     const line = "quarantine web-2 --allow lab-1";
-    expect(await cli(line)).toEqual({ code: 3, text: expect.stringContaining("--override") });
-    await json(`${line} --override incident --wait=60`);
+    const { warnings } = await json(`${line} --wait=60`);
+    expect(warnings).toContainEqual(expect.objectContaining({ rule: "test-failed", warning: true }));
     expect(await listed()).toEqual(["web-1", "web-2"]);
   });
 

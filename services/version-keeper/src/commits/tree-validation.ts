@@ -6,6 +6,7 @@ import { type Configuration, type Finding, hasErrors } from "@ringwall/policy";
 import type { CommitResponse } from "@ringwall/wire";
 import type { Fleet } from "../fleet.ts";
 import { rejected } from "./commit-responses.ts";
+import { isQuarantineRuleset } from "./quarantine/head-documents.ts";
 import { RenderCheck } from "./render-check.ts";
 
 /** The empty configuration, in effect before the first commit. */
@@ -77,7 +78,9 @@ export class TreeCheck {
           yield* fleet.merge(head ?? EMPTY_CONFIGURATION),
         )
       : [];
-    if (hasErrors(broken) && override === "") {
+    // A quarantine is meant to break the tests that want connections to pass. Its release is not.
+    const isolates = isQuarantine && change.puts.some(({ path }) => isQuarantineRuleset(path));
+    if (hasErrors(broken) && override === "" && !isolates) {
       return { kind: "rejected", response: rejected([...broken, ...warnings]) };
     }
     return {

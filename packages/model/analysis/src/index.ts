@@ -35,6 +35,7 @@ export {
   type RecordedOutcome,
 } from "./connections/recorded-connections.ts";
 export { type SetName, SetNames } from "./connections/set-names.ts";
+export { sharedCloses } from "./connections/shared-closes.ts";
 export { groupWorkloads, type WorkloadGroup } from "./connections/workload-groups.ts";
 export { draftRules, type RuleDraft } from "./drafts/draft-rules.ts";
 export type { AskedConnection } from "./drafts/needed-rules.ts";

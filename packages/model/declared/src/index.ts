@@ -18,6 +18,7 @@ export { environmentProblem, readTarget, type Target, writeTarget } from "./mani
 export { withTypeRules } from "./manifest/type-rules.ts";
 export { firstDifference } from "./plan/difference.ts";
 export { type Ledger, readLedger, writeLedger } from "./plan/ledger.ts";
+export { hasOwner, type Owner, Owners, ownerText, type Signer } from "./plan/owners.ts";
 export {
   type Drift,
   isSame,
@@ -41,12 +42,19 @@ export {
 } from "./pull/pull.ts";
 export { generateManifest, inScope, type Scoped } from "./pull/scope.ts";
 export { isKeepFile } from "./render/collect.ts";
-export { layeredTree, type Rendered, type RenderInput, render } from "./render/render.ts";
+export {
+  layeredRender,
+  layeredTree,
+  type Rendered,
+  type RenderInput,
+  render,
+} from "./render/render.ts";
 export { Content } from "./tree/content.ts";
 export { DOCUMENT_EXTENSION, storedContent, storedPath } from "./tree/document-file.ts";
 export { isIgnoredFile, isSidecarName } from "./tree/ignored-files.ts";
+export { lineEndForms, withDigest } from "./tree/line-ends.ts";
 export { collectionPath, parseRepoPath, repoPath, typeOf } from "./tree/mapping.ts";
-export { compareBytes, isRelPath, relPathProblem, sortPaths } from "./tree/path.ts";
+export { compareBytes, folderAbove, isRelPath, relPathProblem, sortPaths } from "./tree/path.ts";
 export {
   EMPTY_TREE,
   type Layer,

@@ -2,4 +2,5 @@
 // load than some services take to start.
 export { DeclaredError } from "./errors.ts";
 export { type Ledger, readLedger, writeLedger } from "./plan/ledger.ts";
+export { hasOwner, Owners, type RepoClaim, type WrittenOwner } from "./plan/owners.ts";
 export { Content } from "./tree/content.ts";

@@ -30,6 +30,7 @@ export function checkRequest(request: CommitRequest): void {
     ["author", request.author, AUTHOR_BYTES],
     ["message", request.message, MESSAGE_BYTES],
     ["revision", request.revision, REVISION_BYTES],
+    ["Git root", request.gitRoot, REVISION_BYTES],
     ["override reason", request.override, MESSAGE_BYTES],
   ] as const;
   for (const [name, text, allowed] of limits) {

@@ -68,6 +68,7 @@ export function* buildCommit(
     confirms: request.confirms,
     repo: request.repo,
     formerRepo: request.formerRepo,
+    gitRoot: request.gitRoot,
     restores: request.restores,
     requestId: request.requestId,
   });

@@ -267,6 +267,7 @@ export class Committer {
     commit.suspends = fromHex(proposal.suspends ?? "");
     commit.keepsDeadline = fromHex(proposal.keepsDeadline ?? "");
     commit.claimedAuthor = claimedAuthor;
+    commit.scope = sender?.scope?.selector ?? "";
     commit.override = guarded.length > 0 ? request.override : validated.override;
     if (takesBack !== undefined) {
       commit.takesBack = fromHex(takesBack.id);

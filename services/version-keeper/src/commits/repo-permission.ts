@@ -6,6 +6,7 @@ import { type CommitRequest, Layer, toHex } from "@ringwall/wire";
 import type { PermissionDeps } from "./document-versions.ts";
 import { findLastApplies, readStoredLedger } from "./repo-applies.ts";
 import { checkScopePermission } from "./scope-permission.ts";
+import { readOwners } from "./written-owners.ts";
 
 /**
  * An author with a scope may apply only a repo whose documents are within it. Otherwise the author
@@ -31,10 +32,15 @@ export function* checkRepoPermission(
     return new Set(files.map((key) => key.slice(key.indexOf("/") + 1)));
   }
   const claimed = yield* pathsIn(toHex(ledgerSha256));
-  const former = new Set([
+  const listed = [
     ...(yield* pathsIn(applies.get(repo)?.ledgerSha256)),
     ...(yield* pathsIn(applies.get(formerRepo)?.ledgerSha256)),
-  ]);
+  ];
+  // A document that another repo has taken over may have left the scope since.
+  const owners = yield* readOwners(deps.blobs, log);
+  const former = new Set(
+    listed.filter((path) => [repo, formerRepo].includes(owners.ownerOf(path)?.name ?? repo)),
+  );
   // A team keeps its service or address group when another team starts to use it.
   const isKeptDefinition = (path: string) =>
     claimed.has(path) &&

@@ -43,6 +43,8 @@ export function commitSummary(log: ConfigLog, commit: CommitEntry): CommitSummar
     confirmByUnixMs: confirmBy(log, commit),
     override: commit.override,
     repo: commit.repo,
+    gitRoot: commit.gitRoot,
+    scope: commit.scope,
     isRollback: commit.restores !== undefined,
     restores: fromHex(commit.restores ?? ""),
   });

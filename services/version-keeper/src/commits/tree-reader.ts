@@ -3,6 +3,7 @@ import { firstIndex } from "@ringwall/basics";
 import { ApiFailure } from "@ringwall/bus";
 import { compareBytes } from "@ringwall/byte-order";
 import type { BlobSource } from "@ringwall/config-tree";
+import type { WrittenOwner } from "@ringwall/declared/ledger";
 import {
   type CommitEntry,
   type ConfigLog,
@@ -18,12 +19,14 @@ import {
   type FilePut,
   fromHex,
   Layer,
+  type OwnerQuery,
   toHex,
 } from "@ringwall/wire";
 import type { KeeperLogs } from "../context.ts";
 import { findLastChange } from "./last-change.ts";
 import { findLastApplies } from "./repo-applies.ts";
 import { commitSummary } from "./summaries.ts";
+import { findWrittenOwners } from "./written-owners.ts";
 
 const MAX_COUNTED_PREFIXES = 16;
 const DEFAULT_FILES = 2_000;
@@ -79,9 +82,11 @@ export class TreeReader {
     const { lastChangeOf } = request;
     const changed =
       lastChangeOf === "" ? undefined : yield* findLastChange(log.commits, commit, lastChangeOf);
+    const owners = request.owners && (yield* ownerPage(log, commit, request.owners));
     const waits = log.unconfirmed?.commit;
     return {
       ...page,
+      ...owners,
       applies: Array.from(applies, ([, apply]) => ({
         commit: commitSummary(log, apply),
         ledgerSha256: fromHex(apply.ledgerSha256),
@@ -147,6 +152,22 @@ function countFiles(files: readonly FileEntry[], pathPrefix: string): number {
     count += end - start;
   }
   return count;
+}
+
+/** The owners take half a message at most, so a client that wants them asks for few files. */
+function* ownerPage(
+  { commits }: ConfigLog,
+  commit: CommitEntry,
+  { after, withDeleted }: OwnerQuery,
+): Task<{ owners: WrittenOwner[]; moreOwners: boolean }> {
+  const all = yield* findWrittenOwners(commits, commit, withDeleted);
+  const rest = all.slice(firstIndex(all, ({ path }) => compareBytes(path, after) > 0));
+  let bytes = 0;
+  const owners = rest.filter(({ path, repo, scope }) => {
+    bytes += FILE_BYTES + Buffer.byteLength(path + repo + scope);
+    return bytes <= PART_BYTES / 2;
+  });
+  return { owners, moreOwners: owners.length < rest.length };
 }
 
 function pageOf(files: readonly FileEntry[], after: string, limit: number) {

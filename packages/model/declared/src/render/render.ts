@@ -127,15 +127,23 @@ function renderMerged(
 }
 
 function renderLayers(base: View, overlay: View): Rendered {
-  const core = treeOfView(base);
-  const environment = treeOfView(overlay);
   return {
-    tree: environment.size === 0 ? core : orderedTree(new Map([...core, ...environment])),
-    layers: { core, environment },
+    ...layeredRender({ core: treeOfView(base), environment: treeOfView(overlay) }),
     uuidsMinted: sortPaths([...base.minted, ...overlay.minted]),
     opaque: sortPaths([...new Set([...base.opaque, ...overlay.opaque])]),
     sources: new Map([...sourcesOf("core", base), ...sourcesOf("environment", overlay)]),
-    renderSha256: treeDigest(layeredTree({ core, environment })),
+  };
+}
+
+/** Returns what follows from the files of a render that keeps its layers separate. */
+export function layeredRender(
+  layers: Rendered["layers"],
+): Pick<Rendered, "tree" | "layers" | "renderSha256"> {
+  const { core, environment } = layers;
+  return {
+    tree: environment.size === 0 ? core : orderedTree(new Map([...core, ...environment])),
+    layers,
+    renderSha256: treeDigest(layeredTree(layers)),
   };
 }
 

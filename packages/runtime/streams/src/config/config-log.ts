@@ -39,6 +39,10 @@ export interface CommitEntry {
   /** The declared repo that the commit applies, and its name before a rename; otherwise empty. */
   readonly repo: string;
   readonly formerRepo: string;
+  /** The first commit of that repo's Git history; empty if unknown. */
+  readonly gitRoot: string;
+  /** The selector of the author's scope; empty if there was none. */
+  readonly scope: string;
   /** For a rollback, the id of the commit that it restores, which is empty if there was none. */
   readonly restores: string | undefined;
 }
@@ -289,6 +293,8 @@ export class ConfigLog {
       ledgerSha256: toHex(commit.ledgerSha256),
       repo: commit.repo,
       formerRepo: commit.formerRepo,
+      gitRoot: commit.gitRoot,
+      scope: commit.scope,
       restores: this.#restoredBy(commit),
     };
     this.tree.apply(change);

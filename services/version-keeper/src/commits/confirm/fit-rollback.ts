@@ -21,15 +21,20 @@ export interface RollbackFit {
   readonly recreated: readonly string[];
 }
 
-/** Changes the draft of the rollback of `commit` so that it is valid. Throws ApiFailure and EffectFailed. */
+/**
+ * Changes the draft of the rollback of `commit` so that it is valid, without bringing back the paths
+ * in `foreign`. Throws ApiFailure and EffectFailed.
+ */
 export function* fitRollback(
   log: ConfigLog,
   commit: CommitEntry,
   draft: TreeDraft,
+  foreign: ReadonlySet<string>,
 ): Task<RollbackFit> {
   if (yield* draft.isValid()) return { needed: [], recreated: [] };
   const { puts, deletes } = draft.change;
   const deleted = deletedDefinitions(log, commit);
+  for (const [key, { path }] of deleted) if (foreign.has(path)) deleted.delete(key);
   // Definitions come first and go last, so that most steps are valid in this order.
   const rank = ([key, file]: Step) => (isDefinition(key) ? (file ? 0 : 3) : file ? 2 : 1);
   const own = [...puts.map((file): Step => [file.key, file]), ...deletes.map(deletion)];

@@ -3,6 +3,7 @@
  * `ringwall quarantine` would have written had it run after the rollback. Any release of the CLI can
  * therefore lift the quarantine, and the workload then gets the mode that the rollback restored.
  */
+
 import { type Task, yieldToMailbox } from "@ringwall/actor";
 import {
   type Configuration,
@@ -32,6 +33,7 @@ import {
 } from "@ringwall/streams";
 import type { RegisteredWorkload } from "../../fleet.ts";
 import { fitRollback, type RollbackFit } from "../confirm/fit-rollback.ts";
+import { findOtherOwnersPaths } from "../confirm/other-owners.ts";
 import { releasedHosts } from "../confirm/released-hosts.ts";
 import { changedPaths } from "../permissions.ts";
 import { isQuarantineRuleset, type QuarantineDeps, readHeadDocuments } from "./head-documents.ts";
@@ -70,12 +72,15 @@ export function* planRollback(deps: QuarantineDeps, commit: CommitEntry): Task<R
   );
   const files = [...log.tree.sorted(), ...plan.change.puts];
   const draft = new TreeDraft(deps, plan);
+  const foreign = yield* findOtherOwnersPaths(deps.blobs, log, commit);
+  for (const path of foreign) draft.leave(path);
   if (later.length === 0 && !files.some(({ path }) => isQuarantineRuleset(path))) {
-    const fit = yield* fitRollback(log, commit, draft);
+    const fit = yield* fitRollback(log, commit, draft, foreign);
     return {
       ...plan,
       ...fit,
       change: draft.change,
+      left: draft.left,
       keptEnforced: [],
       enforcedByQuarantine: new Set(),
     };
@@ -84,7 +89,7 @@ export function* planRollback(deps: QuarantineDeps, commit: CommitEntry): Task<R
   const rollback = { log, commit, later, present, members: yield* deps.fleet.members(), draft };
   leaveRewrittenQuarantines(rollback);
   yield* restoreMarkedUnits(rollback);
-  const fit = yield* fitRollback(log, commit, draft);
+  const fit = yield* fitRollback(log, commit, draft, foreign);
   yield* updateLabels(rollback);
   const keptEnforced = yield* keepEnforced(rollback);
   const enforcedByQuarantine = yield* findEnforcedByQuarantine(rollback);

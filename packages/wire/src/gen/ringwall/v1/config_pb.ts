@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/config.proto.
  */
 export const file_ringwall_v1_config: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9jb25maWcucHJvdG8SC3Jpbmd3YWxsLnYxIncKDENvbmZpZ1JlY29yZBIrCgZjb21taXQYASABKAsyGS5yaW5nd2FsbC52MS5Db25maWdDb21taXRIABIwCgxhY2NlcHRfc3RhdGUYAiABKAsyGC5yaW5nd2FsbC52MS5BY2NlcHRTdGF0ZUgAQggKBnJlY29yZCKbBAoMQ29uZmlnQ29tbWl0EgoKAmlkGAEgASgMEg4KBnBhcmVudBgCIAEoDBIOCgZhdXRob3IYAyABKAkSDwoHbWVzc2FnZRgEIAEoCRIUCgx0aW1lX3VuaXhfbXMYBSABKAQSIgoEcHV0cxgGIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSKAoHZGVsZXRlcxgHIAMoCzIXLnJpbmd3YWxsLnYxLkZpbGVEZWxldGUSFAoMY2hhbmdlc19ibG9iGAggASgMEhUKDWxlZGdlcl9zaGEyNTYYCSABKAwSEwoLdHJlZV9zaGEyNTYYCiABKAwSEgoKZ2VuZXJhdGlvbhgLIAEoBBITCgtlbnZpcm9ubWVudBgMIAEoCRIPCgd3ZWFrZW5zGA0gAygJEhAKCHJldmlzaW9uGA4gASgJEhkKEWNvbmZpcm1fd2l0aGluX21zGA8gASgEEhAKCGNvbmZpcm1zGBAgASgMEhIKCnRha2VzX2JhY2sYESABKAwSEAoIb3ZlcnJpZGUYEiABKAkSFgoOY2xhaW1lZF9hdXRob3IYEyABKAkSEAoIc3VzcGVuZHMYFCABKAwSFgoOa2VlcHNfZGVhZGxpbmUYFSABKAwSDAoEcmVwbxgWIAEoCRITCgtmb3JtZXJfcmVwbxgXIAEoCRIQCghyZXN0b3JlcxgYIAEoDBISCgpyZXF1ZXN0X2lkGBkgASgMIloKCkNoYW5nZUxpc3QSIgoEcHV0cxgBIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSKAoHZGVsZXRlcxgCIAMoCzIXLnJpbmd3YWxsLnYxLkZpbGVEZWxldGUiWAoHRmlsZVB1dBIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkSDgoGc2hhMjU2GAMgASgMEgwKBHNpemUYBCABKAQiPQoKRmlsZURlbGV0ZRIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkikAEKC0FjY2VwdFN0YXRlEhIKCmdlbmVyYXRpb24YASABKAQSLwoJb3ZlcnJ1bGVkGAIgAygLMhwucmluZ3dhbGwudjEuT3ZlcnJ1bGVkQ29tbWl0Eg4KBmF1dGhvchgDIAEoCRIUCgx0aW1lX3VuaXhfbXMYBCABKAQSFgoOY2xhaW1lZF9hdXRob3IYBSABKAkiUQoPT3ZlcnJ1bGVkQ29tbWl0EhIKCmdlbmVyYXRpb24YASABKAQSFwoPY29uZmlnX3NlcXVlbmNlGAIgASgEEhEKCWNvbW1pdF9pZBgDIAEoDCKrAQoQUXVhcmFudGluZU5vdGljZRITCgtxdWFyYW50aW5lZBgBIAMoCRJLChByZWxlYXNlZF91bml4X21zGAIgAygLMjEucmluZ3dhbGwudjEuUXVhcmFudGluZU5vdGljZS5SZWxlYXNlZFVuaXhNc0VudHJ5GjUKE1JlbGVhc2VkVW5peE1zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ASJjCgdGaW5kaW5nEgwKBGZpbGUYASABKAkSDAoEbGluZRgCIAEoDRIMCgRwYXRoGAMgASgJEgwKBHJ1bGUYBCABKAkSDwoHbWVzc2FnZRgFIAEoCRIPCgd3YXJuaW5nGAYgASgIIkwKDlB1dEJsb2JSZXF1ZXN0Eg4KBnNoYTI1NhgBIAEoDBINCgVpbmRleBgCIAEoDRINCgVjb3VudBgDIAEoDRIMCgRkYXRhGAQgASgMIjcKD1B1dEJsb2JSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yIi8KDkdldEJsb2JSZXF1ZXN0Eg4KBnNoYTI1NhgBIAEoDBINCgVpbmRleBgCIAEoDSJUCg9HZXRCbG9iUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchINCgVjb3VudBgCIAEoDRIMCgRkYXRhGAMgASgMIsADCg1Db21taXRSZXF1ZXN0EhcKD2V4cGVjdGVkX3BhcmVudBgBIAEoDBIOCgZhdXRob3IYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIiCgRwdXRzGAQgAygLMhQucmluZ3dhbGwudjEuRmlsZVB1dBIoCgdkZWxldGVzGAUgAygLMhcucmluZ3dhbGwudjEuRmlsZURlbGV0ZRIVCg1sZWRnZXJfc2hhMjU2GAYgASgMEhMKC2Vudmlyb25tZW50GAcgASgJEg8KB2RyeV9ydW4YCCABKAgSFAoMY2hhbmdlc19ibG9iGAkgASgMEg8KB3dlYWtlbnMYCiADKAkSEAoIcmV2aXNpb24YCyABKAkSGQoRY29uZmlybV93aXRoaW5fbXMYDCABKAQSEAoIY29uZmlybXMYDSABKAwSEAoIb3ZlcnJpZGUYDiABKAkSGAoQa2VlcF9xdWFyYW50aW5lcxgPIAEoCBIPCgdyZWplY3RzGBAgASgMEgwKBHJlcG8YESABKAkSEwoLZm9ybWVyX3JlcG8YEiABKAkSEAoIcmVzdG9yZXMYEyABKAwSEgoKcmVxdWVzdF9pZBgUIAEoDCKmAgoOQ29tbWl0UmVzcG9uc2USLwoIYWNjZXB0ZWQYASABKAsyGy5yaW5nd2FsbC52MS5Db21taXRBY2NlcHRlZEgAEi8KCGNvbmZsaWN0GAIgASgLMhsucmluZ3dhbGwudjEuQ29tbWl0Q29uZmxpY3RIABIvCghyZWplY3RlZBgDIAEoCzIbLnJpbmd3YWxsLnYxLkNvbW1pdFJlamVjdGVkSAASJgoFZXJyb3IYBCABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvckgAEiYKCHdhcm5pbmdzGAUgAygLMhQucmluZ3dhbGwudjEuRmluZGluZxITCgtxdWFyYW50aW5lcxgGIAMoCRISCgp1bmVuZm9yY2VkGAcgAygJQggKBnJlc3VsdCJkCg5Db21taXRBY2NlcHRlZBIjCgZpbnB1dHMYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSEQoJdW5jaGFuZ2VkGAIgASgIEhoKEmNvbmZpcm1fYnlfdW5peF9tcxgDIAEoBCJUCg5Db21taXRDb25mbGljdBIoCgRoZWFkGAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIYChBpc19vdGhlcl9yZXF1ZXN0GAIgASgIIjgKDkNvbW1pdFJlamVjdGVkEiYKCGZpbmRpbmdzGAEgAygLMhQucmluZ3dhbGwudjEuRmluZGluZyKoAgoNQ29tbWl0U3VtbWFyeRIjCgZpbnB1dHMYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDgoGYXV0aG9yGAIgASgJEg8KB21lc3NhZ2UYAyABKAkSFAoMdGltZV91bml4X21zGAQgASgEEgwKBHB1dHMYBSABKA0SDwoHZGVsZXRlcxgGIAEoDRIPCgd3ZWFrZW5zGAcgASgNEhAKCHJldmlzaW9uGAggASgJEhoKEmNvbmZpcm1fYnlfdW5peF9tcxgJIAEoBBIQCghvdmVycmlkZRgKIAEoCRIWCg5jbGFpbWVkX2F1dGhvchgLIAEoCRIMCgRyZXBvGAwgASgJEhMKC2lzX3JvbGxiYWNrGA0gASgIEhAKCHJlc3RvcmVzGA4gASgMIl8KDVdhaXRpbmdDb21taXQSKgoGY29tbWl0GAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIPCgdwcm9ibGVtGAIgASgJEhEKCXN1c3BlbmRlZBgDIAEoCCKHAQoOR2V0VHJlZVJlcXVlc3QSEQoJY29tbWl0X2lkGAEgASgMEg0KBWFmdGVyGAIgASgJEg0KBWxpbWl0GAMgASgNEhYKDmNvdW50X3ByZWZpeGVzGAQgAygJEhQKDHdpdGhfYXBwbGllcxgFIAEoCBIWCg5sYXN0X2NoYW5nZV9vZhgGIAEoCSLZAgoPR2V0VHJlZVJlc3BvbnNlEiQKBWVycm9yGAEgASgLMhUucmluZ3dhbGwudjEuQXBpRXJyb3ISKgoGY29tbWl0GAIgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRITCgtlbnZpcm9ubWVudBgDIAEoCRIjCgVmaWxlcxgEIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSDAoEbW9yZRgFIAEoCBIVCg1sZWRnZXJfc2hhMjU2GAYgASgMEisKB3dhaXRpbmcYByABKAsyGi5yaW5nd2FsbC52MS5XYWl0aW5nQ29tbWl0Eg4KBmNvdW50cxgIIAMoDRInCgdhcHBsaWVzGAkgAygLMhYucmluZ3dhbGwudjEuUmVwb0FwcGx5Ei8KC2xhc3RfY2hhbmdlGAogASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeSJOCglSZXBvQXBwbHkSKgoGY29tbWl0GAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIVCg1sZWRnZXJfc2hhMjU2GAIgASgMIjwKEkxpc3RDb21taXRzUmVxdWVzdBIXCg9iZWZvcmVfc2VxdWVuY2UYASABKAQSDQoFbGltaXQYAiABKA0idgoTTGlzdENvbW1pdHNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEisKB2NvbW1pdHMYAiADKAsyGi5yaW5nd2FsbC52MS5Db21taXRTdW1tYXJ5EgwKBG1vcmUYAyABKAgiVwoSQWNjZXB0U3RhdGVSZXF1ZXN0Eg4KBmV4cGVjdBgBIAEoBBIOCgZhdXRob3IYAiABKAkSIQoEaGVsZBgDIAMoCzITLnJpbmd3YWxsLnYxLklucHV0cyKRAQoTQWNjZXB0U3RhdGVSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEiMKBmlucHV0cxgCIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxITCgtxdWFyYW50aW5lZBgDIAMoCRIaChJjb25maXJtZWRfc2VxdWVuY2UYBCABKAQiKQoIQXBpRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJIs8BChBDb25maWdDaGVja3BvaW50Eh4KFnN0cmVhbV9jcmVhdGVkX3VuaXhfbnMYAiABKAQSGAoQY292ZXJlZF9zZXF1ZW5jZRgDIAEoBBIjCgZpbnB1dHMYBCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFAoMdG90YWxfZGlnZXN0GAcgASgMEiAKGHJlZ2lzdHJ5X2NyZWF0ZWRfdW5peF9ucxgJIAEoBBIPCgdjb21taXRzGAsgASgEEhMKC3RyZWVfc2hhMjU2GAwgASgMIjwKElRyYWNlQ29tbWl0UmVxdWVzdBIXCg9jb25maWdfc2VxdWVuY2UYASABKAQSDQoFYWZ0ZXIYAiABKAkijQIKE1RyYWNlQ29tbWl0UmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIRCgljb21taXRfaWQYAiABKAwSDgoGYXV0aG9yGAMgASgJEg8KB21lc3NhZ2UYBCABKAkSFgoOc3RvcmVkX3VuaXhfbXMYBSABKAQSLwoKcGFydGl0aW9ucxgGIAMoCzIbLnJpbmd3YWxsLnYxLlBhcnRpdGlvblRyYWNlEi0KCXdvcmtsb2FkcxgHIAMoCzIaLnJpbmd3YWxsLnYxLldvcmtsb2FkVHJhY2USDAoEbW9yZRgIIAEoCBIWCg5jbGFpbWVkX2F1dGhvchgJIAEoCSJYCg5QYXJ0aXRpb25UcmFjZRIRCglwYXJ0aXRpb24YASABKA0SGAoQcmVuZGVyZWRfdW5peF9tcxgCIAEoBBIZChF2ZXJzaW9uZWRfdW5peF9tcxgDIAEoBCJICg1Xb3JrbG9hZFRyYWNlEhAKCHdvcmtsb2FkGAEgASgJEhQKDGZyb21fdmVyc2lvbhgCIAEoBBIPCgd2ZXJzaW9uGAMgASgEKkUKBUxheWVyEhUKEUxBWUVSX1VOU1BFQ0lGSUVEEAASDgoKTEFZRVJfQ09SRRABEhUKEUxBWUVSX0VOVklST05NRU5UEAJiBnByb3RvMw", [file_ringwall_v1_inputs]);
+  fileDesc("ChhyaW5nd2FsbC92MS9jb25maWcucHJvdG8SC3Jpbmd3YWxsLnYxIncKDENvbmZpZ1JlY29yZBIrCgZjb21taXQYASABKAsyGS5yaW5nd2FsbC52MS5Db25maWdDb21taXRIABIwCgxhY2NlcHRfc3RhdGUYAiABKAsyGC5yaW5nd2FsbC52MS5BY2NlcHRTdGF0ZUgAQggKBnJlY29yZCK8BAoMQ29uZmlnQ29tbWl0EgoKAmlkGAEgASgMEg4KBnBhcmVudBgCIAEoDBIOCgZhdXRob3IYAyABKAkSDwoHbWVzc2FnZRgEIAEoCRIUCgx0aW1lX3VuaXhfbXMYBSABKAQSIgoEcHV0cxgGIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSKAoHZGVsZXRlcxgHIAMoCzIXLnJpbmd3YWxsLnYxLkZpbGVEZWxldGUSFAoMY2hhbmdlc19ibG9iGAggASgMEhUKDWxlZGdlcl9zaGEyNTYYCSABKAwSEwoLdHJlZV9zaGEyNTYYCiABKAwSEgoKZ2VuZXJhdGlvbhgLIAEoBBITCgtlbnZpcm9ubWVudBgMIAEoCRIPCgd3ZWFrZW5zGA0gAygJEhAKCHJldmlzaW9uGA4gASgJEhkKEWNvbmZpcm1fd2l0aGluX21zGA8gASgEEhAKCGNvbmZpcm1zGBAgASgMEhIKCnRha2VzX2JhY2sYESABKAwSEAoIb3ZlcnJpZGUYEiABKAkSFgoOY2xhaW1lZF9hdXRob3IYEyABKAkSEAoIc3VzcGVuZHMYFCABKAwSFgoOa2VlcHNfZGVhZGxpbmUYFSABKAwSDAoEcmVwbxgWIAEoCRITCgtmb3JtZXJfcmVwbxgXIAEoCRIQCghyZXN0b3JlcxgYIAEoDBISCgpyZXF1ZXN0X2lkGBkgASgMEg0KBXNjb3BlGBogASgJEhAKCGdpdF9yb290GBsgASgJIloKCkNoYW5nZUxpc3QSIgoEcHV0cxgBIAMoCzIULnJpbmd3YWxsLnYxLkZpbGVQdXQSKAoHZGVsZXRlcxgCIAMoCzIXLnJpbmd3YWxsLnYxLkZpbGVEZWxldGUiWAoHRmlsZVB1dBIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkSDgoGc2hhMjU2GAMgASgMEgwKBHNpemUYBCABKAQiPQoKRmlsZURlbGV0ZRIhCgVsYXllchgBIAEoDjISLnJpbmd3YWxsLnYxLkxheWVyEgwKBHBhdGgYAiABKAkikAEKC0FjY2VwdFN0YXRlEhIKCmdlbmVyYXRpb24YASABKAQSLwoJb3ZlcnJ1bGVkGAIgAygLMhwucmluZ3dhbGwudjEuT3ZlcnJ1bGVkQ29tbWl0Eg4KBmF1dGhvchgDIAEoCRIUCgx0aW1lX3VuaXhfbXMYBCABKAQSFgoOY2xhaW1lZF9hdXRob3IYBSABKAkiUQoPT3ZlcnJ1bGVkQ29tbWl0EhIKCmdlbmVyYXRpb24YASABKAQSFwoPY29uZmlnX3NlcXVlbmNlGAIgASgEEhEKCWNvbW1pdF9pZBgDIAEoDCKrAQoQUXVhcmFudGluZU5vdGljZRITCgtxdWFyYW50aW5lZBgBIAMoCRJLChByZWxlYXNlZF91bml4X21zGAIgAygLMjEucmluZ3dhbGwudjEuUXVhcmFudGluZU5vdGljZS5SZWxlYXNlZFVuaXhNc0VudHJ5GjUKE1JlbGVhc2VkVW5peE1zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgEOgI4ASJjCgdGaW5kaW5nEgwKBGZpbGUYASABKAkSDAoEbGluZRgCIAEoDRIMCgRwYXRoGAMgASgJEgwKBHJ1bGUYBCABKAkSDwoHbWVzc2FnZRgFIAEoCRIPCgd3YXJuaW5nGAYgASgIIkwKDlB1dEJsb2JSZXF1ZXN0Eg4KBnNoYTI1NhgBIAEoDBINCgVpbmRleBgCIAEoDRINCgVjb3VudBgDIAEoDRIMCgRkYXRhGAQgASgMIjcKD1B1dEJsb2JSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yIi8KDkdldEJsb2JSZXF1ZXN0Eg4KBnNoYTI1NhgBIAEoDBINCgVpbmRleBgCIAEoDSJUCg9HZXRCbG9iUmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchINCgVjb3VudBgCIAEoDRIMCgRkYXRhGAMgASgMItIDCg1Db21taXRSZXF1ZXN0EhcKD2V4cGVjdGVkX3BhcmVudBgBIAEoDBIOCgZhdXRob3IYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIiCgRwdXRzGAQgAygLMhQucmluZ3dhbGwudjEuRmlsZVB1dBIoCgdkZWxldGVzGAUgAygLMhcucmluZ3dhbGwudjEuRmlsZURlbGV0ZRIVCg1sZWRnZXJfc2hhMjU2GAYgASgMEhMKC2Vudmlyb25tZW50GAcgASgJEg8KB2RyeV9ydW4YCCABKAgSFAoMY2hhbmdlc19ibG9iGAkgASgMEg8KB3dlYWtlbnMYCiADKAkSEAoIcmV2aXNpb24YCyABKAkSGQoRY29uZmlybV93aXRoaW5fbXMYDCABKAQSEAoIY29uZmlybXMYDSABKAwSEAoIb3ZlcnJpZGUYDiABKAkSGAoQa2VlcF9xdWFyYW50aW5lcxgPIAEoCBIPCgdyZWplY3RzGBAgASgMEgwKBHJlcG8YESABKAkSEwoLZm9ybWVyX3JlcG8YEiABKAkSEAoIcmVzdG9yZXMYEyABKAwSEgoKcmVxdWVzdF9pZBgUIAEoDBIQCghnaXRfcm9vdBgVIAEoCSKmAgoOQ29tbWl0UmVzcG9uc2USLwoIYWNjZXB0ZWQYASABKAsyGy5yaW5nd2FsbC52MS5Db21taXRBY2NlcHRlZEgAEi8KCGNvbmZsaWN0GAIgASgLMhsucmluZ3dhbGwudjEuQ29tbWl0Q29uZmxpY3RIABIvCghyZWplY3RlZBgDIAEoCzIbLnJpbmd3YWxsLnYxLkNvbW1pdFJlamVjdGVkSAASJgoFZXJyb3IYBCABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvckgAEiYKCHdhcm5pbmdzGAUgAygLMhQucmluZ3dhbGwudjEuRmluZGluZxITCgtxdWFyYW50aW5lcxgGIAMoCRISCgp1bmVuZm9yY2VkGAcgAygJQggKBnJlc3VsdCJkCg5Db21taXRBY2NlcHRlZBIjCgZpbnB1dHMYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSEQoJdW5jaGFuZ2VkGAIgASgIEhoKEmNvbmZpcm1fYnlfdW5peF9tcxgDIAEoBCJUCg5Db21taXRDb25mbGljdBIoCgRoZWFkGAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIYChBpc19vdGhlcl9yZXF1ZXN0GAIgASgIIjgKDkNvbW1pdFJlamVjdGVkEiYKCGZpbmRpbmdzGAEgAygLMhQucmluZ3dhbGwudjEuRmluZGluZyLJAgoNQ29tbWl0U3VtbWFyeRIjCgZpbnB1dHMYASABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSDgoGYXV0aG9yGAIgASgJEg8KB21lc3NhZ2UYAyABKAkSFAoMdGltZV91bml4X21zGAQgASgEEgwKBHB1dHMYBSABKA0SDwoHZGVsZXRlcxgGIAEoDRIPCgd3ZWFrZW5zGAcgASgNEhAKCHJldmlzaW9uGAggASgJEhoKEmNvbmZpcm1fYnlfdW5peF9tcxgJIAEoBBIQCghvdmVycmlkZRgKIAEoCRIWCg5jbGFpbWVkX2F1dGhvchgLIAEoCRIMCgRyZXBvGAwgASgJEhMKC2lzX3JvbGxiYWNrGA0gASgIEhAKCHJlc3RvcmVzGA4gASgMEg0KBXNjb3BlGA8gASgJEhAKCGdpdF9yb290GBAgASgJIl8KDVdhaXRpbmdDb21taXQSKgoGY29tbWl0GAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIPCgdwcm9ibGVtGAIgASgJEhEKCXN1c3BlbmRlZBgDIAEoCCKwAQoOR2V0VHJlZVJlcXVlc3QSEQoJY29tbWl0X2lkGAEgASgMEg0KBWFmdGVyGAIgASgJEg0KBWxpbWl0GAMgASgNEhYKDmNvdW50X3ByZWZpeGVzGAQgAygJEhQKDHdpdGhfYXBwbGllcxgFIAEoCBIWCg5sYXN0X2NoYW5nZV9vZhgGIAEoCRInCgZvd25lcnMYByABKAsyFy5yaW5nd2FsbC52MS5Pd25lclF1ZXJ5IjEKCk93bmVyUXVlcnkSDQoFYWZ0ZXIYASABKAkSFAoMd2l0aF9kZWxldGVkGAIgASgIIk4KDURvY3VtZW50T3duZXISDAoEcGF0aBgBIAEoCRIMCgRyZXBvGAIgASgJEg0KBXNjb3BlGAMgASgJEhIKCmlzX2RlbGV0ZWQYBCABKAgimgMKD0dldFRyZWVSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEioKBmNvbW1pdBgCIAEoCzIaLnJpbmd3YWxsLnYxLkNvbW1pdFN1bW1hcnkSEwoLZW52aXJvbm1lbnQYAyABKAkSIwoFZmlsZXMYBCADKAsyFC5yaW5nd2FsbC52MS5GaWxlUHV0EgwKBG1vcmUYBSABKAgSFQoNbGVkZ2VyX3NoYTI1NhgGIAEoDBIrCgd3YWl0aW5nGAcgASgLMhoucmluZ3dhbGwudjEuV2FpdGluZ0NvbW1pdBIOCgZjb3VudHMYCCADKA0SJwoHYXBwbGllcxgJIAMoCzIWLnJpbmd3YWxsLnYxLlJlcG9BcHBseRIvCgtsYXN0X2NoYW5nZRgKIAEoCzIaLnJpbmd3YWxsLnYxLkNvbW1pdFN1bW1hcnkSKgoGb3duZXJzGAsgAygLMhoucmluZ3dhbGwudjEuRG9jdW1lbnRPd25lchITCgttb3JlX293bmVycxgMIAEoCCJOCglSZXBvQXBwbHkSKgoGY29tbWl0GAEgASgLMhoucmluZ3dhbGwudjEuQ29tbWl0U3VtbWFyeRIVCg1sZWRnZXJfc2hhMjU2GAIgASgMIjwKEkxpc3RDb21taXRzUmVxdWVzdBIXCg9iZWZvcmVfc2VxdWVuY2UYASABKAQSDQoFbGltaXQYAiABKA0idgoTTGlzdENvbW1pdHNSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEisKB2NvbW1pdHMYAiADKAsyGi5yaW5nd2FsbC52MS5Db21taXRTdW1tYXJ5EgwKBG1vcmUYAyABKAgiVwoSQWNjZXB0U3RhdGVSZXF1ZXN0Eg4KBmV4cGVjdBgBIAEoBBIOCgZhdXRob3IYAiABKAkSIQoEaGVsZBgDIAMoCzITLnJpbmd3YWxsLnYxLklucHV0cyKRAQoTQWNjZXB0U3RhdGVSZXNwb25zZRIkCgVlcnJvchgBIAEoCzIVLnJpbmd3YWxsLnYxLkFwaUVycm9yEiMKBmlucHV0cxgCIAEoCzITLnJpbmd3YWxsLnYxLklucHV0cxITCgtxdWFyYW50aW5lZBgDIAMoCRIaChJjb25maXJtZWRfc2VxdWVuY2UYBCABKAQiKQoIQXBpRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJIs8BChBDb25maWdDaGVja3BvaW50Eh4KFnN0cmVhbV9jcmVhdGVkX3VuaXhfbnMYAiABKAQSGAoQY292ZXJlZF9zZXF1ZW5jZRgDIAEoBBIjCgZpbnB1dHMYBCABKAsyEy5yaW5nd2FsbC52MS5JbnB1dHMSFAoMdG90YWxfZGlnZXN0GAcgASgMEiAKGHJlZ2lzdHJ5X2NyZWF0ZWRfdW5peF9ucxgJIAEoBBIPCgdjb21taXRzGAsgASgEEhMKC3RyZWVfc2hhMjU2GAwgASgMIjwKElRyYWNlQ29tbWl0UmVxdWVzdBIXCg9jb25maWdfc2VxdWVuY2UYASABKAQSDQoFYWZ0ZXIYAiABKAkijQIKE1RyYWNlQ29tbWl0UmVzcG9uc2USJAoFZXJyb3IYASABKAsyFS5yaW5nd2FsbC52MS5BcGlFcnJvchIRCgljb21taXRfaWQYAiABKAwSDgoGYXV0aG9yGAMgASgJEg8KB21lc3NhZ2UYBCABKAkSFgoOc3RvcmVkX3VuaXhfbXMYBSABKAQSLwoKcGFydGl0aW9ucxgGIAMoCzIbLnJpbmd3YWxsLnYxLlBhcnRpdGlvblRyYWNlEi0KCXdvcmtsb2FkcxgHIAMoCzIaLnJpbmd3YWxsLnYxLldvcmtsb2FkVHJhY2USDAoEbW9yZRgIIAEoCBIWCg5jbGFpbWVkX2F1dGhvchgJIAEoCSJYCg5QYXJ0aXRpb25UcmFjZRIRCglwYXJ0aXRpb24YASABKA0SGAoQcmVuZGVyZWRfdW5peF9tcxgCIAEoBBIZChF2ZXJzaW9uZWRfdW5peF9tcxgDIAEoBCJICg1Xb3JrbG9hZFRyYWNlEhAKCHdvcmtsb2FkGAEgASgJEhQKDGZyb21fdmVyc2lvbhgCIAEoBBIPCgd2ZXJzaW9uGAMgASgEKkUKBUxheWVyEhUKEUxBWUVSX1VOU1BFQ0lGSUVEEAASDgoKTEFZRVJfQ09SRRABEhUKEUxBWUVSX0VOVklST05NRU5UEAJiBnByb3RvMw", [file_ringwall_v1_inputs]);
 
 /**
  * A record of the CONFIG stream.
@@ -240,6 +240,21 @@ export type ConfigCommit = Message<"ringwall.v1.ConfigCommit"> & {
    * @generated from field: bytes request_id = 25;
    */
   requestId: Uint8Array;
+
+  /**
+   * Selector of the signer's scope; empty if the credentials have none, and before 0.8.0.
+   *
+   * @generated from field: string scope = 26;
+   */
+  scope: string;
+
+  /**
+   * First commit of the Git history that `repo` comes from, which tells apart two repos with one
+   * name; empty if unknown.
+   *
+   * @generated from field: string git_root = 27;
+   */
+  gitRoot: string;
 };
 
 /**
@@ -794,6 +809,13 @@ export type CommitRequest = Message<"ringwall.v1.CommitRequest"> & {
    * @generated from field: bytes request_id = 20;
    */
   requestId: Uint8Array;
+
+  /**
+   * First commit of the repo's Git history; see ConfigCommit.
+   *
+   * @generated from field: string git_root = 21;
+   */
+  gitRoot: string;
 };
 
 /**
@@ -1066,6 +1088,20 @@ export type CommitSummary = Message<"ringwall.v1.CommitSummary"> & {
    * @generated from field: bytes restores = 14;
    */
   restores: Uint8Array;
+
+  /**
+   * Selector of the signer's scope; see ConfigCommit.
+   *
+   * @generated from field: string scope = 15;
+   */
+  scope: string;
+
+  /**
+   * First commit of the repo's Git history; see ConfigCommit.
+   *
+   * @generated from field: string git_root = 16;
+   */
+  gitRoot: string;
 };
 
 /**
@@ -1159,6 +1195,13 @@ export type GetTreeRequest = Message<"ringwall.v1.GetTreeRequest"> & {
    * @generated from field: string last_change_of = 6;
    */
   lastChangeOf: string;
+
+  /**
+   * If set, also return one page of the owners that ledgers do not record.
+   *
+   * @generated from field: ringwall.v1.OwnerQuery owners = 7;
+   */
+  owners?: OwnerQuery | undefined;
 };
 
 /**
@@ -1167,6 +1210,77 @@ export type GetTreeRequest = Message<"ringwall.v1.GetTreeRequest"> & {
  */
 export const GetTreeRequestSchema: GenMessage<GetTreeRequest> = /*@__PURE__*/
   messageDesc(file_ringwall_v1_config, 20);
+
+/**
+ * Asks for the owners of documents.
+ *
+ * @generated from message ringwall.v1.OwnerQuery
+ */
+export type OwnerQuery = Message<"ringwall.v1.OwnerQuery"> & {
+  /**
+   * Page cursor: return paths after this one in byte order. Empty for the first page.
+   *
+   * @generated from field: string after = 1;
+   */
+  after: string;
+
+  /**
+   * Also return the last owners of deleted documents.
+   *
+   * @generated from field: bool with_deleted = 2;
+   */
+  withDeleted: boolean;
+};
+
+/**
+ * Describes the message ringwall.v1.OwnerQuery.
+ * Use `create(OwnerQuerySchema)` to create a new message.
+ */
+export const OwnerQuerySchema: GenMessage<OwnerQuery> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_config, 21);
+
+/**
+ * The owner of a document, unless a repo's last apply lists it. Of several such applies, the latest
+ * counts.
+ *
+ * @generated from message ringwall.v1.DocumentOwner
+ */
+export type DocumentOwner = Message<"ringwall.v1.DocumentOwner"> & {
+  /**
+   * Path in either layer.
+   *
+   * @generated from field: string path = 1;
+   */
+  path: string;
+
+  /**
+   * The repo from which a rollback brought the document back, or which deleted it; otherwise empty.
+   *
+   * @generated from field: string repo = 2;
+   */
+  repo: string;
+
+  /**
+   * Selector of the scope whose author wrote the document outside a repo; otherwise empty.
+   *
+   * @generated from field: string scope = 3;
+   */
+  scope: string;
+
+  /**
+   * True if no layer has the document.
+   *
+   * @generated from field: bool is_deleted = 4;
+   */
+  isDeleted: boolean;
+};
+
+/**
+ * Describes the message ringwall.v1.DocumentOwner.
+ * Use `create(DocumentOwnerSchema)` to create a new message.
+ */
+export const DocumentOwnerSchema: GenMessage<DocumentOwner> = /*@__PURE__*/
+  messageDesc(file_ringwall_v1_config, 22);
 
 /**
  * Response to GetTreeRequest. If CONFIG is empty, it has no commit and no files.
@@ -1245,6 +1359,20 @@ export type GetTreeResponse = Message<"ringwall.v1.GetTreeResponse"> & {
    * @generated from field: ringwall.v1.CommitSummary last_change = 10;
    */
   lastChange?: CommitSummary | undefined;
+
+  /**
+   * The answer to `owners`, in byte order of the paths. Older services leave it empty.
+   *
+   * @generated from field: repeated ringwall.v1.DocumentOwner owners = 11;
+   */
+  owners: DocumentOwner[];
+
+  /**
+   * True if another page of owners follows.
+   *
+   * @generated from field: bool more_owners = 12;
+   */
+  moreOwners: boolean;
 };
 
 /**
@@ -1252,7 +1380,7 @@ export type GetTreeResponse = Message<"ringwall.v1.GetTreeResponse"> & {
  * Use `create(GetTreeResponseSchema)` to create a new message.
  */
 export const GetTreeResponseSchema: GenMessage<GetTreeResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 21);
+  messageDesc(file_ringwall_v1_config, 23);
 
 /**
  * The last apply of a declared repo.
@@ -1280,7 +1408,7 @@ export type RepoApply = Message<"ringwall.v1.RepoApply"> & {
  * Use `create(RepoApplySchema)` to create a new message.
  */
 export const RepoApplySchema: GenMessage<RepoApply> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 22);
+  messageDesc(file_ringwall_v1_config, 24);
 
 /**
  * Lists commits, newest first.
@@ -1308,7 +1436,7 @@ export type ListCommitsRequest = Message<"ringwall.v1.ListCommitsRequest"> & {
  * Use `create(ListCommitsRequestSchema)` to create a new message.
  */
 export const ListCommitsRequestSchema: GenMessage<ListCommitsRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 23);
+  messageDesc(file_ringwall_v1_config, 25);
 
 /**
  * Response to ListCommitsRequest.
@@ -1343,7 +1471,7 @@ export type ListCommitsResponse = Message<"ringwall.v1.ListCommitsResponse"> & {
  * Use `create(ListCommitsResponseSchema)` to create a new message.
  */
 export const ListCommitsResponseSchema: GenMessage<ListCommitsResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 24);
+  messageDesc(file_ringwall_v1_config, 26);
 
 /**
  * Accepts the current state of the streams and starts a new generation. This releases a held
@@ -1381,7 +1509,7 @@ export type AcceptStateRequest = Message<"ringwall.v1.AcceptStateRequest"> & {
  * Use `create(AcceptStateRequestSchema)` to create a new message.
  */
 export const AcceptStateRequestSchema: GenMessage<AcceptStateRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 25);
+  messageDesc(file_ringwall_v1_config, 27);
 
 /**
  * Response to AcceptStateRequest.
@@ -1423,7 +1551,7 @@ export type AcceptStateResponse = Message<"ringwall.v1.AcceptStateResponse"> & {
  * Use `create(AcceptStateResponseSchema)` to create a new message.
  */
 export const AcceptStateResponseSchema: GenMessage<AcceptStateResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 26);
+  messageDesc(file_ringwall_v1_config, 28);
 
 /**
  * An error of an operation. Codes are stable.
@@ -1452,7 +1580,7 @@ export type ApiError = Message<"ringwall.v1.ApiError"> & {
  * Use `create(ApiErrorSchema)` to create a new message.
  */
 export const ApiErrorSchema: GenMessage<ApiError> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 27);
+  messageDesc(file_ringwall_v1_config, 29);
 
 /**
  * The state of CONFIG and REGISTRY at one point, used to detect the loss of either. Fields shared
@@ -1516,7 +1644,7 @@ export type ConfigCheckpoint = Message<"ringwall.v1.ConfigCheckpoint"> & {
  * Use `create(ConfigCheckpointSchema)` to create a new message.
  */
 export const ConfigCheckpointSchema: GenMessage<ConfigCheckpoint> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 28);
+  messageDesc(file_ringwall_v1_config, 30);
 
 /**
  * Traces a commit to the policy versions that it produced.
@@ -1544,7 +1672,7 @@ export type TraceCommitRequest = Message<"ringwall.v1.TraceCommitRequest"> & {
  * Use `create(TraceCommitRequestSchema)` to create a new message.
  */
 export const TraceCommitRequestSchema: GenMessage<TraceCommitRequest> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 29);
+  messageDesc(file_ringwall_v1_config, 31);
 
 /**
  * Response to TraceCommitRequest.
@@ -1621,7 +1749,7 @@ export type TraceCommitResponse = Message<"ringwall.v1.TraceCommitResponse"> & {
  * Use `create(TraceCommitResponseSchema)` to create a new message.
  */
 export const TraceCommitResponseSchema: GenMessage<TraceCommitResponse> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 30);
+  messageDesc(file_ringwall_v1_config, 32);
 
 /**
  * When a partition reached a commit.
@@ -1657,7 +1785,7 @@ export type PartitionTrace = Message<"ringwall.v1.PartitionTrace"> & {
  * Use `create(PartitionTraceSchema)` to create a new message.
  */
 export const PartitionTraceSchema: GenMessage<PartitionTrace> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 31);
+  messageDesc(file_ringwall_v1_config, 33);
 
 /**
  * The effect of a commit on one workload.
@@ -1692,7 +1820,7 @@ export type WorkloadTrace = Message<"ringwall.v1.WorkloadTrace"> & {
  * Use `create(WorkloadTraceSchema)` to create a new message.
  */
 export const WorkloadTraceSchema: GenMessage<WorkloadTrace> = /*@__PURE__*/
-  messageDesc(file_ringwall_v1_config, 32);
+  messageDesc(file_ringwall_v1_config, 34);
 
 /**
  * The layer of the live configuration that a file belongs to.

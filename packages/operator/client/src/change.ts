@@ -52,6 +52,8 @@ export interface Change {
   readonly repo?: string;
   /** That repo's former name, if this is its first apply after a rename. */
   readonly formerRepo?: string;
+  /** The first commit of that repo's Git history. */
+  readonly gitRoot?: string;
   /** For a rollback, the id of the commit whose tree it restores. */
   readonly restores?: Uint8Array;
   /**

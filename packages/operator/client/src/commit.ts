@@ -150,6 +150,7 @@ export async function prepareCommitRequest(
     revision: change.revision ?? "",
     repo: change.repo ?? "",
     formerRepo: change.formerRepo ?? "",
+    gitRoot: change.gitRoot ?? "",
     restores: change.restores ?? new Uint8Array(),
     confirmWithinMs: BigInt(change.confirmWithinMs ?? 0),
     confirms: change.confirms ?? new Uint8Array(),

@@ -1,5 +1,11 @@
 import { OperatorError } from "@ringwall/basics";
-import type { CommitSummary, GetTreeResponse, RepoApply, WaitingCommit } from "@ringwall/wire";
+import type {
+  CommitSummary,
+  DocumentOwner,
+  GetTreeResponse,
+  RepoApply,
+  WaitingCommit,
+} from "@ringwall/wire";
 import { type LiveFile, liveFile } from "./live-file.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
@@ -26,6 +32,27 @@ export async function listLastApplies(
 }
 
 const PAGES_LIMIT = 1_000;
+
+/** Returns the owners that ledgers do not record, as of a commit. An older version-keeper reports none. */
+export async function listWrittenOwners(
+  operator: Operator,
+  commitId: Uint8Array,
+  withDeleted: boolean,
+): Promise<DocumentOwner[]> {
+  const found: DocumentOwner[] = [];
+  for (let page = 0; page < PAGES_LIMIT; page += 1) {
+    const request = {
+      commitId,
+      limit: 1,
+      owners: { after: found.at(-1)?.path ?? "", withDeleted },
+    };
+    const answer = unwrapResponse("config.tree", await operator.call("config.tree", request));
+    found.push(...answer.owners);
+    if (!answer.moreOwners) return found;
+  }
+  throw new OperatorError("transport", `the list of owners exceeds ${PAGES_LIMIT} pages`);
+}
+
 const HEAD = new Uint8Array();
 
 /** Lists the files at a commit (default: the head). All pages are pinned to the same commit. */

@@ -30,7 +30,12 @@ export {
   submit,
   wireFindings,
 } from "./commit.ts";
-export { type ConfigTree, listLastApplies, readConfigTree } from "./config-tree.ts";
+export {
+  type ConfigTree,
+  listLastApplies,
+  listWrittenOwners,
+  readConfigTree,
+} from "./config-tree.ts";
 export {
   type ConnectionEffect,
   computeConnectionEffect,

@@ -11,10 +11,14 @@ export interface Registry {
 
 const PAGES_LIMIT = 10_000;
 
-/** Fetches the workloads with the given ids, or all workloads if `ids` is empty. */
+/**
+ * Fetches the workloads with the given ids, or all workloads if `ids` is empty. Reads no further page
+ * once it has `most`.
+ */
 export async function listWorkloads(
   operator: Operator,
   ids: readonly string[] = [],
+  most = Number.POSITIVE_INFINITY,
 ): Promise<Registry> {
   const workloads: WorkloadRecord[] = [];
   const refused: RefusedRow[] = [];
@@ -31,7 +35,7 @@ export async function listWorkloads(
     workloads.push(...answer.workloads);
     refused.push(...answer.refused);
     const last = answer.workloads.at(-1);
-    if (!answer.more || last === undefined)
+    if (!answer.more || last === undefined || workloads.length >= most)
       return { revision: answer.revision, workloads, refused };
     after = last.id;
   }

@@ -1,5 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
 import { type ConfigTree, idOf, type Operator } from "@ringwall/client";
+import type { Signer } from "@ringwall/declared";
 import { type AuthorScope, readScope, readToken } from "@ringwall/keys";
 import type { Session } from "../session.ts";
 import { findContext } from "./context.ts";
@@ -8,6 +9,13 @@ import { findContext } from "./context.ts";
 export function readOwnScope({ context, globals }: Session): AuthorScope | undefined {
   if (context.connect !== undefined) return undefined;
   return readScope(readToken(findContext(globals).keys().token, 0));
+}
+
+/** Returns the name and the scope in the session's credentials. */
+export function readSigner({ context, globals }: Session): Signer {
+  if (context.connect !== undefined) return { author: "", scope: "" };
+  const claims = readToken(findContext(globals).keys().token, 0);
+  return { author: claims.name, scope: readScope(claims)?.selector ?? "" };
 }
 
 /**

@@ -158,7 +158,7 @@ export class SnapshotOperator implements Operator {
   async [Symbol.asyncDispose](): Promise<void> {}
 
   #tree({ commitId = new Uint8Array() }: Partial<GetTreeRequest>): object {
-    const { head, environment, files, ledger, commits } = this.#snapshot;
+    const { head, environment, files, ledger, commits, owners } = this.#snapshot;
     const headId = toHex(head?.inputs?.commitId ?? new Uint8Array());
     const id = toHex(commitId) || headId;
     const commit = commits.find(({ summary }) => summary && toHex(idOf(summary)) === id);
@@ -179,6 +179,7 @@ export class SnapshotOperator implements Operator {
       files: [...latest.values()].filter((file) => file.sha256.length > 0),
       ledgerSha256: ledger.length === 0 || id !== headId ? new Uint8Array() : sha256(ledger),
       applies: commit?.applies ?? [],
+      owners: id === headId ? owners : [],
     };
   }
 

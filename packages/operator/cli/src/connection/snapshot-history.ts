@@ -1,4 +1,4 @@
-/** The part of the history that a snapshot file carries, so that `plan` finds drift and stale checkouts. */
+/** The part of the history that a snapshot file carries, so that `plan` finds drift, owners and stale checkouts. */
 import { create } from "@bufbuild/protobuf";
 import {
   type ConfigTree,
@@ -7,6 +7,7 @@ import {
   idOf,
   type LiveFile,
   listLastApplies,
+  listWrittenOwners,
   mapParallel,
   type Operator,
   readConfigTree,
@@ -31,8 +32,8 @@ const RECENT_COMMITS = 20;
 export async function readSnapshotHistory(
   operator: Operator,
   head: ConfigTree,
-): Promise<Pick<EstateFile, "commits" | "contents">> {
-  if (head.commit === undefined) return { commits: [], contents: [] };
+): Promise<Pick<EstateFile, "commits" | "contents" | "owners">> {
+  if (head.commit === undefined) return { commits: [], contents: [], owners: [] };
   const applies = await listLastApplies(operator, idOf(head.commit));
   const lastApplies = new Set(applies.map(({ commit }) => idText(commit)));
   const chosen = await chooseCommits(operator, head.commit, lastApplies);
@@ -48,7 +49,8 @@ export async function readSnapshotHistory(
     ...(lastApplies.has(idText(summary)) ? differences.map(({ sha256 }) => sha256) : []),
   ]);
   const wanted = [...new Set(digests.map(toHex))].filter((digest) => digest !== "");
-  return { commits, contents: await mapParallel(wanted, (it) => getBlob(operator, fromHex(it))) };
+  const contents = await mapParallel(wanted, (it) => getBlob(operator, fromHex(it)));
+  return { commits, contents, owners: await listWrittenOwners(operator, idOf(head.commit), false) };
 }
 
 function idText(commit: CommitSummary | undefined): string {

@@ -29,7 +29,7 @@ import {
 import { formatFindingCounts } from "../commands/shared/commit-result.ts";
 import { missingTargetError } from "../input/missing-target.ts";
 import type { Session } from "../session.ts";
-import { readOtherReposFiles } from "./applied-repos.ts";
+import { readOtherOwnersFiles } from "./applied-repos.ts";
 import { asOperatorError } from "./failure.ts";
 import { overlayWarnings } from "./overlay-warnings.ts";
 import { Progress } from "./progress.ts";
@@ -51,7 +51,7 @@ export interface DeclaredRepo extends RepoLocation {
   /** The parsed policy documents. Empty unless the profile is `ringwall`. */
   readonly policy: PolicyTree;
   readonly documents: ParsedTree;
-  /** The files of other repos that `policy` and `documents` include. */
+  /** The files of other owners that `policy` and `documents` include. */
   readonly otherFiles: readonly TreeFile[];
   /** The documents' findings, with the severity that they have in new files. */
   readonly findings: readonly Finding[];
@@ -95,7 +95,7 @@ export function folderOf(root: string, gateway: string): string {
 /**
  * Reads, renders and validates a declared repo. Throws OperatorError `invalid` with all findings.
  * Checks that apply only to new files yield warnings here; see `checkNewFiles`. With `others`, the
- * live documents of other repos count too: `all` of them, or only if the repo `references` one.
+ * live documents of other owners count too: `all` of them, or only if the repo `references` one.
  */
 export async function readDeclaredRepo(
   session: Session,
@@ -134,7 +134,7 @@ export async function readDeclaredRepo(
   const operator =
     others !== undefined && needsOthers ? await connectIfConfigured(session) : undefined;
   if (operator !== undefined) {
-    otherFiles = await readOtherReposFiles(operator, target.gateway, rendered.layers);
+    otherFiles = await readOtherOwnersFiles(operator, target.gateway, rendered.layers);
     for (const { layer, path, text } of otherFiles) policy.put(layer, path, text);
     documents = policy.effective();
     // Findings in other repos' files are for their owners.

@@ -42,3 +42,12 @@ export function filterTrees(trees: LiveTrees, keep: (key: string) => boolean): L
 export function indexDigests(files: readonly LiveFile[]): Digests {
   return new Map(files.map(({ layer, path, sha256 }) => [`${layer}/${path}`, toHex(sha256)]));
 }
+
+/** Returns the paths at which two commits differ, in either layer. */
+export function changedPaths(a: readonly LiveFile[], b: readonly LiveFile[]): ReadonlySet<string> {
+  const [first, second] = [indexDigests(a), indexDigests(b)];
+  const keys = [...first.keys(), ...second.keys()];
+  return new Set(
+    keys.filter((key) => first.get(key) !== second.get(key)).map((key) => splitKey(key).path),
+  );
+}

@@ -27,9 +27,9 @@ export function checkDigest({ planSha256 }: Plan, options: GateOptions): void {
   );
 }
 
-/** Returns every reason to refuse a plan, the most serious first. */
+/** Returns the reasons to refuse a plan, the most serious first, apart from those of its `handOvers`. */
 export function findRefusals(planned: PlanResult, options: GateOptions): OperatorError[] {
-  const gates: readonly Gate[] = [unchecked, contested, emptied, drifted, hidden, destructive];
+  const gates: readonly Gate[] = [unchecked, emptied, drifted, hidden, destructive];
   return gates.flatMap((gate) => gate(planned, options) ?? []);
 }
 
@@ -50,28 +50,6 @@ function unchecked({ unchecked }: PlanResult, { undo = [] }: GateOptions) {
   });
 }
 
-/** Repos may declare the same document. Each can then restore it, but neither can change it. */
-function contested({ plan, others, lastApply }: PlanResult) {
-  const changed = plan.puts
-    .map(({ layer, path, content }) => ({ path: `${layer}/${path}`, content }))
-    .filter(({ path, content }) => lastApply?.files.get(path) !== content.sha256)
-    .map(({ path }) => path);
-  const files = [...changed, ...plan.deletes].flatMap((path) => {
-    const repo = others.ownerOf(path);
-    return repo === undefined ? [] : [{ path, repo }];
-  });
-  if (files.length === 0) return undefined;
-  return new OperatorError(
-    "refused",
-    `this would change ${count(files.length, "file")} that another repo owns`,
-    {
-      lines: truncateList(files.map(({ path, repo }) => `${path} (repo ${repo})`)),
-      hint: "rename yours, or apply it unchanged and then remove it from that repo",
-      data: { contested: files },
-    },
-  );
-}
-
 function emptied(planned: PlanResult, { override = "" }: GateOptions) {
   if (!isEmptied(planned) || override !== "") return undefined;
   const { deletes } = planned.plan;
@@ -86,9 +64,14 @@ function emptied(planned: PlanResult, { override = "" }: GateOptions) {
   );
 }
 
-function drifted({ plan, undone, reading }: PlanResult, { allowDrift = "" }: GateOptions) {
+function drifted(planned: PlanResult, { allowDrift = "" }: GateOptions) {
+  const { plan, undone, reading, lastApply } = planned;
   // Files of commits that the user has agreed to undo need no second confirmation as drift.
-  const named = new Set(undone.flatMap(({ files, repo }) => (repo === "" ? files : [])));
+  const named = new Set(
+    undone.flatMap(({ files, repo }) =>
+      files.filter((key) => repo === "" || lastApply?.offBranch?.has(key)),
+    ),
+  );
   const lost = plan.drift.filter(({ overwritten, path }) => overwritten && !named.has(path));
   if (lost.length === 0 || allowDrift !== "") return undefined;
   const pull = reading.config === undefined ? "pull" : "pull --drift";

@@ -1,3 +1,4 @@
+import { OperatorError } from "@ringwall/basics";
 import { commitsNewestFirst, getBlob, idOf, type Operator, readConfigTree } from "@ringwall/client";
 import { Content, type LiveTrees } from "@ringwall/declared";
 import { readPath } from "@ringwall/policy";
@@ -23,6 +24,8 @@ export interface LastApply extends Baseline {
   readonly rolledBack: ReadonlySet<string>;
   /** Those among them that the repo declared at the commit which was restored. */
   readonly formerlyOwned: readonly string[];
+  /** Keys of the files that are still as the apply left them, although this branch never had that. */
+  readonly offBranch?: ReadonlySet<string>;
 }
 
 /** Returns a commit's number. */
@@ -66,17 +69,27 @@ export async function readLastApply(
   const listed = new Set(ledger.files);
   const files = new Map([...applied].filter(([key]) => listed.has(key)));
   const contents = contentsByDigest(reading.live.core, reading.live.environment);
-  const read = async (sha256: string) =>
-    contents.get(sha256) ?? new Content(await getBlob(operator, fromHex(sha256)));
+  const read = async (sha256: string) => contents.get(sha256) ?? fetchContent(operator, sha256);
   // It also has the marks and the layout that a quarantine gave to Inventories.
   for (const [key, digest] of files) {
     const { path } = splitKey(key);
     const wanted = fileAt(declared, key);
     if (wanted?.sha256 === digest || readPath(path)?.kind !== "Inventory") continue;
-    const content = asDeclared(path, await read(digest), wanted);
+    const stored = await read(digest);
+    const content = stored && asDeclared(path, stored, wanted);
     if (content === undefined) continue;
     contents.set(content.sha256, content);
     files.set(key, content.sha256);
   }
   return { commit, since, rolledBack, formerlyOwned, files, read };
+}
+
+/** A snapshot has only the contents of last applies. A missing blob is the only refusal of the call. */
+async function fetchContent(operator: Operator, sha256: string): Promise<Content | undefined> {
+  try {
+    return new Content(await getBlob(operator, fromHex(sha256)));
+  } catch (error) {
+    if (error instanceof OperatorError && error.code === "refused") return undefined;
+    throw error;
+  }
 }

@@ -1,4 +1,5 @@
-import { PolicyTree } from "@ringwall/policy";
+import type { Content } from "@ringwall/declared";
+import { definitionPaths, PolicyTree, readDocument, readPath } from "@ringwall/policy";
 import type { PlanResult } from "./make-plan.ts";
 
 /** Parses the live tree. Files that are identical in the repo are not parsed again. */
@@ -12,4 +13,11 @@ export function parseLiveTree({ repo, reading }: Pick<PlanResult, "repo" | "read
     }
   }
   return documents;
+}
+
+/** Returns the paths of the Services and AddressGroups that a document names. */
+export function definitionsIn(path: string, content: Content): string[] {
+  if (readPath(path)?.kind !== "Ruleset") return [];
+  const { document } = readDocument(content.text() ?? "", path);
+  return document?.kind === "Ruleset" ? definitionPaths(document.spec) : [];
 }

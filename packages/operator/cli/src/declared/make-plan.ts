@@ -13,19 +13,23 @@ import {
 import { SnapshotOperator } from "../connection/snapshot-file.ts";
 import { Checkout } from "../input/checkout.ts";
 import type { Session } from "../session.ts";
-import { OtherRepos, readOwnership } from "./applied-repos.ts";
+import type { Authority } from "./authority.ts";
 import {
   checkNewFiles,
   contentsByDigest,
   type DeclaredRepo,
   readDeclaredRepo,
 } from "./declared-repo.ts";
-import { type Digests, fileAt, splitKey } from "./file-keys.ts";
+import { type Digests, indexDigests, splitKey } from "./file-keys.ts";
+import { findHandOvers, type HandOvers, NO_HAND_OVERS } from "./hand-overs.ts";
 import { type Baseline, type LastApply, readLastApply } from "./last-apply.ts";
+import { withStoredLineEnds } from "./line-ends.ts";
 import { digestsOf, type LiveSnapshot, readLive } from "./live-snapshot.ts";
 import { findMovedDocuments } from "./moved-documents.ts";
+import { withoutOffBranchWork } from "./off-branch.ts";
 import type { ChosenProfile } from "./options.ts";
 import { findOutOfReach } from "./out-of-reach.ts";
+import { type OwnershipOptions, readOwnership } from "./ownership.ts";
 import { planChange } from "./plan-change.ts";
 import { keepQuarantineMarks } from "./quarantine-view.ts";
 import { checkStale, type StaleCheck } from "./stale-check.ts";
@@ -48,9 +52,9 @@ export interface PlanResult extends StaleCheck {
   readonly ownedOutOfScope: readonly string[];
   /** The Git checkout that contains the repo, if any. */
   readonly checkout?: Checkout | undefined;
-  readonly others: OtherRepos;
-  /** Files that have left the repo, but stay live because another repo declares them. */
-  readonly handedOver: readonly string[];
+  /** Absent for a data directory, which has one repo. */
+  readonly authority?: Authority;
+  readonly handOvers: HandOvers;
   /** Deletions that change no policy. */
   readonly moved: readonly string[];
   /** Deletions that `--prune` asks for. */
@@ -60,10 +64,10 @@ export interface PlanResult extends StaleCheck {
 }
 
 /** Options of `makePlan`. */
-export interface PlanOptions {
+export interface PlanOptions extends OwnershipOptions {
   /** Path of a repo to use as the baseline for drift, instead of the last apply. */
   readonly base?: string;
-  /** Also delete the documents that no repo declares. */
+  /** Also delete the documents that no repo declares, apart from other owners'. */
   readonly prune?: boolean;
 }
 
@@ -74,34 +78,44 @@ export async function makePlan(
   repo: DeclaredRepo,
   options: PlanOptions,
 ): Promise<PlanResult> {
-  if (options.prune === true && chosen.kind !== "ringwall") {
-    throw new OperatorError("usage", "--prune needs a control plane, not a data directory");
+  const flag = (options.prune && "--prune") || (options.owner && "--owner");
+  if (flag && chosen.kind !== "ringwall") {
+    throw new OperatorError("usage", `${flag} needs a control plane, not a data directory`);
   }
   const { layers } = repo.rendered;
   const known = contentsByDigest(layers.core, layers.environment);
   const reading = await readLive(session, chosen, repo.target.environment, known);
-  checkNewFiles(repo, reading.live);
+  const { config } = reading;
+  const matched = config ? withStoredLineEnds(repo, indexDigests(config.files)) : repo;
+  checkNewFiles(matched, reading.live);
   const base = options.base === undefined ? undefined : await readBase(session, repo, options.base);
-  return reading.config === undefined
+  return config === undefined
     ? planDataDirectory(repo, reading, base)
-    : planControlPlane(session, repo, { ...reading, config: reading.config }, base, options);
+    : planControlPlane(session, matched, { ...reading, config }, base, options);
 }
 
 async function planControlPlane(
   session: Session,
-  repo: DeclaredRepo,
+  local: DeclaredRepo,
   reading: LiveSnapshot & { readonly config: ConfigTree },
   base: Baseline | undefined,
-  { prune = false }: PlanOptions,
+  options: PlanOptions,
 ): Promise<PlanResult> {
   const { config, live } = reading;
   const operator = await session.operator();
   const isSnapshot = operator instanceof SnapshotOperator;
-  const declared = repo.rendered.layers;
-  const checkout = await Checkout.ofRepo(repo.root, repo.target);
-  const ownership = await readOwnership(operator, config, { ...repo, declared, checkout });
-  const { own } = ownership;
-  const lastApply = await readLastApply(operator, own, reading, declared);
+  const declared = local.rendered.layers;
+  const checkout = await Checkout.ofRepo(local.root, local.target);
+  const ownership = await readOwnership(session, config, { ...local, declared, checkout }, options);
+  const { own, authority } = ownership;
+  const applied = await readLastApply(operator, own, reading, declared);
+  const digests = indexDigests(config.files);
+  const repo = withStoredLineEnds(local, digests, applied?.files ?? new Map());
+  const { author } = authority.signer;
+  const lastApply =
+    applied && checkout
+      ? await withoutOffBranchWork(operator, applied, { repo, checkout, author, live: digests })
+      : applied;
   const compared = await compareThreeWays({
     ...ownership,
     repo,
@@ -109,13 +123,13 @@ async function planControlPlane(
     lastApply,
     base,
     checkout,
-    prune,
+    prune: options.prune === true,
     findOutOfReach: (keys) => (isSnapshot ? [] : findOutOfReach(session, live, keys)),
   });
   const change = keepQuarantineMarks(live, planChange(compared.plan));
-  const others = new OtherRepos(ownership.others);
-  const listed = own?.ledger.files ?? [];
-  const managed = inScope(live, repo).live;
+  const handOvers = await findHandOvers(operator, { ...ownership, repo, reading, checkout });
+  const released = new Set(handOvers.released);
+  const isKept = (key: string) => !released.has(key) && !authority.otherOwnerOf(splitKey(key).path);
   return {
     ...compared,
     ...(await checkStale(operator, { ...ownership, repo, reading, checkout, change, isSnapshot })),
@@ -125,9 +139,9 @@ async function planControlPlane(
     ledger: own?.ledger,
     lastApply,
     checkout,
-    others,
-    ownedOutOfScope: outOfScope(own?.ledger, live, managed, true),
-    handedOver: listed.filter((key) => others.isForeign(key, declared) && fileAt(managed, key)),
+    authority,
+    handOvers,
+    ownedOutOfScope: outOfScope(own?.ledger, live, inScope(live, repo).live, true).filter(isKept),
     moved: findMovedDocuments(compared.scope.live, compared.plan),
   };
 }
@@ -159,9 +173,8 @@ function planDataDirectory(
     change: planChange(made),
     base: base?.files ?? new Map(),
     ownedOutOfScope: outOfScope(ledger, live, scope.live, keepsLayers(profile)),
-    others: new OtherRepos([]),
+    handOvers: NO_HAND_OVERS,
     undone: [],
-    handedOver: [],
     moved: [],
     pruned: [],
     quarantined: [],

@@ -32,7 +32,7 @@ export function findMovedDocuments(live: LiveTrees, { puts, deletes }: Plan): st
 }
 
 /** Returns a document without its name, its notes and its layout; undefined if it is invalid. */
-function meaningOf(path: string, content: Content | undefined): string | undefined {
+export function meaningOf(path: string, content: Content | undefined): string | undefined {
   const { document } = readDocument(content?.text() ?? "", path);
   if (document === undefined) return undefined;
   const { name: _, description: __, ...rest } = { description: "", ...document.spec };

@@ -65,7 +65,10 @@ export function addGateOptions(command: Command): Command {
 
 /** `--prune`. */
 export function pruneOption(): Option {
-  return new Option("--prune", "also delete the live documents that no repo declares");
+  return new Option(
+    "--prune",
+    "also delete the live documents that no repo declares and no other team owns",
+  );
 }
 
 /** `--undo`: names the commits that applying a stale checkout is allowed to revert. */

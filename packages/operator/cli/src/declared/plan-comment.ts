@@ -45,7 +45,7 @@ export function planComment({
     .filter(({ status }) => status !== "same")
     .map(({ status, key }) => `${status} ${key}${drifted.has(key) ? " (drift)" : ""}`);
   const notes = [...(unchecked ? [uncheckedText(unchecked)] : []), ...noteLines(planned, PLAIN)];
-  const [driftTitle = "", ...drift] = driftLines(plan, lastApply?.since, PLAIN);
+  const [driftTitle = "", ...drift] = driftLines(plan, lastApply, PLAIN);
   const parts = [
     { title: "Fails the check", lines: failed.map((what) => `--fail-on ${what}`) },
     ...refusals.map((each) => errorPart("Stops the apply", each)),

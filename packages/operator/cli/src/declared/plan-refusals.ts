@@ -19,13 +19,15 @@ export interface PlanEffect {
   readonly modes: ModeEffect;
   /** The connection tests that fail after the change. */
   readonly broken: readonly FindingLine[];
+  /** The refusal of a revocation that an overlay hides, if there is one. */
+  readonly hidden: OperatorError | undefined;
 }
 
 /** Returns everything that would stop `apply --repo`, if it had no flag that `plan` lacks. */
 export async function findPlanRefusals(
   session: Session,
   planned: PlanResult,
-  { modes, broken }: PlanEffect,
+  { modes, broken, hidden }: PlanEffect,
   options: UndoOptions,
 ): Promise<OperatorError[]> {
   // Whether the apply can read Git's history does not depend on where the plan runs.
@@ -35,8 +37,10 @@ export async function findPlanRefusals(
   const operator = await session.operator();
   const isSnapshot = operator instanceof SnapshotOperator;
   const refusals = [
+    ...planned.handOvers.refusals,
     await revertError(planned.checkout, planned.undone, options),
     ...gates,
+    hidden,
     ...roleRefusals(await findRoleProblems(session, planned)),
     await refusalOf(() => refuseEssentialServices(operator, planned.change)),
     await refusalOf(() => (isSnapshot ? [] : refuseNewFeatures(operator, planned.change.puts))),

@@ -10,9 +10,9 @@ import {
   sortPaths,
   unifiedDiff,
 } from "@ringwall/declared";
-import type { CommitSummary } from "@ringwall/wire";
 import type { Out } from "../output/out.ts";
 import type { Paint } from "../output/paint.ts";
+import type { LastApply } from "./last-apply.ts";
 import { commitName } from "./live-snapshot.ts";
 
 /** Display options for a plan. */
@@ -174,11 +174,7 @@ export function diffColour(text: string, paint: Paint): string {
 const COMMITS_SHOWN = 10;
 
 /** Lists the drifted files and the commits that may have changed them. */
-export function driftLines(
-  plan: Plan,
-  since: readonly CommitSummary[] | undefined,
-  paint: Paint,
-): string[] {
+export function driftLines(plan: Plan, lastApply: LastApply | undefined, paint: Paint): string[] {
   if (plan.drift.length === 0) return [];
   const lines = [
     paint.yellow(`changed live since the last apply: ${count(plan.drift.length, "file")}`),
@@ -188,12 +184,14 @@ export function driftLines(
     }),
   ];
   // Other repos' applies cause no drift in this one.
-  for (const commit of (since ?? []).filter(({ repo }) => repo === "").slice(0, COMMITS_SHOWN)) {
+  const commits = (lastApply?.since ?? []).filter(({ repo }) => repo === "");
+  if (lastApply?.offBranch?.size) commits.push(lastApply.commit);
+  for (const commit of commits.slice(0, COMMITS_SHOWN)) {
     const time = timeText(new Date(Number(commit.timeUnixMs)).toISOString());
     const what = `${commitName(commit)} by ${commit.author} at ${time}: ${commit.message}`;
     lines.push(`    ${paint.dim(what)}`);
   }
-  if (since !== undefined && plan.drift.some(({ overwritten }) => !overwritten)) {
+  if (lastApply !== undefined && plan.drift.some(({ overwritten }) => !overwritten)) {
     lines.push("keep it with `ringwall pull --drift`, or delete it with `apply --prune`");
   }
   return lines;

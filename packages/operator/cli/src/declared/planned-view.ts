@@ -1,16 +1,19 @@
 /** Presents a repo's plan together with its target, its drift and what would stop its apply. */
+
 import type { OperatorError } from "@ringwall/basics";
 import { count, formatIdList } from "@ringwall/client";
 import type { Out } from "../output/out.ts";
 import type { Paint } from "../output/paint.ts";
+import { foreignLines } from "./authority.ts";
 import { hiddenChanges, uncoveredFiles } from "./gates.ts";
 import type { PlanResult } from "./make-plan.ts";
+import { findRedundantOverlays } from "./overlays.ts";
 import { countsText, driftLines, planJson, planLines, scopeLines } from "./plan-view.ts";
 import { warningsWithShadowed } from "./shadow-warnings.ts";
 
 /** Converts a plan, with its target and scope, to the `--json` form. */
 export function plannedToJson(planned: PlanResult, options: { readonly diff?: boolean }) {
-  const { repo, reading, plan, scope, ownedOutOfScope, handedOver, moved, quarantined } = planned;
+  const { repo, reading, plan, scope, ownedOutOfScope, handOvers, moved, quarantined } = planned;
   return {
     gateway: repo.target.gateway,
     environment: repo.target.environment,
@@ -22,7 +25,14 @@ export function plannedToJson(planned: PlanResult, options: { readonly diff?: bo
     excludedProviders: scope.excludedProviders,
     ownedOutOfScope,
     undone: planned.undone,
-    ...(reading.config && { hidden: hiddenChanges(planned), moved, handedOver, quarantined }),
+    ...(reading.config && {
+      hidden: hiddenChanges(planned),
+      redundant: findRedundantOverlays(repo.rendered.layers),
+      moved,
+      handedOver: handOvers.released,
+      takenOver: handOvers.taken,
+      quarantined,
+    }),
     warnings: warningsWithShadowed(repo),
   };
 }
@@ -38,7 +48,7 @@ export function formatPlanned(
   return [
     out.paint.bold(`${gateway} for ${environment}, live is ${reading.name}`),
     ...planLines(repo.profile, plan, out, { ...options, moved }),
-    ...driftLines(plan, lastApply?.since, out.paint),
+    ...driftLines(plan, lastApply, out.paint),
     ...scopeLines(scope.notInScope, scope.excludedProviders, out.paint, reading.unread),
     ...noteLines(planned, out.paint),
     `${countsText(plan)}; plan ${plan.planSha256}`,
@@ -47,7 +57,8 @@ export function formatPlanned(
 
 /** Names what an apply leaves as it is, although the plan's list may suggest otherwise. */
 export function noteLines(planned: PlanResult, paint: Paint): string[] {
-  const { repo, ledger, ownedOutOfScope, handedOver, others, quarantined } = planned;
+  const { repo, ledger, ownedOutOfScope, quarantined } = planned;
+  const { taken, released, formerName } = planned.handOvers;
   const { gateway, environment } = repo.target;
   const list = (title: string, lines: readonly string[]) =>
     lines.length === 0 ? [] : [paint.yellow(title), ...lines.map((line) => `    ${line}`)];
@@ -63,9 +74,14 @@ export function noteLines(planned: PlanResult, paint: Paint): string[] {
     ),
     ...list("in effect once its overlay is deleted", uncoveredFiles(planned)),
     ...list(
-      "removed from this repo, but kept for another",
-      handedOver.map((key) => `${key}  (repo ${others.ownerOf(key)})`),
+      "overlays that can go, because the base says the same",
+      findRedundantOverlays(repo.rendered.layers),
     ),
+    ...list("taken over from another owner", foreignLines(taken)),
+    ...list("left out, so no longer this repo's", released),
+    ...(formerName === undefined
+      ? []
+      : [`this checkout was applied as the repo ${formerName}, which keeps its documents`]),
     ...(quarantined.length === 0 ? [] : [`stays in quarantine: ${formatIdList(quarantined)}`]),
     ...(owned === 0
       ? []
@@ -82,8 +98,9 @@ export function refusalJson({ message, details: { hint = "", lines = [] } }: Ope
 
 /** Lists the reasons to refuse an apply, each with its remedy. */
 export function refusalLines(refusals: readonly OperatorError[], paint: Paint): string[] {
-  return refusals.flatMap(({ message, details: { hint } }) => [
+  return refusals.flatMap(({ message, details: { hint, lines = [] } }) => [
     paint.yellow(`stops the apply: ${message}`),
+    ...lines.map((line) => `    ${line}`),
     ...(hint === undefined ? [] : [`    ${paint.dim(hint)}`]),
   ]);
 }

@@ -22,6 +22,8 @@ export interface DriftConflict {
 export interface PulledDrift {
   readonly tree: Tree;
   readonly conflicts: readonly DriftConflict[];
+  /** Keys of the base's files that a new copy in the overlay hides. */
+  readonly hides: readonly string[];
 }
 
 /** This many commits are searched for a version that the repo has already pulled. */
@@ -37,8 +39,11 @@ export async function pullDrift(
   const { profile, rendered, target } = repo;
   const files = new Map(repo.tree);
   const conflicts: DriftConflict[] = [];
+  const hides = new Set<string>();
   const put = (key: string, content: Content | undefined) => {
     const { layer, path } = splitKey(key);
+    const isNewOverlay = layer === "environment" && content && !fileAt(rendered.layers, key);
+    if (isNewOverlay && rendered.layers.core.has(path)) hides.add(`core/${path}`);
     const overlay = layer === "core" ? "" : `modes/${target.environment}/`;
     files.delete(rendered.sources.get(key) ?? "");
     if (content === undefined) return;
@@ -60,7 +65,7 @@ export async function pullDrift(
   for (const key of inLayer("core")) {
     put(isShared ? `environment/${splitKey(key).path}` : key, fileAt(scope.live, key));
   }
-  return { tree: orderedTree(files), conflicts };
+  return { tree: orderedTree(files), conflicts, hides: [...hides].sort() };
 }
 
 /** Returns a function that says why a file's drift can't be pulled, or undefined if it can. */

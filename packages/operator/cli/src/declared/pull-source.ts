@@ -11,14 +11,16 @@ import {
   storedPath,
   type Target,
   type Tree,
+  withDigest,
 } from "@ringwall/declared";
 import { Checkout } from "../input/checkout.ts";
 import type { Session } from "../session.ts";
-import { OtherRepos, readLiveRepos, readOwnership } from "./applied-repos.ts";
-import { fileAt, filterTrees } from "./file-keys.ts";
+import { readLiveRepos } from "./applied-repos.ts";
+import { fileAt, filterTrees, splitKey } from "./file-keys.ts";
 import { readLastApply } from "./last-apply.ts";
 import type { LiveSnapshot } from "./live-snapshot.ts";
 import { findOutOfReach } from "./out-of-reach.ts";
+import { isForeign, readOwnership } from "./ownership.ts";
 import { setQuarantinesAside, withoutQuarantines } from "./quarantine-view.ts";
 
 /** The live files that belong in a repo. */
@@ -30,7 +32,7 @@ export interface PullSource {
   readonly takenBack: (pulled: LiveTrees) => string[];
 }
 
-/** Leaves out quarantines and other repos' or teams' documents. `present` is the repo's tree, which may be invalid. */
+/** Leaves out quarantines and other owners' or teams' documents. `present` is the repo's tree, which may be invalid. */
 export async function readPullSource(
   session: Session,
   reading: LiveSnapshot & { readonly config: ConfigTree },
@@ -40,16 +42,17 @@ export async function readPullSource(
   const { config, live } = reading;
   const declared = layersOf(present);
   const checkout = present.size === 0 ? undefined : await Checkout.ofRepo(root, target);
-  const ownership = await readOwnership(operator, config, { root, target, declared, checkout });
-  const others = new OtherRepos(ownership.others);
+  const ownership = await readOwnership(session, config, { root, target, declared, checkout });
   const last = await readLastApply(operator, ownership.own, reading, declared);
   const takenBack = (pulled: LiveTrees) => {
     if (last === undefined) return [];
     const [before, after] = [layeredTree(declared), layeredTree(pulled)];
     return [...new Set([...before.keys(), ...after.keys()])]
       .filter((key) => {
-        const digest = before.get(key)?.sha256;
-        return digest !== last.files.get(key) && digest !== after.get(key)?.sha256;
+        const content = before.get(key);
+        const isSame = (digest: string | undefined) =>
+          content === undefined ? digest === undefined : withDigest(content, digest) !== undefined;
+        return !isSame(last.files.get(key)) && !isSame(after.get(key)?.sha256);
       })
       .sort();
   };
@@ -58,7 +61,10 @@ export async function readPullSource(
     (key) => !listed.has(key) && fileAt(declared, key) === undefined,
   );
   const outside = new Set(findOutOfReach(session, live, unknown));
-  const own = filterTrees(live, (key) => !others.isForeign(key, declared) && !outside.has(key));
+  const own = filterTrees(
+    live,
+    (key) => !isForeign(ownership.authority, declared, splitKey(key).path) && !outside.has(key),
+  );
   return { ...setQuarantinesAside(own, withoutQuarantines(declared), listed), takenBack };
 }
 

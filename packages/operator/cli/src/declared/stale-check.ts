@@ -2,10 +2,11 @@ import { type Change, commitsNewestFirst, idOf, type Operator } from "@ringwall/
 import type { CommitSummary } from "@ringwall/wire";
 import { Checkout } from "../input/checkout.ts";
 import { findRevertedCommits, type RevertedCommit } from "../input/reverted-commits.ts";
-import { type Ownership, readAppliedRepos } from "./applied-repos.ts";
+import { readAppliedRepos } from "./applied-repos.ts";
 import type { DeclaredRepo } from "./declared-repo.ts";
 import { sequenceOf } from "./last-apply.ts";
 import type { LiveSnapshot } from "./live-snapshot.ts";
+import type { Ownership } from "./ownership.ts";
 
 /** Whether a copy of a repo is older than the one that was applied. */
 export interface StaleCheck {

@@ -6,7 +6,7 @@ import schema from "./schema.json" with { type: "json" };
 /** The repo has its own copy, so that the hints resolve in every clone, with or without the CLI. */
 const SCHEMA_FILE = "ringwall.schema.json";
 
-/** The folder below `gateways/` of a repo that was given no name. */
+/** The folder below `gateways/` of a repo whose own folder gives no name. */
 export const DEFAULT_GATEWAY = "main";
 
 const ruleset = (name: string) => `kind: Ruleset

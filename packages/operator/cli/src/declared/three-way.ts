@@ -11,13 +11,14 @@ import {
   plan,
   pull,
   type Scoped,
+  withDigest,
 } from "@ringwall/declared";
 import type { Checkout } from "../input/checkout.ts";
-import { OtherRepos, type Ownership } from "./applied-repos.ts";
 import type { DeclaredRepo } from "./declared-repo.ts";
 import { asOperatorError } from "./failure.ts";
 import { type Digests, effectiveContent, fileAt, filterTrees, splitKey } from "./file-keys.ts";
 import type { Baseline, LastApply } from "./last-apply.ts";
+import { isForeign, type Ownership } from "./ownership.ts";
 import { isSameUnit, setQuarantinesAside } from "./quarantine-view.ts";
 
 /** The three sides, and what says where their contents came from. */
@@ -37,7 +38,7 @@ export interface ThreeWayInput extends Ownership {
 /** The result of the comparison. Files are named by their keys. */
 export interface ThreeWay {
   readonly plan: Plan;
-  /** The live files that the repo manages, without quarantines and other repos' documents. */
+  /** The live files that the repo manages, without quarantines and other owners' documents. */
   readonly scope: Scoped;
   /** The contents that Git and live last had in common. */
   readonly base: Digests;
@@ -49,13 +50,12 @@ export interface ThreeWay {
 
 /** Plans the apply of a repo to a control plane, and finds the drift. */
 export async function compareThreeWays(input: ThreeWayInput): Promise<ThreeWay> {
-  const { repo, own, lastApply } = input;
+  const { repo, own, lastApply, authority } = input;
   const { profile, manifest } = repo;
   const desired = repo.rendered.layers;
-  const others = new OtherRepos(input.others);
   const listed = new Set(own?.ledger.files);
   const { live, quarantined } = setQuarantinesAside(
-    filterTrees(input.live, (key) => !others.isForeign(key, desired)),
+    filterTrees(input.live, (key) => !isForeign(authority, desired, splitKey(key).path)),
     desired,
     listed,
   );
@@ -79,8 +79,12 @@ export async function compareThreeWays(input: ThreeWayInput): Promise<ThreeWay> 
     owned.add(key);
   }
 
+  const isContested = (key: string): boolean => {
+    const owner = authority.otherOwnerOf(splitKey(key).path);
+    return owner !== undefined && !authority.names(owner);
+  };
   const undeclared = [...liveFiles.keys()].filter(
-    (key) => fileAt(desired, key) === undefined && !listed.has(key) && differs(key),
+    (key) => !fileAt(desired, key) && !listed.has(key) && differs(key) && !isContested(key),
   );
   const unmanaged = new Set([
     ...(await findUndeclarable(repo, scope.live, undeclared)),
@@ -89,6 +93,8 @@ export async function compareThreeWays(input: ThreeWayInput): Promise<ThreeWay> 
   const pruned = input.prune ? undeclared.filter((key) => !unmanaged.has(key)) : [];
   for (const key of [...unmanaged, ...pruned]) settle(key);
   for (const key of unmanaged) owned.delete(key);
+  // Declaring another owner's document is refused. As drift, it would be offered for pulling or pruning.
+  for (const key of keys.filter(isContested)) settle(key);
 
   const ledger = { files: [...owned, ...pruned] };
   const made = plan({ profile, desired, live: scope.live, ledger, base });
@@ -101,11 +107,8 @@ function firstBase(
   live: LiveTrees,
   listed: ReadonlySet<string>,
 ): [string, string][] {
-  const foreign = new OtherRepos(others);
   const isTaken = (key: string) =>
-    listed.has(key) ||
-    (fileAt(repo.rendered.layers, key) !== undefined &&
-      (others.length === 0 || foreign.ownerOf(key) !== undefined));
+    listed.has(key) || (fileAt(repo.rendered.layers, key) !== undefined && others.length === 0);
   return [...layeredTree(live)].flatMap(([key, { sha256 }]) =>
     isTaken(key) ? [[key, sha256]] : [],
   );
@@ -126,15 +129,17 @@ function knownToGit(input: ThreeWayInput, live: LiveTrees): (key: string) => Pro
     const isInEffect = content !== undefined && running === content;
     // `pull --drift` writes a change of the core layer into the overlay, also over a removed one.
     if (running !== undefined && (isInEffect || layer === "environment")) {
-      if (effectiveContent(desired, path)?.sha256 === running.sha256) return true;
+      if (withDigest(running, effectiveContent(desired, path)?.sha256)) return true;
       if (await history?.had(path, isInEffect ? undefined : layer, running.bytes)) return true;
     }
     if (!isInEffect && (await history?.had(path, layer, content?.bytes))) return true;
     const digest = baseline?.files.get(key);
+    if (content !== undefined && withDigest(content, digest) !== undefined) return true;
     const wanted = fileAt(desired, key);
     const isReplaced = lastApply?.rolledBack.has(key) === true && wanted?.sha256 !== digest;
     if (!isReplaced && !path.startsWith("policy/inventory/")) return false;
     const applied = digest === undefined ? undefined : await baseline?.read(digest);
+    if (digest !== undefined && applied === undefined) return false;
     if (isReplaced && !repeatsChange(content, applied, wanted)) return true;
     return isSameUnit(path, content, applied);
   };

@@ -33,7 +33,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   label: ["web-1 team=storefront --dry-run"],
   mode: ["'role=cart env=prod' enforced --expect 1 --wait"],
   quarantine: ["web-1 --allow bastion-1 --wait", "web-1 --release"],
-  rollback: ["--to 12 --dry-run", "--to 12 --yes --wait"],
+  rollback: ["--to 12 --dry-run", "--to 12 --yes --wait", "--commit 14 --yes"],
   confirm: ["13"],
   init: ["network-policy --env prod"],
   render: ["--repo . --env prod"],

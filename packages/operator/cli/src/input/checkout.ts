@@ -3,9 +3,11 @@ import { stat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { OperatorError } from "@ringwall/basics";
 import {
+  Content,
   DeclaredError,
   DOCUMENT_EXTENSION,
   isSidecarName,
+  lineEndForms,
   readTarget,
   type Target,
 } from "@ringwall/declared";
@@ -133,25 +135,39 @@ export class Checkout {
     return (await git(this.#root, ["merge-base", "--is-ancestor", commit, "HEAD"])).code === 0;
   }
 
-  /** True if a commit in HEAD's history, after `since` if given, has a file with exactly these bytes. */
+  /** True if a commit in HEAD's history, after `since` if given, has these bytes, apart from line ends. */
   async hasContentInHistory(bytes: Uint8Array, since = ""): Promise<boolean> {
     const range = commitOf(since) === undefined ? "HEAD" : `${commitOf(since)}..HEAD`;
-    const { text: id } = await git(this.#root, ["hash-object", "--stdin"], bytes);
-    const found = await git(this.#root, [
-      "log",
-      "-1",
-      "--format=%H",
-      `--find-object=${id}`,
-      range,
-      "--",
-    ]);
+    const objects: string[] = [];
+    for (const form of lineEndForms(new Content(bytes))) {
+      const { text: id } = await git(this.#root, ["hash-object", "--stdin"], form.bytes);
+      objects.push(`--find-object=${id}`);
+    }
+    const found = await git(this.#root, ["log", "-1", "--format=%H", ...objects, range, "--"]);
     return found.code === 0 && found.text !== "";
+  }
+
+  /** Returns the first commit of the history. Undefined in a shallow clone, which lacks it. */
+  async firstCommit(): Promise<string | undefined> {
+    if (await this.isShallow()) return undefined;
+    const { text } = await git(this.#root, [
+      "rev-list",
+      "--first-parent",
+      "--max-parents=0",
+      "HEAD",
+    ]);
+    return commitOf(text);
   }
 
   /** True for a shallow clone, which may lack older revisions. */
   async isShallow(): Promise<boolean> {
     return (await git(this.#root, ["rev-parse", "--is-shallow-repository"])).text === "true";
   }
+}
+
+/** True for the revision of documents that were all committed. */
+export function isCommitted(revision: string): boolean {
+  return commitOf(revision) === revision;
 }
 
 /** Returns a revision without `-dirty`; undefined if it is not the id of a Git commit. */

@@ -1,6 +1,14 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { type Layer, parseRepoPath, RINGWALL, storedPath, type Target } from "@ringwall/declared";
+import {
+  Content,
+  type Layer,
+  lineEndForms,
+  parseRepoPath,
+  RINGWALL,
+  storedPath,
+  type Target,
+} from "@ringwall/declared";
 import { git } from "./git.ts";
 
 /** One version of a document in Git. The blob's id is all zeros if a commit deleted the file. */
@@ -21,8 +29,8 @@ export class DocumentHistory {
   }
 
   /**
-   * True if a commit wrote these bytes to a document, or deleted it if there are none. Without a
-   * `layer`, either counts.
+   * True if a commit wrote these bytes to a document, apart from line ends, or deleted it if there are
+   * none. Without a `layer`, either counts.
    */
   async had(
     path: string,
@@ -39,8 +47,10 @@ export class DocumentHistory {
 
 function isBlob(id: string, bytes: Uint8Array | undefined): boolean {
   if (bytes === undefined) return /^0+$/.test(id);
-  const hash = createHash(id.length === SHA1_LENGTH ? "sha1" : "sha256");
-  return hash.update(`blob ${bytes.length}\0`).update(bytes).digest("hex") === id;
+  return lineEndForms(new Content(bytes)).some((form) => {
+    const hash = createHash(id.length === SHA1_LENGTH ? "sha1" : "sha256");
+    return hash.update(`blob ${form.size}\0`).update(form.bytes).digest("hex") === id;
+  });
 }
 
 /** A range that this clone lacks has no versions. */

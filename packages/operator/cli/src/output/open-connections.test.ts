@@ -1,4 +1,3 @@
-import type { ClosedConnections } from "@ringwall/client";
 import { expect, it } from "vitest";
 import { openConnectionLines } from "./open-connections.ts";
 
@@ -10,7 +9,7 @@ it.each([
   ["a guest's port", { closes, guests: ["db"] }, 1],
   ["an outside address", { closes: [], outbound: { closes: [{}] } }, 1],
 ])("the notice for closing %s names only the remedies that apply", (_, effect, remedies) => {
-  const lines = openConnectionLines(effect as unknown as ClosedConnections);
+  const lines = openConnectionLines(effect as never);
   expect(lines).toHaveLength(remedies);
   expect(lines.join().includes("--cut-established")).toBe(remedies === 2);
 });

@@ -1,4 +1,6 @@
-import type { ClosedConnections } from "@ringwall/client";
+import type { ConnectionEffect } from "@ringwall/client";
+
+type ClosedConnections = Pick<ConnectionEffect, "closes" | "outbound" | "guests">;
 
 const STAY = "open connections can stay until you restart the program that opened them";
 const CUT = "an agent with --cut-established yes ends those that its host no longer admits";

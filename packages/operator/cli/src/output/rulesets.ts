@@ -8,6 +8,7 @@ import {
   type RulesetSpec,
 } from "@ringwall/policy";
 import type { Out } from "./out.ts";
+import type { Column } from "./table.ts";
 
 /** Formats an entry as `tcp/80,443`, `icmp/echo-request` or `gre`. */
 export function entryText({ protocol, ports = [], types = [] }: EntrySpec): string {
@@ -32,7 +33,7 @@ interface Row {
 export function rulesetLines(
   out: Out,
   specs: readonly RulesetSpec[],
-  layer: (spec: RulesetSpec) => string,
+  places: readonly Column<RulesetSpec>[],
 ): string[] {
   const rank = ({ tier }: RulesetSpec) => TIER_RANKS[tier ?? "ordinary"];
   const priority = (spec: RulesetSpec) => spec.priority ?? DEFAULT_PRIORITY;
@@ -53,7 +54,7 @@ export function rulesetLines(
       { title: "TIER", cell: once(tier) },
       { title: "SCOPE", cell: once(({ scope }) => formatSelector(scope)), flexible: true },
       { title: "RULES", cell: rulesText, flexible: true, whole: true },
-      { title: "LAYER", cell: once(layer) },
+      ...places.map(({ title, cell }) => ({ title, cell: once(cell) })),
     ],
     rows,
   );

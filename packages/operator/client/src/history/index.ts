@@ -1,5 +1,5 @@
 export { auditNewestFirst } from "./audit.ts";
-export { type ClosedConnections, closedByCommit } from "./closed-by-commit.ts";
+export { effectOfCommit } from "./commit-effect.ts";
 export { type CommitTrace, type TracedWorkload, traceCommit } from "./commit-trace.ts";
 export {
   type CommitList,

@@ -1,21 +1,14 @@
 import { randomUUID } from "node:crypto";
 import { OperatorError } from "@ringwall/basics";
-import {
-  confirmClosed,
-  findDanglingReferences,
-  modeLines,
-  type NamedDocuments,
-  NO_EFFECT,
-  submit,
-} from "@ringwall/client";
+import { findDanglingReferences, type NamedDocuments, NO_EFFECT } from "@ringwall/client";
 import { type Ledger, sortPaths, writeLedger } from "@ringwall/declared";
 import { writeDataDirectory } from "@ringwall/declared/fs";
-import type { CommitSummary } from "@ringwall/wire";
 import type { Command } from "commander";
 import { stopIfInterrupted } from "../../connection/interruption.ts";
 import { readDeclaredRepo } from "../../declared/declared-repo.ts";
 import { asOperatorError } from "../../declared/failure.ts";
 import { checkDigest, findRefusals, isEmptied } from "../../declared/gates.ts";
+import { definitionsIn } from "../../declared/live-documents.ts";
 import { runIdAfter } from "../../declared/live-snapshot.ts";
 import { makePlan, type PlanResult } from "../../declared/make-plan.ts";
 import {
@@ -29,6 +22,7 @@ import {
   type RepoOptions,
   undoOption,
 } from "../../declared/options.ts";
+import { hiddenRevocationError } from "../../declared/overlays.ts";
 import { countsText, driftLines } from "../../declared/plan-view.ts";
 import {
   formatPlanned,
@@ -40,39 +34,19 @@ import {
 import { uncheckedText } from "../../declared/stale-check.ts";
 import { confirmReverts } from "../../input/reverted-commits.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
-import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
-import { openConnectionLines } from "../../output/open-connections.ts";
 import { PLAIN } from "../../output/paint.ts";
 import type { Session } from "../../session.ts";
-import {
-  type CommitOptions,
-  type CommitResult,
-  commitJson,
-  commitText,
-  confirmLines,
-  convergedLines,
-  requireAccepted,
-  showWarnings,
-  toChangeOptions,
-  waitIfRequested,
-} from "../shared/commit-result.ts";
-import {
-  openConnectionNotice,
-  previewConnectionChanges,
-  previewEnforcing,
-} from "../shared/preview-connections.ts";
+import { commitText, showWarnings } from "../shared/commit-result.ts";
+import { previewConnectionChanges } from "../shared/preview-connections.ts";
+import type { ChangeOptions, Draft, Report } from "./draft.ts";
+import { runChange } from "./run-change.ts";
 
 /** Options of `ringwall apply --repo`, including those shared with `--file`. */
-export interface ApplyRepoOptions extends Omit<RepoOptions, "repo">, GateOptions, CommitOptions {
+export interface ApplyRepoOptions extends Omit<RepoOptions, "repo">, GateOptions, ChangeOptions {
   readonly repo?: string;
   readonly base?: string;
-  readonly message?: string;
-  readonly dryRun?: boolean;
-  readonly all?: boolean;
   readonly diff?: boolean;
   readonly prune?: boolean;
-  readonly wait?: number | true;
-  readonly expectClosed?: number;
 }
 
 /** Adds the options of `ringwall apply --repo`; `--profile ignition` writes a data directory. */
@@ -98,112 +72,112 @@ export async function applyRepo(
   session: Session,
   options: ApplyRepoOptions & { readonly repo: string },
 ): Promise<void> {
-  const { out } = session;
   const chosen = chooseProfile(options);
   const repo = await readDeclaredRepo(session, chosen.profile, options, "references");
-  const planned = await makePlan(session, chosen, repo, options);
   showWarnings(session, repo.warnings);
-  const { checkout, undone, unchecked, change } = planned;
-  await confirmReverts(checkout, undone, options);
-  const refusals = findRefusals(planned, options);
-  if (unchecked !== undefined && unchecked.fromGit === undefined)
-    out.warn(uncheckedText(unchecked));
-  const document = { ...plannedToJson(planned, options), dryRun: options.dryRun === true };
-  if (options.dryRun === true) {
-    const isLive = planned.reading.config !== undefined;
-    const modes = isLive ? (await commit(session, planned, options)).modes : NO_EFFECT;
-    const flows = isLive ? await previewConnectionChanges(session, change) : undefined;
-    const connections = flows === undefined ? {} : { connections: connectionsJson(flows) };
-    const { environment } = repo.target;
-    const base = { head: planned.reading.config?.commit, environment, files: [] };
-    const draft = { base, ...change, message: "", environment, dryRun: true };
-    const seen = await previewEnforcing(session, draft, modes);
-    out.result(
-      {
-        ...document,
-        modes,
-        ...connections,
-        ...(seen && { seen: flowVerdictJson(seen) }),
-        refusals: refusals.map(refusalJson),
-        commit: null,
-      },
-      () => [
-        ...formatPlanned(planned, out, options),
-        ...modeLines(modes),
-        ...(flows === undefined ? [] : connectionLines(flows, out.paint, options)),
-        ...openConnectionLines(flows),
-        ...(seen === undefined ? [] : verdictLines(seen, out.paint, options)),
-        ...refusalLines(refusals, out.paint),
-        "nothing was written (--dry-run)",
-      ],
-    );
-    return;
-  }
-  checkDigest(planned.plan, options);
-  if (refusals[0] !== undefined) throw await withClosedConnections(session, planned, refusals[0]);
-  const isSettled = !planned.plan.hasChanges && isLedgerCurrent(planned);
-  if (isSettled) {
-    const head = planned.reading.config?.commit;
-    const converged = await waitIfRequested(session, head, options.wait, repoDocuments(planned));
-    const data = { ...document, unchanged: true, commit: null, ...(converged && { converged }) };
-    out.result(data, () => [
-      ...driftLines(planned.plan, planned.lastApply?.since, out.paint),
-      ...noteLines(planned, out.paint),
-      `nothing changed: ${countsText(planned.plan)}`,
-      ...convergedLines(converged),
-    ]);
-    return;
-  }
-  if (chosen.kind === "ignition") {
-    await stopIfInterrupted(session.interrupted);
-    await writeData(chosen.dataDirectory, planned);
-    out.result({ ...document, unchanged: false }, () => [
-      ...formatPlanned(planned, out, options),
-      `applied to ${chosen.dataDirectory}`,
-    ]);
-    return;
-  }
-  const committed = await commit(session, planned, options);
-  const warnings = await findDanglingReferences(await session.operator(), change.puts, (unit) => {
-    const { sources } = repo.rendered;
-    const source = sources.get(`environment/${unit}`) ?? sources.get(`core/${unit}`);
-    return source === undefined ? undefined : { file: `${repo.folder}${source}`, line: 0 };
-  });
-  showWarnings(session, [...committed.warnings, ...warnings]);
-  const converged = await waitIfRequested(
-    session,
-    committed.commit,
-    options.wait,
-    repoDocuments(planned),
-  );
-  const notice = await openConnectionNotice(
-    session,
-    planned.reading.config?.commit,
-    committed.commit,
-  );
-  const data = {
-    ...document,
-    unchanged: false,
-    modes: committed.modes,
-    warnings: [...document.warnings, ...committed.warnings, ...warnings],
-    commit: commitJson(committed.commit),
-    ...(converged === undefined ? {} : { converged }),
-  };
-  out.result(data, () => [
-    ...formatPlanned(planned, out, options),
-    `${commitText(committed.commit)} in ${repo.target.environment}`,
-    ...modeLines(committed.modes),
-    ...confirmLines(committed.commit),
-    ...notice,
-    ...convergedLines(converged),
-  ]);
+  const plan = () => makePlan(session, chosen, repo, options);
+  if (chosen.kind === "ignition")
+    return applyToDirectory(session, chosen.dataDirectory, await plan(), options);
+  await runChange(session, options, async () => draftApply(session, await plan(), options));
 }
 
-/** Names the repo's documents, and all that are gone, because an earlier apply may have deleted them. */
-function repoDocuments({ repo, reading }: PlanResult): NamedDocuments {
+/** Drafts the plan's writes, deletions and updated ledger as a single commit. */
+async function draftApply(
+  session: Session,
+  planned: PlanResult,
+  options: ApplyRepoOptions,
+): Promise<Draft> {
+  const { out } = session;
+  const operator = await session.operator();
+  const { repo, change, checkout, undone, unchecked, handOvers } = planned;
+  const dryRun = options.dryRun === true;
+  const hidden = await hiddenRevocationError(operator, planned);
+  const refusals = [
+    ...handOvers.refusals,
+    ...findRefusals(planned, options),
+    ...(hidden && !options.override ? [hidden] : []),
+  ];
+  const document = plannedToJson(planned, options);
+  const sourceOf = (key: string) => {
+    const source = repo.rendered.sources.get(key);
+    return source === undefined
+      ? undefined
+      : { file: `${repo.folder}${source}`, line: 0, lineOffset: 0 };
+  };
+  return {
+    change: await repoChange(planned, options, hidden !== undefined),
+    named: repoDocuments(planned),
+    uses: () =>
+      [...repo.rendered.tree].flatMap(([path, content]) => [path, ...definitionsIn(path, content)]),
+    findOwnerRefusal: () => (dryRun ? undefined : handOvers.refusals[0]),
+    check: async () => {
+      await confirmReverts(checkout, undone, options);
+      if (unchecked !== undefined && unchecked.fromGit === undefined)
+        out.warn(uncheckedText(unchecked));
+      if (!dryRun) await passGates(session, planned, refusals, options);
+    },
+    locate: sourceOf,
+    findWarnings: () =>
+      findDanglingReferences(
+        operator,
+        change.puts,
+        (unit) => sourceOf(`environment/${unit}`) ?? sourceOf(`core/${unit}`),
+      ),
+    settled: dryRun ? undefined : settledReport(session, planned, document),
+    report: ({ commit, warnings }) => {
+      const data = { ...document, warnings: [...document.warnings, ...warnings] };
+      const lines = formatPlanned(planned, out, options);
+      if (dryRun) return dryRunReport(session, { data, lines }, refusals);
+      const headline = `${commitText(commit)} in ${repo.target.environment}`;
+      return { data: { ...data, unchanged: false }, lines: [...lines, headline] };
+    },
+  };
+}
+
+async function passGates(
+  session: Session,
+  planned: PlanResult,
+  [refusal]: readonly OperatorError[],
+  options: GateOptions,
+): Promise<void> {
+  checkDigest(planned.plan, options);
+  if (refusal !== undefined) throw await withClosedConnections(session, planned, refusal);
+}
+
+function dryRunReport(
+  { out }: Session,
+  { data, lines }: Report,
+  refusals: readonly OperatorError[],
+): Report {
+  return {
+    data: { ...data, refusals: refusals.map(refusalJson) },
+    lines,
+    closing: [...refusalLines(refusals, out.paint), "nothing was written (--dry-run)"],
+  };
+}
+
+/** Returns undefined unless both the files and the ledger are as the repo declares them. */
+function settledReport(
+  { out }: Session,
+  planned: PlanResult,
+  data: Report["data"],
+): Report | undefined {
+  const { plan, lastApply, handOvers } = planned;
+  if (plan.hasChanges || handOvers.taken.length > 0 || !isLedgerCurrent(planned)) return undefined;
+  const notes = [...driftLines(plan, lastApply, out.paint), ...noteLines(planned, out.paint)];
+  return { data, lines: [...notes, `nothing changed: ${countsText(plan)}`] };
+}
+
+/** Names the repo's documents, and the deleted ones that were no other owner's. */
+function repoDocuments({ repo, reading, authority, change }: PlanResult): NamedDocuments {
   const files = reading.config?.files ?? [];
   const live = new Set(files.map(({ path }) => path));
-  return { files, isNamed: (path) => repo.rendered.tree.has(path) || !live.has(path) };
+  const wasOthers = (path: string) =>
+    authority?.findForeign([path], (each) => authority.owners.lastOwnerOf(each)).length === 1;
+  const deleted = new Set(change.removals.map(({ path }) => path));
+  const isNamed = (path: string) =>
+    repo.rendered.tree.has(path) || deleted.has(path) || !(live.has(path) || wasOthers(path));
+  return { files, isNamed };
 }
 
 /** Adds to the refusal of an emptied repo what its apply would close. */
@@ -246,8 +220,29 @@ function isLedgerCurrent(planned: PlanResult): boolean {
   );
 }
 
-async function writeData(dataDirectory: string, planned: PlanResult): Promise<void> {
+/** A data directory has no commits, so this swaps its folders. */
+async function applyToDirectory(
+  session: Session,
+  dataDirectory: string,
+  planned: PlanResult,
+  options: ApplyRepoOptions,
+): Promise<void> {
+  const { out } = session;
   const { repo, plan, reading } = planned;
+  const dryRun = options.dryRun === true;
+  const refusals = findRefusals(planned, options);
+  const document = { ...plannedToJson(planned, options), dryRun };
+  const lines = formatPlanned(planned, out, options);
+  const print = ({ data, lines, closing = [] }: Report) =>
+    out.result(data, () => [...lines, ...closing]);
+  if (dryRun) {
+    const data = { ...document, modes: NO_EFFECT, commit: null };
+    return print(dryRunReport(session, { data, lines }, refusals));
+  }
+  await passGates(session, planned, refusals, options);
+  const settled = settledReport(session, planned, { ...document, unchanged: true, commit: null });
+  if (settled !== undefined) return print(settled);
+  await stopIfInterrupted(session.interrupted);
   await asOperatorError("", () =>
     writeDataDirectory(dataDirectory, repo.target.environment, {
       plan,
@@ -255,39 +250,36 @@ async function writeData(dataDirectory: string, planned: PlanResult): Promise<vo
       fingerprint: reading.fingerprint ?? "",
     }),
   );
+  print({
+    data: { ...document, unchanged: false },
+    lines: [...lines, `applied to ${dataDirectory}`],
+  });
 }
 
-/** Submits the plan's writes, deletions and updated ledger as a single commit. */
-async function commit(
-  session: Session,
+async function repoChange(
   planned: PlanResult,
   options: ApplyRepoOptions,
-): Promise<CommitResult> {
-  const { repo, change, reading, checkout } = planned;
-  const head: CommitSummary | undefined = reading.config?.commit;
+  isHidden: boolean,
+): Promise<Draft["change"]> {
+  const { repo, change, reading, checkout, lastApply } = planned;
+  const head = reading.config?.commit;
   const { gateway, environment } = repo.target;
   const formerRepo = planned.ledger?.gateway ?? gateway;
   const message = options.message ?? (await checkout?.subject()) ?? `apply ${gateway}`;
-  const retired = isEmptied(planned) && options.override ? ` (emptied: ${options.override})` : "";
+  const overridden = (isEmptied(planned) && "emptied") || (isHidden && "hidden by an overlay");
+  const reason = overridden && options.override ? ` (${overridden}: ${options.override})` : "";
   const why = options.allowDrift === undefined ? "" : ` (drift allowed: ${options.allowDrift})`;
   const ledger = await asOperatorError("", () =>
     writeLedger(nextLedger(planned, runIdAfter(head))),
   );
-  const outcome = await submit(await session.operator(), {
+  return {
     base: { head, environment, files: [] },
     ...change,
-    message: `${message}${why}${retired}`,
-    environment,
-    dryRun: options.dryRun === true,
+    message: `${message}${why}${reason}`,
     ledger: ledger.bytes,
     repo: gateway,
-    ...(formerRepo === gateway ? {} : { formerRepo }),
-    ...(checkout === undefined ? {} : { revision: checkout.revision }),
-    ...toChangeOptions(options),
-    checkModes: (effect) => confirmClosed(effect, options.expectClosed),
-  });
-  return requireAccepted(outcome, (file) => {
-    const source = repo.rendered.sources.get(file);
-    return source === undefined ? undefined : { file: `${repo.folder}${source}`, lineOffset: 0 };
-  });
+    formerRepo: formerRepo === gateway ? "" : formerRepo,
+    revision: checkout?.revision ?? "",
+    gitRoot: (await checkout?.firstCommit()) ?? lastApply?.commit.gitRoot ?? "",
+  };
 }

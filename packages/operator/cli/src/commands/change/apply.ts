@@ -1,49 +1,35 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   type Change,
-  type ConnectionEffect,
-  confirmClosed,
   effectivePuts,
   environmentFor,
-  type FlowImpact,
   findDanglingReferences,
   type LayerName,
   type LiveTree,
-  type ModeEffect,
-  modeLines,
   type Put,
   readLiveTree,
   restoreLostBlobs,
   submit,
   wireFindings,
 } from "@ringwall/client";
+import { Content, withDigest } from "@ringwall/declared";
 import { Command, Option } from "commander";
+import { indexDigests, splitKey } from "../../declared/file-keys.ts";
+import { definitionsIn } from "../../declared/live-documents.ts";
 import { NO_GIT, uncheckedText } from "../../declared/stale-check.ts";
 import { Checkout } from "../../input/checkout.ts";
 import { filesOf, filesOfRepo, type InputFile, isDeclaredRepo } from "../../input/find-files.ts";
 import { hiddenFindings } from "../../input/hidden-sources.ts";
 import { KubernetesManifests } from "../../input/kubernetes-manifests.ts";
-import { readSources, type Sources } from "../../input/read-sources.ts";
+import { readSources } from "../../input/read-sources.ts";
 import { confirmReverts, findRevertedCommits } from "../../input/reverted-commits.ts";
 import { readStandardInput } from "../../input/standard-input.ts";
-import { connectionLines, connectionsJson } from "../../output/connections.ts";
-import { foldLine } from "../../output/fold-line.ts";
-import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
-import { openConnectionLines } from "../../output/open-connections.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import {
-  type ConvergenceResult,
-  commitJson,
   commitText,
-  confirmLines,
-  convergedLines,
   formatFindingCounts,
-  namedDocuments,
-  requireAccepted,
   type SourceLocator,
   showWarnings,
-  toChangeOptions,
-  waitIfRequested,
 } from "../shared/commit-result.ts";
 import { addCommitOptions } from "../shared/options.ts";
 import {
@@ -52,12 +38,9 @@ import {
   previewClusterEdit,
   refuseClusterEditOptions,
 } from "../shared/preview-cluster-edit.ts";
-import {
-  openConnectionNotice,
-  previewConnectionChanges,
-  previewEnforcing,
-} from "../shared/preview-connections.ts";
 import { type ApplyRepoOptions, addApplyRepoOptions, applyRepo } from "./apply-repo.ts";
+import type { Outcome, Report } from "./draft.ts";
+import { runChange, toChange } from "./run-change.ts";
 
 interface ApplyOptions extends ApplyRepoOptions, ClusterEditOptions {
   readonly file?: readonly string[];
@@ -86,15 +69,12 @@ export function applyCommand(context: CommandContext): Command {
         "configuration layer for plain YAML files; environment overrides core; default: the layer in effect, or core",
       ).choices(["core", "environment"]),
     )
-    .option("--all", "with --dry-run, list all connection changes, not only 20");
+    .option("--all", "list all connection changes, not only 20");
   addCommitOptions(command, { dryRun: "validate and preview the changes, including connections" });
   addClusterEditOptions(addApplyRepoOptions(command));
   return command.action((options: ApplyOptions, invoked: Command) =>
     withSession(context, invoked, (session) => {
       const { file, repo } = options;
-      if (options.all === true && options.dryRun !== true) {
-        throw new OperatorError("usage", "--all requires --dry-run");
-      }
       if (file !== undefined && repo === undefined) return apply(session, { ...options, file });
       refuseClusterEditOptions(options);
       if (file === undefined && repo !== undefined) return applyRepo(session, { ...options, repo });
@@ -132,8 +112,9 @@ async function apply(
     environment,
     manifests,
   });
-  const puts = effectivePuts(tree, read.puts);
-  const sources = { ...read, findings: [...read.findings, ...hiddenFindings(tree, read, puts)] };
+  const puts = withLiveLineEnds(tree, read.puts);
+  const hidden = hiddenFindings(tree, read, effectivePuts(tree, puts));
+  const sources = { ...read, findings: [...read.findings, ...hidden] };
   const locate: SourceLocator = (file) => sources.origins.get(file);
   const checkout = options.file.includes("-") ? undefined : await Checkout.of(options.file);
   for (const path of checkout === undefined ? options.file.filter((it) => it !== "-") : []) {
@@ -141,17 +122,14 @@ async function apply(
     session.out.warn(uncheckedText({ reason: NO_GIT }));
     break;
   }
-  const change = {
+  const drafted = {
     base: tree,
     puts,
     removals: [],
     message: options.message ?? (await checkout?.subject()) ?? `apply ${options.file.join(" ")}`,
-    environment,
-    dryRun: options.dryRun === true,
     ...(checkout === undefined ? {} : { revision: checkout.revision }),
-    ...toChangeOptions(options),
-    checkModes: (effect: ModeEffect) => confirmClosed(effect, options.expectClosed),
   };
+  const change = await toChange(session, options, { change: drafted });
   if (manifests.files.size > 0) {
     const findings = [...unread, ...sources.findings, ...manifests.findings];
     return previewManifests(session, { manifests, change, findings, locate }, options);
@@ -172,43 +150,49 @@ async function apply(
       hint: "pass YAML files, a folder of them, or a declared repo with targets/ and gateways/",
     });
   }
-  const undone =
-    checkout === undefined ? [] : await findRevertedCommits(operator, checkout, change, tree.files);
-  await confirmReverts(checkout, undone, options);
-  const changed = new Set(puts);
-  const same = sources.puts.filter((put) => !changed.has(put)).map(({ bytes }) => bytes);
-  const restored = change.dryRun ? 0 : await restoreLostBlobs(operator, same);
-  const committed = requireAccepted(await submit(operator, change), locate);
   const origins = new Map(
-    [...sources.origins].map(([key, origin]) => [key.slice(key.indexOf("/") + 1), origin]),
+    [...sources.origins].map(([key, origin]) => [splitKey(key).path, origin]),
   );
-  const warnings = [
+  const findWarnings = async () => [
     ...unread,
     ...sources.findings,
-    ...committed.warnings,
-    ...(await findDanglingReferences(operator, sources.puts, (unit, path) => {
+    ...(await findDanglingReferences(operator, puts, (unit, path) => {
       const origin = origins.get(unit);
       return (
         origin && { file: origin.file, line: origin.lineOffset + (origin.lines.get(path) ?? 1) }
       );
     })),
   ];
-  showWarnings(session, warnings);
-  const waited = change.dryRun
-    ? undefined
-    : await waitIfRequested(
-        session,
-        committed.commit,
-        options.wait,
-        namedDocuments(tree, sources.puts),
-      );
-  const flows = change.dryRun ? await previewConnectionChanges(session, change) : undefined;
-  const seen = change.dryRun ? await previewEnforcing(session, change, committed.modes) : undefined;
-  const notice = change.dryRun
-    ? openConnectionLines(flows)
-    : await openConnectionNotice(session, tree.head, committed.commit);
-  const applied = { tree, sources, puts, restored, committed, warnings, waited, change, flows };
-  report(session, { ...applied, seen, notice }, options);
+  let attempts = 0;
+  await runChange(session, options, async () => {
+    attempts += 1;
+    const base = attempts === 1 ? tree : await readLiveTree(operator);
+    let restored = 0;
+    return {
+      change: { ...drafted, base },
+      uses: () => puts.flatMap(({ path, bytes }) => definitionsIn(path, new Content(bytes))),
+      check: async (final) => {
+        const undone =
+          checkout && (await findRevertedCommits(operator, checkout, final, base.files));
+        await confirmReverts(checkout, undone ?? [], options);
+        const changed = new Set(final.puts);
+        const same = puts.filter((put) => !changed.has(put)).map(({ bytes }) => bytes);
+        restored = final.dryRun ? 0 : await restoreLostBlobs(operator, same);
+      },
+      locate,
+      findWarnings,
+      report: (outcome) => applyReport(session, outcome, puts.length, restored),
+    };
+  });
+}
+
+/** Line ends alone are no change. */
+function withLiveLineEnds({ files }: LiveTree, puts: readonly Put[]): Put[] {
+  const digests = indexDigests(files);
+  return puts.map((put) => {
+    const live = withDigest(new Content(put.bytes), digests.get(`${put.layer}/${put.path}`));
+    return live === undefined ? put : { ...put, bytes: live.bytes };
+  });
 }
 
 /** Returns a function from a path to the layer at which a write takes effect. */
@@ -268,68 +252,27 @@ function invalidDocumentsError(findings: readonly FindingLine[]): OperatorError 
   );
 }
 
-interface Applied {
-  readonly tree: LiveTree;
-  readonly sources: Sources;
-  readonly puts: readonly Put[];
-  /** Number of unchanged files uploaded again because the blob store had lost them. */
-  readonly restored: number;
-  readonly committed: ReturnType<typeof requireAccepted>;
-  readonly warnings: readonly FindingLine[];
-  readonly waited: ConvergenceResult | undefined;
-  readonly change: { readonly dryRun: boolean; readonly environment: string };
-  /** Connections that would open or close. Set only in a dry run that could read the registry. */
-  readonly flows: ConnectionEffect | undefined;
-  /** The observed flows that would be denied. Set only in a dry run that enforces containers. */
-  readonly seen: FlowImpact | undefined;
-  /** What becomes of open connections. */
-  readonly notice: readonly string[];
-}
-
-function report(session: Session, applied: Applied, options: ApplyOptions): void {
-  const { tree, sources, puts, restored, committed, warnings, waited, change, flows } = applied;
-  const { seen } = applied;
-  const { out } = session;
-  const held = new Set(tree.files.map(({ layer, path }) => `${layer}/${path}`));
+/** `restored` counts the unchanged files that were uploaded again, because the store had lost them. */
+function applyReport(
+  { out }: Session,
+  { change, commit }: Outcome,
+  given: number,
+  restored: number,
+): Report {
+  const { base, puts, environment, dryRun } = change;
+  const held = indexDigests(base.files);
   const names = puts.map(({ layer, path }) => `${layer}/${path}`).sort();
   const added = names.filter((name) => !held.has(name));
   const changed = names.filter((name) => held.has(name));
-  const same = sources.puts.length - puts.length;
-  const document = {
-    environment: change.environment,
-    dryRun: change.dryRun,
-    commit: change.dryRun ? null : commitJson(committed.commit),
-    added,
-    changed,
-    same,
-    restored,
-    modes: committed.modes,
-    warnings,
-    ...(flows === undefined ? {} : { connections: connectionsJson(flows) }),
-    ...(seen === undefined ? {} : { seen: flowVerdictJson(seen) }),
-    ...(waited === undefined ? {} : { converged: waited }),
-  };
-  out.result(document, () => {
-    const counts = `${added.length} added, ${changed.length} changed, ${same} the same`;
-    const lines = [
-      ...added.map((name) => `${out.paint.green("+")} ${name}`),
-      ...changed.map((name) => `${out.paint.yellow("~")} ${name}`),
-    ];
-    if (restored > 0) lines.push(`files missing from the store, uploaded again: ${restored}`);
-    if (change.dryRun) lines.push(`would commit to ${change.environment}: ${counts}`);
-    else if (puts.length === 0)
-      lines.push(`nothing changed; head is ${commitText(committed.commit)}`);
-    else lines.push(`${commitText(committed.commit)} in ${change.environment}: ${counts}`);
-    return [
-      ...lines,
-      ...modeLines(committed.modes),
-      ...confirmLines(committed.commit),
-      ...(flows === undefined ? [] : connectionLines(flows, out.paint, options)).flatMap((line) =>
-        foldLine(line, out.columns),
-      ),
-      ...applied.notice,
-      ...(seen === undefined ? [] : verdictLines(seen, out.paint, options)),
-      ...convergedLines(waited),
-    ];
-  });
+  const same = given - puts.length;
+  const counts = `${added.length} added, ${changed.length} changed, ${same} the same`;
+  const lines = [
+    ...added.map((name) => `${out.paint.green("+")} ${name}`),
+    ...changed.map((name) => `${out.paint.yellow("~")} ${name}`),
+  ];
+  if (restored > 0) lines.push(`files missing from the store, uploaded again: ${restored}`);
+  if (dryRun) lines.push(`would commit to ${environment}: ${counts}`);
+  else if (puts.length === 0) lines.push(`nothing changed; head is ${commitText(commit)}`);
+  else lines.push(`${commitText(commit)} in ${environment}: ${counts}`);
+  return { data: { environment, added, changed, same, restored }, lines };
 }

@@ -1,19 +1,10 @@
 import { OperatorError } from "@ringwall/basics";
-import { confirmClosed, environmentFor, modeLines, readLiveTree, submit } from "@ringwall/client";
+import { readLiveTree } from "@ringwall/client";
 import { isRouteKind, objectTitle, ROUTE_KINDS } from "@ringwall/kubernetes/routes";
 import { DOCUMENT_TYPES, type DocumentKind, folderOf, isDocumentKind } from "@ringwall/policy";
 import { Argument, Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
-import {
-  commitJson,
-  commitText,
-  convergedLines,
-  namedDocuments,
-  requireAccepted,
-  showWarnings,
-  toChangeOptions,
-  waitIfRequested,
-} from "../shared/commit-result.ts";
+import { commitText } from "../shared/commit-result.ts";
 import { addCommitOptions } from "../shared/options.ts";
 import {
   addClusterEditOptions,
@@ -21,12 +12,10 @@ import {
   previewClusterEdit,
   refuseClusterEditOptions,
 } from "../shared/preview-cluster-edit.ts";
-import { openConnectionNotice } from "../shared/preview-connections.ts";
-import type { EditOptions } from "./commit-edit.ts";
+import type { ChangeOptions, Draft } from "./draft.ts";
+import { runChange } from "./run-change.ts";
 
-interface DeleteOptions extends EditOptions, ClusterEditOptions {
-  readonly expectClosed?: number;
-}
+interface DeleteOptions extends ChangeOptions, ClusterEditOptions {}
 
 const KINDS = new Map(
   Object.entries(DOCUMENT_TYPES).flatMap(([kind, type]): [string, DocumentKind][] =>
@@ -71,7 +60,7 @@ export function deleteCommand(context: CommandContext): Command {
       "document names; <namespace>/<name> for a traffic route or Kubernetes object",
     );
   addCommitOptions(command, {
-    dryRun: "validate and show what would be deleted",
+    dryRun: "validate, and show what would be deleted, opened and closed",
     without: ["--confirm-within"],
   });
   return addClusterEditOptions(command).action(
@@ -80,7 +69,7 @@ export function deleteCommand(context: CommandContext): Command {
         const kind = CLUSTER_KINDS.get(type);
         if (kind !== undefined) return previewDeletion(session, kind, names, options);
         refuseClusterEditOptions(options);
-        return remove(session, type, names, options);
+        return runChange(session, options, () => draftDeletion(session, type, names, options));
       }),
   );
 }
@@ -106,15 +95,13 @@ async function previewDeletion(
   await previewClusterEdit(session, edit, options);
 }
 
-async function remove(
+async function draftDeletion(
   session: Session,
   type: string,
   names: readonly string[],
   options: DeleteOptions,
-): Promise<void> {
-  const { out } = session;
-  const operator = await session.operator();
-  const tree = await readLiveTree(operator);
+): Promise<Draft> {
+  const tree = await readLiveTree(await session.operator());
   const folder = folderOf(KINDS.get(type) ?? "Ruleset");
   const paths = new Map(names.map((name) => [`${folder}/${name}/${type}.yaml`, name]));
   const removals = tree.files.filter(({ path }) => paths.has(path));
@@ -128,30 +115,17 @@ async function remove(
       },
     );
   }
-  const outcome = await submit(operator, {
-    base: tree,
-    puts: [],
-    removals,
-    message: options.message ?? `delete ${type} ${names.join(" ")}`,
-    environment: await environmentFor(operator, tree, session.globals.environment),
-    dryRun: options.dryRun === true,
-    ...toChangeOptions(options),
-    checkModes: (effect) => confirmClosed(effect, options.expectClosed),
-  });
-  const { commit, warnings, modes } = requireAccepted(outcome, () => undefined);
-  showWarnings(session, warnings);
-  const dryRun = options.dryRun === true;
-  const converged = dryRun
-    ? undefined
-    : await waitIfRequested(session, commit, options.wait, namedDocuments(tree, removals));
-  const notice = dryRun ? [] : await openConnectionNotice(session, tree.head, commit);
+  const message = options.message ?? `delete ${type} ${names.join(" ")}`;
   const deleted = removals.map(({ layer, path }) => `${layer}/${path}`);
-  const data = { dryRun, commit: dryRun ? null : commitJson(commit), deleted, modes, warnings };
-  out.result({ ...data, ...(converged && { converged }) }, () => [
-    ...deleted.map((name) => `${out.paint.red("-")} ${name}`),
-    dryRun ? "nothing was deleted (--dry-run)" : `deleted in ${commitText(commit)}`,
-    ...modeLines(modes),
-    ...notice,
-    ...convergedLines(converged),
-  ]);
+  return {
+    change: { base: tree, puts: [], removals, message },
+    uses: () => [],
+    report: ({ change, commit }) => ({
+      data: { deleted },
+      lines: [
+        ...deleted.map((name) => `${session.out.paint.red("-")} ${name}`),
+        change.dryRun ? "nothing was deleted (--dry-run)" : `deleted in ${commitText(commit)}`,
+      ],
+    }),
+  };
 }

@@ -1,6 +1,5 @@
 import { OperatorError } from "@ringwall/basics";
 import {
-  confirmClosed,
   type FleetSnapshot,
   findWorkload,
   type OwnUnit,
@@ -15,11 +14,9 @@ import { Command } from "commander";
 import { readWorkloadName } from "../../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { addCommitOptions } from "../shared/options.ts";
-import { commitEdit, type EditOptions, reportEdit } from "./commit-edit.ts";
-
-interface LabelOptions extends EditOptions {
-  readonly expectClosed?: number;
-}
+import type { ChangeOptions } from "./draft.ts";
+import { editReport } from "./edit-report.ts";
+import { runChange } from "./run-change.ts";
 
 /** Labels to set (`key=value`) and to remove (`key-`). */
 export interface LabelChanges {
@@ -73,7 +70,7 @@ export function labelCommand(context: CommandContext): Command {
     .argument("<id>", "workload id, or a pod's namespace/name", readWorkloadName)
     .argument("<changes...>", "key=value to set, key- to remove");
   return addCommitOptions(command).action(
-    (id: string, changes: string[], options: LabelOptions, invoked: Command) =>
+    (id: string, changes: string[], options: ChangeOptions, invoked: Command) =>
       withSession(context, invoked, (session) => label(session, id, changes, options)),
   );
 }
@@ -82,11 +79,11 @@ async function label(
   session: Session,
   id: string,
   texts: readonly string[],
-  options: LabelOptions,
+  options: ChangeOptions,
 ): Promise<void> {
   const changes = readLabelChanges(texts);
   const message = options.message ?? `label ${id} ${texts.join(" ")}`;
-  const edited = await commitEdit(session, { ...options, message }, async (operator) => {
+  await runChange(session, options, async (operator) => {
     const estate = await readFleet(operator);
     findWorkload(estate, id);
     const unit = ownUnit(estate.tree, estate.configuration, id);
@@ -97,12 +94,15 @@ async function label(
         : ((await readTexts(operator, [unit.file]))[0]?.text ?? "");
     const edit = { labels: changes.set, removeLabels: changes.remove };
     return {
-      tree: estate.tree,
-      puts: [unitPut(unit, editUnit(text, edit))],
-      checkModes: (effect) => confirmClosed(effect, options.expectClosed),
+      change: {
+        base: estate.tree,
+        puts: [unitPut(unit, editUnit(text, edit))],
+        removals: [],
+        message,
+      },
+      report: (outcome) => editReport(outcome, `labelled ${id} ${texts.join(" ")}`),
     };
   });
-  await reportEdit(session, edited, options, () => `labelled ${id} ${texts.join(" ")}`);
 }
 
 function checkRemovals(

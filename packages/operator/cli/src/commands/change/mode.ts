@@ -1,7 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
 import {
   closedAfterRelease,
-  confirmClosed,
   count,
   fileBackendText,
   findWorkload,
@@ -24,13 +23,14 @@ import { readWorkloadName } from "../../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { flowWindowOption } from "../shared/flow-window.ts";
 import { addCommitOptions, readCount } from "../shared/options.ts";
-import { commitEdit, type EditOptions, reportEdit } from "./commit-edit.ts";
+import type { ChangeOptions } from "./draft.ts";
+import { editReport } from "./edit-report.ts";
 import { checkExpected } from "./expected-count.ts";
 import { natsPathWarning } from "./nats-path.ts";
+import { runChange } from "./run-change.ts";
 
-interface ModeOptions extends EditOptions {
+interface ModeOptions extends ChangeOptions {
   readonly expect?: number;
-  readonly expectClosed?: number;
 }
 
 /** `ringwall mode`: sets the enforcement mode of the workloads that currently match a selector. */
@@ -78,8 +78,7 @@ async function setMode(
   const selector = isId ? {} : readSelector(selectorText);
   const message = options.message ?? `mode '${selectorText}' ${mode}`;
   let hasWarned = false;
-  let matched: readonly string[] = [];
-  const edited = await commitEdit(session, { ...options, message }, async (operator) => {
+  await runChange(session, options, async (operator) => {
     const estate = await readFleet(operator);
     const chosen = isId
       ? [findWorkload(estate, selectorText)]
@@ -88,7 +87,7 @@ async function setMode(
       const message = unmatchedText(selector, estate.workloads);
       throw new OperatorError("refused", `${message}; nothing was written`);
     }
-    matched = chosen.map(({ workload }) => workload.id);
+    const matched = chosen.map(({ workload }) => workload.id);
     const hasNodes = estate.registry.workloads.some(({ nodeRole }) => nodeRole === NodeRole.NODE);
     if (mode === "enforced" && hasNodes && !hasWarned) {
       const statuses = (await tryListStatus(operator)) ?? [];
@@ -113,31 +112,22 @@ async function setMode(
         held.get(`${unit.layer}/${unit.path}`) ?? newUnit(unit.name, matched[index] ?? "");
       return unitPut(unit, editUnit(text, modeEdit(mode)));
     });
+    const done = `set ${mode} on ${count(matched.length, "workload")} (${formatIdList(matched)})`;
     return {
-      tree: estate.tree,
-      puts,
-      checkModes: (effect) => {
-        confirmClosed(effect, options.expectClosed);
-        return weakened;
-      },
-      weakened,
-      closedLater: mode === "enforced" ? closedAfterRelease(estate, chosen) : [],
+      change: { base: estate.tree, puts, removals: [], message },
+      weakens: () => weakened,
       asksSeen: mode === "enforced",
+      report: async (outcome) => {
+        const closedLater = mode === "enforced" ? closedAfterRelease(estate, chosen) : [];
+        if (closedLater.length > 0) {
+          const ids = formatIdList(closedLater);
+          session.out.warn(`no inbound traffic is allowed after the release of ${ids}`);
+        }
+        if (mode === "enforced") await warnIfNotEnforcing(session, matched);
+        return editReport(outcome, done, { mode, workloads: matched });
+      },
     };
   });
-  const { closedLater } = edited.edit;
-  if (closedLater.length > 0)
-    session.out.warn(
-      `no inbound traffic is allowed after the release of ${formatIdList(closedLater)}`,
-    );
-  if (mode === "enforced") await warnIfNotEnforcing(session, matched);
-  await reportEdit(
-    session,
-    edited,
-    options,
-    () => `set ${mode} on ${count(matched.length, "workload")} (${formatIdList(matched)})`,
-    { mode, workloads: matched },
-  );
 }
 
 /** The commit converges on such hosts too, so its result does not show that they stay open. */

@@ -1,5 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
 import {
+  type Change,
   commitEnforcing,
   count,
   type FleetSnapshot,
@@ -7,8 +8,6 @@ import {
   findImpact,
   findSharedAddresses,
   formatIdList,
-  type ModeEffect,
-  modeLines,
   planQuarantines,
   quarantineFiles,
   readFleet,
@@ -23,19 +22,10 @@ import { findQuarantines, type Quarantine } from "@ringwall/policy";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { readWorkloadName } from "../../input/workload-name.ts";
-import { connectionLines, connectionsJson } from "../../output/connections.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
-import {
-  commitJson,
-  commitText,
-  confirmLines,
-  convergedLines,
-  showWarnings,
-  waitIfRequested,
-} from "../shared/commit-result.ts";
+import { commitText } from "../shared/commit-result.ts";
 import { addCommitOptions, readCount } from "../shared/options.ts";
-import { previewConnectionChanges } from "../shared/preview-connections.ts";
-import { commitEdit, type EditOptions, type EditResult, editedDocuments } from "./commit-edit.ts";
+import type { ChangeOptions, Draft, Outcome, Report } from "./draft.ts";
 import { checkExpected } from "./expected-count.ts";
 import {
   findInfrastructure,
@@ -45,8 +35,9 @@ import {
 import { listQuarantines, quarantineJson, quarantineTable } from "./quarantine/list.ts";
 import { gapLines, impactLines, sharedAddressLines } from "./quarantine/report.ts";
 import { findServingPods, servingPodLines } from "./quarantine/services.ts";
+import { runChange } from "./run-change.ts";
 
-interface QuarantineOptions extends EditOptions {
+interface QuarantineOptions extends ChangeOptions {
   readonly allow?: readonly string[];
   readonly release?: boolean;
   readonly free?: readonly string[];
@@ -99,7 +90,7 @@ export function quarantineCommand(context: CommandContext): Command {
       "--cut-infrastructure",
       "quarantine a host even if it or a guest runs the control plane, NATS or DNS",
     );
-  addCommitOptions(command, { without: ["--expect-closed"] });
+  addCommitOptions(command, { without: ["--expect-closed", "--owner"] });
   // --author may come from the environment, so it cannot be a conflict.
   const committing = command.options
     .map((option) => option.attributeName())
@@ -126,8 +117,8 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
     findInfrastructure(session.globals),
   ]);
   let isAnnounced = session.out.json;
-  const edited = await commitEnforcing((readCurrentFleet) =>
-    commitEdit(session, { ...options, message }, async (operator) => {
+  await commitEnforcing((readCurrentFleet) =>
+    runChange(session, options, async (operator) => {
       const fleet = await readCurrentFleet(operator);
       const hosts = selectWorkloads(fleet, target);
       const quarantines = planQuarantines(fleet, hosts, options.allow ?? []);
@@ -143,42 +134,38 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
       if (needed.length > 0 && options.cutInfrastructure !== true)
         throw infrastructureError(needed);
       const files = await quarantineFiles(operator, fleet, quarantines, []);
-      return {
-        tree: fleet.tree,
-        ...files,
-        editsQuarantines: true,
-        fleet,
-        quarantines,
-        alsoCut,
-        lost,
+      const report = (outcome: Outcome): Report => {
+        for (const line of lost) session.out.warn(line);
+        const notCut = findGaps(fleet, statuses, quarantines, renderers, outcome.modes.frozen);
+        const sharedAddresses = findSharedAddresses(fleet, quarantines);
+        const servingPods = findServingPods(fleet, quarantines);
+        const enforced = newlyEnforced(fleet, quarantines);
+        const listed = quarantines.map(quarantineJson);
+        return quarantineReport(outcome, `quarantined ${count(quarantines.length, "workload")}`, {
+          data: { quarantines: listed, enforced, sharedAddresses, alsoCut, notCut, servingPods },
+          details: [
+            ...quarantineTable(session, fleet, quarantines),
+            ...(enforced.length === 0
+              ? []
+              : [`enforced until released: ${formatIdList(enforced)}`]),
+            ...sharedAddressLines(sharedAddresses).map(session.out.paint.yellow),
+            "",
+            ...servingPodLines(servingPods),
+            ...gapLines(notCut),
+          ],
+        });
       };
+      return { change: quarantineChange(fleet, files, message), isolates: true, report };
     }),
   );
-  const { fleet, quarantines, alsoCut, lost } = edited.edit;
-  for (const line of lost) session.out.warn(line);
-  const notCut = findGaps(fleet, statuses, quarantines, renderers, edited.modes.frozen);
-  const sharedAddresses = findSharedAddresses(fleet, quarantines);
-  const servingPods = findServingPods(fleet, quarantines);
-  const enforced = newlyEnforced(fleet, quarantines);
-  await report(session, edited, options, {
-    done: `quarantined ${count(quarantines.length, "workload")}`,
-    data: {
-      quarantines: quarantines.map(quarantineJson),
-      enforced,
-      sharedAddresses,
-      alsoCut,
-      notCut,
-      servingPods,
-    },
-    lines: [
-      ...quarantineTable(session, fleet, quarantines),
-      ...(enforced.length === 0 ? [] : [`enforced until released: ${formatIdList(enforced)}`]),
-      ...sharedAddressLines(sharedAddresses).map(session.out.paint.yellow),
-      "",
-      ...servingPodLines(servingPods),
-      ...gapLines(notCut),
-    ],
-  });
+}
+
+function quarantineChange(
+  { tree }: FleetSnapshot,
+  { puts, removals }: Pick<Change, "puts" | "removals">,
+  message: string,
+): Draft["change"] {
+  return { base: tree, puts, removals, message, editsQuarantines: true };
 }
 
 function newlyEnforced({ workloads }: FleetSnapshot, quarantines: readonly Quarantine[]): string[] {
@@ -206,52 +193,46 @@ async function freeAddresses(session: Session, target: string, options: Quaranti
   const freed = [...new Set(options.free?.map(readFreedAddress))];
   const what = `${formatIdList(freed)} from the quarantine of ${target}`;
   const message = options.message ?? `free ${what}`;
-  const edited = await commitEdit(session, { ...options, message }, async (operator) => {
+  await runChange(session, options, async (operator) => {
     const fleet = await readFleet(operator);
     const quarantines = selectQuarantines(fleet, target).map((each) =>
       withoutAddresses(fleet, each, freed),
     );
     const files = await quarantineFiles(operator, fleet, quarantines, []);
-    return { tree: fleet.tree, ...files, editsQuarantines: true, fleet, quarantines };
-  });
-  const { fleet, quarantines } = edited.edit;
-  // Another quarantine may have recorded the same address.
-  const others = findQuarantines(fleet.configuration).filter(({ workload }) => workload !== target);
-  const sharedAddresses = findSharedAddresses(fleet, [...quarantines, ...others]);
-  await report(session, edited, options, {
-    done: `freed ${what}`,
-    data: { freed, quarantines: quarantines.map(quarantineJson), sharedAddresses },
-    lines: [
-      ...quarantineTable(session, fleet, quarantines),
-      ...sharedAddressLines(sharedAddresses).map(session.out.paint.yellow),
-    ],
+    // Another quarantine may have recorded the same address.
+    const others = findQuarantines(fleet.configuration).filter(
+      ({ workload }) => workload !== target,
+    );
+    const sharedAddresses = findSharedAddresses(fleet, [...quarantines, ...others]);
+    return {
+      change: quarantineChange(fleet, files, message),
+      report: (outcome) =>
+        quarantineReport(outcome, `freed ${what}`, {
+          data: { freed, quarantines: quarantines.map(quarantineJson), sharedAddresses },
+          details: [
+            ...quarantineTable(session, fleet, quarantines),
+            ...sharedAddressLines(sharedAddresses).map(session.out.paint.yellow),
+          ],
+        }),
+    };
   });
 }
 
 async function release(session: Session, target: string, options: QuarantineOptions) {
   const message = options.message ?? `release ${target} from quarantine`;
-  const edited = await commitEdit(session, { ...options, message }, async (operator) => {
+  await runChange(session, options, async (operator) => {
     const fleet = await readFleet(operator);
     const quarantines = selectQuarantines(fleet, target);
     confirmCount(target, quarantines, options);
     const released = quarantines.map(({ workload }) => workload);
     const { unenforced, ...files } = await quarantineFiles(operator, fleet, [], released);
-    // Enforcement is sticky, so the commit must name the hosts whose unit merely loses its mode.
-    const checkModes = ({ kept }: ModeEffect) => kept.filter((id) => unenforced.includes(id));
-    return { tree: fleet.tree, ...files, editsQuarantines: true, checkModes, released };
-  });
-  const { released, checkModes } = edited.edit;
-  // A dry run does not call `checkModes`.
-  const restored = checkModes(edited.modes);
-  const modes = {
-    ...edited.modes,
-    weakened: [...edited.modes.weakened, ...restored],
-    kept: edited.modes.kept.filter((id) => !restored.includes(id)),
-  };
-  await report(session, { ...edited, modes }, options, {
-    done: `released ${count(released.length, "workload")} (${formatIdList(released)})`,
-    data: { released },
-    lines: [],
+    const done = `released ${count(released.length, "workload")} (${formatIdList(released)})`;
+    return {
+      change: quarantineChange(fleet, files, message),
+      // Enforcement is sticky, so the commit must name the hosts whose unit merely loses its mode.
+      weakens: ({ kept }) => kept.filter((id) => unenforced.includes(id)),
+      report: (outcome) => quarantineReport(outcome, done, { data: { released } }),
+    };
   });
 }
 
@@ -268,55 +249,17 @@ function confirmCount(
   checkExpected(ids, expect, `ringwall quarantine '${target}'${flags}`);
 }
 
-interface Report {
-  readonly done: string;
-  readonly data: Readonly<Record<string, unknown>>;
-  readonly lines: readonly string[];
-}
-
-/** Prints the report before it waits, because a compromised host may never acknowledge. */
-async function report(
-  session: Session,
-  edited: EditResult,
-  { dryRun = false, release, wait }: QuarantineOptions,
-  { done, data, lines }: Report,
-): Promise<void> {
-  const { out } = session;
-  const { commit, warnings, puts, removals, modes } = edited;
-  showWarnings(session, warnings);
-  const flows = dryRun
-    ? await previewConnectionChanges(session, { puts, removals }, modes.weakened)
-    : undefined;
+function quarantineReport(
+  { change: { puts, removals, dryRun }, commit }: Outcome,
+  done: string,
+  { data, details = [] }: Pick<Report, "data" | "details">,
+): Report {
   const changed = [...puts, ...removals].map(({ layer, path }) => `${layer}/${path}`);
-  const document = {
-    dryRun,
-    commit: dryRun ? null : commitJson(commit),
-    changed,
-    ...data,
-    modes,
-    warnings,
-    ...(flows === undefined ? {} : { connections: connectionsJson(flows) }),
+  const stored = changed.length === 0 ? "nothing changed: already " : "";
+  return {
+    data: { changed, ...data },
+    lines: [dryRun ? `would have ${done}` : `${stored}${done}: ${commitText(commit)}`],
+    details,
+    closing: dryRun ? ["nothing was written (--dry-run)"] : [],
   };
-  const stored = changed.length === 0 ? "nothing changed: already" : "";
-  if (!out.json) {
-    out.lines([
-      dryRun ? `would have ${done}` : `${stored} ${done}: ${commitText(commit)}`.trimStart(),
-      // A quarantined host is closed on purpose.
-      ...modeLines(release === true ? modes : { ...modes, closed: [] }),
-      ...lines,
-      ...confirmLines(commit),
-      ...(flows === undefined ? [] : connectionLines(flows, out.paint)),
-      ...(dryRun ? ["nothing was written (--dry-run)"] : []),
-    ]);
-  }
-  try {
-    const converged = dryRun
-      ? undefined
-      : await waitIfRequested(session, commit, wait, editedDocuments(edited));
-    out.result({ ...document, ...(converged && { converged }) }, () => convergedLines(converged));
-  } catch (error) {
-    if (!(error instanceof OperatorError)) throw error;
-    const details = { ...error.details, data: { ...document, ...error.details.data } };
-    throw new OperatorError(error.code, error.message, details);
-  }
 }

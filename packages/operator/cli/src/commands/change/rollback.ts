@@ -1,65 +1,47 @@
 import { OperatorError } from "@ringwall/basics";
-import {
-  commitsNewestFirst,
-  confirmClosed,
-  count,
-  environmentFor,
-  findCommit,
-  findHiddenChanges,
-  formatIdList,
-  idOf,
-  type ModeEffect,
-  modeLines,
-  type Operator,
-  readConfigTree,
-  submit,
-} from "@ringwall/client";
-import { layeredTree, type Plan, plan as planTrees, RINGWALL } from "@ringwall/declared";
-import type { CommitSummary } from "@ringwall/wire";
+import { count, findHiddenChanges, formatIdList, idOf, type ModeEffect } from "@ringwall/client";
+import { RINGWALL } from "@ringwall/declared";
 import { Command, Option } from "commander";
-import { contentsByDigest } from "../../declared/declared-repo.ts";
+import { readSigner } from "../../connection/own-access.ts";
 import { checkDigest } from "../../declared/gates.ts";
-import { commitName, type LiveSnapshot, readCommit } from "../../declared/live-snapshot.ts";
+import { sequenceOf } from "../../declared/last-apply.ts";
 import { planChange } from "../../declared/plan-change.ts";
 import { countsText, planJson, planLines } from "../../declared/plan-view.ts";
-import { connectionLines, connectionsJson } from "../../output/connections.ts";
-import { openConnectionLines } from "../../output/open-connections.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
+import { commitText, namedDocuments } from "../shared/commit-result.ts";
+import { addCommitOptions, ownerOption, readCount } from "../shared/options.ts";
+import type { ChangeOptions, Draft } from "./draft.ts";
 import {
-  type CommitOptions,
-  commitJson,
-  commitText,
-  confirmLines,
-  convergedLines,
-  namedDocuments,
-  requireAccepted,
-  showWarnings,
-  toChangeOptions,
-  waitIfRequested,
-} from "../shared/commit-result.ts";
-import { addCommitOptions, readCount } from "../shared/options.ts";
-import { openConnectionNotice, previewConnectionChanges } from "../shared/preview-connections.ts";
+  findRollbackTarget,
+  ownerHint,
+  planRollback,
+  type RollbackTarget,
+} from "./rollback-plan.ts";
+import { runChange } from "./run-change.ts";
 
-interface RollbackOptions extends CommitOptions {
+interface RollbackOptions extends ChangeOptions {
   readonly to?: string;
+  readonly commit?: string;
   readonly yes?: boolean;
   readonly planSha256?: string;
-  readonly dryRun?: boolean;
   readonly diff?: boolean;
-  readonly message?: string;
-  readonly wait?: number | true;
   readonly expectUnenforced?: number;
-  readonly expectClosed?: number;
 }
 
-/** `ringwall rollback`: a new commit that restores an earlier tree. */
+/** `ringwall rollback`: a new commit that restores an earlier tree, or a part of one. */
 export function rollbackCommand(context: CommandContext): Command {
   const command = new Command()
     .description(
-      "Previews restoring the tree of an earlier commit. With --yes or the plan's digest, " +
-        "restores it in a new commit.\nHistory is kept, so you can roll back a rollback.",
+      "Previews restoring the tree of an earlier commit, or undoing one commit. With --yes or the " +
+        "plan's digest, does so in a new commit.\nHistory is kept, so you can roll back a rollback.",
     )
     .option("--to <commit>", "number or id of the commit to restore (default: the previous commit)")
+    .addOption(
+      new Option("--commit <commit>", "undo only this commit, and keep later ones").conflicts("to"),
+    )
+    .addOption(
+      ownerOption('restore only the documents of this repo or scope, or of "nobody"; repeatable'),
+    )
     .option("--yes", "perform the rollback")
     .option("--plan-sha256 <digest>", "roll back only if the plan has this digest")
     .option("--diff", "also show the diff")
@@ -69,133 +51,94 @@ export function rollbackCommand(context: CommandContext): Command {
         "number of hosts enforced since that commit, which will leave enforced mode",
       ).argParser(readCount),
     );
-  return addCommitOptions(command, { dryRun: "validate and preview the changes" }).action(
-    (options: RollbackOptions, invoked: Command) =>
-      withSession(context, invoked, (session) => rollback(session, options)),
+  addCommitOptions(command, { dryRun: "validate and preview the changes", without: ["--owner"] });
+  return command.action((options: RollbackOptions, invoked: Command) =>
+    withSession(context, invoked, async (session) => {
+      const target = await findRollbackTarget(await session.operator(), options);
+      await runChange(session, options, () => draftRollback(session, target, options)).catch(
+        (error: unknown) => {
+          const isDenied = error instanceof OperatorError && error.code === "denied";
+          if (!isDenied || options.owner || readSigner(session).scope === "") throw error;
+          const details = { ...error.details, hint: ownerHint([], target) };
+          throw new OperatorError(error.code, error.message, details);
+        },
+      );
+    }),
   );
 }
 
-async function rollback(session: Session, options: RollbackOptions): Promise<void> {
+async function draftRollback(
+  session: Session,
+  target: RollbackTarget,
+  options: RollbackOptions,
+): Promise<Draft> {
   const { out } = session;
+  const { base, live, plan, title, left, refusal } = await planRollback(
+    session,
+    target,
+    options.owner,
+  );
+  const { to } = target;
   const view = { ...options, sides: ["live", "restored"] } as const;
-  const operator = await session.operator();
-  const now = await readCommit(session, await readConfigTree(operator), new Map());
-  const target = await findRollbackTarget(operator, options.to);
-  const known = contentsByDigest(now.live.core, now.live.environment);
-  const then = await readCommit(session, await readConfigTree(operator, idOf(target)), known);
-  const restored = planTrees({
-    profile: RINGWALL,
-    desired: then.live,
-    live: now.live,
-    ledger: { files: [...layeredTree(now.live).keys()] },
-  });
-  const hidden = findHiddenChanges(now.config?.files ?? [], planChange(restored)).map(
-    (path) => `core/${path}`,
-  );
-  const document = {
-    to: { sequence: target.inputs?.configSequence ?? 0n, message: target.message },
-    live: now.name,
+  const { puts, removals } = planChange(plan);
+  const hidden = findHiddenChanges(base.files, { puts, removals }).map((path) => `core/${path}`);
+  const data = {
+    to: { sequence: to === undefined ? 0n : sequenceOf(to), message: to?.message ?? "" },
+    live,
     dryRun: options.dryRun === true,
-    ...planJson(RINGWALL, restored, view),
+    ...planJson(RINGWALL, plan, view),
     hidden,
+    left,
   };
-  const lines = () => [
-    out.paint.bold(`from ${now.name} back to ${then.name} "${target.message}"`),
-    ...planLines(RINGWALL, restored, out, view),
+  const lines = [
+    out.paint.bold(title),
+    ...planLines(RINGWALL, plan, out, view),
     ...hidden.map((key) => out.paint.yellow(`no effect, because an overlay hides it: ${key}`)),
-    `${countsText(restored)}; plan ${restored.planSha256}`,
+    ...(left.length === 0
+      ? []
+      : [`leaves ${count(left.length, "changed document")} of other owners`]),
+    `${countsText(plan)}; plan ${plan.planSha256}`,
   ];
-  const { puts, removals } = planChange(restored);
-  const named = namedDocuments({ files: now.config?.files ?? [] }, [...puts, ...removals]);
-  if (!restored.hasChanges) {
-    const converged = await waitIfRequested(session, now.config?.commit, options.wait, named);
-    out.result(
-      { ...document, unchanged: true, commit: null, ...(converged && { converged }) },
-      () => [...lines(), "nothing to restore", ...convergedLines(converged)],
-    );
-    return;
-  }
-  const isConfirmed = options.yes === true || options.planSha256 !== undefined;
-  if (!isConfirmed && options.dryRun !== true) {
-    out.lines(out.json ? [] : lines());
-    throw new OperatorError("usage", "nothing was restored", {
-      hint: "add --yes to roll back, or --plan-sha256 with the plan's digest",
-      data: document,
-    });
-  }
-  checkDigest(restored, options);
-  const committed = await commit(session, options, now, then, restored);
-  showWarnings(session, committed.warnings);
-  if (options.dryRun === true) {
-    const { kept } = committed.modes;
-    const modes = {
-      ...committed.modes,
-      weakened: [...committed.modes.weakened, ...kept],
-      kept: [],
-    };
-    const flows = await previewConnectionChanges(session, planChange(restored), kept);
-    const connections = flows === undefined ? {} : { connections: connectionsJson(flows) };
-    out.result({ ...document, modes, ...connections, commit: null }, () => [
-      ...lines(),
-      ...modeLines(modes),
-      ...(kept.length === 0
-        ? []
-        : [`this requires --expect-unenforced ${kept.length}: ${formatIdList(kept)}`]),
-      ...(flows === undefined ? [] : connectionLines(flows, out.paint)),
-      ...openConnectionLines(flows),
-      "nothing was written (--dry-run)",
-    ]);
-    return;
-  }
-  const converged = await waitIfRequested(session, committed.commit, options.wait, named);
-  const notice = await openConnectionNotice(session, now.config?.commit, committed.commit);
-  out.result(
-    {
-      ...document,
-      unchanged: false,
-      modes: committed.modes,
-      commit: commitJson(committed.commit),
-      ...(converged === undefined ? {} : { converged }),
+  const message = options.message ?? target.message;
+  return {
+    change: { base, puts, removals, message, ...(to && { restores: idOf(to) }) },
+    named: namedDocuments(base, [...puts, ...removals]),
+    uses: () => [],
+    findOwnerRefusal: () => refusal,
+    check: async ({ dryRun }) => {
+      if (!plan.hasChanges) return;
+      if (options.yes !== true && options.planSha256 === undefined && !dryRun) {
+        out.lines(out.json ? [] : lines);
+        throw new OperatorError("usage", "nothing was restored", {
+          hint: "add --yes to roll back, or --plan-sha256 with the plan's digest",
+          data,
+        });
+      }
+      checkDigest(plan, options);
     },
-    () => [
-      ...lines(),
-      `restored in ${commitText(committed.commit)}`,
-      ...modeLines(committed.modes),
-      ...confirmLines(committed.commit),
-      ...notice,
-      ...convergedLines(converged),
-    ],
-  );
-}
-
-/** Returns the named commit, or the head's parent if no name is given. */
-async function findRollbackTarget(
-  operator: Operator,
-  name: string | undefined,
-): Promise<CommitSummary> {
-  if (name !== undefined) return (await findCommit(operator, name)).commit;
-  const newest = commitsNewestFirst(operator);
-  await newest.next();
-  const { value: before } = await newest.next();
-  if (before) return before;
-  throw new OperatorError("usage", "there is no commit before this one", {
-    hint: "`ringwall history` lists them",
-  });
+    confirmModes: (effect) => confirmUnenforced(effect, target.name, options),
+    weakens: ({ kept }) => kept,
+    settled: plan.hasChanges ? undefined : { data, lines: [...lines, "nothing to restore"] },
+    report: ({ change, commit, weakened }) => {
+      if (!change.dryRun) {
+        return {
+          data: { ...data, unchanged: false },
+          lines: [...lines, `restored in ${commitText(commit)}`],
+        };
+      }
+      const needed = `this requires --expect-unenforced ${weakened.length}: ${formatIdList(weakened)}`;
+      const details = weakened.length === 0 ? [] : [needed];
+      return { data, lines, details, closing: ["nothing was written (--dry-run)"] };
+    },
+  };
 }
 
 /**
- * Returns the hosts that a rollback takes out of enforced mode. Modes set by restored inventory
- * documents apply automatically. Hosts that were enforced later, by documents that the restored
- * tree lacks, leave enforced mode only if `--expect-unenforced` gives their number.
+ * Modes set by restored inventory documents apply automatically. Hosts that were enforced later, by
+ * documents that the restored tree lacks, leave enforced mode only if `--expect-unenforced` gives their number.
  */
-function restoredModes(
-  effect: ModeEffect,
-  then: string,
-  options: RollbackOptions,
-): readonly string[] {
-  confirmClosed(effect, options.expectClosed);
-  const { kept } = effect;
-  if (kept.length === (options.expectUnenforced ?? 0)) return kept;
+function confirmUnenforced({ kept }: ModeEffect, then: string, options: RollbackOptions): void {
+  if (kept.length === (options.expectUnenforced ?? 0)) return;
   const said =
     options.expectUnenforced === undefined ? "" : `, ${options.expectUnenforced} expected`;
   throw new OperatorError(
@@ -207,28 +150,4 @@ function restoredModes(
       data: { kept },
     },
   );
-}
-
-async function commit(
-  session: Session,
-  options: RollbackOptions,
-  now: LiveSnapshot,
-  then: LiveSnapshot,
-  restored: Plan,
-) {
-  const operator = await session.operator();
-  const head = now.config?.commit;
-  const base = { head, environment: now.config?.environment ?? "", files: [] };
-  const to = then.config?.commit;
-  const outcome = await submit(operator, {
-    base,
-    ...planChange(restored),
-    message: options.message ?? `roll back to ${to === undefined ? "nothing" : commitName(to)}`,
-    environment: await environmentFor(operator, base, session.globals.environment),
-    dryRun: options.dryRun === true,
-    ...(to === undefined ? {} : { restores: idOf(to) }),
-    ...toChangeOptions(options),
-    checkModes: (effect) => restoredModes(effect, then.name, options),
-  });
-  return requireAccepted(outcome, () => undefined);
 }

@@ -31,10 +31,20 @@ it("init writes a valid repo beside other files, with hints that lead to the sch
 });
 
 it("init keeps its output within 80 columns, unless the path alone is longer", async () => {
-  const repo = join(root, "a-folder-with-a-rather-long-name");
+  const repo = join(root, "a-folder-with-a-long-name", "policy");
   const lines = (await ringwall("init", repo)).output.split("\n");
   expect(lines).toContain(`    --repo ${repo}`);
   expect(lines.filter((line) => line.length > 80 && line !== `    --repo ${repo}`)).toEqual([]);
+});
+
+it.each([
+  ["shop-policy", "shop-policy"],
+  [".Team shop!", "Team-shop"],
+  ["...", "main"],
+])("init names a repo in the folder %j %s", async (folder, gateway) => {
+  const { output } = await ringwall("init", `${join(root, folder)}/.`, "--json");
+  expect(JSON.parse(output)).toMatchObject({ gateway });
+  expect((await ringwall("lint", "repo", join(root, folder))).code).toBe(0);
 });
 
 it.each([

@@ -1,5 +1,5 @@
 import { lstat, mkdir, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { messageOf, OperatorError } from "@ringwall/basics";
 import { count } from "@ringwall/client";
 import { environmentProblem, MANIFEST_FILE } from "@ringwall/declared";
@@ -35,7 +35,7 @@ export function initCommand(context: CommandContext): Command {
     .option(
       "--gateway <name>",
       "folder below gateways/, which names the repo on a shared control plane " +
-        `(default: the repo's only one, or ${DEFAULT_GATEWAY})`,
+        "(default: the repo's only one, or the name of dir)",
     )
     .action((root: string, options: { readonly gateway?: string }, command: Command) =>
       withSession(context, command, (session) => init(session, root, options.gateway)),
@@ -68,7 +68,7 @@ async function init(
   const hasExample = repo.has(`gateways/${gateway}/${MANIFEST_FILE}`);
   out.result({ repo: root, gateway, environment, files }, () => [
     `Created ${count(files.length, "file")}:`,
-    ...files.map((path) => `  ${path}`),
+    ...fileLines(files, `gateways/${gateway}/`),
     "",
     hasExample
       ? "Put your workloads' labels in the ruleset and the test. Then run:"
@@ -77,14 +77,22 @@ async function init(
   ]);
 }
 
-/** Returns the gateway that all targets name, or the default if there are no targets. */
+/** Returns the gateway that all targets name, or the name of the folder if there are no targets. */
 async function onlyGateway(root: string, targets: readonly string[]): Promise<string> {
   const places = await Promise.all(targets.map((name) => locateTarget(root, name, undefined)));
   const names = [...new Set(places.flatMap((place) => place?.target.gateway ?? []))];
-  if (names.length <= 1) return names[0] ?? DEFAULT_GATEWAY;
+  if (names.length <= 1) return names[0] ?? nameOfFolder(root);
   throw new OperatorError("usage", `${root} has the gateways ${names.join(", ")}`, {
     hint: "choose one with --gateway",
   });
+}
+
+/** Two repos of one control plane need different names, and their folders usually have them. */
+function nameOfFolder(root: string): string {
+  const name = basename(resolve(root))
+    .replace(/[^A-Za-z0-9_.-]+/g, "-")
+    .replace(/^[.-]+|[.-]+$/g, "");
+  return name === "" ? DEFAULT_GATEWAY : name;
 }
 
 /** Returns the files of a new repo. Refuses if one of their top-level files or folders exists. */
@@ -138,6 +146,16 @@ async function writeNewFiles(root: string, files: Files): Promise<void> {
       hint: "choose a folder that you can write to",
     });
   }
+}
+
+/** Lists the files below `folder` under its name, which keeps their lines short. */
+function fileLines(files: readonly string[], folder: string): string[] {
+  const inside = files.filter((path) => path.startsWith(folder));
+  return [
+    ...files.filter((path) => !inside.includes(path)).map((path) => `  ${path}`),
+    ...(inside.length === 0 ? [] : [`  ${folder}`]),
+    ...inside.map((path) => `    ${path.slice(folder.length)}`),
+  ];
 }
 
 /** Formats a command for the new repo, with a continuation line if it is too long. */

@@ -23,6 +23,7 @@ import {
   type RepoOptions,
   undoOption,
 } from "../../declared/options.ts";
+import { hiddenRevocationError } from "../../declared/overlays.ts";
 import { planBeforeAfter } from "../../declared/plan-before-after.ts";
 import { errorComment, planComment } from "../../declared/plan-comment.ts";
 import { findPlanRefusals } from "../../declared/plan-refusals.ts";
@@ -35,7 +36,7 @@ import {
 import { warningsWithShadowed } from "../../declared/shadow-warnings.ts";
 import { uncheckedText } from "../../declared/stale-check.ts";
 import { ExitStatus, exitCodeOf } from "../../errors.ts";
-import { confirmReverts } from "../../input/reverted-commits.ts";
+import { revertError } from "../../input/reverted-commits.ts";
 import { warnIfClusterHeld } from "../../output/cluster-policies.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
 import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
@@ -44,7 +45,7 @@ import { type CommandContext, type Session, withSession, withSnapshot } from "..
 import { showWarnings } from "../shared/commit-result.ts";
 import { closesAnything, EXIT_CHECK_FAILED, failOnOption, meetsFailOn } from "../shared/fail-on.ts";
 import { flowWindowOption } from "../shared/flow-window.ts";
-import { estateOption } from "../shared/options.ts";
+import { estateOption, ownerOption } from "../shared/options.ts";
 import { previewDeniedFlows, requirePassingTests } from "../shared/preview-connections.ts";
 
 interface PlanCommandOptions extends RepoOptions {
@@ -58,6 +59,7 @@ interface PlanCommandOptions extends RepoOptions {
   readonly since?: number;
   readonly all?: boolean;
   readonly undo?: readonly string[];
+  readonly owner?: readonly string[];
   readonly failOn?: readonly string[];
   readonly markdown?: boolean;
   readonly estate?: string;
@@ -97,6 +99,7 @@ export function planCommand(context: CommandContext): Command {
     .addOption(estateOption())
     .addOption(pruneOption())
     .addOption(undoOption())
+    .addOption(ownerOption())
     .action((options: PlanCommandOptions, invoked: Command) =>
       withSession(context, invoked, (session) => planRepo(session, options)),
     );
@@ -150,7 +153,10 @@ async function planRepo(given: Session, options: PlanCommandOptions): Promise<vo
   const closes = flows !== undefined && closesAnything(flows);
   const seen =
     sides && closes ? await findDeniedFlows(session, planned, sides, options) : undefined;
-  const refusals = await findPlanRefusals(session, planned, { modes, broken }, options);
+  const hidden = isLive
+    ? await hiddenRevocationError(await session.operator(), planned)
+    : undefined;
+  const refusals = await findPlanRefusals(session, planned, { modes, broken, hidden }, options);
   const failed = (options.failOn ?? []).filter((it) => flows && meetsFailOn([it], flows, seen));
   const data = {
     ...plannedToJson(planned, options),
@@ -174,10 +180,15 @@ async function planRepo(given: Session, options: PlanCommandOptions): Promise<vo
           ...refusalLines(refusals, out.paint),
         ],
   );
-  await confirmPlan(session, planned, options);
+  // The advice for a stale checkout is no answer to a document of another owner.
+  const isContested = planned.handOvers.refusals.length > 0;
+  const stale = isContested
+    ? undefined
+    : await revertError(planned.checkout, planned.undone, options);
+  failWith(session, stale ?? hidden);
   requirePassingTests(session, broken);
   const { hasChanges, drift } = planned.plan;
-  const isDifferent = options.check === true && (hasChanges || drift.length > 0);
+  const isDifferent = options.check === true && (hasChanges || drift.length > 0 || isContested);
   if (failed.length > 0) out.note(`the change meets --fail-on ${failed.join(" ")}`);
   if (isDifferent || failed.length > 0) throw new ExitStatus(EXIT_CHECK_FAILED);
 }
@@ -199,18 +210,7 @@ async function findDeniedFlows(
   return previewDeniedFlows(session, { base, ...change, ...terms }, [], since);
 }
 
-/** Fails as `apply` would if a stale checkout would revert commits that `--undo` does not name. */
-async function confirmPlan(
-  session: Session,
-  { checkout, undone }: PlanResult,
-  options: PlanCommandOptions,
-): Promise<void> {
-  try {
-    await confirmReverts(checkout, undone, options);
-  } catch (error) {
-    // With --json, the single result document already lists those commits.
-    throw session.out.json && error instanceof OperatorError
-      ? new ExitStatus(exitCodeOf(error))
-      : error;
-  }
+/** Fails as `apply` would. With `--json`, the single result document already has the reason. */
+function failWith({ out }: Session, refusal: OperatorError | undefined): void {
+  if (refusal !== undefined) throw out.json ? new ExitStatus(exitCodeOf(refusal)) : refusal;
 }

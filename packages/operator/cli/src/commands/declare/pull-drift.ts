@@ -29,7 +29,11 @@ export async function pullDriftInto(session: Session, options: PullDriftOptions)
   const { root, target, profile, folder } = repo;
   const planned = await makePlan(session, chosen, repo, {});
   const others = await findOtherEnvironments(root, target);
-  const { tree, conflicts } = await pullDrift(await session.operator(), planned, others.length > 0);
+  const { tree, conflicts, hides } = await pullDrift(
+    await session.operator(),
+    planned,
+    others.length > 0,
+  );
   const changes = changesOf(repo.tree, tree);
   const { added, changed, removed } = changes;
   const dryRun = options.dryRun === true;
@@ -37,7 +41,7 @@ export async function pullDriftInto(session: Session, options: PullDriftOptions)
   const { gateway, environment } = target;
   const live = planned.reading.name;
   const document = {
-    ...{ gateway, environment, live, dryRun, ...changes, conflicts },
+    ...{ gateway, environment, live, dryRun, ...changes, conflicts, hides },
     ...(diff && { diff: diff.join("\n") }),
   };
   if (!dryRun && added.length + changed.length + removed.length > 0) {
@@ -50,6 +54,13 @@ export async function pullDriftInto(session: Session, options: PullDriftOptions)
     planned.plan.drift.length === 0
       ? `no drift in ${live}`
       : `${dryRun ? "would pull" : "pulled"} the drift of ${live}: ${summary}`,
+    ...(hides.length === 0
+      ? []
+      : [
+          out.paint.yellow(`in ${environment}, the copies hide all later changes to`),
+          ...hides.map((key) => `    ${key}`),
+          "if a live change suits all environments, move it to the base instead",
+        ]),
   ];
   if (!out.json) out.lines(lines);
   if (conflicts.length > 0) {

@@ -21,7 +21,10 @@ export function verifyCommand(context: CommandContext): Command {
       const repo = await readDeclaredRepo(session, chosen.profile, options, "references");
       const planned = await makePlan(session, chosen, repo, {});
       showWarnings(session, repo.warnings);
-      const problems = findMismatches(planned);
+      const [refusal] = planned.handOvers.refusals;
+      const problems = refusal
+        ? [refusal.message, ...(refusal.details.lines ?? [])]
+        : findMismatches(planned);
       const { plan, reading } = planned;
       const verified = plan.entries.filter(({ status }) => status === "same").length;
       const document = {
@@ -37,7 +40,7 @@ export function verifyCommand(context: CommandContext): Command {
           "refused",
           `the live configuration differs from the repo: ${count(problems.length, "problem")}`,
           {
-            hint: remedy(planned),
+            hint: refusal?.details.hint ?? remedy(planned),
             lines: problems,
             data: document,
           },

@@ -10,13 +10,16 @@ import {
   EMPTY_TREE,
   type LiveTrees,
   layeredTree,
+  ownerText,
   type Plan,
   plan as planTrees,
   RINGWALL,
 } from "@ringwall/declared";
 import { toHex } from "@ringwall/wire";
 import { Command, Option } from "commander";
+import { readOwners } from "../../declared/applied-repos.ts";
 import { contentsByDigest, treeFiles } from "../../declared/declared-repo.ts";
+import { splitKey } from "../../declared/file-keys.ts";
 import { commitName, type LiveSnapshot, readCommit } from "../../declared/live-snapshot.ts";
 import { diffColour, diffLines } from "../../declared/plan-view.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
@@ -60,7 +63,11 @@ async function show(session: Session, name: string, options: ShowOptions): Promi
   );
   const after = await readCommit(session, await readConfigTree(operator, idOf(commit)), known);
   const change = changeBetween(before, after);
-  const files = changedFiles(change);
+  const owners = await readOwners(session, commit, true);
+  const files = changedFiles(change).map((file) => ({
+    ...file,
+    owner: owners.lastOwnerOf(splitKey(file.path).path) ?? null,
+  }));
   const diff = options.diff ? diffLines(RINGWALL, change, ["before", "after"]) : [];
   const flows =
     options.flows === true
@@ -82,11 +89,13 @@ async function show(session: Session, name: string, options: ShowOptions): Promi
     message: commit.message,
     ...(commit.revision === "" ? {} : { revision: commit.revision }),
     declared: isApply,
+    ...(commit.repo === "" ? {} : { repo: commit.repo }),
     files,
     ...(options.diff ? { diff: diff.join("\n") } : {}),
     ...(flows === undefined ? {} : { connections: connectionsJson(flows) }),
   };
   const { paint } = out;
+  const hasOwners = owners.all().length > 0;
   const signs = { added: paint.green("+"), changed: paint.yellow("~"), removed: paint.red("-") };
   out.result(document, () => [
     paint.bold(commitName(commit)),
@@ -94,9 +103,12 @@ async function show(session: Session, name: string, options: ShowOptions): Promi
     `time    ${timeText(time)}`,
     ...(commit.revision === "" ? [] : [`git     ${commit.revision}`]),
     ...commit.message.split("\n").map((line, at) => `${at === 0 ? "message" : "       "} ${line}`),
-    ...(isApply ? ["this commit applied a whole declared repo"] : []),
+    ...(isApply ? [`this commit applied a whole declared repo: ${after.ledger?.gateway}`] : []),
     "",
-    ...files.map(({ path, change: what }) => `${signs[what]} ${path}`),
+    ...files.map(({ path, change: what, owner }) => {
+      const whose = hasOwners ? `  ${paint.dim(`(${ownerText(owner ?? undefined)})`)}` : "";
+      return `${signs[what]} ${path}${whose}`;
+    }),
     ...(files.length === 0 ? ["no file changed"] : []),
     ...diff.map((line) => diffColour(line, paint)),
     ...(flows === undefined ? [] : connectionLines(flows, paint, options)),

@@ -10,7 +10,7 @@ const WEB = "resources/policy/inventory/web-1/inventory.yaml";
 let root: string;
 beforeEach(async () => {
   root = await mkdtemp(join(tmpdir(), "import-repo-"));
-  await runCli(["init", root]);
+  await runCli(["init", root, "--gateway", "main"]);
   await runCli(["init", root, "--env", "lab"]);
 });
 afterEach(() => rm(root, { recursive: true }));

@@ -1,6 +1,5 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
-  type Change,
   type CommitOutcome,
   conflictError,
   count,
@@ -90,27 +89,6 @@ export function commitText(commit: CommitAccepted): string {
   return inputs === undefined
     ? "commit"
     : `commit ${inputs.configSequence} (${shortHex(inputs.commitId)})`;
-}
-
-/** The options that all committing commands share. */
-export interface CommitOptions {
-  readonly author?: string;
-  readonly confirmWithin?: number;
-  readonly expectFrozen?: number;
-  readonly override?: string;
-}
-
-/** Converts the shared options to fields of a Change. */
-export function toChangeOptions(
-  options: CommitOptions,
-): Pick<Change, "claimedAuthor" | "confirmWithinMs" | "expectFrozen" | "override"> {
-  const { author, confirmWithin, expectFrozen = 0, override } = options;
-  return {
-    expectFrozen,
-    ...(author === undefined ? {} : { claimedAuthor: author }),
-    ...(confirmWithin === undefined ? {} : { confirmWithinMs: confirmWithin }),
-    ...(override === undefined ? {} : { override }),
-  };
 }
 
 /** Formats the confirmation deadline. Returns no lines if the commit needs no confirmation. */

@@ -1,4 +1,5 @@
-import { parseDuration } from "@ringwall/client";
+import { parseDuration, readSelector } from "@ringwall/client";
+import { formatSelector } from "@ringwall/labels";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { readCount } from "../../read-number.ts";
 
@@ -85,6 +86,19 @@ function overrideOption(): Option {
   );
 }
 
+/** `--owner`: names the repos and scopes whose documents a command may change besides its own. */
+export function ownerOption(
+  description = "another repo or scope whose documents this may change or take over; repeatable",
+): Option {
+  return new Option("--owner <name>", description).argParser(
+    (text, earlier: readonly string[] | undefined) => [
+      ...(earlier ?? []),
+      // A scope is known by its selector in canonical form.
+      text.includes("=") ? formatSelector(readSelector(text)) : text,
+    ],
+  );
+}
+
 /** `--wait [seconds]`: waits until every affected agent has acknowledged the change. */
 export function waitOption(): Option {
   return new Option(
@@ -103,7 +117,12 @@ interface CommitOptionChoice {
   /** What `--dry-run` does in this command. */
   readonly dryRun?: string;
   /** Options that would do nothing in this command. */
-  readonly without?: readonly ("--expect-closed" | "--expect-frozen" | "--confirm-within")[];
+  readonly without?: readonly (
+    | "--expect-closed"
+    | "--expect-frozen"
+    | "--confirm-within"
+    | "--owner"
+  )[];
 }
 
 /** Adds the options that the commands which commit have in common. */
@@ -117,6 +136,7 @@ export function addCommitOptions(
     expectClosedOption(),
     expectFrozenOption(),
     authorOption(),
+    ownerOption(),
     overrideOption(),
     confirmWithinOption(),
     waitOption(),

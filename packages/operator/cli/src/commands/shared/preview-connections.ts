@@ -3,16 +3,12 @@ import {
   type Change,
   type ConnectionEffect,
   checkFlowImpact,
-  closedByCommit,
   connectionEffect,
   count,
   type FlowImpact,
-  type ModeEffect,
   OVERRIDE_HINT,
 } from "@ringwall/client";
-import type { CommitAccepted, CommitSummary } from "@ringwall/wire";
 import { findingLines } from "../../output/findings.ts";
-import { openConnectionLines } from "../../output/open-connections.ts";
 import type { Session } from "../../session.ts";
 
 /**
@@ -34,26 +30,6 @@ export async function previewConnectionChanges(
 }
 
 /**
- * Returns the notice about open connections for a commit that was made on `base`. It is empty if the
- * commit closed nothing, or if that cannot be determined: the commit is stored, so this must not fail.
- */
-export async function openConnectionNotice(
-  session: Session,
-  base: CommitSummary | undefined,
-  { inputs, unchanged }: CommitAccepted,
-): Promise<string[]> {
-  if (session.out.json || unchanged || inputs === undefined) return [];
-  try {
-    return openConnectionLines(
-      await closedByCommit(await session.operator(), base?.inputs, inputs),
-    );
-  } catch (error) {
-    if (!(error instanceof OperatorError)) throw error;
-    return [];
-  }
-}
-
-/**
  * Returns the observed flows that a change would deny. Warns and returns undefined if that cannot
  * be determined. Callers must not treat undefined as safe.
  */
@@ -66,15 +42,6 @@ export function previewDeniedFlows(
   return tryFlowCheck(session, async () =>
     checkFlowImpact(await session.operator(), change, weakened, Date.now(), windowMs),
   );
-}
-
-/** Like `previewDeniedFlows`, but only for a change that starts to enforce a container project. */
-export async function previewEnforcing(
-  session: Session,
-  change: Change,
-  { enforcedProjects, weakened }: ModeEffect,
-): Promise<FlowImpact | undefined> {
-  return enforcedProjects && previewDeniedFlows(session, change, weakened);
 }
 
 /** Runs a check against observed flows. Warns and returns undefined if it fails. */

@@ -6,6 +6,7 @@ import {
   type LiveTree,
   readConfiguration,
 } from "@ringwall/client";
+import { ownerText } from "@ringwall/declared";
 import { formatSelector } from "@ringwall/labels";
 import type {
   AddressGroupSpec,
@@ -21,6 +22,7 @@ import type {
 import { authoredRules } from "@ringwall/policy";
 import { SERVICE_TAG } from "@ringwall/routes";
 import { Command } from "commander";
+import { readOwners } from "../../../declared/applied-repos.ts";
 import { type Described, descriptionLines } from "../../../output/descriptions.ts";
 import { labelText } from "../../../output/labels.ts";
 import type { Out } from "../../../output/out.ts";
@@ -52,7 +54,7 @@ interface Listing<Spec> {
   readonly details?: (
     out: Out,
     specs: readonly Spec[],
-    layer: (spec: Spec) => string,
+    places: readonly Column<Spec>[],
   ) => string[] | undefined;
   /** Adds entries that are not documents to a listing of all, in fields and lines of their own. */
   readonly appendix?: (
@@ -85,8 +87,8 @@ const RULESETS: Listing<RulesetSpec> = {
       `${spec.name}/${authoredRuleName(each)}`,
       each.rule.description,
     ]),
-  details: (out, specs, layer) =>
-    specs.some(needsOrder) ? rulesetLines(out, specs, layer) : undefined,
+  details: (out, specs, places) =>
+    specs.some(needsOrder) ? rulesetLines(out, specs, places) : undefined,
 };
 
 const SERVICES: Listing<ServiceSpec> = {
@@ -214,7 +216,7 @@ function listingCommand<Spec extends DocumentSpec>(
 ): Command {
   return new Command(listing.command ?? listing.name)
     .summary(listing.summary)
-    .description(`Lists the live ${listing.summary}, and the layer of each.`)
+    .description(`Lists the live ${listing.summary}, and the layer and owner of each.`)
     .argument("[names...]", "list only these names")
     .action((names: string[], _options: unknown, command: Command) =>
       withSession(context, command, (session) => list(session, listing, names)),
@@ -227,7 +229,9 @@ async function list<Spec extends DocumentSpec>(
   names: readonly string[],
 ): Promise<void> {
   const { out } = session;
-  const { tree, configuration } = await readConfiguration(await session.operator());
+  const operator = await session.operator();
+  const { tree, configuration } = await readConfiguration(operator);
+  const owners = await readOwners(session, tree.head);
   const all = [...listing.pick(configuration)].sort((a, b) =>
     listing.key(a) < listing.key(b) ? -1 : 1,
   );
@@ -239,11 +243,20 @@ async function list<Spec extends DocumentSpec>(
   }
   const chosen = all.filter((spec) => names.length === 0 || names.includes(listing.key(spec)));
   const layer = (spec: Spec) => layerOf(tree, listing.path(listing.key(spec)));
+  const owner = (spec: Spec) => owners.ownerOf(listing.path(listing.key(spec)));
+  const places: Column<Spec>[] = [{ title: "LAYER", cell: layer }];
+  // Without repos and scopes, the column would say nothing.
+  if (owners.all().length > 0)
+    places.push({ title: "OWNER", cell: (spec) => ownerText(owner(spec)) });
   const appendix =
     names.length === 0 ? await listing.appendix?.(session, configuration) : undefined;
   const document = {
     commit: tree.head?.inputs?.configSequence ?? 0n,
-    [listing.name]: chosen.map((spec) => ({ ...spec, layer: layer(spec) })),
+    [listing.name]: chosen.map((spec) => ({
+      ...spec,
+      layer: layer(spec),
+      owner: owner(spec) ?? null,
+    })),
     ...appendix?.fields,
   };
   const descriptions = descriptionLines(
@@ -253,8 +266,8 @@ async function list<Spec extends DocumentSpec>(
     ]),
   );
   out.result(document, () => [
-    ...(listing.details?.(out, chosen, layer) ??
-      out.table([...listing.columns, { title: "LAYER", cell: layer }], chosen)),
+    ...(listing.details?.(out, chosen, places) ??
+      out.table([...listing.columns, ...places], chosen)),
     ...(descriptions.length === 0 ? [] : ["", ...descriptions, ""]),
     out.paint.dim(count(chosen.length, listing.noun ?? listing.name.slice(0, -1))),
     ...(appendix?.lines ?? []),

@@ -1,0 +1,186 @@
+/** Decides which files a rollback restores, and whose they are. */
+import { OperatorError } from "@ringwall/basics";
+import {
+  commitsNewestFirst,
+  count,
+  findCommit,
+  idOf,
+  type LiveTree,
+  type Operator,
+  readConfigTree,
+} from "@ringwall/client";
+import {
+  EMPTY_TREE,
+  type Layer,
+  type LiveTrees,
+  layeredTree,
+  type Owner,
+  orderedTree,
+  ownerText,
+  type Plan,
+  plan,
+  RINGWALL,
+  type Tree,
+} from "@ringwall/declared";
+import { documentText } from "@ringwall/policy";
+import type { CommitSummary } from "@ringwall/wire";
+import { readSigner } from "../../connection/own-access.ts";
+import { readOwners } from "../../declared/applied-repos.ts";
+import { Authority, foreignError, ownerFlags } from "../../declared/authority.ts";
+import { contentsByDigest } from "../../declared/declared-repo.ts";
+import { changedPaths } from "../../declared/file-keys.ts";
+import { sequenceOf } from "../../declared/last-apply.ts";
+import { commitName, readCommit } from "../../declared/live-snapshot.ts";
+import type { Session } from "../../session.ts";
+
+/** What a rollback goes back to. */
+export interface RollbackTarget {
+  /** The commit whose files are restored. Undefined if the first commit is undone. */
+  readonly to: CommitSummary | undefined;
+  /** If set, only the files that this commit changed are restored. */
+  readonly undone?: CommitSummary;
+  /** The name of `to`. */
+  readonly name: string;
+  readonly message: string;
+}
+
+/** A planned rollback. */
+export interface RollbackPlan {
+  readonly base: LiveTree;
+  /** The name of the head. */
+  readonly live: string;
+  readonly title: string;
+  readonly plan: Plan;
+  /** The paths that differ from the target too, but that `--owner` leaves out. */
+  readonly left: readonly string[];
+  /** Set if the plan changes another owner's documents. */
+  readonly refusal: OperatorError | undefined;
+}
+
+/** Reads `--to` and `--commit`. Without either, the target is the head's parent. */
+export async function findRollbackTarget(
+  operator: Operator,
+  options: { readonly to?: string; readonly commit?: string },
+): Promise<RollbackTarget> {
+  if (options.commit !== undefined) {
+    const { commit, parent } = await findCommit(operator, options.commit);
+    const name = parent === undefined ? "the start" : commitName(parent);
+    return { to: parent, undone: commit, name, message: `undo ${commitName(commit)}` };
+  }
+  const to =
+    options.to === undefined
+      ? await findPrevious(operator)
+      : (await findCommit(operator, options.to)).commit;
+  return { to, name: commitName(to), message: `roll back to ${commitName(to)}` };
+}
+
+async function findPrevious(operator: Operator): Promise<CommitSummary> {
+  const newest = commitsNewestFirst(operator);
+  await newest.next();
+  const { value: before } = await newest.next();
+  if (before) return before;
+  throw new OperatorError("usage", "there is no commit before this one", {
+    hint: "`ringwall history` lists them",
+  });
+}
+
+/** Plans the return to a target. With `named`, only those owners' documents return. */
+export async function planRollback(
+  session: Session,
+  target: RollbackTarget,
+  named: readonly string[] | undefined,
+): Promise<RollbackPlan> {
+  const operator = await session.operator();
+  const { to, undone } = target;
+  const head = await readConfigTree(operator);
+  const now = await readCommit(session, head, new Map());
+  const known = contentsByDigest(now.live.core, now.live.environment);
+  const then = to && (await readCommit(session, await readConfigTree(operator, idOf(to)), known));
+  const former = then?.config?.files ?? [];
+  const written = undone && (await readConfigTree(operator, idOf(undone))).files;
+  const undonePaths = written && changedPaths(former, written);
+  const differing = [...changedPaths(former, head.files)].filter(
+    (path) => undonePaths?.has(path) ?? true,
+  );
+
+  const owners = await readOwners(session, head.commit, true);
+  const formerOwners = await readOwners(session, to);
+  const live = new Set(head.files.map(({ path }) => path));
+  // A version-keeper before 0.8.0 knows no owners of deleted documents.
+  const ownerOf = (path: string): Owner | undefined =>
+    owners.lastOwnerOf(path) ?? (live.has(path) ? undefined : formerOwners.ownerOf(path));
+  const authority = new Authority(owners, { signer: readSigner(session), named });
+  checkNames(named, [...owners.all(), ...formerOwners.all()]);
+  const paths = new Set(differing.filter((path) => !named || authority.names(ownerOf(path))));
+  if (undone && written) {
+    checkUnchanged(
+      undone,
+      [...changedPaths(written, head.files)].filter((it) => paths.has(it)),
+    );
+  }
+
+  const restored = plan({
+    profile: RINGWALL,
+    desired: withFiles(
+      now.live,
+      then?.live ?? { core: EMPTY_TREE, environment: EMPTY_TREE },
+      paths,
+    ),
+    live: now.live,
+    ledger: { files: [...layeredTree(now.live).keys()] },
+  });
+  const foreign = authority.withoutNamed(authority.findForeign(paths, ownerOf));
+  const whose = named === undefined ? "" : `, for ${named.join(", ")}`;
+  return {
+    base: { head: head.commit, environment: head.environment, files: head.files },
+    live: now.name,
+    title: undone
+      ? `from ${now.name}, without ${commitName(undone)} "${undone.message}"${whose}`
+      : `from ${now.name} back to ${target.name} "${to?.message}"${whose}`,
+    plan: restored,
+    left: differing.filter((path) => !paths.has(path)).sort(),
+    refusal: foreignError(foreign, ownerHint(authority.own, target)),
+  };
+}
+
+/** Says how to roll back only one's own documents. */
+export function ownerHint(own: readonly Owner[], { undone }: RollbackTarget): string {
+  const flags = own.length === 0 ? "--owner NAME" : ownerFlags(own.map((owner) => ({ owner })));
+  const alone = undone === undefined ? ", and --commit N undoes one commit alone" : "";
+  return `${flags} restores only your documents${alone}`;
+}
+
+/** A mistyped name would otherwise restore nothing, and succeed. */
+function checkNames(named: readonly string[] = [], owners: readonly Owner[]): void {
+  const known = new Set([...owners.map(({ name }) => name), ownerText(undefined)]);
+  const unknown = named.find((name) => !known.has(name));
+  if (unknown === undefined) return;
+  throw new OperatorError("usage", `there is no owner ${unknown}`, {
+    hint: `the owners are ${[...known].join(", ")}`,
+  });
+}
+
+function checkUnchanged(undone: CommitSummary, rewritten: readonly string[]): void {
+  if (rewritten.length === 0) return;
+  const paths = rewritten.toSorted();
+  const sequence = sequenceOf(undone);
+  throw new OperatorError(
+    "refused",
+    `later commits have changed ${count(paths.length, "document")} of commit ${sequence}; nothing was restored`,
+    {
+      lines: paths.map(documentText),
+      hint: "undo those commits first, or use --to with --owner to undo them too",
+      data: { rewritten: paths },
+    },
+  );
+}
+
+/** Returns `live` with both layers of some documents taken from `other`. */
+function withFiles(live: LiveTrees, other: LiveTrees, paths: ReadonlySet<string>): LiveTrees {
+  const merged = (layer: Layer): Tree => {
+    const kept = [...live[layer]].filter(([path]) => !paths.has(path));
+    const taken = [...other[layer]].filter(([path]) => paths.has(path));
+    return orderedTree(new Map([...kept, ...taken]));
+  };
+  return { core: merged("core"), environment: merged("environment") };
+}

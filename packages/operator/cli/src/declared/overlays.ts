@@ -1,0 +1,134 @@
+/** What a repo's own overlays keep from its environment. */
+import { type ConnectionChanges, sharedCloses } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
+import {
+  type ConnectionEffect,
+  computeBeforeAfter,
+  computeConnectionEffect,
+  count,
+  listWorkloads,
+  mergeBeforeAfter,
+  type Operator,
+} from "@ringwall/client";
+import type { Content, LiveTrees } from "@ringwall/declared";
+import { type Configuration, type PolicyTree, workloadSpec } from "@ringwall/policy";
+import { closesAnything } from "../commands/shared/fail-on.ts";
+import { connectionLines } from "../output/connections.ts";
+import { PLAIN } from "../output/paint.ts";
+import { parseLiveTree } from "./live-documents.ts";
+import type { PlanResult } from "./make-plan.ts";
+import { meaningOf } from "./moved-documents.ts";
+
+/** A change in Git to a base document that an overlay hides. Undefined stands for no document. */
+interface HiddenEdit {
+  readonly path: string;
+  readonly before: Content | undefined;
+  readonly after: Content | undefined;
+}
+
+/** Returns the keys of the overlays that say the same as their base. */
+export function findRedundantOverlays({ core, environment }: LiveTrees): string[] {
+  return [...environment]
+    .filter(([path, content]) => core.has(path) && isSameRules(path, content, core.get(path)))
+    .map(([path]) => `environment/${path}`);
+}
+
+function isSameRules(path: string, a: Content | undefined, b: Content | undefined): boolean {
+  const meaning = meaningOf(path, a);
+  return meaning !== undefined && meaning === meaningOf(path, b);
+}
+
+/**
+ * Returns the refusal of a plan whose change to the base would close connections that an overlay
+ * keeps open, now or once their workloads are enforced. It is refused too if that cannot be told.
+ */
+export async function hiddenRevocationError(
+  operator: Operator,
+  planned: PlanResult,
+): Promise<OperatorError | undefined> {
+  const edits = await findHiddenEdits(planned);
+  if (edits.length === 0) return undefined;
+  const hidden = edits.map(({ path }) => `core/${path}`);
+  const { environment } = planned.repo.target;
+  const refusal = (why: string, lines: readonly string[]) =>
+    new OperatorError(
+      "refused",
+      `the overlay of ${environment} hides ${count(hidden.length, "change")}, and ${why}`,
+      {
+        lines: [...hidden, ...lines],
+        hint: `make the same change in modes/${environment}, or remove the overlay; if ${environment} is meant to differ, apply with --override REASON`,
+        data: { hidden },
+      },
+    );
+  try {
+    const kept = await findKeptOpen(operator, planned, edits);
+    if (!closesAnything(kept)) return undefined;
+    const connections = connectionLines(kept, PLAIN).filter((line) => line.startsWith(" "));
+    return refusal("keeps open what the base now closes", connections);
+  } catch (error) {
+    if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
+    return refusal("may keep open what the base now closes", [error.message]);
+  }
+}
+
+/** Returns what the edits would close without the overlays, and what stays open with them. */
+async function findKeptOpen(
+  operator: Operator,
+  planned: PlanResult,
+  edits: readonly HiddenEdit[],
+): Promise<ConnectionEffect> {
+  const documents = parseLiveTree(planned);
+  const formerBase = uncover(documents, edits, "before");
+  const { after: actual, tree } = computeBeforeAfter(parseLiveTree(planned), planned.change);
+  computeBeforeAfter(documents, planned.change);
+  const newBase = uncover(documents, edits, "after");
+  const registry = await listWorkloads(operator);
+  const workloads = registry.workloads.map(workloadSpec);
+  const toNewBase = async (before: Configuration): Promise<ConnectionEffect> => {
+    const sides = await mergeBeforeAfter(operator, { before, after: newBase, tree });
+    return computeConnectionEffect({ ...sides, workloads, lost: [] });
+  };
+  const revoked = await toNewBase(formerBase);
+  const kept = sharedCloses(allCloses(revoked), allCloses(await toNewBase(actual)));
+  return { ...kept, names: revoked.names, moves: [], routeWarnings: [] };
+}
+
+/** The live base may have drifted, so the change is measured from the last apply. */
+async function findHiddenEdits({ repo, lastApply }: PlanResult): Promise<HiddenEdit[]> {
+  if (lastApply === undefined) return [];
+  const { core, environment } = repo.rendered.layers;
+  const edits: HiddenEdit[] = [];
+  for (const [path, overlay] of environment) {
+    const [digest, after] = [lastApply.files.get(`core/${path}`), core.get(path)];
+    if (digest === after?.sha256) continue;
+    const before = digest === undefined ? undefined : await lastApply.read(digest);
+    // Copying the base into a new overlay keeps it for this environment on purpose.
+    const isPinned =
+      !lastApply.files.has(`environment/${path}`) && isSameRules(path, overlay, before);
+    if (!isPinned) edits.push({ path, before, after });
+  }
+  return edits;
+}
+
+/** Puts one side of the edits in effect, and returns the configuration. */
+function uncover(
+  documents: PolicyTree,
+  edits: readonly HiddenEdit[],
+  side: "before" | "after",
+): Configuration {
+  for (const { path, [side]: content } of edits) {
+    documents.remove("environment", path);
+    if (content === undefined) documents.remove("core", path);
+    else documents.put("core", path, content.text() ?? "");
+  }
+  return documents.effective().configuration;
+}
+
+function allCloses({ closes, outbound, onceEnforced: later }: ConnectionEffect): ConnectionChanges {
+  const leaving = [...(outbound?.closes ?? []), ...(later?.outbound?.closes ?? [])];
+  return {
+    opens: [],
+    closes: [...closes, ...(later?.closes ?? [])],
+    outbound: { opens: [], closes: leaving },
+  };
+}

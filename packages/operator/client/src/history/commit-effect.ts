@@ -1,0 +1,101 @@
+import { FleetModel } from "@ringwall/analysis";
+import { OperatorError } from "@ringwall/basics";
+import {
+  type Configuration,
+  effectiveWorkloads,
+  PolicyTree,
+  type WorkloadSpec,
+  workloadSpec,
+} from "@ringwall/policy";
+import { type Inputs, toHex, type WorkloadRecord } from "@ringwall/wire";
+import { mergeBeforeAfter } from "../before-after.ts";
+import { readConfigTree } from "../config-tree.ts";
+import { type ConnectionEffect, computeConnectionEffect } from "../connection-effect.ts";
+import { readFleetModel } from "../fleet.ts";
+import type { LiveFile } from "../live-file.ts";
+import { type Operator, unwrapResponse } from "../operator.ts";
+import { listWorkloads } from "../registry.ts";
+import { readTexts } from "../tree.ts";
+
+/** Beyond this many workloads or documents, the comparison would hold up every command for seconds. */
+const MAX_COMPARED = 5_000;
+
+/**
+ * Computes what a stored commit has opened and closed. Unlike a preview, this does not delay the commit.
+ * `base` is the head that it was made on, if there was one. `weakened` has the hosts that it took out of
+ * enforced mode; by default, those that its documents no longer enforce. Throws OperatorError.
+ */
+export async function effectOfCommit(
+  operator: Operator,
+  base: Inputs | undefined,
+  commit: Inputs,
+  weakened?: readonly string[],
+): Promise<ConnectionEffect> {
+  // A commit needs no registrar, so do not wait for one that is down.
+  unwrapResponse(
+    "workload.list",
+    await operator.call("workload.list", { limit: 1 }, { once: true }),
+  );
+  const filesAt = async (inputs: Inputs | undefined): Promise<readonly LiveFile[]> =>
+    inputs === undefined ? [] : (await readConfigTree(operator, inputs.commitId)).files;
+  const { workloads: records } = await listWorkloads(operator, [], MAX_COMPARED + 1);
+  checkSize(records, "workloads");
+  const [older, newer] = await Promise.all([filesAt(base), filesAt(commit)]);
+  checkSize(newer, "documents");
+  const documents = new PolicyTree();
+  const put = async (files: readonly LiveFile[]): Promise<void> => {
+    for (const { layer, path, text } of await readTexts(operator, files))
+      documents.put(layer, path, text);
+  };
+  const [model] = await Promise.all([readModel(operator, records), put(older)]);
+  const before = documents.effective().configuration;
+  for (const { layer, path } of without(older, newer)) documents.remove(layer, path);
+  await put(without(newer, older));
+  const tree = documents.effective();
+  const sides = await mergeBeforeAfter(
+    operator,
+    { before, after: tree.configuration, tree },
+    model,
+  );
+  const specs = records.map(workloadSpec);
+  const [then, now] = [enforcedBy(sides.before, specs), enforcedBy(sides.after, specs)];
+  const released = new Set(weakened ?? [...then].filter((id) => !now.has(id)));
+  // The registry may already have the marks that follow from this commit.
+  const workloads = specs.map((spec) => {
+    if (released.has(spec.id)) return { ...spec, enforced: true };
+    return now.has(spec.id) ? { ...spec, enforced: false } : spec;
+  });
+  return computeConnectionEffect({ ...sides, workloads, lost: [], model }, [...released]);
+}
+
+function checkSize({ length }: readonly unknown[], what: string): void {
+  if (length <= MAX_COMPARED) return;
+  throw new OperatorError("refused", `there are over ${MAX_COMPARED} ${what}`);
+}
+
+/** A commit needs no gateway either. Without one, the agents' ports are unknown. */
+async function readModel(
+  operator: Operator,
+  records: readonly WorkloadRecord[],
+): Promise<FleetModel> {
+  try {
+    await operator.call("status.list", { limit: 1 }, { once: true });
+  } catch (error) {
+    if (error instanceof OperatorError) return new FleetModel(records);
+    throw error;
+  }
+  return readFleetModel(operator, records);
+}
+
+function enforcedBy(configuration: Configuration, specs: readonly WorkloadSpec[]): Set<string> {
+  const enforced = effectiveWorkloads(configuration, specs).filter(
+    ({ declaredMode }) => declaredMode === "enforced",
+  );
+  return new Set(enforced.map(({ workload }) => workload.id));
+}
+
+function without(files: readonly LiveFile[], others: readonly LiveFile[]): LiveFile[] {
+  const keyOf = ({ layer, path, sha256 }: LiveFile): string => `${layer}/${path} ${toHex(sha256)}`;
+  const keys = new Set(others.map(keyOf));
+  return files.filter((file) => !keys.has(keyOf(file)));
+}

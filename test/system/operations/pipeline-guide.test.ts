@@ -1,77 +1,56 @@
-import { execFile } from "node:child_process";
-import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { cleanEnvironment, MAIN, NODE } from "../../support/cli/command.ts";
 import { askedFiles, commandBlocks } from "../../support/docs/commands.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { GitHubRepository, REPOSITORY_ID } from "./github-api.ts";
+import { Runner, shell, type Trigger } from "./github-runner.ts";
 
-const PAGE = "docs/policies/ci.md";
 const ENVIRONMENTS = ["staging", "prod"];
-const { jobs } = parse(askedFiles(PAGE)[0].text);
+const TEAMS = ["shop", "search"];
+const [WORKFLOW] = askedFiles("docs/policies/ci.md");
+const { jobs } = parse(WORKFLOW.text);
 const block = (name) => commandBlocks().find((each) => each.name === `teams=${name}`).text;
 
-/** Stands in for GitHub: artifacts and comments are files in the team's folder. */
-const GH = `case "$1 $2" in
-  "run download") cp "$HUB/$4" estate.json ;;
-  "pr comment") cp "$5" "$HUB/comment-$RINGWALL_ENVIRONMENT" ;;
-  "pr create") git branch --show-current > "$HUB/pull-request" ;;
-  *) exit 1 ;;
-esac`;
-
 const planes: Record<string, ControlPlane> = {};
+const hub: Record<string, GitHubRepository> = {};
+let scratch = "";
 let home = "";
-let runs = 0;
+let runner: Runner;
 
-function shell(text, cwd, variables = {}) {
+/** Runs a script on a team member's machine. */
+async function must(text, folder = "", variables = {}) {
   const environment = cleanEnvironment();
   const PATH = [join(home, "bin"), environment.PATH].join(delimiter);
   const env = { ...environment, HOME: home, PATH, ...variables };
-  return new Promise<{ code: number; said: string }>((resolve) => {
-    execFile("bash", ["--norc", "-e", "-c", text], { cwd, env }, (error, stdout, stderr) =>
-      resolve({ code: Number(error?.code ?? 0), said: `${stdout}${stderr}` }),
-    );
-  });
-}
-
-async function must(text, cwd = home, variables = {}) {
-  const { code, said } = await shell(text, cwd, variables);
-  expect(code, `${text}\n${said}`).toBe(0);
+  const { failed, said } = await shell(text, join(home, folder), env);
+  expect(failed, `${text}\n${said}`).toBe(false);
   return said;
 }
 
-/** Runs a job's steps as GitHub would, in a fresh clone. */
-async function runJob(name, team, environment, branch = "main") {
-  const cwd = join(home, `run-${++runs}`, team);
-  await must(`git clone -q -b ${branch} ${team} ${cwd}`);
-  const values = {
-    "matrix.env": environment,
-    "github.event.number": "1",
-    "secrets.RINGWALL_KEYS": readFileSync(join(home, environment, `${team}-ci.secret`), "utf8"),
-  };
-  const expand = (text) => text.replace(/\$\{\{ (\S+) \}\}/g, (_, key) => values[key]);
-  const HUB = join(home, `${team}-hub`);
-  const outcome = { failed: false, said: "" };
-  for (const step of jobs[name].steps) {
-    const isDue = { "always()": true, "failure()": outcome.failed }[step.if] ?? !outcome.failed;
-    const upload = step.uses?.includes("upload") && `cp ${step.with.path} ${HUB}/${step.with.name}`;
-    if (!isDue || !(step.run || upload)) continue;
-    const variables = Object.entries({ ...jobs[name].env, ...step.env });
-    const { code, said } = await shell(expand(step.run ?? upload), cwd, {
-      ...Object.fromEntries(variables.map(([key, value]) => [key, expand(value)])),
-      HUB,
-    });
-    outcome.failed ||= code !== 0;
-    outcome.said += said;
-  }
-  return outcome;
+/** Lists the files with keys. Skips the installed packages, whose sources have the same words. */
+const findKeys = (folder) =>
+  must("grep -rl 'NKEY SEED' --exclude-dir={action,ringwall-cli} || [ $? = 1 ]", folder);
+
+/** Runs the workflow, checks which jobs ran and passed, and returns their output. */
+async function run(team, trigger: Trigger, expected: Record<string, "passes" | "fails">) {
+  const outcomes = Object.entries(await runner.run(jobs, hub[team], trigger));
+  const said = outcomes.map(([, outcome]) => outcome.said).join("");
+  const results = outcomes.map(([name, { failed }]) => [name, failed ? "fails" : "passes"]);
+  expect(Object.fromEntries(results), said).toEqual(expected);
+  expect(await findKeys("../runner")).toBe("");
+  expect(readdirSync(join(runner.path, "temp")).filter((it) => it !== "ringwall-cli")).toEqual([]);
+  return said;
 }
 
-async function passes(...job: Parameters<typeof runJob>) {
-  const { failed, said } = await runJob(...job);
-  expect(failed, said).toBe(false);
-}
+const plan = (team, branch, prod, more = {}) =>
+  run(team, { event: "pull_request", branch, only: "prod", ...more }, { prod });
+const nightly = (team, prod) => run(team, { event: "schedule", only: "prod" }, { prod });
+const applyAll = (team) => run(team, { event: "push" }, { staging: "passes", prod: "passes" });
 
 function edit(team, from, to) {
   for (const name of globSync("gateways/*/resources/**/*.yaml", { cwd: join(home, team) })) {
@@ -80,77 +59,207 @@ function edit(team, from, to) {
   }
 }
 
+/** Pushes a branch that differs from `start` by one replacement. */
+async function propose(team, branch, from, to, start = "main") {
+  await must(`git switch -qc ${branch} ${start}`, team);
+  edit(team, from, to);
+  await must(`git commit -qam ${branch}; git push -q origin ${branch}; git switch -q main`, team);
+}
+
+const merge = (team, branch) =>
+  must(`git fetch -q; git merge -q origin/${branch}; git push -q origin main`, team);
+
 beforeAll(async () => {
   for (const name of ENVIRONMENTS) {
     const settings = { "control-plane": { environment: { RINGWALL_ENVIRONMENT: name } } };
     planes[name] = await ControlPlane.start({ settings });
   }
-  home = join(planes.prod.directory, "home");
+  scratch = await mkdtemp(join(tmpdir(), "pipeline-"));
+  home = join(scratch, "home");
+  runner = new Runner(join(scratch, "runner"));
   mkdirSync(join(home, "bin"), { recursive: true });
-  const programs = { ringwall: `exec '${NODE}' '${MAIN}' "$@"`, gh: GH, npm: "" };
-  for (const [name, text] of Object.entries(programs)) {
-    writeFileSync(join(home, "bin", name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-  }
+  const program = `#!/bin/sh\nexec '${NODE}' '${MAIN}' "$@"\n`;
+  writeFileSync(join(home, "bin/ringwall"), program, { mode: 0o755 });
   await must("git config --global user.name test; git config --global user.email t@example.com");
   await must(block("repos"));
+  edit("search", /^(scope: | {2}- from: | {4}to: )/gm, "$1team=search ");
+  for (const team of TEAMS) {
+    hub[team] = await new GitHubRepository(join(home, `${team}.git`)).start();
+    mkdirSync(join(home, team, ".github/workflows"), { recursive: true });
+    writeFileSync(join(home, team, WORKFLOW.name), WORKFLOW.text);
+    // shop's first pull request adds everything, and search's adds only the workflow.
+    const start = team === "search" ? "git add gateways targets" : "";
+    await must(
+      `git init -q -b main; git remote add origin ${hub[team].path}; ${start}
+      git commit -q --allow-empty -m Start; git switch -qc first; git add -A; git commit -qm First
+      git push -q origin main first; git switch -q main`,
+      team,
+    );
+  }
   for (const name of ENVIRONMENTS) {
     mkdirSync(join(home, name));
     const { nats } = planes[name];
-    const variables = { KEYS: nats.keysOf(""), RINGWALL_NATS_URL: nats.url };
-    await must(block("keys"), join(home, name), variables);
-  }
-  edit("search", /^(scope: | {2}- from: | {4}to: )/gm, "$1team=search ");
-  for (const team of ["shop", "search"]) {
-    await must(
-      `mkdir ../${team}-hub; git init -q -b main; git add -A; git commit -qm Start`,
-      join(home, team),
-    );
-    for (const name of ENVIRONMENTS) await passes("apply", team, name);
+    await must(block("keys"), name, { KEYS: nats.keysOf(""), RINGWALL_NATS_URL: nats.url });
+    for (const team of TEAMS) {
+      const RINGWALL_KEYS = readFileSync(join(home, name, `${team}-ci.secret`), "utf8");
+      hub[team].secrets[name] = { RINGWALL_KEYS };
+    }
+    expect(await findKeys(name)).toContain("shop-ci/");
+    // The jobs must work with the secret alone.
+    await must(`rm -r ${name}`);
   }
 }, 600_000);
 
-afterAll(() => Promise.all(Object.values(planes).map((plane) => plane.close())), 60_000);
+afterEach(() => {
+  for (const repository of Object.values(hub)) repository.failing = undefined;
+});
 
-it("a pull request that opens a port to the outside fails, and its comment says why", async () => {
-  const search = join(home, "search");
-  await planes.prod.operator.report({
-    id: "api-1",
-    labels: { team: "search", role: "api" },
-    addresses: ["10.1.0.1"],
+afterAll(async () => {
+  for (const repository of Object.values(hub)) repository.close();
+  await Promise.all(Object.values(planes).map((plane) => plane.close()));
+  await rm(scratch, { recursive: true, force: true });
+}, 600_000);
+
+// The tests tell one story, in order, on one runner. After each run, no key may be left on it.
+describe("the guide's workflow", { timeout: 600_000 }, () => {
+  it("only validates a repo's first pull request, and says so", async () => {
+    const first = { event: "pull_request", branch: "first" };
+    await run("shop", first, { staging: "passes", prod: "passes" });
+    await plan("search", "first", "passes");
+    for (const team of TEAMS) {
+      expect(hub[team].comments.at(-1)).toMatch(/Not checked:.*--fail-on.*no problems found/s);
+    }
+    await propose("shop", "invalid", "scope:", "scoop:", "first");
+    await plan("shop", "invalid", "fails");
+    expect(hub.shop.comments.at(-1)).toContain("scoop");
   });
-  await passes("nightly", "search", "prod");
-  await must("git switch -qc wide", search);
-  edit("search", "- workloads: role=web", "- cidr: 0.0.0.0/0");
-  await must("git commit -qam Widen; git switch -q main", search);
-  expect(await runJob("plan", "search", "prod", "wide")).toMatchObject({ failed: true });
-  expect(readFileSync(join(home, "search-hub/comment-prod"), "utf8")).toContain(
-    "would-open-outside",
-  );
-  await passes("plan", "search", "prod");
-}, 300_000);
 
-it("a team's pipeline cannot open another team's hosts", async () => {
-  const search = join(home, "search");
-  await must("git switch -qc grab", search);
-  edit("search", "scope: team=search ", "scope: ");
-  await must("git commit -qam Grab; git switch -q main", search);
-  const { failed, said } = await runJob("apply", "search", "staging", "grab");
-  expect([failed, said]).toEqual([true, expect.stringContaining("has the scope team=search")]);
-}, 300_000);
+  it("does not take an API failure for a missing snapshot", async () => {
+    hub.shop.failing = /artifacts/;
+    await plan("shop", "first", "fails");
+    expect(hub.shop.comments.at(-1)).toContain("Nothing was checked");
+  });
 
-it("a live change fails one nightly job, until its pull request is merged", async () => {
-  await planes.prod.must(["label", "api-1", "tier=gold"]);
-  await passes("nightly", "search", "prod");
-  await passes("nightly", "shop", "staging");
-  expect(existsSync(join(home, "shop-hub/pull-request"))).toBe(false);
-  expect(await runJob("nightly", "shop", "prod")).toMatchObject({ failed: true });
-  const changed = await must(
-    'git merge -q "$(cat ../shop-hub/pull-request)"; git show --name-only',
-    join(home, "shop"),
-  );
-  expect(changed).toContain("modes/prod/resources/policy/inventory/api-1");
-  for (const name of ENVIRONMENTS) await passes("apply", "shop", name);
-  await passes("nightly", "shop", "prod");
-  expect(await planes.prod.must(["history"])).toContain("Keep live changes");
-  expect(await planes.staging.must(["history"])).not.toContain("Keep live changes");
-}, 300_000);
+  it("installs the CLI from the action's checkout, and applies with it", async () => {
+    await merge("shop", "first");
+    await run("shop", { event: "push", only: "staging", install: true }, { staging: "passes" });
+    expect(await planes.staging.must(["history"])).toContain("First");
+    expect(await must("find home -type f; git -C workspace status -s", "../runner")).toBe("");
+  });
+
+  it("applies two repos to both environments on one runner", async () => {
+    await merge("search", "first");
+    for (const team of TEAMS) await applyAll(team);
+    expect(hub.search.artifacts.map(({ name }) => name)).toEqual(["estate-staging", "estate-prod"]);
+  });
+
+  it("refuses keys in a pull request, and an apply without valid keys", async () => {
+    const inputs = { keys: hub.shop.secrets.prod.RINGWALL_KEYS };
+    expect(await plan("shop", "first", "fails", { inputs })).toContain("must not get keys");
+    const apply = (keys) => run("shop", { event: "push", inputs: { keys } }, { staging: "fails" });
+    expect(await apply("")).toContain("keys is empty");
+    expect(await apply(inputs.keys.slice(0, -20))).toContain("Store the secret again");
+    const other = await run("shop", { event: "pull_request_target" }, { staging: "fails" });
+    expect(other).toContain("not on pull_request_target");
+  });
+
+  it("fails a pull request that opens a port to the outside, and says why", async () => {
+    await planes.prod.operator.report({
+      id: "api-1",
+      labels: { team: "search", role: "api" },
+      addresses: ["10.1.0.1"],
+    });
+    await nightly("search", "passes");
+    await propose("search", "wide", "- workloads: role=web", "- cidr: 0.0.0.0/0");
+    await plan("search", "wide", "fails");
+    expect(hub.search.comments.at(-1)).toContain("would-open-outside");
+  });
+
+  it("ignores snapshots from pull requests, forks and tags", async () => {
+    const file = join(home, "estate.json");
+    writeFileSync(file, "not a snapshot");
+    const head = { head_branch: "main", head_sha: hub.search.commitOf("main") };
+    const trusted = { event: "push", ...head, head_repository_id: REPOSITORY_ID };
+    for (const difference of [
+      { event: "pull_request" },
+      { head_repository_id: REPOSITORY_ID + 1 },
+      { head_branch: "wide" },
+      { head_sha: hub.search.commitOf("wide") },
+    ]) {
+      hub.search.upload("estate-prod", file, { ...trusted, ...difference });
+    }
+    // A fork's token cannot comment.
+    hub.search.failing = /comments/;
+    writeFileSync(join(runner.path, "summary.md"), "");
+    await plan("search", "main", "passes");
+    expect(readFileSync(join(runner.path, "summary.md"), "utf8")).toContain("search for prod");
+  });
+
+  it("fails a pull request once the snapshots have expired", async () => {
+    for (const artifact of hub.search.artifacts) artifact.expired = true;
+    await plan("search", "wide", "fails");
+    expect(hub.search.comments.at(-1)).toMatch(/Not checked.*has expired/s);
+  });
+
+  it("cannot open another team's hosts, and does not go on to prod", async () => {
+    await propose("search", "grab", "scope: team=search ", "scope: ");
+    const said = await run("search", { event: "push", branch: "grab" }, { staging: "fails" });
+    expect(said).toContain("has the scope team=search");
+  });
+
+  it("passes quoted arguments to the apply, and expands nothing", async () => {
+    await propose("shop", "narrow", "- workloads: role=web", "- workloads: role=web tier=front");
+    await merge("shop", "narrow");
+    const inputs = { arguments: `--message "two $(words) *"` };
+    await run("shop", { event: "push", inputs }, { staging: "passes", prod: "passes" });
+    expect(await planes.prod.must(["history"])).toContain("two $(words) *");
+  });
+
+  it("fails every night while there is drift, and keeps one pull request current", async () => {
+    await planes.prod.must(["label", "api-1", "tier=gold"]);
+    await nightly("search", "passes");
+    hub.shop.failing = /pulls$/;
+    expect(await nightly("shop", "fails")).toContain("Allow GitHub Actions to create");
+    hub.shop.failing = undefined;
+    await run("shop", { event: "schedule" }, { staging: "passes", prod: "fails" });
+    const proposed = hub.shop.commitOf("drift-prod");
+    expect(await nightly("shop", "fails")).toContain("Pull request #1 proposes");
+    expect(hub.shop.commitOf("drift-prod")).toBe(proposed);
+    await planes.prod.must(["label", "api-1", "tier=silver"]);
+    await nightly("shop", "fails");
+    const changed = await must("git show drift-prod", "shop.git");
+    expect(changed).toMatch(/modes\/prod\/resources\/policy\/inventory\/api-1.*silver/s);
+    expect(hub.shop.pulls).toMatchObject([{ head: "drift-prod", base: "main", state: "open" }]);
+    expect(hub.search.pulls).toEqual([]);
+  });
+
+  it("keeps a reviewer's commit, and passes once the drift is merged", async () => {
+    await must("git fetch -q", "shop");
+    await propose("shop", "review", /^scope:/m, "# Reviewed\nscope:", "origin/drift-prod");
+    await must("git push -q origin review:drift-prod", "shop");
+    expect(await nightly("shop", "fails")).toContain("was not updated");
+    expect(hub.shop.commitOf("drift-prod")).toBe(hub.shop.commitOf("review"));
+    await merge("shop", "drift-prod");
+    await applyAll("shop");
+    await nightly("shop", "passes");
+    expect(hub.shop.pulls).toMatchObject([{ state: "closed" }]);
+  });
+
+  it("proposes the drift that has no conflict, and checks prod although staging fails", async () => {
+    await planes.prod.must(["label", "api-1", "tier=bronze"]);
+    await must("sed -i s/silver/iron/ $(git grep -l silver gateways)", "shop");
+    edit("shop", "tier=front", "tier=edge");
+    await must("git commit -qam Conflict; git push -q origin main", "shop");
+    const said = await run("shop", { event: "schedule" }, { staging: "fails", prod: "fails" });
+    expect(said).toMatch(/no live change to propose.*changed in Git too.*no live change to/s);
+    expect(hub.shop.pulls).toHaveLength(1);
+
+    await planes.prod.operator.report({ id: "api-2", labels: {}, addresses: ["10.1.0.2"] });
+    await planes.prod.must(["label", "api-2", "tier=gold"]);
+    await nightly("shop", "fails");
+    expect(hub.shop.pulls[1]).toMatchObject({ body: expect.stringContaining("conflict") });
+    const changed = await must("git show --name-only --format= drift-prod", "shop.git");
+    expect(changed).toContain("api-2");
+    expect(changed).not.toContain("api-1");
+  });
+});

@@ -1,9 +1,12 @@
 /**
- * Two teams' repos share a control plane. Each seed interleaves merges, applies from current and
- * stale clones, live changes, rollbacks and pulls. The model knows only which value each document
- * has on each side, and every value is used once.
+ * Two teams' repos share a control plane. Each seed interleaves merges, live changes, whole and partial
+ * rollbacks, nightly jobs, renames, and applies: alone and at once, and from stale clones, copies,
+ * working trees and unmerged branches. The model knows only which value each document has on each
+ * side, and every value is used once. A document's name says which team it belongs to.
  */
+
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { EXIT_CODES } from "@ringwall/cli";
 import { seededRandom } from "@ringwall/testkit";
 import { expect, it } from "vitest";
@@ -41,6 +44,8 @@ class Team {
   clones = [];
   /** The position in `history` of the last apply. */
   applied = 0;
+  /** The commits that were applied from a branch which is never merged. */
+  unmerged = [];
 
   constructor(name, repo, run) {
     Object.assign(this, { name, repo, run });
@@ -48,6 +53,12 @@ class Team {
 
   owns = (path) => path.includes("/search-") === (this.name === "search");
   part = (values) => new Map([...values].filter(([path]) => this.owns(path)));
+
+  /** The flags that name all the team's documents, also those that no repo has applied. */
+  get flags() {
+    const byHand = this.name === "search" ? "team=search" : "nobody";
+    return ["--owner", this.repo.gateway, "--owner", byHand];
+  }
 
   get git() {
     return this.history.at(-1);
@@ -111,9 +122,11 @@ class World {
     const create = (name, ...environments) =>
       GitRepo.create(join(plane.directory, name), name, environments);
     this.teams = [
-      new Team("shop", create("shop", "prod", "staging"), (args) => plane.ringwall(args)),
-      new Team("search", create("search", "prod"), (args) =>
-        runCli(["--context", context, ...args]),
+      new Team("shop", create("shop", "prod", "staging"), (args, input) =>
+        plane.ringwall(args, input),
+      ),
+      new Team("search", create("search", "prod"), (args, input = "") =>
+        runCli(["--context", context, ...args], { stdin: Readable.from([Buffer.from(input)]) }),
       ),
     ];
     for (const team of this.teams) {
@@ -125,14 +138,17 @@ class World {
       team.commit();
       expect(await team.run(["apply", ...team.repo.options])).toMatchObject({ code: 0 });
     }
-    this.first = Number((await plane.operator.head()).inputs.configSequence);
-    await this.observe();
+    this.first = await this.head();
+    await this.observe(...this.teams);
   }
 
-  /** Reads the live configuration, and returns the paths whose values have changed. */
-  async observe() {
+  head = async () => Number((await this.plane.operator.head()).inputs.configSequence);
+
+  /** Returns the paths whose live values have changed. They must belong to the teams that acted or were named. */
+  async observe(...teams) {
     const { estate, documents } = await exportLive(this.plane);
     const changed = differences(this.live, valuesIn(documents));
+    expect(changed.filter((path) => !teams.some((team) => team.owns(path)))).toEqual([]);
     Object.assign(this, { estate, live: valuesIn(documents) });
     for (const path of changed) this.rolledBack.delete(path);
     const isMarked = (host) =>
@@ -173,11 +189,20 @@ class World {
       [["label", host, `rack=${this.next()}`]],
       [["mode", host, this.pick(["visibility", "simulation"])]],
     ]);
-    const { code } = await this.plane.ringwall(args, input);
-    const changed = await this.observe();
+    const path = documentPath("ruleset", name);
+    const isRuleset = args[0] === "apply" || args[0] === "delete";
+    const [shop] = this.teams;
+    const owner = isRuleset ? team : shop;
+    // What the operator creates is nobody's, so the operator only changes what the other team has.
+    const byOperator = owner !== shop && this.live.has(path) && this.random() < 0.4;
+    const isNamed = byOperator && this.random() < 0.5;
+    const flags = isNamed ? ["--owner", owner.repo.gateway, "--owner", "team=search"] : [];
+    const { code } = await (byOperator ? shop : owner).run([...args, ...flags], input);
+    const changed = await this.observe(byOperator && !isNamed ? shop : owner);
     if (code !== 0) expect(changed).toEqual([]);
-    else if (input) expect(changed).toEqual([documentPath("ruleset", name)]);
-    return `${args.join(" ")} ${changed}: ${code}`;
+    else if (input) expect(changed).toEqual([path]);
+    if (byOperator) this.seen.add(isNamed ? "named an owner" : "foreign edit");
+    return `${args.join(" ")} ${flags.join(" ")} ${changed}: ${code}`;
   }
 
   async quarantine() {
@@ -187,66 +212,149 @@ class World {
     await this.plane.must(["quarantine", host, ...release]);
     expect(await this.observe()).toEqual([]);
     // A rollback to before this commit would change the quarantines.
-    this.first = Number((await this.plane.operator.head()).inputs.configSequence);
+    this.first = await this.head();
     return `${host} ${release}`;
   }
 
-  async rollback() {
+  async rollback(team) {
     const { commits } = JSON.parse(await this.plane.must(["history", "--json", "-n", "4"]));
     const { sequence } = this.pick(commits.filter((each) => each.sequence >= this.first));
-    const { code } = await this.plane.ringwall(["rollback", "--to", `${sequence}`, "--yes"]);
-    for (const path of await this.observe()) this.rolledBack.add(path);
-    return `to ${sequence}: ${code}`;
+    const [actor, ...flags] = this.pick([
+      [team, "--to", `${sequence}`],
+      [team, "--commit", `${Math.max(sequence, this.first + 1)}`],
+      [team, "--to", `${sequence}`, ...team.flags],
+      [this.teams[0], "--to", `${sequence}`, ...team.flags],
+    ]);
+    const { code } = await actor.run(["rollback", ...flags, "--yes"]);
+    const changed = await this.observe(team);
+    if (code !== 0) expect(changed).toEqual([]);
+    for (const path of changed) this.rolledBack.add(path);
+    if (changed.length > 0 && flags.length > 2) this.seen.add("partial rollback");
+    return `${actor.name} ${flags.join(" ")}: ${code} ${changed}`;
   }
 
-  /** Runs the pipeline, which always allows deletions. Returns true if it applied the repo. */
+  /** Runs the pipeline. Returns true if it applied the repo. */
   async apply(team, ...flags) {
+    const job = await this.startJob(team, flags);
+    return job(await this.observe(team));
+  }
+
+  /** Neither team's pipeline fails because the other's runs at the same time. */
+  async applyAtOnce() {
+    for (const team of this.teams) this.merge(team);
+    const jobs = await Promise.all(this.teams.map((team) => this.startJob(team, [])));
+    const changed = await this.observe(...this.teams);
+    const passed = jobs.map((job, at) => job(changed.filter(this.teams[at].owns)));
+    if (!passed.includes(false)) this.seen.add("applied at once");
+    return passed.join();
+  }
+
+  /** Applies a change that never reaches the main branch. It is drift from then on. */
+  async applyOffBranch(team, how) {
+    const repo = team.repo.clone(join(this.plane.directory, `clone-${this.next()}`));
+    const [name, port] = [`${team.name}-${this.pick([0, 1, 2, 3])}`, this.next()];
+    const path = documentPath("ruleset", name);
+    const layer = repo.layer("prod").has(path) ? "prod" : undefined;
+    repo.put(path, rulesetText(name, port, team.name), layer);
+    if (how === "branch") repo.commit();
+    const job = await this.startJob(team, [], { repo, path, value: `${port}` });
+    if (!job(await this.observe(team))) return "refused";
+    if (how === "branch") team.unmerged.push(`${await this.head()}`);
+    else this.drafts.add(`${port}`);
+    this.seen.add(`applied from a ${how}`);
+    return path;
+  }
+
+  /** The values that were applied uncommitted. Their author may replace them with another draft. */
+  drafts = new Set();
+
+  /**
+   * Runs an apply that allows deletions, as the pipeline does. Returns a function that checks it, given
+   * the paths that it changed. `edit` is a clone with one more change.
+   */
+  async startJob(team, flags, edit?) {
     const before = this.live;
     const drift = team.drift(before);
     const isUntouched = differences(team.part(before), team.base).length === 0;
     const rolledBack = new Set(this.rolledBack);
+    const wanted = edit ? new Map(team.git).set(edit.path, edit.value) : team.git;
+    const overwrites = flags.includes("--allow-drift");
+    const undo = overwrites && team.unmerged.length > 0 ? ["--undo", ...team.unmerged] : [];
+    const { options } = edit?.repo ?? team.repo;
     const { code, stderr } = await team.run([
       "apply",
-      ...team.repo.options,
+      ...options,
       "--allow-destructive",
       ...flags,
+      ...undo,
     ]);
-    const changed = await this.observe();
-    expect(changed.filter((path) => this.isForeign(team, path))).toEqual([]);
-    if (code !== 0) {
-      expect(changed).toEqual([]);
-      expect(code, stderr).toBe(EXIT_CODES.refused);
-      // A live overlay may have the value of the last apply, and still hide a merge.
-      if (!stderr.includes("overlay")) expect(isUntouched, stderr).toBe(false);
-      expect(flags, stderr).not.toContain("--prune");
-      this.seen.add("refused");
-      return false;
-    }
-    // Git's next change to a file is the answer to that file's rollback.
-    const isAnswered = (path) => rolledBack.has(path) && team.git.get(path) !== team.base.get(path);
-    const lost = drift.filter((path) => changed.includes(path) && !isAnswered(path));
-    if (!flags.includes("--allow-drift")) expect(lost).toEqual([]);
-    const left = differences(team.part(this.live), team.git);
-    expect(
-      left.filter((path) => flags.includes("--prune") || !this.mayStay(team, path, before)),
-    ).toEqual([]);
-    team.applied = team.history.length - 1;
-    if (this.quarantined.size > 0 && changed.length > 0) this.seen.add("applied in a quarantine");
-    return true;
+    return (changed) => {
+      if (code !== 0) {
+        expect(changed).toEqual([]);
+        expect(code, stderr).toBe(EXIT_CODES.refused);
+        expect(stderr).not.toMatch(/another (commit|owner)/);
+        // A live overlay may have the value of the last apply, and still hide a merge.
+        if (!/overlay|missing changes/.test(stderr)) expect(isUntouched, stderr).toBe(false);
+        expect(flags, stderr).not.toContain("--prune");
+        this.seen.add("refused");
+        return false;
+      }
+      // Git's next change to a file is the answer to that file's rollback.
+      const isAnswered = (path) =>
+        (rolledBack.has(path) && wanted.get(path) !== team.base.get(path)) ||
+        (edit !== undefined &&
+          this.drafts.has(before.get(path)) &&
+          (path === edit.path || !team.git.has(path)));
+      const lost = drift.filter((path) => changed.includes(path) && !isAnswered(path));
+      if (!overwrites) expect(lost).toEqual([]);
+      const removed = [...team.base.keys()].filter((path) => !wanted.has(path));
+      expect(removed.filter((path) => this.live.has(path))).toEqual([]);
+      const left = differences(team.part(this.live), wanted);
+      const mayStay = (path) => path !== edit?.path && this.mayStay(team, path, before);
+      expect(left.filter((path) => flags.includes("--prune") || !mayStay(path))).toEqual([]);
+      team.applied = team.history.length - 1;
+      if (this.quarantined.size > 0 && changed.length > 0) this.seen.add("applied in a quarantine");
+      return true;
+    };
   }
 
-  /** What no repo has applied is anyone's, as far as their credentials reach. */
-  isForeign(team, path) {
-    return !team.owns(path) && (team.name === "search" || this.teams[1].base.has(path));
+  /** A copy under another name is no rename, whatever it keeps or drops. */
+  async applyCopy(team) {
+    const copy = team.repo.clone(join(this.plane.directory, `clone-${this.next()}`));
+    copy.rename(`copy-${this.next()}`);
+    if (this.random() < 0.5) copy.put(documentPath("ruleset", `${team.name}-0`), undefined);
+    copy.commit();
+    const flags = ["--allow-destructive", "--allow-drift", "why not", "--prune"];
+    const { code, stderr } = await team.run(["apply", ...copy.options, ...flags]);
+    expect([code, stderr]).toEqual([EXIT_CODES.refused, expect.stringContaining("another owner")]);
+    await this.observe();
+    return copy.gateway;
   }
 
-  /** Commits a pull, without what the reviewer leaves to the other team. */
+  /** The new name takes everything over, the drift too, once the former one is named. */
+  async rename(team) {
+    await this.apply(team, "--allow-drift", "before the rename", "--prune");
+    const former = team.repo.gateway;
+    team.repo.rename(`${team.name}-v${this.next()}`);
+    team.commit();
+    team.clones = [];
+    expect(await team.run(["apply", ...team.repo.options])).toMatchObject({
+      code: EXIT_CODES.refused,
+    });
+    expect(await this.apply(team, "--owner", former)).toBe(true);
+    this.seen.add("renamed");
+    return team.repo.gateway;
+  }
+
+  /** Every repo's nightly job runs, and each team merges its pull request unread. */
+  async nightly() {
+    const results = [];
+    for (const team of this.teams) results.push(await this.pullDrift(team));
+    return results.join(" | ");
+  }
+
   commitPull(team) {
-    for (const path of team.repo.documents("prod").keys()) {
-      expect(this.isForeign(team, path), path).toBe(false);
-      if (!team.owns(path))
-        for (const layer of [undefined, "prod"]) team.repo.put(path, undefined, layer);
-    }
+    expect([...team.repo.documents("prod").keys()].filter((path) => !team.owns(path))).toEqual([]);
     team.commit();
   }
 
@@ -261,7 +369,7 @@ class World {
   async applyAndReject(team) {
     if (!(await this.apply(team, "--confirm-within", "10m"))) return "refused";
     const { code } = await this.plane.ringwall(["confirm", "--reject"]);
-    for (const path of await this.observe()) this.rolledBack.add(path);
+    for (const path of await this.observe(team)) this.rolledBack.add(path);
     return code;
   }
 
@@ -338,9 +446,12 @@ class World {
   async check(team) {
     const plan = ["plan", ...team.repo.options, "--check", "--json"];
     const { code, stdout } = await team.run(plan);
-    expect([0, 1], stdout).toContain(code);
+    // Until it is pulled or undone, the apply of another branch makes this checkout look stale.
+    const codes = team.unmerged.length > 0 ? [0, 1, EXIT_CODES.refused] : [0, 1];
+    expect(codes, stdout).toContain(code);
     if (code === 0) expect(team.part(this.live)).toEqual(team.git);
     this.seen.add(`check ${code}`);
+    // A snapshot does not know the credentials, so it shows a scope what is outside it too.
     if (team.name === "search") return;
     const { drift, planSha256 } = JSON.parse(stdout);
     const offline = await team.run([...plan, "--estate", this.estate]);
@@ -353,13 +464,18 @@ class World {
       ...Array(4).fill(["merge"]),
       ...Array(4).fill(["apply"]),
       ...Array(3).fill(["changeLive"]),
-      ...Array(2).fill(["pullDrift"]),
+      ["pullDrift"],
+      ["nightly"],
+      ["applyAtOnce"],
+      ["applyOffBranch", "working tree"],
+      ["applyOffBranch", "branch"],
+      [this.random() < 0.5 ? "rename" : "applyCopy"],
       ["apply", "--allow-drift", "reviewed"],
       ["apply", "--allow-drift", "reviewed", "--prune"],
       ["applyAndReject"],
       ["applyStale"],
       ["quarantine"],
-      ["rollback"],
+      ...Array(2).fill(["rollback"]),
       [this.random() < 0.3 ? "pullAll" : "merge"],
     ]);
     this.steps.push(`${team.name} ${name} ${flags.join(" ")}`);

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
-import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { RINGWALL, writeManifest, writeTarget } from "@ringwall/declared";
 
 /** Returns a ruleset that opens one port of a team's workloads. */
@@ -62,6 +62,15 @@ export class GitRepo {
   clone(root: string, ...options: readonly string[]): GitRepo {
     this.git("clone", "-q", ...options, `file://${this.root}`, root);
     return new GitRepo(root, this.gateway);
+  }
+
+  /** Renames the folder below `gateways/`, and changes all targets. */
+  rename(gateway: string): void {
+    renameSync(join(this.root, "gateways", this.gateway), join(this.root, "gateways", gateway));
+    this.gateway = gateway;
+    for (const name of globSync("*.yaml", { cwd: join(this.root, "targets") })) {
+      this.write(`targets/${name}`, writeTarget(gateway, basename(name, ".yaml"), "linux"));
+    }
   }
 
   write(name: string, text: string): void {

@@ -86,7 +86,7 @@ export class ControlPlane implements AsyncDisposable {
     const services = separate === true ? SERVICE_NAMES : (separate ?? ["control-plane" as const]);
     try {
       for (const name of services)
-        for (let n = 0; n < instances; n += 1) await plane.#add(name, [], options.root);
+        for (let n = 0; n < instances; n += 1) await plane.add(name, [], options.root);
       if (workloads.length > 0) await plane.#addAgents(workloads);
       await plane.answering();
       return plane;
@@ -96,14 +96,10 @@ export class ControlPlane implements AsyncDisposable {
     }
   }
 
-  /** Starts one more process, without waiting for it. */
-  add(service: ProcessName, args: readonly string[] = []): Promise<ServiceProcess> {
-    return this.#add(service, args);
-  }
-
-  async #add(
+  /** Starts one more process, without waiting for it. `root` is a release to run instead of this checkout. */
+  async add(
     service: ProcessName,
-    args: readonly string[],
+    args: readonly string[] = [],
     root?: string,
   ): Promise<ServiceProcess> {
     const { environment, servicesUrl = this.#url, settings = {} } = this.#options;

@@ -139,7 +139,8 @@ describe("files as people write them", { timeout: 120_000 }, () => {
 
   async function liveState(): Promise<unknown> {
     const { rulesets } = JSON.parse(await must("get", "rulesets", "--json"));
-    return { rulesets, version: await version() };
+    // The first apply of a repo makes it the owner.
+    return { rulesets: rulesets.map(({ owner: _, ...rest }) => rest), version: await version() };
   }
 
   it.each(SPELLINGS)("reads %s like the clean file", async (_, content, extension = ".yaml") => {

@@ -1,4 +1,4 @@
-import { cpSync, renameSync, rmSync } from "node:fs";
+import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { EXIT_CODES } from "@ringwall/cli";
 import { writeTarget } from "@ringwall/declared";
@@ -360,6 +360,7 @@ describe("an apply", () => {
     merge(DB, rulesetText("db", 1), "prod");
     await ok("apply");
     merge(DB, rulesetText("db", 2));
+    // The overlay does not allow the port that the base gives up.
     expect(await ok("apply")).toContain(`an overlay hides 1 change\n    core/${DB}`);
     await byHand(rulesetText("web", 3), "--layer", "environment");
     merge(WEB, rulesetText("web", 4));
@@ -388,13 +389,11 @@ describe("an apply", () => {
   });
 
   it.each(["with", "without"])("follows a renamed folder, %s Git", async (how) => {
-    renameSync(join(repo.root, "gateways/main"), join(repo.root, "gateways/shop"));
-    repo.gateway = "shop";
-    for (const each of ["prod", "staging"])
-      repo.write(`targets/${each}.yaml`, writeTarget("shop", each, "linux"));
+    repo.rename("shop");
     if (how === "with") merge(DB, rulesetText("db", 1));
     else rmSync(join(repo.root, ".git"), { recursive: true });
-    expect(await ok("apply")).toContain("the repo main is now called shop");
+    expect(await run("apply")).toMatchObject(says(refused, "--owner main"));
+    expect(await ok("apply", "--owner", "main")).toContain("the repo main is now called shop");
     repo.put(WEB, undefined);
     await ok("apply", "--allow-destructive");
     expect(await live(WEB)).toBeUndefined();
@@ -458,7 +457,7 @@ describe("a second repo", () => {
     await ok("plan", "--check");
     await ok("pull", "--yes");
     expect(repo.git("status", "--porcelain")).toBe("");
-    await byHand(rulesetText("find", 1, "search"));
+    await byHand(rulesetText("find", 1, "search"), "--owner", "search");
     merge(DB, rulesetText("db", 2));
     await ok("apply", "--prune");
     await ok("verify");
@@ -484,20 +483,6 @@ describe("a second repo", () => {
     search.write("hosts.csv", "name,address,team\nfind-1,10.1.0.9,search\n");
     await plane.must(["import", "csv", join(search.root, "hosts.csv"), ...search.options]);
     expect([...search.layer("prod").keys()]).toEqual([documentPath("inventory", "find-1")]);
-  });
-
-  it("takes a document over in two steps, and never by changing it", async () => {
-    merge(FIND, rulesetText("find", 1, "search"));
-    expect(await run("apply", "--allow-drift", "x")).toMatchObject(says(refused, "(repo search)"));
-    merge(FIND, rulesetText("find", 9200, "search"));
-    await ok("apply");
-    search.put(FIND, undefined);
-    expect(await team("apply")).toMatchObject({
-      code: 0,
-      stdout: expect.stringContaining("kept for another"),
-    });
-    merge(FIND, rulesetText("find", 1, "search"));
-    await ok("apply");
   });
 
   it("cannot claim another team's documents or its name", async () => {

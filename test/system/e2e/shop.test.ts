@@ -200,16 +200,11 @@ describe("the shop example", () => {
     ]);
   });
 
-  it("accepts at least one of several concurrent applies, and loses nothing on a retry", async () => {
+  it("accepts several concurrent applies of different documents", async () => {
     const files = ["one", "two", "three"].map((name) => join(stateDir, `${name}.yaml`));
     await Promise.all(files.map((file) => writeFile(file, service(basename(file, ".yaml")))));
     const outcomes = await Promise.all(files.map((file) => dev.run("apply", "-f", file)));
-    for (const { code, stderr } of outcomes) {
-      expect([0, 6]).toContain(code);
-      if (code === 6) expect(stderr).toMatch(/another commit was applied first: \S+ at .*commit/);
-    }
-    expect(outcomes.some(({ code }) => code === 0)).toBe(true);
-    await dev.read("apply", "-f", ...files);
+    for (const { code, stderr } of outcomes) expect(code, stderr).toBe(0);
     const { services } = await dev.read<{ services: { name: string }[] }>("get", "services");
     expect(services.map(({ name }) => name)).toEqual(
       expect.arrayContaining(["one", "two", "three", "ssh"]),

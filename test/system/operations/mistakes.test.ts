@@ -232,13 +232,13 @@ split: [{ weight: 1, tags: { service: shop/paymints } }]
     });
   });
 
-  it("two concurrent applies", async () => {
+  it("two concurrent applies of one document", async () => {
     const group = (name: string) => `kind: AddressGroup\nname: ${name}\ncidrs: [10.3.0.0/16]\n`;
     const file = join(plane.directory, "slow.yaml");
     await writeFile(file, group("slow"));
     const reach = ["--context", plane.nats.keysOf("admin"), "--nats-url", plane.nats.url];
     const slow = runOvertaken([...reach, "apply", "-f", file], () =>
-      plane.must(["apply", "-f", "-", "-m", "was first"], group("fast")),
+      plane.must(["apply", "-f", "-", "-m", "was first"], group("slow").replace(".3.", ".4.")),
     );
     await expectAnswer(slow, {
       code: 6,

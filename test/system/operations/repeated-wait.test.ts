@@ -166,6 +166,23 @@ describe("--wait, after someone else has committed", { timeout: 240_000 }, () =>
     expect(await applyRepo(60)).toMatchObject({ code: 0 });
   });
 
+  it("succeeds although a host lacks another repo's deletion", async () => {
+    const [mine, theirs] = ["mine", "theirs"].map((name) =>
+      GitRepo.create(join(plane.directory, name), name, ["prod"]),
+    );
+    const applyRepo = (repo: GitRepo, ...flags: string[]) =>
+      plane.must(["apply", ...repo.options, "--allow-destructive", ...flags]);
+    mine.put(documentPath("ruleset", "mine"), ruleset("mine", "web", 7003));
+    theirs.put(documentPath("ruleset", "theirs-web"), ruleset("theirs-web", "web", 7004));
+    theirs.put(documentPath("ruleset", "theirs-db"), ruleset("theirs-db", "db", 7005));
+    for (const repo of [mine, theirs]) await applyRepo(repo, "--wait=60");
+    await withoutDb(async () => {
+      theirs.put(documentPath("ruleset", "theirs-db"), undefined);
+      await applyRepo(theirs);
+      await applyRepo(mine, "--wait=60");
+    });
+  });
+
   it("succeeds although a host lacks other documents", async () => {
     await commitForWeb();
     await withoutDb(async () => {

@@ -89,7 +89,9 @@ export async function reportRules(release: Pick<Release, "read">): Promise<Rules
     release.read<RulesReport>("get", "rulesets"),
     release.read<RulesReport>("quarantine", "--list"),
   ]);
-  return { rulesets, quarantines };
+  // Releases before 0.8.0 name no owner.
+  const documents = rulesets.map(({ owner: _, ...rest }: { owner?: unknown }) => rest);
+  return { rulesets: documents, quarantines };
 }
 
 type RoutesReport = Required<Pick<StateReport, "endpoints" | "callers">>;

@@ -93,6 +93,7 @@ function scan(checker: Checker, root: Node): Scanned {
       return isExtra ? fieldsAt(checker, argument) : [];
     });
   });
+  fields.push(...nodes.flatMap((node) => reportFields(checker, node)));
   // A string literal has a symbol if it is the argument of a dynamic import.
   const names = nodes.filter((node) => is.isIdentifier(node) || is.isStringLiteral(node));
   const uses = [...new Set(checker.getSymbolAtLocation(names))].flatMap((symbol) => {
@@ -102,6 +103,17 @@ function scan(checker: Checker, root: Node): Scanned {
     return node !== undefined && isTopLevel(node) ? [node] : [];
   });
   return { fields, uses };
+}
+
+/** A command that commits returns its fields in the `data` of a `Report`, which `runChange` prints. */
+function reportFields(checker: Checker, node: Node): string[] {
+  const isProperty = is.isPropertyAssignment(node) || is.isShorthandPropertyAssignment(node);
+  if (!isProperty || nameOf(node.name) !== "data") return [];
+  const expected = is.isObjectLiteralExpression(node.parent)
+    ? checker.getContextualType(node.parent)
+    : undefined;
+  const isReport = expected !== undefined && /\bReport\b/.test(checker.typeToString(expected));
+  return isReport ? fieldsAt(checker, node.name) : [];
 }
 
 function isTopLevel(node: Node): boolean {

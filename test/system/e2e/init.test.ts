@@ -22,7 +22,10 @@ it("the commands that init prints work on an empty control plane, and pull chang
   await plane.must(["import", "csv", "-", "--apply"], hosts);
   expect(await plane.must(test)).toContain("1 test: all passed");
 
-  const ruleset = join(repo, "gateways/my-policy/resources/policy/ruleset/example-my-policy/ruleset.yaml");
+  const ruleset = join(
+    repo,
+    "gateways/my-policy/resources/policy/ruleset/example-my-policy/ruleset.yaml",
+  );
   const before = await readFile(ruleset, "utf8");
   await plane.must(["pull", "--repo", repo, "--env", "prod", "--yes"]);
   expect(await readFile(ruleset, "utf8")).toBe(before);

@@ -143,7 +143,9 @@ describe("ringwall quarantine", () => {
     await plane.must(["apply", "-f", "-"], `kind: ConnectionTests\nname: sql\ntests: [${test}]`);
     const line = "quarantine web-2 --allow lab-1";
     const { warnings } = await json(`${line} --wait=60`);
-    expect(warnings).toContainEqual(expect.objectContaining({ rule: "test-failed", warning: true }));
+    expect(warnings).toContainEqual(
+      expect.objectContaining({ rule: "test-failed", warning: true }),
+    );
     expect(await listed()).toEqual(["web-1", "web-2"]);
   });
 

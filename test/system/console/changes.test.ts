@@ -217,6 +217,8 @@ describe.skipIf(NO_BROWSER !== "")("the Changes screen", () => {
     try {
       const guest = await shop.browser.newPage();
       await guest.goto(viewers.url);
+      // The token URL redirects to the page.
+      await guest.getByRole("navigation", { name: "Screens" }).waitFor();
       await expectNoEvents(guest, `http://127.0.0.1:${viewers.port}/?view=changes`);
     } finally {
       await viewers.stop();

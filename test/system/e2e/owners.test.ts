@@ -256,7 +256,7 @@ describe("a copy of a repo", () => {
       expect(outcome.stderr).not.toMatch(/--undo|git pull/);
     }
     shop.git("checkout", "-q", "--orphan", "rewritten");
-    merge(shop, FIX, rulesetText("fix", 2));
+    shop.commit("Start again with the same documents");
     expect(await run(shop, "apply")).toMatchObject(says(refused, "--owner shop"));
     await ok(shop, "apply", "--owner", "shop");
     await ok(shop, "verify");

@@ -68,7 +68,7 @@ export class Owners {
   /**
    * Returns the owners whose documents a signer changes without naming them. An apply acts for its
    * repo and that repo's scope. Any other commit acts for the signer's scope, and for the repo that
-   * is applied with the same scope, or likewise without one. Of several such repos, it acts for none.
+   * is applied with the same scope, which may be none. Of several such repos, it acts for none.
    */
   actingFor(signer: Signer, repo = ""): Owner[] {
     const name = repo || this.#repoOf(signer);

@@ -104,8 +104,12 @@ async function draftApply(
       ? undefined
       : { file: `${repo.folder}${source}`, line: 0, lineOffset: 0 };
   };
+  const drafted = await repoChange(planned, options, hidden !== undefined);
+  // Only a commit records a rewritten history, even if no document has changed.
+  const knownRoot = planned.lastApply?.commit.gitRoot ?? "";
+  const isNewHistory = knownRoot !== "" && knownRoot !== drafted.gitRoot;
   return {
-    change: await repoChange(planned, options, hidden !== undefined),
+    change: drafted,
     named: repoDocuments(planned),
     uses: () =>
       [...repo.rendered.tree].flatMap(([path, content]) => [path, ...definitionsIn(path, content)]),
@@ -123,7 +127,7 @@ async function draftApply(
         change.puts,
         (unit) => sourceOf(`environment/${unit}`) ?? sourceOf(`core/${unit}`),
       ),
-    settled: dryRun ? undefined : settledReport(session, planned, document),
+    settled: dryRun || isNewHistory ? undefined : settledReport(session, planned, document),
     report: ({ commit, warnings }) => {
       const data = { ...document, warnings: [...document.warnings, ...warnings] };
       const lines = formatPlanned(planned, out, options);

@@ -41,7 +41,7 @@ import {
 import { previewConnectionChanges, previewDeniedFlows } from "../shared/preview-connections.ts";
 import type { ChangeOptions, Draft, Outcome, Report } from "./draft.ts";
 
-/** One of the commands that run at once wins each round, so this many can do so. */
+/** Each round has one winner, so this many concurrent commands can all succeed. */
 const ATTEMPTS = 10;
 
 /** A draft that has lost to another commit. */
@@ -101,7 +101,7 @@ function isConcerned(draft: Draft, conflict: Conflict): boolean {
   const { puts, removals } = draft.change;
   const used = new Set([...draft.uses(), ...[...puts, ...removals].map(({ path }) => path)]);
   const live = new Set(files.map(({ path }) => path));
-  // A draft names every deleted document that it cannot tell from its own.
+  // `isNamed` can also be true for a document that another team has just deleted.
   const concerns = (path: string) => used.has(path) || (live.has(path) && isNamed(path));
   return [...changedPaths(conflict.files, files)].some(concerns);
 }

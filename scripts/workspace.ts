@@ -1,5 +1,6 @@
 // Finds the packages and services of a checkout. Releases up to 0.7.0 have no groups in packages/.
-import { globSync } from "node:fs";
+// An installation from a git URL runs this on Node 20, which has no `globSync`.
+import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
 /** A glob for the folders that can be a package or a service. */
@@ -7,7 +8,13 @@ export const PACKAGE_FOLDERS = "{packages/*,packages/*/*,services/*}";
 
 /** Returns the folder of each package and service, relative to `root`. */
 export function packageFolders(root: string): string[] {
-  return globSync(`${PACKAGE_FOLDERS}/package.json`, { cwd: root }).map(dirname).sort();
+  const foldersIn = (folder: string) =>
+    readdirSync(join(root, folder), { withFileTypes: true })
+      .filter((entry) => entry.isDirectory())
+      .map(({ name }) => join(folder, name));
+  const top = foldersIn("packages");
+  const all = [...top, ...top.flatMap(foldersIn), ...foldersIn("services")];
+  return all.filter((folder) => existsSync(join(root, folder, "package.json"))).sort();
 }
 
 /**

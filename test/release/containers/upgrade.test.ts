@@ -1,6 +1,6 @@
 // Has 0.3.2 fill new volumes, and follows the README on them.
 import assert from "node:assert/strict";
-import { rm, writeFile } from "node:fs/promises";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "vitest";
 import { bundlePrograms, PROGRAMS } from "../../../scripts/release/bundles.ts";
@@ -11,6 +11,8 @@ import { defineTourTests, untilSynced } from "./tour.ts";
 import { CLI, CONSOLE_URL, IMAGE } from "./workstation.ts";
 
 const OLD_IMAGE = "ringwall:released";
+/** The example's scripts are today's, and give each join token a list of services, which 0.3.2 lacks. */
+const DROP_SERVICES = `if (process.argv.includes("--services")) process.argv.splice(process.argv.indexOf("--services"), 2);`;
 
 const { plane, workstation } = await useCompose();
 const readHistory = async (variables = "") =>
@@ -51,6 +53,11 @@ async function buildOldImage(): Promise<void> {
     const context = join(root, "image");
     const programs = PROGRAMS.filter((name) => name !== "container-follower");
     await bundlePrograms(root, join(context, "dist"), programs);
+    const cli = join(context, "dist/ringwall.mjs");
+    await writeFile(
+      cli,
+      (await readFile(cli, "utf8")).replace(/^(#!.*\n)?/, `$&${DROP_SERVICES}\n`),
+    );
     await writeFile(join(context, "Dockerfile"), `FROM ${IMAGE}\nCOPY dist /opt/ringwall\n`);
     await workstation.run(`docker build --tag ${OLD_IMAGE} '${context}'`);
   } finally {

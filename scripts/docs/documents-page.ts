@@ -1,5 +1,11 @@
 import {
   CHECK_ANNOTATION,
+  CHECK_EXPECT_ANNOTATION,
+  CHECK_FAILURES_ANNOTATION,
+  CHECK_INTERVAL_ANNOTATION,
+  CHECK_SEND_ANNOTATION,
+  CHECK_SUCCESSES_ANNOTATION,
+  CHECK_TIMEOUT_ANNOTATION,
   DEFAULT_PORT,
   DEFAULT_WEIGHT,
   MAX_CHECKED_SERVICES,
@@ -9,6 +15,7 @@ import {
   PORTS_ANNOTATION,
   PROTOCOL_ANNOTATION,
   SERVICE_PORTS_ANNOTATION,
+  DEFAULT_CHECK_TIMING as timing,
   WEIGHT_ANNOTATION,
 } from "../../packages/endpointmeta/src/index.ts";
 import {
@@ -156,7 +163,7 @@ function estate(): string[] {
 
 function annotations(): string[] {
   const about = new Map(
-    ["annotations", "service-ports", "health-check"].flatMap((name) => [
+    ["annotations", "service-ports", "health-check", "check-options"].flatMap((name) => [
       ...readConstants(`packages/endpointmeta/src/${name}.ts`),
     ]),
   );
@@ -167,12 +174,19 @@ function annotations(): string[] {
     [WEIGHT_ANNOTATION, "WEIGHT_ANNOTATION", `\`${DEFAULT_WEIGHT}\``],
     [SERVICE_PORTS_ANNOTATION, "SERVICE_PORTS_ANNOTATION", ""],
     [CHECK_ANNOTATION, "CHECK_ANNOTATION", ""],
+    [CHECK_INTERVAL_ANNOTATION, "CHECK_INTERVAL_ANNOTATION", `\`${timing.intervalMs / 1000}s\``],
+    [CHECK_TIMEOUT_ANNOTATION, "CHECK_TIMEOUT_ANNOTATION", `\`${timing.timeoutMs / 1000}s\``],
+    [CHECK_FAILURES_ANNOTATION, "CHECK_FAILURES_ANNOTATION", `\`${timing.failures}\``],
+    [CHECK_SUCCESSES_ANNOTATION, "CHECK_SUCCESSES_ANNOTATION", `\`${timing.successes}\``],
+    [CHECK_SEND_ANNOTATION, "CHECK_SEND_ANNOTATION", ""],
+    [CHECK_EXPECT_ANNOTATION, "CHECK_EXPECT_ANNOTATION", ""],
     [`${METADATA_PREFIX}<tag>`, "METADATA_PREFIX", ""],
   ] as const;
   return [
     "## Annotations",
     "",
     "These describe a workload's endpoints for [routes](../policies/routes.md#1-describe-the-endpoints).",
+    "Ringwall shares the keys under `aether.io` with the service mesh [Aether](https://github.com/bpalermo/aether), but does not need it.",
     "",
     "| annotation | default | meaning |",
     "|---|---|---|",
@@ -183,6 +197,12 @@ function annotations(): string[] {
     `The protocol is \`http\`, \`tcp\` or \`udp\`. A port's suffix is one of ${PORT_SUFFIXES.map((suffix) => `\`${suffix}\``).join(", ")}.`,
     `\`${PORTS_ANNOTATION}: "5432=tcp"\` adds to the primary port, so ${DEFAULT_PORT} is served too unless you set another.`,
     "A check without a port uses the primary one, and HTTPS verifies no certificate.",
+    "The agent keeps every `check-…` annotation on its host, and reports one that is invalid. An invalid time or count then has its",
+    "default, and an invalid text fails the check.",
+    "",
+    "The agent's file has lines `key=\"value\"`, with JSON's escapes such as `\\r\\n`, and perhaps a `#` comment after the quotes.",
+    "Without double quotes, single quotes and comments are part of the value. `ringwall lint annotations` fails for those and for a",
+    "repeated key, and `status` warns of them. An agent ignores an edit that repeats a key. If it starts with one, the last value counts.",
     "",
     "All services of a workload share its annotations, unless each has its own. In the agent's file, put those below a heading such as",
     '`[shop/db]`, or write JSON such as `{"shop/db": {…}, "shop/api": {…}}`. The guests file takes the same map. One file or guest cannot mix',

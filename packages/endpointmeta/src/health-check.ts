@@ -1,4 +1,5 @@
 import type { Annotations } from "./annotations.ts";
+import { type CheckTexts, checkTexts } from "./check-options.ts";
 import { EndpointError } from "./errors.ts";
 import { readPort } from "./numbers.ts";
 
@@ -18,7 +19,7 @@ const HTTP_CHECK = /^(https?):(\d+)?(\/(?!\/)[!"$-~]*)$/;
 
 /** A health check. It has no address, because it always goes to the workload itself. */
 export type HealthCheck = (
-  | { readonly kind: "tcp" }
+  | ({ readonly kind: "tcp" } & CheckTexts)
   | { readonly kind: "http" | "https"; readonly path: string }
 ) & {
   /** Absent if the check uses the primary port. */
@@ -41,7 +42,7 @@ export function healthCheck(annotations: Annotations): HealthCheck | undefined {
     return { port };
   };
   const tcp = TCP_CHECK.exec(text);
-  if (tcp !== null) return { kind: "tcp", ...ownPort(tcp[1]) };
+  if (tcp !== null) return { kind: "tcp", ...ownPort(tcp[1]), ...checkTexts(annotations, "tcp") };
   const [, scheme, digits, path] = HTTP_CHECK.exec(text) ?? [];
   if (path === undefined) {
     throw invalid(
@@ -50,5 +51,6 @@ export function healthCheck(annotations: Annotations): HealthCheck | undefined {
   }
   if (path.length > MAX_PATH_LENGTH)
     throw invalid(`the path may have at most ${MAX_PATH_LENGTH} characters`);
-  return { kind: scheme === "https" ? "https" : "http", path, ...ownPort(digits) };
+  const kind = scheme === "https" ? "https" : "http";
+  return { kind, path, ...ownPort(digits), ...checkTexts(annotations, kind) };
 }

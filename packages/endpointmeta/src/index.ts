@@ -20,6 +20,18 @@ export {
   WEIGHT_ANNOTATION,
   weight,
 } from "./annotations.ts";
+export {
+  CHECK_EXPECT_ANNOTATION,
+  CHECK_FAILURES_ANNOTATION,
+  CHECK_INTERVAL_ANNOTATION,
+  CHECK_SEND_ANNOTATION,
+  CHECK_SUCCESSES_ANNOTATION,
+  CHECK_TIMEOUT_ANNOTATION,
+  type CheckTiming,
+  checkTiming,
+  DEFAULT_CHECK_TIMING,
+  isCheckOption,
+} from "./check-options.ts";
 export { EndpointError, type EndpointErrorCode } from "./errors.ts";
 export {
   CHECK_ANNOTATION,

@@ -11,6 +11,7 @@ import {
   WEIGHT_ANNOTATION,
   weight,
 } from "./annotations.ts";
+import { CHECK_OPTIONS, checkTiming, HIDDEN_VALUE, isCheckOption } from "./check-options.ts";
 import { EndpointError, quote } from "./errors.ts";
 import { CHECK_ANNOTATION, healthCheck } from "./health-check.ts";
 import { portClassName } from "./port-class.ts";
@@ -70,7 +71,7 @@ const WHOLE_CODES = ["protocol", "port", "weight", "service-ports", "check"] as 
  * tolerates. The order is protocol, port, each entry of ports, weight, service ports, check, then
  * other annotations by key.
  * - `protocol`, `port`, `ports-entry`, `port-protocol-suffix`, `weight`, `service-ports`, `check`: the
- *   value does not parse;
+ *   value does not parse; `check` also covers the check's options, and those without a check;
  * - `port-zero`: port 0, which nothing can serve;
  * - `port-reserved`: a port reserved for the mesh, reported once per annotation;
  * - `port-conflict`: an entry gives a port a different class than an earlier entry;
@@ -92,7 +93,8 @@ export function strictCheck(annotations: Annotations, options: StrictOptions = {
   collect(problems, () => weight(annotations));
   collect(problems, () => servicePorts(annotations));
   collect(problems, () => healthCheck(annotations));
-  problems.push(...unknownAnnotations(annotations));
+  checkTiming(annotations, (error) => problems.push(problemOf(error)));
+  problems.push(...unusedOptions(annotations), ...unknownAnnotations(annotations));
   return problems;
 }
 
@@ -101,12 +103,24 @@ function collect<T>(problems: Problem[], read: () => T): T | undefined {
     return read();
   } catch (error) {
     if (!(error instanceof EndpointError)) throw error;
-    const { subject, value, message } = error;
-    const code = WHOLE_CODES.find((each) => each === error.code);
-    if (code === undefined) throw error;
-    problems.push({ code, annotation: subject, entry: "", value, message });
+    problems.push(problemOf(error));
     return undefined;
   }
+}
+
+function problemOf(error: EndpointError): Problem {
+  const { subject, value, message } = error;
+  const code = WHOLE_CODES.find((each) => each === error.code);
+  if (code === undefined) throw error;
+  return { code, annotation: subject, entry: "", value, message };
+}
+
+function unusedOptions(annotations: Annotations): Problem[] {
+  if (annotations?.[CHECK_ANNOTATION] !== undefined) return [];
+  return CHECK_OPTIONS.filter((key) => annotations?.[key] !== undefined).map((annotation) => {
+    const message = `${annotation} has no effect; add ${CHECK_ANNOTATION}`;
+    return { code: "check", annotation, entry: "", value: HIDDEN_VALUE, message };
+  });
 }
 
 function checkPrimary(
@@ -200,7 +214,8 @@ class EntryCheck {
 
 function unknownAnnotations(annotations: Annotations): Problem[] {
   return Object.entries(annotations ?? {})
-    .flatMap(([annotation, value]): Problem[] => {
+    .flatMap(([annotation, given]): Problem[] => {
+      const value = isCheckOption(annotation) ? HIDDEN_VALUE : given;
       const instead = alternativesTo(annotation);
       if (instead.length === 0) return [];
       const message = `unknown annotation ${quote(annotation)}; use ${instead.join(", ")}`;
@@ -213,6 +228,11 @@ function unknownAnnotations(annotations: Annotations): Problem[] {
 function alternativesTo(key: string): readonly string[] {
   if (key === METADATA_PREFIX) return [`${METADATA_PREFIX}<key>`];
   const cut = key.indexOf("/") + 1;
+  if (CHECK_OPTIONS.includes(key)) return [];
+  if (isCheckOption(key)) {
+    const short = CHECK_OPTIONS.map((each) => each.slice(each.indexOf("/") + 1));
+    return [CHECK_ANNOTATION, ...short];
+  }
   const siblings = KNOWN.get(key.slice(0, cut)) ?? [];
   if (siblings.length === 0 || siblings.includes(key)) return [];
   const namesakes = [...KNOWN.values()].flat().filter((each) => each.endsWith(key.slice(cut - 1)));

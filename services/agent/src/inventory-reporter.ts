@@ -13,6 +13,8 @@ interface Reported {
   readonly mutex: Semaphore;
   /** The last inventory that could be read. */
   own?: HostInventory;
+  /** The problem of its annotations that was logged last. */
+  problem?: string | undefined;
 }
 
 /** Reports each workload's inventory to its agent when it has changed. */
@@ -88,13 +90,19 @@ export class InventoryReporter {
     });
   }
 
-  async #send({ config: { workload }, monitor }: Reported, own: HostInventory): Promise<void> {
-    const state = await monitor?.read(own);
+  async #send(reported: Reported, own: HostInventory): Promise<void> {
+    const { workload } = reported.config;
+    const state = await reported.monitor?.read(own);
     const attributes = { ...own.attributes, ...this.#attributesOf(workload) };
     const whole = { ...own, ...state, attributes };
     const text = JSON.stringify(whole);
     if (text === this.#reported.get(workload)) return;
     this.#reported.set(workload, text);
-    this.#runtime.get(workload)?.report(inventoryReport(whole));
+    const report = inventoryReport(whole);
+    const reason = report.annotationProblem;
+    if (reason !== undefined && reason !== reported.problem)
+      this.#log.warn({ workload, reason }, "the annotations have a problem");
+    reported.problem = reason;
+    this.#runtime.get(workload)?.report(report);
   }
 }

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import type { Server } from "node:http";
 import { systemClock } from "@ringwall/actor";
 import {
@@ -57,6 +58,8 @@ import { createOwnAddressReader, readWorkloads } from "./workloads.ts";
  * unavailable.
  */
 const INVENTORY_MS = 10_000;
+/** A shutdown creates this file before it stops the network, and systemd stops the agent after the network. */
+const SHUTDOWN_FILE = "/run/nologin";
 
 /** Interval between checks of whether the host's key is due for rotation. */
 const RENEWAL_MS = 3600 * 1000;
@@ -152,7 +155,7 @@ export class AgentProcess {
     await this.#bootGate?.stopped;
     await this.#containers?.stop();
     await this.#subnets?.stop();
-    await this.#runtime.stop();
+    await this.#runtime.stop(existsSync(SHUTDOWN_FILE));
     await this.#guests?.stop();
     this.#guestBackend?.close();
     await this.#domainNames?.stop();

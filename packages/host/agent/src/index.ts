@@ -90,6 +90,7 @@ export { Containers, type ContainersDeps } from "./containers/containers.ts";
 export { describeDoubt } from "./containers/doubted-containers.ts";
 export { describeWaiting } from "./containers/waiting-containers.ts";
 export {
+  type AnnotationsWarning,
   createAnnotationsReader,
   isLineFormat,
   parseAnnotations,

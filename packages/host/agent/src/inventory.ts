@@ -1,13 +1,18 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { isCheckOption, strictCheck } from "@ringwall/endpointmeta";
 import { type InventoryReport, InventoryReportSchema } from "@ringwall/wire";
 import { type Description, describeServices } from "./endpoint/description.ts";
 
 type ReportInit = Exclude<MessageInitShape<typeof InventoryReportSchema>, InventoryReport>;
 
-/** The result of a health check. */
+/** The result of a health check, as CheckResult describes it. */
 export interface CheckOutcome {
-  readonly passing: string[];
-  readonly failure: string;
+  passing: string[];
+  failure: string;
+  flapping?: string[];
+  undecided?: string[];
+  hasSucceeded?: boolean;
+  isDoubted?: boolean;
 }
 
 /** What a host reports about itself. It has no labels, because labels never come from an agent. */
@@ -34,7 +39,9 @@ export interface HostInventory extends Description {
 /** Builds an inventory report, with defaults for missing fields. */
 export function inventoryReport(parts: HostInventory): InventoryReport {
   const drainedServices = parts.draining ? [] : [...(parts.drainedServices ?? [])];
+  const annotationProblem = parts.annotationProblem ?? findOptionProblem(parts);
   return create(InventoryReportSchema, {
+    ...(annotationProblem !== undefined && { annotationProblem }),
     addresses: [...(parts.addresses ?? [])],
     ...servingFields(parts),
     outbounds: [...(parts.outbounds ?? [])],
@@ -52,12 +59,32 @@ function servingFields(
 ): Pick<ReportInit, "services" | "annotations" | "check" | "describedServices"> {
   const { services = [], annotations, serviceAnnotations, check, serviceChecks } = parts;
   if (serviceAnnotations === undefined)
-    return { services: [...services], annotations: { ...annotations }, ...(check && { check }) };
+    return {
+      services: [...services],
+      annotations: withoutOptions(annotations),
+      ...(check && { check }),
+    };
   const outcomes = new Map(serviceChecks);
   return {
     describedServices: describeServices(parts).map((described) => {
       const outcome = outcomes.get(described.service);
-      return { ...described, ...(outcome && { check: outcome }) };
+      const shared = withoutOptions(described.annotations);
+      return { ...described, annotations: shared, ...(outcome && { check: outcome }) };
     }),
   };
+}
+
+/** A check's options stay on the host, because what it sends can hold a password. */
+function withoutOptions(annotations: HostInventory["annotations"] = {}): Record<string, string> {
+  return Object.fromEntries(Object.entries(annotations).filter(([key]) => !isCheckOption(key)));
+}
+
+/** The registrar checks all other annotations. */
+function findOptionProblem(parts: HostInventory): string | undefined {
+  for (const { service, annotations } of describeServices(parts)) {
+    if (!Object.keys(annotations).some(isCheckOption)) continue;
+    const problem = strictCheck(annotations).find(({ annotation }) => isCheckOption(annotation));
+    if (problem !== undefined) return `${service}: ${problem.message}`;
+  }
+  return undefined;
 }

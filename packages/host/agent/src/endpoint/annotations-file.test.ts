@@ -76,7 +76,73 @@ describe("an annotations file", () => {
   });
 });
 
+describe("a doubtful annotations file", () => {
+  const read = (text: string) => createAnnotationsReader()(Buffer.from(text));
+
+  it.each([
+    ["a=1\n#[shop/api]\na=2", "2", "line 3 of the annotations repeats a"],
+    ['{"a": "1", "\\u0061": "2"}', "2", "twice"],
+    ["a='v1'", "'v1'", "single quotes"],
+    ["a=v1 # old", "v1 # old", "a comment"],
+    ["a=v1\t; old", "v1\t; old", "a comment"],
+    ["a= # none", "# none", "a comment"],
+  ])("is read as 0.7.0 read it, with a warning: %j", (text, a, problem) => {
+    expect(read(text)).toEqual({
+      annotations: { a },
+      annotationProblem: expect.stringContaining(problem),
+    });
+  });
+
+  it.each([
+    ['a="v1" # "old"', "v1"],
+    ['a="v1 # \\"old\\""', 'v1 # "old"'],
+    ["a=http:/up#1", "http:/up#1"],
+    ['{"a": "a"}', "a"],
+  ])("is not one such as %j", (text, a) => {
+    expect(read(text)).toEqual({ annotations: { a } });
+  });
+
+  it("has a key twice only within one service", () => {
+    expect(read(JSON_TEXT).annotationProblem).toBeUndefined();
+    expect(read('{"shop/db": {"a": "1", "a": "2"}}').annotationProblem).toContain('"a" twice');
+  });
+
+  it("does not move a running agent's service when a heading is commented out", () => {
+    const reader = createAnnotationsReader();
+    reader(Buffer.from(LINES));
+    for (const _ of [1, 2]) {
+      expect(reader(Buffer.from(LINES.replace("[ shop/api", "#[ shop/api")))).toEqual({
+        serviceAnnotations,
+        annotationProblem: expect.stringContaining("the former annotations apply"),
+      });
+    }
+    expect(reader(Buffer.from(LINES))).toEqual({ serviceAnnotations });
+  });
+
+  it.each(['{"a": hunter2}', '{"a": "hunter2" x}', 'a="hunter2" x'])(
+    "is not quoted: %j",
+    (text) => {
+      expect(() => read(text)).toThrow(/^(?!.*hunter2).*annotations/);
+    },
+  );
+});
+
 describe("an inventory report", () => {
+  it.each([
+    ["check-send=hunter2\ncheck-expect=hunter2", undefined],
+    ["check-send=hunter2", "add endpoint.ringwall.io/check-expect"],
+    ["check-sent=hunter2", "unknown annotation"],
+    [`check-send=${"hunter2".repeat(200)}\ncheck-expect=a`, "1400 bytes"],
+    ["check-interval=1", "write a time from 500ms to 60s"],
+  ])("has no option of a check, but names an invalid one (%#)", (options, problem) => {
+    const lines = `check=tcp\n${options}`.replaceAll(/^/gm, "endpoint.ringwall.io/");
+    for (const text of [lines, `[shop/db]\n${lines}`]) {
+      const report = inventoryReport({ services: ["shop/db"], ...parseAnnotations(text) });
+      expect(JSON.stringify(report)).not.toContain("hunter2");
+      expect(report.annotationProblem).toEqual(problem && expect.stringContaining(problem));
+    }
+  });
+
   it("names the services that lack an entry or a listing, and gives older readers no service", () => {
     const parsed = parseAnnotations(`${LINES}[shop/empty]`);
     const report = inventoryReport({ services: ["shop/db", "shop/new", "shop/empty"], ...parsed });

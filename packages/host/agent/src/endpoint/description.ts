@@ -23,6 +23,8 @@ export interface Description {
   readonly annotations?: Annotations;
   /** If present, `annotations` is not used. */
   readonly serviceAnnotations?: readonly ServiceEntry[];
+  /** The first doubt about the file that they are from. */
+  readonly annotationProblem?: string;
 }
 
 /** The content of an annotations file, or of a guest's `annotations`. */

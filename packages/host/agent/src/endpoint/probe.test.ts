@@ -1,10 +1,13 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { PROBE_TIMEOUT_MS, probe } from "./probe.ts";
+import { type ProbeTarget, probe as probeWith } from "./probe.ts";
 
 const HTTP = { kind: "http", path: "/healthz" } as const;
 const address = "127.0.0.1";
+const timeoutMs = 1500;
+const probe = async (target: Omit<ProbeTarget, "timeoutMs">) =>
+  (await probeWith({ ...target, timeoutMs }))?.reason;
 
 /** Starts a server that calls `answer` for each request. */
 async function serve(answer: (socket: Socket, request: string) => void): Promise<number> {
@@ -40,7 +43,7 @@ it.each([
 });
 
 it("gives up on a server that does not answer", async () => {
-  const port = await serve(() => vi.advanceTimersByTime(PROBE_TIMEOUT_MS));
+  const port = await serve(() => vi.advanceTimersByTime(timeoutMs));
   expect(await probe({ check: HTTP, address, port })).toBe("no answer in 1500 ms");
 });
 
@@ -53,4 +56,36 @@ it("closes the connection to a server whose body never ends", async () => {
   });
   expect(await probe({ check: HTTP, address, port })).toBeUndefined();
   await expect(closed).resolves.toBeDefined();
+});
+
+const TEXT = { kind: "tcp", send: "AUTH secret\r\n", expect: "role:master" } as const;
+const WRONG = { reason: "the answer lacks the expected text", isAnswer: true };
+
+it.each<[string, (socket: Socket) => void, object | undefined]>([
+  ["the text", (socket) => socket.write("+OK\r\nrole:master\r\n"), undefined],
+  [
+    "it in two parts",
+    (socket) => socket.write("role:ma", () => setImmediate(() => socket.end("ster"))),
+    undefined,
+  ],
+  ["another text", (socket) => socket.end("-ERR secret\r\nrole:slave"), WRONG],
+  ["it after 16 KiB", (socket) => socket.write(`${"a".repeat(16_384)}role:master`), WRONG],
+  [
+    "an end",
+    (socket) => socket.end(),
+    { reason: "connection closed without an answer", isAnswer: false },
+  ],
+  [
+    "nothing",
+    () => vi.advanceTimersByTime(timeoutMs),
+    { reason: "no answer in 1500 ms", isAnswer: false },
+  ],
+])("sends text, and gets %s", async (_, answer, failure) => {
+  const requests: string[] = [];
+  const port = await serve((socket, request) => {
+    requests.push(request);
+    answer(socket);
+  });
+  expect(await probeWith({ check: TEXT, address, port, timeoutMs })).toEqual(failure);
+  expect(requests).toEqual([TEXT.send]);
 });

@@ -1,6 +1,9 @@
-import { CHECK_ANNOTATION, MAX_CHECKED_SERVICES } from "@ringwall/endpointmeta";
+import {
+  CHECK_ANNOTATION,
+  DEFAULT_CHECK_TIMING,
+  MAX_CHECKED_SERVICES,
+} from "@ringwall/endpointmeta";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { PROBE_INTERVAL_MS } from "./check-state.ts";
 import { probe } from "./probe.ts";
 import { ServiceChecks } from "./service-checks.ts";
 
@@ -13,7 +16,9 @@ beforeEach(() => {
   closed.clear();
   vi.mocked(probe)
     .mockReset()
-    .mockImplementation(async ({ port }) => (closed.has(port) ? "refused" : undefined));
+    .mockImplementation(async ({ port }) =>
+      closed.has(port) ? { reason: "refused", isAnswer: false } : undefined,
+    );
 });
 
 function start() {
@@ -41,7 +46,8 @@ function start() {
   return { checks, follow, failures };
 }
 
-const rounds = (count: number) => vi.advanceTimersByTimeAsync(count * PROBE_INTERVAL_MS);
+const rounds = (count: number) =>
+  vi.advanceTimersByTimeAsync(count * DEFAULT_CHECK_TIMING.intervalMs);
 
 it("fails only the service whose check fails or is invalid", async () => {
   const { follow, failures } = start();
@@ -90,18 +96,51 @@ it("fails a service beyond the limit, and keeps the running checks", async () =>
   expect(checks.isPassing("shop/new")).toBe(false);
 });
 
+it("leaves a new check undecided after a failure, but not one that a drain has restarted", async () => {
+  const { checks, follow } = start();
+  const outcome = () => checks.results.serviceChecks?.[0]?.[1];
+  closed.add(1);
+  await follow({ "shop/a": "tcp:1" });
+  expect(outcome()).toMatchObject({ passing: [], undecided: addresses });
+  checks.restart("shop/a");
+  await follow({ "shop/a": "tcp:1" });
+  expect(outcome()).toEqual({ passing: [], failure: "192.0.2.1:1: refused" });
+});
+
+it("probes as often and as patiently as the annotations say", async () => {
+  const { checks } = start();
+  const annotations = {
+    [CHECK_ANNOTATION]: "tcp:1",
+    [`${CHECK_ANNOTATION}-interval`]: "500ms",
+    [`${CHECK_ANNOTATION}-timeout`]: "10s",
+    [`${CHECK_ANNOTATION}-failures`]: "60",
+    [`${CHECK_ANNOTATION}-successes`]: "4",
+  };
+  const passesAfter = async (ms: number) => {
+    await vi.advanceTimersByTimeAsync(ms);
+    return checks.isPassing("shop/a");
+  };
+  await checks.follow({ addresses, services: ["shop/a"], annotations });
+  expect([await passesAfter(500), await passesAfter(500)]).toEqual([false, true]);
+  closed.add(1);
+  expect([await passesAfter(29_500), await passesAfter(500)]).toEqual([true, false]);
+  expect(probe).toHaveBeenLastCalledWith(expect.objectContaining({ timeoutMs: 10_000 }));
+});
+
 it("has at most 512 probes open, and queues no round behind them", async () => {
   const answers: (() => void)[] = [];
   vi.mocked(probe).mockImplementation(
-    () => new Promise((resolve) => answers.push(() => resolve("no answer"))),
+    () =>
+      new Promise((resolve) =>
+        answers.push(() => resolve({ reason: "no answer", isAnswer: false })),
+      ),
   );
-  const all = Array.from({ length: 600 }, () => start().follow({ "shop/a": "tcp" }));
+  const all = Array.from({ length: 600 }, start).map(({ follow }) => follow({ "shop/a": "tcp" }));
   await rounds(3);
-  expect(answers).toHaveLength(512);
-  while (answers.length > 0) {
-    for (const answer of answers.splice(0)) answer();
-    await rounds(0);
-  }
   await Promise.all(all);
+  expect(answers).toHaveLength(512);
+  for (const answer of answers.splice(0, 88)) answer();
+  await rounds(3);
   expect(probe).toHaveBeenCalledTimes(600);
+  for (const answer of answers) answer();
 });

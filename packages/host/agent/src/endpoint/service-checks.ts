@@ -53,7 +53,7 @@ export class ServiceChecks {
     );
     for (const [key, checker] of this.#checkers) {
       if (this.#wanted.has(key)) continue;
-      checker.reset();
+      checker.stop();
       this.#checkers.delete(key);
     }
     // A running check keeps its place, so a new service never takes another out.
@@ -71,12 +71,12 @@ export class ServiceChecks {
 
   /** Forgets the results of one service's check. The next `follow` starts it afresh. */
   restart(service: string): void {
-    this.#checkers.get(this.#keyOf(service))?.reset();
+    this.#checkers.get(this.#keyOf(service))?.restart();
   }
 
   /** Ends all checks. */
   stop(): void {
-    for (const checker of this.#checkers.values()) checker.reset();
+    for (const checker of this.#checkers.values()) checker.stop();
   }
 
   #keyOf(service: string): CheckKey {

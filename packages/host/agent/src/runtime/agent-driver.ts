@@ -198,8 +198,8 @@ export class AgentDriver {
   }
 
   /** Ends the session. The policy stays installed. */
-  async stop(): Promise<void> {
-    this.#step({ kind: "stop" });
+  async stop(isShutdown = false): Promise<void> {
+    this.#step({ kind: "stop", isShutdown });
     this.#transport?.flush();
     this.#stopped = true;
     this.#unsubscribe?.();

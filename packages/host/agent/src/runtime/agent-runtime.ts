@@ -156,12 +156,12 @@ export class AgentRuntime {
     }
   }
 
-  /** Ends all sessions. Policies stay installed. */
-  async stop(): Promise<void> {
+  /** Ends all sessions. Policies stay installed. `isShutdown` says that the host's services stop too. */
+  async stop(isShutdown = false): Promise<void> {
     const agents = [...this.#agents.values()];
     this.#agents.clear();
     for (const connection of this.#connections) connection.agents.clear();
-    await Promise.all(agents.map((agent) => agent.stop()));
+    await Promise.all(agents.map((agent) => agent.stop(isShutdown)));
   }
 
   #start(agent: AgentDriver): void {

@@ -28,7 +28,9 @@ export interface AgentEnv {
 
 /** A session's input: the relevant actor messages, and the results of its own effects. */
 export type AgentMessage =
-  | Extract<Message, { kind: "start" | "reconnected" | "stop" | "timer" | "delivery" }>
+  | Extract<Message, { kind: "start" | "reconnected" | "timer" | "delivery" }>
+  /** The agent stops, and with `isShutdown` its whole host does. */
+  | { readonly kind: "stop"; readonly isShutdown?: boolean }
   /** The result of an `apply` effect. */
   | { readonly kind: "applied"; readonly outcome: ApplyOutcome }
   /** The host's inventory was read or has changed. */

@@ -201,8 +201,9 @@ export function encodeObjection(session: bigint, probe: IdentityProbe): Uint8Arr
 }
 
 /** Encodes the Farewell that an agent sends when it stops. */
-export function encodeFarewell(session: bigint): Uint8Array {
-  return toBinary(UpSchema, create(UpSchema, { session, body: { case: "farewell", value: {} } }));
+export function encodeFarewell(session: bigint, isShutdown: boolean): Uint8Array {
+  const body = { case: "farewell", value: { isShutdown } } as const;
+  return toBinary(UpSchema, create(UpSchema, { session, body }));
 }
 
 /** Encodes a report of traffic counters. */

@@ -171,8 +171,8 @@ export class Link {
     this.#attempt = 0;
   }
 
-  close(): void {
-    this.send(encodeFarewell);
+  close(isShutdown: boolean): void {
+    this.send((session) => encodeFarewell(session, isShutdown));
     this.#phase = { kind: "closed" };
   }
 

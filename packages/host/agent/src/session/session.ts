@@ -142,7 +142,7 @@ export class AgentSession {
         link.dialLater();
         break;
       case "stop":
-        link.close();
+        link.close(message.isShutdown === true);
         for (const id of Object.values(TIMERS)) link.emit({ kind: "cancel-timer", id });
         this.#guests?.stop();
         break;

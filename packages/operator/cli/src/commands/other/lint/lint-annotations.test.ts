@@ -17,6 +17,15 @@ it.each([
   [`[db]\n${PORT}=5432`, 3, "write <namespace>/<service>"],
   ["[shop/db]", 3, "or an empty one"],
   [`${PORT}=1\n[shop/db]\n${PORT}=2`, 3, "line 2"],
+  [
+    `[shop/db]\n${PORT}=5432\n#[shop/api]\n${PORT}=80`,
+    3,
+    `line 4 of the annotations repeats ${PORT}`,
+  ],
+  [`{"shop/db": {"${PORT}": "1", "${PORT}": "2"}}`, 3, "annotations:1"],
+  ["version='v1'", 3, "single quotes"],
+  ["version=v1 # old", 3, "has a comment"],
+  ['version="v1" # old', 0, "1 set of annotations"],
   [MANY.join(""), 3, "33 services have a check"],
 ])("lints annotations (%#)", async (text, code, message) => {
   const folder = await mkdtemp(join(tmpdir(), "ringwall-lint-"));

@@ -1,4 +1,5 @@
 import {
+  type AnnotationsWarning,
   describeServices,
   type GivenAnnotations,
   isLineFormat,
@@ -25,6 +26,8 @@ import { formatFindingCounts, showWarnings } from "../../shared/commit-result.ts
 interface AnnotationSet extends GivenAnnotations {
   readonly file: string;
   readonly workload: string;
+  /** The agent only warns of these. */
+  readonly warnings?: readonly AnnotationsWarning[];
 }
 
 /** A finding without its file. */
@@ -41,9 +44,11 @@ export async function lintAnnotations(session: Session, paths: readonly string[]
   }
   const sets = files.flatMap(readAnnotationSets);
   const findings = sets.flatMap((set) =>
-    [...strictFaults(set.workload, set.annotations), ...serviceFaults(set)].map(
-      (fault): FindingLine => ({ file: set.file, line: 0, ...fault, warning: false }),
-    ),
+    [
+      ...(set.warnings ?? []).map((warning) => ({ path: "", ...warning })),
+      ...strictFaults(set.workload, set.annotations),
+      ...serviceFaults(set),
+    ].map((fault): FindingLine => ({ file: set.file, line: 0, ...fault, warning: false })),
   );
   if (findings.length > 0)
     throw new OperatorError("invalid", formatFindingCounts(findings), { findings });
@@ -111,7 +116,9 @@ function readAnnotationSets({ file, bytes }: InputFile): AnnotationSet[] {
 
 function readLines(file: string, text: string): AnnotationSet {
   try {
-    return { file, workload: "", ...parseAnnotations(text) };
+    const warnings: AnnotationsWarning[] = [];
+    const parsed = parseAnnotations(text, (warning) => warnings.push(warning));
+    return { file, workload: "", ...parsed, warnings };
   } catch (error) {
     throw new OperatorError("invalid", `${file}: ${messageOf(error)}`);
   }

@@ -69,6 +69,7 @@ export type FindingRule =
   | "fallback-unreachable"
   | "weight"
   | "cluster-ip"
+  | "single-endpoint"
   // Inventory.
   | "inventory-shape"
   | "workload-id"

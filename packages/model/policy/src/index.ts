@@ -147,6 +147,7 @@ export {
   workloadRoles,
 } from "./inventory/effective.ts";
 export {
+  checkOfRow,
   type EndpointState,
   endpointState,
   HEALTHS,

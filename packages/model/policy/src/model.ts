@@ -157,6 +157,8 @@ export interface TrafficRouteSpec {
   readonly refuseFailing?: boolean;
   /** Reset the open connections to an endpoint when the route stops using it. Default false. */
   readonly resetConnections?: boolean;
+  /** Expect one endpoint, and refuse calls while several pass. It needs both options above, and no `clusterIP`. Default false. */
+  readonly singleEndpoint?: boolean;
 }
 
 /** A TrafficRouteSpec, or a followed route that `withClusterPolicies` added. */
@@ -311,10 +313,28 @@ export interface RowSpec {
   readonly backendPorts?: readonly ServicePortMapping[];
   /** The addresses at which this service's own health check passes. Absent without one. */
   readonly passing?: readonly string[];
+  /** What else is known of that check, if anything. */
+  readonly check?: CheckSpec;
   /** Set while this service is drained by itself. */
   readonly isDrained?: true;
   /** Set for a pod that is being deleted but still serves. */
   readonly isTerminating?: true;
+}
+
+/** How far a health check's result can be trusted. Times are Unix milliseconds on a registrar's clock. */
+export interface CheckSpec {
+  /** Set if it passes, but has failed repeatedly. */
+  readonly isFlapping?: true;
+  /** Set if it still passes, but has just had a wrong answer, or missed three. */
+  readonly isDoubted?: true;
+  /** When it last began to pass without a doubt. Absent if it always has, or never. */
+  readonly beganMs?: number;
+  /** When it last ceased to. */
+  readonly endedMs?: number;
+  /** Set if its agent is back from this silence, and no probe has confirmed the result since. */
+  readonly silence?: "stopped" | "silent";
+  /** When the result was last known to hold. Absent while it is current. */
+  readonly unheardMs?: number;
 }
 
 /** A port of a host that leads to one of its guests. */
@@ -364,6 +384,8 @@ export interface WorkloadSpec {
   readonly silence?: "stopped" | "silent";
   /** The addresses at which the health check of all its rows passes. Absent without such a check. */
   readonly passing?: readonly string[];
+  /** What else is known of that check, if anything. */
+  readonly check?: CheckSpec;
   /** Set by the first enforced body or the host's own report, until a commit weakens it. */
   readonly enforced: boolean;
 }

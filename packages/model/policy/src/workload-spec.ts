@@ -1,5 +1,6 @@
 import { DEFAULT_WEIGHT, type ServicePortMapping } from "@ringwall/endpointmeta";
 import {
+  type CheckResult,
   type ClusterPort,
   type EndpointRow,
   hasContainerSubnets,
@@ -13,7 +14,7 @@ import {
 } from "@ringwall/wire";
 import { containerLabels } from "./containers/labels.ts";
 import { Interner } from "./interner.ts";
-import type { RowSpec, WorkloadSpec } from "./model.ts";
+import type { CheckSpec, RowSpec, WorkloadSpec } from "./model.ts";
 
 const stringMaps = new Interner<WorkloadSpec["labels"]>();
 
@@ -77,17 +78,40 @@ function localOf(record: WorkloadRecord): Pick<WorkloadSpec, "local"> {
   return { local: { addresses, mayBeRouted: container === undefined, publishedPorts } };
 }
 
-function healthOf(record: WorkloadRecord): Pick<WorkloadSpec, "mayReturn" | "silence" | "passing"> {
+function healthOf(
+  record: WorkloadRecord,
+): Pick<WorkloadSpec, "mayReturn" | "silence" | "passing" | "check"> {
   const { presence, keys, draining, silence, check, hasRowChecks } = record;
   return {
     ...(presence === Presence.EXPIRED && keys.length > 0 && !draining && { mayReturn: true }),
-    ...(silence && { silence: silence === Silence.STOPPED ? "stopped" : "silent" }),
-    ...(check && !hasRowChecks && { passing: check.passing.slice() }),
+    ...(silence && { silence: silenceName(silence) }),
+    ...(check && !hasRowChecks && checkOf(check, record)),
   };
 }
 
+function silenceName(silence: Silence): "stopped" | "silent" {
+  return silence === Silence.STOPPED ? "stopped" : "silent";
+}
+
+function checkOf(result: CheckResult, record: WorkloadRecord): Pick<RowSpec, "passing" | "check"> {
+  const { passing, flapping, isDoubted, beganUnixMs = 0n, endedUnixMs = 0n, silence } = result;
+  const [beganMs, endedMs] = [Number(beganUnixMs), Number(endedUnixMs)];
+  const unheard = result.unheardUnixMs ?? (record.silence ? record.unheardUnixMs : undefined);
+  const check: CheckSpec = {
+    ...(flapping.length > 0 && { isFlapping: true }),
+    ...(isDoubted && { isDoubted }),
+    ...(beganMs > 0 && { beganMs }),
+    ...(endedMs > 0 && { endedMs }),
+    ...(silence && { silence: silenceName(silence) }),
+    // The time of a silence is an estimate, and no endpoint must seem to have replaced itself.
+    ...(unheard !== undefined && { unheardMs: Math.max(Number(unheard), beganMs, endedMs) }),
+  };
+  return { passing: [...passing, ...flapping], ...(Object.keys(check).length > 0 && { check }) };
+}
+
 /** Replicas share one list, unless a row has an address or a check of its own. */
-function rowSpecs({ rows, clusterPorts }: WorkloadRecord): WorkloadSpec["rows"] {
+function rowSpecs(record: WorkloadRecord): WorkloadSpec["rows"] {
+  const { rows, clusterPorts } = record;
   const convert = () =>
     rows.map((row) => ({
       service: row.service,
@@ -98,7 +122,7 @@ function rowSpecs({ rows, clusterPorts }: WorkloadRecord): WorkloadSpec["rows"] 
       weight: row.drainedWeight ?? row.weight,
       metadata: shared(stringMaps, row.metadata),
       ...servicePortsOf(row, clusterPorts),
-      ...(row.check && { passing: row.check.passing.slice() }),
+      ...(row.check && checkOf(row.check, record)),
       ...(row.drainedWeight !== undefined && { isDrained: true as const }),
       ...terminationOf(row, clusterPorts),
     }));

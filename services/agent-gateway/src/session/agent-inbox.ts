@@ -280,12 +280,14 @@ export class AgentInbox {
     switch (body.case) {
       case "inventory": {
         const { addresses, services, annotations, check, describedServices } = body.value;
+        const { annotationProblem } = body.value;
         const instance = logs.registry.guests.get(guest.agent.workload)?.instance ?? "";
         // An agent that has restarted does not know the instance of a pod that stopped meanwhile.
         if (body.value.instance === instance || addresses.length === 0) {
           const serving =
             services.length > 0 ? { services, annotations, check } : { describedServices };
-          reports.add(guest, create(InventoryReportSchema, { addresses, instance, ...serving }));
+          const report = { addresses, instance, ...serving, annotationProblem };
+          reports.add(guest, create(InventoryReportSchema, report));
         }
         return;
       }
@@ -363,8 +365,11 @@ export class AgentInbox {
         session.presence.recordShutdown(moment.monotonicMs - patienceMs - 1);
         status.setState(AgentState.OFFLINE, "stopped");
         // A later renewal would make the host count as heard again.
-        if (session.presence.isServing && session.presence.takeActivity())
-          publishLeases(context, [session], { stopped: [session.agent.workload] });
+        if (session.presence.isServing && session.presence.takeActivity()) {
+          const stopped = [session.agent.workload];
+          const shuttingDown = body.value.isShutdown ? stopped : [];
+          publishLeases(context, [session], { stopped, shuttingDown });
+        }
         this.#dispatchForGuests(session, body);
         return;
       default:

@@ -22,7 +22,7 @@ const CLEANUP_INTERVAL_MS = 10 * 60_000;
 export function publishLeases(
   { outbox, names, instance }: GatewayContext,
   heard: readonly Session[],
-  rest: Pick<LeaseBatch, "stalledMs"> | Pick<LeaseBatch, "stopped">,
+  rest: Pick<LeaseBatch, "stalledMs"> | Pick<LeaseBatch, "stopped" | "shuttingDown">,
 ): void {
   const idsOf = (sessions: readonly Session[]) => sessions.map(({ agent }) => agent.workload);
   const batch = create(LeaseBatchSchema, {

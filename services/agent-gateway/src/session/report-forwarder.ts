@@ -156,6 +156,7 @@ export class ReportForwarder {
       attributes,
       draining,
       check: inventory.check,
+      annotationProblem: inventory.annotationProblem,
       describedServices: inventory.describedServices,
       drainedServices: inventory.drainedServices,
       confirmId: inventory.confirmId,

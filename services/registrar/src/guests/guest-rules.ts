@@ -156,7 +156,10 @@ export function followHost(record: WorkloadRecord, hosts: HostDirectory): Worklo
   // Silence concerns only routes, so a guest that serves nothing need not be rewritten for it.
   const silence = record.rows.length > 0 ? host?.silence : undefined;
   const isCurrent = presence === record.presence && silence === record.silence && !record.leased;
-  return isCurrent ? record : { ...record, presence, silence, leased: false };
+  if (isCurrent) return record;
+  const hasBegun = silence !== undefined && record.silence === undefined;
+  const unheardUnixMs = hasBegun ? host?.unheardUnixMs : record.unheardUnixMs;
+  return { ...record, presence, silence, unheardUnixMs, leased: false };
 }
 
 /** Returns why a guest's record can't be stored, if it can't. */

@@ -53,12 +53,18 @@ class Fleet {
     return next;
   }
 
-  hear(workloads: readonly string[], keeper = this.keeper, stopped: string[] = []): void {
+  hear(
+    workloads: readonly string[],
+    keeper = this.keeper,
+    stopped: string[] = [],
+    shuttingDown: string[] = [],
+  ): void {
     const batch = create(LeaseBatchSchema, {
       gateway: "g1",
       workloads: [...workloads],
       serving: this.areServing ? [...workloads] : [],
       stopped,
+      shuttingDown,
       stalledMs: this.stalledMs,
     });
     keeper.handleHeartbeats(toBinary(LeaseBatchSchema, batch), this.nowMs);
@@ -360,14 +366,22 @@ describe("the silence of serving hosts", () => {
     expect(fleet.having(Silence.SILENT)).toEqual([]);
   });
 
-  it("marks a host at once when its agent stops, and as silent if it does not come back", () => {
-    const fleet = serving(2);
-    fleet.hear(ids(1, 1), undefined, ids(1, 1));
-    fleet.run(SECOND, ids(1));
-    expect(fleet.having(Silence.STOPPED)).toEqual(ids(1, 1));
-    fleet.run(11 * SECOND, ids(1));
-    expect(fleet.having(Silence.SILENT)).toEqual(ids(1, 1));
-  });
+  it.each([
+    ["restart", 120, []],
+    ["shutdown", 10, ids(1, 1)],
+  ])(
+    "marks a host at once when its agent stops for a %s, and as silent after %i s",
+    (_, seconds, shuttingDown) => {
+      const fleet = serving(2);
+      fleet.hear(ids(1, 1), undefined, ids(1, 1), shuttingDown);
+      for (const passed of [1, seconds - 2]) {
+        fleet.run(passed * SECOND, ids(1));
+        expect(fleet.having(Silence.STOPPED)).toEqual(ids(1, 1));
+      }
+      fleet.run(3 * SECOND, ids(1));
+      expect(fleet.having(Silence.SILENT)).toEqual(ids(1, 1));
+    },
+  );
 
   it("does not blame hosts for a stalled gateway, or mark those that serve nothing", () => {
     const stalled = serving(2);

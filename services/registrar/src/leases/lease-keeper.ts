@@ -143,7 +143,7 @@ export class LeaseKeeper {
       if (!wasLive || wasSilent) this.#marks.check(id);
     }
     for (const id of batch.stopped) {
-      this.#silences.stop(id);
+      this.#silences.stop(id, batch.shuttingDown.includes(id));
       this.#marks.check(id);
     }
     // A host that shuts down is gone within moments.

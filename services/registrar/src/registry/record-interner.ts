@@ -67,6 +67,7 @@ export class RecordInterner {
     if (record.container !== undefined) copy.container = record.container;
     if (record.enforcedAt !== undefined) copy.enforcedAt = record.enforcedAt;
     if (record.silence !== undefined) copy.silence = record.silence;
+    if (record.unheardUnixMs !== undefined) copy.unheardUnixMs = record.unheardUnixMs;
     if (record.check !== undefined) copy.check = record.check;
     if (record.hasRowChecks !== undefined) copy.hasRowChecks = record.hasRowChecks;
     if (record.runsWithoutAddress !== undefined)

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { CHECK_ANNOTATION, MAX_CHECKED_ADDRESSES } from "@ringwall/endpointmeta";
+import { CHECK_ANNOTATION, CHECK_EXPECT_ANNOTATION, isCheckOption } from "@ringwall/endpointmeta";
 import {
   type CheckResult,
   CheckResultSchema,
@@ -9,6 +9,7 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import type { ParsedServices } from "./parse-result.ts";
+import { type CheckContext, nextCheckResult } from "./report-check-result.ts";
 
 const MAX_FAILURE_LENGTH = 200;
 const MAX_PROBLEM_LENGTH = 300;
@@ -16,20 +17,24 @@ const MAX_PROBLEM_LENGTH = 300;
 const NOT_CHECKED = `${CHECK_ANNOTATION} has no effect`;
 
 const NO_RESULT = create(CheckResultSchema, { failure: "the agent reported no result" });
+/** An older agent only connects, and so passes a replica too. Newer ones report no option of a check. */
+const NOT_COMPARED = create(CheckResultSchema, {
+  failure: `this agent is too old for ${CHECK_EXPECT_ANNOTATION}`,
+});
 
 /** Returns the rows, and what a report says about their health. Most reports say nothing. */
 export function readHealth(
   request: ReportWorkloadRequest,
   services: ParsedServices,
-  addresses: readonly string[],
+  context: CheckContext,
 ): Pick<WorkloadRecord, "rows" | "check" | "hasRowChecks" | "endpointProblem"> {
   const rows = applyDrains(services.rows, request.drainedServices);
   const reported = request.source === WorkloadSource.AGENT ? request.check : undefined;
   const problem = findProblem(request, services, reported !== undefined);
   return {
     ...(request.describedServices.length > 0
-      ? readRowChecks(request, rows, addresses)
-      : { rows, ...(reported && { check: readCheck(reported, addresses) }) }),
+      ? readRowChecks(request, rows, context)
+      : { rows, ...(reported && { check: readCheck(request, undefined, context) }) }),
     ...(problem !== undefined && { endpointProblem: truncate(problem, MAX_PROBLEM_LENGTH) }),
   };
 }
@@ -53,12 +58,12 @@ export function applyDrains(rows: EndpointRow[], drained: readonly string[]): En
 function readRowChecks(
   { describedServices }: ReportWorkloadRequest,
   unchecked: readonly EndpointRow[],
-  addresses: readonly string[],
+  context: CheckContext,
 ): Pick<WorkloadRecord, "rows" | "check" | "hasRowChecks"> {
   const results = new Map(
     describedServices
       .filter(({ annotations, check }) => check || Object.hasOwn(annotations, CHECK_ANNOTATION))
-      .map(({ service, check = NO_RESULT }) => [service, readCheck(check, addresses)]),
+      .map((each) => [each.service, readCheck(each, each.service, context)]),
   );
   const rows = unchecked.map((row) => {
     const check = results.get(row.service);
@@ -69,24 +74,37 @@ function readRowChecks(
   );
   if (checks.length === 0) return { rows, hasRowChecks: true };
   const check = create(CheckResultSchema, {
-    passing: addresses.filter((each) => checks.every(({ passing }) => passing.includes(each))),
+    passing: context.addresses.filter((each) =>
+      checks.every(({ passing }) => passing.includes(each)),
+    ),
     failure: checks.find(({ failure }) => failure !== "")?.failure ?? "",
   });
   return { rows, check, hasRowChecks: true };
 }
 
-function readCheck({ passing, failure }: CheckResult, addresses: readonly string[]): CheckResult {
-  return create(CheckResultSchema, {
-    passing: addresses.filter((each) => passing.includes(each)).slice(0, MAX_CHECKED_ADDRESSES),
-    failure: truncate(failure, MAX_FAILURE_LENGTH),
-  });
+function readCheck(
+  { annotations, check = NO_RESULT }: Pick<ReportWorkloadRequest, "annotations" | "check">,
+  service: string | undefined,
+  context: CheckContext,
+): CheckResult {
+  const reported = Object.hasOwn(annotations, CHECK_EXPECT_ANNOTATION) ? NOT_COMPARED : check;
+  const failure = truncate(reported.failure, MAX_FAILURE_LENGTH);
+  return { ...nextCheckResult(reported, service, context), failure };
 }
 
 function findProblem(
-  { source, annotations }: ReportWorkloadRequest,
+  { source, annotations, describedServices, annotationProblem }: ReportWorkloadRequest,
   { problems, strict, rows }: ParsedServices,
   isChecked: boolean,
 ): string | undefined {
+  if (source === WorkloadSource.AGENT) {
+    if (annotationProblem) return annotationProblem;
+    const keys = [{ annotations }, ...describedServices].flatMap((each) =>
+      Object.keys(each.annotations),
+    );
+    const option = keys.find(isCheckOption);
+    if (option !== undefined) return `${option} has no effect: upgrade this host's agent`;
+  }
   // Ringwall itself uses no reserved port, and a Kubernetes Service may have one.
   const found = problems[0] ?? strict.find(({ code }) => code !== "port-reserved");
   if (found !== undefined) return found.message;

@@ -202,7 +202,14 @@ function applyInventory(
   };
   // Spreading this into the literal would make the engine add every later field one by one.
   Object.assign(record, enforcedMark(existing, context));
-  Object.assign(record, readHealth(request, services, addresses.values));
+  Object.assign(
+    record,
+    readHealth(request, services, {
+      addresses: addresses.values,
+      existing,
+      wallMs: context.wallMs,
+    }),
+  );
   if (fromAgent && existing?.host)
     Object.assign(record, readLocality(request, existing, addresses.values));
   if (existing?.allowedServices !== undefined && request.source !== WorkloadSource.KUBERNETES)

@@ -1,5 +1,6 @@
 import { equals } from "@bufbuild/protobuf";
 import {
+  CheckResultSchema,
   type ClusterPort,
   ClusterPortSchema,
   type EndpointRow,
@@ -40,8 +41,8 @@ export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
     a.hasOldAgent === b.hasOldAgent &&
     a.runsWithoutAddress === b.runsWithoutAddress &&
     a.hasRowChecks === b.hasRowChecks &&
-    a.check?.failure === b.check?.failure &&
-    a.check?.passing.join() === b.check?.passing.join() &&
+    a.unheardUnixMs === b.unheardUnixMs &&
+    (a.check && b.check ? equals(CheckResultSchema, a.check, b.check) : a.check === b.check) &&
     isSameList(a.addresses, b.addresses, Object.is) &&
     isSameList(a.outbounds, b.outbounds, Object.is) &&
     isSameList(a.keys, b.keys, Object.is) &&

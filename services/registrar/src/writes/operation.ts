@@ -42,6 +42,7 @@ import {
   reconcile,
   refuseNodeRemoval,
 } from "../guests/node-rules.ts";
+import { unheardSince } from "../leases/silence-tracker.ts";
 import {
   enforcedMark,
   keysAfter,
@@ -179,7 +180,7 @@ function applyMark(current: Current, mark: PresenceMark, context: ReportContext)
   return amend(current, context, (record) => {
     if (mark.allowedServices !== undefined) return withNewerList(record, mark.allowedServices);
     if (keys.length > 0) return withRevokedKeys({ ...record, keys, retiredKeys }, revokedKeys);
-    return mark.revoke ? revokeKeys(record, revokedKeys) : withPresence(record, mark);
+    return mark.revoke ? revokeKeys(record, revokedKeys) : withPresence(record, mark, context);
   });
 }
 
@@ -283,8 +284,19 @@ function admit(request: AdmitWorkloadRequest, current: Current, context: WriteCo
   return toResult(current, assignHost(admitted, request.host, context.hosts));
 }
 
-function withPresence(record: WorkloadRecord, { presence, silence }: PresenceMark): WorkloadRecord {
-  return { ...record, presence: presenceOf(presence, record.draining), leased: true, silence };
+function withPresence(
+  record: WorkloadRecord,
+  { presence, silence }: PresenceMark,
+  { wallMs }: ReportContext,
+): WorkloadRecord {
+  const unheardUnixMs = unheardSince(record, silence, wallMs);
+  return {
+    ...record,
+    presence: presenceOf(presence, record.draining),
+    leased: true,
+    silence,
+    unheardUnixMs,
+  };
 }
 
 /**

@@ -10,6 +10,12 @@ export function checkRoute(route: TrafficRouteSpec, prefix: string, note: AddFin
   for (const { path, code, message } of validateRoute(route, { allowsLabelSources: true })) {
     note(path === "" ? prefix : `${prefix}.${path}`, code, message);
   }
+  if (route.singleEndpoint) {
+    const fault = (message: string) => note(`${prefix}.singleEndpoint`, "single-endpoint", message);
+    if (!route.refuseFailing || !route.resetConnections)
+      fault("also set refuseFailing and resetConnections, or calls could reach two endpoints");
+    if (route.clusterIP) fault("remove clusterIP, because kube-proxy would split the calls");
+  }
   if (route.clusterIP !== true) return;
   route.destinations.forEach((tags, at) => {
     const [name, path] = [serviceOf(tags), `${prefix}.destinations[${at}]`];

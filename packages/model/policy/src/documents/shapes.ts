@@ -257,6 +257,7 @@ const SHAPES: { readonly [Kind in DocumentKind]: Shape<DocumentSpecs[Kind]> } = 
     clusterIP: boolean,
     refuseFailing: boolean,
     resetConnections: boolean,
+    singleEndpoint: boolean,
   },
   Inventory: {
     name: requiredKey(word("name")),

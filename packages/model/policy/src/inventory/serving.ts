@@ -1,5 +1,5 @@
 import { inboundTags, type Tags } from "@ringwall/routes";
-import type { RowSpec, WorkloadSpec } from "../model.ts";
+import type { CheckSpec, RowSpec, WorkloadSpec } from "../model.ts";
 import { type EndpointExclusion, Isolation } from "../quarantine/isolation.ts";
 import type { EffectiveWorkload } from "./effective.ts";
 
@@ -7,6 +7,7 @@ import type { EffectiveWorkload } from "./effective.ts";
 export const HEALTHS = [
   "healthy",
   "terminating",
+  "flapping",
   "stopped",
   "silent",
   "failing",
@@ -15,6 +16,7 @@ export const HEALTHS = [
 
 /**
  * - `terminating`: its pod is being deleted, but still serves.
+ * - `flapping`: its health check passes, but has failed repeatedly.
  * - `stopped`: its agent has just stopped, as it does for a restart.
  * - `silent`: its agent sends no heartbeats.
  * - `failing`: its health check fails.
@@ -62,7 +64,16 @@ export function endpointState(
   if (spec.presence === "draining" || row.isDrained) return "draining";
   if (spec.presence === "expired") return spec.mayReturn ? "expired" : "removed";
   if ((row.passing ?? spec.passing)?.includes(address) === false) return "failing";
-  return spec.presence === "stale" ? "silent" : (spec.silence ?? "healthy");
+  const check = checkOfRow(spec, row);
+  if (check?.silence === "silent") return "silent";
+  // A restart may take longer than a lease needs to become stale.
+  const silence = spec.silence ?? (spec.presence === "stale" ? "silent" : check?.silence);
+  return silence ?? (check?.isFlapping ? "flapping" : "healthy");
+}
+
+/** Returns what is known of the health check that applies to a row, beyond where it passes. */
+export function checkOfRow(spec: WorkloadSpec, row: RowSpec): CheckSpec | undefined {
+  return row.passing === undefined ? spec.check : row.check;
 }
 
 /** Returns the tags of every service row that routes may use, whatever its health. */

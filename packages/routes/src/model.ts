@@ -45,6 +45,8 @@ export interface Route {
   readonly refuseFailing?: boolean;
   /** If true, open connections to an endpoint are reset when the route stops using it. */
   readonly resetConnections?: boolean;
+  /** If true, calls are refused while several endpoints would share them. */
+  readonly singleEndpoint?: boolean;
   /**
    * Set for a route that is translated from a cluster's TCPRoutes and UDPRoutes. It also has `clusterIP`,
    * one destination, and a name with a colon, which no authored route has. It matches only pods, and loses
@@ -111,6 +113,6 @@ function contentText(route: Route): string {
     texts(route.destinations),
     splits.sort(compareBytes),
     route.split.flatMap(({ fallback, tags }) => (fallback ? tagsText(tags) : [])),
-    [route.refuseFailing === true, route.resetConnections === true],
+    [route.refuseFailing === true, route.resetConnections === true, route.singleEndpoint === true],
   ]);
 }

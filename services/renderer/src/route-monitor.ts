@@ -21,6 +21,7 @@ export function routeProblems({ routes }: Engine): RouteProblems {
     empty: routes.empty.slice(0, MAX_SERVICES),
     panicking: routes.panicking.slice(0, MAX_SERVICES),
     refusing: routes.refusing.slice(0, MAX_SERVICES),
+    contested: routes.contested.slice(0, MAX_SERVICES),
     fallback: routes.fallback.slice(0, MAX_SERVICES),
     oversized: routes.oversized.slice(0, MAX_SERVICES),
     oldNodes: routes.oldNodes.slice(0, MAX_SERVICES),

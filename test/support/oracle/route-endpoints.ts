@@ -1,5 +1,5 @@
 /** Which endpoints a route uses, written straight from docs/policies/routes.md. */
-import type { PublishedPortSpec, RowSpec, WorkloadSpec } from "@ringwall/policy";
+import type { CheckSpec, PublishedPortSpec, RowSpec, WorkloadSpec } from "@ringwall/policy";
 import type { SplitPort } from "@ringwall/routes";
 import { byBytes } from "./inventory.ts";
 
@@ -13,7 +13,8 @@ export interface Candidate {
   readonly dialled: string;
   readonly family: 4 | 6;
   readonly weight: number;
-  readonly health: "healthy" | "stopped" | "silent" | "failing" | "expired";
+  readonly health: "healthy" | "flapping" | "stopped" | "silent" | "failing" | "expired";
+  readonly check: CheckSpec | undefined;
   /** Its `health` is then healthy. */
   readonly isTerminating: boolean;
   /** Set if it counts as healthy, although its agent has stopped. */
@@ -33,6 +34,9 @@ export interface Options {
   readonly hasFallback: boolean;
   readonly refuseFailing: boolean;
   readonly resetConnections: boolean;
+  readonly singleEndpoint?: boolean;
+  /** The checks of the route's workloads, also drained ones, by split and id. Absent for a followed route. */
+  readonly checks?: ReadonlyMap<string, CheckSpec>;
 }
 
 /**
@@ -54,8 +58,12 @@ export function candidatesAt(
   const isTerminating = row.isTerminating === true && presence !== "expired";
   if ((row.isDrained || presence === "draining") && !isTerminating) return [];
   if (row.weight === 0 || (presence === "expired" && !mayReturn)) return [];
-  let health: Candidate["health"] = silence ?? "healthy";
+  const check = checkOf(workload, row);
+  let health: Candidate["health"] = check?.isFlapping ? "flapping" : "healthy";
+  if (check?.silence === "stopped") health = "stopped";
   if (presence === "stale") health = "silent";
+  if (silence !== undefined) health = silence;
+  if (check?.silence === "silent") health = "silent";
   if (passing !== undefined && !passing.includes(listed)) health = "failing";
   if (presence === "expired") health = "expired";
   if (isTerminating) health = "healthy";
@@ -79,10 +87,15 @@ export function candidatesAt(
       family,
       weight: row.weight,
       health,
+      check,
       isTerminating,
       text,
     };
   });
+}
+
+export function checkOf(workload: WorkloadSpec, row: RowSpec): CheckSpec | undefined {
+  return row.passing ? row.check : workload.check;
 }
 
 /** A followed split leads its dialled port to wherever the backend's Service leads its own port. */
@@ -118,15 +131,63 @@ function withoutReplaced(all: readonly Candidate[]): Candidate[] {
   );
 }
 
-/** Applies the order of the fallbacks, and the panic rule. */
-export function inUse(candidates: readonly Candidate[], options: Options): Candidate[] {
-  const ignoresRestarts = options.hasFallback || options.resetConnections;
-  const all = withoutReplaced(candidates).map(
-    (one): Candidate =>
-      ignoresRestarts && one.health === "stopped"
-        ? { ...one, health: "healthy", isRestarting: true }
-        : one,
+function isReplaced(one: Candidate, all: readonly Candidate[], { checks }: Options): boolean {
+  const unheardMs = one.check?.unheardMs;
+  if (!checks || unheardMs === undefined || !["stopped", "silent"].includes(one.health))
+    return false;
+  const isLater = (timeMs = 0) => timeMs > unheardMs;
+  const passing = all.filter(
+    ({ dialled, health, isTerminating, check }) =>
+      dialled === one.dialled &&
+      ["healthy", "flapping"].includes(health) &&
+      !isTerminating &&
+      !check?.isDoubted,
   );
+  if (passing.length > 0)
+    return passing.every(({ split, workload }) =>
+      isLater(checks.get(`${split} ${workload}`)?.beganMs),
+    );
+  return [...checks.values()].some(
+    ({ beganMs, endedMs }) => isLater(beganMs) || (one.health === "silent" && isLater(endedMs)),
+  );
+}
+
+/** Gives each candidate the health that it counts as having. */
+function graded(candidates: readonly Candidate[], options: Options): Candidate[] {
+  const ignoresRestarts = options.hasFallback || options.resetConnections;
+  const all = candidates.map((one): Candidate => {
+    if (options.refuseFailing && isReplaced(one, candidates, options))
+      return { ...one, health: "expired" };
+    if (!ignoresRestarts || one.health !== "stopped") return one;
+    if (isReplaced(one, candidates, options)) return { ...one, health: "silent" };
+    return { ...one, health: "healthy", isRestarting: true };
+  });
+  return all.map((one) => {
+    if (one.health !== "flapping") return one;
+    const hasOther = all.some(
+      ({ dialled, health, check }) =>
+        dialled === one.dialled && health === "healthy" && !check?.isDoubted,
+    );
+    return { ...one, health: hasOther && !options.singleEndpoint ? "failing" : "healthy" };
+  });
+}
+
+/** Applies the order of the fallbacks, the panic rule, and `singleEndpoint`. */
+export function inUse(candidates: readonly Candidate[], options: Options): Candidate[] {
+  const used = afterPanicRule(graded(withoutReplaced(candidates), options), options);
+  if (!options.singleEndpoint) return used;
+  const rank = ({ health, check }: Candidate) =>
+    (health === "healthy" ? 0 : 2) + (check?.isDoubted ? 1 : 0);
+  const best = used.filter(
+    (one) => !used.some((other) => other.dialled === one.dialled && rank(other) < rank(one)),
+  );
+  return best.filter(
+    (one) =>
+      !best.some((other) => other.dialled === one.dialled && other.workload !== one.workload),
+  );
+}
+
+function afterPanicRule(all: readonly Candidate[], options: Options): Candidate[] {
   const isUnheard = ({ health }: Candidate) => health === "stopped" || health === "silent";
   const count = (some: readonly Candidate[]) => new Set(some.map((each) => each.workload)).size;
   return all.filter((one) => {

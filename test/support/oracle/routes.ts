@@ -9,6 +9,7 @@ import { type Quarantined, withoutBridges } from "./quarantines.ts";
 import {
   type Candidate,
   candidatesAt,
+  checkOf,
   familiesOf,
   inUse,
   renderedSplits,
@@ -78,6 +79,8 @@ export function routesOf(
       hasFallback: splits.some(({ level }) => level > 0),
       refuseFailing: route?.refuseFailing === true,
       resetConnections: route?.resetConnections === true,
+      singleEndpoint: route?.singleEndpoint === true,
+      checks: new Map(splits.flatMap((split) => checksIn(split, members))),
     };
     const endpointsOf = (split: (typeof splits)[number]) =>
       candidatesOf(split, members, quarantined, caller, route?.clusterIP ? slices : []);
@@ -258,6 +261,17 @@ function splitsOf(split: RouteSpec["split"]) {
     if (fallback && !byKey.has(key)) byKey.set(key, { key, weight: 100, tags, level: at + 1 });
   }
   return [...byKey.values()];
+}
+
+function checksIn({ key, tags }: ReturnType<typeof splitsOf>[number], members: readonly Member[]) {
+  return members.flatMap(({ workload, labels }) =>
+    workload.rows.flatMap((row) => {
+      const check = checkOf(workload, row);
+      const isIn =
+        row.service === tags.service && isUsable(row) && satisfies(tagsOf(row, labels), tags);
+      return isIn && check ? [[`${key} ${workload.id}`, check] as const] : [];
+    }),
+  );
 }
 
 function candidatesOf(

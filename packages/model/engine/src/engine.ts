@@ -47,6 +47,7 @@ export class Engine {
     weighted: [],
     oversized: [],
     oldNodes: [],
+    contested: [],
     refusedShares: [],
     unknownSlices: [],
   };

@@ -4,6 +4,7 @@ import type { EndpointState } from "@ringwall/policy";
 export const ENDPOINT_STATE_TEXTS: Readonly<Record<EndpointState, string>> = {
   healthy: "healthy",
   terminating: "terminating, and used only while its split has no ready endpoint",
+  flapping: "its health check flaps, so it is used only while no other endpoint passes",
   stopped: "its agent has stopped",
   silent: "its agent sends no heartbeats",
   failing: "its health check fails",

@@ -1,5 +1,6 @@
 import {
   type ClusterServiceSpec,
+  checkOfRow,
   type EndpointState,
   endpointState,
   HEALTHS,
@@ -93,7 +94,11 @@ export function endpointPortsText({ ports, port: main, servicePorts }: EndpointV
   ].join(" ");
 }
 
-function endpointView(workload: string, row: RowSpec, addresses: readonly string[]): EndpointView {
+function endpointView(
+  workload: string,
+  row: Omit<RowSpec, "check">,
+  addresses: readonly string[],
+): EndpointView {
   const classOf = (port: number) => {
     const portClass = row.portClasses[port];
     return portClass === undefined || portClass === PortClass.UNSPECIFIED
@@ -150,10 +155,14 @@ function healthView(
   const problem =
     health === "healthy" ? (states.find((state) => state !== health) ?? unpublished) : health;
   const detail = problem === "failing" && failure ? `: ${failure}` : "";
+  const isUnconfirmed = spec.silence === undefined && checkOfRow(spec, row)?.silence === health;
+  const reason = problem ? `${ENDPOINT_STATE_TEXTS[problem]}${detail}` : "";
   return {
     presence: spec.presence,
     health,
-    reason: problem ? `${ENDPOINT_STATE_TEXTS[problem]}${detail}` : "",
+    reason: isUnconfirmed
+      ? `its agent is back, but its check has not passed since: ${failure}`
+      : reason,
     checked: (row.passing ?? spec.passing) !== undefined,
   };
 }

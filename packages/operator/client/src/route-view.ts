@@ -144,6 +144,7 @@ export function failoverNotes({ selected, standby, prefersNear }: RouteView): st
     waiting.length > 0 && `standing by: ${formatIdList([...new Set(waiting)].sort())}`,
     selected?.refuseFailing && "refuses calls instead of using failing or expired endpoints",
     selected?.resetConnections && "resets the connections to an endpoint that it stops using",
+    selected?.singleEndpoint && "expects one endpoint, and refuses calls while several pass",
   ].filter((note) => typeof note === "string");
 }
 

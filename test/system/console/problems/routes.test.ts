@@ -77,6 +77,17 @@ describe.skipIf(NO_BROWSER !== "")("the problems of routes between hosts", () =>
     await places.expectHealthy();
   });
 
+  it("two endpoints pass, and the route expects one", async () => {
+    const options = { refuseFailing: true, resetConnections: true, singleEndpoint: true };
+    const spare = { weight: 100, tags: { service: "shop/spare" } };
+    await apply(places.plane, { ...ROUTE, ...options, split: [TO_API, spare] });
+    await places.expectProblem("route-contested", "several endpoints pass", {
+      inAlert: "shop/api",
+    });
+    await apply(places.plane, { ...ROUTE, ...options });
+    await places.expectHealthy();
+  });
+
   it("an annotation is misspelt", async () => {
     api.report({ ...HEALTHY, annotations: { ...ANNOTATIONS, "endpoint.ringwall.io/chek": "tcp" } });
     await places.expectProblem("annotation", "endpoint.ringwall.io/chek");

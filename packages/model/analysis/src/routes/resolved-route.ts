@@ -97,6 +97,8 @@ export interface ResolvedRoute {
   /** The ports that refuse some or all calls, and those whose calls have moved to a fallback. */
   readonly refusedPorts: readonly string[];
   readonly fallbackPorts: readonly string[];
+  /** The workloads for which `singleEndpoint` refuses calls, because they are several. */
+  readonly rivals: readonly string[];
   readonly excluded: readonly ExcludedEndpoint[];
   /** The splits' Services that may have hand-written endpoints which the route lacks. */
   readonly unknownSlices: readonly { readonly service: string; readonly reason: UnknownSlices }[];

@@ -215,12 +215,16 @@ export class RouteModel {
     /** The workload behind each endpoint: the healthiest, if several have its address. */
     const owners = new Map<string, Owner>();
     const near = new Map(view.near);
-    const candidates = levelledSplits(split).map((each) => ({
-      ...each,
-      groups: found.groupsOf(each, view, owners),
-      near: near.get(serviceOf(each.tags)) ?? {},
-      hasUnknownSlices: found.clusterService(serviceOf(each.tags))?.unknownSlices !== undefined,
-    }));
+    const candidates = levelledSplits(split).map((each) => {
+      const { all: groups, checks } = found.groupsOf(each, view, owners);
+      return {
+        ...each,
+        groups,
+        checks,
+        near: near.get(serviceOf(each.tags)) ?? {},
+        hasUnknownSlices: found.clusterService(serviceOf(each.tags))?.unknownSlices !== undefined,
+      };
+    });
     const known = found.clusterService(service);
     const valid = candidates.filter(({ port }) => port?.invalid === undefined);
     const backends = [
@@ -267,7 +271,13 @@ export class RouteModel {
       };
     });
     const splits = candidates.map((candidate, at): RoutedSplit => {
-      const { groups: all, near: _near, hasUnknownSlices: _unknown, ...declared } = candidate;
+      const {
+        groups: all,
+        checks: _checks,
+        near: _near,
+        hasUnknownSlices: _unknown,
+        ...declared
+      } = candidate;
       const groups = planned.flatMap((each) => (each.candidate === candidate ? each.groups : []));
       const earlier = candidates.slice(0, at).flatMap((each) => each.groups);
       return {
@@ -300,12 +310,16 @@ export class RouteModel {
       standby,
       refusedPorts,
       fallbackPorts,
+      rivals: [
+        ...new Set(plan.rivals.flatMap(({ workloads }) => [...workloads.keys()].map(String))),
+      ].sort(),
       unknownSlices: (route?.clusterIP ? backends : []).flatMap(
         ({ name, unknownSlices: reason }) => (reason ? { service: name, reason } : []),
       ),
     };
     if (!view.takesClusterIp) return resolved;
-    const selected = () => found.groupsOf({ tags: { [SERVICE_TAG]: service } }, view, new Map());
+    const selected = () =>
+      found.groupsOf({ tags: { [SERVICE_TAG]: service } }, view, new Map()).all;
     const own = isFollowed
       ? undefined
       : planClusterIps(candidates, plan, known, view.canRefuse ? selected : undefined);

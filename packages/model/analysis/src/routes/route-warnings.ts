@@ -147,8 +147,7 @@ function failoverWarnings(route: ResolvedRoute): RouteWarning[] {
   const warn = (kind: RouteWarning["kind"], message: string) => warnings.push({ kind, message });
   if (refusedPorts.length > 0) {
     const effect = cluster ? "stay with kube-proxy" : "are refused";
-    const ports = listed(refusedPorts);
-    warn("refusing", `every endpoint for ${ports} is failing or expired, so calls ${effect}`);
+    warn("refusing", `${refusalReason(route)}, so calls ${effect}`);
   }
   if (fallbackPorts.length > 0) {
     const reason = "no split before it has a healthy endpoint";
@@ -169,6 +168,17 @@ function failoverWarnings(route: ResolvedRoute): RouteWarning[] {
     warn("kube-proxy", `${when}, kube-proxy sends calls to any ready pod of the Service`);
   }
   return warnings;
+}
+
+function refusalReason({ rivals, refusedPorts, excluded }: ResolvedRoute): string {
+  const ports = listed(refusedPorts);
+  if (rivals.length > 0)
+    return `the route expects one endpoint for ${ports}, but has ${listed(rivals)}`;
+  // A route that refuses has left out such an endpoint only because another has replaced it.
+  const replaced = excluded.filter(({ reason }) => reason === "silent" || reason === "stopped");
+  if (replaced.length === 0) return `every endpoint for ${ports} is failing or expired`;
+  const names = listed([...new Set(replaced.map(({ workload }) => workload))]);
+  return `no endpoint for ${ports} passes its check, and another has passed since ${names} last did`;
 }
 
 function unservedPorts({ service, splits, ports: all }: ResolvedRoute): RouteWarning[] {

@@ -139,7 +139,7 @@ export class SplitEndpoints {
     { tags, port }: Pick<LevelledSplit, "tags" | "port">,
     { site, usesSlices }: EndpointScope,
     owners: Map<string, Owner>,
-  ): EndpointGroup<string>[] {
+  ): EndpointGroups<string> {
     const groups = new EndpointGroups<string>(port);
     for (const each of usesSlices ? this.slicesIn(tags) : []) {
       for (const text of groups.count(each.row.address, servedSlice(each), 1))
@@ -150,6 +150,7 @@ export class SplitEndpoints {
       const place = this.placeOf(server.workload);
       for (const served of this.#servedTo(site, server.workload)) {
         if (!isInSplit(tags, server, served.row)) continue;
+        if (served.check) groups.checks.set(id, served.check);
         const isHealthy = served.addresses.some(({ health }) => health === "healthy");
         for (const each of served.addresses) {
           const { published } = each;
@@ -161,7 +162,7 @@ export class SplitEndpoints {
         }
       }
     }
-    return groups.all;
+    return groups;
   }
 
   /** Returns the addresses that match some splits, but that `ports` leave out for their state. */

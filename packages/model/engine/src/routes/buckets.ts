@@ -89,6 +89,7 @@ export class EndpointBuckets {
   readonly #counts = {
     healthy: 0,
     terminating: 0,
+    flapping: 0,
     stopped: 0,
     silent: 0,
     failing: 0,

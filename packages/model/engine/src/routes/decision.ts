@@ -56,6 +56,8 @@ export interface Decision {
   isWeighted: boolean;
   /** True if the route refuses calls to some port. */
   isRefusing: boolean;
+  /** True if it does so because it expects one endpoint, and has several. */
+  isContested: boolean;
   /** True if the calls to some port have moved to a fallback. */
   isOnFallback: boolean;
   /** The splits' Services whose hand-written EndpointSlices the route lacks. */

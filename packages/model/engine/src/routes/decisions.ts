@@ -77,9 +77,10 @@ export class RouteDecisions {
     };
     const whole = { [SERVICE_TAG]: outbound };
     const wholeSite = mayRefuse && viewOf(whole).site;
-    const { refuseFailing = false, resetConnections = false } = route ?? {};
+    const { refuseFailing = false, resetConnections = false, singleEndpoint = false } = route ?? {};
+    const options = { refuseFailing, resetConnections, singleEndpoint };
     const views = JSON.stringify([split.map(({ tags }) => viewOf(tags)), wholeSite]);
-    const key = `${outbound} ${provenance} ${views} ${takesClusterIp} ${refuseFailing} ${resetConnections} ${JSON.stringify(split)}`;
+    const key = `${outbound} ${provenance} ${views} ${takesClusterIp} ${JSON.stringify([options, split])}`;
     return this.#decisions.hold(key, (index) => {
       const decision: Decision = {
         index,
@@ -87,7 +88,7 @@ export class RouteDecisions {
         provenance,
         takesClusterIp,
         followedIn: route?.followed && (route.namespace ?? ""),
-        options: { refuseFailing, resetConnections },
+        options,
         declared: levelledSplits(split).map(({ tags, ...declared }) => {
           const { site, scope, near } = viewOf(tags);
           return { ...declared, near, bucket: buckets.hold(tags, site, scope, declared.port) };
@@ -98,6 +99,7 @@ export class RouteDecisions {
         state: "healthy",
         isWeighted: false,
         isRefusing: false,
+        isContested: false,
         isOnFallback: false,
         unknownSlices: [],
         encoded: undefined,
@@ -161,6 +163,7 @@ export class RouteDecisions {
     const candidates = decision.declared.map((split) => ({
       ...split,
       groups: split.bucket.groups.all,
+      checks: split.bucket.groups.checks,
       hasUnknownSlices: cluster.service(split.bucket.service)?.unknownSlices !== undefined,
     }));
     const isFollowed = decision.followedIn !== undefined;
@@ -175,7 +178,9 @@ export class RouteDecisions {
         : { takeover: followed, refusedPorts: [] };
     decision.state = state;
     decision.isWeighted = isWeighted;
-    decision.isRefusing = plan.refusedPorts.length + refusedPorts.length > 0;
+    decision.isContested = plan.rivals.length > 0;
+    decision.isRefusing =
+      decision.isContested || plan.refusedPorts.length + refusedPorts.length > 0;
     decision.isOnFallback = plan.fallbackPorts.length > 0;
     decision.unknownSlices = candidates.flatMap(({ hasUnknownSlices, bucket, port }) =>
       hasUnknownSlices && bucket.scope !== "workloads" && !port?.invalid ? bucket.service : [],

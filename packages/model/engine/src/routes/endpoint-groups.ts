@@ -1,5 +1,5 @@
 import { isIpv6 } from "@ringwall/addresses";
-import type { Health } from "@ringwall/policy";
+import type { CheckSpec, Health } from "@ringwall/policy";
 import { type Family, formatEndpoint, type SplitPort } from "@ringwall/routes";
 import { portsOfSplit } from "./backend-ports.ts";
 import type { ServedRow } from "./served.ts";
@@ -27,6 +27,10 @@ export interface EndpointGroup<Workload = unknown> extends Members<Workload> {
   readonly family: Family;
   readonly health: Health;
   readonly weight: number;
+  /** True if their checks still pass, but are about to fail. */
+  readonly isDoubted?: boolean;
+  /** When their checks were last known to pass, if their agents are not heard. */
+  readonly unheardMs?: number | undefined;
   /** True if the endpoints' Kubernetes Service leads the dialled port to another one. */
   readonly isAmbiguous?: boolean;
   /** The endpoints by their node and by their zone, if they were counted with those. */
@@ -37,6 +41,8 @@ const LEVELS = ["node", "zone"] as const;
 
 /** Sorts the endpoints of one split into groups. No group is empty. */
 export class EndpointGroups<Workload> {
+  /** The workloads' checks. A drained workload has no endpoint, but may have replaced another. */
+  readonly checks = new Map<Workload, CheckSpec>();
   readonly #groups = new Map<string, EndpointGroup<Workload>>();
   readonly #parts = new Map<string, Members<Workload>>();
   readonly #port: SplitPort | undefined;
@@ -60,12 +66,21 @@ export class EndpointGroups<Workload> {
     const endpoints = endpointsOf(this.all);
     this.#groups.clear();
     this.#parts.clear();
+    this.checks.clear();
     return endpoints;
   }
 
   /** Adds (`by` = 1) or removes (-1) the endpoints of a workload's row, and returns them. */
-  count(workload: Workload, { row, addresses }: ServedRow, by: 1 | -1, place?: Place): string[] {
+  count(
+    workload: Workload,
+    { row, addresses, check }: ServedRow,
+    by: 1 | -1,
+    place?: Place,
+  ): string[] {
     const { weight, ambiguousPorts = [] } = row;
+    const { isDoubted = false, unheardMs } = check ?? {};
+    if (check && by === 1) this.checks.set(workload, check);
+    else if (check) this.checks.delete(workload);
     const levels = place ? LEVELS.filter((level) => place[level] !== undefined) : [];
     return portsOfSplit(row, this.#port).flatMap((served) =>
       addresses.flatMap(({ address, health, published }) => {
@@ -75,13 +90,16 @@ export class EndpointGroups<Workload> {
         const port = `${served.protocol}/${served.servicePort}`;
         const isAmbiguous =
           served.port === served.servicePort && ambiguousPorts.includes(served.port);
-        const key = `${port}/ipv${family}/${weight}/${health}${isAmbiguous ? "/ambiguous" : ""}/${levels.join("+")}`;
+        const trust = `${health}${isDoubted ? "?" : ""}${unheardMs ?? ""}`;
+        const key = `${port}/ipv${family}/${weight}/${trust}${isAmbiguous ? "/ambiguous" : ""}/${levels.join("+")}`;
         const group: EndpointGroup<Workload> = this.#groups.get(key) ?? {
           ...noMembers<Workload>(key),
           port,
           family,
           health,
           weight,
+          isDoubted,
+          unheardMs,
           isAmbiguous,
           parts: Object.fromEntries(levels.map((level) => [level, new Map()])),
         };

@@ -60,6 +60,7 @@ export function planFollowedRoute<Candidate extends CandidateSplit>(
     isWeighted: false,
     failsOver: false,
     refusedPorts: [...new Set(refused.flatMap(({ candidate }) => candidate.port?.dialled ?? []))],
+    rivals: [],
     fallbackPorts: [],
     ambiguousPorts: [],
     state: isEmpty ? "empty" : all.some((choice) => choice?.isPanic) ? "panicking" : "healthy",

@@ -181,3 +181,68 @@ it("with resetConnections, a route sets the flag and does not change when an age
   expect(route?.resetConnections).toBe(true);
   expect(routeTo([inZone("a"), inZone("a", STATES.stopped)], routes)).toEqual(route);
 });
+
+describe("a route to a primary", () => {
+  const DATABASE = { refuseFailing: true, resetConnections: true };
+  const SINGLE = { ...DATABASE, singleEndpoint: true };
+  const FLAPPING = { check: { isFlapping: true, beganMs: 20 } } as const;
+  const DOUBTED = { check: { isDoubted: true } } as const;
+  const PROMOTED = { check: { beganMs: 20 } };
+  const DEMOTED = { passing: [], check: { beganMs: 20, endedMs: 30 } };
+  const unheard = (silence: "stopped" | "silent", unheardMs = 10) => ({
+    silence,
+    check: { unheardMs },
+  });
+
+  it.each<[string, Partial<WorkloadSpec>[], number[], number[]]>([
+    ["flaps, and is the only one", [FLAPPING, STATES.failing], [0], [0]],
+    ["flaps beside a silent one", [FLAPPING, unheard("silent", 30)], [0], [0]],
+    ["flaps beside another", [FLAPPING, {}], [1], []],
+    ["has a rival", [{}, PROMOTED], [0, 1], []],
+    ["has a rival whose agent restarts", [unheard("stopped", 30), PROMOTED], [0, 1], []],
+    ["has just denied its role", [DOUBTED, PROMOTED], [0, 1], [1]],
+    ["is in doubt, and the only one", [DOUBTED, STATES.failing], [0], [0]],
+    ["is silent beside a standby", [unheard("silent"), STATES.failing], [0], [0]],
+    ["is silent beside an earlier primary", [unheard("silent", 40), DEMOTED], [0], [0]],
+    ["is silent, and its successor fails", [unheard("silent"), DEMOTED], [], []],
+    ["is silent, and its rival fails", [unheard("silent", 25), DEMOTED], [], []],
+    [
+      "is silent, and its successor drains",
+      [unheard("silent"), { ...PROMOTED, ...STATES.draining }],
+      [],
+      [],
+    ],
+    [
+      "is silent, as is its successor",
+      [unheard("silent"), { silence: "silent", check: { beganMs: 20, unheardMs: 30 } }],
+      [1],
+      [1],
+    ],
+    ["is one of two that are silent", [unheard("silent"), unheard("silent"), PROMOTED], [2], [2]],
+    ["is stopped, and has a successor", [unheard("stopped"), PROMOTED], [1], [1]],
+    ["is stopped, and its successor flaps", [unheard("stopped"), FLAPPING], [1], [1]],
+    ["is stopped while another fails", [unheard("stopped", 25), DEMOTED], [0], [0]],
+    ["is stopped, and one of several", [unheard("stopped"), {}, PROMOTED], [0, 1, 2], []],
+    [
+      "is stopped for longer than a lease",
+      [{ ...unheard("stopped"), presence: "stale" }, {}],
+      [0, 1],
+      [],
+    ],
+    [
+      "is back, but not confirmed",
+      [{ check: { silence: "silent", unheardMs: 10 } }, DEMOTED],
+      [],
+      [],
+    ],
+  ])("that %s", (_, states, used, single) => {
+    const servers = states.map((state) => inZone("a", state));
+    expect(serversOf(routeTo(servers, zoned("a", DATABASE)))).toEqual(used);
+    expect(serversOf(routeTo(servers, zoned("a", SINGLE)))).toEqual(single);
+  });
+
+  it("that is replaced still serves as a last resort without refuseFailing", () => {
+    const servers = [inZone("a", unheard("silent")), inZone("a", DEMOTED)];
+    expect(serversOf(routeTo(servers, zoned("a", { resetConnections: true })))).toEqual([0]);
+  });
+});

@@ -7,6 +7,7 @@ import { chooseEndpoints, type PortPart } from "./choose-endpoints.ts";
 import { type EndpointGroup, endpointsOf, type Place, portsMissingIn } from "./endpoint-groups.ts";
 import { nearestGroups } from "./nearest.ts";
 import { familiesOfSplits, familiesOfWorkloads, type OfferedFamilies } from "./offered-families.ts";
+import type { SplitChecks } from "./replacements.ts";
 
 /** A split with all endpoints that match its tags. */
 export interface CandidateSplit {
@@ -20,6 +21,7 @@ export interface CandidateSplit {
   /** True if its Service may have hand-written endpoints that `groups` lacks. */
   readonly hasUnknownSlices?: boolean;
   readonly groups: readonly EndpointGroup[];
+  readonly checks?: SplitChecks;
 }
 
 /** A split as it is rendered: a candidate's endpoints that are in use, or a part of them. */
@@ -27,7 +29,7 @@ export interface PlannedSplit<Candidate> extends Pick<CandidateSplit, "key" | "w
   readonly candidate: Candidate;
 }
 
-export type RouteOptions = Pick<Route, "refuseFailing" | "resetConnections">;
+export type RouteOptions = Pick<Route, "refuseFailing" | "resetConnections" | "singleEndpoint">;
 
 /** A route panics if it uses endpoints that are not healthy, for lack of enough others. */
 export type RouteState = "healthy" | "panicking" | "empty";
@@ -42,6 +44,8 @@ export interface RoutePlan<Candidate> extends OfferedFamilies {
   readonly failsOver: boolean;
   /** The ports, such as `tcp/80`, at which `refuseFailing` refuses calls now, or a followed route a share. */
   readonly refusedPorts: readonly string[];
+  /** The endpoints for which `singleEndpoint` refuses calls, because they are several. */
+  readonly rivals: readonly EndpointGroup[];
   /** The ports whose calls have moved to a fallback. */
   readonly fallbackPorts: readonly string[];
   /** The ports that lead elsewhere at some pod's Kubernetes Service than in the route. */
@@ -55,14 +59,20 @@ const FALLBACK_WEIGHT = 100;
 
 export function planRoute<Candidate extends CandidateSplit>(
   candidates: readonly Candidate[],
-  { refuseFailing = false, resetConnections = false }: RouteOptions = {},
+  { refuseFailing = false, resetConnections = false, singleEndpoint = false }: RouteOptions = {},
 ): RoutePlan<Candidate> {
   const hasFallback = candidates.some(({ level }) => level !== undefined);
-  const rules = { refusesFailing: refuseFailing, keepsStopped: hasFallback || resetConnections };
-  const choices = Array.from(byPort(candidates)).flatMap(([port, parts]) => {
+  const rules = {
+    refusesFailing: refuseFailing,
+    keepsStopped: hasFallback || resetConnections,
+    expectsOne: singleEndpoint,
+    checks: candidates.flatMap(({ checks }) => checks ?? []),
+  };
+  const chosen = Array.from(byPort(candidates)).flatMap(([port, parts]) => {
     const choice = chooseEndpoints(parts, rules);
     return choice === undefined ? [] : { ...choice, port, parts };
   });
+  const choices = chosen.filter(({ isContested }) => !isContested);
   const used = new Set(choices.flatMap(({ groups }) => groups));
   const splits = candidates.map((candidate) => ({
     candidate,
@@ -91,6 +101,7 @@ export function planRoute<Candidate extends CandidateSplit>(
     isWeighted,
     failsOver,
     refusedPorts: refuseFailing ? portsMissingIn(all, [...used]) : [],
+    rivals: chosen.flatMap(({ isContested, groups }) => (isContested ? groups : [])),
     fallbackPorts: moved.map(({ port }) => port).sort(),
     ambiguousPorts: [...used].flatMap(({ port, isAmbiguous }) => (isAmbiguous ? port : [])),
     state: used.size === 0 ? "empty" : isPanicking ? "panicking" : "healthy",
@@ -99,10 +110,10 @@ export function planRoute<Candidate extends CandidateSplit>(
 
 /** Returns, for each dialled port, the part of each split that serves it. */
 function byPort(splits: readonly CandidateSplit[]): Map<string, PortPart[]> {
-  const parts = splits.flatMap(({ groups: all, level = 0 }) =>
+  const parts = splits.flatMap(({ groups: all, level = 0, checks }) =>
     Array.from(
       groupBy(all, ({ port }) => port),
-      ([port, groups]) => ({ port, level, groups }),
+      ([port, groups]) => ({ port, level, groups, checks }),
     ),
   );
   return groupBy(parts, ({ port }) => port);

@@ -46,6 +46,8 @@ export interface RouteReport {
   readonly panicking: readonly string[];
   /** The route's `refuseFailing` refuses the calls to a port, or it refuses calls to a ClusterIP. */
   readonly refusing: readonly string[];
+  /** Those of `refusing` whose route expects one endpoint, and has several. */
+  readonly contested: readonly string[];
   /** The route is a followed one, and refuses a share. */
   readonly refusedShares: readonly string[];
   /** The calls to a port have moved to a fallback. */
@@ -150,6 +152,7 @@ export class RouteStore {
       empty: services((each) => isAuthored(each) && (each.state === "empty" || each.isRefusing)),
       panicking: services(({ state }) => state === "panicking"),
       refusing: services((each) => isAuthored(each) && each.isRefusing),
+      contested: services(({ isContested }) => isContested),
       refusedShares: services((each) => !isAuthored(each) && each.isRefusing),
       fallback: services(({ isOnFallback }) => isOnFallback),
       weighted: services(({ isWeighted }) => isWeighted),

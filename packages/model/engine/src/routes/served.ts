@@ -1,6 +1,8 @@
 import { isIpv6, packetCidr } from "@ringwall/addresses";
 import { rowProblem } from "@ringwall/endpointmeta";
 import {
+  type CheckSpec,
+  checkOfRow,
   endpointState,
   HEALTHS,
   type Health,
@@ -32,6 +34,7 @@ export interface ServedAddress {
 export interface ServedRow {
   readonly row: RowSpec;
   readonly addresses: readonly ServedAddress[];
+  readonly check?: CheckSpec | undefined;
 }
 
 /** The service rows that a workload serves. */
@@ -78,7 +81,7 @@ export function readServed(
         addresses.push(...open.map((socket) => ({ ...socket, health })));
       }
     }
-    rows.push({ row, addresses });
+    rows.push({ row, addresses, check: checkOfRow(spec, row) });
   }
   return { rows, skipped };
 }
@@ -118,7 +121,7 @@ export function localAddressesOf(guests: readonly WorkloadSpec[]): ReadonlySet<s
 /** Removes the foreign addresses that the caller's host has `taken` for its own guests. */
 export function withoutTaken(served: ServedRow, taken: ReadonlySet<string>): ServedRow {
   const addresses = served.addresses.filter((each) => !each.isForeign || !taken.has(each.address));
-  return { row: served.row, addresses };
+  return { ...served, addresses };
 }
 
 /** Returns the health of a row's best address. Undefined if routes may use none. */

@@ -311,6 +311,7 @@ function isSameToOthers(former?: WorkloadSpec, spec?: WorkloadSpec): boolean {
     former?.mayReturn === spec?.mayReturn &&
     former?.silence === spec?.silence &&
     deepEqual(former?.passing, spec?.passing) &&
+    deepEqual(former?.check, spec?.check) &&
     deepEqual(former?.addresses, spec?.addresses) &&
     former?.host === spec?.host &&
     former?.node === spec?.node &&

@@ -22,8 +22,20 @@ export const ROUTE_PROBLEMS = {
     ...ROUTE,
     title: "Route refuses calls",
     severity: "critical",
-    find: ({ routes }) => each(routes?.refusing, "no healthy endpoint, calls refused"),
+    find: ({ routes }) =>
+      each(
+        routes?.refusing.filter((service) => !routes.contested.includes(service)),
+        "no healthy endpoint, calls refused",
+      ),
     remedy: `repair an endpoint; ${REASONS}`,
+    alert: "route-empty",
+  },
+  "route-contested": {
+    ...ROUTE,
+    title: "Route has rival endpoints",
+    severity: "critical",
+    find: ({ routes }) => each(routes?.contested, "several endpoints pass, calls refused"),
+    remedy: "demote or drain all but one; `ringwall get endpoints` shows which pass",
     alert: "route-empty",
   },
   "route-panicking": {

@@ -8,6 +8,8 @@ export interface RouteStatus {
   readonly panickingRoutes?: readonly string[];
   /** Those of `emptyRoutes` whose route refuses calls because endpoints are failing or expired, or have no share. */
   readonly refusingRoutes?: readonly string[];
+  /** Those of `refusingRoutes` whose route expects one endpoint, and has several. */
+  readonly contestedRoutes?: readonly string[];
   /** Those whose calls have moved to a fallback. */
   readonly fallbackRoutes?: readonly string[];
   /** Those whose TCPRoute or UDPRoute refuses a share. */
@@ -28,6 +30,7 @@ export interface RouteStatus {
 export function routeStatus({ rendered }: FleetSummary): RouteStatus {
   const { empty = [], panicking = [], refusing = [], fallback = [] } = rendered?.routes ?? {};
   const {
+    contested = [],
     oversized = [],
     oldNodes = [],
     refusedShares = [],
@@ -41,6 +44,7 @@ export function routeStatus({ rendered }: FleetSummary): RouteStatus {
     ...(empty.length > 0 && { emptyRoutes: empty }),
     ...(panicking.length > 0 && { panickingRoutes: panicking }),
     ...(refusing.length > 0 && { refusingRoutes: refusing }),
+    ...(contested.length > 0 && { contestedRoutes: contested }),
     ...(fallback.length > 0 && { fallbackRoutes: fallback }),
     ...(refusedShares.length > 0 && { refusedShares }),
     ...(unknownSlices.length > 0 && { unknownSlices }),

@@ -22,4 +22,15 @@ export interface NewFeature {
 }
 
 /** After a change to this list, run `npm run generate`. */
-export const NEW_FEATURES: readonly NewFeature[] = [];
+export const NEW_FEATURES: readonly NewFeature[] = [
+  {
+    name: "`singleEndpoint` in a route",
+    remedy: "remove the key",
+    documents: { kinds: ["TrafficRoute"], isUsedBy: (document) => "singleEndpoint" in document },
+  },
+  {
+    name: "the annotations `endpoint.ringwall.io/check-…`",
+    remedy:
+      "remove them first, because an older agent ignores them and sends them to the control plane",
+  },
+];

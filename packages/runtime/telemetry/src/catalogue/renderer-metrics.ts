@@ -7,7 +7,16 @@ export const RENDERER_METRICS: readonly MetricDescription[] = [
   gauge("ringwall_render_workloads", "Workloads in the last render"),
   gauge("ringwall_render_skipped_rows", "Endpoint rows that the last render could not use"),
   gauge("ringwall_endpoints", "Service endpoints by health; no route uses an excluded one", {
-    health: ["healthy", "terminating", "stopped", "silent", "failing", "expired", "excluded"],
+    health: [
+      "healthy",
+      "terminating",
+      "flapping",
+      "stopped",
+      "silent",
+      "failing",
+      "expired",
+      "excluded",
+    ],
   }),
   gauge(
     "ringwall_routes_unhealthy",

@@ -89,7 +89,7 @@ function randomFollowedRoute(name: string, chance: SeededRandom): RouteSpec {
 /** Returns a route that may have a source without a service, and `clusterIP`, or a followed route. */
 export function randomClusterRoute(name: string, chance: SeededRandom): RouteSpec {
   if (chance.happens(0.45)) return randomFollowedRoute(name, chance);
-  const route = randomRoute(name, chance);
+  const { singleEndpoint: _, ...route } = randomRoute(name, chance);
   const byLabel = chance.happens(0.7) ? [{ app: chance.pick([...LABELS.app, "*"]) }] : [];
   return {
     ...route,

@@ -1,5 +1,6 @@
 import type {
   AddressGroupSpec,
+  CheckSpec,
   EntrySpec,
   InventorySpec,
   PeerSpec,
@@ -11,7 +12,7 @@ import type {
   TrafficRouteSpec,
   WorkloadSpec,
 } from "@ringwall/policy";
-import type { SeededRandom } from "./seeded-random.ts";
+import { SeededRandom } from "./seeded-random.ts";
 
 /** The vocabulary of small fleets. It is small so that random references often match. */
 export const RULESET_NAMES = ["alpha", "beta", "gamma", "delta"] as const;
@@ -84,15 +85,31 @@ export function randomWorkload(
     ...(chance.happens(0.3) && { passing: own.filter(() => chance.happens(0.5)) }),
   };
   const { passing, rows, ...rest } = workload;
+  const checked = passing && { passing, check: checkFrom(JSON.stringify(workload)) };
   const [first, second] = rows;
-  if (first === undefined || second === undefined) return workload;
+  if (first === undefined || second === undefined) return { ...workload, ...checked };
   // Of two services, the first has the check to itself, and the second is sometimes drained.
   return {
     ...rest,
     rows: [
-      { ...first, ...(passing && { passing }) },
+      { ...first, ...checked },
       { ...second, ...(own.length === 2 && { isDrained: true }) },
     ],
+  };
+}
+
+/** Draws from a text, and not from the caller's generator, whose seeds some tests have chosen. */
+function checkFrom(text: string): CheckSpec {
+  const chance = new SeededRandom(
+    [...text].reduce((sum, each) => (sum * 31 + each.charCodeAt(0)) >>> 0, 0),
+  );
+  return {
+    ...(chance.happens(0.3) && { isFlapping: true }),
+    ...(chance.happens(0.3) && { isDoubted: true }),
+    ...(chance.happens(0.7) && { beganMs: chance.between(1, 5) }),
+    ...(chance.happens(0.5) && { endedMs: chance.between(1, 5) }),
+    ...(chance.happens(0.4) && { silence: chance.pick(["stopped", "silent"] as const) }),
+    ...(chance.happens(0.8) && { unheardMs: chance.between(1, 5) }),
   };
 }
 
@@ -159,7 +176,7 @@ export function randomRoute(name: string, chance: SeededRandom): TrafficRouteSpe
     ...(chance.happens(0.9) ? { service: chance.pick(OUTBOUNDS) } : {}),
     ...randomTags(chance, 0.4),
   });
-  return {
+  const route: TrafficRouteSpec = {
     ...(chance.happens(0.1) ? { mesh: "other" } : {}),
     ...(chance.happens(0.5) ? { namespace: "shop" } : {}),
     name,
@@ -184,6 +201,8 @@ export function randomRoute(name: string, chance: SeededRandom): TrafficRouteSpe
     ...(chance.happens(0.3) && { refuseFailing: true }),
     ...(chance.happens(0.2) && { resetConnections: true }),
   };
+  const isSingle = route.refuseFailing && route.sources.length === 1;
+  return isSingle ? { ...route, resetConnections: true, singleEndpoint: true } : route;
 }
 
 /** Returns a random inventory unit that targets one workload or a selector. */

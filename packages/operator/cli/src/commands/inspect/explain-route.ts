@@ -216,6 +216,7 @@ function routeJson(route: Route, shares: readonly SplitShare[]) {
     })),
     ...(route.refuseFailing && { refuseFailing: true }),
     ...(route.resetConnections && { resetConnections: true }),
+    ...(route.singleEndpoint && { singleEndpoint: true }),
   };
 }
 

@@ -135,7 +135,9 @@ function splitText({ split, destinations }: TrafficRouteSpec): string {
 }
 
 function optionsText(spec: TrafficRouteSpec): string {
-  const set = (["refuseFailing", "resetConnections"] as const).filter((option) => spec[option]);
+  const set = (["refuseFailing", "resetConnections", "singleEndpoint"] as const).filter(
+    (option) => spec[option],
+  );
   return set.length === 0 ? "" : ` (${set.join(", ")})`;
 }
 

@@ -94,8 +94,8 @@ function silenceName(silence: Silence): "stopped" | "silent" {
 }
 
 function checkOf(result: CheckResult, record: WorkloadRecord): Pick<RowSpec, "passing" | "check"> {
-  const { passing, flapping, isDoubted, beganUnixMs = 0n, endedUnixMs = 0n, silence } = result;
-  const [beganMs, endedMs] = [Number(beganUnixMs), Number(endedUnixMs)];
+  const { passing, flapping, isDoubted, silence } = result;
+  const { beganUnixMs: beganMs = 0, endedUnixMs: endedMs = 0 } = result;
   const unheard = result.unheardUnixMs ?? (record.silence ? record.unheardUnixMs : undefined);
   const check: CheckSpec = {
     ...(flapping.length > 0 && { isFlapping: true }),
@@ -104,7 +104,7 @@ function checkOf(result: CheckResult, record: WorkloadRecord): Pick<RowSpec, "pa
     ...(endedMs > 0 && { endedMs }),
     ...(silence && { silence: silenceName(silence) }),
     // The time of a silence is an estimate, and no endpoint must seem to have replaced itself.
-    ...(unheard !== undefined && { unheardMs: Math.max(Number(unheard), beganMs, endedMs) }),
+    ...(unheard !== undefined && { unheardMs: Math.max(unheard, beganMs, endedMs) }),
   };
   return { passing: [...passing, ...flapping], ...(Object.keys(check).length > 0 && { check }) };
 }

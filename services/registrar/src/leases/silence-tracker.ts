@@ -82,7 +82,7 @@ export function unheardSince(
   record: WorkloadRecord,
   silence: Silence | undefined,
   wallMs: number,
-): bigint | undefined {
+): number | undefined {
   if (silence === undefined || record.silence !== undefined) return record.unheardUnixMs;
-  return BigInt(Math.max(0, wallMs - (silence === Silence.SILENT ? SILENT_AFTER_MS : 0)));
+  return silence === Silence.SILENT ? wallMs - SILENT_AFTER_MS : wallMs;
 }

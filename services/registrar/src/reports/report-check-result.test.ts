@@ -10,6 +10,7 @@ import {
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { unheardSince } from "../leases/silence-tracker.ts";
+import { RecordInterner } from "../registry/record-interner.ts";
 import { evaluateReport } from "./report.ts";
 import { Scopes } from "./scopes.ts";
 
@@ -37,7 +38,7 @@ describe.each(["shared", "own"])("a service's %s check", (form) => {
     const context = { scopes: new Scopes({}), wallMs, removedMark: undefined };
     const decision = evaluateReport(request, record, context);
     if (decision.kind === "refused") throw new Error(decision.message);
-    record = decision.record;
+    record = new RecordInterner().intern(decision.record);
     return state();
   }
 

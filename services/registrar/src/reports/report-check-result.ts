@@ -43,10 +43,9 @@ export function nextCheckResult(
     next.silence = isSilent ? Silence.SILENT : Silence.STOPPED;
     next.unheardUnixMs = unheardUnixMs;
   }
-  const nowMs = BigInt(wallMs);
   const [was, is] = [isSure(former), isSure(next)];
-  const beganUnixMs = is && !was ? nowMs : former.beganUnixMs;
-  const endedUnixMs = was && !is ? (unheardUnixMs ?? nowMs) : former.endedUnixMs;
+  const beganUnixMs = is && !was ? wallMs : former.beganUnixMs;
+  const endedUnixMs = was && !is ? (unheardUnixMs ?? wallMs) : former.endedUnixMs;
   if (beganUnixMs !== undefined) next.beganUnixMs = beganUnixMs;
   if (endedUnixMs !== undefined) next.endedUnixMs = endedUnixMs;
   return next;

@@ -40,7 +40,8 @@ it("sameRecord compares every field of the schema but the timestamp", () => {
     const isNumber =
       fieldKind === "enum" || (fieldKind === "scalar" && scalar !== ScalarType.STRING);
     const writer = new BinaryWriter();
-    if (isNumber) writer.tag(number, WireType.Varint).uint32(1);
+    if (scalar === ScalarType.DOUBLE) writer.tag(number, WireType.Bit64).double(1);
+    else if (isNumber) writer.tag(number, WireType.Varint).uint32(1);
     else writer.tag(number, WireType.LengthDelimited).string(fieldKind === "scalar" ? "a" : "");
     const changed = fromBinary(WorkloadRecordSchema, writer.finish());
     return sameRecord(create(WorkloadRecordSchema), changed);

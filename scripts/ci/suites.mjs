@@ -139,7 +139,15 @@ export const SUITES = [
       "ethtool",
       "systemd",
     ],
-    servers: ["nginx", "postgresql", "ufw"],
+    servers: [
+      "etcd-server",
+      "nginx",
+      "patroni",
+      "postgresql",
+      "python3-etcd",
+      "redis-server",
+      "ufw",
+    ],
     timeoutMinutes: 90,
   },
   {

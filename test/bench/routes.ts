@@ -1,6 +1,6 @@
 /**
  * What a route costs and how fast it reacts. Needs root, and installs Debian's haproxy, wrk, iperf3,
- * postgresql and nginx. RINGWALL_BENCH_PARTS selects some of `datapath`, `failures`, `promotion` and
+ * patroni, etcd and postgresql. RINGWALL_BENCH_PARTS selects some of `datapath`, `failures`, `promotion` and
  * `heartbeats`.
  */
 import { reportMachine } from "./harness.ts";

@@ -2,13 +2,21 @@
 // lane whose connection hangs prints nothing more.
 import { once } from "node:events";
 import { Agent, get } from "node:http";
+import { connect } from "node:net";
+import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Pool } from "pg";
-import { type Call, type ClientKind, LANES, monotonicMs } from "./route-client-calls.ts";
+import {
+  type Call,
+  type ClientKind,
+  LANES,
+  monotonicMs,
+  REDIS_PASSWORD,
+} from "./route-client-calls.ts";
 
 const PAUSE_MS = 100;
-const HOST_NAME = "current_setting('cluster_name') AS name";
+const HOST_NAME = "current_setting('test.host') AS name";
 
 /** Makes one attempt after the other, for ever. */
 type Lane = (report: (startMs: number, outcome: string) => void) => Promise<never>;
@@ -54,12 +62,40 @@ function http(keepAlive: boolean): Lane {
   };
 }
 
+/** Keeps its connection until that ends. Each host's Redis has a file that is named after the host. */
+const redis: Lane = async (report) => {
+  const write = `AUTH ${REDIS_PASSWORD}\r\nINCR writes\r\nCONFIG GET dbfilename\r\n`;
+  for (;;) {
+    let startMs = monotonicMs();
+    const socket = connect(6379, "cache.shop.ringwall.internal");
+    let refusal: string | undefined;
+    try {
+      socket.write(write);
+      for await (const line of createInterface({ input: socket })) {
+        if (line.startsWith("-")) refusal = line.slice(1).split(" ")[0];
+        if (!line.endsWith(".rdb")) continue;
+        report(startMs, refusal ?? line.slice(0, -".rdb".length));
+        await sleep(PAUSE_MS);
+        [startMs, refusal] = [monotonicMs(), undefined];
+        socket.write(write);
+      }
+      report(startMs, "closed");
+    } catch (error) {
+      // The cast is safe: only the socket throws.
+      report(startMs, codeOf(error as NodeJS.ErrnoException));
+    }
+    socket.on("error", () => undefined).destroy();
+    await sleep(PAUSE_MS);
+  }
+};
+
 const KINDS: Readonly<Record<ClientKind, () => Lane>> = {
   writer: () =>
     pooled("db.shop.ringwall.internal", `INSERT INTO writes DEFAULT VALUES RETURNING ${HOST_NAME}`),
   reader: () => pooled("replica.shop.ringwall.internal", `SELECT ${HOST_NAME}`),
   "http-fresh": () => http(false),
   "http-kept": () => http(true),
+  redis: () => redis,
 };
 
 // The cast is safe: route-client.ts passes this type.

@@ -15,10 +15,10 @@ const DATABASE_PAGE = "docs/policies/routes.md";
 
 const NGINX = "/usr/sbin/nginx";
 const ROLE_CHECK = join(import.meta.dirname, "route-role-check-main.ts");
-const AS_POSTGRES = "setpriv --reuid postgres --regid postgres --init-groups";
+export const AS_POSTGRES = "setpriv --reuid postgres --regid postgres --init-groups";
 
 /** Debian keeps the server's programs off the PATH. */
-function postgresFolder(): string | undefined {
+export function postgresFolder(): string | undefined {
   return globSync("/usr/lib/postgresql/*/bin/pg_ctl").map(dirname).at(0);
 }
 
@@ -40,11 +40,11 @@ outbounds: [shop/db, shop/replica, shop/api]
 kind: Ruleset
 name: db
 scope: role=web|batch|db
-rules: [{ peers: [{ workloads: role=web|batch|db }], entries: [{ protocol: tcp, ports: [5432, 8080] }] }]
+rules: [{ peers: [{ workloads: role=web|batch|db }], entries: [{ protocol: tcp, ports: [5432, 6379, 8008, 8080] }] }]
 `;
 
 /** Returns a file of the guide's section on databases. */
-export function guideFile(name: "db.annotations" | "db.yaml"): string {
+export function guideFile(name: "db.annotations" | "db.yaml" | "cache.annotations"): string {
   const file = askedFiles(DATABASE_PAGE).find((each) => each.name === name);
   if (file === undefined) throw new Error(`${DATABASE_PAGE} does not ask for ${name}`);
   return file.text;
@@ -94,7 +94,7 @@ export class DatabaseHost implements AsyncDisposable {
 
   async start(): Promise<void> {
     const settings = [
-      `cluster_name=${this.name}`,
+      `test.host=${this.name}`,
       "listen_addresses=0.0.0.0",
       `unix_socket_directories=${this.#directory}`,
       `primary_conninfo=host=${this.#partner}`,

@@ -102,7 +102,7 @@ kernelSuite("a database beside a web server", () => {
 
     it("leads each name only to the ports of its own service", async () => {
       const psql = (name: string) =>
-        web.sh(`psql -XAt -U postgres -h ${name}.shop.ringwall.internal -c 'SHOW cluster_name'`);
+        web.sh(`psql -XAt -U postgres -h ${name}.shop.ringwall.internal -c 'SHOW test.host'`);
       const curl = (name: string) => web.sh(`curl -sS http://${name}.shop.ringwall.internal:8080`);
       expect(await psql("db")).toBe(`${primary.name}\n`);
       expect(await psql("replica")).toBe(`${standby.name}\n`);

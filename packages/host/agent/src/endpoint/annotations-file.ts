@@ -81,7 +81,7 @@ function parseJson(text: string): Mapping {
   } catch (thrown) {
     // The parser's message can quote the file.
     const [place = ""] = / at position \d+( \(line \d+ column \d+\))?$/.exec(String(thrown)) ?? [];
-    throw invalid(`annotations are not JSON${place}; ringwall lint annotations says more`);
+    throw invalid(`annotations are not JSON${place}`);
   }
 }
 

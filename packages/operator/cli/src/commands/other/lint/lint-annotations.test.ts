@@ -23,6 +23,7 @@ it.each([
     `line 4 of the annotations repeats ${PORT}`,
   ],
   [`{"shop/db": {"${PORT}": "1", "${PORT}": "2"}}`, 3, "annotations:1"],
+  [`{"${PORT}": "1",}`, 3, "not JSON at position"],
   ["version='v1'", 3, "single quotes"],
   ["version=v1 # old", 3, "has a comment"],
   ['version="v1" # old', 0, "1 set of annotations"],

@@ -108,6 +108,8 @@ function readAnnotationSets({ file, bytes }: InputFile): AnnotationSet[] {
   const given = isMapping(value) && isMapping(value.metadata) ? value.metadata.annotations : value;
   if (!isMapping(given))
     throw new OperatorError("invalid", `${file}: expected a map of annotations`);
+  // YAML allows more than the agent's JSON does, such as a trailing comma.
+  if (given === value && /^\s*\{\s*"/.test(text)) return [readLines(file, text)];
   const annotations = readAnnotationValues(given, (error) => {
     throw new OperatorError("invalid", `${file}: ${error}`);
   });

@@ -49,6 +49,7 @@ describe("the guests file", () => {
     ["db: { addresses: [], annotations: { a: b } }", "annotations need services"],
     ["db: { addresses: [], services: a/b, annotations: [a] }", "annotations must be a map"],
     ["# nothing yet\n", "is empty; write {} if there are no guests"],
+    ["endpoint.ringwall.io/check-send: *2AUTH", /line 1: not valid YAML$/],
     ["db 10.0.0.2", "must map workload ids to addresses"],
     ["db: 10.0.0.2\ndb: 10.0.0.3", "line 2"],
     ["db: 10.0.0.2\n---\nweb: 10.0.0.3", "has several YAML documents"],

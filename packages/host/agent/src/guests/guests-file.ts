@@ -1,6 +1,6 @@
 import { normalizeCidr, parseIp, parseLength } from "@ringwall/addresses";
 import { AgentError } from "@ringwall/basics";
-import { isServiceKey } from "@ringwall/endpointmeta";
+import { CHECK_SEND_ANNOTATION, isServiceKey } from "@ringwall/endpointmeta";
 import { decodeText, isMapping, readYamlValues } from "@ringwall/text-formats";
 import { isWorkloadId } from "@ringwall/wire";
 import { readAnnotationValues } from "../endpoint/description.ts";
@@ -33,7 +33,13 @@ export function parseGuestsFile(name: string, bytes: Uint8Array): readonly Local
   if (!text.ok) throw invalid([`line ${text.line}: ${text.reason}`]);
   const { values, problems } = readYamlValues(text.value);
   if (problems.length > 0) {
-    throw invalid(problems.map(({ line, message }) => `line ${line}: ${message}`));
+    // The parser can quote a value, and the error reaches the control plane.
+    const mayHavePassword = text.value.includes(CHECK_SEND_ANNOTATION);
+    throw invalid(
+      problems.map(
+        ({ line, message }) => `line ${line}: ${mayHavePassword ? "not valid YAML" : message}`,
+      ),
+    );
   }
   const [document, ...others] = values.filter((value) => value !== null);
   // A file is also empty while a program rewrites it, which must not unbind every guest.

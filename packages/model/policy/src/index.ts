@@ -234,4 +234,4 @@ export {
 } from "./quarantine/rulesets.ts";
 export { authoredRuleId } from "./rule-id.ts";
 export { type RulesetCompiler, rulesetCompiler } from "./ruleset-compiler.ts";
-export { presenceName, workloadSpec } from "./workload-spec.ts";
+export { lastHeardMs, presenceName, workloadSpec } from "./workload-spec.ts";

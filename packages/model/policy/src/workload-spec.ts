@@ -89,6 +89,11 @@ function healthOf(
   };
 }
 
+/** Returns when a silent workload's agent was last heard. A report can be stored after the silence has begun. */
+export function lastHeardMs({ unheardUnixMs, timeUnixMs }: WorkloadRecord): number {
+  return unheardUnixMs ?? Number(timeUnixMs);
+}
+
 function silenceName(silence: Silence): "stopped" | "silent" {
   return silence === Silence.STOPPED ? "stopped" : "silent";
 }
@@ -96,7 +101,7 @@ function silenceName(silence: Silence): "stopped" | "silent" {
 function checkOf(result: CheckResult, record: WorkloadRecord): Pick<RowSpec, "passing" | "check"> {
   const { passing, flapping, isDoubted, silence } = result;
   const { beganUnixMs: beganMs = 0, endedUnixMs: endedMs = 0 } = result;
-  const unheard = result.unheardUnixMs ?? (record.silence ? record.unheardUnixMs : undefined);
+  const unheard = result.unheardUnixMs ?? (record.silence ? lastHeardMs(record) : undefined);
   const check: CheckSpec = {
     ...(flapping.length > 0 && { isFlapping: true }),
     ...(isDoubted && { isDoubted }),

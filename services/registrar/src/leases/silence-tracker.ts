@@ -1,3 +1,4 @@
+import { lastHeardMs } from "@ringwall/policy";
 import { Silence, type WorkloadRecord, WorkloadSource } from "@ringwall/wire";
 
 /** A serving host is silent after this long without a heartbeat, which it sends every 3 s. */
@@ -83,6 +84,7 @@ export function unheardSince(
   silence: Silence | undefined,
   wallMs: number,
 ): number | undefined {
-  if (silence === undefined || record.silence !== undefined) return record.unheardUnixMs;
+  if (silence === undefined) return record.unheardUnixMs;
+  if (record.silence !== undefined) return lastHeardMs(record);
   return silence === Silence.SILENT ? wallMs - SILENT_AFTER_MS : wallMs;
 }

@@ -90,6 +90,13 @@ describe.each(["shared", "own"])("a service's %s check", (form) => {
     expect(report({ ...UNDECIDED, hasSucceeded: true }, 62_000)).toEqual({ health: "healthy" });
   });
 
+  it("has an age also if the agent's last report comes after its farewell", () => {
+    start(PASSING);
+    mark(Silence.STOPPED, 50_000);
+    expect(report(PASSING, 50_001)).toEqual({ health: "stopped", unheardMs: 50_001 });
+    expect(mark(Silence.SILENT, 170_000)).toEqual({ health: "silent", unheardMs: 50_001 });
+  });
+
   it("notes when it begins and ceases to pass, flapping or not", () => {
     expect(start(PASSING)).toEqual({ health: "healthy" });
     expect(report({ ...PASSING, isDoubted: true }, 2)).toMatchObject({

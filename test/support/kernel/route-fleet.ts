@@ -169,7 +169,8 @@ export class RouteFleet implements AsyncDisposable {
    */
   async untilHealth(states: Readonly<Record<string, string>>, service?: string): Promise<void> {
     const differing = async () => {
-      const text = await this.ringwall("get endpoints --json");
+      // On a busy machine, one read can time out.
+      const text = await this.shows("get endpoints --json", /"endpoints"/);
       const all: readonly Record<"workload" | "service" | "health", string>[] =
         JSON.parse(text).endpoints;
       const rows = all.filter((row) => service === undefined || row.service === service);

@@ -24,7 +24,7 @@ function mutation(
     name,
     description,
     patches: [{ file, find, replace }],
-    flags: /\/(fleet|guests)\//.test(file)
+    flags: /\/(fleet|guests|guest-tables)\//.test(file)
       ? ["--cluster"]
       : /\/(nftables|host-table)\//.test(file)
         ? ["--kernel"]

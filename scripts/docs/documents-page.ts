@@ -201,7 +201,7 @@ function annotations(): string[] {
     "default, and an invalid text fails the check.",
     "",
     "The agent's file has lines `key=\"value\"`, with JSON's escapes such as `\\r\\n`, and perhaps a `#` comment after the quotes.",
-    "Without double quotes, single quotes and comments are part of the value. `ringwall lint annotations` fails for those and for a",
+    "Single quotes are part of a value, as is a comment after a bare one. `ringwall lint annotations` fails for those and for a",
     "repeated key, and `status` warns of them. An agent ignores an edit that repeats a key. If it starts with one, the last value counts.",
     "",
     "All services of a workload share its annotations, unless each has its own. In the agent's file, put those below a heading such as",

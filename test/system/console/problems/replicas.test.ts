@@ -1,8 +1,8 @@
 import type { NatsServer } from "@ringwall/testkit";
-import { afterAll, beforeAll, describe, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NO_BROWSER } from "../../../support/browser/browser.ts";
 import { allCurrent, leaderOf, NatsCluster } from "../../../support/chaos/nats-cluster.ts";
-import { Places } from "./places.ts";
+import { Places, WAIT } from "./places.ts";
 
 // The tests share one cluster and run in order.
 describe.skipIf(NO_BROWSER !== "")("the problems of a cluster without replicas", () => {
@@ -33,6 +33,9 @@ describe.skipIf(NO_BROWSER !== "")("the problems of a cluster without replicas",
   it("a stream whose only server is stopped", { timeout: 300_000 }, async () => {
     const server = await serverOfOtherStreams();
     await server.shutDown();
+    // Without RENDERED, one `status` takes most of the deadline, so the first must not have an older report.
+    const checked = async () => (await places.check()).stdout;
+    await expect.poll(checked, WAIT).toContain("so the quorum is unknown");
     await places.expectProblem("quorum-unknown", "so the quorum is unknown");
     await server.restart();
     await places.expectHealthy("few-replicas");

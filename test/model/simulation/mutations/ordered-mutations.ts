@@ -10,9 +10,9 @@ export const ORDERED: readonly Mutation[] = [
     patches: [
       {
         file: "registrar/src/writes/operation.ts",
-        find: "presence: presenceOf(presence, record.draining), leased: true, silence };",
+        find: "    unheardUnixMs,\n  };",
         replace:
-          "presence: presenceOf(presence, record.draining), leased: true, silence, addresses: presence === Presence.EXPIRED ? [] : record.addresses };",
+          "    unheardUnixMs, addresses: presence === Presence.EXPIRED ? [] : record.addresses };",
       },
     ],
   },

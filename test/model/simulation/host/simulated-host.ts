@@ -2,7 +2,7 @@ import { registerHooks } from "node:module";
 
 /** Modules of these packages get the simulated file system, processes and timers. No simulated host has a boot gate. */
 const ON_HOSTS =
-  /\/packages\/(host\/(agent|flow-recorder|nftables)\/src\/(?!boot-gate\/)|base\/files\/src\/(durable|journal)-file|base\/basics\/src\/run-program)/;
+  /\/packages\/(host\/(agent|flow-recorder|guest-tables|host-network|host-table|nftables)\/src\/(?!boot-gate\/)|base\/files\/src\/(derived|durable|journal)-file|base\/basics\/src\/run-program)/;
 
 const here = (file: string) => new URL(file, import.meta.url).href;
 

@@ -31,6 +31,7 @@ describe("RecordInterner", () => {
     const full = create(WorkloadRecordSchema, {
       enforcedAt: { generation: 1n },
       silence: 1,
+      unheardUnixMs: 1,
       check: {},
       hasRowChecks: true,
       hasOldAgent: true,

@@ -257,7 +257,7 @@ export function specOf(record: WorkloadRecord): WorkloadSpec {
     id,
     labels,
     addresses,
-    rows,
+    rows: rows.map(({ check: _, ...row }) => row),
     outbounds,
     presence: PRESENCES[presence] ?? "live",
     enforced,

@@ -56,7 +56,7 @@ kernelSuite("rules that name the host's own addresses", () => {
     async ({ build }) => {
       const table = build(["198.51.100.1/32", "2001:db8::/64"]);
       const script = without(OPTIONAL, fullScript(table));
-      expect(script).not.toMatch(/\b(fib|numgen|reject|masquerade|type nat|dnat ip6? to) /);
+      expect(script).not.toMatch(/\b(fib|numgen|jhash|reject|masquerade|type nat|dnat ip6? to) /);
       const command = `cat | nft -f -; nft -j -n list table ${table.name}`;
       const { output, errorText } = await runProgram(
         "unshare",

@@ -5,10 +5,10 @@ import { packAgent, VirtualAgent } from "./machine/virtual-agent.ts";
 import { openVirtualLab } from "./machine/virtual-lab.ts";
 import { bundleProgram, VirtualMachine } from "./machine/virtual-machine.ts";
 
-const MISSING = ["nft_fib_inet", "nft_numgen", "nft_reject_inet"];
+const MISSING = ["nft_fib_inet", "nft_hash", "nft_numgen", "nft_reject_inet"];
 const NEW_ADDRESS = "10.1.0.77";
 
-describe("Linux 6.1 without inet fib, numgen and reject", () => {
+describe("Linux 6.1 without inet fib, hash, numgen and reject", () => {
   let vm: VirtualMachine;
   let lab: Machines;
   let agent: VirtualAgent;

@@ -1,4 +1,6 @@
 /** Followed routes, from the renderer's engine through the agent's chains to real calls of pods. */
+
+import { groupBy } from "@ringwall/basics";
 import { Peer } from "@ringwall/devenv";
 import { renderPolicies } from "@ringwall/engine/testing";
 import {
@@ -16,6 +18,7 @@ import {
   type Name,
   tableOf,
 } from "../../../support/kernel/guest-lab.ts";
+import { deviations } from "../../../support/kernel/route-fleet.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const [PAYMENTS, STABLE, CANARY] = ["pay/payments", "pay/stable", "pay/canary"];
@@ -35,6 +38,19 @@ const KUBE_PROXY = `table inet kube_proxy {
     ip6 daddr ${CLUSTER_IPS[1]} meta l4proto { tcp, udp } dnat ip6 to [${ADDRESSES.far[1]}]:${TARGET}
   }
 }`;
+
+/** Sends one datagram from each of 200 fixed ports, and prints who answers. */
+const FIXED_SOCKETS = `(async (address) => {
+  const names = [];
+  for (let port = 20000; port < 20200; port++) {
+    const socket = dgram.createSocket(net.isIPv6(address) ? "udp6" : "udp4");
+    socket.bind(port, () => socket.send("?", ${DIALLED}, address));
+    const [reply] = await events.once(socket, "message", { signal: AbortSignal.timeout(${TIMEOUT_MS}) });
+    names.push(String(reply).trim());
+    socket.close();
+  }
+  console.log(JSON.stringify(names));
+})(process.argv[1])`;
 
 function pod(id: Name, service?: string, families = 2): WorkloadSpec {
   const backendPorts = [Protocol.TCP, Protocol.UDP].map((protocol) => ({
@@ -152,6 +168,24 @@ kernelSuite("a followed route", () => {
     await install(canaryRoute(1, 1), [pod("routed2", STABLE), pod("bridged2", CANARY, 1)]);
     expect(await outcomes([CLUSTER_IPS[0]])).toEqual(["bridged2,routed2"]);
     expect(await outcomes([CLUSTER_IPS[1]])).toEqual(["refused,routed2"]);
+  });
+
+  it("gives a UDP socket the same endpoint after each reset of its flow", async () => {
+    const canaries = [pod("bridged2", CANARY), pod("far", CANARY)];
+    await install(canaryRoute(1, 1), [pod("routed2", STABLE), ...canaries]);
+    for (const address of CLUSTER_IPS) {
+      const ask = async () => {
+        await lab.sh("node", "conntrack -F");
+        const command = `${process.execPath} -e '${FIXED_SOCKETS}' ${address}`;
+        return JSON.parse(await lab.sh("routed1", command));
+      };
+      const first = await ask();
+      const counts = Object.fromEntries(
+        [...groupBy(first, String)].map(([name, all]) => [name, all.length]),
+      );
+      expect(deviations(counts, { routed2: 0.5, bridged2: 0.25, far: 0.25 })).toEqual([]);
+      for (let reset = 0; reset < 3; reset += 1) expect(await ask()).toEqual(first);
+    }
   });
 
   it("refuses all calls if no endpoint or no weight is left", async () => {

@@ -5,7 +5,7 @@ import { type Endpoint, type PortShares, socketText } from "@ringwall/routes";
 import type { OutboundRoute } from "@ringwall/wire";
 import { handOver, ownEndpointsOf } from "./own-endpoints.ts";
 import { portsOf } from "./route-shares.ts";
-import { weightedChoice } from "./weighted-choice.ts";
+import { type Draw, RANDOM_DRAW, socketDraw, weightedChoice } from "./weighted-choice.ts";
 
 /** nft's name for each address family. */
 export const NFT_FAMILY = { 4: "ip", 6: "ip6" } as const;
@@ -79,24 +79,43 @@ function checkVirtualAddresses(route: OutboundRoute): void {
 }
 
 /** Returns chains that pick a split by weight, and then one of its endpoints uniformly. */
-function portChains(name: string, { splits }: PortShares, host: OwnHost): Chain[] {
+function portChains(
+  name: string,
+  { splits, protocol, family }: PortShares,
+  host: OwnHost,
+): Chain[] {
+  const draw = protocol === "udp" ? socketDraw(NFT_FAMILY[family]) : RANDOM_DRAW;
   const [only] = splits;
-  if (only !== undefined && splits.length === 1) return endpointChains(name, only.endpoints, host);
-  const jumps = splits.map(({ weight }, at) => ({ statement: `goto ${name}_split${at}`, weight }));
+  if (only !== undefined && splits.length === 1)
+    return endpointChains(name, only.endpoints, host, draw);
+  const jumps = splits.map(({ weight, key }, at) => ({
+    statement: `goto ${name}_split${at}`,
+    weight,
+    key,
+  }));
   return [
-    ...splits.flatMap(({ endpoints }, at) => endpointChains(`${name}_split${at}`, endpoints, host)),
-    ...weightedChoice(name, jumps),
+    ...splits.flatMap(({ endpoints }, at) =>
+      endpointChains(`${name}_split${at}`, endpoints, host, draw),
+    ),
+    ...weightedChoice(name, jumps, draw),
   ];
 }
 
-function endpointChains(name: string, endpoints: readonly Endpoint[], host: OwnHost): Chain[] {
+function endpointChains(
+  name: string,
+  endpoints: readonly Endpoint[],
+  host: OwnHost,
+  draw: Draw,
+): Chain[] {
   if (endpoints.length === 0) return [regularChain(name, REJECTIONS)];
   const translation = (endpoint: Endpoint) =>
     host.isOwn(endpoint.address)
       ? handOver(endpoint, host.label?.(endpoint))
       : `meta l4proto ${L4[endpoint.protocol]} dnat ${NFT_FAMILY[endpoint.family]} to ${socketText(endpoint)}`;
-  return weightedChoice(
-    name,
-    endpoints.map((endpoint) => ({ statement: translation(endpoint), weight: 1 })),
-  );
+  const options = endpoints.map((each) => ({
+    statement: translation(each),
+    weight: 1,
+    key: socketText(each),
+  }));
+  return weightedChoice(name, options, draw);
 }

@@ -1,6 +1,7 @@
+import { hash } from "node:crypto";
 import type { Chain } from "@ringwall/nftables";
 
-/** Largest modulus of nft's number generator. */
+/** Largest modulus of nft's number generator and hash. */
 const MODULUS_LIMIT = 0xffff_ffff;
 /** The most rules in one chain. A connection passes half of them on average. */
 const MAX_RULES = 32;
@@ -9,6 +10,24 @@ const MAX_RULES = 32;
 export interface Option {
   readonly statement: string;
   readonly weight: number;
+  /** Tells it from the other options, and from those of the chains that it leads to. */
+  readonly key: string;
+}
+
+/** Returns an nft expression for a number below `modulus`, which decides about the option with this key. */
+export type Draw = (modulus: number, key: string) => string;
+
+/** Draws anew for each connection. */
+export const RANDOM_DRAW: Draw = (modulus) => `numgen random mod ${modulus}`;
+
+/**
+ * Draws the same numbers for one UDP socket each time. kube-proxy deletes the UDP flows to endpoints that
+ * it does not know, so random draws would move every socket away from a canary. Each option has a seed of
+ * its own, which makes its draw independent of the others.
+ */
+export function socketDraw(family: "ip" | "ip6"): Draw {
+  return (modulus, key) =>
+    `jhash ${family} saddr . udp sport mod ${modulus} seed 0x${hash("sha256", key).slice(0, 8)}`;
 }
 
 /**
@@ -16,8 +35,8 @@ export interface Option {
  * a probability proportional to its weight. A map would need one draw only, but an anonymous map crashes
  * older nft programs on the host: see `declaration` in script.ts.
  */
-export function weightedChoice(name: string, options: readonly Option[]): Chain[] {
-  if (options.length <= MAX_RULES) return [{ name, hook: "", rules: draws(options) }];
+export function weightedChoice(name: string, options: readonly Option[], draw: Draw): Chain[] {
+  if (options.length <= MAX_RULES) return [{ name, hook: "", rules: draws(options, draw) }];
   const size = Math.max(MAX_RULES, Math.ceil(options.length / MAX_RULES));
   const parts = Array.from({ length: Math.ceil(options.length / size) }, (_, at) => ({
     name: `${name}_${at}`,
@@ -26,21 +45,22 @@ export function weightedChoice(name: string, options: readonly Option[]): Chain[
   const jumps = parts.map((part) => ({
     statement: `goto ${part.name}`,
     weight: sumOf(part.options),
+    key: `${part.options.length} from ${part.options[0]?.key}`,
   }));
   return [
-    ...parts.flatMap((part) => weightedChoice(part.name, part.options)),
-    ...weightedChoice(name, jumps),
+    ...parts.flatMap((part) => weightedChoice(part.name, part.options, draw)),
+    ...weightedChoice(name, jumps, draw),
   ];
 }
 
 /** Every rule draws against the sum of the weights that are left, and the last rule always matches. */
-function draws(given: readonly Option[]): string[] {
+function draws(given: readonly Option[], draw: Draw): string[] {
   const options = scaled(given);
   let left = sumOf(options);
-  return options.map(({ statement, weight }) => {
-    const draw = weight === left ? "" : `numgen random mod ${left} < ${weight} `;
+  return options.map(({ statement, weight, key }) => {
+    const condition = weight === left ? "" : `${draw(left, key)} < ${weight} `;
     left -= weight;
-    return `${draw}${statement}`;
+    return `${condition}${statement}`;
   });
 }
 

@@ -2,7 +2,13 @@
 import { type OwnAddresses, withOwnAddresses } from "./own-addresses.ts";
 
 /** What does not work without an option. `firewall` means that no table loads. */
-export type Casualty = "firewall" | "source checks" | "routes" | "own endpoints" | "logging";
+export type Casualty =
+  | "firewall"
+  | "source checks"
+  | "routes"
+  | "own endpoints"
+  | "steady sockets"
+  | "logging";
 
 export interface KernelOption {
   readonly name: string;
@@ -26,6 +32,9 @@ const REVERSE_PATH = /fib saddr \. iif oif (missing|exists)/;
 
 /** The statement that hands a call to other NAT rules: `handOver` in the agent's own-endpoints.ts. */
 const HAND_OVER = /(?:\w+ dport set (\d+) )?(ip6?) daddr set (\S+) .*accept/;
+
+/** The draw of an endpoint for a UDP socket: `socketDraw` in weighted-choice.ts of host-table. */
+const SOCKET_HASH = /\bjhash ip6? saddr \. udp sport mod (\d+) seed \w+/;
 
 /** Returns a rule with this statement, and the comment of `line`. */
 function instead(line: string, statement: string): string[] {
@@ -59,6 +68,14 @@ export const KERNEL_OPTIONS: readonly KernelOption[] = [
   },
   logging("CONFIG_NFT_LOG", "log"),
   logging("CONFIG_NFT_LIMIT", "limit rate 1/second"),
+  {
+    name: "CONFIG_NFT_HASH",
+    line: SOCKET_HASH,
+    probe: "jhash ip saddr mod 2 seed 0x1 < 1",
+    casualty: "steady sockets",
+    // It comes before the option that this replacement needs.
+    replace: (line) => [line.replace(SOCKET_HASH, "numgen random mod $1")],
+  },
   {
     name: "CONFIG_NFT_NUMGEN",
     line: /\bnumgen random/,

@@ -145,6 +145,7 @@ const CASUALTIES: Readonly<Record<Casualty, string>> = {
   "source checks": "rules name this host's addresses instead, and guests can forge theirs",
   routes: "calls through routes fail",
   "own endpoints": "routes cannot use this host's own published or redirected ports",
+  "steady sockets": "a routed UDP socket may change its endpoint when kube-proxy resets its flow",
   logging: "denied packets are not logged",
 };
 

@@ -345,6 +345,9 @@ importers:
       '@ringwall/engine':
         specifier: workspace:*
         version: link:../engine
+      '@ringwall/kubernetes':
+        specifier: workspace:*
+        version: link:../kubernetes
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../../labels
@@ -1245,6 +1248,9 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../../packages/addresses
+      '@ringwall/analysis':
+        specifier: workspace:*
+        version: link:../../packages/model/analysis
       '@ringwall/basics':
         specifier: workspace:*
         version: link:../../packages/base/basics

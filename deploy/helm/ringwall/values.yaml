@@ -43,6 +43,10 @@ startupTaint: ""
 # service mesh owns those objects. See docs/kubernetes/routes.md.
 gatewayRoutes: false
 
+# Follows the HTTPRoutes on a Service that have only weights, as Flagger and Argo Rollouts write them.
+# The split is by connection, not by request. Leave it off if a service mesh owns those objects.
+httpRoutesByConnection: false
+
 nats:
   image: nats:2.15.1
   # The size of each server's volume. The store may use 80% of it, and flows take up to 2 GiB.

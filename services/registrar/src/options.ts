@@ -55,6 +55,11 @@ export const OWN_OPTIONS = ownOptions("RINGWALL_", {
     ["on", "off"],
     "follow the Gateway API's TCPRoutes and UDPRoutes whose parent is a Service",
   ),
+  httpRoutesByConnection: choice(
+    "off",
+    ["on", "off"],
+    "follow the HTTPRoutes on a Service that have only weights; they split by connection, not by request",
+  ),
   startupTaint: text(
     "",
     "key of a taint to remove from each Kubernetes node once its agent protects new pods",
@@ -75,7 +80,10 @@ export interface Scope {
 /** Settings of a registrar. */
 export interface RegistrarOptions
   extends Partial<
-    Omit<RegistrarFlags, "scopes" | "revocationsDir" | "startupTaint" | "gatewayRoutes">
+    Omit<
+      RegistrarFlags,
+      "scopes" | "revocationsDir" | "startupTaint" | "gatewayRoutes" | "httpRoutesByConnection"
+    >
   > {
   /** Scopes by namespace; a namespace without one has the defaults. */
   readonly scopes?: Readonly<Record<string, Scope>>;

@@ -47,13 +47,17 @@ rules:
   - apiGroups: [""]
     resources: ["events"]
     verbs: ["create", "patch"]
-  {{- if .Values.gatewayRoutes }}
+  # A registrar that follows no routes needs these two as well, to withdraw the status of an earlier one.
   - apiGroups: ["gateway.networking.k8s.io"]
-    resources: ["tcproutes", "udproutes", "referencegrants"]
-    verbs: ["list", "watch"]
+    resources: ["httproutes", "grpcroutes", "tcproutes", "udproutes"]
+    verbs: ["list"]
   - apiGroups: ["gateway.networking.k8s.io"]
-    resources: ["tcproutes/status", "udproutes/status"]
+    resources: ["httproutes/status", "grpcroutes/status", "tcproutes/status", "udproutes/status"]
     verbs: ["update"]
+  {{- if or .Values.gatewayRoutes .Values.httpRoutesByConnection }}
+  - apiGroups: ["gateway.networking.k8s.io"]
+    resources: ["httproutes", "grpcroutes", "tcproutes", "udproutes", "referencegrants"]
+    verbs: ["list", "watch"]
   {{- end }}
   {{- if .Values.startupTaint }}
   - apiGroups: [""]

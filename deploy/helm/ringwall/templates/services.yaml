@@ -25,6 +25,9 @@
 {{- if $.Values.gatewayRoutes }}
 {{- $_ := set $env "RINGWALL_GATEWAY_ROUTES" "on" }}
 {{- end }}
+{{- if $.Values.httpRoutesByConnection }}
+{{- $_ := set $env "RINGWALL_HTTP_ROUTES_BY_CONNECTION" "on" }}
+{{- end }}
 {{- with $.Values.startupTaint }}
 {{- $_ := set $env "RINGWALL_STARTUP_TAINT" . }}
 {{- end }}

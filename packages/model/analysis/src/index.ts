@@ -37,6 +37,7 @@ export {
 export { type SetName, SetNames } from "./connections/set-names.ts";
 export { sharedCloses } from "./connections/shared-closes.ts";
 export { groupWorkloads, type WorkloadGroup } from "./connections/workload-groups.ts";
+export { draftPolicies } from "./drafts/draft-policies.ts";
 export { draftRules, type RuleDraft } from "./drafts/draft-rules.ts";
 export type { AskedConnection } from "./drafts/needed-rules.ts";
 export type { ConnectionQuery, TrafficQuery } from "./explain/connection-paths.ts";
@@ -53,6 +54,7 @@ export {
   type OutboundExplanation,
   type RuleVerdict,
   ruleLabel,
+  ruleTitle,
 } from "./explain/explanation.ts";
 export { throughText } from "./explain/phrases.ts";
 export { outsideParts, workloadsIn } from "./explain/prefix-parts.ts";
@@ -127,7 +129,9 @@ export {
 } from "./flows/suggest-rules.ts";
 export { type UnusedRule, unusedRules } from "./flows/unused-rules.ts";
 export type { PodIdentity } from "./network-policies/applications.ts";
+export { PodVerdicts } from "./network-policies/pod-verdicts.ts";
 export type { PodReader } from "./network-policies/remote-resolver.ts";
+export { podsText, policyTitle, toPolicyRule } from "./network-policies/ruleset-policy.ts";
 export {
   type NetworkPolicy,
   type PolicySuggestion,

@@ -73,9 +73,10 @@ export async function readClusterEdit(
   const unfollowed = routes.filter(
     (title) => ![...applied, ...translation.deleted].includes(title),
   );
-  if (edit.isOnlyRoutes && unfollowed.length > 0) {
+  const isOnlyUnfollowed = applied.length + translation.deleted.length + change.puts.length === 0;
+  if (edit.isOnlyRoutes && unfollowed.length > 0 && isOnlyUnfollowed) {
     throw new OperatorError("invalid", "Ringwall does not follow a cluster's routes", {
-      hint: "set the chart's value gatewayRoutes",
+      hint: "set the chart's value gatewayRoutes, or httpRoutesByConnection for HTTPRoutes",
     });
   }
   const after = withClusterPolicies(sides.after, withEdit(stored, translation));

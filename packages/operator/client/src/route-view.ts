@@ -14,6 +14,7 @@ import {
   type RouteWarning,
 } from "@ringwall/analysis";
 import { groupBy, OperatorError } from "@ringwall/basics";
+import { isHostedPod, NAMESPACE_LABEL } from "@ringwall/policy";
 import {
   explainRoute,
   type Route,
@@ -37,6 +38,8 @@ export interface RouteView
   readonly outbounds: readonly string[];
   /** True if the caller's policy has a route to the service: an outbound's, or a followed one. */
   readonly isDeclared: boolean;
+  /** True if no route takes a pod's calls to a Service, so that kube-proxy picks their endpoints. */
+  readonly isLeftToKubeProxy: boolean;
   /** Undefined for the implicit route. */
   readonly selected: Route | undefined;
   /** Each split's share of the calls to the first port that is not secondary, or in a followed route, to its own port. Empty for the implicit route. */
@@ -106,6 +109,11 @@ export function routeView(
   return {
     outbounds: caller.outbounds,
     isDeclared: caller.outbounds.includes(service) || selected?.followed === true,
+    isLeftToKubeProxy:
+      !byName &&
+      selected === undefined &&
+      isHostedPod(caller.workload) &&
+      resolver.serversOf(service).some(({ workload }) => NAMESPACE_LABEL in workload.labels),
     selected,
     shares: (selected === undefined ? [] : route.splits).map((split, at) => {
       const { key, weight, tags, level, endpoints, candidates, port } = split;

@@ -25,6 +25,8 @@ const GATEWAY_GROUP = "gateway.networking.k8s.io";
 
 /** The kind of each resource of the Gateway API. */
 const GATEWAY_KINDS: Readonly<Record<string, string>> = {
+  httproutes: "HTTPRoute",
+  grpcroutes: "GRPCRoute",
   tcproutes: "TCPRoute",
   udproutes: "UDPRoute",
   referencegrants: "ReferenceGrant",

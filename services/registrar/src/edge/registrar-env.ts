@@ -15,7 +15,14 @@ const TAINT_KEY =
  * missing.
  */
 export function registrarEnv(env: ServiceEnv<RegistrarFlags>): RegistrarEnv {
-  const { scopes, revocationsDir: _, startupTaint, gatewayRoutes, ...given } = env.options;
+  const {
+    scopes,
+    revocationsDir: _,
+    startupTaint,
+    gatewayRoutes,
+    httpRoutesByConnection,
+    ...given
+  } = env.options;
   const { staleAfterMs, expireAfterMs, kubernetes } = given;
   if (startupTaint && !TAINT_KEY.test(startupTaint)) {
     throw invalid(
@@ -25,6 +32,8 @@ export function registrarEnv(env: ServiceEnv<RegistrarFlags>): RegistrarEnv {
   if (startupTaint && kubernetes !== "on") throw invalid("--startup-taint needs --kubernetes on");
   if (gatewayRoutes === "on" && kubernetes !== "on")
     throw invalid("--gateway-routes on needs --kubernetes on");
+  if (httpRoutesByConnection === "on" && kubernetes !== "on")
+    throw invalid("--http-routes-by-connection on needs --kubernetes on");
   if (expireAfterMs <= staleAfterMs) {
     throw invalid(
       `--expire-after-ms is ${expireAfterMs}; it must be above --stale-after-ms, which is ${staleAfterMs}`,

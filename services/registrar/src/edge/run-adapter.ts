@@ -7,6 +7,7 @@ import {
   type ServiceReducer,
   type WriteGate,
 } from "@ringwall/bus";
+import type { RouteKind } from "@ringwall/kubernetes/routes";
 import { createClusterClient, defaultConfig } from "../kubernetes/cluster.ts";
 import { answerEditRequests, type EditTranslator } from "../kubernetes/edit-requests.ts";
 import { runKubernetes } from "../kubernetes/kubernetes.ts";
@@ -44,7 +45,7 @@ export async function runAdapter(
       owners: recordStore(bus, "OWNERS"),
       names: bus.names,
       startupTaint: options.own.startupTaint,
-      gatewayRoutes: options.own.gatewayRoutes === "on",
+      followedRoutes: followedKinds(options.own),
       servePreviews: (translate: EditTranslator) => answerEditRequests(bus, translate),
       isActive: () => registrar.status().slots.includes(LEASE_SLOT),
       incarnation: () => registrar.registryIncarnation,
@@ -62,4 +63,9 @@ export async function runAdapter(
   } finally {
     await bus.close();
   }
+}
+
+function followedKinds({ gatewayRoutes, httpRoutesByConnection }: RegistrarFlags): RouteKind[] {
+  const kinds: RouteKind[] = gatewayRoutes === "on" ? ["TCPRoute", "UDPRoute"] : [];
+  return httpRoutesByConnection === "on" ? ["HTTPRoute", ...kinds] : kinds;
 }

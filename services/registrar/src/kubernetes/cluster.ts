@@ -1,6 +1,13 @@
 import type { CoreV1Event, KubeConfig, ObservableMiddleware } from "@kubernetes/client-node";
 import { messageOf, systemCode } from "@ringwall/basics";
 import type { PolicyReference } from "@ringwall/kubernetes/policies";
+import {
+  GATEWAY_GROUP,
+  GATEWAY_VERSIONS,
+  type GatewayKind,
+  isGatewayKind,
+  pluralOf,
+} from "@ringwall/kubernetes/routes";
 
 /** The API path of each kind that is read from a cluster. */
 const PATHS = {
@@ -14,9 +21,11 @@ const PATHS = {
   AdminNetworkPolicy: "/apis/policy.networking.k8s.io/v1alpha1/adminnetworkpolicies",
   BaselineAdminNetworkPolicy:
     "/apis/policy.networking.k8s.io/v1alpha1/baselineadminnetworkpolicies",
-  TCPRoute: "/apis/gateway.networking.k8s.io/v1/tcproutes",
-  UDPRoute: "/apis/gateway.networking.k8s.io/v1/udproutes",
-  ReferenceGrant: "/apis/gateway.networking.k8s.io/v1/referencegrants",
+  HTTPRoute: gatewayPath("HTTPRoute"),
+  GRPCRoute: gatewayPath("GRPCRoute"),
+  TCPRoute: gatewayPath("TCPRoute"),
+  UDPRoute: gatewayPath("UDPRoute"),
+  ReferenceGrant: gatewayPath("ReferenceGrant"),
 } as const;
 
 export type Kind = keyof typeof PATHS;
@@ -28,16 +37,13 @@ const FILTERS: Partial<Record<Kind, { readonly labelSelector: string }>> = {
   },
 };
 
-/** The API versions to try, in this order, if the one in a kind's path is not served. */
-const OLDER_VERSIONS: Partial<Record<Kind, readonly string[]>> = {
-  TCPRoute: ["v1alpha2"],
-  UDPRoute: ["v1alpha2"],
-  ReferenceGrant: ["v1beta1", "v1alpha2"],
-};
+function gatewayPath(kind: GatewayKind): string {
+  return `/apis/${GATEWAY_GROUP}/${GATEWAY_VERSIONS[kind][0]}/${pluralOf(kind)}`;
+}
 
-/** Returns the API versions in which a kind outside the core group can be read. */
-export function readableVersions(kind: Kind): string[] {
-  return [resourceOf(kind).version, ...(OLDER_VERSIONS[kind] ?? [])];
+/** Returns the API versions in which a kind outside the core group can be read, in the order in which they are tried. */
+export function readableVersions(kind: Kind): readonly string[] {
+  return isGatewayKind(kind) ? GATEWAY_VERSIONS[kind] : [resourceOf(kind).version];
 }
 
 /** Returns the parts of the path of a kind outside the core group. */
@@ -174,7 +180,7 @@ export async function createClusterClient(
   /** Also chooses the API version for the later requests. */
   const firstPageOf = async (kind: Kind, signal: AbortSignal) => {
     versions.delete(kind);
-    for (const older of OLDER_VERSIONS[kind] ?? []) {
+    for (const older of readableVersions(kind).slice(1)) {
       try {
         return await pageOf(kind, { limit: PAGE }, signal);
       } catch (error) {

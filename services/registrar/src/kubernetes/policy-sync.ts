@@ -12,7 +12,7 @@ import {
   withRouteEdit,
 } from "@ringwall/kubernetes/edits";
 import type { ClusterTranslation, PolicyModel } from "@ringwall/kubernetes/policies";
-import type { ServiceSource } from "@ringwall/kubernetes/routes";
+import type { RouteKind, ServiceSource } from "@ringwall/kubernetes/routes";
 import type { Names } from "@ringwall/streams";
 import { type ReportWorkloadRequest, ServicePagesSchema } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";
@@ -27,6 +27,7 @@ import { type PolicyState, PolicyStore, policyIndex } from "./policy-store.ts";
 import type { RegistryWriter } from "./registry-writer.ts";
 import { outdatedRoutes, type RouteState, RouteSync } from "./route-sync.ts";
 import { servicePages } from "./service-pages.ts";
+import { withdrawRoutes } from "./withdraw-routes.ts";
 
 /** Policy changes within this time are written together. */
 const BATCH_WINDOW_MS = 50;
@@ -54,8 +55,8 @@ export interface PolicySyncDeps {
   readonly names: Names;
   readonly log: Log;
   readonly budgets?: Budgets;
-  /** If true, TCPRoutes and UDPRoutes are followed too. */
-  readonly gatewayRoutes?: boolean;
+  /** The kinds of routes that are followed too. */
+  readonly followedRoutes?: readonly RouteKind[];
   /** Starts to answer previews of edits, and returns a function that stops it. */
   readonly servePreviews?: (translate: EditTranslator) => () => void;
   /** Overrides `POD_WAIT_MS`. */
@@ -104,7 +105,14 @@ export class PolicySync {
     this.#feed = new PolicyFeed(deps.log, deps.budgets);
     this.#encoder = new PolicyEncoder(deps.log);
     this.#events = new EventWriter(deps.log);
-    this.#routes = deps.gatewayRoutes ? new RouteSync(deps, () => this.wake(), signal) : undefined;
+    const { followedRoutes: followed = [] } = deps;
+    const wake = () => this.wake();
+    const readPods = () => (this.#feed.state.kind === "current" ? pods.takePods() : undefined);
+    const samplePods = () => this.#feed.model.samplePods();
+    this.#routes =
+      followed.length > 0
+        ? new RouteSync({ ...deps, followed, wake, readPods, samplePods }, signal)
+        : undefined;
   }
 
   /** True unless pods wait for the cluster's policies, a write has failed, or routes are out of date. */
@@ -162,7 +170,7 @@ export class PolicySync {
     await Promise.all([
       this.#feed.run(cluster, changed, this.#signal),
       this.#events.run(cluster, this.#signal),
-      this.#routes?.read(),
+      this.#routes?.read() ?? withdrawRoutes(this.#deps, this.#signal),
     ]).finally(stopPreviews);
     clearTimeout(this.#timer);
     this.wake();
@@ -315,7 +323,7 @@ export class PolicySync {
     const { length } = translation.rulesets;
     const pages = servicePages(objects.services());
     const listedPages = create(ServicePagesSchema, { digests: pages.map(({ digest }) => digest) });
-    const routes = this.#routes?.next(store.index?.followedRoutes, objects);
+    const routes = this.#routes?.next(store.index?.followedRoutes, objects, translation.rulesets);
     if (length > RULESETS_MAX) {
       const reason = `they need ${length} rulesets, but the limit is ${RULESETS_MAX}`;
       const index = { ...unavailable(store, reason, false).index, servicePages: listedPages };

@@ -1,6 +1,6 @@
 import { Backoff } from "@ringwall/basics";
 import {
-  type ParentVerdict,
+  isSameVerdict,
   type RouteObject,
   type RouteObjects,
   type RouteVerdict,
@@ -132,13 +132,4 @@ export class RouteStatusWriter {
     });
     this.#deps.onFailures();
   }
-}
-
-function isSameVerdict(a: RouteVerdict | undefined, b: RouteVerdict): boolean {
-  const isSame = (parent: ParentVerdict, at: number) =>
-    parent.parentRef === a?.parents[at]?.parentRef &&
-    (["rejected", "unresolved", "lost", "ignored"] as const).every(
-      (field) => parent[field]?.message === a.parents[at]?.[field]?.message,
-    );
-  return a === b || (a?.route === b.route && b.parents.every(isSame));
 }

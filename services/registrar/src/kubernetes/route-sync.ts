@@ -1,10 +1,16 @@
+import { isDeepStrictEqual } from "node:util";
 import { create } from "@bufbuild/protobuf";
+import { PodVerdicts } from "@ringwall/analysis";
 import { groupBy } from "@ringwall/basics";
 import { asObject, type Pod } from "@ringwall/kubernetes";
+import { DEFAULT_ALLOW } from "@ringwall/kubernetes/policies";
 import {
+  type CheckedCluster,
+  type GatewayKind,
   objectTitle,
   ROUTE_KINDS,
   type RouteInputs,
+  type RouteKind,
   RouteObjects,
   type RouteProblem,
   type RouteVerdict,
@@ -13,11 +19,12 @@ import {
   type ServiceSource,
   translateRoutes,
 } from "@ringwall/kubernetes/routes";
-import { routePages, type StoredRuleset } from "@ringwall/policy";
-import { type FollowedRoutes, FollowedRoutesSchema } from "@ringwall/wire";
+import { type RulesetSpec, routePages, type StoredRuleset } from "@ringwall/policy";
+import { type FollowedRoutes, FollowedRoutesSchema, memoize, Protocol } from "@ringwall/wire";
 import type { Cluster } from "./cluster.ts";
 import { EventWriter, type WantedEvent } from "./event-writer.ts";
 import { type FeedState, type Log, ModelFeed } from "./model-feed.ts";
+import { RouteChecker } from "./route-checker.ts";
 import { RouteStatusWriter } from "./route-status-writer.ts";
 
 /** A change is stored at once, and those that follow it within this time are stored together. */
@@ -29,12 +36,21 @@ const PROBLEMS_LISTED = 20;
 /** Events are written slowly, so one namespace may not queue more than this. */
 const EVENTS_PER_NAMESPACE = 10;
 
-const ROUTES = {
-  name: "TCPRoutes and UDPRoutes",
-  kinds: ROUTE_KINDS,
-  optionalKinds: ROUTE_KINDS,
-  denialLevel: "warn",
-} as const;
+const verdictsOf = memoize(
+  (rulesets: readonly RulesetSpec[]) => new PodVerdicts([...rulesets, DEFAULT_ALLOW]),
+);
+
+/** What a RouteSync needs. */
+interface RouteSyncDeps {
+  readonly cluster: Cluster;
+  readonly log: Log;
+  readonly followed: readonly RouteKind[];
+  /** Asks for a write. */
+  readonly wake: () => void;
+  /** Returns undefined while the pods or the policies are incomplete. */
+  readonly readPods: () => ServiceSource | undefined;
+  readonly samplePods: () => readonly Pod[];
+}
 
 /** The routes' part of a write to REGISTRY. */
 export interface RouteState {
@@ -49,36 +65,58 @@ interface Translation {
   readonly inputs: RouteInputs;
   readonly pages: readonly StoredRuleset[];
   readonly verdicts: readonly RouteVerdict[];
-  readonly problems: readonly RouteProblem[];
   readonly accepted: number;
 }
 
 /**
- * Follows a cluster's TCPRoutes and UDPRoutes. `PolicySync` stores them together with the Services,
+ * Follows a cluster's routes. `PolicySync` stores them together with the Services,
  * and only then do they get their status.
  */
 export class RouteSync {
-  readonly #cluster: Cluster;
-  readonly #wake: () => void;
+  readonly #deps: RouteSyncDeps;
   readonly #signal: AbortSignal;
   readonly #feed: ModelFeed<RouteObjects>;
+  /** The kinds that only get a status. No stored route depends on whether they can be read. */
+  readonly #declined: ModelFeed<RouteObjects>;
   readonly #services = new ServiceIndex();
+  readonly #checker: RouteChecker;
   readonly #statuses: RouteStatusWriter;
   readonly #events: EventWriter;
   #translation: Translation | undefined;
   #stored: RouteState | undefined;
+  #rulesets: readonly RulesetSpec[] = [];
+  /** The problems that the index lists, or is about to. */
+  #problems: readonly RouteProblem[] = [];
   #timer: NodeJS.Timeout | undefined;
   #hasChanged = false;
 
-  /** `wake` asks for a write. */
-  constructor(deps: { cluster: Cluster; log: Log }, wake: () => void, signal: AbortSignal) {
-    const { cluster, log } = deps;
+  constructor(deps: RouteSyncDeps, signal: AbortSignal) {
+    const { cluster, log, followed } = deps;
     const objects = new RouteObjects();
     const onFailures = () => this.#changed();
-    this.#cluster = cluster;
-    this.#wake = wake;
+    const feedOf = (kinds: readonly GatewayKind[], denialLevel: "info" | "warn") =>
+      new ModelFeed(
+        objects,
+        {
+          name: kinds.map((kind) => `${kind}s`).join(", "),
+          kinds,
+          optionalKinds: kinds,
+          denialLevel,
+        },
+        log,
+      );
+    this.#deps = deps;
     this.#signal = signal;
-    this.#feed = new ModelFeed(objects, ROUTES, log);
+    this.#feed = feedOf([...followed, "ReferenceGrant"], "warn");
+    this.#declined = feedOf(
+      ROUTE_KINDS.filter((kind) => !followed.includes(kind)),
+      "info",
+    );
+    this.#checker = new RouteChecker(
+      () => this.#readCluster(),
+      () => this.#publish(),
+      signal,
+    );
     this.#statuses = new RouteStatusWriter({ cluster, objects, log, onFailures }, signal);
     this.#events = new EventWriter(log);
   }
@@ -113,24 +151,35 @@ export class RouteSync {
       revision = model.revision;
     };
     await Promise.all([
-      this.#feed.run(this.#cluster, changed, this.#signal),
-      this.#events.run(this.#cluster, this.#signal),
+      ...[this.#feed, this.#declined].map((feed) =>
+        feed.run(this.#deps.cluster, changed, this.#signal),
+      ),
+      this.#events.run(this.#deps.cluster, this.#signal),
     ]);
     clearTimeout(this.#timer);
   }
 
   /** Returns what the routes are translated from. It is complete only while `state` is current. */
   inputs(source: ServiceSource): RouteInputs {
-    return { objects: this.#feed.model.inputs, services: this.#services.lookup(source) };
+    const { followed } = this.#deps;
+    return { objects: this.#feed.model.inputs, services: this.#services.lookup(source), followed };
   }
 
-  /** Returns what to store in place of `stored`. */
-  next(stored: FollowedRoutes | undefined, source: ServiceSource): RouteState {
+  /** Returns what to store in place of `stored`. The backends are checked against `rulesets`. */
+  next(
+    stored: FollowedRoutes | undefined,
+    source: ServiceSource,
+    rulesets: readonly RulesetSpec[],
+  ): RouteState {
+    this.#rulesets = rulesets;
     const { state } = this;
     if (state.kind !== "current") return outdatedRoutes(stored, state.reason);
     const translation = this.#translate(this.inputs(source));
     const { pages, accepted } = translation;
-    const problems = [...this.#statuses.failures, ...translation.problems];
+    const problems = [
+      ...this.#statuses.failures,
+      ...listed(routeProblems(this.#checker.withFindings(translation.verdicts))),
+    ];
     const followedRoutes = create(FollowedRoutesSchema, {
       digests: pages.map(({ digest }) => digest),
       accepted,
@@ -147,9 +196,35 @@ export class RouteSync {
     const { translation } = state;
     const isNew = translation !== this.#stored?.translation;
     this.#stored = state;
-    if (!isNew) return;
-    this.#statuses.replace(translation?.verdicts ?? []);
-    if (translation !== undefined) this.#events.replace(routeEvents(translation.problems));
+    if (isNew) {
+      this.#checker.replace(translation?.verdicts ?? []);
+      this.#publish();
+    }
+    this.#checker.check();
+  }
+
+  #readCluster(): CheckedCluster | undefined {
+    const source = this.#deps.readPods();
+    if (source === undefined) return undefined;
+    const verdicts = verdictsOf(this.#rulesets);
+    return {
+      source,
+      services: this.#services.lookup(source),
+      callers: this.#rulesets.length > 0 ? this.#deps.samplePods() : [],
+      deniedBy: (from, to, protocol, port) => verdicts.deniedBy(from, to, Protocol[protocol], port),
+    };
+  }
+
+  /** Writes the statuses and Events of the checked routes, and asks for a write if their problems have changed. */
+  #publish(): void {
+    const { translation } = this.#stored ?? {};
+    this.#statuses.replace(this.#checker.verdicts);
+    if (translation === undefined) return;
+    const problems = routeProblems(this.#checker.withFindings(translation.verdicts));
+    this.#events.replace(routeEvents(problems));
+    const before = this.#problems;
+    this.#problems = listed(problems);
+    if (!isDeepStrictEqual(before.map(textOf), this.#problems.map(textOf))) this.#changed();
   }
 
   #translate(inputs: RouteInputs): Translation {
@@ -161,7 +236,6 @@ export class RouteSync {
       inputs,
       pages: routePages(routes),
       verdicts,
-      problems: routeProblems(verdicts),
       accepted: verdicts.filter(({ parents }) => parents.some((each) => !each.rejected)).length,
     };
     return this.#translation;
@@ -174,7 +248,7 @@ export class RouteSync {
       this.#timer = undefined;
       if (this.#hasChanged) this.#changed();
     }, QUIET_MS);
-    this.#wake();
+    this.#deps.wake();
   }
 }
 
@@ -182,6 +256,15 @@ export class RouteSync {
 export function outdatedRoutes(stored: FollowedRoutes | undefined, reason: string): RouteState {
   const followedRoutes = { ...(stored ?? create(FollowedRoutesSchema)), unavailable: reason };
   return { followedRoutes, pages: [] };
+}
+
+/** The renderer reports a share without endpoints already. */
+function listed(problems: readonly RouteProblem[]): RouteProblem[] {
+  return problems.filter(({ reason }) => reason !== "NoEndpoints");
+}
+
+function textOf({ route, message }: RouteProblem): string {
+  return `${route.title} ${message}`;
 }
 
 function routeEvents(problems: readonly RouteProblem[]): WantedEvent[] {

@@ -31,7 +31,7 @@ beforeAll(async () => {
 it("explain names the NetworkPolicy that decides between two pods", async () => {
   const allowed = await ringwall("explain", "shop_api", "shop_db", "5432/tcp");
   expect(allowed).toMatch(/^ALLOWED/);
-  expect(allowed).toContain("k8s.shop.db");
+  expect(allowed).toContain("NetworkPolicy shop/db ingress[0]");
   expect(await ringwall("explain", "shop_web", "shop_db", "5432/tcp")).toMatch(/^DENIED/);
 });
 

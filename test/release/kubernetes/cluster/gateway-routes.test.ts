@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { askedFiles } from "../../../support/docs/commands.ts";
 import { deviations } from "../../../support/kernel/route-fleet.ts";
 import { Caller } from "./harness/caller.ts";
-import { serveKind } from "./harness/custom-kinds.ts";
+import { removeGatewayApi, serveGatewayApi, stopFollowing } from "./harness/gateway-api.ts";
 import { apply, kubectl, list, namespace, remove, removeNamespaces } from "./harness/kubectl.ts";
 import {
   createPayments,
@@ -16,24 +16,15 @@ import {
 } from "./harness/payments.ts";
 import { IDLE_COMMAND, startPods } from "./harness/pods.ts";
 import { converge, ringwall } from "./harness/ringwall.ts";
-import { retry, run, runDocumented, workDirectory } from "./harness/shell.ts";
+import { documentedBlock, retry, run, runDocumented, workDirectory } from "./harness/shell.ts";
 
 const GROUP = "gateway.networking.k8s.io";
-const KINDS = ["TCPRoute", "UDPRoute", "ReferenceGrant"];
 const pluralOf = (kind: string) => `${kind.toLowerCase()}s`;
+const REACHABLE = "ringwall.io/BackendsReachable";
 
-/** Applies the files that RINGWALL_TEST_GATEWAY_CRDS lists, or else definitions without a schema. */
-async function serveGatewayApi(): Promise<void> {
-  const files = process.env.RINGWALL_TEST_GATEWAY_CRDS;
-  if (files) {
-    await kubectl("apply", "--server-side", "-f", files);
-    await retry(() => kubectl("get", KINDS.map(pluralOf).join()));
-    return;
-  }
-  for (const kind of KINDS) {
-    const names = { kind, plural: pluralOf(kind) };
-    await serveKind({ group: GROUP, version: "v1", scope: "Namespaced", names });
-  }
+/** Runs commands that may call the guide's `check_route`. */
+function runChecked(commands: string): Promise<string> {
+  return run("bash", ["-euo", "pipefail", "-c", `${documentedBlock("check-route")}\n${commands}`]);
 }
 
 function route(kind: string, from: string, port: number, backendRefs: readonly object[]) {
@@ -63,11 +54,14 @@ function untilConditions(kind: string, from: string, reasons: Record<string, str
       .filter(({ controllerName }) => controllerName.includes("ringwall"))
       .flatMap(({ conditions }) => conditions)
       .filter(({ observedGeneration }) => observedGeneration === metadata.generation);
-    expect(Object.fromEntries(current.map(({ type, reason }) => [type, reason]))).toEqual(reasons);
+    expect(Object.fromEntries(current.map(({ type, reason }) => [type, reason]))).toMatchObject(
+      reasons,
+    );
   });
 }
 
 const RESOLVED = { Accepted: "Accepted", ResolvedRefs: "ResolvedRefs" };
+const WORKING = { ...RESOLVED, [REACHABLE]: "BackendsReachable" };
 
 // Each test continues where the one before it ended.
 describe("TCPRoutes and UDPRoutes", { timeout: 600_000 }, () => {
@@ -94,7 +88,7 @@ describe("TCPRoutes and UDPRoutes", { timeout: 600_000 }, () => {
 
   afterAll(async () => {
     checkout?.[Symbol.dispose]();
-    await kubectl("delete", "crd", ...KINDS.map((kind) => `${pluralOf(kind)}.${GROUP}`));
+    await removeGatewayApi();
     await removePayments();
   });
 
@@ -103,13 +97,13 @@ describe("TCPRoutes and UDPRoutes", { timeout: 600_000 }, () => {
       await writeFile(join(workDirectory(), name), text);
     const counts = await checkout.callDuring(targetsOf("tcp"), async () => {
       using observer = new Caller(payments.callers[1]);
-      await runDocumented("canary");
+      await runChecked(documentedBlock("canary"));
       await untilShares(observer, "tcp", { v1: 0.99, v2: 0.01 });
-      const preview = await runDocumented("canary", 1);
+      const preview = await runChecked(documentedBlock("canary", 1));
       expect(preview).toMatch(/payments-canary 1 %.*→.*payments-canary 50 %/s);
       await untilShares(observer, "tcp", { v1: 0.5, v2: 0.5 });
       await rollOut("v2");
-      await runDocumented("canary", 2);
+      await runChecked(documentedBlock("canary", 2));
       await untilShares(observer, "tcp", { v2: 1 });
       // The stable Deployment gets the new version, and takes the calls back.
       const { name } = await podOf("v1");
@@ -120,29 +114,47 @@ describe("TCPRoutes and UDPRoutes", { timeout: 600_000 }, () => {
     });
     process.stdout.write(`the canary's calls: ${JSON.stringify(counts)}\n`);
     expect(Object.keys(counts).sort()).toEqual(["promoted", "v1", "v2"]);
-    await untilConditions("TCPRoute", "pay", RESOLVED);
+    await untilConditions("TCPRoute", "pay", WORKING);
     const explained = await ringwall("explain", "route", payments.callers[0].id, PAYMENTS);
     expect(explained).toContain("TCPRoute pay/payments");
   });
 
-  it("every patch reaches the kernel", async () => {
-    const times: { patch: number; whole: number }[] = [];
-    for (let round = 0; round < 20; round++) {
-      const [wanted, stable] = round % 2 === 0 ? ["v2", 0] : ["promoted", 1];
-      const start = performance.now();
-      await setWeights(stable, 1 - stable);
-      const patch = performance.now() - start;
-      const answer = async () => Object.keys(await checkout.call(payments.targets[0], 1));
-      await retry(async () => expect(await answer()).toEqual([wanted]), 10);
-      times.push({ patch, whole: performance.now() - start });
-    }
-    const sorted = (key: string) =>
-      times.map((each) => Math.round(each[key])).sort((a, b) => a - b);
-    const [whole, patch] = [sorted("whole"), sorted("patch")];
-    process.stdout.write(
-      `from the start of kubectl patch to the first moved call: median ${whole[10]} ms, ` +
-        `slowest ${whole[19]} ms; kubectl itself: median ${patch[10]} ms\n`,
-    );
+  it("the guide's check fails after each edit that breaks calls", async () => {
+    // The flag only shortens the wait.
+    const check = () =>
+      runChecked(
+        `kubectl() { command kubectl "$@" $([ "$1" != wait ] || echo --timeout=5s); }; check_route`,
+      );
+    const expectFailure = async (reason: string) => {
+      await expect(check()).rejects.toThrow("timed out");
+      await untilConditions("TCPRoute", "pay", { Accepted: "Accepted", [REACHABLE]: reason });
+      await retry(async () =>
+        expect(await kubectl("get", "events", "-n", "pay")).toContain(reason),
+      );
+    };
+    const canary = (name: string) =>
+      route("TCPRoute", "pay", 80, [
+        { name: "payments", port: 80 },
+        { name, port: 80 },
+      ]);
+    await apply([canary("payments-canery")]);
+    await expectFailure("BackendNotFound");
+    await apply([canary("payments-canary")]);
+    await runChecked("check_route");
+    await setWeights(0, 0);
+    await expectFailure("NoWeight");
+
+    const policy = {
+      apiVersion: "networking.k8s.io/v1",
+      kind: "NetworkPolicy",
+      metadata: { namespace: "pay", name: "canary" },
+      spec: { podSelector: { matchLabels: { track: "canary" } } },
+    };
+    await apply([policy]);
+    await setWeights(50, 50);
+    await expectFailure("DeniedByPolicy");
+    await remove([policy]);
+    await runChecked("check_route");
   });
 
   it("the guide's TrafficRoute goes before the TCPRoute, for its callers", async () => {
@@ -167,6 +179,46 @@ describe("TCPRoutes and UDPRoutes", { timeout: 600_000 }, () => {
     ]);
     await untilShares(checkout, "udp", { v2: 1 });
     await untilShares(checkout, "tcp", { promoted: 1 });
+  });
+
+  it("a UDP canary keeps its sockets while unrelated Services come", async () => {
+    await apply([
+      route("UDPRoute", "pay", 7, [
+        { name: "payments", port: 7 },
+        { name: "echo", port: 9 },
+      ]),
+    ]);
+    await untilShares(checkout, "udp", { promoted: 0.5, v2: 0.5 });
+    const sockets = { ...targetsOf("udp")[0], firstSourcePort: 5000 };
+    const before = await checkout.call(sockets, 100);
+    expect(deviations(before, { promoted: 0.5, v2: 0.5 })).toEqual([]);
+    const spec = {
+      selector: { track: "stable" },
+      ports: [{ port: 9, targetPort: 8080, protocol: "UDP" }],
+    };
+    for (let number = 1; number <= 5; number++) {
+      const name = `unrelated-${number}`;
+      await apply([
+        { apiVersion: "v1", kind: "Service", metadata: { namespace: "pay", name }, spec },
+      ]);
+      const address = await kubectl(
+        "get",
+        "-n",
+        "pay",
+        `service/${name}`,
+        "-o",
+        "jsonpath={.spec.clusterIP}",
+      );
+      // kube-proxy resets the flows in the same round in which it adds the Service.
+      const unrelated = { address, port: 9, protocol: "udp" } as const;
+      await retry(async () =>
+        expect(await checkout.call(unrelated, 1, 500)).toEqual({ promoted: 1 }),
+      );
+      await checkout.call(sockets, 100, 2000);
+    }
+    // A reset can lose an answer that is on its way.
+    await retry(async () => expect(await checkout.call(sockets, 100, 2000)).toEqual(before));
+    process.stdout.write(`the UDP sockets before and after: ${JSON.stringify(before)}\n`);
   });
 
   it("another namespace's route moves only its own pods, and needs a grant", async () => {
@@ -229,11 +281,15 @@ describe("TCPRoutes and UDPRoutes", { timeout: 600_000 }, () => {
   it("the share of a backend without endpoints is refused", async () => {
     await kubectl("scale", "-n", "pay", "deployment/v2", "--replicas=0");
     await untilShares(checkout, "tcp", { promoted: 0.75, ECONNREFUSED: 0.25 });
+    await untilConditions("TCPRoute", "pay", { ...RESOLVED, [REACHABLE]: "NoEndpoints" });
   });
 
-  it("without the option, kube-proxy has the calls again", async () => {
-    const upgrade = `helm upgrade ringwall "$CHART" -n ringwall --reuse-values --wait`;
-    await run("bash", ["-c", `${upgrade} --set gatewayRoutes=false`]);
+  it("without the option, kube-proxy has the calls again, and the status is withdrawn", async () => {
+    await stopFollowing("gatewayRoutes");
+    await retry(async () => {
+      const routes = await list("tcproutes,udproutes", "-n", "pay");
+      expect(routes.map(({ status }) => status.parents)).toEqual([[], []]);
+    });
     await untilShares(checkout, "tcp", { promoted: 1 });
     await retry(converge);
   });

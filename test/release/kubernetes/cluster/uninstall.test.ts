@@ -1,6 +1,9 @@
 import type { V1Pod } from "@kubernetes/client-node";
+import { CONTROLLER_NAME } from "@ringwall/kubernetes/routes";
 import { expect, it } from "vitest";
-import { kubectl, list, twoNodes } from "./harness/kubectl.ts";
+import { flaggerRoute } from "../../../support/kubernetes/rollout-tools.ts";
+import { serveGatewayApi } from "./harness/gateway-api.ts";
+import { apply, kubectl, list, twoNodes } from "./harness/kubectl.ts";
 import { leftoversOn } from "./harness/leftovers.ts";
 import { CONTROLS_MACHINES, onMachine } from "./harness/machines.ts";
 import { startPods } from "./harness/pods.ts";
@@ -30,8 +33,25 @@ it("helm uninstall opens present and future pods, and leaves nothing on the node
   // An agent that crashes leaves this table behind.
   if (CONTROLS_MACHINES) await onMachine(db.node, "nft add table inet ringwall_dns");
 
+  await serveGatewayApi();
+  const route = { ...flaggerRoute("db", 0), metadata: { namespace: "shop", name: "db" } };
+  await apply([route]);
+  const parents = [
+    { parentRef: route.spec.parentRefs[0], controllerName: CONTROLLER_NAME, conditions: [] },
+  ];
+  const target = ["-n", "shop", "httproute/db"];
+  await kubectl(
+    "patch",
+    ...target,
+    "--subresource=status",
+    "--type=merge",
+    "-p",
+    JSON.stringify({ status: { parents } }),
+  );
+
   const output = await run("bash", ["-ec", `exec 2>&1; ${documentedBlock("uninstall")}`]);
   expect(output).toMatch(/removed Ringwall's rules from \d+ nodes/);
+  expect(await kubectl("get", ...target, "-o", "jsonpath={.status.parents}")).toBe("[]");
 
   const [late] = await startPods([{ namespace: "shop", name: "late", node: db.node }]);
   await assertProbes(web, tcp([...db.addresses, ...late.addresses], 5432, true));

@@ -39,19 +39,6 @@ const KUBE_PROXY = `table inet kube_proxy {
   }
 }`;
 
-/** Sends one datagram from each of 200 fixed ports, and prints who answers. */
-const FIXED_SOCKETS = `(async (address) => {
-  const names = [];
-  for (let port = 20000; port < 20200; port++) {
-    const socket = dgram.createSocket(net.isIPv6(address) ? "udp6" : "udp4");
-    socket.bind(port, () => socket.send("?", ${DIALLED}, address));
-    const [reply] = await events.once(socket, "message", { signal: AbortSignal.timeout(${TIMEOUT_MS}) });
-    names.push(String(reply).trim());
-    socket.close();
-  }
-  console.log(JSON.stringify(names));
-})(process.argv[1])`;
-
 function pod(id: Name, service?: string, families = 2): WorkloadSpec {
   const backendPorts = [Protocol.TCP, Protocol.UDP].map((protocol) => ({
     protocol,
@@ -176,8 +163,16 @@ kernelSuite("a followed route", () => {
     for (const address of CLUSTER_IPS) {
       const ask = async () => {
         await lab.sh("node", "conntrack -F");
-        const command = `${process.execPath} -e '${FIXED_SOCKETS}' ${address}`;
-        return JSON.parse(await lab.sh("routed1", command));
+        const sockets = Array.from(
+          { length: 200 },
+          (_, at) =>
+            ({ protocol: "udp", address, port: DIALLED, sourcePort: 20_000 + at }) as const,
+        );
+        const answers = [];
+        // A burst of datagrams would overflow the queue of an unresolved neighbour.
+        for (const socket of sockets)
+          answers.push(...(await peers.get("routed1").tryAll([socket], TIMEOUT_MS)));
+        return answers.map(({ name }) => name);
       };
       const first = await ask();
       const counts = Object.fromEntries(

@@ -3,6 +3,7 @@ import {
   admit,
   type Configuration,
   ContainerPools,
+  type EffectiveWorkload,
   effectiveWorkloads,
   type RulesetSpec,
 } from "@ringwall/policy";
@@ -10,7 +11,7 @@ import { connectionVerdict } from "../fleet/connection-verdict.ts";
 import type { FleetModel } from "../fleet/fleet-model.ts";
 import { translate } from "../fleet/translation.ts";
 import type { ConnectionVerdict } from "../fleet/verdict.ts";
-import { FleetIndex } from "../flows/fleet-index.ts";
+import { FleetIndex, type Labels } from "../flows/fleet-index.ts";
 import { type DraftPeer, pickLabels, RulesetDraft, selectorOf } from "../flows/ruleset-draft.ts";
 import { type DraftEffects, draftEffects, type WrittenRuleset } from "./draft-effects.ts";
 import {
@@ -52,17 +53,21 @@ function lacksRule({ by }: ConnectionVerdict): boolean {
 
 /**
  * Drafts rules by labels for both ends of the connections that the rules deny. The others stay
- * allowed. Returns undefined if none is denied. Throws ExplainError.
+ * allowed. Returns undefined if none is denied. With `selectable`, rules use only the labels that it returns.
+ * Throws ExplainError.
  */
 export function draftRules(
   configuration: Configuration,
   fleet: FleetModel,
   connections: readonly AskedConnection[],
+  selectable?: (workload: EffectiveWorkload) => Labels,
 ): RuleDraft | undefined {
   if (!connections.some(({ verdict }) => lacksRule(verdict))) return undefined;
   const members = effectiveWorkloads(configuration, fleet.workloads);
   const labelled = members.map(({ workload, labels }) => ({ ...workload, labels }));
-  const index = new FleetIndex(labelled);
+  const index = new FleetIndex(
+    selectable ? members.map((each) => ({ ...each.workload, labels: selectable(each) })) : labelled,
+  );
   const pools = new ContainerPools(fleet.workloads);
   const obstacles = new Set<string>();
   const attempts = connections
@@ -115,7 +120,7 @@ export function draftRules(
     const allowed = checked.filter(({ attempt }) => attempt.isNeeded);
     const notes = allowed.flatMap(({ attempt, verdict }) => [
       ...baselineNotes(attempt.asked.verdict),
-      ...networkPolicyAdvice(configuration, index, attempt.rules),
+      ...(selectable ? [] : networkPolicyAdvice(configuration, index, attempt.rules)),
       ...verdict.gaps.map(({ message }) => `Even with the draft, ${message}.`),
     ]);
     const asked = attempts.map((attempt) => attempt.asked);

@@ -1,4 +1,5 @@
 /** Says what to do where an ordinary allow rule does not help, or is not the best fix. */
+
 import { matches } from "@ringwall/labels";
 import {
   type Configuration,
@@ -14,8 +15,9 @@ import {
 import { type RuleVerdict, ruleLabel } from "../explain/explanation.ts";
 import { shortList } from "../explain/phrases.ts";
 import type { ConnectionVerdict } from "../fleet/verdict.ts";
-import type { FleetIndex } from "../flows/fleet-index.ts";
+import type { FleetIndex, Labels } from "../flows/fleet-index.ts";
 import { pickLabels } from "../flows/ruleset-draft.ts";
+import type { FlowDirection } from "../flows/stored-day.ts";
 import type { NeededRule } from "./needed-rules.ts";
 
 /** Returns the reasons why `needed` cannot allow a connection, each with its remedy. */
@@ -92,19 +94,27 @@ function adminRuleText(configuration: Configuration, rule: RuleVerdict): string 
   return `${ruleLabel(rule)} denies it in the admin tier, which comes before every ordinary rule. Narrow that rule, or put an allow rule before it in its ruleset.`;
 }
 
+/** Returns the titles of the NetworkPolicies that isolate a pod. */
+export function isolatingPolicies(
+  { rulesets }: Configuration,
+  labels: Labels,
+  direction: FlowDirection,
+): string[] {
+  return rulesets
+    .filter((each) => isClusterRuleset(each) && each.tier === undefined)
+    .filter((each) => each[direction === "inbound" ? "rules" : "outbound"] !== undefined)
+    .filter(({ scope }) => matches(scope, labels))
+    .map(({ name, description = name }) => description);
+}
+
 /** Points to the NetworkPolicies that isolate the pods which get these rules. */
 export function networkPolicyAdvice(
-  { rulesets }: Configuration,
+  configuration: Configuration,
   index: FleetIndex,
   needed: readonly NeededRule[],
 ): string[] {
   return needed.flatMap(({ workload, direction }) => {
-    const labels = index.labelsOf(workload) ?? {};
-    const isolating = rulesets
-      .filter((each) => isClusterRuleset(each) && each.tier === undefined)
-      .filter((each) => each[direction === "inbound" ? "rules" : "outbound"] !== undefined)
-      .filter(({ scope }) => matches(scope, labels))
-      .map(({ name, description = name }) => description);
+    const isolating = isolatingPolicies(configuration, index.labelsOf(workload) ?? {}, direction);
     if (isolating.length === 0) return [];
     const kind = direction === "inbound" ? "ingress" : "egress";
     return `The draft does not change ${shortList([...new Set(isolating)], "or")}. If your network plugin enforces policies too, or you keep pods' rules in the cluster, add an ${kind} rule there instead.`;

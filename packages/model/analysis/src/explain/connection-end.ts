@@ -8,6 +8,7 @@ import { memoize, RuleAction, RuleDirection, RuleTier } from "@ringwall/wire";
 import { type BitSet, EMPTY } from "../connections/bit-set.ts";
 import { onInterface, patternsOf } from "../connections/conditions.ts";
 import { authoredPeers } from "../connections/resolved-rules.ts";
+import { policyTitle } from "../network-policies/ruleset-policy.ts";
 import type { Denial, RuleVerdict } from "./explanation.ts";
 import { distance, type EndQuery, ruleVerdict } from "./rule-verdict.ts";
 
@@ -94,7 +95,7 @@ export class ConnectionEnd {
     const [rule] = this.#verdicts(denies);
     const end = this.#list === "rules" ? "destination" : "source";
     const denial = { end, workload: this.query.local.workload.id } as const;
-    const closedBy = [...this.#inScope.values()].flatMap(({ name, tier }) => (tier ? [] : [name]));
+    const closing = [...this.#inScope.values()].filter(({ tier }) => tier === undefined);
     return {
       allowed,
       rules: this.#verdicts(withAction(RuleAction.ALLOW)).sort(
@@ -102,7 +103,7 @@ export class ConnectionEnd {
       ),
       passedBy: this.#verdicts(withAction(RuleAction.PASS)),
       deniedBy:
-        denies.length === 0 ? undefined : { ...denial, ...(rule ? { rule } : { closedBy }) },
+        denies.length === 0 ? undefined : { ...denial, ...(rule ? { rule } : closedByOf(closing)) },
       nearest: allowed === EMPTY && rule === undefined ? this.#nearest() : undefined,
     };
   }
@@ -150,4 +151,13 @@ export class ConnectionEnd {
 
 function isOrdinaryAllow({ tier, action }: PolicyRule): boolean {
   return tier === RuleTier.ORDINARY && action === RuleAction.ALLOW;
+}
+
+function closedByOf(
+  rulesets: readonly RulesetSpec[],
+): Pick<Denial, "closedBy" | "closedByPolicies"> {
+  const closedBy = rulesets.map(({ name }) => name);
+  const titles = rulesets.flatMap((each) => policyTitle(each) ?? []);
+  const isOnlyPolicies = titles.length > 0 && titles.length === rulesets.length;
+  return isOnlyPolicies ? { closedBy, closedByPolicies: [...new Set(titles)] } : { closedBy };
 }

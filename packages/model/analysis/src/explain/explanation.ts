@@ -43,6 +43,13 @@ export interface RuleVerdict {
   readonly covers: readonly string[];
   /** Expired workloads whose last addresses this deny or pass rule still covers. */
   readonly formerHolders?: readonly string[];
+  /** Present if the ruleset stands for a policy of the cluster. */
+  readonly policy?: {
+    /** Such as `NetworkPolicy shop/db ingress[0]`. */
+    readonly rule: string;
+    /** `peers` in the terms of Kubernetes. */
+    readonly peers: readonly string[];
+  };
   /** Empty if the rule matches the connection. */
   readonly misses: readonly Miss[];
 }
@@ -56,6 +63,8 @@ export interface Denial {
   readonly rule?: RuleVerdict;
   /** Otherwise the ordinary rulesets that close the direction, if there are any. */
   readonly closedBy?: readonly string[];
+  /** Their titles, if all of them stand for NetworkPolicies. */
+  readonly closedByPolicies?: readonly string[];
 }
 
 /** How the source's outbound rules treat a connection. */
@@ -122,4 +131,9 @@ export interface ConnectionExplanation {
 /** Names a rule as `ruleset/name`, `ruleset/rules[0]` or `ruleset/outbound[0]`. */
 export function ruleLabel({ ruleset, name, list, position }: RuleVerdict): string {
   return `${ruleset}/${name ?? `${list ?? "rules"}[${position}]`}`;
+}
+
+/** Like `ruleLabel`, but names the rule of a cluster's policy as its author knows it. */
+export function ruleTitle(rule: RuleVerdict): string {
+  return rule.policy?.rule ?? ruleLabel(rule);
 }

@@ -40,14 +40,17 @@ export function formerHoldersText(ids: readonly string[]): string {
   return `the address belonged to the expired ${workloads} ${ids.join(", ")}`;
 }
 
-/** Names the ordinary rulesets that close a direction. */
-export function closedText({ end, closedBy = [] }: Denial): string {
+/** Names the ordinary rulesets or the NetworkPolicies that close a direction. */
+export function closedText({ end, closedBy = [], closedByPolicies: policies }: Denial): string {
+  const traffic = `${end === "source" ? "outbound" : "inbound"} traffic`;
+  if (policies !== undefined)
+    return `${abbreviateList(policies, 1)} ${policies.length > 1 ? "close" : "closes"} ${traffic}`;
   const names = abbreviateList(
     closedBy.map((name) => `"${name}"`),
     1,
   );
   const who = closedBy.length > 1 ? `rulesets ${names} close` : `ruleset ${names} closes`;
-  return `${who} ${end === "source" ? "outbound" : "inbound"} traffic`;
+  return `${who} ${traffic}`;
 }
 
 function afterPass(passedBy: readonly RuleVerdict[]): string {
@@ -56,7 +59,8 @@ function afterPass(passedBy: readonly RuleVerdict[]): string {
     : `, after a pass by ${passedBy.map(describeRule).join(" and ")}`;
 }
 
-function describeRule({ ruleset, tier, list, position, name }: RuleVerdict): string {
+function describeRule({ ruleset, tier, list, position, name, policy }: RuleVerdict): string {
+  if (policy !== undefined) return policy.rule;
   const rule = `${list === undefined ? "" : "outbound "}rule`;
   const which = name === undefined ? `${position + 1}` : `"${name}"`;
   return `${tier === undefined ? "" : `${tier} `}ruleset "${ruleset}" ${rule} ${which}`;

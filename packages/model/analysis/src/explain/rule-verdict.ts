@@ -1,4 +1,5 @@
 /** Compares one authored rule with a connection, and reports which of its parts do not match. */
+
 import { formatSelector, matches } from "@ringwall/labels";
 import type {
   AuthoredRule,
@@ -21,6 +22,7 @@ import {
 } from "@ringwall/wire";
 import { EMPTY } from "../connections/bit-set.ts";
 import { matchesCondition } from "../connections/conditions.ts";
+import { podsText, policyRuleName, policyTitle } from "../network-policies/ruleset-policy.ts";
 import type { Miss, MissedCheck, RuleVerdict } from "./explanation.ts";
 import { throughText } from "./phrases.ts";
 import type { RemoteAddresses } from "./remote-addresses.ts";
@@ -66,6 +68,9 @@ export function ruleVerdict(
 ): RuleVerdict {
   const { local, remote } = query;
   const { action = "allow" } = rule;
+  const policy = policyTitle(ruleset);
+  const podsOf = ({ workloads }: PeerSpec) =>
+    policy && workloads ? podsText(workloads) : undefined;
   const misses: Miss[] = [];
   if (ruleset.enabled === false) {
     misses.push({ check: "disabled", reason: "its ruleset is disabled" });
@@ -77,14 +82,17 @@ export function ruleVerdict(
     misses.push({ check: "direction", reason: `its direction is ${rule.direction}` });
   }
   if (!matches(ruleset.scope, local.labels)) {
-    const reason = `its scope ${formatSelector(ruleset.scope)} does not match the labels of ${local.workload.id}`;
+    const { id } = local.workload;
+    const reason = policy
+      ? `it selects ${podsText(ruleset.scope)}, and not ${id}`
+      : `its scope ${formatSelector(ruleset.scope)} does not match the labels of ${id}`;
     misses.push({ check: "scope", reason });
   }
   const found = rule.peers
-    .map((peer) => remote.match(peer, action !== "allow"))
+    .map((peer) => ({ peer, ...remote.match(peer, action !== "allow") }))
     .filter(({ bits }) => bits !== EMPTY);
   if (found.length === 0) {
-    const wanted = rule.peers.map(peerText).join("; ") || "none";
+    const wanted = rule.peers.map((peer) => podsOf(peer) ?? peerText(peer)).join("; ") || "none";
     const reason = `${query.remoteName} is not among its peers (${wanted})`;
     misses.push({ check: "peer", reason });
   }
@@ -117,6 +125,12 @@ export function ruleVerdict(
     ...(domains.length > 0 && { domains }),
     covers: [...new Set(found.flatMap(({ bits }) => remote.textsOf(bits)))],
     ...(formerHolders.length > 0 && { formerHolders }),
+    ...(policy && {
+      policy: {
+        rule: `${policy} ${policyRuleName(rule)}`.trimEnd(),
+        peers: found.map(({ peer, text }) => podsOf(peer) ?? text),
+      },
+    }),
     misses,
   };
 }

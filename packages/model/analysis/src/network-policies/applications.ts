@@ -29,7 +29,8 @@ export interface LabelSelector {
   readonly matchLabels?: Labels;
   readonly matchExpressions?: readonly {
     readonly key: string;
-    readonly operator: "DoesNotExist";
+    readonly operator: "In" | "NotIn" | "Exists" | "DoesNotExist";
+    readonly values?: readonly string[];
   }[];
 }
 

@@ -10,6 +10,7 @@ export type PolicyProtocol = "TCP" | "UDP" | "SCTP";
 export interface PolicyPort {
   readonly protocol: PolicyProtocol;
   readonly port?: number;
+  readonly endPort?: number;
 }
 
 /** A network without some of its parts. */
@@ -18,7 +19,8 @@ export interface IpBlock {
   readonly except?: readonly string[];
 }
 
-interface PolicyPeer {
+/** A source or destination in a rule. */
+export interface PolicyPeer {
   readonly namespaceSelector?: LabelSelector;
   readonly podSelector?: LabelSelector;
   readonly ipBlock?: IpBlock;
@@ -28,7 +30,7 @@ interface PolicyPeer {
 export interface PolicyRule {
   readonly from?: readonly PolicyPeer[];
   readonly to?: readonly PolicyPeer[];
-  readonly ports: readonly PolicyPort[];
+  readonly ports?: readonly PolicyPort[];
 }
 
 /** The other end of a connection. */

@@ -1,8 +1,8 @@
 import { attempt, readFields, UntranslatableError } from "../policies/fields.ts";
 import { type PolicyObject, readCluster } from "../policies/read-cluster.ts";
 import { readNetworkPolicy } from "../policies/read-policy.ts";
-import { GATEWAY_GROUP } from "../routes/read-route.ts";
-import { isRouteKind, objectTitle } from "../routes/route-objects.ts";
+import { GATEWAY_GROUP, isGatewayKind } from "../routes/route-kinds.ts";
+import { objectTitle } from "../routes/route-objects.ts";
 import { asObject, asString, type Json } from "../workloads/json.ts";
 import { listItems } from "../workloads/objects.ts";
 
@@ -41,7 +41,7 @@ function readItem(value: Json, fallback: string | undefined): ManifestItem[] {
     return [{ type: "invalid", message: `unknown kind "${kind}"; write "NetworkPolicy"` }];
   }
   // Other projects have kinds with the same names.
-  const isRoute = isRouteKind(kind) && asString(apiVersion).startsWith(`${GATEWAY_GROUP}/`);
+  const isRoute = isGatewayKind(kind) && asString(apiVersion).startsWith(`${GATEWAY_GROUP}/`);
   if (!isRoute && kind !== "Namespace" && !kind.endsWith("NetworkPolicy"))
     return [{ type: "skipped", kind }];
   if (asString(name) === "") {

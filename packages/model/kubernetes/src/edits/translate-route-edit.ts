@@ -1,5 +1,6 @@
 import type { RouteSpec } from "@ringwall/policy";
-import { isRouteKind, objectTitle } from "../routes/route-objects.ts";
+import { isGatewayKind } from "../routes/route-kinds.ts";
+import { objectTitle } from "../routes/route-objects.ts";
 import { routeProblems } from "../routes/route-problems.ts";
 import {
   type RouteInputs,
@@ -9,7 +10,7 @@ import {
 import { asObject, type Json } from "../workloads/json.ts";
 import { type PolicyEdit, problemsOfEdit, type TranslatedEdit } from "./translate-edit.ts";
 
-/** True if an edit has a TCPRoute, UDPRoute or ReferenceGrant. */
+/** True if an edit has a route or a ReferenceGrant. */
 export function editsRoutes({ applied, deleted }: PolicyEdit): boolean {
   return routeObjects([...applied, ...deleted]).length > 0;
 }
@@ -59,7 +60,7 @@ export function withRouteEdit(
 }
 
 function routeObjects(values: readonly unknown[]): Json[] {
-  return values.map(asObject).filter(({ kind }) => isRouteKind(kind));
+  return values.map(asObject).filter(({ kind }) => isGatewayKind(kind));
 }
 
 function textsOf(routes: readonly RouteSpec[]): Map<string, string> {

@@ -1,4 +1,8 @@
 export type { Dependency } from "./cluster-index.ts";
-export { type KubernetesRulesets, kubernetesRulesets } from "./kubernetes-rulesets.ts";
+export {
+  DEFAULT_ALLOW,
+  type KubernetesRulesets,
+  kubernetesRulesets,
+} from "./kubernetes-rulesets.ts";
 export { type ClusterTranslation, PolicyModel } from "./policy-model.ts";
 export type { PolicyProblem, PolicyReference } from "./read-cluster.ts";

@@ -20,7 +20,7 @@ export interface KubernetesRulesets {
 }
 
 /** Kubernetes allows what no policy decides. Ringwall does so only for outbound connections. */
-const DEFAULT_ALLOW: RulesetSpec = {
+export const DEFAULT_ALLOW: RulesetSpec = {
   name: "k8s-default-allow",
   description: "Kubernetes allows connections to pods that no policy isolates",
   tier: "baseline",

@@ -79,6 +79,14 @@ export class PolicyModel {
     }
   }
 
+  /** Returns one pod with an address for each set of labels. Returns none until a policy has needed the pods. */
+  samplePods(): Pod[] {
+    return [...this.#shared.pods.candidates([{}])].flatMap(({ pods }) => {
+      for (const pod of pods) if (pod.ips.length > 0) return pod;
+      return [];
+    });
+  }
+
   hasNamespace(name: string): boolean {
     return this.#namespaces.has(name);
   }

@@ -1,9 +1,21 @@
+export { type CheckedCluster, checkBackends } from "./check-backends.ts";
 export { type RouteObject, readRoute } from "./read-route.ts";
 export type { Failure, ServiceLookup } from "./resolve-refs.ts";
-export { isRouteKind, objectTitle, ROUTE_KINDS, RouteObjects } from "./route-objects.ts";
+export {
+  GATEWAY_GROUP,
+  GATEWAY_KINDS,
+  GATEWAY_VERSIONS,
+  type GatewayKind,
+  isGatewayKind,
+  pluralOf,
+  ROUTE_KINDS,
+  type RouteKind,
+} from "./route-kinds.ts";
+export { objectTitle, RouteObjects } from "./route-objects.ts";
 export { type RouteProblem, routeProblems } from "./route-problems.ts";
-export { CONTROLLER_NAME, wantedParents } from "./route-status.ts";
+export { isSameVerdict, wantedParents } from "./route-status.ts";
 export { ServiceIndex, type ServiceSource } from "./service-index.ts";
+export { CONTROLLER_NAME, type RouteAccess, withdrawStatuses } from "./status-entries.ts";
 export {
   type ParentVerdict,
   type RouteInputs,

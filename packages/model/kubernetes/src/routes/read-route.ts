@@ -1,4 +1,5 @@
-/** Reads the Gateway API's TCPRoutes and UDPRoutes. */
+/** Reads the Gateway API's routes. */
+
 import { LIMITS } from "@ringwall/policy";
 import { memoize } from "@ringwall/wire";
 import {
@@ -6,15 +7,13 @@ import {
   invalid,
   readFields,
   readInteger,
-  readList,
   readText,
   UntranslatableError,
 } from "../policies/fields.ts";
 import { asArray, asObject, asString, type Json } from "../workloads/json.ts";
 import { readMeta } from "../workloads/meta.ts";
-
-/** The API group of routes and ReferenceGrants. */
-export const GATEWAY_GROUP = "gateway.networking.k8s.io";
+import { readBackendRefs, readHttpBackendRefs } from "./read-rules.ts";
+import { GATEWAY_GROUP, isRouteKind, type RouteKind } from "./route-kinds.ts";
 
 /** The limits of the CustomResourceDefinitions, which a manifest in a preview has not passed. */
 export const PARENTS_MAX = 32;
@@ -49,9 +48,9 @@ interface RouteRefs {
   readonly backends: readonly BackendRef[];
 }
 
-/** A TCPRoute or UDPRoute. */
+/** A route of any kind. */
 export interface RouteObject {
-  readonly kind: "TCPRoute" | "UDPRoute";
+  readonly kind: RouteKind;
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
@@ -65,6 +64,8 @@ export interface RouteObject {
   readonly serviceParents: readonly Json[];
   /** True if a parentRef has the kind Service, but the default group, in which that kind does not exist. */
   readonly lacksGroup: boolean;
+  /** True if another controller, such as a service mesh, has written a status for a Service. */
+  readonly isClaimed: boolean;
   readonly refs: RouteRefs | UntranslatableError;
 }
 
@@ -73,15 +74,20 @@ export function isServiceKind(group: unknown, kind: unknown): boolean {
   return (group === "" || group === "core") && kind === "Service";
 }
 
-/** Returns undefined for an object of another kind, or without a name. */
+/** Reads one of `RouteObjects.inputs`. Returns undefined for an object of another kind, or without a name. */
 export const readRoute = memoize((value: Json): RouteObject | undefined => {
   const { kind } = value;
   const meta = readMeta(value);
-  if (meta === undefined || (kind !== "TCPRoute" && kind !== "UDPRoute")) return undefined;
+  if (meta === undefined || !isRouteKind(kind)) return undefined;
   const { namespace, name, uid } = meta;
   const { generation, creationTimestamp } = asObject(value.metadata);
   const parents = asArray(asObject(value.spec).parentRefs).map(asObject);
   const serviceParents = parents.filter((each) => isServiceKind(each.group, each.kind));
+  const isClaimed = value.isClaimed === true;
+  const readBackends = () =>
+    kind === "HTTPRoute"
+      ? readHttpBackendRefs(value.spec, parents.length > serviceParents.length)
+      : readBackendRefs(value.spec);
   return {
     kind,
     namespace,
@@ -91,23 +97,21 @@ export const readRoute = memoize((value: Json): RouteObject | undefined => {
     generation: typeof generation === "number" ? generation : 0,
     createdUnixMs: Date.parse(asString(creationTimestamp)) || Number.MAX_SAFE_INTEGER,
     serviceParents,
-    lacksGroup: parents.some(
-      (each) => each.kind === "Service" && (each.group ?? GATEWAY_GROUP) === GATEWAY_GROUP,
-    ),
-    refs: attempt(() => readRefs(value.spec, serviceParents, namespace)),
+    isClaimed,
+    lacksGroup:
+      !isClaimed &&
+      parents.some(
+        (each) => each.kind === "Service" && (each.group ?? GATEWAY_GROUP) === GATEWAY_GROUP,
+      ),
+    refs: attempt(() => readRefs(readBackends(), serviceParents, namespace)),
   };
 });
 
-function readRefs(value: unknown, parents: readonly Json[], namespace: string): RouteRefs {
-  // `useDefaultGateways` adds only Gateways as parents.
-  const spec = readFields(value, "spec", ["parentRefs", "rules", "useDefaultGateways"]);
-  const rules = readList(spec.rules, "rules");
-  // v1alpha2 allows several rules, but has no way to choose between them.
-  if (rules.length !== 1) {
-    throw new UntranslatableError(`a route must have 1 rule, but this one has ${rules.length}`);
-  }
-  const rule = readFields(rules[0], "rules", ["name", "backendRefs"]);
-  const backends = readList(rule.backendRefs, "backendRefs");
+function readRefs(
+  backends: readonly unknown[],
+  parents: readonly Json[],
+  namespace: string,
+): RouteRefs {
   refuseMore("parentRefs", parents.length, PARENTS_MAX);
   refuseMore("backendRefs", backends.length, BACKENDS_MAX);
   return {

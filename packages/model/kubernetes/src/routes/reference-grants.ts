@@ -3,7 +3,8 @@ import { memoize } from "@ringwall/wire";
 import { attempt, readFields, readList, UntranslatableError } from "../policies/fields.ts";
 import type { Json } from "../workloads/json.ts";
 import { readMeta } from "../workloads/meta.ts";
-import { GATEWAY_GROUP, isServiceKind, type RouteObject } from "./read-route.ts";
+import { isServiceKind, type RouteObject } from "./read-route.ts";
+import { GATEWAY_GROUP, isRouteKind } from "./route-kinds.ts";
 
 /** What one grant allows one kind of route in one namespace. */
 interface Permission {
@@ -40,15 +41,11 @@ const permissionsOf = memoize((grant: Json): Permission[] => {
     const services = entries("to", "name").filter(({ group, kind }) => isServiceKind(group, kind));
     const names = new Set(services.map(({ name = null }) => name));
     return entries("from", "namespace")
-      .filter(({ group, kind }) => group === GATEWAY_GROUP && isGrantable(kind))
+      .filter(({ group, kind }) => group === GATEWAY_GROUP && isRouteKind(kind))
       .map(({ kind, namespace }) => ({ key: keyOf(kind, namespace, target), names }));
   });
   return permissions instanceof UntranslatableError ? [] : permissions;
 });
-
-function isGrantable(kind: unknown): boolean {
-  return kind === "TCPRoute" || kind === "UDPRoute";
-}
 
 function keyOf(kind: unknown, from: unknown, target: unknown): string {
   return JSON.stringify([kind, from, target]);

@@ -1,20 +1,26 @@
 /** Looks up the Services that a route names. */
+
 import type { Service, ServicePort } from "../workloads/service.ts";
 import type { BackendRef, ParentRef, RouteObject } from "./read-route.ts";
 import type { ReferenceGrants } from "./reference-grants.ts";
+import { protocolOf } from "./route-kinds.ts";
 
 /** Why a condition of a route is false. */
 export interface Failure {
-  /** The condition's reason. All but `OverBudget` are from the specification. */
+  /** The condition's reason. `OverBudget` and those after it are not from the specification. */
   readonly reason:
     | "NoMatchingParent"
     | "UnsupportedValue"
     | "Conflicted"
-    | "OverBudget"
     | "RefNotPermitted"
     | "InvalidKind"
     | "BackendNotFound"
-    | "UnsupportedProtocol";
+    | "UnsupportedProtocol"
+    | "OverBudget"
+    | "NoWeight"
+    | "NoEndpoints"
+    | "DeniedByPolicy"
+    | "NotChecked";
   readonly message: string;
 }
 
@@ -33,8 +39,6 @@ export interface Backend extends BackendRef {
   readonly endpoints: number;
 }
 
-const PROTOCOLS = { TCPRoute: "TCP", UDPRoute: "UDP" } as const;
-
 /** Returns the ports that a route attaches to, such as `tcp/80`. There is at least one. */
 export function resolveParent(
   { kind }: RouteObject,
@@ -45,7 +49,7 @@ export function resolveParent(
   if (service === undefined) return fail("NoMatchingParent", `there is no Service ${name}`);
   if (service.routing.essential !== undefined) return fail("UnsupportedValue", protectedText(name));
   if (service.clusterIps.length === 0) return fail("UnsupportedValue", `${name} has no ClusterIP`);
-  const protocol = PROTOCOLS[kind];
+  const protocol = protocolOf(kind);
   const routable = new Set(service.routing.ports);
   const ports = service.ports
     .filter((each) => each.protocol === protocol && each.port === (port ?? each.port))
@@ -86,7 +90,7 @@ export function resolveBackend(
     return refuse("InvalidKind", `${name} has neither a ClusterIP nor a selector`);
   }
   if (port === undefined) return refuse("BackendNotFound", `the backend ${name} needs a port`);
-  const protocol = PROTOCOLS[route.kind];
+  const protocol = protocolOf(route.kind);
   if (!service.routing.ports.includes(`${protocol.toLowerCase()}/${port}`)) {
     const hasNumber = service.ports.some((each) => each.port === port);
     const reason = hasNumber ? "UnsupportedProtocol" : "BackendNotFound";
@@ -101,19 +105,34 @@ export function resolveBackend(
   return { ...ref, failure: undefined, endpoints: services.endpointCount(service) };
 }
 
-/** Names the first Service whose `PreferSameNode` applies to a backend. The renderer prefers only the zone. */
-export function findIgnoredSetting(
+/** Names every setting of the parent and of the backends that a route does not honour. */
+export function findIgnoredSettings(
   parent: string,
   backends: readonly Backend[],
   services: ServiceLookup,
 ): Failure | undefined {
-  const prefers = (name: string) => services.service(name)?.routing.prefers;
-  const found = backends
+  const routingOf = (name: string) => services.service(name)?.routing;
+  const valid = backends
     .filter(({ failure }) => failure === undefined)
-    .map(({ service }) => (prefers(service) === undefined ? parent : service))
-    .find((name) => prefers(name) === "node");
-  if (found === undefined) return undefined;
-  return fail("UnsupportedValue", `PreferSameNode of ${found} counts as PreferSameZone`);
+    .map(({ service }) => service);
+  const ignored = [...new Set([parent, ...valid])].flatMap((name) => {
+    const routing = routingOf(name);
+    const settings = [
+      routing?.hasSessionAffinity && "sessionAffinity",
+      routing?.hasLocalTrafficPolicy && "internalTrafficPolicy: Local",
+      routing?.hasTopologyHints && "topology-mode",
+    ].filter((setting) => typeof setting === "string");
+    return settings.map((setting) => `${setting} of ${name} is ignored`);
+  });
+  // A backend without a preference takes that of the parent.
+  const preferring = new Set(
+    valid.map((name) => (routingOf(name)?.prefers === undefined ? parent : name)),
+  );
+  const widened = [...preferring]
+    .filter((name) => routingOf(name)?.prefers === "node")
+    .map((name) => `PreferSameNode of ${name} counts as PreferSameZone`);
+  const messages = [...ignored, ...widened];
+  return messages.length === 0 ? undefined : fail("UnsupportedValue", messages.join("; "));
 }
 
 /** Creates a Failure. */

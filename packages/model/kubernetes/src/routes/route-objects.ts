@@ -1,14 +1,7 @@
-import { asObject, type Json } from "../workloads/json.ts";
+import { asArray, asObject, type Json } from "../workloads/json.ts";
 import { readMeta } from "../workloads/meta.ts";
 import { type RouteObject, readRoute } from "./read-route.ts";
-
-/** The kinds from which routes are translated. */
-export const ROUTE_KINDS = ["TCPRoute", "UDPRoute", "ReferenceGrant"] as const;
-
-/** True for one of `ROUTE_KINDS`. */
-export function isRouteKind(kind: unknown): boolean {
-  return ROUTE_KINDS.some((each) => each === kind);
-}
+import { statusEntries } from "./status-entries.ts";
 
 interface Entry {
   /** The object as it was when its spec last changed. */
@@ -33,7 +26,7 @@ export class RouteObjects {
     return this.#revision;
   }
 
-  /** It is the same list until more than a status or a label changes. */
+  /** It is the same list until more than a label or Ringwall's status changes. */
   get inputs(): readonly Json[] {
     this.#inputs ??= Array.from(this.#entries.values(), ({ input }) => input);
     return this.#inputs;
@@ -53,13 +46,14 @@ export class RouteObjects {
 
   /** Adds or updates an object. */
   put(value: unknown): void {
-    const { kind, metadata, spec, status } = asObject(value);
+    const { kind, metadata, spec: whole, status } = asObject(value);
+    const spec = kind === "ReferenceGrant" || hasServiceParent(whole) ? whole : {};
     // Annotations and managed fields can be far larger than the rest.
     const { namespace, name, uid, generation, creationTimestamp, resourceVersion } =
       asObject(metadata);
     const identity = { namespace, name, uid, generation, creationTimestamp };
     const latest = { kind, metadata: { ...identity, resourceVersion }, spec, status };
-    const input = { kind, metadata: identity, spec };
+    const input = { kind, metadata: identity, spec, isClaimed: isClaimed(status) };
     const title = objectTitle(latest);
     const former = this.#entries.get(title)?.input;
     const isSame = former !== undefined && JSON.stringify(former) === JSON.stringify(input);
@@ -76,4 +70,15 @@ export class RouteObjects {
     this.#inputs = undefined;
     this.#revision += 1;
   }
+}
+
+/** A cluster can have thousands of routes for Gateways, whose rules need no memory here. */
+function hasServiceParent(spec: unknown): boolean {
+  return asArray(asObject(spec).parentRefs).some((ref) => asObject(ref).kind === "Service");
+}
+
+function isClaimed(status: unknown): boolean {
+  return statusEntries(status).others.some(
+    ({ parentRef }) => asObject(parentRef).kind === "Service",
+  );
 }

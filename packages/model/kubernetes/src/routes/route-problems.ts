@@ -30,11 +30,12 @@ const problemsOf = memoize(({ route, parents }: RouteVerdict): RouteProblem[] =>
     failure ? [{ route, reason: failure.reason, message: `${effect}: ${failure.message}` }] : [];
   const problems = [
     ...withEffect(route.lacksGroup ? LACKS_GROUP : undefined, "ignored"),
-    ...parents.flatMap(({ rejected, unresolved, lost, ignored }) =>
+    ...parents.flatMap(({ rejected, unresolved, lost, ignored, fault }) =>
       rejected
         ? withEffect(rejected, "not accepted")
         : [
             ...withEffect(unresolved, "a share is refused"),
+            ...withEffect(unresolved ? undefined : fault, "calls fail"),
             ...withEffect(lost, "partly accepted"),
             ...withEffect(ignored, "accepted"),
           ],

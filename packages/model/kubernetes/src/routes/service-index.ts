@@ -5,7 +5,7 @@ import type { Service } from "../workloads/service.ts";
 import type { ServiceLookup } from "./resolve-refs.ts";
 
 /** What routes need from the model of pods and Services. */
-export type ServiceSource = Pick<KubernetesModel, "services" | "serviceObjects" | "countSelected">;
+export type ServiceSource = Pick<KubernetesModel, "services" | "serviceObjects" | "selectedPods">;
 
 /** Looks up the Services of one model, and counts a backend's pods again only if they may have changed. */
 export class ServiceIndex {
@@ -46,7 +46,7 @@ export class ServiceIndex {
 
   #countPods(source: ServiceSource, service: Service): number {
     const counts = this.#counts.get(service.namespace) ?? new WeakMap<Service, number>();
-    const count = counts.get(service) ?? source.countSelected(service);
+    const count = counts.get(service) ?? source.selectedPods(service).length;
     this.#counts.set(service.namespace, counts.set(service, count));
     return count;
   }

@@ -1,4 +1,5 @@
-/** Translates the TCPRoutes and UDPRoutes whose parent is a Service into followed routes. */
+/** Translates the Gateway API's routes whose parent is a Service into followed routes. */
+
 import { groupBy } from "@ringwall/basics";
 import { followedRoute, type RouteSpec } from "@ringwall/policy";
 import { memoize } from "@ringwall/wire";
@@ -10,18 +11,29 @@ import {
   type Backend,
   type Failure,
   fail,
-  findIgnoredSetting,
+  findIgnoredSettings,
   resolveBackend,
   resolveParent,
   type ServiceLookup,
 } from "./resolve-refs.ts";
 import { type Claim, findExcess, ROUTE_BUDGETS, type RouteBudgets } from "./route-budgets.ts";
+import { type RouteKind, UNFOLLOWED_REASONS } from "./route-kinds.ts";
 
 /** Everything that a translation depends on. */
 export interface RouteInputs {
-  /** TCPRoutes, UDPRoutes and ReferenceGrants. Neither the list nor an object may be changed in place. */
+  /** Routes and ReferenceGrants. Neither the list nor an object may be changed in place. */
   readonly objects: readonly Json[];
   readonly services: ServiceLookup;
+  /** The kinds that the operator has turned on. It must be the same list in each call. */
+  readonly followed: readonly RouteKind[];
+}
+
+/** Where an accepted route sends the calls to one Service. */
+export interface RouteTarget {
+  readonly service: string;
+  /** Such as `tcp/80`. */
+  readonly ports: readonly string[];
+  readonly backends: readonly Backend[];
 }
 
 /** What became of a route for one of its parentRefs. */
@@ -35,14 +47,17 @@ export interface ParentVerdict {
   readonly isResolved: boolean;
   /** Says which ports an accepted route has lost to an older one. */
   readonly lost: Failure | undefined;
-  /** Names a setting of a Service that an accepted route does not follow. */
+  /** Names the settings of Services that an accepted route does not follow. */
   readonly ignored?: Failure | undefined;
+  /** Says why calls fail although the backends are valid. `checkBackends` finds more causes. */
+  readonly fault?: Failure | undefined;
+  readonly target?: RouteTarget;
 }
 
 /** What became of a route object. */
 export interface RouteVerdict {
   readonly route: RouteObject;
-  /** Empty if no parent is a Service. */
+  /** Empty if no parent is a Service, or if the route is left to another controller. */
   readonly parents: readonly ParentVerdict[];
 }
 
@@ -54,25 +69,22 @@ export interface RouteTranslation {
   readonly verdicts: readonly RouteVerdict[];
 }
 
-/** A route object's attachment to one Service. */
-interface Attachment extends Claim {
+/** A route object's attachment to those ports of one Service that no earlier route has. */
+interface Attachment extends Claim, RouteTarget {
   readonly route: RouteObject;
-  readonly service: string;
-  /** The ports that no older route has. */
-  readonly ports: readonly string[];
-  readonly backends: readonly Backend[];
   /** The verdicts, as they are if the attachment is within the budgets. */
   readonly parents: readonly ParentVerdict[];
 }
 
 const NO_BACKENDS = fail("BackendNotFound", "the route has no backends");
+const NO_WEIGHT = fail("NoWeight", "all weights are 0, so every call is refused");
 
 /** The result does not depend on the order of the objects. */
 export function translateRoutes(
-  { objects, services }: RouteInputs,
+  { objects, services, followed }: RouteInputs,
   budgets: RouteBudgets = ROUTE_BUDGETS,
 ): RouteTranslation {
-  const { counted, surplus, grants } = sortObjects(budgets)(objects);
+  const { counted, surplus, grants } = sortObjects(budgets)(followed)(objects);
   const attacher = new Attacher(services, grants);
   const results = counted.map((route) => ({ route, result: attacher.attach(route) }));
   const claims = results
@@ -96,8 +108,8 @@ export function translateRoutes(
 }
 
 /**
- * Sorts routes by precedence, and sets aside those beyond a namespace's number of parents. Nothing bounds how many
- * those are, so each is judged only once.
+ * Sorts routes by precedence, and sets aside those that are declined or beyond a namespace's number of parents.
+ * Nothing bounds how many those are, so each is judged only once.
  */
 const sortObjects = memoize(({ parents: max }: RouteBudgets) => {
   const rejectSurplus = memoize((route: RouteObject) =>
@@ -106,21 +118,43 @@ const sortObjects = memoize(({ parents: max }: RouteBudgets) => {
       fail("OverBudget", `the routes in ${route.namespace} may have ${max} parents in all`),
     ),
   );
-  return memoize((objects: readonly Json[]) => {
-    const counted: RouteObject[] = [];
-    const surplus: RouteVerdict[] = [];
-    const counts = new Map<string, number>();
-    const routes = objects.map(readRoute).filter((route) => route !== undefined);
-    for (const route of routes.sort(byPrecedence)) {
-      const { length } = route.serviceParents;
-      const count = length > 0 ? (counts.get(route.namespace) ?? 0) + length : 0;
-      if (count > 0) counts.set(route.namespace, count);
-      if (count > max) surplus.push(rejectSurplus(route));
-      else counted.push(route);
-    }
-    return { counted, surplus, grants: new ReferenceGrants(objects) };
+  return memoize((followed: readonly RouteKind[]) => {
+    const declined = memoize((route: RouteObject) => decline(route, followed));
+    return memoize((objects: readonly Json[]) => {
+      const counted: RouteObject[] = [];
+      const surplus: RouteVerdict[] = [];
+      const counts = new Map<string, number>();
+      const routes = objects.map(readRoute).filter((route) => route !== undefined);
+      for (const route of routes.sort(byPrecedence)) {
+        const verdict = declined(route);
+        if (verdict !== null) {
+          surplus.push(verdict);
+          continue;
+        }
+        const { length } = route.serviceParents;
+        const count = length > 0 ? (counts.get(route.namespace) ?? 0) + length : 0;
+        if (count > 0) counts.set(route.namespace, count);
+        if (count > max) surplus.push(rejectSurplus(route));
+        else counted.push(route);
+      }
+      return { counted, surplus, grants: new ReferenceGrants(objects) };
+    });
   });
 });
+
+/**
+ * Judges a route that is not meant for Ringwall, so that it uses no budget. One of a kind that is off
+ * gets no status while a service mesh answers for it: Flagger stops if any controller rejects a route.
+ */
+function decline(route: RouteObject, followed: readonly RouteKind[]): RouteVerdict | null {
+  const { kind, refs, isClaimed } = route;
+  if (!followed.includes(kind))
+    return isClaimed
+      ? { route, parents: [] }
+      : reject(route, fail("UnsupportedValue", UNFOLLOWED_REASONS[kind]));
+  const needsProxy = kind === "HTTPRoute" && refs instanceof UntranslatableError;
+  return needsProxy ? reject(route, fail("UnsupportedValue", refs.message)) : null;
+}
 
 /** Rejects a whole object, without looking up its backends. */
 function reject(route: RouteObject, rejected: Failure): RouteVerdict {
@@ -168,7 +202,8 @@ class Attacher {
     const { namespace } = route;
     const unresolved =
       backends.length === 0 ? NO_BACKENDS : backends.find(({ failure }) => failure)?.failure;
-    const ignored = findIgnoredSetting(service, backends, this.#services);
+    const ignored = findIgnoredSettings(service, backends, this.#services);
+    const fault = backends.every(({ weight }) => weight === 0) ? NO_WEIGHT : undefined;
     const won = new Set<string>();
     const parents = refs.map((ref): ParentVerdict => {
       const verdict = { parentRef: ref.written, unresolved, isResolved: true, lost: undefined };
@@ -182,9 +217,9 @@ class Attacher {
         if (owner === route) won.add(port);
         else lost ??= fail("Conflicted", `${owner.title} goes first for ${port} of ${service}`);
       }
-      const isAttached = ports.some((port) => won.has(port));
-      return isAttached
-        ? { ...verdict, rejected: undefined, lost, ignored }
+      const target = { service, ports: ports.filter((port) => won.has(port)), backends };
+      return target.ports.length > 0
+        ? { ...verdict, rejected: undefined, lost, ignored, fault, target }
         : { ...verdict, rejected: lost };
     });
     return {
@@ -202,9 +237,10 @@ class Attacher {
   }
 }
 
-/** The oldest route goes first, and then the first by namespace and name. */
+/** An HTTPRoute goes before a TCPRoute, as GEP-1294 asks. Then the oldest goes first, and then the first by name. */
 function byPrecedence(a: RouteObject, b: RouteObject): number {
-  return a.createdUnixMs - b.createdUnixMs || (a.title < b.title ? -1 : 1);
+  const rank = ({ kind }: RouteObject) => (kind === "HTTPRoute" ? 0 : 1);
+  return rank(a) - rank(b) || a.createdUnixMs - b.createdUnixMs || (a.title < b.title ? -1 : 1);
 }
 
 /** Routes compete only with those that have the same namespace and parent. */

@@ -224,13 +224,13 @@ export class KubernetesModel {
     return [...this.#services.values()];
   }
 
-  /** Counts the results of `pods` that a service selects. */
-  countSelected(service: Service): number {
-    return [...(this.#podsByNamespace.get(service.namespace) ?? [])].filter((uid) => {
+  /** Returns the results of `pods` that a service selects. */
+  selectedPods(service: Service): Pod[] {
+    return [...(this.#podsByNamespace.get(service.namespace) ?? [])].flatMap((uid) => {
       const pod = this.#pods.get(uid);
-      const isSelected = pod !== undefined && selects(service, pod.labels);
-      return isSelected && this.#newest(podWorkloadId(pod.namespace, pod.name)) === pod;
-    }).length;
+      if (pod === undefined || !selects(service, pod.labels)) return [];
+      return this.#newest(podWorkloadId(pod.namespace, pod.name)) === pod ? pod : [];
+    });
   }
 
   /** Returns each ClusterIP of the services without a selector, with the service's key. */

@@ -1,10 +1,11 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { AppsV1Api, CoreV1Api, type KubeConfig, type V1Pod } from "@kubernetes/client-node";
-import { OperatorError } from "@ringwall/basics";
+import { messageOf, OperatorError } from "@ringwall/basics";
 import { count } from "@ringwall/client";
 import { setDefaultKeys, userDirectory } from "@ringwall/installation";
 import { readRoot, SECRET_FOLDERS, writeSecretFolder } from "@ringwall/keys";
+import { withdrawStatuses } from "@ringwall/kubernetes/routes";
 import type { ModeName } from "@ringwall/policy";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { formatClusterUrl } from "../connection/cluster-url.ts";
@@ -14,6 +15,7 @@ import type { Session } from "../session.ts";
 import { missingKeys, type Release, readKeySecrets } from "./key-secrets.ts";
 import { loadKubeConfig } from "./kubeconfig.ts";
 import { NodeCleanup } from "./node-cleanup.ts";
+import { routeAccess } from "./route-access.ts";
 import { setUp } from "./setup.ts";
 
 /** The options of every `ringwall kubernetes` command. */
@@ -122,6 +124,9 @@ export async function cleanNodes(
     ]);
     return;
   }
+  await withdrawStatuses(routeAccess(release.config)).catch((error: unknown) =>
+    out.warn(`routes may still have Ringwall's status: ${messageOf(error)}`),
+  );
   const { cleaned, unreached } = result;
   const summary = `removed Ringwall's rules from ${count(cleaned.length, "node")}`;
   if (unreached.length > 0) {

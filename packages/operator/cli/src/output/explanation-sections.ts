@@ -72,16 +72,23 @@ export function questionNoteLines({ paint, columns }: Layout, notes: readonly st
     .map((line) => paint.yellow(line));
 }
 
-/** Names the scope and the last commit of each deciding rule's ruleset. */
+/** Names the scope and the last commit of each deciding rule's ruleset. A cluster's policy has no commit, so its rule is shown. */
 export function decidingRuleLines(
   { paint, columns }: Layout,
   rules: readonly CommittedRule[],
 ): string[] {
   return [...new Map(rules.map((rule) => [rule.ruleset, rule])).values()]
-    .flatMap(({ ruleset, scope, lastCommit }) => [
-      `ruleset ${paint.bold(ruleset)} applies to ${scope}`,
-      `  ${lastCommitText(lastCommit)}`,
-    ])
+    .flatMap(({ ruleset, scope, lastCommit, policy }) =>
+      policy
+        ? [
+            `${paint.bold(policy.title)} applies to ${policy.pods}:`,
+            ...policy.text
+              .trimEnd()
+              .split("\n")
+              .map((line) => `  ${line}`),
+          ]
+        : [`ruleset ${paint.bold(ruleset)} applies to ${scope}`, `  ${lastCommitText(lastCommit)}`],
+    )
     .flatMap((line) => foldLine(line, columns));
 }
 
@@ -97,7 +104,8 @@ function lastCommitText(commit: CommittedRule["lastCommit"]): string {
 /** Formats a draft. Its YAML is neither indented nor folded, so that it can be copied. */
 export function draftLines({ paint, columns }: Layout, draft: AllowDraft | undefined): string[] {
   if (draft === undefined) return [];
-  const { yaml, summary, obstacles, warnings } = draft;
+  const { obstacles, networkPolicies } = draft;
+  const { yaml, summary, warnings } = networkPolicies ?? draft;
   const fold = (text: string) => foldLine(`  ${text}`, columns, 0);
   const cautions = [...obstacles, ...warnings].flatMap(fold).map((line) => paint.yellow(line));
   const heading = paint.bold("How to allow");
@@ -107,6 +115,7 @@ export function draftLines({ paint, columns }: Layout, draft: AllowDraft | undef
     ...fold(summary),
     ...cautions,
     ...fold("Save the draft, and review it with `ringwall apply -f FILE --dry-run`."),
+    ...(networkPolicies ? fold("Then apply it with kubectl.") : []),
     "",
     ...yaml.trimEnd().split("\n"),
   ];

@@ -7,7 +7,7 @@ import {
   formerHoldersText,
   type OutboundExplanation,
   type RuleVerdict,
-  ruleLabel,
+  ruleTitle,
   throughText,
 } from "@ringwall/analysis";
 import { containsCidr } from "@ringwall/policy";
@@ -134,8 +134,9 @@ function ruleLines(paint: Paint, { passedBy = [], rules, deniedBy }: EndRules): 
 }
 
 function formatRule(paint: Paint, mark: string, rule: RuleVerdict): string[] {
-  const { tier, action, peers, entries, covers, formerHolders } = rule;
-  const name = `${mark} ${paint.bold(ruleLabel(rule))}`;
+  const { tier, action, entries, covers, formerHolders } = rule;
+  const { peers } = rule.policy ?? rule;
+  const name = `${mark} ${paint.bold(ruleTitle(rule))}`;
   const match = `${peers.join(", ")} by ${entries.join(", ")}${throughText(rule.interfaces)}`;
   return [
     ...(tier === undefined ? [`${name}: ${match}`] : [`${name} (${tier} ${action})`, `  ${match}`]),
@@ -147,7 +148,7 @@ function formatRule(paint: Paint, mark: string, rule: RuleVerdict): string[] {
 function nearestLines(paint: Paint, nearest: RuleVerdict | undefined): string[] {
   if (nearest === undefined) return [];
   return [
-    `nearest: ${paint.bold(ruleLabel(nearest))}, but`,
+    `nearest: ${paint.bold(ruleTitle(nearest))}, but`,
     ...nearest.misses.map(({ reason }) => `  ${paint.red("✗")} ${reason}`),
   ];
 }

@@ -16,7 +16,7 @@ import {
   type RulesetSpec,
   rulesetText,
 } from "@ringwall/policy";
-import { stringify } from "yaml";
+import { manifestText } from "@ringwall/text-formats";
 import { foldLine } from "./fold-line.ts";
 
 /** Maximum number of omitted flows listed for each reason. */
@@ -103,12 +103,7 @@ function nameHintLines({ rulesets }: Pick<Suggestion, "rulesets">): readonly str
 
 /** Formats policies for kubectl, which reads YAML 1.1: a label value such as `no` needs quotes. */
 export function networkPolicyLines(policies: readonly NetworkPolicy[]): readonly string[] {
-  const options = { compat: "yaml-1.1", aliasDuplicateObjects: false, lineWidth: 0 };
-  return policies
-    .map((policy) => stringify(policy, options))
-    .join("---\n")
-    .trimEnd()
-    .split("\n");
+  return manifestText(policies).trimEnd().split("\n");
 }
 
 /** Lists the flows and pods that suggested NetworkPolicies do not cover exactly. */

@@ -1,7 +1,14 @@
-import { type ConnectionVerdict, ruleLabel } from "@ringwall/analysis";
+import {
+  type ConnectionVerdict,
+  podsText,
+  policyTitle,
+  ruleLabel,
+  toPolicyRule,
+} from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import { formatSelector } from "@ringwall/labels";
 import type { Configuration } from "@ringwall/policy";
+import { manifestText } from "@ringwall/text-formats";
 import type { FleetSnapshot } from "../fleet.ts";
 import type { Operator } from "../operator.ts";
 import { type LastCommit, readLastCommit } from "./last-commit.ts";
@@ -18,6 +25,15 @@ export interface DecidingRule {
   readonly scope: string;
   /** The rule as YAML. */
   readonly text: string;
+  /** Present if the ruleset stands for a policy of the cluster. */
+  readonly policy?: {
+    /** Such as `NetworkPolicy shop/db`. */
+    readonly title: string;
+    /** The pods that it selects, in words. */
+    readonly pods: string;
+    /** The rule of a NetworkPolicy as YAML, with its namespaces and named ports resolved. Else `text`. */
+    readonly text: string;
+  };
 }
 
 /** Returns the deny rule, or else the nearest rule, of each end that denies a connection. */
@@ -33,13 +49,25 @@ export function decidingRules(
     const rule = denying ?? nearest;
     const ruleset = rulesets.find(({ name }) => name === rule?.ruleset);
     if (rule === undefined || ruleset === undefined) return [];
+    const list = rule.list ?? "rules";
+    const text = ruleText(ruleset, list, rule.position);
+    const title = policyTitle(ruleset);
+    const spec = ruleset[list]?.[rule.position];
+    const native = title && spec && toPolicyRule(ruleset, list, spec);
     return {
       end,
       role: denying ? "denies" : "nearest",
       name: ruleLabel(rule),
       ruleset: ruleset.name,
       scope: formatSelector(ruleset.scope),
-      text: ruleText(ruleset, rule.list ?? "rules", rule.position),
+      text,
+      ...(title && {
+        policy: {
+          title,
+          pods: podsText(ruleset.scope),
+          text: native ? manifestText([[native]]) : text,
+        },
+      }),
     };
   });
 }

@@ -33,4 +33,9 @@ export const NEW_FEATURES: readonly NewFeature[] = [
     remedy:
       "remove them first, because an older agent ignores them and sends them to the control plane",
   },
+  {
+    name: "the chart's value `httpRoutesByConnection`",
+    remedy:
+      "turn it off first, so that the HTTPRoutes do not stay `Accepted`, and then remove it from your values",
+  },
 ];

@@ -4,6 +4,8 @@ import type { RulesetQueries } from "./rulesets.ts";
 /** A rule that matched a connection. */
 export interface MatchedRule {
   readonly name: string;
+  /** What people call it. It differs from `name` for a policy of the cluster. */
+  readonly title: string;
   /** `allow`, `deny` or `pass`. */
   readonly action: string;
   /** Empty for an ordinary rule. */
@@ -25,7 +27,9 @@ export interface EndAnswer {
   readonly fallback: string;
   /** Addresses of the other end that are denied, although its other addresses are allowed. */
   readonly uncovered: readonly string[];
-  readonly nearest: { readonly name: string; readonly misses: readonly string[] } | undefined;
+  readonly nearest:
+    | { readonly name: string; readonly title: string; readonly misses: readonly string[] }
+    | undefined;
   /** The ordinary rulesets that close this direction, if no rule decided. */
   readonly closedBy: readonly { readonly name: string; readonly policy: string }[];
   /** The deny rule or the nearest rule, if this end denies the connection. */
@@ -82,6 +86,7 @@ export interface RouteAnswer {
   /** Empty for the implicit route. */
   readonly selected: string;
   readonly isDeclared: boolean;
+  readonly isLeftToKubeProxy: boolean;
   /** Empty for the implicit route, and if the splits' shares differ from port to port. */
   readonly shares: readonly {
     readonly tags: string;

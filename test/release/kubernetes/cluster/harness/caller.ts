@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Calls } from "../pod/caller.ts";
 import { type Pod, podProgram } from "./pods.ts";
 
-export type Target = Pick<Calls, "address" | "port" | "protocol">;
+export type Target = Pick<Calls, "address" | "port" | "protocol" | "firstSourcePort">;
 type Counts = Record<string, number>;
 
 /** Makes calls from one pod, over a single `kubectl exec`. Calls of its methods must not overlap. */

@@ -8,6 +8,8 @@ export interface Calls {
   readonly address: string;
   readonly port: number;
   readonly protocol: "tcp" | "udp";
+  /** For UDP. The calls use this source port and the following ones, and so continue those flows. */
+  readonly firstSourcePort?: number;
   readonly count: number;
   /** How long a call waits for its answer. */
   readonly timeoutMs: number;
@@ -18,7 +20,10 @@ const AT_ONCE = 10;
 const PORTS = { first: 10_000, count: 20_000 };
 let datagramsSent = 0;
 
-function call({ address, port, protocol, timeoutMs }: Calls): Promise<string> {
+function call(
+  { address, port, protocol, timeoutMs, firstSourcePort }: Calls,
+  index: number,
+): Promise<string> {
   return new Promise((resolve) => {
     const timer = setTimeout(() => end("silent"), timeoutMs);
     let close = () => {};
@@ -37,7 +42,8 @@ function call({ address, port, protocol, timeoutMs }: Calls): Promise<string> {
         .on("message", end)
         .on("error", fail);
       close = () => socket.close();
-      socket.bind(PORTS.first + (datagramsSent++ % PORTS.count), () =>
+      const unused = PORTS.first + (datagramsSent++ % PORTS.count);
+      socket.bind(firstSourcePort === undefined ? unused : firstSourcePort + index, () =>
         socket.send("?", port, address),
       );
     }
@@ -50,7 +56,7 @@ for await (const line of createInterface({ input: process.stdin })) {
   let left = calls.count;
   const work = async () => {
     while (left-- > 0) {
-      const answer = await call(calls);
+      const answer = await call(calls, left);
       counts[answer] = (counts[answer] ?? 0) + 1;
     }
   };

@@ -1,6 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
 import { readLiveTree } from "@ringwall/client";
-import { isRouteKind, objectTitle, ROUTE_KINDS } from "@ringwall/kubernetes/routes";
+import { GATEWAY_KINDS, isGatewayKind, objectTitle } from "@ringwall/kubernetes/routes";
 import { DOCUMENT_TYPES, type DocumentKind, folderOf, isDocumentKind } from "@ringwall/policy";
 import { Argument, Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
@@ -30,7 +30,7 @@ const CLUSTER_KINDS: ReadonlyMap<string, string> = new Map([
   ["clusternetworkpolicy", "ClusterNetworkPolicy"],
   ["adminnetworkpolicy", "AdminNetworkPolicy"],
   ["baselineadminnetworkpolicy", "BaselineAdminNetworkPolicy"],
-  ...ROUTE_KINDS.map((kind): [string, string] => [kind.toLowerCase(), kind]),
+  ...GATEWAY_KINDS.map((kind): [string, string] => [kind.toLowerCase(), kind]),
 ]);
 
 /** The subcommand that lists each document type, for error hints. */
@@ -90,7 +90,7 @@ async function previewDeletion(
     if (name !== undefined) return { kind, metadata: { namespace, name } };
     throw new OperatorError("usage", `"${text}" is neither <name> nor <namespace>/<name>`);
   });
-  const routes = isRouteKind(kind) ? deleted.map(objectTitle) : [];
+  const routes = isGatewayKind(kind) ? deleted.map(objectTitle) : [];
   const edit = { applied: [], deleted, routes, isOnlyRoutes: routes.length > 0 };
   await previewClusterEdit(session, edit, options);
 }

@@ -63,6 +63,7 @@ async function explain(session: Session, id: string, service: string): Promise<v
     ...(host !== "" && { host }),
     service,
     declared: isDeclared,
+    ...(view.isLeftToKubeProxy && { kubeProxy: true }),
     selected: selected === undefined ? null : routeJson(selected, shares),
     ...(description !== undefined && { description }),
     served: state !== "empty",
@@ -85,7 +86,9 @@ async function explain(session: Session, id: string, service: string): Promise<v
   out.result(document, () => {
     const lines = [
       ...foldLine(
-        `${paint.bold(id)} reaches ${service} by ${routeText(view, service, out)}`,
+        view.isLeftToKubeProxy
+          ? `no route applies, so ${paint.bold("kube-proxy")} decides where the calls of ${paint.bold(id)} to ${service} go`
+          : `${paint.bold(id)} reaches ${service} by ${routeText(view, service, out)}`,
         Math.min(out.columns, HEADING_COLUMNS),
         2,
       ),
@@ -98,7 +101,7 @@ async function explain(session: Session, id: string, service: string): Promise<v
       ...(view.clusterIps.length === 0
         ? []
         : foldLine(`  instead of kube-proxy at ${view.clusterIps.join(", ")}`, out.columns, 2)),
-      ...(selected?.followed && outbounds.includes(service)
+      ...((selected?.followed || view.isLeftToKubeProxy) && outbounds.includes(service)
         ? ["  calls to its name in ringwall.internal keep the implicit route"]
         : []),
     ];
@@ -109,7 +112,7 @@ async function explain(session: Session, id: string, service: string): Promise<v
     lines.push(
       ...warnings.flatMap(({ message }) => foldLine(paint.yellow(message), out.columns, 2)),
     );
-    if (!isDeclared) {
+    if (!isDeclared && !view.isLeftToKubeProxy) {
       lines.push(
         paint.yellow(
           `${service} is not among its outbound services, so nothing is rendered for it ` +

@@ -4,6 +4,7 @@ import {
   connectionVerdict,
   ExplainError,
   type FleetModel,
+  policyTitle,
   ruleLabel,
 } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
@@ -56,7 +57,7 @@ export function explainCommand(context: CommandContext): Command {
         "or the source is a masqueraded guest whose host is allowed. A line that starts with " +
         '"gap" says why real packets may differ from the verdict. A domain name is not resolved. ' +
         "For a selector, a prefix or a service, it groups the connections by verdict. " +
-        "For a denial, it drafts the rulesets that would allow the connection.",
+        "For a denial, it drafts the rulesets or NetworkPolicies that would allow the connection.",
     )
     .argument("<from>", "workload id, pod's namespace/name, address, prefix or selector")
     .argument("<to>", "any such source, a service's namespace/name, or a domain name")
@@ -120,6 +121,11 @@ async function explain(
   const descriptions = new Map(
     examples.flatMap((each) => [...descriptionsOf(configuration.rulesets, each)]),
   );
+  // The verdict calls these by their descriptions already.
+  const isMixed = examples.some(({ deniedBy }) => deniedBy?.closedBy && !deniedBy.closedByPolicies);
+  const namedPolicies = new Set(
+    isMixed ? [] : configuration.rulesets.filter(policyTitle).map(({ name }) => name),
+  );
   const deciding = await readDecidingRules(operator, fleet, examples.slice(0, GROUPS_SHOWN));
   const draft = draftFor(configuration, model, explanation);
   const asked = {
@@ -155,7 +161,7 @@ async function explain(
             ...questionNoteLines(out, notes),
           ]
         : groupLines(out, asked, explanation),
-      descriptionLines([...descriptions]),
+      descriptionLines([...descriptions].filter(([name]) => !namedPolicies.has(name))),
       decidingRuleLines(out, deciding),
       draftLines(out, draft),
     ];

@@ -125,7 +125,9 @@ function HowToAllow({ ask }: { readonly ask: ExplainQueries["draft"]["ask"] }) {
   );
 }
 
-function Draft({ draft: { yaml, summary, obstacles, warnings } }: { readonly draft: AllowDraft }) {
+function Draft({ draft }: { readonly draft: AllowDraft }) {
+  const { obstacles, networkPolicies } = draft;
+  const { yaml, summary, warnings } = networkPolicies ?? draft;
   const { feedback, copy } = useCopy(yaml);
   return (
     <section class="draft" aria-labelledby="draft-title">
@@ -147,6 +149,7 @@ function Draft({ draft: { yaml, summary, obstacles, warnings } }: { readonly dra
             </button>{" "}
             <span class="caption">
               Save it, and review it with <code>ringwall apply -f FILE --dry-run</code>.
+              {networkPolicies ? " Then apply it with kubectl." : ""}
             </span>
           </p>
         </>
@@ -180,11 +183,11 @@ function End({ end }: { readonly end: EndAnswer }) {
         {direction === "inbound" ? "Inbound to" : "Outbound from"} <WorkloadLink id={workload} />,
         in <ModeBadge name={mode} /> mode
       </p>
-      {rules.map(({ name, action, tier, peers, entries, note }) => (
+      {rules.map(({ name, title, action, tier, peers, entries, note }) => (
         <p key={name}>
           <ActionBadge name={action} />{" "}
           <strong>
-            <RuleLink name={name} />
+            <RuleLink name={name} title={title} />
           </strong>
           {tier === "" ? "" : ` (${tier} tier)`}: {towards} {peers} on {entries}
           {note === "" ? null : <span class="warn"> ({note})</span>}
@@ -197,8 +200,7 @@ function End({ end }: { readonly end: EndAnswer }) {
           {closedBy.map(({ name, policy }, at) => (
             <span key={name}>
               {at === 0 ? "" : ", "}
-              <RulesetLink name={name} />
-              {policy === "" ? "" : ` (${policy})`}
+              <RulesetLink name={name} title={policy || name} />
             </span>
           ))}
         </p>
@@ -211,9 +213,9 @@ function End({ end }: { readonly end: EndAnswer }) {
       <Nearest nearest={nearest} />
       {deciding === undefined ? null : (
         <div class="deciding">
-          <pre class="yaml">{deciding.text}</pre>
+          <pre class="yaml">{deciding.policy?.text ?? deciding.text}</pre>
           <p class="caption">
-            Applies to <code>{deciding.scope}</code>.{" "}
+            Applies to {deciding.policy?.pods ?? <code>{deciding.scope}</code>}.{" "}
             <LastCommitNote key={deciding.ruleset} name={deciding.ruleset} />
           </p>
         </div>
@@ -229,7 +231,7 @@ function Nearest({ nearest }: Pick<EndAnswer, "nearest">) {
       <p>
         The closest rule is{" "}
         <strong>
-          <RuleLink name={nearest.name} />
+          <RuleLink name={nearest.name} title={nearest.title} />
         </strong>
         , but
       </p>

@@ -134,14 +134,15 @@ function RouteResult({
   readonly answer: RouteAnswer;
   readonly service: string;
 }) {
-  const { selected, isDeclared, candidates } = answer;
+  const { selected, isDeclared, isLeftToKubeProxy, candidates } = answer;
+  const unrouted = isLeftToKubeProxy
+    ? `No route applies, so kube-proxy decides where the calls to ${service} go`
+    : `Implicit route: all endpoints of ${service}`;
   return (
     <div class="verdict-card" role="status">
-      <p class="big">
-        {selected === "" ? `Implicit route: all endpoints of ${service}` : `Route ${selected}`}
-      </p>
+      <p class="big">{selected === "" ? unrouted : `Route ${selected}`}</p>
       <RouteShares route={answer} />
-      {isDeclared ? null : (
+      {isDeclared || isLeftToKubeProxy ? null : (
         <p class="warn">
           The caller does not list this service as an outbound, so it gets no route.
         </p>

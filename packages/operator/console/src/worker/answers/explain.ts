@@ -6,6 +6,7 @@ import {
   percentText,
   type RuleVerdict,
   ruleLabel,
+  ruleTitle,
   throughText,
   verdictInputsOf,
 } from "@ringwall/analysis";
@@ -166,15 +167,18 @@ function endOf(
       })),
     nearest: nearest && {
       name: ruleLabel(nearest),
+      title: ruleTitle(nearest),
       misses: nearest.misses.map((miss) => miss.reason),
     },
   };
 }
 
 function matchedRule(rule: RuleVerdict): MatchedRule {
-  const { action = "allow", tier = "", peers, entries, formerHolders } = rule;
+  const { action = "allow", tier = "", entries, formerHolders } = rule;
+  const { peers } = rule.policy ?? rule;
   return {
     name: ruleLabel(rule),
+    title: ruleTitle(rule),
     action,
     tier,
     peers: peers.join(", "),
@@ -196,6 +200,7 @@ export function routeAnswer(
   return {
     selected: selected === undefined ? "" : routeTitle(selected),
     isDeclared,
+    isLeftToKubeProxy: view.isLeftToKubeProxy,
     shares: (isUniform ? shares : []).map(({ key, share, endpoints, level }) => ({
       tags: level === undefined ? key : `${key} (fallback ${level})`,
       percent: percentText(share),

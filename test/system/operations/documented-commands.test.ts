@@ -141,6 +141,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "kubernetes=enforce": CLUSTER,
   "kubernetes=database": CLUSTER,
   "kubernetes=follow-routes": CLUSTER,
+  "kubernetes=follow-http-routes": CLUSTER,
+  "kubernetes=check-route": CLUSTER,
   "kubernetes=canary": CLUSTER,
 };
 

@@ -231,7 +231,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The TCPRoutes or UDPRoutes of {{ $value }} Services refuse a share of their calls"
+          summary: "The Gateway API routes of {{ $value }} Services refuse a share of their calls"
           runbook: docs/runbook.md#ringwallroutesharerefused
       - alert: RingwallRefusedRows
         expr: sum by (reason) (max by (reason, job) (ringwall_refused_rows)) > 0

@@ -28,7 +28,7 @@ export function schemaLevelOf(policy: PolicyInput | undefined): number {
   return schemaLevelOfRules(policy?.orderedRules ?? []);
 }
 
-/** True if a route has splits that are translated from a cluster's TCPRoutes or UDPRoutes. */
+/** True if a route has splits that are translated from a cluster's Gateway API routes. */
 export function isFollowedRoute({ splits }: OutboundRoute): boolean {
   return splits.some(({ port }) => port !== undefined);
 }

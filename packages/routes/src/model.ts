@@ -48,7 +48,7 @@ export interface Route {
   /** If true, calls are refused while several endpoints would share them. */
   readonly singleEndpoint?: boolean;
   /**
-   * Set for a route that is translated from a cluster's TCPRoutes and UDPRoutes. It also has `clusterIP`,
+   * Set for a route that is translated from a cluster's Gateway API routes. It also has `clusterIP`,
    * one destination, and a name with a colon, which no authored route has. It matches only pods, and loses
    * to every authored route that matches. Among followed routes the usual rank decides, so a source with
    * one namespace wins over a source with `*` for the namespace. Each dialled port shares its calls among

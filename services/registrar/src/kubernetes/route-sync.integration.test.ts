@@ -25,7 +25,11 @@ afterAll(() => nats.stop());
 
 interface Entry {
   readonly controllerName: string;
-  readonly conditions: readonly { readonly reason: string; readonly observedGeneration: number }[];
+  readonly conditions: readonly {
+    readonly reason: string;
+    readonly message: string;
+    readonly observedGeneration: number;
+  }[];
 }
 
 const OTHER = { controllerName: "example.com/edge", parentRef: { name: "edge" }, conditions: [] };
@@ -88,7 +92,8 @@ async function start(versions = ["v1"]) {
   const restart = async (gatewayRoutes: boolean) => {
     await stop();
     const abort = new AbortController();
-    const running = runKubernetes({ ...deps, gatewayRoutes }, abort.signal);
+    const followedRoutes = gatewayRoutes ? (["TCPRoute", "UDPRoute"] as const) : [];
+    const running = runKubernetes({ ...deps, followedRoutes }, abort.signal);
     stop = () => {
       abort.abort();
       return running;
@@ -114,7 +119,7 @@ async function start(versions = ["v1"]) {
   const statusOf = (namespace: string) =>
     entries(namespace)
       .filter(({ controllerName }) => controllerName === CONTROLLER_NAME)
-      .flatMap(({ conditions }) => conditions)
+      .flatMap(({ conditions }) => conditions.slice(0, 2))
       .map(({ reason, observedGeneration }) => `${reason} ${observedGeneration}`)
       .join();
   return {
@@ -127,6 +132,16 @@ async function start(versions = ["v1"]) {
     apply: (object: object) => server.put({ ...server.get(object), ...object }),
     until: (holds: (found: Awaited<ReturnType<typeof stored>>) => boolean) =>
       eventually(`${holds}`, stored, holds),
+    /** Waits until the third condition of the route in `pay` matches, as `REASON GENERATION: MESSAGE`. */
+    hasFinding: (wanted: RegExp) =>
+      eventually(
+        `${wanted}`,
+        () => {
+          const { reason, observedGeneration, message } = entries("pay")[0]?.conditions[2] ?? {};
+          return `${reason} ${observedGeneration}: ${message}`;
+        },
+        (found) => wanted.test(found),
+      ),
     hasStatus: (namespace: string, wanted: string) =>
       eventually(
         wanted,
@@ -174,6 +189,92 @@ it("writes a status only once the route is stored, and keeps another controller'
 
   await restart(false);
   await until(({ index }) => index !== undefined && index.followedRoutes === undefined);
+  await hasStatus("shop", "");
+  expect(entries("pay")).toEqual([OTHER]);
+});
+
+it("says which backend breaks calls, as weights, pods and policies change", async () => {
+  const { server, apply, hasFinding, until } = await start();
+  const pod = (namespace: string, name: string, number: number, ready = true) =>
+    podJson({ namespace, name, labels: { name }, ips: [`10.0.0.${number}`], ready });
+  const split = (generation: number, stable: number, canary: number) => {
+    const base = route("pay", generation);
+    const backendRefs = Object.entries({ api: stable, canary }).map(([name, weight]) => ({
+      name,
+      port: 80,
+      weight,
+    }));
+    apply({ ...base, spec: { ...base.spec, rules: [{ backendRefs }] } });
+  };
+  const policy = (namespace: string, spec: object) => ({
+    kind: "NetworkPolicy",
+    metadata: { namespace, name: "p" },
+    spec,
+  });
+  const named = (name: string) => ({ podSelector: { matchLabels: { name } } });
+  server.put(service("pay", "canary"));
+  for (const each of [pod("pay", "api", 1), pod("pay", "till", 2), pod("shop", "web", 3)])
+    server.put(each);
+  split(1, 100, 0);
+  await hasFinding(/^BackendsReachable 1/);
+  split(2, 50, 50);
+  await hasFinding(/^NoEndpoints 2: .* port 80 of pay\/canary/);
+  server.put(pod("pay", "canary", 4));
+  await hasFinding(/^BackendsReachable 2/);
+  server.put(pod("pay", "canary", 4, false));
+  await hasFinding(/^NoEndpoints 2/);
+  server.put(pod("pay", "canary", 4));
+  split(3, 0, 0);
+  await hasFinding(/^NoWeight 3/);
+
+  server.put(policy("pay", named("canary")));
+  split(4, 100, 0);
+  await hasFinding(/^BackendsReachable 4/);
+  split(5, 0, 100);
+  await hasFinding(
+    /^DeniedByPolicy 5: NetworkPolicy pay\/p denies the calls from the pod till .* pay\/canary/,
+  );
+  await until(({ problems }) =>
+    /calls fail: NetworkPolicy pay\/p/.test(problems?.[0]?.message ?? ""),
+  );
+  await eventually("an Event", () =>
+    [...server.warnings.values()].some((event) => Object(event).reason === "DeniedByPolicy"),
+  );
+  // Pods that may call neither backend are no callers.
+  server.put(policy("pay", { podSelector: {}, ingress: [{ from: [named("till")] }] }));
+  await hasFinding(/^BackendsReachable 5/);
+  await until(({ problemCount }) => problemCount === 0);
+  server.put(policy("pay", { podSelector: {}, ingress: [{ ports: [{ port: 81 }] }] }));
+  await hasFinding(/^DeniedByPolicy 5/);
+
+  server.delete(policy("pay", {}));
+  const to = [{ ...named("api"), namespaceSelector: {} }];
+  server.put(policy("shop", { podSelector: {}, policyTypes: ["Egress"], egress: [{ to }] }));
+  await hasFinding(
+    /a NetworkPolicy in another namespace denies the calls from a pod in another namespace/,
+  );
+});
+
+it("rejects an HTTPRoute until a mesh answers, and follows TCPRoutes without the right to read those", async () => {
+  const { server, until, state } = await start();
+  server.gatewayVersions.set("HTTPRoute", ["v1beta1"]);
+  const http = { ...route("shop", 1), kind: "HTTPRoute" };
+  const parents = (): Entry[] => Object(server.get(http)).status?.parents ?? [];
+  server.put(http);
+  await eventually("a rejection", () =>
+    /httpRoutesByConnection/.test(parents()[0]?.conditions[0]?.message ?? ""),
+  );
+  const mesh = { ...OTHER, parentRef: http.spec.parentRefs[0] };
+  server.put({ ...http, status: { parents: [...parents(), mesh] } });
+  await eventually("only the mesh's entry", parents, ({ length }) => length === 1);
+  expect(parents()).toEqual([mesh]);
+  await until(({ problemCount }) => problemCount === 0);
+
+  server.forbidden.add("HTTPRoute").add("GRPCRoute");
+  server.closeWatches();
+  server.put(route("pay", 1));
+  await until(({ weights, unavailable }) => weights === "pay 1" && unavailable === "");
+  await eventually("following", () => state.isFollowing);
 });
 
 it("stores the pods of a new selector before it takes the former ones out", async () => {

@@ -60,7 +60,7 @@ function ignoredSettings({ service, hinted, unplaced, zoneOnly }: ClusterRouting
     hinted.length > 0 &&
       `the topology-mode or hints of ${listed(hinted)}; it follows only trafficDistribution`,
     zoneOnly.length > 0 &&
-      `PreferSameNode for ${listed(zoneOnly)}; a TCPRoute or UDPRoute prefers only the zone`,
+      `PreferSameNode for ${listed(zoneOnly)}; a Gateway API route prefers only the zone`,
     unplaced.length > 0 &&
       `trafficDistribution for ${listed(unplaced)}, because the caller or an endpoint has no known node or zone`,
   ].filter((setting) => typeof setting === "string");

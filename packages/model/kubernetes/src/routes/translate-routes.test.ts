@@ -2,8 +2,11 @@ import { describe, expect, it } from "vitest";
 import type { Json } from "../workloads/json.ts";
 import { readService } from "../workloads/service.ts";
 import { ROUTE_BUDGETS, type RouteBudgets } from "./route-budgets.ts";
+import type { RouteKind } from "./route-kinds.ts";
+import { RouteObjects } from "./route-objects.ts";
 import { routeProblems } from "./route-problems.ts";
-import { CONTROLLER_NAME, wantedParents } from "./route-status.ts";
+import { wantedParents } from "./route-status.ts";
+import { CONTROLLER_NAME } from "./status-entries.ts";
 import { translateRoutes } from "./translate-routes.ts";
 
 const PORTS = [
@@ -31,6 +34,14 @@ const SERVICES = new Map(
     service("pay/mapped", { clusterIP: "None", ports: [{ port: 80, targetPort: 8080 }] }),
     service("pay/named", { clusterIP: "None", ports: [{ port: 80, targetPort: "web" }] }),
     service("pay/near", { trafficDistribution: "PreferSameNode" }),
+    service("pay/sticky", { sessionAffinity: "ClientIP", internalTrafficPolicy: "Local" }),
+    {
+      ...service("pay/hinted"),
+      metadata: {
+        ...metadata("pay/hinted"),
+        annotations: { "service.kubernetes.io/topology-mode": "Auto" },
+      },
+    },
     service("pay/alias", { type: "ExternalName", clusterIP: undefined }),
     service("default/kubernetes"),
     service("default/own"),
@@ -63,9 +74,15 @@ function grant(from: object = {}, to: object = {}): Json {
   };
 }
 
-function translate(objects: Json[], budgets: Partial<RouteBudgets> = {}) {
+const FOLLOWED = ["HTTPRoute", "TCPRoute", "UDPRoute"] as const;
+
+function translate(
+  objects: Json[],
+  budgets: Partial<RouteBudgets> = {},
+  followed: readonly RouteKind[] = FOLLOWED,
+) {
   const services = { service: (name: string) => SERVICES.get(name), endpointCount: () => 10 };
-  const result = translateRoutes({ objects, services }, { ...ROUTE_BUDGETS, ...budgets });
+  const result = translateRoutes({ objects, services, followed }, { ...ROUTE_BUDGETS, ...budgets });
   return {
     ...result,
     shares: result.routes.flatMap(({ split }) =>
@@ -182,6 +199,24 @@ describe("translateRoutes", () => {
     ]);
   });
 
+  it("names every ignored setting of the parent and of the backends", () => {
+    const backends = ["hinted", "near"].map((name) => ({ name, port: 80 }));
+    const { verdicts } = translate([route("pay/r", [parent("sticky", { port: 80 })], backends)]);
+    expect(verdicts[0]?.parents[0]?.ignored?.message.split("; ")).toEqual([
+      "sessionAffinity of pay/sticky is ignored",
+      "internalTrafficPolicy: Local of pay/sticky is ignored",
+      "topology-mode of pay/hinted is ignored",
+      "PreferSameNode of pay/near counts as PreferSameZone",
+    ]);
+  });
+
+  it("says that calls fail if all weights are 0", () => {
+    const { verdicts } = translate([route("pay/r", [WEB], [{ ...STABLE, weight: 0 }])]);
+    expect(routeProblems(verdicts).map(({ message }) => message)).toEqual([
+      "calls fail: all weights are 0, so every call is refused",
+    ]);
+  });
+
   it("counts each parent towards a namespace's budget, before it looks up any", () => {
     const many = route("pay/many", [parent("stable"), parent("canary")], [STABLE], 2);
     const { reasons, verdicts } = translate([route("pay/r", [WEB]), many], { parents: 2 });
@@ -249,6 +284,100 @@ describe("translateRoutes", () => {
   });
 });
 
+describe("an HTTPRoute", () => {
+  const EVERY_PATH = { path: { type: "PathPrefix", value: "/" } };
+  const ADMIN = { path: { type: "PathPrefix", value: "/admin" } };
+  const rule = (fields: object = {}) => ({ backendRefs: [STABLE], ...fields });
+  const http = (spec: object = {}, day = 1) => ({
+    ...route("pay/h", [], [], day),
+    kind: "HTTPRoute",
+    spec: { parentRefs: [WEB], rules: [rule()], ...spec },
+  });
+  const OTHER = { backendRefs: [{ name: "canary", port: 80 }] };
+
+  it.each<object>([
+    {},
+    { rules: [rule({ name: "all", matches: [EVERY_PATH], filters: [] })] },
+    { rules: [rule({ matches: [{}, { path: { value: "/" }, headers: [], method: null }] })] },
+    { rules: [rule({ matches: [ADMIN, EVERY_PATH] })] },
+    { rules: [rule({ timeouts: {} })] },
+    { rules: [rule({ timeouts: { request: "", backendRequest: "0s" } })] },
+    { rules: [{ backendRefs: [{ ...STABLE, filters: [] }] }] },
+    { rules: [rule(), OTHER] },
+    { hostnames: [] },
+    { hostnames: ["pay.example.com"], parentRefs: [{ name: "edge" }, WEB] },
+  ])("is translated as a TCPRoute is, with %j", (spec) => {
+    expect(translate([http(spec)])).toMatchObject({
+      shares: ["tcp/80 1 pay/stable:80"],
+      reasons: ["ok"],
+    });
+  });
+
+  it.each<[object, string]>([
+    [{ rules: [rule({ matches: [ADMIN] })] }, "matches"],
+    [{ rules: [rule({ matches: [{ path: { type: "Exact", value: "/" } }] })] }, "matches"],
+    [{ rules: [rule({ matches: [{ ...EVERY_PATH, method: "GET" }] })] }, "matches"],
+    [{ rules: [rule({ matches: [{ queryParams: [{ name: "a", value: "b" }] }] })] }, "matches"],
+    [
+      { rules: [rule(), { ...OTHER, matches: [{ headers: [{ name: "a", value: "b" }] }] }] },
+      "matches",
+    ],
+    [{ rules: [rule(), { ...OTHER, matches: [ADMIN, EVERY_PATH] }] }, "matches"],
+    [{ rules: [rule({ filters: [{ type: "RequestMirror" }] })] }, "filters"],
+    [{ rules: [{ backendRefs: [{ ...STABLE, filters: [{ type: "URLRewrite" }] }] }] }, "filters"],
+    [{ rules: [rule({ timeouts: { request: "10s" } })] }, "timeouts"],
+    [{ rules: [rule({ retry: { attempts: 3 } })] }, "retry"],
+    [{ rules: [rule({ sessionPersistence: {} })] }, "sessionPersistence"],
+    [{ hostnames: ["pay.example.com"] }, "hostnames"],
+    [{ rules: [{ matches: [EVERY_PATH] }] }, "no backendRefs"],
+    [{ rules: undefined }, "no backendRefs"],
+  ])("leaves the calls to kube-proxy with %j", (spec, reason) => {
+    const { routes, verdicts } = translate([http(spec)]);
+    expect(routes).toEqual([]);
+    expect(verdicts[0]?.parents[0]?.rejected?.message).toContain(reason);
+  });
+
+  it("goes before an older TCPRoute, and needs a grant for its own kind", () => {
+    const backendRefs = [{ namespace: "shop", name: "mock", port: 80 }];
+    const objects = [route("pay/a", [WEB]), http({ rules: [{ backendRefs }] }, 2)];
+    expect(translate([...objects, grant()]).reasons).toEqual(["RefNotPermitted", "Conflicted"]);
+    expect(translate([...objects, grant({ kind: "HTTPRoute" })]).shares).toEqual([
+      "tcp/80 1 shop/mock:80",
+    ]);
+  });
+
+  it("takes neither a port nor a budget from a TCPRoute unless it is followed", () => {
+    const tcp = route("pay/z", [WEB], OTHER.backendRefs, 2);
+    for (const [object, followed, reason] of [
+      [http(), ["TCPRoute"], "httpRoutesByConnection"],
+      [http({ hostnames: ["a"] }), FOLLOWED, "by connection, not by request"],
+      [{ ...http(), kind: "GRPCRoute" }, FOLLOWED, "gRPC"],
+    ] as const) {
+      const { shares, verdicts } = translate([object, tcp], { parents: 1 }, followed);
+      expect(shares).toEqual(["tcp/80 1 pay/canary:80"]);
+      expect(routeProblems(verdicts).map(({ message }) => message)).toEqual([
+        expect.stringContaining(reason),
+      ]);
+    }
+  });
+
+  it("is left to a mesh that has written its status, unless it is followed", () => {
+    const objects = new RouteObjects();
+    const reasonsWith = (parentRef: object, followed: readonly RouteKind[]) => {
+      objects.put({
+        ...http(),
+        status: { parents: [{ controllerName: "example.com/mesh", parentRef }] },
+      });
+      return translate([...objects.inputs], {}, followed).reasons;
+    };
+    expect(reasonsWith(WEB, ["TCPRoute"])).toEqual([]);
+    expect(reasonsWith(WEB, FOLLOWED)).toEqual(["ok"]);
+    expect(reasonsWith({ kind: "Gateway", name: "edge" }, ["TCPRoute"])).toEqual([
+      "UnsupportedValue",
+    ]);
+  });
+});
+
 describe("the budgets of routes", () => {
   const objects = [
     route("pay/a", [WEB], [STABLE], 1),
@@ -303,10 +432,10 @@ describe("wantedParents", () => {
   const first = statusOf(route("pay/r", [WEB]), [other], 1);
 
   it("keeps other controllers' entries, and asks for no write without a difference", () => {
-    const conditions = ["Accepted", "ResolvedRefs"].map((type) => ({
-      type,
+    const conditions = ["Accepted", "ResolvedRefs", "BackendsReachable"].map((reason) => ({
+      type: reason === "BackendsReachable" ? `ringwall.io/${reason}` : reason,
       status: "True",
-      reason: type,
+      reason,
       observedGeneration: 3,
     }));
     expect(first).toMatchObject([
@@ -320,6 +449,7 @@ describe("wantedParents", () => {
     expect(statusOf(route("pay/r", [WEB], [{ name: "gone" }]), first, 2)?.[1]).toMatchObject({
       conditions: [
         { status: "True", lastTransitionTime: "2026-02-01T00:00:00Z" },
+        { status: "False", lastTransitionTime: "2026-02-02T00:00:00Z" },
         { status: "False", lastTransitionTime: "2026-02-02T00:00:00Z" },
       ],
     });

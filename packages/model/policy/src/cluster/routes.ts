@@ -1,4 +1,4 @@
-/** The routes that are translated from a cluster's TCPRoutes and UDPRoutes, as they are stored and merged. */
+/** The routes that are translated from a cluster's Gateway API routes, as they are stored and merged. */
 import { hash } from "node:crypto";
 import { groupBy } from "@ringwall/basics";
 import { routeName, SERVICE_TAG, serviceOf, WILDCARD } from "@ringwall/routes";

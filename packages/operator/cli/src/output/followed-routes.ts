@@ -1,6 +1,6 @@
 import type { ServiceStatusResponse } from "@ringwall/wire";
 
-/** The state of the TCPRoutes and UDPRoutes that the registrar follows. */
+/** The state of the Gateway API routes that the registrar follows. */
 export interface FollowedRouteStatus {
   readonly accepted: number;
   /** Why the routes may not match the cluster; empty if they do. */

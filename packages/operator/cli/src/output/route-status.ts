@@ -12,7 +12,7 @@ export interface RouteStatus {
   readonly contestedRoutes?: readonly string[];
   /** Those whose calls have moved to a fallback. */
   readonly fallbackRoutes?: readonly string[];
-  /** Those whose TCPRoute or UDPRoute refuses a share. */
+  /** Those whose Gateway API route refuses a share. */
   readonly refusedShares?: readonly string[];
   /** The Services in routes' splits whose hand-written EndpointSlices are not read. */
   readonly unknownSlices?: readonly string[];

@@ -239,7 +239,7 @@ interface StatusDocument extends UnconfirmedPeers, RouteStatus {
   readonly kept: readonly { readonly id: string; readonly keptThough: string }[] | undefined;
   /** Absent without a KubernetesPolicies document. */
   readonly kubernetes?: ClusterStatus;
-  /** Absent unless the registrar follows TCPRoutes and UDPRoutes. */
+  /** Absent unless the registrar follows Gateway API routes. */
   readonly gatewayRoutes?: FollowedRouteStatus;
   /** Absent without an AlertSink document. */
   readonly alerts?: AlertsJson;

@@ -9,7 +9,7 @@ import {
 import { routeName, serviceOf, WILDCARD } from "@ringwall/routes";
 import type { Session } from "../../../session.ts";
 
-/** Lists the routes that come from a cluster's TCPRoutes and UDPRoutes. Returns undefined if there are none. */
+/** Lists the routes that come from a cluster's Gateway API routes. Returns undefined if there are none. */
 export async function followedRouteListing(
   session: Session,
   configuration: Configuration,

@@ -41,6 +41,9 @@ const POLL_INTERVAL_MS = 1_000;
 /** How long pods wait for policies that cannot be read, before those are declared unavailable. */
 const POD_WAIT_MS = 10_000;
 
+/** How long a changed route waits for the pods that have changed before it. */
+const ROUTE_WAIT_MS = 1_000;
+
 /** These limits keep the index within one frame of a watch. */
 const RULESETS_MAX = 15_000;
 const SERVICE_ADDRESSES_LISTED = 200;
@@ -61,6 +64,8 @@ export interface PolicySyncDeps {
   readonly servePreviews?: (translate: EditTranslator) => () => void;
   /** Overrides `POD_WAIT_MS`. */
   readonly podWaitMs?: number;
+  /** Overrides `ROUTE_WAIT_MS`. */
+  readonly routeWaitMs?: number;
 }
 
 type ClusterObjects = Pick<KubernetesModel, "pods" | "selectorlessServices"> & ServiceSource;
@@ -343,8 +348,14 @@ export class PolicySync {
     const hasSameRules = store.has(state);
     state.index.namespaces = listedNamespaces(translation);
     state.index.servicePages = listedPages;
-    if (hasSameRules) this.#release(pods);
-    else if (pods.size > 0 || !writer.isIdle) {
+    if (hasSameRules) {
+      this.#release(pods);
+      const before = store.index?.followedRoutes?.digests ?? [];
+      const hasNewRoutes = routes?.followedRoutes.digests.some(
+        (digest) => !before.includes(digest),
+      );
+      if (hasNewRoutes && !writer.isIdle) await this.#waitForPods();
+    } else if (pods.size > 0 || !writer.isIdle) {
       try {
         await store.write(unavailable(store, UPDATING, true));
       } catch (error) {
@@ -356,6 +367,14 @@ export class PolicySync {
     }
     if (!this.#signal.aborted)
       await this.#write(store, { ...state, rulesets: [...state.rulesets, ...pages] }, routes);
+  }
+
+  /** A rollout gives a backend its weight right after its pods. In the reverse order, that share would be refused. */
+  async #waitForPods(): Promise<void> {
+    const timeout = deferred<void>();
+    const timer = setTimeout(timeout.resolve, this.#deps.routeWaitMs ?? ROUTE_WAIT_MS);
+    await Promise.race([this.#pods.writer.idle(), timeout.promise]);
+    clearTimeout(timer);
   }
 
   /** Takes all removals from the queue, and the reports that `isReady` accepts. */

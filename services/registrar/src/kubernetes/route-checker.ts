@@ -36,6 +36,8 @@ export class RouteChecker {
   readonly #signal: AbortSignal;
   /** By title. */
   #routes = new Map<string, { readonly stored: RouteVerdict; checked: RouteVerdict | undefined }>();
+  /** The titles of the routes that need a check. A tenant can have any number of the others. */
+  #checkable: readonly string[] = [];
   readonly #changed = new Set<string>();
   readonly #due = new Set<string>();
   #isRunning = false;
@@ -75,12 +77,14 @@ export class RouteChecker {
       this.#routes.set(title, { stored, checked });
       if (checked === undefined) this.#changed.add(title);
     }
+    this.#checkable = verdicts
+      .filter(({ parents }) => parents.some(needsCheck))
+      .map(({ route }) => route.title);
   }
 
   /** Checks all routes again. Call it after `replace`, and after each change of a pod, Service or policy. */
   check(): void {
-    for (const [title, { stored }] of this.#routes)
-      if (stored.parents.some(needsCheck)) this.#due.add(title);
+    for (const title of this.#checkable) this.#due.add(title);
     if (!this.#isRunning) void this.#run();
   }
 

@@ -1,4 +1,5 @@
 import { KubeConfig } from "@kubernetes/client-node";
+import { deferred } from "@ringwall/basics";
 import { api, recordStore } from "@ringwall/bus";
 import { CONTROLLER_NAME } from "@ringwall/kubernetes/routes";
 import { readFollowedRoutes } from "@ringwall/policy";
@@ -84,6 +85,7 @@ async function start(versions = ["v1"]) {
     owners: recordStore(bus, "OWNERS"),
     registry: registrar.registry,
     names: bus.names,
+    routeWaitMs: 60_000,
     isActive: () => true,
     onFollowing: (isFollowing: unknown) => Object.assign(state, { isFollowing: !!isFollowing }),
     log: () => undefined,
@@ -304,6 +306,25 @@ it("stores the pods of a new selector before it takes the former ones out", asyn
     expect.stringContaining("pay_next [pay/api]"),
     "pay_api [] first",
   ]);
+});
+
+it("stores a new weight only after the pods that came before it", async () => {
+  const { server, until, apply } = await start();
+  server.put(route("pay", 1));
+  await until(({ weights }) => weights === "pay 1");
+  const stored = deferred<void>();
+  const spies = [
+    vi.spyOn(RegistryWriter.prototype, "isIdle", "get").mockReturnValue(false),
+    vi.spyOn(RegistryWriter.prototype, "idle").mockReturnValue(stored.promise),
+  ];
+  onTestFinished(() => {
+    for (const spy of spies) spy.mockRestore();
+  });
+  apply(route("pay", 2));
+  await eventually("a wait for the pods", () => spies[1].mock.calls.length > 0);
+  expect(await until(() => true)).toMatchObject({ weights: "pay 1" });
+  stored.resolve();
+  await until(({ weights }) => weights === "pay 2");
 });
 
 it("follows the definitions as they arrive, change their versions and go", async () => {

@@ -69,8 +69,8 @@ interface Translation {
 }
 
 /**
- * Follows a cluster's routes. `PolicySync` stores them together with the Services,
- * and only then do they get their status.
+ * Follows a cluster's routes. `PolicySync` stores them together with the Services, and only
+ * then do they get their status.
  */
 export class RouteSync {
   readonly #deps: RouteSyncDeps;
@@ -94,17 +94,10 @@ export class RouteSync {
     const { cluster, log, followed } = deps;
     const objects = new RouteObjects();
     const onFailures = () => this.#changed();
-    const feedOf = (kinds: readonly GatewayKind[], denialLevel: "info" | "warn") =>
-      new ModelFeed(
-        objects,
-        {
-          name: kinds.map((kind) => `${kind}s`).join(", "),
-          kinds,
-          optionalKinds: kinds,
-          denialLevel,
-        },
-        log,
-      );
+    const feedOf = (kinds: readonly GatewayKind[], denialLevel: "info" | "warn") => {
+      const name = kinds.map((kind) => `${kind}s`).join(", ");
+      return new ModelFeed(objects, { name, kinds, optionalKinds: kinds, denialLevel }, log);
+    };
     this.#deps = deps;
     this.#signal = signal;
     this.#feed = feedOf([...followed, "ReferenceGrant"], "warn");
@@ -176,10 +169,11 @@ export class RouteSync {
     if (state.kind !== "current") return outdatedRoutes(stored, state.reason);
     const translation = this.#translate(this.inputs(source));
     const { pages, accepted } = translation;
-    const problems = [
-      ...this.#statuses.failures,
-      ...listed(routeProblems(this.#checker.withFindings(translation.verdicts))),
-    ];
+    const found =
+      translation === this.#stored?.translation
+        ? this.#problems
+        : listed(routeProblems(this.#checker.withFindings(translation.verdicts)));
+    const problems = [...this.#statuses.failures, ...found];
     const followedRoutes = create(FollowedRoutesSchema, {
       digests: pages.map(({ digest }) => digest),
       accepted,

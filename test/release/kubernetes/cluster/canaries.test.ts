@@ -160,8 +160,8 @@ describe("HTTPRoutes of rollout tools", { timeout: 900_000 }, () => {
     await untilCanaryHas(0);
     await expectNoFailedCall("Argo's rollouts", async () => {
       await start();
-      await setCanary(0);
       await select("payments-canary", "v1");
+      await setCanary(0);
       await untilCanaryHas(0);
       await scaleDown("v2");
 

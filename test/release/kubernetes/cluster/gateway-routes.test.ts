@@ -46,6 +46,19 @@ function setWeights(stable: number, canary: number): Promise<string> {
   return kubectl("patch", ...target, "--type=json", "-p", JSON.stringify(patch));
 }
 
+function setBackend(at: number, value: string): Promise<string> {
+  const patch = [{ op: "replace", path: `/spec/rules/0/backendRefs/${at}/name`, value }];
+  return kubectl(
+    "patch",
+    "-n",
+    "pay",
+    "tcproute/payments",
+    "--type=json",
+    "-p",
+    JSON.stringify(patch),
+  );
+}
+
 /** Waits until a route's conditions describe its present generation, with these reasons. */
 function untilConditions(kind: string, from: string, reasons: Record<string, string>) {
   return retry(async () => {
@@ -132,14 +145,10 @@ describe("TCPRoutes and UDPRoutes", { timeout: 600_000 }, () => {
         expect(await kubectl("get", "events", "-n", "pay")).toContain(reason),
       );
     };
-    const canary = (name: string) =>
-      route("TCPRoute", "pay", 80, [
-        { name: "payments", port: 80 },
-        { name, port: 80 },
-      ]);
-    await apply([canary("payments-canery")]);
+    await setWeights(50, 50);
+    await setBackend(1, "payments-canery");
     await expectFailure("BackendNotFound");
-    await apply([canary("payments-canary")]);
+    await setBackend(1, "payments-canary");
     await runChecked("check_route");
     await setWeights(0, 0);
     await expectFailure("NoWeight");
@@ -269,11 +278,7 @@ describe("TCPRoutes and UDPRoutes", { timeout: 600_000 }, () => {
     }));
     const spec = { ports, ipFamilyPolicy: "PreferDualStack" };
     await apply([{ apiVersion: "v1", kind: "Service", metadata, spec }, ...slices]);
-    const backend = (name: string) => [
-      { op: "replace", path: "/spec/rules/0/backendRefs/0/name", value: name },
-    ];
-    const patch = ["patch", "-n", "pay", "tcproute/payments", "--type=json", "-p"];
-    await kubectl(...patch, JSON.stringify(backend("legacy")));
+    await setBackend(0, "legacy");
     await setWeights(75, 25);
     await untilShares(checkout, "tcp", { promoted: 0.75, v2: 0.25 });
   });

@@ -94,6 +94,25 @@ describe.skipIf(NO_BROWSER !== "")("the problems of a followed cluster", () => {
     await places.expectHealthy();
   });
 
+  it("a NetworkPolicy denies a route's backend, and Explain drafts another", async () => {
+    const ingress = [{ from: [{ podSelector: { matchLabels: { app: "stable" } } }] }];
+    const spec = { podSelector: { matchLabels: { app: "canary" } }, ingress };
+    const policy = { kind: "NetworkPolicy", metadata: { namespace: "pay", name: "canary" }, spec };
+    server.put(policy);
+    await places.expectProblem("followed-route", "NetworkPolicy pay/canary");
+    const { page } = places;
+    const overview = page.url();
+    const question = { view: "ask", from: "lab_web", to: "pay_canary", target: "8080/tcp" };
+    await page.goto(`${new URL(overview).origin}/?${new URLSearchParams(question)}`);
+    const textOf = (selector: string) => page.locator(selector).first().textContent();
+    expect(await textOf(".draft .yaml")).toContain("kind: NetworkPolicy");
+    expect(await textOf(".end.inbound")).toContain("NetworkPolicy pay/canary ingress[0]");
+    expect(await textOf(".deciding .yaml")).toContain("podSelector");
+    await page.goto(overview);
+    server.delete(policy);
+    await places.expectHealthy();
+  });
+
   it("the registrar may not read the slices of a backend without a selector", async () => {
     const spec = { clusterIP: "10.96.0.3", ports: [{ port: 80, targetPort: 8080 }] };
     const legacy = { kind: "Service", metadata: { namespace: "pay", name: "legacy" }, spec };

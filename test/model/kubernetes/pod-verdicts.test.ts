@@ -71,9 +71,7 @@ function translate(some) {
 
 function cachedVerdicts(rulesets) {
   const verdicts = new PodVerdicts(rulesets);
-  return PAIRS.map(
-    ({ from, to, port }) => verdicts.deniedBy(from, to, Protocol.TCP, port) === undefined,
-  );
+  return PAIRS.map(({ from, to, port }) => verdicts.allows(from, to, Protocol.TCP, port));
 }
 
 it("the cached verdicts are those of explain", { timeout: 120_000 }, () => {

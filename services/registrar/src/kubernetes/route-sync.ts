@@ -205,6 +205,7 @@ export class RouteSync {
       source,
       services: this.#services.lookup(source),
       callers: this.#rulesets.length > 0 ? this.#deps.samplePods() : [],
+      allows: (from, to, protocol, port) => verdicts.allows(from, to, Protocol[protocol], port),
       deniedBy: (from, to, protocol, port) => verdicts.deniedBy(from, to, Protocol[protocol], port),
     };
   }

@@ -253,8 +253,11 @@ describe("TCPRoutes and UDPRoutes", { timeout: 600_000 }, () => {
       await untilConditions("TCPRoute", "till", RESOLVED);
       await untilShares(till, "tcp", { v2: 1 });
       await untilShares(checkout, "tcp", { promoted: 1 });
-      await remove([own]);
+      await apply([{ ...own, spec: { ...own.spec, parentRefs: [{ name: "edge" }] } }]);
       await untilShares(till, "tcp", { promoted: 1 });
+      await retry(async () =>
+        expect((await list("tcproutes", "-n", "till"))[0].status.parents).toEqual([]),
+      );
     } finally {
       await removeNamespaces("till");
     }

@@ -24,18 +24,19 @@ interface Party {
 /** The rulesets of one direction that select a pod. */
 interface Side {
   readonly rulesets: readonly RulesetSpec[];
-  readonly key: string;
+  readonly shape: number;
   readonly peers: readonly PeerSpec[];
 }
 
 /**
  * Judges connections between pods by a cluster's translated policies alone, as if they were enforced.
- * Pairs that meet the same rulesets and match the same peers are evaluated once.
+ * Pairs that meet rules of the same shape, and match the same peers in them, are evaluated once.
  */
 export class PodVerdicts {
   /** By the namespaces that their scope lists. The empty name has those that list none. */
   readonly #rulesets = new Map<string, RulesetSpec[]>();
-  readonly #verdicts = new Map<string, string | null>();
+  readonly #verdicts = new Map<string, boolean>();
+  readonly #shapes = new Map<string, number>();
 
   readonly #sidesOf = memoize((labels: Labels): Record<RuleList, Side> => {
     const selecting = ["", labels[NAMESPACE_LABEL] ?? ""]
@@ -44,7 +45,7 @@ export class PodVerdicts {
     const sideOf = (list: RuleList): Side => {
       const rulesets = selecting.filter((each) => each[list] !== undefined);
       const peers = rulesets.flatMap((each) => each[list] ?? []).flatMap((rule) => rule.peers);
-      return { rulesets, key: rulesets.map(({ name }) => name).join(), peers };
+      return { rulesets, shape: this.#shapeOf(rulesets, list), peers };
     };
     return { rules: sideOf("rules"), outbound: sideOf("outbound") };
   });
@@ -56,26 +57,49 @@ export class PodVerdicts {
     }
   }
 
-  /** Returns the description of a ruleset that denies a connection. Undefined if it is allowed. */
-  deniedBy(from: Party, to: Party, protocol: Protocol, port: number): string | undefined {
+  allows(from: Party, to: Party, protocol: Protocol, port: number): boolean {
     const sending = this.#sidesOf(from.labels).outbound;
     const receiving = this.#sidesOf(to.labels).rules;
-    const key = [
-      sending.key,
-      matched(sending, to),
-      receiving.key,
-      matched(receiving, from),
-      protocol,
-      port,
-    ].join(" ");
+    const key = `${sending.shape} ${matched(sending, to)} ${receiving.shape} ${matched(receiving, from)} ${protocol} ${port}`;
     let verdict = this.#verdicts.get(key);
     if (verdict === undefined) {
-      const rulesets = [...new Set([...sending.rulesets, ...receiving.rulesets])];
-      verdict = evaluate(rulesets, from, to, protocol, port);
+      verdict = this.deniedBy(from, to, protocol, port) === undefined;
       if (this.#verdicts.size >= VERDICTS_KEPT) this.#verdicts.clear();
       this.#verdicts.set(key, verdict);
     }
-    return verdict ?? undefined;
+    return verdict;
+  }
+
+  /** Returns the description of a ruleset that denies a connection. Undefined if it is allowed. It is far slower than `allows`. */
+  deniedBy(from: Party, to: Party, protocol: Protocol, port: number): string | undefined {
+    const sides = [this.#sidesOf(from.labels).outbound, this.#sidesOf(to.labels).rules];
+    const rulesets = [...new Set(sides.flatMap((side) => side.rulesets))];
+    const configuration = { rulesets, services: [], addressGroups: [], routes: [], inventory: [] };
+    const workloads = [workloadOf("from", from), workloadOf("to", to)];
+    const { by, deniedBy } = explainConnection(
+      configuration,
+      workloads,
+      "from",
+      "to",
+      port,
+      protocol,
+    );
+    if (by === "rule") return undefined;
+    const name = deniedBy?.rule?.ruleset ?? deniedBy?.closedBy?.[0];
+    return rulesets.find((each) => each.name === name)?.description ?? "a policy";
+  }
+
+  /** Numbers all that a verdict depends on besides the peers. A name matters only for the order within a tier. */
+  #shapeOf(rulesets: readonly RulesetSpec[], list: RuleList): number {
+    const text = JSON.stringify(
+      rulesets.map((each) => [
+        each.tier && each.name,
+        each[list]?.map((rule) => ({ ...rule, peers: rule.peers.length })),
+      ]),
+    );
+    const shape = this.#shapes.get(text) ?? this.#shapes.size;
+    this.#shapes.set(text, shape);
+    return shape;
   }
 }
 
@@ -89,28 +113,6 @@ function matched({ peers }: Side, { labels, address }: Party): string {
     if (isIncluded) positions += `${at},`;
   }
   return positions;
-}
-
-function evaluate(
-  rulesets: readonly RulesetSpec[],
-  from: Party,
-  to: Party,
-  protocol: Protocol,
-  port: number,
-): string | null {
-  const configuration = { rulesets, services: [], addressGroups: [], routes: [], inventory: [] };
-  const workloads = [workloadOf("from", from), workloadOf("to", to)];
-  const { by, deniedBy } = explainConnection(
-    configuration,
-    workloads,
-    "from",
-    "to",
-    port,
-    protocol,
-  );
-  if (by === "rule") return null;
-  const name = deniedBy?.rule?.ruleset ?? deniedBy?.closedBy?.[0];
-  return rulesets.find((each) => each.name === name)?.description ?? "a policy";
 }
 
 function workloadOf(id: string, { labels, address }: Party): WorkloadSpec {

@@ -26,6 +26,7 @@ export interface CheckedCluster {
   readonly services: ServiceLookup;
   /** One pod for each set of labels. Empty if the cluster has no policies. */
   readonly callers: readonly Pod[];
+  allows(from: Party, to: Party, protocol: "TCP" | "UDP", port: number): boolean;
   /** Returns the title of a policy that denies a connection, such as `NetworkPolicy pay/db`. */
   deniedBy(from: Party, to: Party, protocol: "TCP" | "UDP", port: number): string | undefined;
 }
@@ -131,7 +132,7 @@ function* findDenial(
   pods: readonly Pod[],
   ends: readonly ServiceEnd[],
   isV6: boolean,
-  { deniedBy }: CheckedCluster,
+  cluster: CheckedCluster,
 ): Generator<void, Failure | undefined> {
   const partyOf = (pod: Pod): Party | undefined => {
     const address = pod.ips.find((each) => isIpv6(each) === isV6);
@@ -145,24 +146,28 @@ function* findDenial(
     });
   });
   const serving = new Set(ends.flatMap((end) => end.pods.map(({ pod }) => groupKey(pod))));
+  const protocol = protocolOf(route.kind);
   let hasCaller = false;
-  let first: Failure | undefined;
+  let first: (() => Failure) | undefined;
   for (const pod of pods) {
     const caller = pod.hostNetwork || serving.has(groupKey(pod)) ? undefined : partyOf(pod);
     if (caller === undefined) continue;
     let reachesAny = false;
-    let denial: Failure | undefined;
+    let denied: Server | undefined;
     for (const server of servers) {
-      const policy = deniedBy(caller, server, protocolOf(route.kind), server.port);
-      if (policy === undefined) reachesAny = true;
-      else if (server.end.getsCalls) denial ??= denialOf(route, pod, server, policy);
+      if (cluster.allows(caller, server, protocol, server.port)) reachesAny = true;
+      else if (server.end.getsCalls) denied ??= server;
       yield;
     }
-    if (reachesAny && denial !== undefined) return denial;
     hasCaller ||= reachesAny;
-    first ??= denial;
+    if (denied === undefined) continue;
+    const server = denied;
+    const describe = () =>
+      denialOf(route, pod, server, cluster.deniedBy(caller, server, protocol, server.port));
+    if (reachesAny) return describe();
+    first ??= describe;
   }
-  return hasCaller ? undefined : first;
+  return hasCaller ? undefined : first?.();
 }
 
 /** Whoever can read the route learns no name from another namespace. */
@@ -170,7 +175,7 @@ function denialOf(
   { namespace }: RouteObject,
   caller: Pod,
   { end, port }: Server,
-  policy: string,
+  policy = "a policy",
 ): Failure {
   const isForeign = policy.includes("/") && !policy.includes(` ${namespace}/`);
   const by = isForeign ? "a NetworkPolicy in another namespace" : policy;

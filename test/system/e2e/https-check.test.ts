@@ -10,9 +10,10 @@ import { join } from "node:path";
 import { createServer } from "node:tls";
 import { testKeys } from "@ringwall/testkit";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { PROBE_TIMEOUT_MS, probe } from "../../../packages/host/agent/src/endpoint/probe.ts";
+import { probe } from "../../../packages/host/agent/src/endpoint/probe.ts";
 
 const address = "127.0.0.1";
+const timeoutMs = 1500;
 
 /** Probes a server that calls `answer` for its first data. No client trusts its certificate's issuer. */
 async function probeServer(isTls: boolean, answer: (socket: Socket, request: string) => void) {
@@ -30,7 +31,13 @@ async function probeServer(isTls: boolean, answer: (socket: Socket, request: str
     server.close();
   });
   const { port } = server.address() as AddressInfo;
-  return probe({ check: { kind: "https", path: "/primary" }, address, port });
+  const failure = await probe({
+    check: { kind: "https", path: "/primary" },
+    address,
+    port,
+    timeoutMs,
+  });
+  return failure?.reason;
 }
 
 it.each([
@@ -55,7 +62,7 @@ it("an HTTPS check fails on a server without TLS", async () => {
 });
 
 it("an HTTPS check gives up on a handshake that never ends", async () => {
-  const result = await probeServer(false, () => vi.advanceTimersByTime(PROBE_TIMEOUT_MS));
+  const result = await probeServer(false, () => vi.advanceTimersByTime(timeoutMs));
   expect(result).toBe("no answer in 1500 ms");
 });
 

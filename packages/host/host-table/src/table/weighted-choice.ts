@@ -17,7 +17,7 @@ export interface Option {
 /** Returns an nft expression for a number below `modulus`, which decides about the option with this key. */
 export type Draw = (modulus: number, key: string) => string;
 
-/** Draws anew for each connection. */
+/** Draws a new random number for each connection. */
 export const RANDOM_DRAW: Draw = (modulus) => `numgen random mod ${modulus}`;
 
 /**

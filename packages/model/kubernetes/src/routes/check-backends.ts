@@ -170,7 +170,7 @@ function* findDenial(
   return hasCaller ? undefined : first?.();
 }
 
-/** Whoever can read the route learns no name from another namespace. */
+/** Names no pod or policy of another namespace, because readers of the route may have no access there. */
 function denialOf(
   { namespace }: RouteObject,
   caller: Pod,

@@ -4,5 +4,5 @@ name: to-db
 scope: role=db
 rules:
   - name: api-queries
-    peers: [{ workloads: role=api }]
-    entries: [tcp/6432]
+    peers: [role=api]
+    ports: [6432]

@@ -1,21 +1,17 @@
 kind: Service
 name: postgres
-entries:
-  - protocol: tcp
-    ports: ["5432"]
+ports: [5432]
 ---
 kind: Service
 name: http-api
-entries:
-  - protocol: tcp
-    ports: ["8080"]
+ports: [8080]
 ---
 kind: Ruleset
 name: to-db
 scope: role=db
 rules:
   - name: api-queries
-    peers: [{ workloads: role=api }]
+    peers: [role=api]
     services: [postgres]
 ---
 kind: Ruleset
@@ -23,7 +19,7 @@ name: to-api
 scope: role=api
 rules:
   - name: web-calls
-    peers: [{ workloads: role=web }]
+    peers: [role=web]
     services: [http-api]
 ---
 kind: Ruleset
@@ -31,16 +27,16 @@ name: ssh
 scope: app=shop
 rules:
   - name: from-bastion
-    peers: [{ workloads: role=bastion }]
-    entries: [{ protocol: tcp, ports: ["22"] }]
+    peers: [role=bastion]
+    ports: [22]
 ---
 kind: Ruleset
 name: to-bastion
 scope: role=bastion
 rules:
   - name: from-the-office
-    peers: [{ cidr: 203.0.113.0/24 }]
-    entries: [{ protocol: tcp, ports: ["22"] }]
+    peers: [203.0.113.0/24]
+    ports: [22]
 ---
 kind: Inventory
 name: everything

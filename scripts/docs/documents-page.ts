@@ -143,6 +143,7 @@ const lower = (text: string) => text.charAt(0).toLowerCase() + text.slice(1);
 function typeOf(type: string): string {
   const item = /^(?:readonly )?(.+)\[\]$/.exec(type)?.[1];
   if (item === undefined) return TYPES[type] ?? "map";
+  if (item === "PeerSpec") return "list of text or maps";
   return item === "string"
     ? "list of text"
     : `list of ${(TYPES[item] ?? "maps").replace(/^map\b/, "maps").replace(/^port$/, "ports")}`;

@@ -21,7 +21,7 @@ const DECLARATION =
 const MEMBER = /(?:\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\s*)?(?:readonly )?(\w+)(\?)?: ([^;]+);/g;
 
 /** The members that a document may omit, and that its reader fills in. */
-const FILLED_IN: ReadonlySet<string> = new Set(["SplitSpec.weight"]);
+const FILLED_IN: ReadonlySet<string> = new Set(["SplitSpec.weight", "ServiceSpec.entries"]);
 
 /**
  * Extracts a source file's interfaces and their doc comments, which are the only description of the

@@ -6,9 +6,24 @@ import { type Described, type Member, readInterfaces } from "./interfaces.ts";
 export type Schema = Readonly<Record<string, unknown>>;
 
 /** Interfaces of documents, by name. */
-export const DOCUMENTS = readInterfaces("packages/model/policy/src/model.ts");
+export const DOCUMENTS = withWrittenPorts(readInterfaces("packages/model/policy/src/model.ts"));
 /** The interfaces of `estate.yaml`, by name. */
 export const ESTATE = readInterfaces("packages/operator/devenv/src/estate/read-estate.ts");
+
+/** Puts the key `ports` before each `entries`. */
+function withWrittenPorts(interfaces: ReadonlyMap<string, Described>): Map<string, Described> {
+  const ports = interfaces.get("WrittenPorts")?.members ?? [];
+  const add = (member: Member) => (member.name === "entries" ? [...ports, member] : [member]);
+  return new Map(
+    [...interfaces].map(([name, each]) => [name, { ...each, members: each.members.flatMap(add) }]),
+  );
+}
+
+/** The keys of which an interface needs at least one. */
+const ONE_OF: Readonly<Record<string, readonly string[]>> = {
+  SplitSpec: ["weight", "fallback"],
+  ServiceSpec: ["entries", "ports"],
+};
 
 /** Numbers and booleans count as text, exactly as typed. */
 const SCALARS = ["string", "number", "boolean"];
@@ -117,11 +132,11 @@ function define(
   };
   definitions[name] = {
     description: comment,
-    // An entry can be written as `tcp/22`.
-    type: name === "EntrySpec" ? ["object", "string"] : "object",
+    // An entry can be written as `tcp/22`, and a peer as `role=web`.
+    type: name === "EntrySpec" || name === "PeerSpec" ? ["object", "string"] : "object",
     additionalProperties: false,
     required: kind === undefined ? required : ["kind", ...required],
-    ...(name === "SplitSpec" && { anyOf: [{ required: ["weight"] }, { required: ["fallback"] }] }),
+    ...(ONE_OF[name] && { anyOf: ONE_OF[name].map((key) => ({ required: [key] })) }),
     properties: {
       ...(kind === undefined ? {} : { kind }),
       ...Object.fromEntries(members.map((member) => [member.name, schemaOf(member)])),
@@ -141,6 +156,7 @@ function typeSchema(
     const items = typeSchema(item, interfaces, definitions);
     // In documents, a list of text can be written as one text with commas.
     const isShort = interfaces === DOCUMENTS && (item === "string" || item === "IcmpTypeText");
+    if (item === "PeerSpec") return { type: ["array", "string"], items };
     return { type: isShort ? ["array", "string", "number"] : "array", items };
   }
   define(type, interfaces, definitions);

@@ -96,6 +96,7 @@ export {
   type Document,
   type DocumentKind,
   documentPath,
+  documentText,
   folderOf,
   isDocumentKind,
   isDocumentPath,
@@ -173,7 +174,6 @@ export { findOutOfScope } from "./permissions/author-scope.ts";
 export {
   type DocumentVersions,
   definitionPaths,
-  documentText,
   type Restriction,
 } from "./permissions/document-versions.ts";
 export {

@@ -22,7 +22,10 @@ export type TierName = "admin" | "baseline" | "default";
 /** What a rule does with a connection that it matches. */
 export type ActionName = "allow" | "deny" | "pass";
 
-/** A source or destination. Set exactly one of `workloads`, `addressGroup`, `cidr` and `domain`. */
+/**
+ * A source or destination. Write a selector, a network or `domain:NAME` as text, or a map with exactly
+ * one of `workloads`, `addressGroup`, `cidr` and `domain`.
+ */
 export interface PeerSpec {
   /** The workloads whose labels match, or `"*"` for every workload. */
   readonly workloads?: SelectorSpec;
@@ -58,7 +61,13 @@ export interface EntrySpec {
   readonly types?: readonly IcmpTypeText[];
 }
 
-/** Matches connections with its peers on at least one service or entry. */
+/** A key that a rule or a Service can have in a document. The reader turns it into entries. */
+export interface WrittenPorts {
+  /** Such as `[8080, 6000-6010, 53/udp, icmp]`. A bare port is TCP. */
+  readonly ports?: readonly PortText[];
+}
+
+/** Matches connections with its peers on at least one of its ports, services or entries. */
 export interface RuleSpec {
   /** UUID; derived from name or content when absent. */
   readonly id?: string;
@@ -78,7 +87,7 @@ export interface RuleSpec {
   readonly interfaces?: readonly string[];
   /** Names of services. */
   readonly services?: readonly string[];
-  /** Protocols and ports in addition to those of the services. */
+  /** The long form of `ports`, which can also name a whole protocol. */
   readonly entries?: readonly EntrySpec[];
 }
 
@@ -102,13 +111,13 @@ export interface RulesetSpec {
   readonly outbound?: readonly RuleSpec[];
 }
 
-/** Protocols and ports under a name that rules use. */
+/** Protocols and ports under a name that rules use. Set `ports`, `entries` or both. */
 export interface ServiceSpec {
   /** The name that rules refer to. */
   readonly name: string;
   /** A note for people, such as a ticket number. It has no effect. */
   readonly description?: string;
-  /** A rule that names the service matches all of these. */
+  /** The long form of `ports`, which can also name a whole protocol. */
   readonly entries: readonly EntrySpec[];
 }
 

@@ -1,6 +1,7 @@
 import { locateFindings } from "../documents/assemble.ts";
 import { documentPath } from "../documents/document.ts";
 import type { ParsedTree } from "../documents/policy-tree.ts";
+import { rightForm } from "../documents/right-forms.ts";
 import { type Finding, sortFindings } from "../finding.ts";
 import type { Configuration } from "../model.ts";
 import type { AddFinding } from "./add-finding.ts";
@@ -64,7 +65,11 @@ export function checkDocuments(
     const prefix = `services[${index}]`;
     checkName(service.name, `${prefix}.name`, note);
     if (service.entries.length === 0) {
-      note(`${prefix}.entries`, "entries-required", "a service must have at least one entry");
+      note(
+        `${prefix}.entries`,
+        "entries-required",
+        `a service must have at least one port; write ${rightForm("ports")}`,
+      );
     }
     checkEntries(service.entries, `${prefix}.entries`, note);
   });
@@ -72,7 +77,11 @@ export function checkDocuments(
     const prefix = `addressGroups[${index}]`;
     checkName(group.name, `${prefix}.name`, note);
     if (group.cidrs.length === 0) {
-      note(`${prefix}.cidrs`, "cidrs-required", "an address group must have at least one prefix");
+      note(
+        `${prefix}.cidrs`,
+        "cidrs-required",
+        `an address group must have at least one prefix; write ${rightForm("cidrs")}`,
+      );
     }
     group.cidrs.forEach((cidr, position) => {
       checkCidr(cidr, `${prefix}.cidrs[${position}]`, note);

@@ -54,7 +54,7 @@ function describeMistake(text: string): string {
   }
   if (isValid(host) && !text.includes("@")) {
     if (text.includes("/")) return `is a URL; write only the name, "${host}"`;
-    if (/:\d+$/.test(text)) return `has a port; write "${host}", and put the port under entries`;
+    if (/:\d+$/.test(text)) return `has a port; write "${host}", and put the port under ports`;
     if (/\P{ASCII}/u.test(text)) return `is not ASCII; write it as DNS does, "${host}"`;
   }
   if (isValid(`*${text}`)) return `starts with a dot; write "*${text}" for the names below it`;

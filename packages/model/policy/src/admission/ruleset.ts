@@ -1,6 +1,7 @@
 import { containsCidr } from "@ringwall/addresses";
 import { type AuthoredRule, authoredRules, type RuleList } from "../authored-rules.ts";
 import { isCidr, readCidr } from "../cidr.ts";
+import { rightForm } from "../documents/right-forms.ts";
 import { LIMITS } from "../limits.ts";
 import type { PeerSpec, RuleSpec, RulesetSpec } from "../model.ts";
 import { authoredRuleId } from "../rule-id.ts";
@@ -33,7 +34,11 @@ export function checkRuleset(
   checkTier(ruleset, prefix, note);
   checkSizes(ruleset, prefix, note);
   if (ruleset.rules === undefined && ruleset.outbound === undefined) {
-    note(prefix, "key-required", 'key "rules" is missing; a ruleset needs rules, outbound or both');
+    note(
+      prefix,
+      "key-required",
+      `key "rules" is missing; write ${rightForm("rules")}, outbound or both`,
+    );
   }
   for (const authored of authoredRules(ruleset)) {
     const { rule, list, position } = authored;
@@ -78,7 +83,11 @@ function checkSizes(ruleset: RulesetSpec, prefix: string, note: AddFinding): voi
 
 function checkRule(rule: RuleSpec, path: string, known: KnownNames, note: AddFinding): void {
   if (rule.peers.length === 0) {
-    note(`${path}.peers`, "peers-required", "a rule must have at least one peer");
+    note(
+      `${path}.peers`,
+      "peers-required",
+      `a rule must have at least one peer; write ${rightForm("peers")}`,
+    );
   }
   rule.peers.forEach((peer, index) => {
     checkPeer(peer, `${path}.peers[${index}]`, known, note);
@@ -86,7 +95,11 @@ function checkRule(rule: RuleSpec, path: string, known: KnownNames, note: AddFin
   const services = rule.services ?? [];
   const entries = rule.entries ?? [];
   if (services.length === 0 && entries.length === 0) {
-    note(`${path}.services`, "services-required", "a rule must have at least one service or entry");
+    note(
+      `${path}.services`,
+      "services-required",
+      `a rule must have a port or a service; write ${rightForm("ports")}`,
+    );
   }
   services.forEach((name, index) => {
     if (!known.hasService(name)) {
@@ -124,7 +137,7 @@ function checkPeer(peer: PeerSpec, path: string, known: KnownNames, note: AddFin
   const { workloads, addressGroup, cidr, domain } = peer;
   const named = [workloads, addressGroup, cidr, domain].filter((each) => each !== undefined).length;
   if (named !== 1) {
-    const message = `a peer must set exactly one of workloads, addressGroup, cidr and domain, but sets ${named}`;
+    const message = `a peer must set exactly one of workloads, addressGroup, cidr and domain, but sets ${named}; write ${rightForm("peers")}`;
     note(path, "peer-shape", message);
     return;
   }

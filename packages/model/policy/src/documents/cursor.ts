@@ -1,6 +1,7 @@
-import { describeOddCharacter, scalarText, unknownKeyMessage } from "@ringwall/text-formats";
+import { describeOddCharacter, scalarText } from "@ringwall/text-formats";
 import { isMap, isScalar, isSeq, type LineCounter, type ParsedNode } from "yaml";
 import type { Finding, FindingRule } from "../finding.ts";
+import { adviseOnKey, rightForm, rightFormAt } from "./right-forms.ts";
 
 const TRUE = /^(?:true|yes|on)$/i;
 const FALSE = /^(?:false|no|off)$/i;
@@ -68,15 +69,14 @@ export class Cursor {
     const fields = Object.entries<Reader<unknown> | RequiredField<unknown>>(shape);
     const known = fields.map(([key]) => key);
     const found = new Map<string, Cursor>();
+    const misnamed = new Set<string | undefined>();
     for (const { key, node, offset } of entries) {
       const cursor = new Cursor(this.#reading, node, place(key), offset);
       if (known.includes(key)) {
         found.set(key, cursor);
       } else {
-        // In `{ports: 80,443}`, the comma ends the value and 443 becomes a key.
-        const message = /^\d/.test(key)
-          ? `unknown key "${key}"; write lists in brackets, such as [80, 443]`
-          : unknownKeyMessage(key, known);
+        const { message, meant } = adviseOnKey(key, known, this.path);
+        misnamed.add(meant);
         cursor.report("key-unknown", message);
       }
     }
@@ -86,12 +86,17 @@ export class Cursor {
       const value = cursor && (typeof field === "function" ? field(cursor) : field.read(cursor));
       if (value !== undefined) {
         values.push([key, value]);
-      } else if (cursor === undefined && typeof field !== "function") {
-        this.report("key-required", `key "${key}" is missing`);
+      } else if (cursor === undefined && typeof field !== "function" && !misnamed.has(key)) {
+        this.reportMissing(key);
       }
     }
     // The cast is safe: a missing required key has a finding, so the document is discarded.
     return Object.fromEntries(values) as Spec;
+  }
+
+  /** Records that this map lacks a key. */
+  reportMissing(key: string): undefined {
+    return this.report("key-required", `key "${key}" is missing; write ${rightForm(key)}`);
   }
 
   /** Reads a map with arbitrary string keys. */
@@ -123,7 +128,7 @@ export class Cursor {
     const text = scalarText(this.#node);
     if (text !== undefined) return text;
     const isWord = isScalar(this.#node) && /^null$/i.test(this.#node.source);
-    return this.#mismatch("text", isWord ? "; write null in quotes if you mean the word" : "");
+    return this.#mismatch("text", isWord ? "null in quotes if you mean the word" : undefined);
   }
 
   /** Reads a name or label. Only for values that admission restricts to ASCII under `rule`. */
@@ -183,6 +188,11 @@ export class Cursor {
     return this.#node === null || this.#scalar() === null || scalarText(this.#node)?.trim() === "";
   }
 
+  /** True if anything in the document has been reported. */
+  get hasFindings(): boolean {
+    return this.#reading.findings.length > 0;
+  }
+
   /** Shared by all cursors of the document. */
   get pasted(): PastedForms {
     return this.#reading.pasted;
@@ -191,6 +201,21 @@ export class Cursor {
   /** True if this node is a list. */
   get isList(): boolean {
     return isSeq(this.#node);
+  }
+
+  /** True for `[]`. */
+  get isEmptyList(): boolean {
+    return isSeq(this.#node) && this.#node.items.length === 0;
+  }
+
+  /** Returns the unquoted neighbours in a list that only a comma separates, as in `[a,b]`. */
+  joinedItems(): [string, string][] {
+    const items = isSeq<ParsedNode | null>(this.#node) ? this.#node.items : [];
+    return items.flatMap((first, index): [string, string][] => {
+      const second = items[index + 1];
+      if (!isScalar(first) || first.type !== "PLAIN" || !isScalar(second)) return [];
+      return first.range[1] + 1 === second.range[0] ? [[first.source, second.source]] : [];
+    });
   }
 
   #scalar(): unknown {
@@ -226,7 +251,8 @@ export class Cursor {
     });
   }
 
-  #mismatch(wanted: string, hint = ""): undefined {
+  #mismatch(wanted: string, form = rightFormAt(this.path)): undefined {
+    const hint = form === undefined ? "" : `; write ${form}`;
     return this.report("type", `must be ${wanted}, but is ${describeNode(this.#node)}${hint}`);
   }
 }

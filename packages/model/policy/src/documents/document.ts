@@ -100,3 +100,9 @@ export function readPath(path: string): { kind: DocumentKind; name: string } | u
   }
   return { kind, name: parts.slice(2, -1).join("/") };
 }
+
+/** Names the document at a valid path, such as "address group office". */
+export function documentText(path: string): string {
+  const [, type = "", ...rest] = path.split("/");
+  return `${type.replaceAll("-", " ")} ${rest.slice(0, -1).join("/")}`;
+}

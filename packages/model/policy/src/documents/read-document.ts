@@ -7,7 +7,8 @@ import {
 import type { Finding, FindingRule } from "../finding.ts";
 import { LIMITS } from "../limits.ts";
 import { Cursor, type ParseState } from "./cursor.ts";
-import { DOCUMENT_TYPES, type Document, isDocumentKind } from "./document.ts";
+import { type Document, isDocumentKind } from "./document.ts";
+import { adviseOnKind } from "./right-forms.ts";
 import { readShape } from "./shapes.ts";
 
 /** Maximum findings reported per document. One extra finding says how many were omitted. */
@@ -128,10 +129,7 @@ function readParsed(
 function readKind(root: Cursor) {
   const written = root.peekText("kind");
   if (written !== undefined && isDocumentKind(written)) return written;
-  const known = Object.keys(DOCUMENT_TYPES).join(", ");
-  return written === undefined
-    ? root.report("kind", `key "kind" is missing or not text; known kinds are ${known}`)
-    : root.report("kind", `unknown kind "${written}"; known kinds are ${known}`, "kind");
+  return root.report("kind", adviseOnKind(written), written === undefined ? "" : "kind");
 }
 
 function sizeOf(text: string): number {

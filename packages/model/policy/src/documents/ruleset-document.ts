@@ -1,11 +1,20 @@
 import { formatSelector } from "@ringwall/labels";
 import type { PeerSpec, RuleSpec, RulesetSpec } from "../model.ts";
+import { peerAsText } from "./short-peers.ts";
+import { entriesAsPorts } from "./short-ports.ts";
+
+/** `short` has peers as text and the key `ports`. Release 0.7.0 reads only `long`. */
+export type RuleForm = "short" | "long";
 
 /**
  * Returns a ruleset as a plain object to be written as YAML or JSON. Selectors become text, because
  * the map form cannot express `!=` or `*`.
  */
-export function rulesetDocument(spec: RulesetSpec): Record<string, unknown> {
+export function rulesetDocument(
+  spec: RulesetSpec,
+  form: RuleForm = "long",
+): Record<string, unknown> {
+  const ruleFields = form === "short" ? shortRuleFields : longRuleFields;
   const { name, description, enabled, tier, priority, scope, rules, outbound } = spec;
   const fields = {
     kind: "Ruleset",
@@ -21,7 +30,14 @@ export function rulesetDocument(spec: RulesetSpec): Record<string, unknown> {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }
 
-function ruleFields(rule: RuleSpec): object {
+function shortRuleFields(rule: RuleSpec): object {
+  const { entries, ...rest } = rule;
+  const ports = entriesAsPorts(entries ?? []);
+  const peers = rule.peers.map((peer) => peerAsText(peer) ?? peerFields(peer));
+  return ports === undefined ? { ...rule, peers } : { ...rest, peers, ports };
+}
+
+function longRuleFields(rule: RuleSpec): object {
   return { ...rule, peers: rule.peers.map(peerFields) };
 }
 

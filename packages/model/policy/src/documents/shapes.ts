@@ -1,4 +1,3 @@
-import { LabelsError, parseWildcardSelector } from "@ringwall/labels";
 import { ALERT_FORMATS, type AlertFormat, isWorkloadId } from "@ringwall/wire";
 import { urlCredentialsProblem } from "../admission/alert-sinks.ts";
 import { isAddress, isCidr } from "../cidr.ts";
@@ -13,6 +12,7 @@ import type {
   PeerSpec,
   RuleSpec,
   SelectorSpec,
+  ServiceSpec,
   SplitSpec,
   TierName,
 } from "../model.ts";
@@ -30,9 +30,12 @@ import {
   completePrefix,
   listOrText,
   readPorts,
+  readSelectorText,
   shortEntry,
   split as splitText,
 } from "./short-forms.ts";
+import { readPeerText, refuseJoinedSelectors } from "./short-peers.ts";
+import { readShortPorts } from "./short-ports.ts";
 
 const text = (cursor: Cursor) => cursor.text();
 const word = (rule: FindingRule) => (cursor: Cursor) => cursor.word(rule);
@@ -70,13 +73,7 @@ function selector(cursor: Cursor): SelectorSpec | undefined {
     }
     return terms;
   }
-  try {
-    // Admission decides where the term `*` is allowed.
-    return parseWildcardSelector(cursor.text() ?? "");
-  } catch (error) {
-    if (error instanceof LabelsError) return cursor.report("selector-syntax", error.message);
-    throw error;
-  }
+  return readSelectorText(cursor);
 }
 
 function tier(cursor: Cursor): TierName | undefined {
@@ -177,11 +174,15 @@ function prefixes(cursor: Cursor): string[] | undefined {
   return lists && keepPositions(lists);
 }
 
+/** Reads a list of peers, each a map or a text, or one peer as text. */
 function peers(cursor: Cursor): PeerSpec[] | undefined {
-  const lists = cursor.list((item) => {
-    const spec = peer(item);
+  const read = (item: Cursor) => {
+    const spec = item.isText ? readPeerText(item) : peer(item);
     return spec && expandPeer(item, spec);
-  });
+  };
+  if (cursor.isText) return read(cursor);
+  refuseJoinedSelectors(cursor);
+  const lists = cursor.list(read);
   return lists && keepPositions(lists);
 }
 
@@ -198,7 +199,26 @@ const peer = map<PeerSpec>({
   except: prefixes,
 });
 
-const rule = map<RuleSpec>({
+/** A rule or a Service, before its key `ports` has become part of its entries. */
+type WithPorts<Spec> = Omit<Spec, "entries"> & {
+  readonly ports?: readonly EntrySpec[];
+  readonly entries?: readonly EntrySpec[];
+};
+
+/** Moves `ports` to the end of `entries`, where it changes the path of no finding. */
+function withoutPorts<Spec extends WithPorts<object>>({
+  ports,
+  ...spec
+}: Spec): Omit<Spec, "ports"> {
+  return ports === undefined ? spec : { ...spec, entries: [...(spec.entries ?? []), ...ports] };
+}
+
+function rule(cursor: Cursor): RuleSpec | undefined {
+  const read = cursor.fields(RULE);
+  return read && withoutPorts(read);
+}
+
+const RULE: Shape<WithPorts<RuleSpec>> = {
   id: word("id"),
   name: text,
   description,
@@ -207,9 +227,10 @@ const rule = map<RuleSpec>({
   action,
   peers: requiredKey(peers),
   interfaces,
+  ports: readShortPorts,
   services: listOrText(word("service-unknown")),
   entries,
-});
+};
 
 /** Reads a split. A fallback needs no weight, and gets the weight 0. */
 function split(cursor: Cursor): SplitSpec | undefined {
@@ -220,8 +241,7 @@ function split(cursor: Cursor): SplitSpec | undefined {
     fallback: boolean,
   });
   if (read === undefined) return undefined;
-  if (read.weight === undefined && !read.fallback)
-    cursor.report("key-required", 'key "weight" is missing');
+  if (read.weight === undefined && !read.fallback) cursor.reportMissing("weight");
   return { weight: 0, ...read };
 }
 
@@ -232,8 +252,10 @@ const test = map<ConnectionTestSpec>({
   denied: testPorts,
 });
 
+type WrittenSpecs = Omit<DocumentSpecs, "Service"> & { readonly Service: WithPorts<ServiceSpec> };
+
 /** Schema of each document kind, without the `kind` key. */
-const SHAPES: { readonly [Kind in DocumentKind]: Shape<DocumentSpecs[Kind]> } = {
+const SHAPES: { readonly [Kind in DocumentKind]: Shape<WrittenSpecs[Kind]> } = {
   Ruleset: {
     name: requiredKey(word("name")),
     description,
@@ -244,7 +266,7 @@ const SHAPES: { readonly [Kind in DocumentKind]: Shape<DocumentSpecs[Kind]> } = 
     rules: list(rule),
     outbound: list(rule),
   },
-  Service: { name: requiredKey(word("name")), description, entries: requiredKey(entries) },
+  Service: { name: requiredKey(word("name")), description, ports: readShortPorts, entries },
   AddressGroup: { name: requiredKey(word("name")), description, cidrs: requiredKey(prefixes) },
   TrafficRoute: {
     mesh: text,
@@ -302,7 +324,10 @@ export function readShape(kind: DocumentKind, cursor: Cursor): Document | undefi
   });
   if (read === undefined) return undefined;
   const { kind: _, ...spec } = read;
-  const document = { kind, spec } as Document; // `SHAPES[kind]` yields the spec of that kind.
+  // `SHAPES[kind]` yields the spec of that kind.
+  const document = { kind, spec: withoutPorts(spec) } as Document;
+  if (document.kind === "Service" && !("entries" in document.spec) && !cursor.hasFindings)
+    cursor.reportMissing("ports");
   if (document.kind === "AlertSink") checkKeyIsSecret(document.spec, cursor);
   return document;
 }

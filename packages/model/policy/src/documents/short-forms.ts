@@ -3,6 +3,7 @@
  * so the spelling does not change a rule's id. A value that is valid as it is stays untouched,
  * because stored rule ids are derived from its text.
  */
+import { LabelsError, parseWildcardSelector } from "@ringwall/labels";
 import {
   Protocol,
   parseProtocol,
@@ -12,7 +13,7 @@ import {
 } from "@ringwall/wire";
 import { emptyListMessage } from "../admission/empty-lists.ts";
 import { isAddress } from "../cidr.ts";
-import type { EntrySpec } from "../model.ts";
+import type { EntrySpec, SelectorSpec } from "../model.ts";
 import { parsePorts } from "../ports.ts";
 import type { Cursor, Reader } from "./cursor.ts";
 import { withDashRanges } from "./pasted-forms.ts";
@@ -36,6 +37,16 @@ export function listOrText(
 /** Splits a text at commas, semicolons and white space. */
 export function split(text: string): string[] {
   return text.split(SEPARATORS).filter((item) => item !== "");
+}
+
+/** Reads a selector such as `role=web|api env!=lab`. Admission decides where the term `*` is allowed. */
+export function readSelectorText(cursor: Cursor): SelectorSpec | undefined {
+  try {
+    return parseWildcardSelector(cursor.text() ?? "");
+  } catch (error) {
+    if (error instanceof LabelsError) return cursor.report("selector-syntax", error.message);
+    throw error;
+  }
 }
 
 /** Turns a bare address into a host prefix. */

@@ -7,12 +7,17 @@ import { isServiceKey, parseServiceKey } from "@ringwall/endpointmeta";
 import { formatSelector, implies, parseSelector, type SelectorSpec } from "@ringwall/labels";
 import { serviceOf } from "@ringwall/routes";
 import { NAMESPACE_LABEL } from "../cluster/labels.ts";
-import { type DocumentKind, documentPath, pathOf, readPath } from "../documents/document.ts";
+import {
+  type DocumentKind,
+  documentPath,
+  documentText,
+  pathOf,
+  readPath,
+} from "../documents/document.ts";
 import type { Configuration, ConnectionTestSpec, PartySpec, TrafficRouteSpec } from "../model.ts";
 import {
   type DocumentVersions,
   definitionPaths,
-  documentText,
   type Restriction,
   rulesetsOf,
 } from "./document-versions.ts";

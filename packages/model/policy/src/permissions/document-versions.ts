@@ -41,9 +41,3 @@ export function definitionPaths(spec: RulesetSpec): string[] {
     ),
   ]);
 }
-
-/** Names the document at a valid path, such as "address group office". */
-export function documentText(path: string): string {
-  const [, type = "", ...rest] = path.split("/");
-  return `${type.replaceAll("-", " ")} ${rest.slice(0, -1).join("/")}`;
-}

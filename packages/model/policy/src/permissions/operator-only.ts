@@ -4,11 +4,10 @@
  * documents count too: they open pods and bring in tiered rulesets. Documents are protected by path,
  * in both layers, so an overlay cannot hide one.
  */
-import { type DocumentKind, documentPath, readPath } from "../documents/document.ts";
+import { type DocumentKind, documentPath, documentText, readPath } from "../documents/document.ts";
 import {
   type DocumentVersions,
   definitionPaths,
-  documentText,
   type Restriction,
   rulesetsOf,
 } from "./document-versions.ts";

@@ -50,7 +50,10 @@ export function quarantineEdits(
   const remaining = [...existing.filter(({ workload }) => !touched.has(workload)), ...added];
 
   const rulesets = withFreeRuleIds(added.flatMap(quarantineRulesets), configuration.rulesets).map(
-    (spec) => ({ path: rulesetPath(spec), text: RULESET_HEADER + rulesetText([spec]) }),
+    (spec) => ({
+      path: rulesetPath(spec),
+      text: RULESET_HEADER + rulesetText([spec], { form: "long" }),
+    }),
   );
   const obsolete = new Set(replaced.flatMap((each) => each.rulesets.map(rulesetPath)));
   for (const { path } of rulesets) obsolete.delete(path);

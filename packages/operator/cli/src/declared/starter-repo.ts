@@ -16,11 +16,8 @@ name: ${name}
 scope: role=api
 rules:
   - name: from-web
-    peers:
-      - workloads: role=web
-    entries:
-      - protocol: tcp
-        ports: [8000]
+    peers: [role=web]
+    ports: [8000]
 `;
 
 // `denied` is commented out, because it would fail on a fleet whose live rules allow that port.

@@ -1,12 +1,7 @@
 kind: Ruleset
 name: api
-scope:
-  role: [api]
-  env: [prod]
+scope: role=api env=prod
 rules:
   - name: from-web
-    peers:
-      - workloads:
-          role: [web]
-          env: [prod]
+    peers: [role=web env=prod]
     services: [shop-http]

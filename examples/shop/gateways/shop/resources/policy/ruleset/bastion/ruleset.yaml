@@ -1,9 +1,7 @@
 kind: Ruleset
 name: bastion
-scope:
-  role: [bastion]
+scope: role=bastion
 rules:
   - name: from-the-office
-    peers:
-      - addressGroup: corporate
+    peers: [{ addressGroup: corporate }]
     services: [ssh]

@@ -1,12 +1,7 @@
 kind: Ruleset
 name: cache
-scope:
-  role: [cache]
-  env: [prod]
+scope: role=cache env=prod
 rules:
   - name: from-api-and-cart
-    peers:
-      - workloads:
-          role: [api, cart]
-          env: [prod]
+    peers: [role=api|cart env=prod]
     services: [redis]

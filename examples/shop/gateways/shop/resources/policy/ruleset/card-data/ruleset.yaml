@@ -8,7 +8,5 @@ scope: role=payments env=prod
 rules:
   - name: only-production
     action: deny
-    peers:
-      - workloads: app=shop env!=prod
-    entries:
-      - protocol: any
+    peers: [app=shop env!=prod]
+    entries: [any]

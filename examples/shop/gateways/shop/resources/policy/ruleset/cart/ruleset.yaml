@@ -1,12 +1,7 @@
 kind: Ruleset
 name: cart
-scope:
-  role: [cart]
-  env: [prod]
+scope: role=cart env=prod
 rules:
   - name: from-api
-    peers:
-      - workloads:
-          role: [api]
-          env: [prod]
+    peers: [role=api env=prod]
     services: [shop-http]

@@ -1,16 +1,10 @@
 kind: Ruleset
 name: metrics
-scope:
-  role: [metrics]
+scope: role=metrics
 rules:
   - name: statsd-from-the-shop
-    peers:
-      - workloads:
-          app: [shop]
+    peers: [app=shop]
     services: [statsd]
   - name: dashboards
-    peers:
-      - addressGroup: corporate
-    entries:
-      - protocol: tcp
-        ports: ["9090"]
+    peers: [{ addressGroup: corporate }]
+    ports: [9090]

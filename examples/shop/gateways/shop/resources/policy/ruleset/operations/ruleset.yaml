@@ -1,20 +1,14 @@
 kind: Ruleset
 name: operations
 # What every host of the shop accepts from the people and tools that keep it running.
-scope:
-  app: [shop]
+scope: app=shop
 rules:
   - name: ssh-from-bastion
-    peers:
-      - workloads:
-          role: [bastion]
+    peers: [role=bastion]
     services: [ssh]
   - name: scrape
-    peers:
-      - workloads:
-          role: [metrics]
+    peers: [role=metrics]
     services: [exporters]
   - name: ping-from-the-office
-    peers:
-      - addressGroup: corporate
+    peers: [{ addressGroup: corporate }]
     services: [ping]

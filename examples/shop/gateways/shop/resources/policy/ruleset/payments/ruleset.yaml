@@ -1,39 +1,23 @@
 kind: Ruleset
 name: payments
 # Card data: nobody but api and cart, and the settlement partner's callback.
-scope:
-  role: [payments]
-  env: [prod]
+scope: role=payments env=prod
 rules:
   - name: from-api-and-cart
-    peers:
-      - workloads:
-          role: [api, cart]
-          env: [prod]
+    peers: [role=api|cart env=prod]
     services: [payments-api]
   - name: settlement-callback
-    peers:
-      - cidr: 10.90.14.0/28
-    entries:
-      - protocol: tcp
-        ports: ["9443"]
+    peers: [10.90.14.0/28]
+    ports: [9443]
 # Card data must not leave: these hosts may open no other connection.
 outbound:
   - name: to-the-database
-    peers:
-      - workloads:
-          role: [db-primary, db-replica]
-          env: [prod]
+    peers: [role=db-primary|db-replica env=prod]
     services: [postgres]
   - name: to-statsd
-    peers:
-      - workloads:
-          role: [metrics]
+    peers: [role=metrics]
     services: [statsd]
   # The provider's addresses change, so the rule follows its name.
   - name: to-the-provider
-    peers:
-      - domain: api.payments.example.com
-    entries:
-      - protocol: tcp
-        ports: ["443"]
+    peers: [domain:api.payments.example.com]
+    ports: [443]

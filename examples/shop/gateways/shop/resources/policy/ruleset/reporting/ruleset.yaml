@@ -1,13 +1,8 @@
 kind: Ruleset
 name: reporting
 # Nightly reports read from replicas, never from the primary.
-scope:
-  role: [db-replica]
-  env: [prod]
+scope: role=db-replica env=prod
 rules:
   - name: from-batch
-    peers:
-      - workloads:
-          role: [batch]
-          env: [prod]
+    peers: [role=batch env=prod]
     services: [postgres]

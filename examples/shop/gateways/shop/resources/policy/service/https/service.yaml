@@ -1,8 +1,4 @@
 kind: Service
 name: https
-entries:
-  - protocol: tcp
-    ports: ["443"]
-  # QUIC
-  - protocol: udp
-    ports: ["443"]
+# UDP is for QUIC.
+ports: [443, 443/udp]

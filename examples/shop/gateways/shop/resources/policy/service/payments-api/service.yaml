@@ -1,5 +1,3 @@
 kind: Service
 name: payments-api
-entries:
-  - protocol: tcp
-    ports: ["8444"]
+ports: [8444]

@@ -1,4 +1,3 @@
 kind: Service
 name: ping
-entries:
-  - protocol: icmp
+ports: [icmp]

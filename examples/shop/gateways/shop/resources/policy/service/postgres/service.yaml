@@ -1,5 +1,3 @@
 kind: Service
 name: postgres
-entries:
-  - protocol: tcp
-    ports: ["5432"]
+ports: [5432]

@@ -1,6 +1,4 @@
 kind: Service
 name: redis
-entries:
-  # the server, and its cluster bus
-  - protocol: tcp
-    ports: ["6379", "16379"]
+# the server, and its cluster bus
+ports: [6379, 16379]

@@ -1,5 +1,3 @@
 kind: Service
 name: shop-http
-entries:
-  - protocol: tcp
-    ports: ["8080"]
+ports: [8080]

@@ -1,5 +1,3 @@
 kind: Service
 name: ssh
-entries:
-  - protocol: tcp
-    ports: ["22"]
+ports: [22]

@@ -1,5 +1,3 @@
 kind: Service
 name: statsd
-entries:
-  - protocol: udp
-    ports: ["8125"]
+ports: [8125/udp]

@@ -572,6 +572,9 @@ importers:
       '@ringwall/engine':
         specifier: workspace:*
         version: link:../../model/engine
+      '@ringwall/files':
+        specifier: workspace:*
+        version: link:../../base/files
       '@ringwall/host-import':
         specifier: workspace:*
         version: link:../host-import

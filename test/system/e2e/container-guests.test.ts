@@ -207,7 +207,7 @@ describe("container guests", { timeout: 240_000 }, () => {
       "1",
       "--wait=90",
     ]);
-    expect(output).toContain("2 hosts still enforced");
+    expect(output).toContain("2 workloads still enforced");
     expect([rulesAt(DB), rulesAt(WEB)]).toEqual(["", "10.99.0.0/16"]);
     await run(one, "shop/new", "10.88.1.8");
     await ringwall(["mode", "compose/project=shop", "visibility", "--expect", "2"]);

@@ -137,7 +137,7 @@ kernelSuite("an enforced host", () => {
       // Deleting the unit does not change the host's policy, so add a rule to get a new version.
       const said = await plane.must(["apply", "--repo", copy, "--allow-destructive"]);
       expect(said).toContain(
-        "1 host still enforced, although the inventory no longer requires it: db-1",
+        "1 workload still enforced, although the inventory no longer requires it: db-1",
       );
       await stays(() => plane.must(["apply", "-f", "-"], RULES(1)));
       await plane.must(["workload", "deregister", "db-1"]);
@@ -190,7 +190,7 @@ kernelSuite("an enforced host", () => {
         await plane.must(["apply", "-f", "-"], RULES(2));
       });
       const said = await plane.must(["mode", "db-1", "visibility"]);
-      expect(said).toContain("1 host no longer enforced: db-1");
+      expect(said).toContain("1 workload no longer enforced: db-1");
       await eventually("the port is open", reach, (result) => result === "open", DEADLINE_MS);
     },
     DEADLINE_MS,
@@ -224,7 +224,9 @@ kernelSuite("an enforced host", () => {
       await plane.must(["workload", "admit", "lonely", "app=lonely"]);
       const refused = await plane.ringwall(["mode", "app=lonely", "enforced", "--expect", "1"]);
       expect(refused.code).not.toBe(0);
-      expect(refused.stderr).toContain("1 host would be enforced with no inbound traffic allowed");
+      expect(refused.stderr).toContain(
+        "1 workload would be enforced with no inbound traffic allowed",
+      );
       const meant = ["mode", "lonely", "enforced", "--expect-closed", "1"];
       expect(await plane.must(meant)).toContain("with no inbound traffic allowed: lonely");
     },

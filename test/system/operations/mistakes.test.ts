@@ -156,7 +156,7 @@ split: [{ weight: 1, tags: { service: shop/paymints } }]
   it("enforcing a host to which no rule allows traffic", () =>
     expectAnswer(plane.ringwall(["mode", "lonely-1", "enforced"]), {
       code: 6,
-      says: [/1 host would be enforced with no inbound/, /lonely-1/, /add a rule .* or pass/],
+      says: [/1 workload would be enforced with no inbound/, /lonely-1/, /add a rule .* or pass/],
     }));
 
   it("an --expect count that does not match a workload named by id", async () => {

@@ -91,7 +91,7 @@ describe("CLI output", () => {
     await plane.must(["mode", "web-1", "enforced", "--expect-closed", "1"]);
     const foreseen = await plane.must(["rollback", "--dry-run"]);
     expect(foreseen).toContain(
-      "1 host no longer enforced: web-1\nthis requires --expect-unenforced 1: web-1\n",
+      "1 workload no longer enforced: web-1\nthis requires --expect-unenforced 1: web-1\n",
     );
     const refused = await plane.ringwall(["rollback", "--yes"]);
     expect(refused).toMatchObject({
@@ -99,7 +99,7 @@ describe("CLI output", () => {
       stderr: expect.stringContaining("add --expect-unenforced 1"),
     });
     const restored = await plane.must(["rollback", "--yes", "--expect-unenforced", "1"]);
-    expect(restored).toContain("1 host no longer enforced: web-1");
+    expect(restored).toContain("1 workload no longer enforced: web-1");
   });
 
   it("get workloads omits a deregistered workload whose agent has stopped", async () => {

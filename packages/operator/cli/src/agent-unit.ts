@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, lstatSync } from "node:fs";
 import { mkdir, symlink } from "node:fs/promises";
+import { hostname } from "node:os";
 import { relative, resolve } from "node:path";
 
 /** The systemd unit of the packaged agent. */
@@ -10,10 +11,24 @@ export const AGENT_UNIT = "ringwall-agent";
 export const AGENT_STATE_DIRECTORY = "/var/lib/ringwall";
 
 const PRIVATE_DIRECTORY = "/var/lib/private/ringwall";
-const SYSTEMCTL_TIMEOUT_MS = 30_000;
+const SYSTEMCTL_TIMEOUT_MS = 120_000;
 
 /** Properties of a unit by name, as `systemctl show` prints them. Empty ones are left out. */
 export type UnitProperties = Readonly<Record<string, string | undefined>>;
+
+/** Returns the id that this machine gets unless it is given one. It may be invalid. */
+export function defaultHostId(): string {
+  return hostname().split(".")[0]?.toLowerCase() ?? "";
+}
+
+/** Runs systemctl, and returns its output. Throws if it fails. */
+export function systemctl(...args: readonly string[]): string {
+  const options = { encoding: "utf8", timeout: SYSTEMCTL_TIMEOUT_MS } as const;
+  const { status, stdout, stderr, error } = spawnSync("systemctl", args, options);
+  if (status !== 0)
+    throw new Error(`systemctl ${args.join(" ")}: ${error?.message ?? stderr.trim()}`);
+  return stdout;
+}
 
 /**
  * Returns a unit's properties, or undefined if systemd does not run or has no such unit. Throws if
@@ -22,10 +37,7 @@ export type UnitProperties = Readonly<Record<string, string | undefined>>;
 export function readUnitProperties(unit: string): UnitProperties | undefined {
   // See sd_booted(3).
   if (!existsSync("/run/systemd/system")) return undefined;
-  const options = { encoding: "utf8", timeout: SYSTEMCTL_TIMEOUT_MS } as const;
-  const { status, stdout, stderr, error } = spawnSync("systemctl", ["show", unit], options);
-  if (status !== 0) throw new Error(`systemctl show ${unit}: ${error?.message ?? stderr.trim()}`);
-  const lines = [...stdout.matchAll(/^(\w+)=(.+)$/gm)];
+  const lines = [...systemctl("show", unit).matchAll(/^(\w+)=(.+)$/gm)];
   const properties: UnitProperties = Object.fromEntries(lines.map((line) => line.slice(1)));
   return properties.LoadState === "not-found" ? undefined : properties;
 }

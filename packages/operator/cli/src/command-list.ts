@@ -2,7 +2,7 @@ import { splitShellWords } from "@ringwall/text-formats/shell-words";
 import type { Command } from "commander";
 import type { CommandContext } from "./session.ts";
 
-/** A top-level command. The entry has everything that `ringwall --help` shows about it. */
+/** A top-level command. The entry has everything that the program's help shows about it. */
 export interface CommandEntry {
   readonly name: string;
   readonly summary?: string;
@@ -12,7 +12,7 @@ export interface CommandEntry {
   readonly load: () => Promise<(context: CommandContext) => Command>;
 }
 
-/** The top-level commands, by their heading in `ringwall --help`. */
+/** The top-level commands, by their heading in `ringwall help --all`. */
 export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> = {
   "Try it:": [
     {
@@ -34,7 +34,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
     },
     {
       name: "get",
-      summary: "list workloads, endpoints, configuration and policies",
+      summary: "list workloads and documents, or print a document",
       load: async () => (await import("./commands/inspect/get.ts")).getCommand,
     },
     {
@@ -123,7 +123,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
   "Declare:": [
     {
       name: "init",
-      summary: "create a declared repo with one ruleset and one test",
+      summary: "create a declared repo, which keeps your rules in Git",
       load: async () => (await import("./commands/declare/init.ts")).initCommand,
     },
     {
@@ -267,6 +267,22 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
 
 /** All top-level commands. */
 export const COMMANDS: readonly CommandEntry[] = Object.values(COMMAND_GROUPS).flat();
+
+/** The commands that `ringwall --help` shows, in the order in which a new user needs them. */
+export const COMMON_COMMANDS: readonly string[] = [
+  "dev",
+  "status",
+  "get",
+  "explain",
+  "flows",
+  "apply",
+  "mode",
+  "rollback",
+  "init",
+  "plan",
+  "pull",
+  "doctor",
+];
 
 /**
  * Returns the commands that these arguments can select: all whose name is among them, wherever it stands.

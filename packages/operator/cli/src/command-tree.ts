@@ -9,3 +9,10 @@ export function commandPath(command: Command): string {
 export function allCommands(command: Command): Command[] {
   return [command, ...command.commands.flatMap(allCommands)];
 }
+
+/** Gives a subcommand further names, which help, suggestions and completion leave out. */
+export function addHiddenNames(parent: Command, name: string, others: readonly string[]): void {
+  const command = parent.commands.find((each) => each.name() === name);
+  // Commander shows a command's first alias, unless it is empty.
+  command?.aliases(command.aliases().length === 0 ? ["", ...others] : others);
+}

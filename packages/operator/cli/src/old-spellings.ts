@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import { commandPath } from "./command-tree.ts";
+import { addHiddenNames, commandPath } from "./command-tree.ts";
 import { readPositive } from "./read-number.ts";
 
 /** A released name of an option or subcommand. It still works, but the CLI never shows it. */
@@ -38,8 +38,7 @@ export function acceptOldSpellings(command: Command): void {
   for (const spelling of OLD_SPELLINGS.filter((each) => each.command === path)) {
     const option = command.options.find(({ long }) => long === spelling.current);
     if (option !== undefined) addOldOption(command, option, spelling);
-    // Commander shows a command's first alias in help and suggestions, unless it is empty.
-    command.commands.find((each) => each.name() === spelling.current)?.aliases(["", spelling.old]);
+    addHiddenNames(command, spelling.current, [spelling.old]);
   }
 }
 

@@ -2,7 +2,9 @@ import { Command } from "commander";
 import { COMMAND_GROUPS, COMMANDS, type CommandEntry } from "./command-list.ts";
 import { allCommands } from "./command-tree.ts";
 import { addGlobalOptions } from "./globals.ts";
-import { formatHelp } from "./help/format-help.ts";
+import { answerGuesses } from "./guesses/answers.ts";
+import { acceptSynonyms } from "./guesses/synonyms.ts";
+import { formatHelp, formatShortHelp } from "./help/format-help.ts";
 import { acceptOldSpellings } from "./old-spellings.ts";
 import { columnsOf, foldLine } from "./output/fold-line.ts";
 import type { TextSink } from "./output/out.ts";
@@ -30,9 +32,11 @@ export async function buildProgram(
   program.helpCommand("help [command]", "show help for a command");
   for (const command of allCommands(program)) {
     acceptOldSpellings(command);
+    acceptSynonyms(command);
+    answerGuesses(command);
     configureCommand(command, context, usageOutput);
   }
-  return program;
+  return program.configureHelp({ formatHelp: formatShortHelp });
 }
 
 function describe(command: Command, { name, summary, description }: CommandEntry): Command {

@@ -1,13 +1,16 @@
 import { type FindingLine, OperatorError } from "@ringwall/basics";
 import { LabelIndex } from "@ringwall/engine";
+import { formatSelector, matches, selectorTerms } from "@ringwall/labels";
 import {
   authoredRules,
   type ClusterServiceSpec,
   type Configuration,
+  type ContainersSpec,
   hasClusterRoutes,
   isClusterRuleset,
   isHealth,
   isHostedPod,
+  mayHostContainers,
   pathOf,
   readTree,
   type SelectorSpec,
@@ -117,10 +120,32 @@ export function unmatchedSelectors(
   for (const spec of configuration.inventory) {
     look(pathOf({ kind: "Inventory", spec }), "selector", spec.selector);
   }
+  const hosts = workloads.filter(({ workload }) => mayHostContainers(workload));
   for (const spec of configuration.containers ?? []) {
-    look(pathOf({ kind: "Containers", spec }), "hosts", spec.hosts);
+    if (hosts.some(({ labels }) => matches(spec.hosts, labels))) continue;
+    const unit = pathOf({ kind: "Containers", spec });
+    ends.push({
+      unit,
+      path: "hosts",
+      rule: "selector-unmatched",
+      message: noHostText(spec, hosts),
+    });
   }
   return ends;
+}
+
+/** Says that a Containers document has no effect, and how to give a host its labels. */
+function noHostText(
+  { hosts: selector, project }: ContainersSpec,
+  hosts: FleetSnapshot["workloads"],
+): string {
+  const effect = `${formatSelector(selector)} matches no host now, so the containers of ${project} get no rules`;
+  if (hosts.length === 0) return `${effect}; join their host first (docs/setup/containers.md)`;
+  const id = hosts.length === 1 ? hosts[0]?.workload.id : "HOST";
+  const labels = selectorTerms(selector).flatMap(({ key, operator, values: [value = "yes"] }) =>
+    operator === "in" || operator === "present" ? `${key}=${value}` : [],
+  );
+  return `${effect}; correct the selector, or label their host: ringwall label ${id} ${labels.join(" ")}`;
 }
 
 const inboundsOf = memoize(({ labels, workload }: FleetSnapshot["workloads"][number]) =>

@@ -78,17 +78,19 @@ export function modeLines(effect: ModeEffect): string[] {
   const { weakened, kept, closed } = effect;
   const lines: string[] = [];
   if (weakened.length > 0) {
-    lines.push(`${count(weakened.length, "host")} no longer enforced: ${formatIdList(weakened)}`);
+    lines.push(
+      `${count(weakened.length, "workload")} no longer enforced: ${formatIdList(weakened)}`,
+    );
   }
   if (kept.length > 0) {
     const how = "to stop enforcing one, run `ringwall mode ID visibility`";
     lines.push(
-      `${count(kept.length, "host")} still enforced, although the inventory no longer requires it: ${formatIdList(kept)}; ${how}`,
+      `${count(kept.length, "workload")} still enforced, although the inventory no longer requires it: ${formatIdList(kept)}; ${how}`,
     );
   }
   if (closed.length > 0) {
     lines.push(
-      `${count(closed.length, "host")} enforced with no inbound traffic allowed: ${formatIdList(closed)}`,
+      `${count(closed.length, "workload")} enforced with no inbound traffic allowed: ${formatIdList(closed)}`,
     );
   }
   return [...lines, ...stoppedBuildLines(effect), ...frozenLines(effect)];
@@ -104,7 +106,7 @@ export function confirmClosed(
   expected: number | undefined,
 ): readonly string[] {
   if (closed.length === (expected ?? isolated.length)) return [];
-  const what = `${count(closed.length, "host")} would be enforced with no inbound traffic allowed`;
+  const what = `${count(closed.length, "workload")} would be enforced with no inbound traffic allowed`;
   const said = expected === undefined ? "" : `, ${expected} expected`;
   const reason = `${what}${said}`;
   throw new OperatorError("refused", `${reason}; nothing was written`, {

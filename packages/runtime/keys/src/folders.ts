@@ -8,6 +8,7 @@ import { parseCredentials } from "./credentials.ts";
 import { KeysError } from "./errors.ts";
 import { credentialsFile, SERVER_NAME } from "./login.ts";
 import type { KeyPair } from "./nkey.ts";
+import { roleTag } from "./people.ts";
 import type { AccountName, RoleName } from "./roles.ts";
 import { createRoot, type Plane, type Root, signerOf, withPlane } from "./root.ts";
 import { formatRoot, parseRoot } from "./root-file.ts";
@@ -167,7 +168,12 @@ async function writeClients(directory: string, plane: Plane, parts: ClientOption
       const home = account as AccountName;
       const kept = await userKeyIn(credentialsFile(folder, home));
       const signer = signerOf(plane[home], role);
-      const own = { name, nowMs, ...(kept === undefined ? {} : { key: kept }) };
+      const own = {
+        name,
+        nowMs,
+        tags: [roleTag(role)],
+        ...(kept === undefined ? {} : { key: kept }),
+      };
       const user = createUser(plane[home].key.publicKey, signer, own);
       await writeLogin(folder, home, { ...user, authority }, url);
     }

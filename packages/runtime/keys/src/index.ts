@@ -73,7 +73,7 @@ export {
   requiresSignature,
 } from "./operations.ts";
 export { withPendingKey } from "./pending-key.ts";
-export { createPerson, withRevokedUser } from "./people.ts";
+export { createPerson, readRole, withRevokedUser } from "./people.ts";
 export { type IssuedPerson, listPeople, recordPerson } from "./people-list.ts";
 export { type Refusal, RequestAuthenticator, type Sender } from "./request-authenticator.ts";
 export { MAX_REVOKED_HOST_KEYS, withRevokedHostKeys } from "./revoked-hosts.ts";

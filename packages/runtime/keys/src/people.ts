@@ -3,6 +3,20 @@ import { type AuthorScope, SCOPED_AUTHOR, scopeTags } from "./author-scope.ts";
 import type { Credentials } from "./credentials.ts";
 import type { PersonRole } from "./operations.ts";
 import { planeOf, type Root, signerOf } from "./root.ts";
+import type { Claims } from "./token.ts";
+
+const ROLE_TAG = "role:";
+
+/** Returns the tag that tells a holder their role. It grants nothing: the key that signs a JWT does. */
+export function roleTag(role: string): string {
+  return `${ROLE_TAG}${role}`;
+}
+
+/** Returns the role in a user JWT. Credentials from 0.7.0 or earlier have none. */
+export function readRole({ nats: { tags } }: Claims): string | undefined {
+  const all: readonly string[] = Array.isArray(tags) ? tags.map(String) : [];
+  return all.find((tag) => tag.startsWith(ROLE_TAG))?.slice(ROLE_TAG.length);
+}
 
 /**
  * Creates expiring credentials for a person. Throws KeysError if the root has no keys for `prefix`,
@@ -22,9 +36,10 @@ export function createPerson(
   const account = planeOf(root, prefix).control;
   const { role, scope, ...parts } = person;
   const { publicKey } = account.key;
-  if (scope === undefined) return createUser(publicKey, signerOf(account, role), parts);
+  if (scope === undefined)
+    return createUser(publicKey, signerOf(account, role), { ...parts, tags: [roleTag(role)] });
   if (role !== "author") throw new RangeError(`only an author can have a scope, not ${role}`);
-  const tags = scopeTags(scope);
+  const tags = [...scopeTags(scope), roleTag(role)];
   return createUser(publicKey, signerOf(account, SCOPED_AUTHOR), { ...parts, tags });
 }
 

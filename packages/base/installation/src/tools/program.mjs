@@ -43,7 +43,7 @@ export async function provide({ wanted, suits, places, target, sources, byHand }
   for (const source of sources) {
     const scratch = mkdtempSync(join(dirname(target), "fetch-"));
     try {
-      say(`${wanted}: ${source.label}`);
+      say(`downloading a private copy of ${basename(target)} (${source.label})`);
       const binary = await source(scratch, say);
       if (!isFine(versionOf(binary)))
         throw new Error("the download has the wrong version or does not run");

@@ -1,7 +1,7 @@
 import { OperatorError } from "@ringwall/basics";
-import { type ConfigTree, idOf, type Operator } from "@ringwall/client";
+import { type ConfigTree, idOf, type Operator, timeText } from "@ringwall/client";
 import type { Signer } from "@ringwall/declared";
-import { type AuthorScope, readScope, readToken } from "@ringwall/keys";
+import { type AuthorScope, readRole, readScope, readToken } from "@ringwall/keys";
 import type { Session } from "../session.ts";
 import { findContext } from "./context.ts";
 
@@ -18,11 +18,28 @@ export function readSigner({ context, globals }: Session): Signer {
   return { author: claims.name, scope: readScope(claims)?.selector ?? "" };
 }
 
+/** Says who the session's credentials belong to, and what they may do. Undefined without any. */
+export function describeHolder({ context, globals }: Session): string | undefined {
+  if (context.connect !== undefined) return undefined;
+  const claims = readToken(findContext(globals).keys().token, 0);
+  const scope = readScope(claims);
+  const role = readRole(claims) ?? (scope && "author");
+  return [
+    claims.name,
+    role === undefined ? "role not shown in credentials of 0.7.0 or earlier" : `role ${role}`,
+    scope && `scope ${scope.selector}`,
+    scope?.namespaces.length && `namespaces ${scope.namespaces.join(" ")}`,
+    claims.exp !== undefined && `until ${timeText(new Date(claims.exp * 1000).toISOString())}`,
+  ]
+    .filter(Boolean)
+    .join(", ");
+}
+
 /**
  * Finds out whether the caller commits as an author or as an operator. Returns undefined for lower
  * roles, and if the control plane does not answer.
  *
- * Credentials do not name their role, so this makes two calls that change nothing. NATS itself
+ * Older credentials do not name their role, so this makes two calls that change nothing. NATS itself
  * refuses them for lower roles, which leaves no refusal in the audit log.
  */
 export async function probeCommitRole(

@@ -58,7 +58,10 @@ export function dataDirectoryOption(): Option {
 /** Adds `--plan-sha256`, `--allow-destructive` and `--allow-drift`. */
 export function addGateOptions(command: Command): Command {
   return command
-    .option("--plan-sha256 <digest>", "apply only if the plan still has this digest")
+    .option(
+      "--plan-sha256 <digest>",
+      "apply only if the plan still has this digest, which `plan --diff` shows",
+    )
     .option("--allow-destructive", "allow deleting files that are no longer declared")
     .option("--allow-drift <reason>", "allow overwriting live changes; the reason is recorded");
 }

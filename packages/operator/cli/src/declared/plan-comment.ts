@@ -8,6 +8,7 @@ import {
   modeLines,
 } from "@ringwall/client";
 import { connectionParts } from "../output/connections.ts";
+import { fileText } from "../output/file-text.ts";
 import { findingLines } from "../output/findings.ts";
 import { type MarkdownPart, markdownLines } from "../output/markdown.ts";
 import { verdictLines } from "../output/observed-flows.ts";
@@ -43,7 +44,7 @@ export function planComment({
   const drifted = new Set(plan.drift.map(({ key }) => key));
   const files = plan.entries
     .filter(({ status }) => status !== "same")
-    .map(({ status, key }) => `${status} ${key}${drifted.has(key) ? " (drift)" : ""}`);
+    .map(({ status, key }) => `${status} ${fileText(key)}${drifted.has(key) ? " (drift)" : ""}`);
   const notes = [...(unchecked ? [uncheckedText(unchecked)] : []), ...noteLines(planned, PLAIN)];
   const [driftTitle = "", ...drift] = driftLines(plan, lastApply, PLAIN);
   const parts = [
@@ -70,6 +71,10 @@ function errorPart(title: string, { message, details }: OperatorError): Markdown
   const { lines = [], findings = [], hint } = details;
   return {
     title: `${title}: ${message}`,
-    lines: [...lines, ...findingLines(findings, PLAIN), ...(hint === undefined ? [] : [hint])],
+    lines: [
+      ...lines.map(fileText),
+      ...findingLines(findings, PLAIN),
+      ...(hint === undefined ? [] : [hint]),
+    ],
   };
 }

@@ -10,7 +10,8 @@ import {
   sortPaths,
   unifiedDiff,
 } from "@ringwall/declared";
-import type { Out } from "../output/out.ts";
+import { fileText } from "../output/file-text.ts";
+import type { Line, Out } from "../output/out.ts";
 import type { Paint } from "../output/paint.ts";
 import type { LastApply } from "./last-apply.ts";
 import { commitName } from "./live-snapshot.ts";
@@ -26,6 +27,9 @@ export interface PlanViewOptions {
 
 /** Labels for the old and the new side of a diff. */
 export type DiffLabels = readonly [older: string, newer: string];
+
+const DIFF_HEADER_LINES = 2;
+const CHANGED_LINES_SHOWN = 6;
 
 const STATUSES: readonly PlanStatus[] = ["added", "changed", "removed", "same", "unmanaged"];
 
@@ -73,23 +77,56 @@ export function planLines(
   plan: Plan,
   out: Out,
   options: PlanViewOptions,
-): string[] {
+): Line[] {
   const visible = plan.entries.filter(({ status }) => status !== "same");
   const drifted = new Set(plan.drift.map(({ key }) => key));
   const moved = new Set(options.moved);
-  const lines = visible.flatMap((entry) => {
+  const lines = visible.flatMap((entry): Line[] => {
     const isMoved = entry.files.every(({ path }) => moved.has(path));
-    return entryLines(entry, drifted.has(entry.key), isMoved, out.paint);
+    return [
+      entryLine(entry, drifted.has(entry.key), isMoved, out.paint),
+      ...differenceLines(profile, entry, options, out.paint),
+    ];
   });
-  if (options.diff === true) {
-    for (const line of diffLines(profile, plan, options.sides))
-      lines.push(diffColour(line, out.paint));
-  }
-  return lines;
+  if (options.diff !== true) return lines;
+  return [...lines, ...paintDiff(diffLines(profile, plan, options.sides, fileText), out.paint)];
 }
 
-function entryLines(entry: PlanEntry, drifted: boolean, isMoved: boolean, paint: Paint): string[] {
-  const { key, status, liveIn, destructive, files } = entry;
+/** Formats a plan's counts. Only with `--diff` does it add the digest that `--plan-sha256` takes. */
+export function summaryLine(plan: Plan, { diff }: PlanViewOptions): string {
+  return `${countsText(plan)}${diff === true ? `; plan ${plan.planSha256}` : ""}`;
+}
+
+/** Shows the first changed lines of a document, and where any other file first differs. */
+function differenceLines(
+  profile: Profile,
+  entry: PlanEntry,
+  { diff }: PlanViewOptions,
+  paint: Paint,
+): Line[] {
+  const differing = entry.files.filter(
+    (file) => entry.status === "changed" && isShown(entry, file),
+  );
+  return differing.flatMap((file): Line[] => {
+    if (fileText(file.path) === file.path)
+      return [`    ${paint.dim(`${file.path}: ${differenceText(file)}`)}`];
+    if (diff === true) return [];
+    const body = fileDiff(profile, file).slice(DIFF_HEADER_LINES);
+    const changed = body.filter((line) => !/^(?: |@@)/.test(line));
+    const more = changed.length - CHANGED_LINES_SHOWN;
+    return [
+      ...changed
+        .slice(0, CHANGED_LINES_SHOWN)
+        .map((line) => ({ verbatim: `    ${diffColour(line, paint)}` })),
+      ...(more > 0
+        ? [`    ${paint.dim(`and ${count(more, "more line")}; --diff shows all`)}`]
+        : []),
+    ];
+  });
+}
+
+function entryLine(entry: PlanEntry, drifted: boolean, isMoved: boolean, paint: Paint): string {
+  const { key, status, liveIn, destructive } = entry;
   const notes = [
     ...(status === "changed" &&
     liveIn.length === 1 &&
@@ -100,13 +137,8 @@ function entryLines(entry: PlanEntry, drifted: boolean, isMoved: boolean, paint:
     ...(destructive ? [isMoved ? "changes no policy" : paint.red("destructive")] : []),
     ...(drifted ? [paint.yellow("drift")] : []),
   ];
-  const title = `${sign(status, paint)} ${key}`;
   const note = notes.length === 0 ? "" : `  (${notes.join(", ")})`;
-  const differing = files.filter((file) => status === "changed" && isShown(entry, file));
-  return [
-    `${title}${note}`,
-    ...differing.map((file) => `    ${paint.dim(`${file.path}: ${differenceText(file)}`)}`),
-  ];
+  return `${sign(status, paint)} ${fileText(key)}${note}`;
 }
 
 function isShown({ status }: PlanEntry, file: PlannedFile): boolean {
@@ -133,14 +165,19 @@ function sign(status: PlanStatus, paint: Paint): string {
 }
 
 /** Returns a unified diff of every file to be written or deleted, with secrets redacted. */
-export function diffLines(profile: Profile, plan: Plan, sides?: DiffLabels): string[] {
+export function diffLines(
+  profile: Profile,
+  plan: Plan,
+  sides?: DiffLabels,
+  nameOf = (key: string) => key,
+): string[] {
   const deletes = new Set(plan.deletes);
   return plan.entries.flatMap((entry) =>
     entry.files
       .filter(
         (file) => isShown(entry, file) && (file.desired !== undefined || deletes.has(file.path)),
       )
-      .flatMap((file) => fileDiff(profile, file, sides)),
+      .flatMap((file) => fileDiff(profile, file, sides, nameOf(file.path))),
   );
 }
 
@@ -148,9 +185,10 @@ function fileDiff(
   profile: Profile,
   { path, live, desired }: PlannedFile,
   sides: DiffLabels = ["live", "declared"],
+  name = path,
 ): string[] {
   return unifiedDiff(profile, {
-    name: path,
+    name,
     sides,
     path: path.replace(/^(?:core|environment)\//, ""),
     ...(live === undefined ? {} : { older: live }),
@@ -163,8 +201,12 @@ export function splitDiffLine(line: string): string[] {
   return line.split(/\n(?=\\ No newline at end of file$)/);
 }
 
-/** Colours one line of a unified diff. */
-export function diffColour(text: string, paint: Paint): string {
+/** Colours a unified diff. */
+export function paintDiff(lines: readonly string[], paint: Paint): Line[] {
+  return lines.map((line) => ({ verbatim: diffColour(line, paint) }));
+}
+
+function diffColour(text: string, paint: Paint): string {
   if (/^(?:---|\+\+\+) /.test(text)) return paint.bold(text);
   if (text.startsWith("@@")) return paint.cyan(text);
   if (text.startsWith("+")) return paint.green(text);
@@ -180,7 +222,7 @@ export function driftLines(plan: Plan, lastApply: LastApply | undefined, paint: 
     paint.yellow(`changed live since the last apply: ${count(plan.drift.length, "file")}`),
     ...plan.drift.map(({ path, overwritten }) => {
       const effect = overwritten ? "apply would undo it" : "apply leaves it";
-      return `    ${path}  ${paint.dim(`(${effect})`)}`;
+      return `    ${fileText(path)}  ${paint.dim(`(${effect})`)}`;
     }),
   ];
   // Other repos' applies cause no drift in this one.

@@ -2,13 +2,14 @@
 
 import type { OperatorError } from "@ringwall/basics";
 import { count, formatIdList } from "@ringwall/client";
-import type { Out } from "../output/out.ts";
+import { fileText } from "../output/file-text.ts";
+import type { Line, Out } from "../output/out.ts";
 import type { Paint } from "../output/paint.ts";
 import { foreignLines } from "./authority.ts";
 import { hiddenChanges, uncoveredFiles } from "./gates.ts";
 import type { PlanResult } from "./make-plan.ts";
 import { findRedundantOverlays } from "./overlays.ts";
-import { countsText, driftLines, planJson, planLines, scopeLines } from "./plan-view.ts";
+import { driftLines, planJson, planLines, scopeLines, summaryLine } from "./plan-view.ts";
 import { warningsWithShadowed } from "./shadow-warnings.ts";
 
 /** Converts a plan, with its target and scope, to the `--json` form. */
@@ -42,7 +43,7 @@ export function formatPlanned(
   planned: PlanResult,
   out: Out,
   options: { readonly diff?: boolean },
-): string[] {
+): Line[] {
   const { repo, reading, plan, scope, lastApply, moved } = planned;
   const { gateway, environment } = repo.target;
   return [
@@ -51,7 +52,7 @@ export function formatPlanned(
     ...driftLines(plan, lastApply, out.paint),
     ...scopeLines(scope.notInScope, scope.excludedProviders, out.paint, reading.unread),
     ...noteLines(planned, out.paint),
-    `${countsText(plan)}; plan ${plan.planSha256}`,
+    summaryLine(plan, options),
   ];
 }
 
@@ -61,7 +62,9 @@ export function noteLines(planned: PlanResult, paint: Paint): string[] {
   const { taken, released, formerName } = planned.handOvers;
   const { gateway, environment } = repo.target;
   const list = (title: string, lines: readonly string[]) =>
-    lines.length === 0 ? [] : [paint.yellow(title), ...lines.map((line) => `    ${line}`)];
+    lines.length === 0
+      ? []
+      : [paint.yellow(title), ...lines.map((line) => `    ${fileText(line)}`)];
   const hidden = hiddenChanges(planned);
   const owned = ownedOutOfScope.length;
   return [
@@ -100,7 +103,7 @@ export function refusalJson({ message, details: { hint = "", lines = [] } }: Ope
 export function refusalLines(refusals: readonly OperatorError[], paint: Paint): string[] {
   return refusals.flatMap(({ message, details: { hint, lines = [] } }) => [
     paint.yellow(`stops the apply: ${message}`),
-    ...lines.map((line) => `    ${line}`),
+    ...lines.map((line) => `    ${fileText(line)}`),
     ...(hint === undefined ? [] : [`    ${paint.dim(hint)}`]),
   ]);
 }

@@ -9,11 +9,13 @@ import {
   unifiedDiff,
   withTypeRules,
 } from "@ringwall/declared";
+import { fileText } from "../output/file-text.ts";
+import type { Line } from "../output/out.ts";
 import type { Paint } from "../output/paint.ts";
 import type { Session } from "../session.ts";
 import type { LiveSnapshot } from "./live-snapshot.ts";
 import type { ChosenProfile } from "./options.ts";
-import { diffColour, scopeLines, splitDiffLine } from "./plan-view.ts";
+import { paintDiff, scopeLines, splitDiffLine } from "./plan-view.ts";
 
 /** Paths of the repo that a pull touches. */
 export interface Changes {
@@ -106,12 +108,12 @@ export function changeLines(
   { added, changed, removed }: Changes,
   diff: readonly string[] | undefined,
   paint: Paint,
-): string[] {
+): Line[] {
   return [
     ...pathLines(paint.green("+"), added),
     ...pathLines(paint.yellow("~"), changed),
     ...pathLines(paint.red("-"), removed),
-    ...(diff ?? []).map((line) => diffColour(line, paint)),
+    ...paintDiff(diff ?? [], paint),
   ];
 }
 
@@ -125,7 +127,7 @@ function effectLines(
   if (takenBack.length > 0) {
     const what = count(takenBack.length, "change");
     lines.push(paint.yellow(`takes back ${what} that the repo had since its last apply`));
-    for (const key of takenBack) lines.push(`    ${key}`);
+    for (const key of takenBack) lines.push(`    ${fileText(key)}`);
   }
   if (base.length > 0 && otherEnvironments.length > 0) {
     const others = otherEnvironments.join(", ");

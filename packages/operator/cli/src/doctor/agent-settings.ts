@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { parseEnv } from "node:util";
+import { replaceFile } from "@ringwall/files";
 
 /** The file with the packaged agent's variables. */
 export const AGENT_SETTINGS = "/etc/ringwall/agent.env";
@@ -20,4 +21,18 @@ export function readPackagedSettings(): Variables | undefined {
     // No packaged agent is installed, or doctor does not run as root.
     return undefined;
   }
+}
+
+/** Sets some of the packaged agent's variables, and keeps the file's other lines. The values need no quotes. */
+export async function writePackagedSettings(
+  values: Readonly<Record<string, string>>,
+): Promise<void> {
+  let text = readFileSync(AGENT_SETTINGS, "utf8");
+  for (const [name, value] of Object.entries(values)) {
+    const line = new RegExp(`^${name}=.*$`, "gm");
+    text = line.test(text)
+      ? text.replace(line, `${name}=${value}`)
+      : `${text.trimEnd()}\n${name}=${value}\n`;
+  }
+  await replaceFile(AGENT_SETTINGS, Buffer.from(text));
 }

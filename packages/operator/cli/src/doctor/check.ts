@@ -12,6 +12,8 @@ export interface Check {
   readonly found: string;
   /** Shown to people instead of a long `found`. It is not part of the JSON. */
   readonly brief?: string;
+  /** Set if it has no effect while the fleet has one host. It is not part of the JSON. */
+  readonly isBetweenHosts?: true;
   /** Suggested fix; empty if none is needed. */
   readonly todo: string;
 }
@@ -24,6 +26,17 @@ export function ok(subject: string, found: string): Check {
 /** Builds a check for something that works but needs attention. */
 export function warn(subject: string, found: string, todo: string): Check {
   return { subject, verdict: "warn", found, todo };
+}
+
+/** Builds a warning about how other hosts see this one or its guests. */
+export function warnBetweenHosts(subject: string, found: string, todo: string): Check {
+  return { ...warn(subject, found, todo), isBetweenHosts: true };
+}
+
+/** Returns a check as it applies to a fleet of one host. */
+export function forOneHost(check: Check): Check {
+  if (!check.isBetweenHosts) return check;
+  return ok(check.subject, `${check.found}; this matters only once a second host joins`);
 }
 
 /** Builds a failed check. */

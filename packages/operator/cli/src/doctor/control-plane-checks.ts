@@ -5,6 +5,7 @@ import {
   countStates,
   hasAlertSinks,
   type LiveTree,
+  listStatus,
   readLiveTree,
   stateName,
 } from "@ringwall/client";
@@ -34,6 +35,7 @@ export interface ControlPlaneReport {
   /** A passed check holds only if the facts show no problem with its subject. */
   readonly checks: readonly Check[];
   readonly facts: Facts;
+  readonly hasOneHost?: boolean;
 }
 
 /** Reads the control plane's services, versions, configuration and agents. */
@@ -70,7 +72,12 @@ export async function inspectControlPlane(
       await checkStates(operator, convergence),
       ...fleetNotes(fleetFacts),
     );
-    checks.push(...(await readGuestChecks(operator)), ...(await serviceListChecks(operator)));
+    const statuses = await listStatus(operator);
+    checks.push(
+      ...(await readGuestChecks(operator, statuses)),
+      ...(await serviceListChecks(operator)),
+    );
+    return { checks, facts, hasOneHost: statuses.filter(({ host }) => host === "").length === 1 };
   } catch (error) {
     checks.push(
       error instanceof OperatorError && error.code === "denied"

@@ -1,4 +1,5 @@
 import { type LiveFile, type Operator, PREVIOUS_RELEASE, readFeatureUses } from "@ringwall/client";
+import { fileText } from "../output/file-text.ts";
 import { type Check, listed, MAX_LISTED, ok } from "./check.ts";
 
 const SUBJECT = "downgrade";
@@ -14,7 +15,7 @@ export async function downgradeChecks(
     const start = `${PREVIOUS_RELEASE} cannot read ${feature.name} in`;
     return {
       ...ok(SUBJECT, `${start} ${files.join(", ")}`),
-      ...(files.length > MAX_LISTED && { brief: `${start} ${listed(files)}; --json lists all` }),
+      brief: `${start} ${listed(files.map(fileText))}${files.length > MAX_LISTED ? "; --json lists all" : ""}`,
       todo: `before a downgrade, ${feature.remedy}`,
     };
   });

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { NRI_SOCKET, parseGuestsFile } from "@ringwall/agent";
 import { groupBy, messageOf } from "@ringwall/basics";
-import { count, listStatus, listWorkloads, type Operator } from "@ringwall/client";
+import { count, listWorkloads, type Operator } from "@ringwall/client";
 import { NetworkReader } from "@ringwall/host-network";
 import {
   AgentState,
@@ -13,7 +13,7 @@ import {
 } from "@ringwall/wire";
 import { noteNames, noteText } from "../output/container-notes.ts";
 import { agentSetting, type Variables } from "./agent-settings.ts";
-import { type Check, fail, listed, MAX_LISTED, ok, warn } from "./check.ts";
+import { type Check, fail, listed, MAX_LISTED, ok, warn, warnBetweenHosts } from "./check.ts";
 import { fleetPoolChecks } from "./routed-checks.ts";
 import { sourceChecks } from "./source-checks.ts";
 
@@ -57,8 +57,10 @@ function checkPodSource(pods: string, socket: string): Check {
 }
 
 /** Checks how the fleet's guests are enforced. Returns nothing for a fleet without guests. */
-export async function readGuestChecks(operator: Operator): Promise<readonly Check[]> {
-  const statuses = await listStatus(operator);
+export async function readGuestChecks(
+  operator: Operator,
+  statuses: readonly WorkloadStatus[],
+): Promise<readonly Check[]> {
   const needsRecords = statuses
     .map(({ facts }) => readHostFacts(facts))
     .some(({ guestSource, routedPool }) => guestSource === "nri" || routedPool.length > 0);
@@ -149,7 +151,9 @@ function masqueradeChecks(statuses: readonly WorkloadStatus[]): readonly Check[]
     "a rule that allows the host admits the guest, even against a deny; route the guests' network instead (docs/setup/guests.md)";
   return [...byDetail]
     .slice(0, MAX_LISTED)
-    .map(([detail, group]) => warn("masqueraded guests", listedIds(group), `${detail}; ${todo}`));
+    .map(([detail, group]) =>
+      warnBetweenHosts("masqueraded guests", listedIds(group), `${detail}; ${todo}`),
+    );
 }
 
 function listedIds(statuses: readonly WorkloadStatus[]): string {

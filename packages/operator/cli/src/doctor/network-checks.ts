@@ -1,7 +1,7 @@
 import type { ConntrackUsage } from "@ringwall/agent";
 import { type HostNetwork, isPrivate } from "@ringwall/host-network";
 import { agentSetting, type Variables } from "./agent-settings.ts";
-import { type Check, fail, ok, warn } from "./check.ts";
+import { type Check, fail, ok, warn, warnBetweenHosts } from "./check.ts";
 
 const CONNTRACK_WARN_PERCENT = 80;
 /** A full table hovers just below its limit, because entries expire all the time. */
@@ -45,7 +45,7 @@ export function addressCheck(environment: Variables, { links, bridges }: HostNet
     );
   return claimed.length === 0
     ? ok(subject, "this host reports no container bridge address as its own")
-    : warn(
+    : warnBetweenHosts(
         subject,
         `container bridges claimed: ${claimed.join(", ")}`,
         "list only the host's real addresses in RINGWALL_ADDRESSES",

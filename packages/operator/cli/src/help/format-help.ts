@@ -1,15 +1,46 @@
 import type { Command, Help } from "commander";
+import { COMMON_COMMANDS } from "../command-list.ts";
 import { examplesOf } from "./examples.ts";
+import { headingRank } from "./option-groups.ts";
 
-/** The last paragraph of `ringwall --help`. */
+/** The last paragraph of `ringwall help --all`. */
 export const EXIT_CODES_HELP = `Exit codes: 0 done, 1 a check failed, 2 usage, 3 configuration invalid,
 4 not reachable, 5 not authorised, 6 refused in the current state,
 7 not converged in time, 130 interrupted.`;
+
+/** Tells apart the commands that check documents. Each of them shows it. */
+const CHECKS_HELP = `Which check to use:
+  plan                  a repo: validates it, runs its tests, shows what changes
+  apply FILE --dry-run  the same for single files
+  lint                  the files alone, without a control plane
+  test                  the connection tests alone
+  render                the files that a repo would send
+  verify                after an apply: that the fleet still matches the repo`;
+const CHECKS = ["plan", "lint", "test", "render", "verify"];
+
+const SHORT_HELP_EXAMPLES = 2;
 
 interface HelpItem {
   readonly heading: string;
   readonly term: string;
   readonly text: string;
+}
+
+/** Formats `ringwall --help`, which fits a terminal of 24 lines. */
+export function formatShortHelp(program: Command, help: Help): string {
+  const commands = COMMON_COMMANDS.map((name) => ({
+    heading: "Common commands:",
+    term: name,
+    text: program.commands.find((each) => each.name() === name)?.summary() ?? "",
+  }));
+  const examples = examplesOf(program).slice(0, SHORT_HELP_EXAMPLES);
+  const paragraphs = [
+    `Usage: ${help.commandUsage(program)}\n${help.boxWrap(descriptionOf(program), help.helpWidth ?? 80)}`,
+    ["Examples:", ...examples].join("\n  "),
+    ...formatLists(commands, help),
+    "`ringwall help COMMAND` explains one. `ringwall help --all` lists all of them.",
+  ];
+  return `${paragraphs.join("\n\n")}\n`;
 }
 
 /** Formats a command's help: examples and subcommands first, the global options last. */
@@ -33,11 +64,13 @@ export function formatHelp(command: Command, help: Help): string {
     term: each.flags,
     text: help.optionDescription(each),
   }));
+  options.sort((a, b) => headingRank(command, a.heading) - headingRank(command, b.heading));
   const paragraphs = [
     `Usage: ${help.commandUsage(command)}`,
     help.boxWrap(descriptionOf(command), width),
     [examples.length === 1 ? "Example:" : "Examples:", ...examples].join("\n"),
     ...[commands, args, options].flatMap((items) => formatLists(items, help)),
+    ...(command.parent?.parent === null && CHECKS.includes(command.name()) ? [CHECKS_HELP] : []),
     isProgram ? EXIT_CODES_HELP : formatGlobalFlags(command, help, width),
   ];
   return `${paragraphs.join("\n\n")}\n`;
@@ -68,5 +101,5 @@ function formatLists(items: readonly HelpItem[], help: Help): string[] {
 function formatGlobalFlags(command: Command, help: Help, width: number): string {
   if (command.parent !== null) return formatGlobalFlags(command.parent, help, width);
   const flags = help.boxWrap(command.options.map(({ long }) => long).join(", "), width - 2);
-  return `Global options (see \`ringwall --help\`):\n${flags.replace(/^/gm, "  ")}`;
+  return `Global options (see \`ringwall help --all\`):\n${flags.replace(/^/gm, "  ")}`;
 }

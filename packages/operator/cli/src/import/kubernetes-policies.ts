@@ -3,6 +3,7 @@ import { type Dependency, kubernetesRulesets } from "@ringwall/kubernetes/polici
 import { rulesetDocument, rulesetText } from "@ringwall/policy";
 import { addDocuments, rulesetDocuments, writtenLines } from "../declared/add-documents.ts";
 import type { DeclaredRepo } from "../declared/declared-repo.ts";
+import { verbatim } from "../output/out.ts";
 import type { Session } from "../session.ts";
 
 const INPUT_HINT = "write the input with: kubectl get ns,pods,netpol -A -o json";
@@ -76,8 +77,13 @@ export async function printPolicies(
       replace,
     ));
   out.result(
-    { rulesets: rulesets.map(rulesetDocument), findings, repeatWhen, ...(written && { written }) },
-    () => (written ? writtenLines(written) : rulesetText(rulesets).trimEnd().split("\n")),
+    {
+      rulesets: rulesets.map((each) => rulesetDocument(each)),
+      findings,
+      repeatWhen,
+      ...(written && { written }),
+    },
+    () => (written ? writtenLines(written) : verbatim(rulesetText(rulesets))),
   );
   out.note("These rulesets take effect on pods in the mode enforced whose node runs an agent.");
   if (written)

@@ -19,7 +19,7 @@ export function hiddenFindings(
     if (warning && !changedCore.has(path)) return [];
     const { file = path, lineOffset = 0 } = origins.get(`core/${path}`) ?? {};
     const fix = warning ? "" : "; change the overlay instead, or use `apply --repo`";
-    const message = `this has no effect: the environment's overlay hides the core ${documentText(path)}${fix}`;
+    const message = `this has no effect: the environment's overlay hides the base's ${documentText(path)}${fix}`;
     return [{ file, line: lineOffset + 1, path: "", rule: "hidden", message, warning }];
   });
 }

@@ -10,6 +10,7 @@ import {
 } from "@ringwall/client";
 import { type CommitSummary, toHex } from "@ringwall/wire";
 import type { Checkout } from "../input/checkout.ts";
+import { fileText } from "../output/file-text.ts";
 
 /** A commit that applying a stale Git checkout would revert. */
 export interface RevertedCommit {
@@ -113,7 +114,7 @@ function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
 export function revertedLines(undone: readonly RevertedCommit[]): string[] {
   return undone.map(
     ({ sequence, author, message, files }) =>
-      `this undoes commit ${sequence} by ${author} "${message}": ${files.join(", ")}`,
+      `this undoes commit ${sequence} by ${author} "${message}": ${files.map(fileText).join(", ")}`,
   );
 }
 

@@ -7,12 +7,13 @@ import {
   exampleText,
   GROUPS_SHOWN,
   groupTitle,
+  type OpenPorts,
   summaryText,
   type VerdictGroup,
 } from "@ringwall/client";
 import { formatExplanation } from "./explanation.ts";
 import { foldLine } from "./fold-line.ts";
-import type { Out } from "./out.ts";
+import { type Line, type Out, verbatim } from "./out.ts";
 
 type Layout = Pick<Out, "paint" | "columns">;
 
@@ -66,6 +67,24 @@ function oneGroupLines({ paint, columns }: Layout, group: VerdictGroup): string[
   ];
 }
 
+/** Formats the answer to a question without a port. Rows name their ends only if those differ. */
+export function openPortLines(
+  { paint, columns }: Layout,
+  { from, to }: { readonly from: string; readonly to: string },
+  { rows, rest }: OpenPorts,
+): string[] {
+  const lines = rows.flatMap(({ verdict, ports, ends, why }) => {
+    const [title, colour] = TITLES[verdict];
+    const whose = ends === `${from} → ${to}` ? "" : `  ${ends}`;
+    return foldLine(
+      `  ${paint[colour](title.padEnd("ALLOWED".length))}  ${ports}${whose}  ${paint.dim(`(${why})`)}`,
+      columns,
+      9,
+    );
+  });
+  return [`${paint.bold(from)} → ${paint.bold(to)}`, ...lines, `  ${rest}`];
+}
+
 export function questionNoteLines({ paint, columns }: Layout, notes: readonly string[]): string[] {
   return notes
     .flatMap((note) => foldLine(`  ${note}`, columns, 2))
@@ -102,7 +121,7 @@ function lastCommitText(commit: CommittedRule["lastCommit"]): string {
 }
 
 /** Formats a draft. Its YAML is neither indented nor folded, so that it can be copied. */
-export function draftLines({ paint, columns }: Layout, draft: AllowDraft | undefined): string[] {
+export function draftLines({ paint, columns }: Layout, draft: AllowDraft | undefined): Line[] {
   if (draft === undefined) return [];
   const { obstacles, networkPolicies } = draft;
   const { yaml, summary, warnings } = networkPolicies ?? draft;
@@ -117,6 +136,6 @@ export function draftLines({ paint, columns }: Layout, draft: AllowDraft | undef
     ...fold("Save the draft, and review it with `ringwall apply -f FILE --dry-run`."),
     ...(networkPolicies ? fold("Then apply it with kubectl.") : []),
     "",
-    ...yaml.trimEnd().split("\n"),
+    ...verbatim(yaml),
   ];
 }

@@ -1,4 +1,5 @@
 import type { FindingLine } from "@ringwall/basics";
+import { fileText } from "./file-text.ts";
 import type { Paint } from "./paint.ts";
 
 /** Orders findings by file, then line, then field path. */
@@ -11,7 +12,7 @@ export function compareFindings(a: FindingLine, b: FindingLine): number {
 /** One line per finding: `file:line: error[rule] path: message`. */
 export function findingLines(findings: readonly FindingLine[], paint: Paint): string[] {
   return [...findings].sort(compareFindings).map((finding) => {
-    const place = finding.line > 0 ? `${finding.file}:${finding.line}` : finding.file;
+    const place = placeOf(finding);
     const severity = finding.warning
       ? paint.yellow(`warning[${finding.rule}]`)
       : paint.red(`error[${finding.rule}]`);
@@ -19,4 +20,10 @@ export function findingLines(findings: readonly FindingLine[], paint: Paint): st
     const where = place === "" ? "" : `${paint.bold(place)}: `;
     return `${where}${severity}${path} ${finding.message}`;
   });
+}
+
+function placeOf({ file, line }: FindingLine): string {
+  const document = fileText(file);
+  if (document !== file) return line > 0 ? `${document}, line ${line}` : document;
+  return line > 0 ? `${file}:${line}` : file;
 }

@@ -1,6 +1,7 @@
 import { OperatorError, reportError } from "@ringwall/basics";
 import { exitCodeOf } from "../errors.ts";
 import { escapeJson, escapeTerminalLine } from "./escape.ts";
+import { fileText } from "./file-text.ts";
 import { findingLines } from "./findings.ts";
 import { columnsOf, foldMessage } from "./fold-line.ts";
 import { choosePaint, type Paint } from "./paint.ts";
@@ -11,6 +12,17 @@ export interface TextSink {
   write(text: string): unknown;
   readonly isTTY?: boolean;
   readonly columns?: number;
+}
+
+/** A line of a result. One that people copy, such as YAML or a diff, is never folded. */
+export type Line = string | { readonly verbatim: string };
+
+/** Returns the lines of a text that must stay as it is. */
+export function verbatim(text: string): Line[] {
+  return text
+    .trimEnd()
+    .split("\n")
+    .map((line) => ({ verbatim: line }));
 }
 
 /** Streams and settings for `Out`. */
@@ -27,7 +39,7 @@ export interface OutOptions {
  * piped. With `--json`, stdout carries exactly one document, or one per line for streams.
  *
  * Every string is written as exactly one line, with line breaks and control characters escaped.
- * Pass several lines as an array. Only a terminal gets long messages folded, with an indent.
+ * Pass several lines as an array. Only a terminal gets long lines folded, with an indent.
  */
 export class Out {
   readonly json: boolean;
@@ -62,7 +74,7 @@ export class Out {
   }
 
   /** Writes the result: `value` with `--json`, otherwise the lines that `human` returns. */
-  result(value: unknown, human: () => readonly string[]): void {
+  result(value: unknown, human: () => readonly Line[]): void {
     if (this.json) this.#stdout.write(`${toJson(value, 2)}\n`);
     else this.lines(human());
   }
@@ -74,11 +86,14 @@ export class Out {
   }
 
   /** Writes human-readable lines to stdout. */
-  lines(lines: readonly string[]): void {
-    writeLines(this.#stdout, lines);
+  lines(lines: readonly Line[]): void {
+    const { columns } = this;
+    const fold = (line: Line) =>
+      typeof line === "string" ? foldMessage(line, columns) : line.verbatim;
+    writeLines(this.#stdout, lines.flatMap(fold));
   }
 
-  /** Writes the control sequences of a screen. Pass its lines through `escapeTerminalLine`. */
+  /** Writes text as it is: a file for a pipe, or a screen whose lines have passed `escapeTerminalLine`. */
   raw(text: string): void {
     this.#stdout.write(text);
   }
@@ -117,7 +132,7 @@ export class Out {
     return [
       ...findingLines(findings, paint).flatMap((line) => this.#fold(line)),
       ...this.#fold(message, `${paint.red("error:")} `),
-      ...lines.flatMap((line) => this.#fold(line, "  ")),
+      ...lines.flatMap((line) => this.#fold(fileText(line), "  ")),
       ...(hint === undefined ? [] : this.#fold(hint, `${paint.dim("→")} `)),
     ];
   }

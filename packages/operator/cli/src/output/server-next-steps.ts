@@ -10,18 +10,18 @@ import {
   needsNatsCopy,
   portOf,
   type Server,
+  type SingleServer,
 } from "@ringwall/server-setup";
 import { hostPort } from "@ringwall/text-formats";
 import { quoteShellWord } from "@ringwall/text-formats/shell-words";
+import type { OwnHost } from "../commands/operate/server-join.ts";
+import { labelText } from "./labels.ts";
 
 /** Returns the lines that tell the user how to start an installation and add the first host. */
 export function nextSteps(installation: Installation, isDefaultContext: boolean): string[] {
   if (installation.origin !== undefined) return growthSteps(installation);
-  const { directory, url, prefix, servers } = installation;
-  const flags = [
-    ...(isDefaultContext ? [] : [` --context ${quoteShellWord(join(directory, "keys", "admin"))}`]),
-    ...(prefix === "rw" ? [] : [` --prefix ${prefix}`]),
-  ].join("");
+  const { directory, url, servers } = installation;
+  const flags = contextFlags(installation, isDefaultContext);
   return [
     `Wrote the keys and configuration to ${directory}.`,
     `Hosts will connect to ${url}.`,
@@ -33,6 +33,55 @@ export function nextSteps(installation: Installation, isDefaultContext: boolean)
     "",
     ...servers.flatMap(consoleSteps),
     ...firewallSteps(servers),
+    ...backupSteps(directory),
+  ];
+}
+
+/** Returns the lines that follow `server init --join`. `servers` is the server, if it was written now. */
+export function joinedSteps(
+  server: SingleServer,
+  { id, labels, mode, engines }: OwnHost,
+  isDefaultContext: boolean,
+  servers: readonly Server[] = [],
+): string[] {
+  const { directory, url } = server;
+  const ringwall = `ringwall${contextFlags(server, isDefaultContext)}`;
+  const [key = "role", value = "server"] = Object.entries(labels)[0] ?? [];
+  const isLocal = /^nats:\/\/(127\.|localhost|\[::1\])/.test(url);
+  return [
+    `The control plane runs at ${url}${isLocal ? ", for this machine alone" : ""}.`,
+    `Its first host is ${id} (${labelText(labels) || "no labels"}), in ${mode} mode.`,
+    "",
+    ...(engines.length === 0
+      ? [
+          "No container engine runs. Once one does, repeat `ringwall server init --join`.",
+          "To see who calls this host:",
+          `  ${ringwall} flows`,
+        ]
+      : [
+          `It follows the containers of ${engines.join(" and ")}. To give a Compose project rules,`,
+          `put this into a file, and run \`${ringwall} apply FILE\`:`,
+          `  { kind: Containers, name: NAME, project: NAME, hosts: ${key}=${value} }`,
+        ]),
+    "",
+    ...servers.flatMap(consoleSteps),
+    ...(isLocal || servers.length === 0 ? [] : firewallSteps(servers)),
+    ...backupSteps(directory),
+  ];
+}
+
+function contextFlags(
+  { directory, prefix }: Pick<Installation, "directory" | "prefix">,
+  isDefaultContext: boolean,
+): string {
+  return [
+    ...(isDefaultContext ? [] : [` --context ${quoteShellWord(join(directory, "keys", "admin"))}`]),
+    ...(prefix === "rw" ? [] : [` --prefix ${prefix}`]),
+  ].join("");
+}
+
+function backupSteps(directory: string): string[] {
+  return [
     `Back up ${join(directory, "keys", "root")} and keep it offline:`,
     "anyone who has it controls the whole fleet.",
   ];

@@ -18,6 +18,7 @@ import {
 } from "@ringwall/policy";
 import { manifestText } from "@ringwall/text-formats";
 import { foldLine } from "./fold-line.ts";
+import { type Line, verbatim } from "./out.ts";
 
 /** Maximum number of omitted flows listed for each reason. */
 const OMITTED_SHOWN = 10;
@@ -73,7 +74,8 @@ export function suggestionFormatter({
       `opens ${count(opened, "pair")}, ${seen} seen`,
     ]),
   );
-  return (rulesets) => rulesetText(rulesets, (ruleset, rule) => comments.get(`${ruleset} ${rule}`));
+  return (rulesets) =>
+    rulesetText(rulesets, { commentOf: (ruleset, rule) => comments.get(`${ruleset} ${rule}`) });
 }
 
 /** Lists the flows that suggested rulesets do not cover, and the peers that need a review. */
@@ -102,8 +104,8 @@ function nameHintLines({ rulesets }: Pick<Suggestion, "rulesets">): readonly str
 }
 
 /** Formats policies for kubectl, which reads YAML 1.1: a label value such as `no` needs quotes. */
-export function networkPolicyLines(policies: readonly NetworkPolicy[]): readonly string[] {
-  return manifestText(policies).trimEnd().split("\n");
+export function networkPolicyLines(policies: readonly NetworkPolicy[]): readonly Line[] {
+  return verbatim(manifestText(policies));
 }
 
 /** Lists the flows and pods that suggested NetworkPolicies do not cover exactly. */

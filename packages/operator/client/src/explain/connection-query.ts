@@ -1,8 +1,14 @@
 /** Parses the port and protocol that `explain` is asked about. */
+
 import type { TrafficQuery } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
+import { isLabelValue } from "@ringwall/labels";
 import { parseTestTarget } from "@ringwall/policy";
-import { icmpTypesOfPorts, Protocol, protocolHasPorts } from "@ringwall/wire";
+import { icmpTypesOfPorts, Protocol, parseProtocol, protocolHasPorts } from "@ringwall/wire";
+
+/** An IPv6 address without brackets has no port, and neither has `domain:NAME` or `service:KEY`. */
+const WITH_PORT =
+  /^(?:\[([^\]]+)\]|((?:domain:|service:)[^:]+|(?!domain:|service:)[^:]+)):([^:]+)$/;
 
 /** Parses `5432/tcp`, `icmp`, `icmp/echo-request`, `gre` or `ip-89`. Throws OperatorError `usage`. */
 export function parseConnectionTarget(text: string): TrafficQuery {
@@ -10,7 +16,7 @@ export function parseConnectionTarget(text: string): TrafficQuery {
   const [first] = ranges;
   if (first?.protocol === Protocol.ANY) {
     throw new OperatorError("usage", 'a connection has one protocol, so it cannot be "any"', {
-      hint: "name the protocol, or use `ringwall matrix` to see everything that is allowed",
+      hint: "name the protocol, or leave it out to see everything that is allowed",
     });
   }
   if (first === undefined || (protocolHasPorts(first.protocol) && first.start !== first.end)) {
@@ -36,4 +42,19 @@ export function parseAskedTarget(given: string): AskedTarget {
   const isTcpAssumed = /^\s*\d+\s*$/.test(given);
   const text = isTcpAssumed ? `${given.trim()}/tcp` : given;
   return { traffic: parseConnectionTarget(text), text: text.toLowerCase(), isTcpAssumed };
+}
+
+/** True for text that can only be the name of a Service, and not a port or a protocol. */
+export function isServiceName(text: string): boolean {
+  return isLabelValue(text) && /^[a-z]/i.test(text) && parseProtocol(text) === undefined;
+}
+
+/** Splits `db-1:5432` or `[fd00::1]:53/udp`, if the question has no port of its own. */
+export function splitDestination<Text extends { readonly to: string; readonly target: string }>(
+  text: Text,
+): Text {
+  if (text.target.trim() !== "") return text;
+  const [, address, name, target] = WITH_PORT.exec(text.to.trim()) ?? [];
+  const to = address ?? name;
+  return to === undefined || target === undefined ? text : { ...text, to, target };
 }

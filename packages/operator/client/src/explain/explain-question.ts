@@ -1,12 +1,16 @@
 import { type AskedConnection, connectionVerdict, ExplainError } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
+import { type Configuration, formatTargets, type PortRange } from "@ringwall/policy";
+import { Protocol, protocolHasPorts } from "@ringwall/wire";
 import type { FleetSnapshot } from "../fleet.ts";
-import { parseAskedTarget } from "./connection-query.ts";
+import { isServiceName, parseAskedTarget, splitDestination } from "./connection-query.ts";
+import { type OpenPorts, openPorts } from "./open-ports.ts";
+import { rangesOfEntries } from "./port-classes.ts";
 import { connectionsOf, type KnownFleet, type Question } from "./question-connections.ts";
 import { parseDestination, parseSource, SERVICE_PREFIX } from "./question-ends.ts";
 import { type GroupVerdict, groupVerdicts, type VerdictGroup } from "./verdict-groups.ts";
 
-/** A question as typed. `target` may be empty for a service. */
+/** A question as typed. `target` may be empty, or a Service's name, and `to` may end with it after a colon. */
 export interface QuestionText {
   readonly from: string;
   readonly to: string;
@@ -17,25 +21,51 @@ export interface QuestionText {
 /** The answer to a question about one connection or many. */
 export interface Explanation {
   readonly question: Question;
-  /** True if both ends name one workload, address or domain. There is one group then. */
+  /** True if it has one port, and both ends name one workload, address or domain. There is one group then. */
   readonly isSingle: boolean;
   /** The verdict that all groups share, or `mixed`. */
   readonly verdict: GroupVerdict | "mixed";
   readonly groups: readonly VerdictGroup[];
   /** How the question was read, and caveats that concern all groups. */
   readonly notes: readonly string[];
-  /** Every connection that has a verdict. */
+  /** Set if the question names no port, unless it is about a service. */
+  readonly open?: OpenPorts;
+  /** The connections that a draft can allow. None if one of them stands for several ports. */
   readonly connections: readonly AskedConnection[];
 }
 
 /** Throws OperatorError, with a hint, for a question that is invalid or names something unknown. */
-export function parseQuestion(fleet: FleetSnapshot, text: QuestionText): Question {
+export function parseQuestion(fleet: FleetSnapshot, given: QuestionText): Question {
+  const text = splitDestination(given);
   return {
-    target: text.target.trim() === "" ? undefined : parseAskedTarget(text.target),
+    ...parsePorts(fleet.configuration, text.target.trim()),
     from: parseSource(fleet, text.from),
     to: parseDestination(fleet, text.to),
     interface: text.interface,
   };
+}
+
+function parsePorts(
+  { services }: Configuration,
+  text: string,
+): Pick<Question, "target" | "ranges"> {
+  if (text === "") return { target: undefined };
+  if (!isServiceName(text)) return { target: parseAskedTarget(text) };
+  const service = services.find(({ name }) => name === text);
+  if (service === undefined) {
+    throw new OperatorError("usage", `"${text}" is not a port, a protocol or a Service`, {
+      hint: "write 5432/tcp, 53/udp or icmp; `ringwall get services` lists the Services",
+    });
+  }
+  const ranges = rangesOfEntries(service.entries);
+  const isOnePort = ranges.length === 1 && ranges.every(isSinglePort);
+  return isOnePort
+    ? { target: parseAskedTarget(formatTargets(ranges)) }
+    : { target: undefined, ranges };
+}
+
+function isSinglePort({ protocol, start, end }: PortRange): boolean {
+  return protocolHasPorts(protocol) && start === end;
 }
 
 /** Evaluates each connection that a question stands for. Throws OperatorError. */
@@ -61,10 +91,20 @@ export function explainQuestion(known: KnownFleet, text: QuestionText): Explanat
       first?.problem ?? "the prefix holds only the addresses of services; name one service";
     throw new OperatorError("usage", message);
   }
+  const { classes = [] } = listed;
+  const isEveryPort = classes.length > 0 && question.ranges === undefined;
+  const hasRange = classes.some(
+    ({ ranges }) =>
+      ranges.length > 1 ||
+      ranges.some(
+        ({ protocol, start, end }) =>
+          protocol === Protocol.ANY || (protocolHasPorts(protocol) && start < end),
+      ),
+  );
   const hidden = to.kind === "one" ? to.hiddenService : undefined;
   return {
     question,
-    isSingle: from.kind === "one" && to.kind === "one",
+    isSingle: from.kind === "one" && to.kind === "one" && target !== undefined,
     verdict: groups.every(({ verdict }) => verdict === first.verdict) ? first.verdict : "mixed",
     groups,
     notes: [
@@ -74,6 +114,7 @@ export function explainQuestion(known: KnownFleet, text: QuestionText): Explanat
         : []),
       ...listed.notes,
     ],
-    connections,
+    ...(isEveryPort && { open: openPorts(groups, classes) }),
+    connections: hasRange ? [] : connections,
   };
 }

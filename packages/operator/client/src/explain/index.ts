@@ -1,4 +1,4 @@
-export { parseAskedTarget, parseConnectionTarget } from "./connection-query.ts";
+export { isServiceName, parseAskedTarget, parseConnectionTarget } from "./connection-query.ts";
 export {
   type CommittedRule,
   type DecidingRule,
@@ -8,7 +8,8 @@ export {
 export { type AllowDraft, closingText, draftFor } from "./draft.ts";
 export { type Explanation, explainQuestion } from "./explain-question.ts";
 export { type LastCommit, readLastCommit } from "./last-commit.ts";
-export { readExplanation } from "./read-explanation.ts";
+export type { OpenPorts } from "./open-ports.ts";
+export { type OverallVerdict, readAnswer } from "./read-answer.ts";
 export { authoredRuleName, isClosingRule, ruleNames, withRuleNames } from "./rule-names.ts";
 export { readRulesetSource, ruleText } from "./ruleset-source.ts";
 export {

@@ -1,4 +1,5 @@
 /** Lists the single connections that a question about selectors, prefixes or a service stands for. */
+
 import { isIpv6 } from "@ringwall/addresses";
 import {
   type AskedConnection,
@@ -11,12 +12,13 @@ import {
   workloadsIn,
 } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import { parseNamedDestination } from "@ringwall/policy";
+import { type PortRange, parseNamedDestination } from "@ringwall/policy";
 import { protocolName } from "@ringwall/wire";
 import { filterableFleet } from "../filter/filterable-fleet.ts";
 import { matchesFilter, needsStatus, parseFilter } from "../filter/workload-filter.ts";
 import type { FleetSnapshot } from "../fleet.ts";
 import type { AskedTarget } from "./connection-query.ts";
+import { namedRanges, type PortClass, portClasses } from "./port-classes.ts";
 import type { QuestionEnd } from "./question-ends.ts";
 
 /** Each connection is evaluated by itself, and again for a draft. */
@@ -30,11 +32,13 @@ export interface KnownFleet {
   readonly areStatesKnown: boolean;
 }
 
-/** A parsed question. Only one about a service may lack a target, and then means all its ports. */
+/** A parsed question. Without `target` and `ranges`, it means every port, or all those of a service. */
 export interface Question {
   readonly from: QuestionEnd;
   readonly to: QuestionEnd;
   readonly target: AskedTarget | undefined;
+  /** Those of a Service document that has more than one port. */
+  readonly ranges?: readonly PortRange[] | undefined;
   readonly interface?: string | undefined;
 }
 
@@ -56,19 +60,49 @@ interface Party {
   readonly prefix?: string;
 }
 
-/** Returns a question's connections, and caveats about them. Throws OperatorError. */
+/** A question's connections, and caveats about them. */
+interface Listed {
+  readonly connections: readonly NamedConnection[];
+  readonly notes: readonly string[];
+}
+
+/** Returns a question's connections, with one for each class of ports if it has many. Throws OperatorError. */
 export function connectionsOf(
   known: KnownFleet,
   question: Question,
-): { readonly connections: readonly NamedConnection[]; readonly notes: readonly string[] } {
+): Listed & { readonly classes?: readonly PortClass[] } {
   const sources = partiesOf(known, question.from);
-  if (question.to.kind === "service") return toService(known, question, sources);
-  const { from, to, target } = question;
-  if (target === undefined) {
-    throw new OperatorError("usage", "the port is missing", {
-      hint: "write 5432/tcp, 53/udp or icmp; only a service, such as shop/payments, needs none",
-    });
+  const { to, target, ranges } = question;
+  const listFor = (one: AskedTarget): Listed =>
+    to.kind === "service"
+      ? toService(known, { ...question, target: one }, sources)
+      : toParties(known, question, sources, one);
+  if (target !== undefined) return listFor(target);
+  if (to.kind === "service" && ranges === undefined) return toService(known, question, sources);
+  const isOnlyWorkloads =
+    to.kind === "selector" || (to.kind === "one" && known.model.recordOf(to.text) !== undefined);
+  const ids = isOnlyWorkloads
+    ? [...sources, ...partiesOf(known, to)].flatMap(({ id }) => id ?? [])
+    : undefined;
+  const classes = portClasses(namedRanges(known.fleet, known.model, ids), ranges);
+  const connections: NamedConnection[] = [];
+  const notes = new Set<string>();
+  for (const each of classes) {
+    const listed = listFor(each);
+    connections.push(...listed.connections);
+    for (const note of listed.notes) notes.add(note);
+    checkSize(connections.length, "name one port, narrow one end");
   }
+  return { connections, notes: [...notes], classes };
+}
+
+function toParties(
+  known: KnownFleet,
+  question: Question,
+  sources: readonly Party[],
+  target: AskedTarget,
+): Listed {
+  const { from, to } = question;
   const destinations = [...servicesOf(known, to, sources, target), ...partiesOf(known, to)];
   // One source and a prefix always get an answer, if only for a part of the prefix.
   if (from.kind !== "one" || to.kind !== "prefixes")
@@ -119,7 +153,7 @@ function toService(
   { fleet, model }: KnownFleet,
   question: Question,
   sources: readonly Party[],
-): ReturnType<typeof connectionsOf> {
+): Listed {
   const { to, target } = question;
   const service = new ServiceCalls(fleet.configuration, model, to.text);
   const connections: NamedConnection[] = [];
@@ -148,11 +182,11 @@ function toService(
   return { connections, notes: [...service.notes] };
 }
 
-function checkSize(connections: number): void {
+function checkSize(connections: number, remedy = "narrow one end"): void {
   if (connections <= CONNECTIONS_MAX) return;
   const message = `this question covers more than ${CONNECTIONS_MAX} connections, which is the limit`;
   throw new OperatorError("usage", message, {
-    hint: "narrow one end, or compare whole groups with `ringwall matrix`",
+    hint: `${remedy}, or compare whole groups with \`ringwall matrix\``,
   });
 }
 

@@ -65,7 +65,7 @@ export function parseDestination(fleet: FleetSnapshot, given: string): QuestionE
   } else if (name !== undefined) checkNotWorkload(fleet, name);
   else if (/^\d+\.|:/.test(text))
     throw new OperatorError("refused", `"${text}" is not a valid address or prefix`, {
-      hint: `${FORMS}, and give the port separately`,
+      hint: `${FORMS}; put an IPv6 address in brackets before a port`,
     });
   else findWorkload(fleet, text);
   return { kind: "one", text };

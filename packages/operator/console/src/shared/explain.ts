@@ -1,4 +1,4 @@
-import type { AllowDraft, DecidingRule, GroupVerdict, Outcome } from "@ringwall/client";
+import type { AllowDraft, DecidingRule, GroupVerdict, OpenPorts, Outcome } from "@ringwall/client";
 import type { RulesetQueries } from "./rulesets.ts";
 
 /** A rule that matched a connection. */
@@ -70,6 +70,8 @@ export interface ExplainAnswer {
   readonly summary: string;
   readonly groups: readonly GroupAnswer[];
   readonly moreGroups: number;
+  /** Set instead of `groups` if the question names no port. */
+  readonly open?: OpenPorts;
   readonly notes: readonly string[];
 }
 

@@ -17,6 +17,7 @@ import { Command, Option } from "commander";
 import { indexDigests, splitKey } from "../../declared/file-keys.ts";
 import { definitionsIn } from "../../declared/live-documents.ts";
 import { NO_GIT, uncheckedText } from "../../declared/stale-check.ts";
+import { groupOptions } from "../../help/option-groups.ts";
 import { Checkout } from "../../input/checkout.ts";
 import { filesOf, filesOfRepo, type InputFile, isDeclaredRepo } from "../../input/find-files.ts";
 import { hiddenFindings } from "../../input/hidden-sources.ts";
@@ -24,6 +25,7 @@ import { KubernetesManifests } from "../../input/kubernetes-manifests.ts";
 import { readSources } from "../../input/read-sources.ts";
 import { confirmReverts, findRevertedCommits } from "../../input/reverted-commits.ts";
 import { readStandardInput } from "../../input/standard-input.ts";
+import { fileText } from "../../output/file-text.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import {
   commitText,
@@ -50,38 +52,49 @@ interface ApplyOptions extends ApplyRepoOptions, ClusterEditOptions {
 /** Validation rules that can fail merely as a side effect of an unreadable document. */
 const FOLLOW_UP_RULES = new Set(["service-unknown", "address-group-unknown", "in-use"]);
 
+/** The options by job, in the order of the help. */
+const OPTION_GROUPS = {
+  "Any apply:": "--dry-run --wait --message --confirm-within --all --author",
+  "Files:": "--file --layer",
+  "A declared repo:": "--repo --gateway --diff --prune --plan-sha256",
+  "To go on after a refusal, which names the one that it needs:":
+    "--allow-destructive --allow-drift --undo --owner --override --expect-closed --expect-frozen",
+  "Kubernetes preview:": "--namespace --since --fail-on",
+  "An Ignition gateway:": "--profile --data-dir --base",
+};
+
 /** `ringwall apply`: commits documents, or a whole declared repo, as one commit. */
 export function applyCommand(context: CommandContext): Command {
   const command = new Command()
     .description(
-      "Commits Ruleset, Service, AddressGroup, TrafficRoute, Inventory, Containers, KubernetesPolicies and " +
-        "AlertSink documents in one step.\nA directory is a declared repo (targets/ and gateways/) or any " +
-        "folder of YAML or JSON files; - is stdin.\nWith --file, nothing is deleted. All findings are " +
-        "shown at once, with file, line and path.\nWith --repo, the live configuration is made " +
-        "to match the repo: once the plan passes its safety gates, documents that the repo no " +
-        "longer declares are deleted.\nWith --dry-run, the files may hold Kubernetes NetworkPolicies: " +
+      "Commits documents in one step, and shows which connections open and close.\n" +
+        "Given files, it adds and replaces documents, and deletes none. With --repo, it makes the live " +
+        "configuration match a declared repo, and deletes what the repo no longer declares.\n" +
+        "With --dry-run, the files may hold Kubernetes NetworkPolicies: " +
         "it shows the connections, tests and observed flows that `kubectl apply` would break.",
     )
-    .option("-f, --file <paths...>", "files, directories, or - for stdin")
+    .argument("[files...]", "YAML or JSON files, folders of them, or - for stdin")
+    .option("-f, --file <paths...>", "the same as the arguments")
     .addOption(
       new Option(
         "--layer <layer>",
-        "configuration layer for plain YAML files; environment overrides core; default: the layer in effect, or core",
+        "core is the base, and environment the overlay that overrides it (default: the one in effect, or core)",
       ).choices(["core", "environment"]),
     )
     .option("--all", "list all connection changes, not only 20");
   addCommitOptions(command, { dryRun: "validate and preview the changes, including connections" });
   addClusterEditOptions(addApplyRepoOptions(command));
-  return command.action((options: ApplyOptions, invoked: Command) =>
+  groupOptions(command, OPTION_GROUPS);
+  return command.action((files: string[], options: ApplyOptions, invoked: Command) =>
     withSession(context, invoked, (session) => {
-      const { file, repo } = options;
+      const { repo } = options;
+      const file = files.length > 0 ? [...(options.file ?? []), ...files] : options.file;
       if (file !== undefined && repo === undefined) return apply(session, { ...options, file });
       refuseClusterEditOptions(options);
       if (file === undefined && repo !== undefined) return applyRepo(session, { ...options, repo });
-      throw new OperatorError(
-        "usage",
-        "pass either --file (documents) or --repo (a declared repo)",
-      );
+      throw new OperatorError("usage", "pass either files or --repo (a declared repo)", {
+        hint: "for example: ringwall apply rules.yaml --dry-run",
+      });
     }),
   );
 }
@@ -267,8 +280,8 @@ function applyReport(
   const same = given - puts.length;
   const counts = `${added.length} added, ${changed.length} changed, ${same} the same`;
   const lines = [
-    ...added.map((name) => `${out.paint.green("+")} ${name}`),
-    ...changed.map((name) => `${out.paint.yellow("~")} ${name}`),
+    ...added.map((name) => `${out.paint.green("+")} ${fileText(name)}`),
+    ...changed.map((name) => `${out.paint.yellow("~")} ${fileText(name)}`),
   ];
   if (restored > 0) lines.push(`files missing from the store, uploaded again: ${restored}`);
   if (dryRun) lines.push(`would commit to ${environment}: ${counts}`);

@@ -3,6 +3,7 @@ import { readLiveTree } from "@ringwall/client";
 import { GATEWAY_KINDS, isGatewayKind, objectTitle } from "@ringwall/kubernetes/routes";
 import { DOCUMENT_TYPES, type DocumentKind, folderOf, isDocumentKind } from "@ringwall/policy";
 import { Argument, Command } from "commander";
+import { fileText } from "../../output/file-text.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { commitText } from "../shared/commit-result.ts";
 import { addCommitOptions } from "../shared/options.ts";
@@ -41,7 +42,9 @@ const LIST_COMMANDS: Readonly<Record<string, string>> = {
   "traffic-route": "get traffic-routes",
   inventory: "get inventory",
   containers: "get containers",
-  "connection-tests": "test",
+  "connection-tests": "get tests",
+  "alert-sink": "get alert-sinks",
+  "kubernetes-policies": "get kubernetes-policies",
 };
 
 /** `ringwall delete`: removes documents from the live tree. */
@@ -111,7 +114,7 @@ async function draftDeletion(
       "refused",
       `there is no ${type} ${missing.map(([, name]) => name).join(", ")}`,
       {
-        hint: `nothing was deleted; \`ringwall ${LIST_COMMANDS[type] ?? "history"}\` lists the existing ones`,
+        hint: `nothing was deleted; \`ringwall ${LIST_COMMANDS[type]}\` lists the existing ones`,
       },
     );
   }
@@ -123,7 +126,7 @@ async function draftDeletion(
     report: ({ change, commit }) => ({
       data: { deleted },
       lines: [
-        ...deleted.map((name) => `${session.out.paint.red("-")} ${name}`),
+        ...deleted.map((name) => `${session.out.paint.red("-")} ${fileText(name)}`),
         change.dryRun ? "nothing was deleted (--dry-run)" : `deleted in ${commitText(commit)}`,
       ],
     }),

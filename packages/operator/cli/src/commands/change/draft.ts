@@ -1,7 +1,9 @@
 /** What a command hands to `runChange`, and what it gets back. */
+
 import type { FindingLine, OperatorError } from "@ringwall/basics";
 import type { Change, ModeEffect, NamedDocuments } from "@ringwall/client";
 import type { CommitAccepted } from "@ringwall/wire";
+import type { Line } from "../../output/out.ts";
 import type { SourceLocator } from "../shared/commit-result.ts";
 
 /** The options that the commands which commit have in common. */
@@ -67,7 +69,7 @@ export interface Report {
   /** Fields of the JSON document. They replace the common ones. */
   readonly data: Readonly<Record<string, unknown>>;
   /** What comes first. */
-  readonly lines: readonly string[];
+  readonly lines: readonly Line[];
   /** What follows the changes of modes. */
   readonly details?: readonly string[];
   /** What follows the connections. */

@@ -10,6 +10,7 @@ import {
 } from "@ringwall/client";
 import { isLabelKey, isLabelValue } from "@ringwall/labels";
 import { editUnit, newUnit } from "@ringwall/policy";
+import { quoteShellWord } from "@ringwall/text-formats/shell-words";
 import { Command } from "commander";
 import { readWorkloadName } from "../../input/workload-name.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
@@ -82,6 +83,7 @@ async function label(
   options: ChangeOptions,
 ): Promise<void> {
   const changes = readLabelChanges(texts);
+  if (id.includes("=")) throw selectorError(id, changes);
   const message = options.message ?? `label ${id} ${texts.join(" ")}`;
   await runChange(session, options, async (operator) => {
     const estate = await readFleet(operator);
@@ -103,6 +105,21 @@ async function label(
       report: (outcome) => editReport(outcome, `labelled ${id} ${texts.join(" ")}`),
     };
   });
+}
+
+/** One document for a selector also labels the workloads that match it later, so the user writes it. */
+function selectorError(selector: string, { set }: LabelChanges): OperatorError {
+  const labels = Object.entries(set);
+  const name = (labels[0] ?? ["labels"]).join("-").replaceAll("/", "-");
+  const pairs = labels.map(([key, value]) => `${key}: ${value}`).join(", ");
+  const document = `{ kind: Inventory, name: ${name}, selector: ${JSON.stringify(selector)}, labels: { ${pairs} } }`;
+  return new OperatorError(
+    "usage",
+    "label takes one workload; for a selector, apply an Inventory document",
+    {
+      hint: `to preview one: ringwall apply - --dry-run <<< ${quoteShellWord(document)}`,
+    },
+  );
 }
 
 function checkRemovals(

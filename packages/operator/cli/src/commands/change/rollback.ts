@@ -6,7 +6,8 @@ import { readSigner } from "../../connection/own-access.ts";
 import { checkDigest } from "../../declared/gates.ts";
 import { sequenceOf } from "../../declared/last-apply.ts";
 import { planChange } from "../../declared/plan-change.ts";
-import { countsText, planJson, planLines } from "../../declared/plan-view.ts";
+import { planJson, planLines, summaryLine } from "../../declared/plan-view.ts";
+import { fileText } from "../../output/file-text.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { commitText, namedDocuments } from "../shared/commit-result.ts";
 import { addCommitOptions, ownerOption, readCount } from "../shared/options.ts";
@@ -43,7 +44,10 @@ export function rollbackCommand(context: CommandContext): Command {
       ownerOption('restore only the documents of this repo or scope, or of "nobody"; repeatable'),
     )
     .option("--yes", "perform the rollback")
-    .option("--plan-sha256 <digest>", "roll back only if the plan has this digest")
+    .option(
+      "--plan-sha256 <digest>",
+      "roll back only if the plan has this digest, which --diff shows",
+    )
     .option("--diff", "also show the diff")
     .addOption(
       new Option(
@@ -93,11 +97,13 @@ async function draftRollback(
   const lines = [
     out.paint.bold(title),
     ...planLines(RINGWALL, plan, out, view),
-    ...hidden.map((key) => out.paint.yellow(`no effect, because an overlay hides it: ${key}`)),
+    ...hidden.map((key) =>
+      out.paint.yellow(`no effect, because an overlay hides it: ${fileText(key)}`),
+    ),
     ...(left.length === 0
       ? []
       : [`leaves ${count(left.length, "changed document")} of other owners`]),
-    `${countsText(plan)}; plan ${plan.planSha256}`,
+    summaryLine(plan, options),
   ];
   const message = options.message ?? target.message;
   return {
@@ -110,7 +116,7 @@ async function draftRollback(
       if (options.yes !== true && options.planSha256 === undefined && !dryRun) {
         out.lines(out.json ? [] : lines);
         throw new OperatorError("usage", "nothing was restored", {
-          hint: "add --yes to roll back, or --plan-sha256 with the plan's digest",
+          hint: "add --yes to roll back",
           data,
         });
       }

@@ -2,6 +2,7 @@
  * The one way to commit: check the owners, submit, run again after a concurrent commit, warn, wait, and
  * say what opened and closed. A command only drafts its change and words its headline.
  */
+
 import { OperatorError } from "@ringwall/basics";
 import {
   type Change,
@@ -27,6 +28,7 @@ import { connectionLines, connectionsJson } from "../../output/connections.ts";
 import { foldLine } from "../../output/fold-line.ts";
 import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
 import { openConnectionLines } from "../../output/open-connections.ts";
+import type { Line } from "../../output/out.ts";
 import type { Session } from "../../session.ts";
 import {
   type ConvergenceResult,
@@ -195,7 +197,7 @@ async function reportOutcome(
   const asksSeen = dryRun && !draft.asksSeen && modes.enforcedProjects !== undefined;
   const seen = asksSeen ? await previewDeniedFlows(session, change, modes.weakened) : seenBefore;
   const verdict = seen === undefined ? [] : verdictLines(seen, out.paint, options);
-  const print = (shown: readonly string[]) => out.lines(out.json ? [] : shown);
+  const print = (shown: readonly Line[]) => out.lines(out.json ? [] : shown);
   print([...lines, ...modeLines(draft.isolates ? { ...modes, closed: [] } : modes), ...details]);
   if (!dryRun) print([...verdict, ...confirmLines(commit)]);
 

@@ -170,7 +170,9 @@ async function planRepo(given: Session, options: PlanCommandOptions): Promise<vo
   };
   out.result(data, () =>
     options.markdown === true
-      ? planComment({ planned, modes, flows, seen, refusals, failed })
+      ? planComment({ planned, modes, flows, seen, refusals, failed }).map((line) => ({
+          verbatim: line,
+        }))
       : [
           ...formatPlanned(planned, out, options),
           ...modeLines(modes),

@@ -9,6 +9,7 @@ import { chooseProfile, type RepoOptions } from "../../declared/options.ts";
 import { findOtherEnvironments } from "../../declared/other-environments.ts";
 import { type DriftConflict, pullDrift } from "../../declared/pull-drift.ts";
 import { changeLines, changesOf, diffOf } from "../../declared/pull-view.ts";
+import { fileText } from "../../output/file-text.ts";
 import type { Session } from "../../session.ts";
 
 /** Options of `ringwall pull --drift`. */
@@ -58,7 +59,7 @@ export async function pullDriftInto(session: Session, options: PullDriftOptions)
       ? []
       : [
           out.paint.yellow(`in ${environment}, the copies hide all later changes to`),
-          ...hides.map((key) => `    ${key}`),
+          ...hides.map((key) => `    ${fileText(key)}`),
           "if a live change suits all environments, move it to the base instead",
         ]),
   ];

@@ -12,6 +12,9 @@ interface RenderOptions {
   readonly profile: string;
 }
 
+/** JSON has the whole digest. */
+const DIGEST_DIGITS = 12;
+
 /** `ringwall render`: what a declared repo stands for, without looking at the live side. */
 export function renderCommand(context: CommandContext): Command {
   return new Command()
@@ -55,7 +58,7 @@ async function render(session: Session, options: RenderOptions): Promise<void> {
     ...out.table<Row>(
       [
         { title: "BYTES", cell: ({ bytes }) => `${bytes}`, align: "right" },
-        { title: "FILE", cell: ({ path }) => path },
+        { title: "FILE", cell: ({ path, source }) => (keepsLayers(profile) ? source : path) },
       ],
       files,
     ),
@@ -63,6 +66,6 @@ async function render(session: Session, options: RenderOptions): Promise<void> {
     ...rendered.opaque.map((path) =>
       out.paint.dim(`${path} is not in the gateway's layout and is copied unchanged`),
     ),
-    `${count(files.length, "file")}, render ${rendered.renderSha256}`,
+    `${count(files.length, "file")}, render ${rendered.renderSha256.slice(0, DIGEST_DIGITS)}`,
   ]);
 }

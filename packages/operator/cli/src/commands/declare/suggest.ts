@@ -12,6 +12,7 @@ import {
   rulesetDocuments,
   writtenLines,
 } from "../../declared/add-documents.ts";
+import { verbatim } from "../../output/out.ts";
 import { omittedJson, rulesetNoteLines, suggestionFormatter } from "../../output/suggestion.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { sinceOption } from "../shared/options.ts";
@@ -129,6 +130,6 @@ async function suggest(session: Session, selector: string, options: SuggestOptio
     ));
   const data = { rulesets, pairs, omitted: omittedJson(omitted), prefixesWithWorkloads };
   out.result({ ...data, ...(written && { written }) }, () =>
-    written ? writtenLines(written) : textOf(rulesets).trimEnd().split("\n"),
+    written ? writtenLines(written) : verbatim(textOf(rulesets)),
   );
 }

@@ -5,6 +5,7 @@ import { Command } from "commander";
 import { readDeclaredRepo } from "../../declared/declared-repo.ts";
 import { makePlan, type PlanResult } from "../../declared/make-plan.ts";
 import { addRepoOptions, chooseProfile, type RepoOptions } from "../../declared/options.ts";
+import { fileText } from "../../output/file-text.ts";
 import { type CommandContext, withSession } from "../../session.ts";
 import { showWarnings } from "../shared/commit-result.ts";
 
@@ -46,9 +47,7 @@ export function verifyCommand(context: CommandContext): Command {
           },
         );
       }
-      session.out.result(document, () => [
-        `${verified} units of ${reading.name} are as declared, render ${repo.rendered.renderSha256}`,
-      ]);
+      session.out.result(document, () => [`${verified} units of ${reading.name} are as declared`]);
     }),
   );
 }
@@ -64,22 +63,26 @@ function remedy({ plan, ledger }: PlanResult): string {
 function findMismatches({ repo, ledger, plan, ownedOutOfScope }: PlanResult): string[] {
   const drifted = new Set(plan.drift.map(({ key }) => key));
   const problems = plan.entries.flatMap(({ key, status, files }) => {
-    if (status === "unmanaged" && drifted.has(key)) return [`${key} is live, but no repo has it`];
+    if (status === "unmanaged" && drifted.has(key))
+      return [`${fileText(key)} is live, but no repo has it`];
     if (status === "same" || status === "unmanaged") return [];
     const places = files.filter((file) => !isSame(file)).map(({ path }) => path);
-    return [`${key} is ${status}: ${places.join(", ")}`];
+    const name = fileText(key);
+    return [name === key ? `${key} is ${status}: ${places.join(", ")}` : `${name} is ${status}`];
   });
   if (ledger === undefined)
     return [...problems, "there is no ledger (list of applied files): nothing was applied yet"];
   if (problems.length > 0) return problems;
   if (ledger.renderSha256 !== repo.rendered.renderSha256) {
-    problems.push(`the last apply had different content, with digest ${ledger.renderSha256}`);
+    problems.push("the last apply had different content");
   }
   const owned = new Set([...plan.owned, ...ownedOutOfScope]);
   const listed = new Set(ledger.files);
   for (const path of owned)
-    if (!listed.has(path)) problems.push(`${path} is not in the ledger (list of applied files)`);
+    if (!listed.has(path))
+      problems.push(`${fileText(path)} is not in the ledger (list of applied files)`);
   for (const path of listed)
-    if (!owned.has(path)) problems.push(`${path} was applied earlier, but is not in the repo`);
+    if (!owned.has(path))
+      problems.push(`${fileText(path)} was applied earlier, but is not in the repo`);
   return problems;
 }

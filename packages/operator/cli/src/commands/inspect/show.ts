@@ -21,8 +21,9 @@ import { readOwners } from "../../declared/applied-repos.ts";
 import { contentsByDigest, treeFiles } from "../../declared/declared-repo.ts";
 import { splitKey } from "../../declared/file-keys.ts";
 import { commitName, type LiveSnapshot, readCommit } from "../../declared/live-snapshot.ts";
-import { diffColour, diffLines } from "../../declared/plan-view.ts";
+import { diffLines, paintDiff } from "../../declared/plan-view.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
+import { fileText } from "../../output/file-text.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 
 interface ShowOptions {
@@ -68,7 +69,8 @@ async function show(session: Session, name: string, options: ShowOptions): Promi
     ...file,
     owner: owners.lastOwnerOf(splitKey(file.path).path) ?? null,
   }));
-  const diff = options.diff ? diffLines(RINGWALL, change, ["before", "after"]) : [];
+  const diff = (nameOf?: (key: string) => string) =>
+    options.diff ? diffLines(RINGWALL, change, ["before", "after"], nameOf) : [];
   const flows =
     options.flows === true
       ? await pastEffect(
@@ -91,7 +93,7 @@ async function show(session: Session, name: string, options: ShowOptions): Promi
     declared: isApply,
     ...(commit.repo === "" ? {} : { repo: commit.repo }),
     files,
-    ...(options.diff ? { diff: diff.join("\n") } : {}),
+    ...(options.diff ? { diff: diff().join("\n") } : {}),
     ...(flows === undefined ? {} : { connections: connectionsJson(flows) }),
   };
   const { paint } = out;
@@ -107,10 +109,10 @@ async function show(session: Session, name: string, options: ShowOptions): Promi
     "",
     ...files.map(({ path, change: what, owner }) => {
       const whose = hasOwners ? `  ${paint.dim(`(${ownerText(owner ?? undefined)})`)}` : "";
-      return `${signs[what]} ${path}${whose}`;
+      return `${signs[what]} ${fileText(path)}${whose}`;
     }),
     ...(files.length === 0 ? ["no file changed"] : []),
-    ...diff.map((line) => diffColour(line, paint)),
+    ...paintDiff(diff(fileText), paint),
     ...(flows === undefined ? [] : connectionLines(flows, paint, options)),
   ]);
 }

@@ -24,6 +24,7 @@ import {
 } from "@ringwall/problems";
 import type { ServiceStatusResponse } from "@ringwall/wire";
 import { Command } from "commander";
+import { describeHolder } from "../../connection/own-access.ts";
 import { type AlertsJson, alertsJson } from "../../output/alerts.ts";
 import { countedNoun } from "../../output/counted-noun.ts";
 import { foldLine } from "../../output/fold-line.ts";
@@ -57,7 +58,7 @@ const TITLE_WIDTH = 15;
 export function statusCommand(context: CommandContext): Command {
   return new Command()
     .description(
-      "Shows every service instance, the head of the configuration, whether it has converged, " +
+      "Shows who you are, every service instance, the head of the configuration, whether it has converged, " +
         "the number of agents in each state, and each problem with its remedy.",
     )
     .option(
@@ -261,7 +262,6 @@ function formatStatus(
       { title: "INSTANCE", cell: (row) => row.instance },
       { title: "READY", cell: (row) => (row.ready ? paint.green("yes") : paint.red("no")) },
       { title: "ENVIRONMENT", cell: (row) => row.environment },
-      { title: "SLOTS", cell: (row) => `${row.slots.length}`, align: "right" },
       { title: "", cell: (row) => row.reason, flexible: true },
     ],
     found.services,
@@ -271,7 +271,9 @@ function formatStatus(
   const ofServers = problems.filter(({ type }) => type.topic === "servers");
   const others = problems.filter((problem) => problem !== held && problem.type.topic !== "servers");
   const aboutServers = serverNotes(found, problems).map((note): StatusLine => ["servers", note]);
-  const lines = statusLines(ofServers, aboutServers, paint).map(titled);
+  const holder = describeHolder(session);
+  const lines = holder === undefined ? [] : [titled(["you", holder])];
+  lines.push(...statusLines(ofServers, aboutServers, paint).map(titled));
   lines.push(
     head === null
       ? `configuration  ${heldReason === "" ? "no commit yet" : paint.red(`held: ${heldReason}`)}`
@@ -308,7 +310,7 @@ function nextSteps(isHeld: boolean, hasAgents: boolean): string[] {
     "Next:",
     ...(hasAgents ? [] : ["  ringwall token create --id HOST    create a join token for a host"]),
     "  ringwall init FOLDER               write an example policy",
-    "  ringwall apply -f FOLDER           commit your first policy",
+    "  ringwall apply FOLDER              commit your first policy",
   ];
 }
 

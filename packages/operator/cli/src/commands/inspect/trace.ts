@@ -112,7 +112,7 @@ export function formatTrace(
     ...out.table<Hop>(
       [
         { title: "HOP", cell: (row) => row.hop },
-        { title: "DONE", cell: (row) => `${row.done}/${row.of}`, align: "right" },
+        { title: "DONE", cell: doneText, align: "right" },
         { title: "FIRST", cell: (row) => formatMilliseconds(row.firstMs), align: "right" },
         { title: "LAST", cell: (row) => formatMilliseconds(row.lastMs), align: "right" },
         { title: "TOOK", cell: (row) => formatMilliseconds(row.tookMs), align: "right" },
@@ -145,6 +145,12 @@ export function formatTrace(
   const more = found.workloads.length - visible.length;
   if (more > 0) lines.push(paint.dim(`… and ${more} more; --all lists them`));
   return lines;
+}
+
+/** The first two stages count parts of the store, whose number means nothing to the reader. */
+function doneText({ hop, done, of }: Hop): string {
+  if (hop === "acked") return `${done}/${of}`;
+  return done === of ? "all" : `${Math.floor((done * 100) / of)} %`;
 }
 
 function versionText({ fromVersion, version }: TracedWorkload): string {

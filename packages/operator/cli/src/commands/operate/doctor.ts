@@ -10,7 +10,7 @@ import { findContext } from "../../connection/context.ts";
 import { withNatsUrl } from "../../connection/open-tunnel.ts";
 import { surveyServices } from "../../connection/survey-services.ts";
 import { busChecks } from "../../doctor/bus-checks.ts";
-import { type Check, fail, type Verdict } from "../../doctor/check.ts";
+import { type Check, fail, forOneHost, type Verdict } from "../../doctor/check.ts";
 import { type ControlPlaneReport, inspectControlPlane } from "../../doctor/control-plane-checks.ts";
 import { expiryChecks } from "../../doctor/expiry-checks.ts";
 import { hasAgent, hostChecks, mayChangeFirewall } from "../../doctor/host-checks.ts";
@@ -60,7 +60,7 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
     ...(isWorkstation ? [] : await hostChecks(environment)),
     ...(remote?.checks ?? []),
     ...(remote?.cluster ? await kubernetesChecks(remote.cluster) : []),
-  ];
+  ].map((check) => (remote?.hasOneHost ? forOneHost(check) : check));
   if (!hostOnly) {
     // Needs no login, so it also explains a connection that failed.
     const context = findContext(session.globals);
@@ -71,11 +71,14 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
   }
   const count = (verdict: Verdict) => checks.filter((check) => check.verdict === verdict).length;
   const counts = { ok: count("ok"), warn: count("warn"), fail: count("fail") };
-  out.result({ counts, checks: checks.map(({ brief: _, ...check }) => check) }, () => [
-    ...checks.flatMap((check) => lines(check, out)),
-    "",
-    `${counts.ok} passed, ${counts.warn} with warnings, ${counts.fail} failed`,
-  ]);
+  out.result(
+    { counts, checks: checks.map(({ brief: _, isBetweenHosts: __, ...check }) => check) },
+    () => [
+      ...checks.flatMap((check) => lines(check, out)),
+      "",
+      `${counts.ok} passed, ${counts.warn} with warnings, ${counts.fail} failed`,
+    ],
+  );
   if (counts.fail > 0) throw new ExitStatus(EXIT_CODES.refused);
 }
 
@@ -84,7 +87,7 @@ async function remoteChecks({
   out,
   interrupted,
   context,
-}: Session): Promise<RemoteResult> {
+}: Session): Promise<RemoteResult & Pick<ControlPlaneReport, "hasOneHost">> {
   const address = parseClusterUrl(findContext(globals).url);
   try {
     // Do not retry: an unreachable server is itself the diagnosis.
@@ -106,7 +109,11 @@ async function remoteChecks({
       ...serverChecks(survey),
       ...(await revocationChecks(bus, accountOf(findContext(globals).keys()), globals.context)),
     ];
-    const { checks, facts }: ControlPlaneReport = asked.ok
+    const {
+      checks,
+      facts,
+      hasOneHost = false,
+    }: ControlPlaneReport = asked.ok
       ? await inspectControlPlane(operator, survey, expected)
       : {
           checks: [fail("services", asked.reason, "run `ringwall status` for details")],
@@ -117,11 +124,8 @@ async function remoteChecks({
     const problems = withoutEffectsOfHold(findProblems(facts)).filter(
       ({ name, type }) => type.topic !== "servers" && (hasRoom || name !== "store-full"),
     );
-    return await withHostingCluster(
-      withProblems([...ofNats, ...checks], problems),
-      operator,
-      address,
-    );
+    const all = withProblems([...ofNats, ...checks], problems);
+    return { ...(await withHostingCluster(all, operator, address)), hasOneHost };
   } catch (error) {
     if (!(error instanceof OperatorError) || error.code === "usage") throw error;
     const checks = [fail("NATS", error.message, error.details.hint ?? "start NATS")];

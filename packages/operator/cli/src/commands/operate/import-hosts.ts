@@ -25,6 +25,7 @@ import {
 import { hostDocuments, hostDocumentText } from "../../import/host-documents.ts";
 import { LOCAL_FILES, readInventoryInput, readInventoryText } from "../../import/read-text.ts";
 import { registerHosts } from "../../import/register-hosts.ts";
+import { verbatim } from "../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { showWarnings } from "../shared/commit-result.ts";
 
@@ -177,7 +178,7 @@ async function importHosts(
     () =>
       written
         ? writtenLines(written)
-        : hosts.flatMap((host) => ["---", ...hostDocumentText(host).trimEnd().split("\n")]),
+        : hosts.flatMap((host) => ["---", ...verbatim(hostDocumentText(host))]),
   );
 }
 

@@ -14,6 +14,7 @@ import { Argument, Command, Option } from "commander";
 import { distributeAccounts } from "../../connection/distribute-accounts.ts";
 import { withKeyErrors } from "../../input/key-errors.ts";
 import { requireRoot } from "../../input/root-keys.ts";
+import { verbatim } from "../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 
 interface InitCommandOptions {
@@ -97,7 +98,7 @@ async function init(
   const root = await initKeys(directory, { prefix: globals.prefix, url, nowMs: Date.now() });
   if (options.format === "kubernetes") {
     const secrets = await kubernetesSecrets(directory, root);
-    out.result(secrets, () => JSON.stringify(secrets, null, 2).split("\n"));
+    out.result(secrets, () => verbatim(JSON.stringify(secrets, null, 2)));
     return;
   }
   out.result({ directory }, () => [

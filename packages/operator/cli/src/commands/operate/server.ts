@@ -1,16 +1,19 @@
+import { existsSync } from "node:fs";
 import { realpath } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { messageOf, OperatorError } from "@ringwall/basics";
 import type { SharedOptions } from "@ringwall/console-server";
 import {
+  findDefaultKeys,
   findProgram,
   provideNatsServer,
   SERVER_DIRECTORY,
   setDefaultKeys,
 } from "@ringwall/installation";
-import type { Server, SingleServer } from "@ringwall/server-setup";
 import {
+  ENVIRONMENT_FILE,
   folderOf,
+  type Installation,
   listOmissions,
   natsUrl,
   omissionText,
@@ -20,19 +23,23 @@ import {
   readSingleServer,
   requireEmpty,
   requireHostsUrl,
+  type Server,
+  type SingleServer,
   SYSTEM_STORE,
   serverName,
   serviceProgram,
   writeInstallation,
 } from "@ringwall/server-setup";
 import type { Address } from "@ringwall/text-formats";
-import { Command } from "commander";
+import { quoteShellWord } from "@ringwall/text-formats/shell-words";
+import { Command, Option } from "commander";
 import { withKeyErrors } from "../../input/key-errors.ts";
 import { requireRoot } from "../../input/root-keys.ts";
-import { nextSteps } from "../../output/server-next-steps.ts";
+import { joinedSteps, nextSteps } from "../../output/server-next-steps.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { sharedOptions } from "../shared/console-options.ts";
 import { readSeconds } from "../shared/options.ts";
+import { checkJoinable, joinOwnHost } from "./server-join.ts";
 import { type ReplaceOptions, replaceServer } from "./server-replace.ts";
 
 interface InitOptions extends SharedOptions {
@@ -41,8 +48,10 @@ interface InitOptions extends SharedOptions {
   readonly from?: string;
   readonly dir?: string;
   readonly systemd: boolean;
+  readonly join?: boolean;
 }
 
+const LOOPBACK = "127.0.0.1";
 const CLUSTER_DIRECTORY = "ringwall-cluster";
 const REPLACE_WAIT_SECONDS = 1800;
 
@@ -54,8 +63,14 @@ export function serverCommand(context: CommandContext): Command {
     .summary("write the keys, configuration and systemd units of a control plane")
     .description(
       "Writes keys, a NATS configuration, systemd units and an admin context into an empty " +
-        "directory, and prints the next steps. Starts nothing and never overwrites an installation.\n" +
+        "directory, and prints the next steps. It never overwrites an installation, and starts nothing without --join.\n" +
         "With --public-url and the sign-in options, it also sets up a shared web console.",
+    )
+    .addOption(
+      new Option(
+        "--join",
+        "also start it, make this machine its first host, and follow its containers; without --url, no other host can join",
+      ).conflicts(["cluster", "systemd"]),
     )
     .option("--url <host>", "HOST or HOST:PORT at which your hosts reach the control plane")
     .option("--cluster <a,b,c>", "write one folder for each of three servers, each HOST[:PORT]")
@@ -66,7 +81,9 @@ export function serverCommand(context: CommandContext): Command {
     )
     .option("--no-systemd", "write no systemd units; keep the NATS data in the server's folder")
     .action((options: InitOptions, command: Command) =>
-      withSession(context, command, (session) => withKeyErrors(() => init(session, options))),
+      withSession(context, command, (session) =>
+        withKeyErrors(() => (options.join ? initAndJoin : init)(session, options)),
+      ),
     );
   for (const option of sharedOptions()) initCommand.addOption(option);
   server
@@ -96,6 +113,55 @@ export function serverCommand(context: CommandContext): Command {
 }
 
 async function init(session: Session, options: InitOptions): Promise<void> {
+  const { installation, isDefaultContext } = await writeServers(session, options);
+  const { directory, url, servers } = installation;
+  const folders = servers.map((server) => folderOf(installation, server));
+  session.out.result(
+    { directory, url, context: adminOf(directory), isDefaultContext, folders },
+    () => nextSteps(installation, isDefaultContext),
+  );
+}
+
+const adminOf = (directory: string) => join(directory, "keys", "admin");
+
+/** Without options for a new server, it goes on with the one that the directory has. */
+async function initAndJoin(session: Session, options: InitOptions): Promise<void> {
+  const directory = resolve(options.dir ?? SERVER_DIRECTORY);
+  const id = checkJoinable(directory);
+  const isAsItIs = options.url === undefined && options.publicUrl === undefined;
+  const written =
+    isAsItIs && existsSync(join(directory, ENVIRONMENT_FILE))
+      ? undefined
+      : await writeServers(session, { url: LOOPBACK, ...options });
+  const server = await readSingleServer(directory);
+  const again = `ringwall server init --join${options.dir === undefined ? "" : ` --dir ${quoteShellWord(directory)}`}`;
+  const host = await joinOwnHost(session, server, id).catch((error: unknown) => {
+    if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
+    const { lines = [], hint } = error.details;
+    const details = {
+      lines: hint === undefined ? lines : [...lines, hint],
+      hint: `then go on with: ${again}`,
+    };
+    throw new OperatorError(error.code, error.message, details);
+  });
+  const isDefaultContext = findDefaultKeys() === join(directory, "keys");
+  const document = {
+    directory,
+    url: server.url,
+    context: adminOf(directory),
+    isDefaultContext,
+    folders: [directory],
+    host,
+  };
+  session.out.result(document, () =>
+    joinedSteps(server, host, isDefaultContext, written?.installation.servers),
+  );
+}
+
+async function writeServers(
+  session: Session,
+  options: InitOptions,
+): Promise<{ readonly installation: Installation; readonly isDefaultContext: boolean }> {
   const { out, globals } = session;
   const { addresses, url } = readAddresses(options);
   const isCluster = addresses.length > 1;
@@ -111,7 +177,10 @@ async function init(session: Session, options: InitOptions): Promise<void> {
       hint: "leave out the console's options",
     });
   }
-  await requireEmpty(directory, "`server init` never overwrites; choose another --dir");
+  await requireEmpty(
+    directory,
+    "`server init` never overwrites; choose another --dir, or give only --join to use it",
+  );
   if (options.systemd && directory === SERVER_DIRECTORY) {
     await requireEmpty(
       SYSTEM_STORE,
@@ -142,13 +211,12 @@ async function init(session: Session, options: InitOptions): Promise<void> {
     out.warn(`could not make this the default context: ${messageOf(error)}`);
     return false;
   });
-  const folders = servers.map((server) => folderOf(installation, server));
-  const omissions = origin && folders[0] ? await listOmissions(origin, folders[0]) : [];
+  const [first] = servers;
+  const omissions =
+    origin && first ? await listOmissions(origin, folderOf(installation, first)) : [];
   for (const omission of omissions)
     out.warn(`not copied to the servers: ${omissionText(omission)}`);
-  out.result({ directory, url, context: join(keys, "admin"), isDefaultContext, folders }, () =>
-    nextSteps(installation, isDefaultContext),
-  );
+  return { installation, isDefaultContext };
 }
 
 /** Reads and checks the single server of `--from`, if there is one. */
@@ -188,8 +256,8 @@ function readAddresses({ url, cluster }: InitOptions): { addresses: Address[]; u
     return { addresses, url: natsUrl(url?.split(",").map(parseAddress) ?? addresses) };
   }
   if (url === undefined) {
-    throw new OperatorError("usage", "either --url or --cluster is required", {
-      hint: "example: ringwall server init --url ringwall.example.com",
+    throw new OperatorError("usage", "--url, --cluster or --join is required", {
+      hint: "name this server with --url, or for this machine alone: ringwall server init --join",
     });
   }
   const addresses = [parseAddress(url)];

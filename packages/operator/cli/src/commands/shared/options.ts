@@ -39,11 +39,11 @@ export function authorOption(): Option {
   ).env("RINGWALL_AUTHOR");
 }
 
-/** `--expect-closed`: confirms how many hosts become enforced with no inbound rule. */
+/** `--expect-closed`: confirms how many workloads become enforced with no inbound rule. */
 function expectClosedOption(): Option {
   return new Option(
     "--expect-closed <count>",
-    "number of hosts that become enforced with no inbound rule; required if there are any",
+    "number of workloads that become enforced with no inbound rule; required if there are any",
   ).argParser(readCount);
 }
 
@@ -105,7 +105,10 @@ export function waitOption(): Option {
     "--wait [seconds]",
     "wait until the documents are in force, even if nothing changed; on timeout, list the " +
       "pending workloads and exit with 7 (default: 30)",
-  ).argParser(readSeconds);
+  ).argParser((text) => {
+    if (/^[\d.-]+[a-z]?$/.test(text)) return readSeconds(text);
+    throw new InvalidArgumentError("Write seconds, or put --wait after the other arguments.");
+  });
 }
 
 /** `--message`: the message of a commit. */

@@ -15,6 +15,7 @@ import { type Command, Option } from "commander";
 import { EXIT_CODES, ExitStatus } from "../../errors.ts";
 import type { Position } from "../../input/kubernetes-manifests.ts";
 import { connectionLines, connectionsJson } from "../../output/connections.ts";
+import { fileText } from "../../output/file-text.ts";
 import { foldLine } from "../../output/fold-line.ts";
 import { flowVerdictJson, verdictLines } from "../../output/observed-flows.ts";
 import { openConnectionLines } from "../../output/open-connections.ts";
@@ -98,8 +99,8 @@ export async function previewClusterEdit(
   };
   out.result(document, () =>
     [
-      ...document.added.map((name) => `${out.paint.green("+")} ${name}`),
-      ...document.changed.map((name) => `${out.paint.yellow("~")} ${name}`),
+      ...document.added.map((name) => `${out.paint.green("+")} ${fileText(name)}`),
+      ...document.changed.map((name) => `${out.paint.yellow("~")} ${fileText(name)}`),
       ...document.deleted.map((name) => `${out.paint.red("-")} ${name}`),
       ...(unenforced.length === 0
         ? []

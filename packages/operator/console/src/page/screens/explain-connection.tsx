@@ -1,4 +1,4 @@
-import type { AllowDraft } from "@ringwall/client";
+import type { AllowDraft, OpenPorts } from "@ringwall/client";
 import type {
   ConnectionAnswer,
   EndAnswer,
@@ -43,11 +43,57 @@ export function Connection({ ask }: { readonly ask: ExplainQueries["connection"]
     <QueryResult of={answered} what="rules">
       {(answer) => (
         <>
-          <Verdict answer={answer} />
-          {answer.verdict === "allowed" ? null : <HowToAllow ask={ask} />}
+          {answer.open ? (
+            <OpenList open={answer.open} notes={answer.notes} />
+          ) : (
+            <Verdict answer={answer} />
+          )}
+          {answer.verdict === "allowed" || answer.open ? null : <HowToAllow ask={ask} />}
         </>
       )}
     </QueryResult>
+  );
+}
+
+/** The answer to a question without a port. */
+function OpenList({
+  open,
+  notes,
+}: {
+  readonly open: OpenPorts;
+  readonly notes: readonly string[];
+}) {
+  return (
+    <div class="verdict-card" role="status">
+      {open.rows.length === 0 ? null : (
+        <table class="plain-table stacked">
+          <thead>
+            <tr>
+              <th scope="col">Ports</th>
+              <th scope="col">Between</th>
+              <th scope="col">Allowed?</th>
+              <th scope="col">Why</th>
+            </tr>
+          </thead>
+          <tbody>
+            {open.rows.map(({ verdict, ports, ends, why }) => (
+              <tr key={`${verdict} ${ports} ${ends}`}>
+                <th scope="row">{ports}</th>
+                <td>{ends}</td>
+                <td class={VERDICTS[verdict][1]}>{VERDICTS[verdict][2]}</td>
+                <td>{why}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+      <p>{`${open.rest.charAt(0).toUpperCase()}${open.rest.slice(1)}.`}</p>
+      {notes.map((note) => (
+        <p key={note} class="caption question-note">
+          {note}
+        </p>
+      ))}
+    </div>
   );
 }
 

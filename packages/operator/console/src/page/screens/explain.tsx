@@ -7,13 +7,10 @@ import { RouteShares } from "../components/route-shares.tsx";
 import { updateViewState, viewState } from "../view-state.ts";
 import { Connection } from "./explain-connection.tsx";
 
-/** A question about a service needs no port. */
-const SERVICE_KEY = /^\s*(service:)?[a-z0-9-]+\/\S/;
-
 /** Explains whether a connection is allowed, and where a service is routed. */
 export function ExplainScreen() {
   const { from = "", to = "", target = "", caller = "", service = "" } = viewState.value;
-  const isAsked = from !== "" && to !== "" && (target !== "" || SERVICE_KEY.test(to));
+  const isAsked = from !== "" && to !== "";
   const isRouteAsked = caller !== "" && service !== "";
   return (
     <div class="screen ask">
@@ -40,15 +37,16 @@ export function ExplainScreen() {
             placeholder="db-1, shop/payments or example.com"
             kind="destination"
           />
-          <NameField name="target" label="Port" placeholder="5432 or 53/udp" />
+          <NameField name="target" label="Port" placeholder="5432, 53/udp or postgres" />
         </div>
         {isAsked ? (
           // The key remounts the component, so it never shows the previous query's answer.
           <Connection key={`${from} ${to} ${target}`} ask={{ from, to, target }} />
         ) : (
           <p class="empty">
-            Enter a source, a destination and a port. Each end can be a workload, an address, a
-            prefix or a selector. The destination can also be a service or a domain.
+            Enter a source and a destination. Each can be a workload, an address, a prefix or a
+            selector. The destination can also be a service or a domain. Without a port, you get all
+            that is allowed.
           </p>
         )}
       </section>

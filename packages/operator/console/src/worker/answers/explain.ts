@@ -63,12 +63,14 @@ export function connectionAnswer(
   const fleet = fleetView.ruled;
   if (fleet === undefined) return undefined;
   const { configuration } = fleet;
-  const { isSingle, verdict, groups, notes } = explanationOf(fleetView, fleet, ask);
+  const { isSingle, verdict, notes, open, groups: all } = explanationOf(fleetView, fleet, ask);
+  const groups = open ? [] : all;
   const hold = clusterHoldReason(configuration);
   return {
     isSingle,
     verdict,
-    summary: summaryText(groups),
+    summary: summaryText(all),
+    ...(open && { open }),
     groups: groups.slice(0, GROUPS_SHOWN).map((group) => ({
       verdict: group.verdict,
       title: groupTitle(group),

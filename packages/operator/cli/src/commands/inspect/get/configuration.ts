@@ -1,206 +1,36 @@
 import { OperatorError } from "@ringwall/basics";
 import {
-  authoredRuleName,
   count,
   effectiveFile,
+  type LayerName,
   type LiveTree,
   readConfiguration,
+  readTexts,
 } from "@ringwall/client";
 import { ownerText } from "@ringwall/declared";
-import { formatSelector } from "@ringwall/labels";
-import type {
-  AddressGroupSpec,
-  Configuration,
-  ContainersSpec,
-  InventorySpec,
-  RulesetSpec,
-  SelectorSpec,
-  ServiceSpec,
-  Tags,
-  TrafficRouteSpec,
-} from "@ringwall/policy";
-import { authoredRules } from "@ringwall/policy";
-import { SERVICE_TAG } from "@ringwall/routes";
-import { Command } from "commander";
+import { documentPath } from "@ringwall/policy";
+import { Command, Option } from "commander";
 import { readOwners } from "../../../declared/applied-repos.ts";
 import { type Described, descriptionLines } from "../../../output/descriptions.ts";
-import { labelText } from "../../../output/labels.ts";
-import type { Out } from "../../../output/out.ts";
-import { entryText, needsOrder, rulesetLines } from "../../../output/rulesets.ts";
+import { LAYER_WORDS } from "../../../output/file-text.ts";
+import { verbatim } from "../../../output/out.ts";
 import type { Column } from "../../../output/table.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
-import { followedRouteListing } from "./followed-routes.ts";
+import {
+  ALERT_SINKS,
+  CONTAINERS,
+  type DocumentSpec,
+  GROUPS,
+  INVENTORY,
+  KUBERNETES_POLICIES,
+  type Listing,
+  ROUTES,
+  RULESETS,
+  SERVICES,
+  TESTS,
+} from "./listings.ts";
 
-interface DocumentSpec {
-  readonly description?: string;
-}
-
-/** Describes how to list one kind of configuration document. */
-interface Listing<Spec> {
-  /** The noun in messages, and the field in `--json`. */
-  readonly name: string;
-  /** The subcommand, if it differs from `name`. */
-  readonly command?: string;
-  /** What one entry is called, unless that is `name` without its last letter. */
-  readonly noun?: string;
-  readonly summary: string;
-  readonly pick: (configuration: Configuration) => readonly Spec[];
-  readonly key: (spec: Spec) => string;
-  readonly path: (key: string) => string;
-  readonly columns: readonly Column<Spec>[];
-  /** The descriptions of a document's parts. */
-  readonly parts?: (spec: Spec) => Described[];
-  /** Formats the documents if `columns` cannot show them; otherwise returns undefined. */
-  readonly details?: (
-    out: Out,
-    specs: readonly Spec[],
-    places: readonly Column<Spec>[],
-  ) => string[] | undefined;
-  /** Adds entries that are not documents to a listing of all, in fields and lines of their own. */
-  readonly appendix?: (
-    session: Session,
-    configuration: Configuration,
-  ) => Promise<{ readonly fields: object; readonly lines: readonly string[] } | undefined>;
-}
-
-const selector = (spec: SelectorSpec) => formatSelector(spec);
-
-const RULESETS: Listing<RulesetSpec> = {
-  name: "rulesets",
-  summary: "rulesets with scope and rules",
-  pick: (configuration) => configuration.rulesets,
-  key: (spec) => spec.name,
-  path: (key) => `policy/ruleset/${key}/ruleset.yaml`,
-  columns: [
-    { title: "RULESET", cell: (spec) => spec.name },
-    { title: "ENABLED", cell: (spec) => (spec.enabled === false ? "no" : "yes") },
-    { title: "SCOPE", cell: (spec) => selector(spec.scope), flexible: true },
-    {
-      title: "RULES",
-      cell: (spec) =>
-        (spec.rules ?? []).map((rule) => rule.name ?? rule.id ?? "unnamed").join(", "),
-      flexible: true,
-    },
-  ],
-  parts: (spec) =>
-    authoredRules(spec).map((each) => [
-      `${spec.name}/${authoredRuleName(each)}`,
-      each.rule.description,
-    ]),
-  details: (out, specs, places) =>
-    specs.some(needsOrder) ? rulesetLines(out, specs, places) : undefined,
-};
-
-const SERVICES: Listing<ServiceSpec> = {
-  name: "services",
-  summary: "Service documents with protocols and ports",
-  pick: (configuration) => configuration.services,
-  key: (spec) => spec.name,
-  path: (key) => `policy/service/${key}/service.yaml`,
-  columns: [
-    { title: "SERVICE", cell: (spec) => spec.name },
-    { title: "ENTRIES", cell: (spec) => spec.entries.map(entryText).join(" "), flexible: true },
-  ],
-};
-
-const GROUPS: Listing<AddressGroupSpec> = {
-  name: "groups",
-  command: "address-groups",
-  summary: "address groups",
-  pick: (configuration) => configuration.addressGroups,
-  key: (spec) => spec.name,
-  path: (key) => `policy/address-group/${key}/address-group.yaml`,
-  columns: [
-    { title: "GROUP", cell: (spec) => spec.name },
-    { title: "CIDRS", cell: (spec) => spec.cidrs.join(" "), flexible: true },
-  ],
-};
-
-/** Formats a service with its other tags, such as `shop/payments version=v2`. */
-function tagText({ [SERVICE_TAG]: service = "", ...others }: Tags): string {
-  return [service, labelText(others)].filter((part) => part !== "").join(" ");
-}
-
-/** Formats each split's share. Omits the service name if it is the route's only destination. */
-function splitText({ split, destinations }: TrafficRouteSpec): string {
-  const sum = split.reduce((all, { weight }) => all + weight, 0);
-  const [called] = destinations.map((tags) => tags[SERVICE_TAG]);
-  return split
-    .map(({ weight, fallback, tags: { [SERVICE_TAG]: service = "", ...others } }) => {
-      const own = destinations.length === 1 && service === called ? {} : { [SERVICE_TAG]: service };
-      const share = fallback ? "else" : `${Math.round((weight / sum) * 100)}%`;
-      return `${share} ${tagText({ ...own, ...others }) || "any"}`;
-    })
-    .join(", ");
-}
-
-function optionsText(spec: TrafficRouteSpec): string {
-  const set = (["refuseFailing", "resetConnections", "singleEndpoint"] as const).filter(
-    (option) => spec[option],
-  );
-  return set.length === 0 ? "" : ` (${set.join(", ")})`;
-}
-
-const routeKey = ({ namespace, name }: TrafficRouteSpec) =>
-  namespace === undefined || namespace === "" ? name : `${namespace}/${name}`;
-
-const ROUTES: Listing<TrafficRouteSpec> = {
-  name: "routes",
-  command: "traffic-routes",
-  summary: "traffic routes with sources, destinations and split",
-  pick: (configuration) => configuration.routes.filter(({ followed }) => !followed),
-  appendix: followedRouteListing,
-  key: routeKey,
-  path: (key) => `policy/traffic-route/${key}/traffic-route.yaml`,
-  columns: [
-    { title: "ROUTE", cell: routeKey },
-    { title: "FROM", cell: (spec) => spec.sources.map(tagText).join(", "), flexible: true },
-    {
-      title: "TO",
-      cell: (spec) =>
-        `${spec.destinations.map(tagText).join(", ")}${spec.clusterIP ? " (ClusterIP)" : ""}`,
-      flexible: true,
-    },
-    { title: "SPLIT", cell: (spec) => `${splitText(spec)}${optionsText(spec)}`, flexible: true },
-  ],
-};
-
-const INVENTORY: Listing<InventorySpec> = {
-  name: "inventory",
-  noun: "unit",
-  summary: "inventory documents with labels and modes",
-  pick: (configuration) => configuration.inventory,
-  key: (spec) => spec.name,
-  path: (key) => `policy/inventory/${key}/inventory.yaml`,
-  columns: [
-    { title: "UNIT", cell: (spec) => spec.name },
-    {
-      title: "FOR",
-      cell: (spec) => spec.workload ?? selector(spec.selector ?? {}),
-      flexible: true,
-    },
-    { title: "LABELS", cell: (spec) => labelText(spec.labels ?? {}), flexible: true },
-    { title: "MODE", cell: (spec) => spec.mode ?? "-" },
-  ],
-};
-
-const CONTAINERS: Listing<ContainersSpec> = {
-  name: "containers",
-  noun: "document",
-  summary: "Containers documents with projects and hosts",
-  pick: (configuration) => configuration.containers ?? [],
-  key: (spec) => spec.name,
-  path: (key) => `policy/containers/${key}/containers.yaml`,
-  columns: [
-    { title: "NAME", cell: (spec) => spec.name },
-    { title: "PROJECT", cell: (spec) => spec.project },
-    { title: "HOSTS", cell: (spec) => selector(spec.hosts), flexible: true },
-    { title: "LABELS", cell: (spec) => labelText(spec.labels ?? {}), flexible: true },
-    { title: "MODE", cell: (spec) => spec.mode ?? "-" },
-  ],
-};
-
-/** `ringwall get rulesets|services|address-groups|traffic-routes|inventory|containers`. */
+/** `ringwall get rulesets`, and the same for every other kind of document. */
 export function getConfigurationCommands(context: CommandContext): Command[] {
   return [
     listingCommand(context, RULESETS),
@@ -209,6 +39,9 @@ export function getConfigurationCommands(context: CommandContext): Command[] {
     listingCommand(context, ROUTES),
     listingCommand(context, INVENTORY),
     listingCommand(context, CONTAINERS),
+    listingCommand(context, TESTS),
+    listingCommand(context, ALERT_SINKS),
+    listingCommand(context, KUBERNETES_POLICIES),
   ];
 }
 
@@ -218,10 +51,15 @@ function listingCommand<Spec extends DocumentSpec>(
 ): Command {
   return new Command(listing.command ?? listing.name)
     .summary(listing.summary)
-    .description(`Lists the live ${listing.summary}, and the layer and owner of each.`)
+    .description(`Lists the live ${listing.summary}, or prints them as YAML.`)
     .argument("[names...]", "list only these names")
-    .action((names: string[], _options: unknown, command: Command) =>
-      withSession(context, command, (session) => list(session, listing, names)),
+    .addOption(
+      new Option("-o, --output <format>", "print the documents, which `apply` takes back").choices([
+        "yaml",
+      ]),
+    )
+    .action((names: string[], { output }: { readonly output?: "yaml" }, command: Command) =>
+      withSession(context, command, (session) => list(session, listing, names, output === "yaml")),
     );
 }
 
@@ -229,11 +67,12 @@ async function list<Spec extends DocumentSpec>(
   session: Session,
   listing: Listing<Spec>,
   names: readonly string[],
+  asYaml: boolean,
 ): Promise<void> {
   const { out } = session;
+  if (asYaml && out.json) throw new OperatorError("usage", "give either --json or --output yaml");
   const operator = await session.operator();
   const { tree, configuration } = await readConfiguration(operator);
-  const owners = await readOwners(session, tree.head);
   const all = [...listing.pick(configuration)].sort((a, b) =>
     listing.key(a) < listing.key(b) ? -1 : 1,
   );
@@ -244,9 +83,14 @@ async function list<Spec extends DocumentSpec>(
     });
   }
   const chosen = all.filter((spec) => names.length === 0 || names.includes(listing.key(spec)));
-  const layer = (spec: Spec) => layerOf(tree, listing.path(listing.key(spec)));
-  const owner = (spec: Spec) => owners.ownerOf(listing.path(listing.key(spec)));
-  const places: Column<Spec>[] = [{ title: "LAYER", cell: layer }];
+  const pathOf = (spec: Spec) => documentPath(listing.kind, listing.key(spec));
+  if (asYaml) return printDocuments(session, tree, chosen.map(pathOf));
+  const owners = await readOwners(session, tree.head);
+  const layer = (spec: Spec) => layerOf(tree, pathOf(spec));
+  const owner = (spec: Spec) => owners.ownerOf(pathOf(spec));
+  const places: Column<Spec>[] = [];
+  if (chosen.some((spec) => layer(spec) !== "core"))
+    places.push({ title: "LAYER", cell: (spec) => layerOf(tree, pathOf(spec), LAYER_WORDS) });
   // Without repos and scopes, the column would say nothing.
   if (owners.all().length > 0)
     places.push({ title: "OWNER", cell: (spec) => ownerText(owner(spec)) });
@@ -271,13 +115,47 @@ async function list<Spec extends DocumentSpec>(
     ...(listing.details?.(out, chosen, places) ??
       out.table([...listing.columns, ...places], chosen)),
     ...(descriptions.length === 0 ? [] : ["", ...descriptions, ""]),
-    out.paint.dim(count(chosen.length, listing.noun ?? listing.name.slice(0, -1))),
+    out.paint.dim(
+      `${count(chosen.length, listing.noun ?? listing.name.slice(0, -1))}${names.length > 0 ? "; -o yaml prints all of it" : ""}`,
+    ),
     ...(appendix?.lines ?? []),
   ]);
 }
 
-function layerOf(tree: LiveTree, path: string): string {
-  const layer = effectiveFile(tree, path)?.layer ?? "-";
-  const hidden = tree.files.filter((file) => file.path === path).length > 1;
-  return hidden ? `${layer}, hides core` : layer;
+/** Prints documents as they were committed, with their comments, so that applying them changes nothing. */
+async function printDocuments(
+  session: Session,
+  tree: LiveTree,
+  paths: readonly string[],
+): Promise<void> {
+  const { out } = session;
+  const files = paths.flatMap((path) => effectiveFile(tree, path) ?? []);
+  if (files.length < paths.length) {
+    const message = `${count(paths.length - files.length, "ruleset")} of the Kubernetes cluster can't be printed`;
+    const hint = "`kubectl get networkpolicies -o yaml` prints the cluster's policies";
+    if (files.length === 0) throw new OperatorError("refused", message, { hint });
+    out.note(`${message}; ${hint}`);
+  }
+  const texts = (await readTexts(await session.operator(), files)).map(({ text }) => text);
+  const joined = texts.map((text, at) => separatorOf(texts[at - 1], text) + text).join("");
+  // Only a terminal needs its control characters escaped.
+  if (out.isTerminal) out.lines(verbatim(joined.replaceAll("\r\n", "\n")));
+  else out.raw(joined);
+}
+
+/** A document with a directive such as `%YAML 1.1` has its own `---`, and the one before it must end first. */
+function separatorOf(before: string | undefined, text: string): string {
+  if (before === undefined) return "";
+  return `${before.endsWith("\n") ? "" : "\n"}${/^%/m.test(text) ? "..." : "---"}\n`;
+}
+
+function layerOf(
+  tree: LiveTree,
+  path: string,
+  words: Readonly<Record<LayerName, string>> = { core: "core", environment: "environment" },
+): string {
+  const layer = effectiveFile(tree, path)?.layer;
+  if (layer === undefined) return "-";
+  const hides = tree.files.filter((file) => file.path === path).length > 1;
+  return hides ? `${words[layer]}, hides ${words.core}` : words[layer];
 }

@@ -14,7 +14,7 @@ import {
 import type { ClusterServiceSpec } from "@ringwall/policy";
 import { Command } from "commander";
 import { foldLine } from "../../../output/fold-line.ts";
-import type { Out } from "../../../output/out.ts";
+import { type Out, verbatim } from "../../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
 
 /** `ringwall get endpoints`. */
@@ -149,10 +149,9 @@ function printHosts({ out }: Session, fleet: FleetSnapshot, services: readonly s
       (workload.local ?? fleet.records.get(workload.id)?.container) !== undefined &&
       named.some(({ outbound }) => outbounds.includes(outbound)),
   );
-  out.result({ hosts, extraHosts }, () => [
-    ...lines,
-    ...(hasContainer ? composeLines(extraHosts) : []),
-  ]);
+  out.result({ hosts, extraHosts }, () =>
+    verbatim([...lines, ...(hasContainer ? composeLines(extraHosts) : [])].join("\n")),
+  );
 }
 
 /** Docker writes a container's hosts file itself. As comments, these lines leave the output valid. */

@@ -1,6 +1,7 @@
 import { OperatorError } from "@ringwall/basics";
 import { enumName, unwrapResponse } from "@ringwall/client";
 import { presenceName } from "@ringwall/policy";
+import { quoteShellWord } from "@ringwall/text-formats/shell-words";
 import { type ClassVotes, PortClass, type ServicePort, type ServiceView } from "@ringwall/wire";
 import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
@@ -20,6 +21,11 @@ export function getPortsCommand(context: CommandContext): Command {
 }
 
 async function getPorts(session: Session, key: string): Promise<void> {
+  if (!key.includes("/")) {
+    throw new OperatorError("usage", `"${key}" is not a routed service's <namespace>/<service>`, {
+      hint: `for a Service document: ringwall get services ${quoteShellWord(key)}`,
+    });
+  }
   const operator = await session.operator();
   const { revision, service } = unwrapResponse(
     "service.get",

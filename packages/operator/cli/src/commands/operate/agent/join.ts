@@ -1,12 +1,15 @@
 import { existsSync, readFileSync } from "node:fs";
-import { hostname } from "node:os";
 import { join } from "node:path";
 import { OperatorError } from "@ringwall/basics";
 import { BusError, joinHost } from "@ringwall/bus/client";
 import { KeysError, parseJoinToken, withPendingKey, writeLogin } from "@ringwall/keys";
 import { isWorkloadId } from "@ringwall/wire";
 import { Command, Option } from "commander";
-import { AGENT_STATE_DIRECTORY, prepareStateDirectory } from "../../../agent-unit.ts";
+import {
+  AGENT_STATE_DIRECTORY,
+  defaultHostId,
+  prepareStateDirectory,
+} from "../../../agent-unit.ts";
 import { decodeInput } from "../../../input/read-input.ts";
 import { readStandardInput } from "../../../input/standard-input.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
@@ -46,7 +49,7 @@ export function agentJoinCommand(context: CommandContext): Command {
 }
 
 async function joinThisHost(session: Session, options: JoinCommandOptions): Promise<void> {
-  const workload = options.workload ?? hostname().split(".")[0]?.toLowerCase() ?? "";
+  const workload = options.workload ?? defaultHostId();
   if (!isWorkloadId(workload)) {
     throw new OperatorError(
       "usage",

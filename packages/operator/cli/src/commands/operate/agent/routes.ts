@@ -9,7 +9,7 @@ import { groupBy } from "@ringwall/basics";
 import { count } from "@ringwall/client";
 import { isFollowedRoute } from "@ringwall/rendered";
 import { Command } from "commander";
-import type { Out } from "../../../output/out.ts";
+import { type Out, verbatim } from "../../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
 import { addLocalOptions, type LocalOptions, loadStoredPolicy } from "./local.ts";
 
@@ -37,7 +37,7 @@ async function routes({ out }: Session, options: RoutesOptions): Promise<void> {
   const { policy, workload } = await loadStoredPolicy(options);
   if (options.hosts === true) {
     const text = namesFile(policy.outboundRoutes);
-    out.result({ hosts: text }, () => text.trimEnd().split("\n"));
+    out.result({ hosts: text }, () => verbatim(text));
     return;
   }
   const parts = routeShares(policy.outboundRoutes);

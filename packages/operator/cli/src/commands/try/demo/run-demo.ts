@@ -15,7 +15,7 @@ import { createStartUpRetry } from "../../../connection/start-up-retry.ts";
 import { localGlobals } from "../../../globals.ts";
 import type { Session } from "../../../session.ts";
 import { commitExample } from "../dev/commit-example.ts";
-import { joinFleet } from "../dev/join-fleet.ts";
+import { joinFleet } from "../../operate/join-fleet.ts";
 import { registerFleet } from "../dev/register-workloads.ts";
 import { requireServices, stepTimeoutMs } from "../dev/start-up.ts";
 import { watchMatrix } from "./watch-matrix.ts";
@@ -96,7 +96,7 @@ export async function runDemo(session: Session, options: DemoOptions): Promise<v
     await commitExample(operator, options.example, options.environment, retry);
     const place = { url: natsUrl, prefix, authority: keysIn(adminKeys)().authority };
     const ids = options.workloads.map(({ id }) => id);
-    const key = await joinFleet(operator, place, state.agentKeys, ids, retry, signal);
+    const key = await joinFleet(operator, place, state.agentKeys, { ids }, retry, signal);
     await registerFleet(operator, options.workloads, key, retry);
     await lab.startAgents(options.workloads);
     say("an agent installs the rules in each namespace; probing every connection");

@@ -24,10 +24,10 @@ import { type BusOperator, connectOperator } from "../../../connection/bus-opera
 import { createStartUpRetry, type StartUpRetry } from "../../../connection/start-up-retry.ts";
 import { localGlobals } from "../../../globals.ts";
 import type { Session } from "../../../session.ts";
+import { joinFleet } from "../../operate/join-fleet.ts";
 import { commitExample } from "./commit-example.ts";
 import { serveDevConsole } from "./dev-console.ts";
 import { followEvents } from "./events.ts";
-import { joinFleet } from "./join-fleet.ts";
 import { migrateState } from "./migrate-state.ts";
 import { createPresenter, type Presenter } from "./presenter.ts";
 import { registerFleet } from "./register-workloads.ts";
@@ -101,7 +101,7 @@ export async function runDev(session: Session, options: DevOptions): Promise<voi
     const { authority } = keysIn(reach.keys)();
     const place = { url: stack.natsUrl, prefix, authority };
     const ids = options.workloads.flatMap(({ id, host }) => (host === undefined ? [id] : []));
-    const key = await joinFleet(operator, place, state.agentKeys, ids, retry, signal);
+    const key = await joinFleet(operator, place, state.agentKeys, { ids }, retry, signal);
     await register(operator, presenter, options.workloads, key, retry);
     await stack.startAgents(options.workloads, options.traffic);
     presenter.step(

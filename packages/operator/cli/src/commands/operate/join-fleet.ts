@@ -3,10 +3,16 @@ import { OperatorError } from "@ringwall/basics";
 import { BusError, joinHost } from "@ringwall/bus/client";
 import type { Operator } from "@ringwall/client";
 import { credentialsFile, keysIn, type Login, parseJoinToken, writeLogin } from "@ringwall/keys";
-import type { StartUpRetry } from "../../../connection/start-up-retry.ts";
-import { createToken, type JoinEndpoint } from "../../operate/create-token.ts";
+import type { StartUpRetry } from "../../connection/start-up-retry.ts";
+import { createToken, type JoinEndpoint } from "./create-token.ts";
 
 const TOKEN_LIFETIME_MS = 600_000;
+
+/** The workloads of this machine's agents, and the labels that they get. */
+interface JoiningHosts {
+  readonly ids: readonly string[];
+  readonly labels?: Readonly<Record<string, string>>;
+}
 
 /**
  * Joins the local agents with a join token, unless they have credentials already, and returns the
@@ -16,13 +22,13 @@ export async function joinFleet(
   operator: Operator,
   place: JoinEndpoint,
   folder: string,
-  ids: readonly string[],
+  hosts: JoiningHosts,
   retry: StartUpRetry,
   signal: AbortSignal,
 ): Promise<string> {
   const login = existsSync(credentialsFile(folder, "agents"))
     ? keysIn(folder, "agents")()
-    : await retry("the agents to join", () => join(operator, place, ids, signal));
+    : await retry("the agents to join", () => join(operator, place, hosts, signal));
   await writeLogin(folder, "agents", login, place.url);
   return login.key.publicKey;
 }
@@ -31,11 +37,11 @@ export async function joinFleet(
 async function join(
   operator: Operator,
   place: JoinEndpoint,
-  ids: readonly string[],
+  { ids, labels = {} }: JoiningHosts,
   signal: AbortSignal,
 ): Promise<Login> {
   const expiresUnixMs = BigInt(Date.now() + TOKEN_LIFETIME_MS);
-  const spec = { ids: [...ids], uses: 1, expiresUnixMs };
+  const spec = { ids: [...ids], labels, uses: 1, expiresUnixMs };
   const text = parseJoinToken(await createToken(operator, spec, place));
   try {
     return await joinHost({ text, workloads: ids, signal });

@@ -1,0 +1,113 @@
+/** All that `explain` says about a question: the verdicts, the rules behind them, and a draft. */
+import {
+  type ConnectionVerdict,
+  connectionVerdict,
+  ExplainError,
+  type FleetModel,
+  policyTitle,
+  ruleLabel,
+} from "@ringwall/analysis";
+import { type Configuration, isClusterRuleset, type RulesetSpec } from "@ringwall/policy";
+import { readFleet } from "../fleet.ts";
+import type { Operator } from "../operator.ts";
+import { type CommittedRule, readDecidingRules } from "./deciding-rules.ts";
+import { type AllowDraft, draftFor } from "./draft.ts";
+import type { Explanation, QuestionText } from "./explain-question.ts";
+import { readExplanation } from "./read-explanation.ts";
+import { GROUPS_SHOWN } from "./verdict-groups.ts";
+
+/** `allowed` is true if every connection passes, and `mayPass` if only some do or may. */
+export type OverallVerdict = Pick<ConnectionVerdict, "allowed" | "mayPass">;
+
+export interface WholeAnswer {
+  readonly configuration: Configuration;
+  readonly explanation: Explanation;
+  readonly overall: OverallVerdict;
+  /** For one source and one prefix, the verdict of the source's outbound rules alone. */
+  readonly ofSource: ConnectionVerdict | undefined;
+  /** The descriptions of the rules and rulesets that the verdicts name. */
+  readonly descriptions: ReadonlyMap<string, string>;
+  /** The rulesets that a verdict's text calls by their descriptions already. */
+  readonly titled: ReadonlySet<string>;
+  readonly deciding: readonly CommittedRule[];
+  readonly draft: AllowDraft | undefined;
+}
+
+/** Reads the fleet, and answers a question. Throws OperatorError. */
+export async function readAnswer(operator: Operator, text: QuestionText): Promise<WholeAnswer> {
+  const fleet = await readFleet(operator);
+  const { configuration } = fleet;
+  const { explanation, model } = await readExplanation(operator, fleet, text);
+  const examples = explanation.open
+    ? []
+    : explanation.groups.flatMap(({ example }) => example ?? []);
+  const isMixed = examples.some(({ deniedBy }) => deniedBy?.closedBy && !deniedBy.closedByPolicies);
+  return {
+    configuration,
+    explanation,
+    overall: overallVerdict(explanation),
+    ofSource: sourceVerdict(configuration, model, explanation),
+    descriptions: new Map(
+      examples.flatMap((each) => [...descriptionsOf(configuration.rulesets, each)]),
+    ),
+    titled: new Set(
+      isMixed ? [] : configuration.rulesets.filter(policyTitle).map(({ name }) => name),
+    ),
+    deciding: await readDecidingRules(operator, fleet, examples.slice(0, GROUPS_SHOWN)),
+    draft: draftFor(configuration, model, explanation),
+  };
+}
+
+function overallVerdict({ groups }: Explanation): OverallVerdict {
+  const allowed = groups.every(({ verdict, example }) => example?.allowed && verdict !== "partial");
+  const isDenied = groups.every(({ verdict }) => verdict === "denied" || verdict === "cut-off");
+  return { allowed, ...(!allowed && !isDenied && { mayPass: true }) };
+}
+
+/**
+ * For one source and one prefix, released programs rely on JSON fields and an exit code that describe
+ * only the source's outbound rules. Returns that verdict, if the question has this form.
+ */
+function sourceVerdict(
+  configuration: Configuration,
+  model: FleetModel,
+  { question: { from, to, target, interface: arrival } }: Explanation,
+): ConnectionVerdict | undefined {
+  if (from.kind !== "one" || to.kind !== "prefixes" || to.prefixes.length > 1 || !target)
+    return undefined;
+  try {
+    const query = { from: from.text, to: to.text, interface: arrival, ...target.traffic };
+    return connectionVerdict(configuration, model, query);
+  } catch (error) {
+    if (error instanceof ExplainError) return undefined;
+    throw error;
+  }
+}
+
+/** Returns the descriptions of the rules that a verdict names and of their rulesets, by name. */
+function descriptionsOf(
+  rulesets: readonly RulesetSpec[],
+  verdict: ConnectionVerdict,
+): Map<string, string> {
+  const named = [verdict.outbound, verdict].flatMap((end) => [
+    ...(end?.passedBy ?? []),
+    ...(end?.rules ?? []),
+    end?.deniedBy?.rule,
+    end?.nearest,
+  ]);
+  const descriptions = new Map<string, string>();
+  for (const rule of [...named, verdict.inboundDeniedBy?.rule]) {
+    const ruleset = rulesets.find(({ name }) => name === rule?.ruleset);
+    if (rule === undefined || ruleset === undefined) continue;
+    if (ruleset.description !== undefined) descriptions.set(ruleset.name, ruleset.description);
+    const description = ruleset[rule.list ?? "rules"]?.[rule.position]?.description;
+    if (description !== undefined) descriptions.set(ruleLabel(rule), description);
+  }
+  // A NetworkPolicy mostly decides by isolating a pod, and its description is its Kubernetes name.
+  const denials = [verdict.outbound?.deniedBy, verdict.deniedBy, verdict.inboundDeniedBy];
+  const closing = new Set(denials.flatMap((denial) => denial?.closedBy ?? []));
+  for (const { name, description } of rulesets.filter(isClusterRuleset)) {
+    if (closing.has(name) && description !== undefined) descriptions.set(name, description);
+  }
+  return descriptions;
+}

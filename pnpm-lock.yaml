@@ -539,9 +539,6 @@ importers:
       '@ringwall/agent':
         specifier: workspace:*
         version: link:../../host/agent
-      '@ringwall/analysis':
-        specifier: workspace:*
-        version: link:../../model/analysis
       '@ringwall/backup':
         specifier: workspace:*
         version: link:../backup
@@ -627,6 +624,9 @@ importers:
         specifier: 2.9.1
         version: 2.9.1
     devDependencies:
+      '@ringwall/analysis':
+        specifier: workspace:*
+        version: link:../../model/analysis
       '@ringwall/console':
         specifier: workspace:*
         version: link:../console
@@ -657,6 +657,9 @@ importers:
       '@ringwall/engine':
         specifier: workspace:*
         version: link:../../model/engine
+      '@ringwall/kubernetes':
+        specifier: workspace:*
+        version: link:../../model/kubernetes
       '@ringwall/labels':
         specifier: workspace:*
         version: link:../../labels
@@ -699,9 +702,6 @@ importers:
       '@ringwall/addresses':
         specifier: workspace:*
         version: link:../../addresses
-      '@ringwall/analysis':
-        specifier: workspace:*
-        version: link:../../model/analysis
       '@ringwall/basics':
         specifier: workspace:*
         version: link:../../base/basics
@@ -735,6 +735,10 @@ importers:
       preact:
         specifier: 11.3.0
         version: 11.3.0
+    devDependencies:
+      '@ringwall/analysis':
+        specifier: workspace:*
+        version: link:../../model/analysis
 
   packages/operator/console-server:
     dependencies:

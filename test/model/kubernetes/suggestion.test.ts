@@ -13,12 +13,12 @@ import {
   type TestFlow,
 } from "../../../packages/model/analysis/src/flows/testing/records.ts";
 import type { PolicySuggestionRequest } from "../../../packages/model/analysis/src/network-policies/suggest-network-policies.ts";
-import { createPodReader } from "../../../packages/operator/cli/src/commands/declare/suggest-policies.ts";
 import {
   networkPolicyLines,
   omittedJson,
   policyNoteLines,
 } from "../../../packages/operator/cli/src/output/suggestion.ts";
+import { createPodReader } from "../../../packages/operator/client/src/flows/suggest-policies.ts";
 import {
   type ClusterPod,
   type Connection,

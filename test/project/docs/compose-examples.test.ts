@@ -20,7 +20,7 @@ it("the README's look at containers has the document and the output of the conta
     ({ name }) => file?.command === `cat ${name}`,
   );
   expect(asked.map(({ text }) => parse(text))).toContainEqual(parse(file?.output ?? ""));
-  expect(examples("enforce")).toContainEqual(verdict);
+  expect(examples("look")).toContainEqual(verdict);
   expect(others).toEqual([]);
 });
 

@@ -1,7 +1,10 @@
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import axe from "axe-core";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NO_BROWSER } from "../../support/browser/browser.ts";
+import { expectToFit } from "./expect-to-fit.ts";
 import { type OpenShop, openShop } from "./open-shop.ts";
 
 const POLL = { timeout: 90_000, interval: 500 };
@@ -33,25 +36,29 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
   it("draws the traffic that `flows --group-by` lists, and the rest of the matrix as unused", async () => {
     await open("by=role&everywhere=show");
     const shown = await shownEdges();
-    const nodes = await page.locator(".diagram .node strong").allTextContents();
-    const { groups } = await shop.dev.read("flows", "--group-by", "role");
+    const nodes = await page
+      .locator(".diagram .node")
+      .evaluateAll((all) => all.map((node) => node.title));
+    const { groups } = await shop.dev.read("flows", "--group-by", "role,env");
     const outbound = await shop.dev.read(
       "flows",
       "--group-by",
-      "role",
+      "role,env",
       "--outbound",
       "--not-allowed",
     );
     const wanted = new Map();
     for (const { callers, called, notAllowed } of [...groups, ...outbound.groups]) {
-      const name = `${callers[0]} → ${called[0]}`;
-      if (!nodes.includes(callers[0]) || !nodes.includes(called[0])) continue;
+      const [from, to] = [callers, called].map(([name, env]) => (env ? `${name} (${env})` : name));
+      const name = `${from} → ${to}`;
+      if (!nodes.includes(from) || !nodes.includes(to)) continue;
       if (wanted.get(name) !== "denied") wanted.set(name, notAllowed > 0 ? "denied" : "used");
     }
-    expect(wanted.get("web → api")).toBe("used");
-    expect(wanted.get("batch → api")).toBe("denied");
+    expect(wanted.get("web (prod) → api (prod)")).toBe("used");
+    expect(wanted.get("web (staging) → api (staging)")).toBe("used");
+    expect(wanted.get("batch (prod) → api (prod)")).toBe("denied");
     expect(new Map([...shown].filter(([, kind]) => kind !== "unused"))).toEqual(wanted);
-    expect(shown.get("10.90.14.0/28 → payments")).toBe("unused");
+    expect(shown.get("10.90.14.0/28 → payments (prod)")).toBe("unused");
     expect(await page.locator(".diagram g.edge").count()).toBe(shown.size);
   });
 
@@ -77,20 +84,23 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
 
   it("lists each port of an edge once", async () => {
     await open("by=role");
-    const cells = page.locator(".edges tr", { hasText: "corporate → api" }).locator("td");
-    expect(await cells.nth(2).textContent()).toBe("icmp; for some: 443, 5432, 8000-8999/tcp");
+    const cells = page.locator(".edges tr", { hasText: "corporate → api (staging)" }).locator("td");
+    expect(await cells.nth(2).textContent()).toBe("443, 5432, 8000-8999/tcp, icmp");
   });
 
   it("drills down from a group and from an edge with the keyboard", async () => {
     await open("by=role");
-    await page.locator(".diagram .node", { hasText: /^api/ }).press("Enter");
-    await page.getByRole("region", { name: "Traffic to api" }).getByText("by env").press("Enter");
+    await page.locator(".diagram .node", { hasText: /^api prod/ }).press("Enter");
+    await page
+      .getByRole("region", { name: "Traffic to api (prod)" })
+      .getByText("by env")
+      .press("Enter");
     await expect.poll(async () => (await shownEdges()).get("prod → prod"), POLL).toBeDefined();
-    expect(await page.getByLabel("Destinations").inputValue()).toBe("role=api");
+    expect(await page.getByLabel("Destinations").inputValue()).toBe("env=prod role=api");
 
     await open("by=role");
-    await page.getByRole("button", { name: "api → payments" }).press("Enter");
-    await page.locator(".panel .cell-rules li").first().waitFor();
+    await page.getByRole("button", { name: "api (staging) → payments (prod)" }).press("Enter");
+    await page.locator(".panel", { hasText: "The rules deny this traffic." }).waitFor();
     await page.getByRole("link", { name: "Split by env" }).press("Enter");
     await expect.poll(async () => (await shownEdges()).get("staging → prod"), POLL).toBe("denied");
     expect(await page.locator("h1").textContent()).toBe("Map");
@@ -102,7 +112,7 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
   ])("passes axe-core in %s mode at %i px", async (colorScheme, width) => {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: 900 });
-    await open("by=role&group=api");
+    await open("by=role&group=api@prod");
     await page.evaluate(axe.source);
     const violations = await page.evaluate(async () =>
       (await globalThis.axe.run()).violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`),
@@ -124,8 +134,64 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
         (await shop.dev.read("flows", "role=api", "--peer", peer)).flows.map(({ from }) => from);
       expect(await callersOf("role=batch")).toEqual([]);
       expect(await callersOf(`role=${role}`)).toContain("batch-1");
-      await expect.poll(async () => (await shownEdges()).has("batch → api"), POLL).toBe(false);
-      await expect.poll(async () => (await shownEdges()).get(`${role} → api`), POLL).toBe(kind);
+      await expect
+        .poll(async () => (await shownEdges()).has("batch (prod) → api (prod)"), POLL)
+        .toBe(false);
+      await expect
+        .poll(async () => (await shownEdges()).get(`${role} (prod) → api (prod)`), POLL)
+        .toBe(kind);
     }
   });
+
+  it("shows one of 50 applications with its neighbours, and steps from there", async () => {
+    const apps = Array.from({ length: 50 }, (_, at) => `app${at}`);
+    const documents = [];
+    for (const [at, app] of apps.entries()) {
+      for (const [place, env] of ["prod", "staging"].entries()) {
+        const id = `${app}-${env}`;
+        await shop.dev.read(
+          "workload",
+          "admit",
+          id,
+          `app=${app}`,
+          `env=${env}`,
+          "--addresses",
+          `10.77.${place}.${at + 1}`,
+        );
+        const callers = app === "app0" ? apps : [apps[at - 1], apps[(at + 7) % 50]];
+        const rules = [{ peers: [`app=${callers.join("|")} env=${env}`], ports: [8080] }];
+        documents.push(
+          JSON.stringify({ kind: "Ruleset", name: id, scope: `app=${app} env=${env}`, rules }),
+        );
+      }
+    }
+    const file = join(shop.directory, "apps.yaml");
+    await writeFile(file, documents.join("\n---\n"));
+    await shop.dev.read("apply", file, "--override", "more applications");
+    await page.setViewportSize({ width: 1440, height: 900 });
+    await page.goto(`${new URL(page.url()).origin}/?view=map&by=app`);
+    const centre = () => page.locator(".diagram .node.centre").getAttribute("title");
+    const nodes = page.locator(".diagram .node");
+    await expect
+      .poll(() => page.getByLabel("Show", { exact: false }).locator("option").count(), POLL)
+      .toBeGreaterThan(100);
+
+    await page.locator(".centre select").selectOption("app20@prod");
+    await expect.poll(centre, POLL).toBe("app20 (prod)");
+    const neighbours = ["app0", "app13", "app19", "app20", "app21", "app27"].map(
+      (app) => `${app} (prod)`,
+    );
+    expect((await nodes.evaluateAll((all) => all.map((node) => node.title))).sort()).toEqual(
+      neighbours,
+    );
+    await expectToFit(page, "map-50-applications");
+
+    await page.locator('.diagram .node[title="app0 (prod)"]').press("Enter");
+    await expect.poll(centre, POLL).toBe("app0 (prod)");
+    expect(await nodes.count()).toBeLessThanOrEqual(21);
+    expect((await shownEdges()).size).toBeGreaterThan(49);
+    await expectToFit(page, "map-hub");
+    await page.goBack();
+    await expect.poll(centre, POLL).toBe("app20 (prod)");
+  }, 300_000);
 });

@@ -55,6 +55,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
     "needs a cluster and an identity provider; `.ci/run kubernetes` renders the chart",
   "docker=network": DOCKER,
   "docker=route": DOCKER,
+  "containers=server": PACKAGES,
+  "containers=look": CONTAINERS,
   "containers=host": PACKAGES,
   "containers=admit": CONTAINERS,
   "containers=suggest": CONTAINERS,

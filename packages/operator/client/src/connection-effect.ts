@@ -9,6 +9,7 @@ import {
   type RouteEffect,
   routeEffect,
   SetNames,
+  sharedCloses,
 } from "@ringwall/analysis";
 import { count, OperatorError } from "@ringwall/basics";
 import {
@@ -156,4 +157,19 @@ export function withSizeLimitError<Result>(answer: () => Result): Result {
       `the fleet is too large to analyze exactly: ${error.message}`,
     );
   }
+}
+
+/** Returns what both effects close, now or once all workloads are enforced. */
+export function closedByBoth(first: ConnectionEffect, second: ConnectionEffect): ConnectionEffect {
+  const shared = sharedCloses(allCloses(first), allCloses(second));
+  return { ...shared, names: first.names, moves: [], routeWarnings: [] };
+}
+
+function allCloses({ closes, outbound, onceEnforced: later }: ConnectionEffect): ConnectionChanges {
+  const leaving = [...(outbound?.closes ?? []), ...(later?.outbound?.closes ?? [])];
+  return {
+    opens: [],
+    closes: [...closes, ...(later?.closes ?? [])],
+    outbound: { opens: [], closes: leaving },
+  };
 }

@@ -1,7 +1,8 @@
-import { FleetModel } from "@ringwall/analysis";
+import { canIsolate, FleetModel, verdictInputsOf } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import { type EffectiveWorkload, effectiveWorkloads, workloadSpec } from "@ringwall/policy";
 import type { WorkloadRecord } from "@ringwall/wire";
+import { findNotEnforcing } from "./not-enforcing.ts";
 import type { Operator } from "./operator.ts";
 import { listWorkloads, type Registry } from "./registry.ts";
 import { tryListStatus } from "./status.ts";
@@ -75,5 +76,32 @@ export async function readFleetModel(
   operator: Operator,
   records: readonly WorkloadRecord[],
 ): Promise<FleetModel> {
-  return new FleetModel(records, await tryListStatus(operator));
+  return fleetModel(records, await tryListStatus(operator));
+}
+
+/** Builds the model of the workloads and statuses that a caller has. */
+export function fleetModel(...known: ConstructorParameters<typeof FleetModel>): FleetModel {
+  return new FleetModel(...known);
+}
+
+/** Returns a text that changes whenever a status changes in a way that affects a verdict. */
+export function verdictInputs({ statuses }: FleetModel): string {
+  return Array.from(statuses.values(), verdictInputsOf).join();
+}
+
+/** Like `verdictInputs`, for what the matrix and connection tests read. */
+export function reportInputs({
+  alwaysAccept,
+  unknown,
+  hosts,
+  guests,
+  statuses,
+}: FleetModel): string {
+  return JSON.stringify([
+    [...alwaysAccept],
+    unknown,
+    [...guests],
+    Array.from(hosts.values(), (id) => canIsolate(statuses.get(id))),
+    findNotEnforcing([...statuses.values()]),
+  ]);
 }

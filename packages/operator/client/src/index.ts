@@ -7,14 +7,19 @@ export {
   alwaysAcceptPorts,
   OWN_HOST_TEXT,
 } from "./always-accept.ts";
+export * from "./analysis-terms.ts";
 export { authorText } from "./author-text.ts";
 export { type BeforeAfter, computeBeforeAfter, mergeBeforeAfter } from "./before-after.ts";
+export { hasFileBackend, hostNote, isUnblocked, reachNote, sendNote } from "./beside-rules.ts";
 export { getBlob, mapParallel, restoreLostBlobs, sha256 } from "./blobs.ts";
 export { ByteOperator } from "./byte-operator.ts";
 export { cellPorts } from "./cell-ports.ts";
 export type { Change, FrozenAgents, ModeEffect, Put, Removal } from "./change.ts";
 export { changeLines, lacksRuleName } from "./change-lines.ts";
 export { type ClusterEdit, type ClusterEditSides, readClusterEdit } from "./cluster-edit.ts";
+export { findDeniedNatsCallers } from "./cluster-paths/nats-access.ts";
+export { natsPathWarning } from "./cluster-paths/nats-path.ts";
+export { findClosedToNewNodes } from "./cluster-paths/new-nodes.ts";
 export {
   followedRouteMerger,
   readClusterIndex,
@@ -38,6 +43,7 @@ export {
 } from "./config-tree.ts";
 export {
   type ConnectionEffect,
+  closedByBoth,
   computeConnectionEffect,
   connectionEffect,
   pastEffect,
@@ -65,13 +71,17 @@ export { DEFAULT_NETWORK_FIX } from "./enforced-projects.ts";
 export { enumName } from "./enum-name.ts";
 export { refuseEssentialServices } from "./essential-services.ts";
 export * from "./explain/index.ts";
+export { type MatchedRule, type VerdictEnd, verdictEnds } from "./explain/verdict-ends.ts";
 export * from "./filter/index.ts";
 export {
   type FleetSnapshot,
   findWorkload,
+  fleetModel,
   missingWorkload,
   readFleet,
   readFleetModel,
+  reportInputs,
+  verdictInputs,
 } from "./fleet.ts";
 export {
   checkFlowImpact,
@@ -92,6 +102,22 @@ export {
   toFlowRows,
 } from "./flow-rows.ts";
 export { type FlowSummaryQuery, readFlowSummary } from "./flow-summary.ts";
+export {
+  countOtherDenials,
+  type FlowRequest,
+  type OtherDenials,
+  readFilteredFlows,
+  readFilterFleet,
+} from "./flows/filtered-flows.ts";
+export { FlowDownload, type FlowSelection, type LoadedFlows } from "./flows/flow-download.ts";
+export { type FlowMatchers, flowMatchers } from "./flows/flow-matchers.ts";
+export { suggestPolicies } from "./flows/suggest-policies.ts";
+export {
+  type SuggestionQuery,
+  suggestForFlows,
+  suggestRulesets,
+  type WithLeftOut,
+} from "./flows/suggest-rulesets.ts";
 export {
   type FlowListPage,
   type FlowQuery,
@@ -125,13 +151,17 @@ export {
   workloadViews,
 } from "./inventory-view.ts";
 export { type LayerName, type LiveFile, layerName, wireLayer } from "./live-file.ts";
+export { agentFacts, allowingRules, reachabilityOf } from "./matrix-facts.ts";
 export {
   BY_SERVICE,
+  dividedBy,
+  groupingKeys,
   groupingLabel,
   groupingSteps,
   groupKeyOf,
   labelsOfGroup,
   serviceOfGroup,
+  splitDivider,
 } from "./matrix-grouping.ts";
 export {
   BY_ID,
@@ -176,6 +206,7 @@ export { readSelector } from "./read-selector.ts";
 export { listWorkloads, type Registry } from "./registry.ts";
 export { renderAll } from "./render-all.ts";
 export { revisionText } from "./revision-text.ts";
+export { calledAddresses, findUnlimitedEndpoints } from "./route-reach.ts";
 export {
   alikePorts,
   failoverNotes,

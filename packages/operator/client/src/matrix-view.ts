@@ -73,6 +73,7 @@ export function matrixView(
   configuration: Configuration,
   workloads: readonly FilterableWorkload[],
   query: MatrixQuery,
+  maxGroups = GROUPS_MAX,
 ): MatrixView {
   const side = (filter: string) => {
     const parsed = parseFilter(filter, workloads);
@@ -84,7 +85,7 @@ export function matrixView(
       if (query.by === BY_ID) return workloads[at]?.id;
       return groupKeyOf(query.by, workloads[at]?.labels ?? {});
     };
-    return groupWorkloads(members, labelOf, GROUPS_MAX).map(sideOf);
+    return groupWorkloads(members, labelOf, maxGroups).map(sideOf);
   };
   const columns = side(query.called);
   const callers = side(query.callers);

@@ -77,8 +77,8 @@ kernelSuite("the containers guide", () => {
       await call("api", "http://db:5432"),
     ];
 
-    // test/release/install runs this command under systemd.
-    expect(blocks.get("containers=host")).toBe("systemctl enable --now ringwall-containers\n");
+    // test/release/install/one-server.test.ts runs step 1 under systemd.
+    await fleet.ringwall("label hv-1 role=server");
     await host.startFollower();
     await writeNextFile();
     await follow("admit");
@@ -92,6 +92,7 @@ kernelSuite("the containers guide", () => {
     await follow("rules");
     await writeNextFile();
     await follow("enforce");
+    await follow("look");
     expect(await work()).toEqual(["served\n", "served\n", "served\n"]);
     expect(await call("web", "http://db:5432", 2)).toBe("nothing\n");
 
@@ -108,7 +109,7 @@ kernelSuite("the containers guide", () => {
     await follow("run");
     await fleet.ringwall(
       "apply -f -",
-      "{ kind: Containers, name: backup, project: backup, hosts: role=docker }",
+      "{ kind: Containers, name: backup, project: backup, hosts: role=server }",
     );
     await fleet.shows("get workloads backup_hv-1", /SYNCED/);
     expect(files).toEqual([]);

@@ -23,9 +23,21 @@ const RULESETS: readonly RulesetSpec[] = [
   },
 ];
 
+it.each([
+  [[{ protocol: "tcp" }]],
+  [[{ protocol: "any" }]],
+  [[{ protocol: "TCP", ports: ["022"] }]],
+  [["80", "443"].map((port) => ({ protocol: "tcp", ports: [port] }))],
+])("rulesetText keeps the entries %j, which no ports are read as", (entries) => {
+  const peers = [{ workloads: { "*": ["*"] } }, { cidr: "10.0.0.0/8", except: ["10.1.0.0/16"] }];
+  const ruleset = { name: "a", scope: { a: ["b"] }, rules: [{ peers, entries }] };
+  expect(readDocuments(rulesetText([ruleset]), "").documents[0]?.document.spec).toEqual(ruleset);
+});
+
 it("rulesetText writes documents that parse back to the same rulesets", () => {
   const text = rulesetText(RULESETS);
   expect(text).toContain("scope: env=prod role=db\n");
+  expect(text).toContain("peers: [role=api, 10.0.0.7/32]\n    ports: [5432, icmp]\n");
   const { documents, findings } = readDocuments(text, "seen.yaml");
   expect(findings).toEqual([]);
   expect(documents.map(({ document }) => document.spec)).toEqual(RULESETS);

@@ -1,8 +1,8 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { create, fromJsonString, toJsonString } from "@bufbuild/protobuf";
-import { FleetModel } from "@ringwall/analysis";
 import { messageOf, OperatorError } from "@ringwall/basics";
 import {
+  fleetModel,
   getBlob,
   idOf,
   listWorkloads,
@@ -53,7 +53,7 @@ export async function writeSnapshotFile(operator: Operator, file: string): Promi
     data: await getBlob(operator, digest),
   }));
   const hasLedger = tree.ledgerSha256.length > 0;
-  const { guests } = new FleetModel(workloads, statuses);
+  const { guests } = fleetModel(workloads, statuses);
   const estate = create(EstateFileSchema, {
     timeUnixMs: BigInt(Date.now()),
     environment: tree.environment,

@@ -1,8 +1,7 @@
-/** What a repo's own overlays keep from its environment. */
-import { type ConnectionChanges, sharedCloses } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import {
   type ConnectionEffect,
+  closedByBoth,
   computeBeforeAfter,
   computeConnectionEffect,
   count,
@@ -88,9 +87,7 @@ async function findKeptOpen(
     const sides = await mergeBeforeAfter(operator, { before, after: newBase, tree });
     return computeConnectionEffect({ ...sides, workloads, lost: [] });
   };
-  const revoked = await toNewBase(formerBase);
-  const kept = sharedCloses(allCloses(revoked), allCloses(await toNewBase(actual)));
-  return { ...kept, names: revoked.names, moves: [], routeWarnings: [] };
+  return closedByBoth(await toNewBase(formerBase), await toNewBase(actual));
 }
 
 /** The live base may have drifted, so the change is measured from the last apply. */
@@ -122,13 +119,4 @@ function uncover(
     else documents.put("core", path, content.text() ?? "");
   }
   return documents.effective().configuration;
-}
-
-function allCloses({ closes, outbound, onceEnforced: later }: ConnectionEffect): ConnectionChanges {
-  const leaving = [...(outbound?.closes ?? []), ...(later?.outbound?.closes ?? [])];
-  return {
-    opens: [],
-    closes: [...closes, ...(later?.closes ?? [])],
-    outbound: { opens: [], closes: leaving },
-  };
 }

@@ -1,9 +1,9 @@
-import { hasInterfaceRules } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import {
   type BeforeAfter,
   computeBeforeAfter,
   countTests,
+  hasInterfaceRules,
   listWorkloads,
   mergeBeforeAfter,
   readFleetModel,

@@ -1,5 +1,5 @@
-import { shadowFindings } from "@ringwall/analysis";
 import type { FindingLine } from "@ringwall/basics";
+import { shadowFindings } from "@ringwall/client";
 import { type DeclaredRepo, testedRepo } from "./declared-repo.ts";
 
 /** Returns a repo's warnings, including one for each rule that an earlier rule shadows. */

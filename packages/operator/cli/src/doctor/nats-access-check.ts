@@ -1,9 +1,8 @@
-import { connectionVerdict, FleetModel, ruleLabel, tunnelsTo } from "@ringwall/analysis";
-import { count } from "@ringwall/client";
+import { count, findDeniedNatsCallers, fleetModel } from "@ringwall/client";
 import { SERVICE_NAMES } from "@ringwall/keys";
 import { NAMESPACE_LABEL, NODE_LABEL } from "@ringwall/kubernetes";
 import type { Configuration } from "@ringwall/policy";
-import { Protocol, type WorkloadRecord } from "@ringwall/wire";
+import type { WorkloadRecord } from "@ringwall/wire";
 import { type Check, listed, ok, warn } from "./check.ts";
 
 /** The label by which the chart tells its pods apart. */
@@ -24,7 +23,7 @@ export function natsAccessCheck(
   records: readonly WorkloadRecord[],
   namespace: string,
 ): Check {
-  const model = new FleetModel(records);
+  const model = fleetModel(records);
   const running = model.workloads.filter(({ addresses }) => addresses.length > 0);
   const podsOf = (...components: readonly string[]) =>
     running.filter(
@@ -46,30 +45,7 @@ export function natsAccessCheck(
     })),
     ...servers.map(({ id }) => ({ from: id, port: ROUTE_PORT })),
   ];
-  const denied = new Set<string>();
-  const causes = new Set<string>();
-  for (const caller of callers) {
-    for (const { id: to, addresses } of servers) {
-      const query = { ...caller, to, protocol: Protocol.TCP };
-      const { by, mode, rules, outbound, inboundDeniedBy, deniedBy } = connectionVerdict(
-        configuration,
-        model,
-        query,
-      );
-      const isNotAccepted = mode !== "visibility" && rules.length === 0;
-      // An agent's own connection is exempt from its node's outbound rules.
-      const isNotSent =
-        model.hosts.has(caller.from) &&
-        outbound?.allowed === false &&
-        outbound.mode !== "visibility";
-      if (by === "own-host" || !(isNotAccepted || isNotSent)) continue;
-      const [tunnel] = tunnelsTo(model.records.get(caller.from), addresses);
-      denied.add(tunnel ? `${caller.from} (from ${tunnel.source})` : caller.from);
-      const { rule, closedBy = [] } =
-        (isNotSent ? outbound.deniedBy : (inboundDeniedBy ?? deniedBy)) ?? {};
-      for (const cause of rule === undefined ? closedBy : [ruleLabel(rule)]) causes.add(cause);
-    }
-  }
+  const { denied, causes } = findDeniedNatsCallers(configuration, model, callers, servers);
   if (denied.size === 0) {
     const sample = stride > 1 ? "a sample of " : "";
     return ok(SUBJECT, `allowed for the services and ${sample}${count(nodes.length, "node")}`);

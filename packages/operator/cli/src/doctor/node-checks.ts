@@ -1,27 +1,17 @@
 /** Checks the nodes of the cluster that the control plane runs in. */
 
 import { packetCidr } from "@ringwall/addresses";
-import { connectionVerdict, FleetModel } from "@ringwall/analysis";
 import { groupBy } from "@ringwall/basics";
-import { count } from "@ringwall/client";
-import { NODE_LABEL, nodeWorkloadId } from "@ringwall/kubernetes";
-import { type Configuration, findQuarantines } from "@ringwall/policy";
-import {
-  NODE_ATTRIBUTE,
-  Protocol,
-  parseProtocol,
-  readNodeNetwork,
-  type Tunnel,
-  type WorkloadRecord,
-} from "@ringwall/wire";
+import { count, findClosedToNewNodes } from "@ringwall/client";
+import { nodeWorkloadId } from "@ringwall/kubernetes";
+import type { Configuration } from "@ringwall/policy";
+import { NODE_ATTRIBUTE, readNodeNetwork, type WorkloadRecord } from "@ringwall/wire";
 import type { AgentPlacement } from "../kubernetes/read-nodes.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
 
 const BRIDGED_PODS = "bridged pods";
 /** The chart's default, in thousandths of a core. */
 const DNS_CPU_REQUEST = 250;
-/** Each question reads all rulesets, and nodes mostly share theirs. */
-const MAX_ASKED_NODES = 20;
 
 /** Without `placement`, only the nodes that have pods are known. */
 export function nodeChecks(
@@ -73,38 +63,13 @@ function agentChecks(
   return [agents, warn("nodes left out", describe(leftOut), todo)];
 }
 
-/** A new node has no labels until it has joined, so only a rule by prefix can admit its tunnel. */
 function newNodeChecks(configuration: Configuration, records: readonly WorkloadRecord[]): Check[] {
-  const quarantined = new Set(findQuarantines(configuration).map(({ workload }) => workload));
-  const nodes = records
-    .filter(({ id, labels }) => NODE_LABEL in labels && !quarantined.has(id))
-    .slice(0, MAX_ASKED_NODES);
-  const closed = nodes.filter((node, at) => {
-    // Another node's addresses stand for those of a new one.
-    const { addresses = [] } = nodes.at(at - 1) ?? {};
-    const alone = new FleetModel([node]);
-    const queries = readNodeNetwork(node.attributes).tunnels.flatMap((tunnel) =>
-      outerTraffic(tunnel).flatMap((traffic) =>
-        addresses.map((from) => ({ ...traffic, from: from.replace(/\/.*/, ""), to: node.id })),
-      ),
-    );
-    return (
-      queries.length > 0 &&
-      !queries.some((query) => connectionVerdict(configuration, alone, query).allowed)
-    );
-  });
+  const closed = findClosedToNewNodes(configuration, records);
   if (closed.length === 0) return [];
   const found = `cannot join: their tunnels are dropped by ${listed(closed.map(({ id }) => id))}`;
   return [
     warn("new nodes", found, "allow the nodes' network, as in docs/kubernetes/overview.md#nodes"),
   ];
-}
-
-function outerTraffic({ kind }: Tunnel): { protocol: Protocol; port: number }[] {
-  if (kind === "ipip")
-    return [{ protocol: parseProtocol("ip-4") ?? Protocol.UNSPECIFIED, port: 0 }];
-  const port = /^vxlan\/(\d{1,5})$/.exec(kind)?.[1];
-  return port === undefined ? [] : [{ protocol: Protocol.UDP, port: Number(port) }];
 }
 
 /** A pod can forge addresses on a bridge or through a tunnel, unless its node's agent stops that. */

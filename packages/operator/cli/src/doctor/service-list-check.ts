@@ -1,8 +1,5 @@
-import { RouteModel } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import { listWorkloads, type Operator, readConfiguration } from "@ringwall/client";
-import { workloadSpec } from "@ringwall/policy";
-import { serviceListOf, WorkloadSource } from "@ringwall/wire";
+import { findUnlimitedEndpoints, type Operator } from "@ringwall/client";
 import { type Check, listed, warn } from "./check.ts";
 
 const SUBJECT = "service lists";
@@ -20,29 +17,4 @@ export async function serviceListChecks(operator: Operator): Promise<Check[]> {
       warn(SUBJECT, `not checked: ${error.message}`, "`ringwall status` shows which part fails"),
     ];
   }
-}
-
-/** Names a container by its host, because only that can have a list. */
-async function findUnlimitedEndpoints(operator: Operator): Promise<string[]> {
-  const { workloads } = await listWorkloads(operator);
-  const records = new Map(workloads.map((record) => [record.id, record]));
-  const unlimited = workloads.filter(
-    (record) =>
-      record.source === WorkloadSource.AGENT &&
-      record.rows.length > 0 &&
-      serviceListOf(record, records) === undefined,
-  );
-  if (unlimited.length === 0) return [];
-  const { configuration } = await readConfiguration(operator, undefined, { workloads });
-  const model = new RouteModel(configuration, workloads.map(workloadSpec));
-  const routes = new Set(model.fleet.flatMap((caller) => model.routesOf(caller)));
-  const endpoints = new Set(
-    [...routes]
-      .flatMap(({ ports, excluded }) => [...ports.flatMap((port) => port.endpoints), ...excluded])
-      .map(({ workload }) => workload),
-  );
-  const ids = unlimited
-    .filter(({ id }) => endpoints.has(id))
-    .map(({ id, host, container }) => (container === undefined ? id : host));
-  return [...new Set(ids)].sort();
 }

@@ -9,7 +9,7 @@ describe.each(commands.map((command) => [commandPath(command), command] as const
   "ringwall %s --help",
   (path, command) => {
     it("shows examples and commands before any flag, within 80 columns", async () => {
-      const args = `${path} --help`.trim().split(" ");
+      const args = path === "" ? ["help", "--all"] : `${path} --help`.split(" ");
       const { code, stdout } = await runCli(args, { columns: 80 });
       expect(code).toBe(0);
       const start = stdout.slice(0, stdout.search(/^ {2}-/m));

@@ -1,22 +1,20 @@
 import {
   type ConnectionChange,
   type ConnectionChanges,
-  guestCaveatLines,
-  type OutboundChange,
-  type SetNames,
-} from "@ringwall/analysis";
-import {
   type ConnectionEffect,
   changeText,
   effectSections,
   type FlowImpact,
+  guestCaveatLines,
   moveText,
+  type OutboundChange,
   OWN_HOST_TEXT,
   observedTraffic,
   onceEnforcedParts,
   openText,
   outboundParts,
   outboundText,
+  type SetNames,
   warningText,
 } from "@ringwall/client";
 import type { PortRange } from "@ringwall/policy";

@@ -1,16 +1,11 @@
 /** The text output of `ringwall explain`. */
-
-import type { ConnectionVerdict } from "@ringwall/analysis";
 import {
-  closedText,
-  type Denial,
-  formerHoldersText,
-  type OutboundExplanation,
-  type RuleVerdict,
-  ruleTitle,
+  type ConnectionVerdict,
+  type MatchedRule,
   throughText,
-} from "@ringwall/analysis";
-import { containsCidr } from "@ringwall/policy";
+  type VerdictEnd,
+  verdictEnds,
+} from "@ringwall/client";
 import type { Paint } from "./paint.ts";
 import { paintMode } from "./states.ts";
 import { wrap } from "./table.ts";
@@ -21,20 +16,13 @@ interface ExplainedConnection extends ConnectionVerdict {
   readonly target: string;
 }
 
-/** The rules that decided at one end. */
-interface EndRules {
-  readonly passedBy?: readonly RuleVerdict[] | undefined;
-  readonly rules: readonly RuleVerdict[];
-  readonly deniedBy?: Denial | undefined;
-}
-
 /** Formats a verdict. If the source has outbound rules, each end gets a section. */
 export function formatExplanation(
   paint: Paint,
   document: ExplainedConnection,
   columns = Infinity,
 ): string[] {
-  const { allowed, by, mode, from, to, target, outbound, destination = to } = document;
+  const { allowed, by, mode, from, to, target, outbound } = document;
   const passes =
     by === "rule"
       ? paint.green(`ALLOWED${throughText(document.interfaces)}`)
@@ -45,45 +33,31 @@ export function formatExplanation(
   const title = `${verdict}  ${paint.bold(from)} → ${paint.bold(to)} ${target}${isPart ? "  (in part)" : ""}`;
   const notes = noteLines(paint, document, columns);
   if (document.onlyTypes !== undefined) notes.unshift(paint.yellow(document.onlyTypes));
-  if (outbound === undefined) {
-    if (destination === null) {
-      return [title, ...indent([`no outbound rule applies to ${from}`, ...notes])];
-    }
+  const ends = verdictEnds(document, to);
+  const [first] = ends;
+  if (first === undefined)
+    return [title, ...indent([`no outbound rule applies to ${from}`, ...notes])];
+  if (first.direction === "inbound") {
     const why = document.deniedBy?.rule === undefined ? "no rule allows it" : "a rule denies it";
+    // With one end, the title says enough about a connection that no rule names.
+    const { fallback, ...bare } = first;
     const lines = [
       ...(by === "mode" ? [`${why}: it passes only because ${mode} mode denies nothing`] : []),
-      ...inboundLines(paint, document, notes),
+      ...endLines(paint, document, fallback?.kind === "denied" ? bare : first, notes),
     ];
-    const modeText = paint.dim(`(${destination} is in ${paintMode(mode, paint)} mode)`);
+    const modeText = paint.dim(`(${first.workload} is in ${paintMode(mode, paint)} mode)`);
     if (document.interfaces !== undefined) return [title, ...indent([modeText, ...lines])];
     return [`${title}  ${modeText}`, ...indent(lines)];
   }
-  const sending = [
-    ...ruleLines(paint, outbound),
-    ...(outbound.allowed && outbound.rules.length === 0
-      ? [`${paint.green("✓")} allowed by default`]
-      : []),
-    ...(outbound.uncovered.length === 0
-      ? []
-      : [paint.yellow(`not to ${deniedParts(outbound).join(", ")}`)]),
-    ...nearestLines(paint, outbound.nearest),
-  ];
   const lines = [
     ...(by === "mode"
       ? ["the connection passes only because the host that denies it is not enforced"]
       : []),
-    `outbound from ${outbound.workload} (${paintMode(outbound.mode, paint)} mode)`,
-    ...indent(sending),
+    ...ends.flatMap((end) => [
+      `${end.direction === "outbound" ? "outbound from" : "inbound to"} ${end.workload} (${paintMode(end.mode, paint)} mode)`,
+      ...indent(endLines(paint, document, end)),
+    ]),
   ];
-  if (destination !== null) {
-    const isSilent = document.rules.length === 0 && document.inboundDeniedBy === undefined;
-    lines.push(
-      `inbound to ${destination} (${paintMode(mode, paint)} mode)`,
-      ...indent(
-        inboundLines(paint, document, isSilent ? [`${paint.red("✗")} no rule allows it`] : []),
-      ),
-    );
-  }
   return [title, ...indent([...lines, ...notes])];
 }
 
@@ -99,58 +73,44 @@ function noteLines(paint: Paint, { notes, gaps }: ConnectionVerdict, columns: nu
   });
 }
 
-/** Names the denied destinations. A prefix that contains an allowed one is denied only around it. */
-function deniedParts({ uncovered, rules }: OutboundExplanation): string[] {
-  const allowed = rules.flatMap(({ covers }) => covers);
-  return uncovered.map((part) =>
-    allowed.some((inner) => containsCidr(part, inner)) ? `the rest of ${part}` : part,
-  );
-}
-
-function inboundLines(
+function endLines(
   paint: Paint,
-  document: ExplainedConnection,
-  notes: readonly string[],
+  { from, addresses }: ExplainedConnection,
+  { direction, rules, fallback, uncovered, nearest }: VerdictEnd,
+  notes: readonly string[] = [],
 ): string[] {
-  const { from, addresses, uncovered, nearest, inboundDeniedBy } = document;
+  const isInbound = direction === "inbound";
+  const lines = rules.flatMap((rule) => ruleLines(paint, rule));
+  if (fallback !== undefined)
+    lines.push(`${markOf(paint, fallback.kind === "allowed" ? "allow" : "deny")} ${fallback.text}`);
+  lines.push(...notes);
+  if (uncovered.length > 0)
+    lines.push(paint.yellow(`not ${isInbound ? "from" : "to"} ${uncovered.join(", ")}`));
+  if (isInbound && addresses.length === 0)
+    lines.push(`${from} has no address that a rule could match`);
+  if (nearest !== undefined) {
+    lines.push(`nearest: ${paint.bold(nearest.title)}, but`);
+    for (const miss of nearest.misses) lines.push(`  ${paint.red("✗")} ${miss}`);
+  }
+  return lines;
+}
+
+function ruleLines(
+  paint: Paint,
+  { title, action, tier, peers, entries, covers, note }: MatchedRule,
+): string[] {
+  const name = `${markOf(paint, action)} ${paint.bold(title)}`;
+  const match = `${peers} by ${entries}`;
   return [
-    ...ruleLines(paint, { ...document, deniedBy: inboundDeniedBy }),
-    ...notes,
-    ...(uncovered.length === 0 ? [] : [paint.yellow(`not from ${uncovered.join(", ")}`)]),
-    ...(addresses.length === 0 ? [`${from} has no address that a rule could match`] : []),
-    ...nearestLines(paint, nearest),
+    ...(tier === "" ? [`${name}: ${match}`] : [`${name} (${tier} ${action})`, `  ${match}`]),
+    ...(covers === undefined ? [] : [`  ${paint.dim(`covers ${covers.join(", ")}`)}`]),
+    ...(note === "" ? [] : [`  ${paint.yellow(note)}`]),
   ];
 }
 
-function ruleLines(paint: Paint, { passedBy = [], rules, deniedBy }: EndRules): string[] {
-  const lines = [
-    ...passedBy.flatMap((rule) => formatRule(paint, paint.yellow("↓"), rule)),
-    ...rules.flatMap((rule) => formatRule(paint, paint.green("✓"), rule)),
-  ];
-  if (deniedBy?.rule !== undefined)
-    return [...lines, ...formatRule(paint, paint.red("✗"), deniedBy.rule)];
-  if (deniedBy === undefined || rules.length > 0) return lines;
-  return [...lines, `${paint.red("✗")} no rule allows it, and ${closedText(deniedBy)}`];
-}
-
-function formatRule(paint: Paint, mark: string, rule: RuleVerdict): string[] {
-  const { tier, action, entries, covers, formerHolders } = rule;
-  const { peers } = rule.policy ?? rule;
-  const name = `${mark} ${paint.bold(ruleTitle(rule))}`;
-  const match = `${peers.join(", ")} by ${entries.join(", ")}${throughText(rule.interfaces)}`;
-  return [
-    ...(tier === undefined ? [`${name}: ${match}`] : [`${name} (${tier} ${action})`, `  ${match}`]),
-    ...(rule.domains ? [] : [`  ${paint.dim(`covers ${covers.join(", ")}`)}`]),
-    ...(formerHolders === undefined ? [] : [`  ${paint.yellow(formerHoldersText(formerHolders))}`]),
-  ];
-}
-
-function nearestLines(paint: Paint, nearest: RuleVerdict | undefined): string[] {
-  if (nearest === undefined) return [];
-  return [
-    `nearest: ${paint.bold(ruleTitle(nearest))}, but`,
-    ...nearest.misses.map(({ reason }) => `  ${paint.red("✗")} ${reason}`),
-  ];
+function markOf(paint: Paint, action: string): string {
+  if (action === "pass") return paint.yellow("↓");
+  return action === "allow" ? paint.green("✓") : paint.red("✗");
 }
 
 function indent(lines: readonly string[]): string[] {

@@ -1,5 +1,4 @@
-import { namesText } from "@ringwall/analysis";
-import { type FlowRow, timeText } from "@ringwall/client";
+import { type FlowRow, namesText, timeText } from "@ringwall/client";
 import { type FittedColumn, fittedTable } from "./fitted-table.ts";
 import type { Out } from "./out.ts";
 

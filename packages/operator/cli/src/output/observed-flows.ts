@@ -1,11 +1,14 @@
-import { cidrOf, destinationNames, namesText, targetText } from "@ringwall/analysis";
 import { abbreviateLines } from "@ringwall/basics";
 import {
+  cidrOf,
   count,
+  destinationNames,
   enumName,
   type FlowImpact,
+  namesText,
   type ObservedTraffic,
   targetJson,
+  targetText,
 } from "@ringwall/client";
 import { type BrokenFlow, FlowCheckVerdict, type FlowParty } from "@ringwall/wire";
 import type { Paint } from "./paint.ts";

@@ -1,5 +1,4 @@
-import { throughText } from "@ringwall/analysis";
-import { isClosingRule } from "@ringwall/client";
+import { isClosingRule, throughText } from "@ringwall/client";
 import { actionName, provenance, rulesInOrder, tierName } from "@ringwall/rendered";
 import { formatProtocolPorts, RuleDirection, type WorkloadPolicy } from "@ringwall/wire";
 import type { Out } from "./out.ts";

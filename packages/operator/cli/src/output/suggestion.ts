@@ -1,14 +1,20 @@
 import { PRIVATE_NETWORKS } from "@ringwall/addresses";
+import { abbreviateLines, groupBy } from "@ringwall/basics";
 import type {
   NetworkPolicy,
   OmittedFlow,
   PolicySuggestion,
   SkippedWorkload,
   Suggestion,
-} from "@ringwall/analysis";
-import { isAggregated, namesText } from "@ringwall/analysis";
-import { abbreviateLines, groupBy } from "@ringwall/basics";
-import { type ContainerFlow, count, targetJson } from "@ringwall/client";
+} from "@ringwall/client";
+import {
+  type ContainerFlow,
+  count,
+  isAggregated,
+  namesText,
+  targetJson,
+  type WithLeftOut,
+} from "@ringwall/client";
 import {
   containsCidr,
   POOL_REASON,
@@ -28,9 +34,6 @@ const HINT_COLUMNS = 80;
 
 /** A flow that got no rule. */
 type LeftOut = OmittedFlow | ContainerFlow;
-
-/** A suggestion with all the flows that got no rule. */
-type WithLeftOut<Result> = Omit<Result, "omitted"> & { readonly omitted: readonly LeftOut[] };
 
 const HEADINGS: Readonly<Record<LeftOut["reason"], string>> = {
   "container-address": `left out: ${POOL_REASON}`,
@@ -67,7 +70,7 @@ type ListedFlow = Omit<OmittedFlow, "reason">;
 /** Returns a function that formats suggested rulesets as YAML, with a comment on how much each rule opens. */
 export function suggestionFormatter({
   pairs,
-}: Suggestion): (rulesets: readonly RulesetSpec[]) => string {
+}: Pick<Suggestion, "pairs">): (rulesets: readonly RulesetSpec[]) => string {
   const comments = new Map(
     pairs.map(({ ruleset, rule, opened, seen }) => [
       `${ruleset} ${rule}`,

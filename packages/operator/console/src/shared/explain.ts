@@ -1,35 +1,17 @@
-import type { AllowDraft, DecidingRule, GroupVerdict, OpenPorts, Outcome } from "@ringwall/client";
+import type {
+  AllowDraft,
+  DecidingRule,
+  GroupVerdict,
+  OpenPorts,
+  Outcome,
+  VerdictEnd,
+} from "@ringwall/client";
 import type { RulesetQueries } from "./rulesets.ts";
 
-/** A rule that matched a connection. */
-export interface MatchedRule {
-  readonly name: string;
-  /** What people call it. It differs from `name` for a policy of the cluster. */
-  readonly title: string;
-  /** `allow`, `deny` or `pass`. */
-  readonly action: string;
-  /** Empty for an ordinary rule. */
-  readonly tier: string;
-  readonly peers: string;
-  readonly entries: string;
-  /** Names the expired workloads whose addresses the rule still covers. Usually empty. */
-  readonly note: string;
-}
-
 /** How the rules of one end treat a connection. */
-export interface EndAnswer {
-  readonly direction: "inbound" | "outbound";
-  readonly workload: string;
-  readonly mode: string;
-  /** The pass rules, then the rules that decided. */
-  readonly rules: readonly MatchedRule[];
+export interface EndAnswer extends Omit<VerdictEnd, "fallback" | "closedBy"> {
   /** What happens if no rule decided. Otherwise empty. */
   readonly fallback: string;
-  /** Addresses of the other end that are denied, although its other addresses are allowed. */
-  readonly uncovered: readonly string[];
-  readonly nearest:
-    | { readonly name: string; readonly title: string; readonly misses: readonly string[] }
-    | undefined;
   /** The ordinary rulesets that close this direction, if no rule decided. */
   readonly closedBy: readonly { readonly name: string; readonly policy: string }[];
   /** The deny rule or the nearest rule, if this end denies the connection. */

@@ -30,6 +30,8 @@ export interface MatrixGroup {
   readonly isEverywhere: boolean;
   /** What to call it, if that is not its key: `shop/db` for a service's containers, or `no role`. */
   readonly name?: string;
+  /** Set if the groups are divided by environment. `name` then has both parts. */
+  readonly parts?: { readonly group: string; readonly environment: string };
   /** The filter terms that select its workloads. Absent or empty if none can. */
   readonly terms?: readonly string[];
 }
@@ -47,8 +49,10 @@ export interface MatrixAnswer {
   readonly keys: readonly { readonly key: string; readonly values: number }[];
   /** The one of `keys` that is chosen, or `id`. */
   readonly by: string;
-  /** `by`, completed for the containers or hosts that lack its labels, as `--group-by` takes it. */
+  /** `by`, completed for the containers or hosts that lack its labels, and for a map's environments. */
   readonly grouping: string;
+  /** The label keys of `grouping`. */
+  readonly groupingKeys: readonly string[];
   readonly rows: readonly MatrixGroup[];
   readonly columns: readonly MatrixGroup[];
   readonly cells: readonly (readonly Cell[])[];

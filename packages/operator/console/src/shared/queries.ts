@@ -74,11 +74,13 @@ export interface MatrixParams {
   /** Filters for sources and destinations. Empty matches all workloads. */
   readonly callers: string;
   readonly called: string;
+  /** The map keeps environments apart, and has more groups than a table can show. */
+  readonly isMap?: boolean;
 }
 
 /** Returns a key that identifies a matrix query. */
-export function matrixKey({ by, callers, called }: MatrixParams): string {
-  return JSON.stringify([by, callers, called]);
+export function matrixKey({ by, callers, called, isMap = false }: MatrixParams): string {
+  return JSON.stringify([by, callers, called, isMap]);
 }
 
 export type QueryName = keyof Queries;

@@ -1,5 +1,5 @@
-import { ExplainError, FleetTooLargeError } from "@ringwall/analysis";
 import { messageOf, OperatorError } from "@ringwall/basics";
+import { ExplainError, FleetTooLargeError } from "@ringwall/client";
 import type { Problem } from "../shared/queries.ts";
 
 /** Grace period before an unreachable service is reported. It is longer than a service restart. */

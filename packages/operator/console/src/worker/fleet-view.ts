@@ -1,19 +1,19 @@
 import { packetCidr } from "@ringwall/addresses";
 import {
-  canIsolate,
-  FleetModel,
-  hostOf,
-  notEnforcedReason,
-  Reachability,
-  sharedNodeOf,
-} from "@ringwall/analysis";
-import {
   type FilterableWorkload,
+  type FleetModel,
   type FleetSnapshot,
-  findNotEnforcing,
+  fleetModel,
+  hasFileBackend,
+  hostOf,
   isStopped,
   type LiveConfiguration,
   modeName,
+  notEnforcedReason,
+  type Reachability,
+  reachabilityOf,
+  reportInputs,
+  sharedNodeOf,
   shownState,
   stateName,
   workloadDetail,
@@ -24,7 +24,7 @@ import {
   effectiveWorkloads,
   workloadSpec,
 } from "@ringwall/policy";
-import { notEnforcingCause, type WorkloadStatus } from "@ringwall/wire";
+import type { WorkloadStatus } from "@ringwall/wire";
 import type { WorkloadRow } from "../shared/workloads.ts";
 import { DataUnavailableError } from "./cached-value.ts";
 import type { LiveFleet } from "./live-fleet.ts";
@@ -141,10 +141,7 @@ export class FleetView {
   get reach(): Reachability | undefined {
     const estate = this.ruled;
     if (estate === undefined) return undefined;
-    return this.cached("reach", this.rulesStamp, () => {
-      const specs = estate.workloads.map(({ workload }) => workload);
-      return new Reachability(estate.configuration, specs, this.model);
-    });
+    return this.cached("reach", this.rulesStamp, () => reachabilityOf(estate, this.model));
   }
 
   /** All registered workloads, followed by unregistered agents. */
@@ -210,22 +207,13 @@ export class FleetView {
     return this.cached("model", this.stamp, () => {
       const states = this.areStatesKnown ? this.#live.states.value : undefined;
       const services = this.#live.workloads.value?.selectorlessServices;
-      return new FleetModel(this.estate?.registry.workloads ?? [], states?.values(), services);
+      return fleetModel(this.estate?.registry.workloads ?? [], states?.values(), services);
     });
   }
 
   /** Cache key that changes only with the agents' reports that affect verdicts. */
   get reportsStamp(): number {
-    const { alwaysAccept, unknown, hosts, guests, statuses } = this.model;
-    const key = this.cached("reports", this.stamp, () =>
-      JSON.stringify([
-        [...alwaysAccept],
-        unknown,
-        [...guests],
-        Array.from(hosts.values(), (id) => canIsolate(statuses.get(id))),
-        findNotEnforcing([...statuses.values()]),
-      ]),
-    );
+    const key = this.cached("reports", this.stamp, () => reportInputs(this.model));
     return this.cached("reports-stamp", key, () => ++this.#reportChanges);
   }
 
@@ -247,11 +235,6 @@ export class FleetView {
     this.#cache.set(name, { key, value });
     return value;
   }
-}
-
-/** True for an agent that filters no packets, unless it belongs to the example. */
-export function hasFileBackend(agent: WorkloadStatus | undefined): boolean {
-  return notEnforcingCause(agent?.facts) === "file-backend";
 }
 
 /** Converts a member to a row of the workload list. */

@@ -1,10 +1,8 @@
-import { FlowTable, type Span } from "@ringwall/analysis";
 import {
-  addRecordedLabels,
-  type FlowQuery,
-  listFlowPage,
+  FlowDownload,
+  type FlowSelection,
+  type LoadedFlows,
   type Operator,
-  type RecordedLabels,
 } from "@ringwall/client";
 import type { MissingEvidence } from "@ringwall/wire";
 import type { FlowGaps } from "../shared/flows.ts";
@@ -23,69 +21,9 @@ const PAGES_AHEAD = 8;
 const UNUSED_MS = 20_000;
 const MAX_GAPS_LISTED = 100;
 
-/** The flows to fetch. */
-export interface FlowSelection extends Partial<Omit<FlowQuery, "sinceMs">> {
-  /** Length of the window that ends now. */
-  readonly windowMs: number;
-}
-
-/** The flows fetched so far. While pages arrive, the same object grows. */
-export interface LoadedFlows {
-  readonly table: FlowTable;
-  readonly span: Span;
-  /** The workloads whose records have all arrived, in byte order. */
-  readonly workloads: readonly string[];
-  readonly labels: RecordedLabels;
-  readonly missing: readonly MissingEvidence[];
-  /** False until the last page has arrived. Until then, an absent flow proves nothing. */
-  readonly isComplete: boolean;
-}
-
-/** One pass over the pages of a selection. */
-class Download implements LoadedFlows {
-  readonly table: FlowTable;
-  readonly span: Span;
-  readonly workloads: string[] = [];
-  readonly labels: RecordedLabels = new Map();
-  readonly missing: MissingEvidence[] = [];
-  readonly startedMs = Date.now();
-  isComplete = false;
-  readonly #query: FlowQuery;
-  #cursor = "";
-  /** The latest workload. Its records may continue on the next page. */
-  #current: string | undefined;
-
-  constructor({ windowMs, selector = "", ...rest }: FlowSelection) {
-    // The service reads 0 as "24 hours ago".
-    const sinceMs = Math.max(1, this.startedMs - windowMs);
-    this.#query = { ...rest, selector, sinceMs, sinceInstallation: true };
-    this.table = new FlowTable(rest.outbound === true ? "outbound" : "inbound");
-    this.span = { sinceS: Math.floor(sinceMs / 1_000), untilS: Math.ceil(this.startedMs / 1_000) };
-  }
-
-  async fetchPage(operator: Operator): Promise<void> {
-    const { records, missing, next } = await listFlowPage(operator, this.#query, this.#cursor);
-    for (const record of records) {
-      this.table.put(record);
-      addRecordedLabels(this.labels, record);
-      this.#advanceTo(record.workload);
-    }
-    for (const gap of missing) this.missing.push(gap);
-    this.#cursor = next;
-    this.isComplete = next === "";
-    if (this.isComplete) this.#advanceTo(undefined);
-  }
-
-  #advanceTo(workload: string | undefined): void {
-    if (this.#current !== undefined && this.#current !== workload)
-      this.workloads.push(this.#current);
-    this.#current = workload;
-  }
-}
-
 interface Entry {
-  completed: Download | undefined;
-  download: Download | undefined;
+  completed: FlowDownload | undefined;
+  download: FlowDownload | undefined;
   problem: Problem | undefined;
   version: number;
   isFetching: boolean;
@@ -145,7 +83,7 @@ export class FlowStore {
   }
 
   async #fetch(entry: Entry, selection: FlowSelection): Promise<void> {
-    const download = entry.download ?? new Download(selection);
+    const download = entry.download ?? new FlowDownload(selection, Date.now());
     entry.download = download;
     entry.isFetching = true;
     try {
@@ -172,7 +110,7 @@ export class FlowStore {
     entry.isFetching = false;
   }
 
-  #publish(entry: Entry, completed: Download | undefined, problem: Problem | undefined): void {
+  #publish(entry: Entry, completed: FlowDownload | undefined, problem: Problem | undefined): void {
     this.#version += 1;
     entry.version = this.#version;
     entry.completed = completed;

@@ -6,6 +6,7 @@ import {
   findWorkload,
   formatIdList,
   listNotEnforcing,
+  natsPathWarning,
   ownUnit,
   readFleet,
   readSelector,
@@ -26,7 +27,6 @@ import { addCommitOptions, readCount } from "../shared/options.ts";
 import type { ChangeOptions } from "./draft.ts";
 import { editReport } from "./edit-report.ts";
 import { checkExpected } from "./expected-count.ts";
-import { natsPathWarning } from "./nats-path.ts";
 import { runChange } from "./run-change.ts";
 
 interface ModeOptions extends ChangeOptions {

@@ -1,4 +1,3 @@
-import { guestInterfaceFindings } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import {
   type BeforeAfter,
@@ -6,6 +5,7 @@ import {
   computeConnectionEffect,
   computeModeEffect,
   type FlowImpact,
+  guestInterfaceFindings,
   modeLines,
   NO_EFFECT,
   previewFrozenAgents,

@@ -1,8 +1,6 @@
-import { FlowTable, suggestRules } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import { count, listFlows, readFleet, readSelector, splitContainerFlows } from "@ringwall/client";
+import { count, type SuggestionQuery, suggestPolicies, suggestRulesets } from "@ringwall/client";
 import { isLabelKey } from "@ringwall/labels";
-import { ContainerPools } from "@ringwall/policy";
 import { Command, InvalidArgumentError, Option } from "commander";
 import {
   addDocuments,
@@ -13,10 +11,16 @@ import {
   writtenLines,
 } from "../../declared/add-documents.ts";
 import { verbatim } from "../../output/out.ts";
-import { omittedJson, rulesetNoteLines, suggestionFormatter } from "../../output/suggestion.ts";
+import {
+  flowsJson,
+  networkPolicyLines,
+  omittedJson,
+  policyNoteLines,
+  rulesetNoteLines,
+  suggestionFormatter,
+} from "../../output/suggestion.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { sinceOption } from "../shared/options.ts";
-import { suggestPolicies } from "./suggest-policies.ts";
 
 interface SuggestOptions extends OutputRepoOptions {
   /** Window of observed flows in milliseconds. */
@@ -72,42 +76,11 @@ async function suggest(session: Session, selector: string, options: SuggestOptio
   const { out } = session;
   const operator = await session.operator();
   const nowMs = Date.now();
-  const sinceMs = nowMs - since;
-  const [snapshot, found] = await Promise.all([
-    readFleet(operator),
-    format === "ruleset" ? listFlows(operator, { selector, sinceMs, outbound }) : undefined,
-  ]);
-  const { workloads, records, configuration } = snapshot;
-  const fleet = workloads.map(({ workload: { id, addresses, host, local }, labels }) => ({
-    id,
-    addresses,
-    ...(local && host && { host, local }),
-    labels,
-    guestNetworks: records.get(id)?.guestNetworks ?? [],
-  }));
-  const unknown = groupBy?.find((key) => !fleet.some(({ labels }) => Object.hasOwn(labels, key)));
-  if (unknown !== undefined) {
-    throw new OperatorError("usage", `--group-by: no workload has the label "${unknown}"`, {
-      hint: "`ringwall get workloads` shows the labels",
-    });
-  }
-  const request = {
-    fleet,
-    configuration,
-    selector: readSelector(selector),
-    span: { sinceS: Math.floor(sinceMs / 1000), untilS: Math.ceil(nowMs / 1000) },
-    ...(groupBy && { groupBy }),
-  };
-  const pools = new ContainerPools(workloads.map(({ workload }) => workload));
-  if (found === undefined)
-    return suggestPolicies(session, snapshot, { ...request, pools }, outbound);
-  const recorded = new FlowTable(outbound ? "outbound" : "inbound");
-  for (const record of found.records) recorded.put(record);
-  const flows = splitContainerFlows(recorded, request.span, pools);
-  const suggestion = suggestRules({ ...request, table: flows.table });
-  const { rulesets, pairs, prefixesWithWorkloads } = suggestion;
-  const omitted = [...suggestion.omitted, ...flows.omitted];
-  out.note(rulesetNoteLines({ ...suggestion, omitted }));
+  const query = { selector, sinceMs: nowMs - since, nowMs, groupBy, outbound };
+  if (format === "networkpolicy") return printPolicies(session, query);
+  const suggestion = await suggestRulesets(operator, query);
+  const { rulesets, pairs, prefixesWithWorkloads, omitted, gaps } = suggestion;
+  out.note(rulesetNoteLines(suggestion));
   if (rulesets.length === 0) {
     throw new OperatorError(
       "refused",
@@ -118,7 +91,6 @@ async function suggest(session: Session, selector: string, options: SuggestOptio
       },
     );
   }
-  const gaps = new Set(found.missing.map(({ workload }) => workload)).size;
   if (gaps > 0) out.note(`flow data is incomplete for ${count(gaps, "workload")}`);
   const textOf = suggestionFormatter(suggestion);
   const written =
@@ -132,4 +104,22 @@ async function suggest(session: Session, selector: string, options: SuggestOptio
   out.result({ ...data, ...(written && { written }) }, () =>
     written ? writtenLines(written) : verbatim(textOf(rulesets)),
   );
+}
+
+async function printPolicies({ out, operator }: Session, query: SuggestionQuery): Promise<void> {
+  const suggestion = await suggestPolicies(await operator(), query);
+  const { policies, omitted, ambiguous, skipped, hasNames, incomplete } = suggestion;
+  const data = { omitted: omittedJson(omitted), ambiguous: flowsJson(ambiguous), skipped };
+  out.note(policyNoteLines(suggestion));
+  if (policies.length === 0) {
+    throw new OperatorError("refused", "the selector matches no pod with labels and flow data", {
+      hint: "nodes report flows once a minute; `ringwall flows` lists them",
+      data,
+    });
+  }
+  if (hasNames)
+    out.note("review: a NetworkPolicy cannot hold names; --format ruleset --outbound can");
+  if (incomplete.length > 0)
+    out.note(`flow data is incomplete for ${count(incomplete.length, "pod")}`);
+  out.result({ policies, ...data, incomplete }, () => networkPolicyLines(policies));
 }

@@ -1,4 +1,3 @@
-import { unknownPortsText } from "@ringwall/analysis";
 import type { FindingLine } from "@ringwall/basics";
 import {
   count,
@@ -8,6 +7,7 @@ import {
   readTexts,
   runHostTests,
   type TestedTree,
+  unknownPortsText,
 } from "@ringwall/client";
 import { RINGWALL } from "@ringwall/declared";
 import { readTree } from "@ringwall/policy";

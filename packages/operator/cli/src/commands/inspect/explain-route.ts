@@ -1,10 +1,12 @@
-import { hostOf, percentText, portText } from "@ringwall/analysis";
 import { abbreviateList, groupBy } from "@ringwall/basics";
 import {
   alikePorts,
   count,
   ENDPOINT_STATE_TEXTS,
   failoverNotes,
+  hostOf,
+  percentText,
+  portText,
   type RouteView,
   rankText,
   readFleet,

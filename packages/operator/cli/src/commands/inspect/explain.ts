@@ -1,6 +1,6 @@
 import { isInterfacePattern } from "@ringwall/addresses";
-import type { ConnectionVerdict } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
+import type { ConnectionVerdict } from "@ringwall/client";
 import { isServiceName, type OverallVerdict, parseAskedTarget, readAnswer } from "@ringwall/client";
 import { formatTargets } from "@ringwall/policy";
 import { Command, InvalidArgumentError, Option } from "commander";

@@ -3,10 +3,14 @@ import { create, toJsonString } from "@bufbuild/protobuf";
 import { OperatorError } from "@ringwall/basics";
 import {
   count,
+  countOtherDenials,
   denyRuleOf,
+  type FlowRequest,
   flowGroupFilter,
   OutboundFlowsUnavailableError,
   readConfiguration,
+  readFilteredFlows,
+  readFilterFleet,
   recorderNeedsFleet,
   ruleNames,
   secondsToIso,
@@ -23,13 +27,7 @@ import { foldLine } from "../../output/fold-line.ts";
 import type { Out } from "../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../session.ts";
 import { sinceOption } from "../shared/options.ts";
-import {
-  explainFilters,
-  type FlowRequest,
-  readFilteredFlows,
-  readFilterFleet,
-} from "./flows/filtered-flows.ts";
-import { countOtherDenials, warnOfOtherDenials } from "./flows/other-denials.ts";
+import { explainFilters, otherDenialsJson, warnOfOtherDenials } from "./flows/flow-notes.ts";
 import { listUnusedRules } from "./flows/unused-rules.ts";
 
 /** Maximum number of workloads listed as having gaps in their flow data. */
@@ -137,15 +135,17 @@ async function flows(session: Session, selector: string, options: FlowsOptions):
 
 async function exportFlows(session: Session, request: FlowRequest, file: string): Promise<void> {
   const { sinceMs } = request;
-  const fleet = await readFilterFleet(session, request);
-  const found = await readFilteredFlows(session, request, fleet);
-  const outbound = await readFilteredFlows(session, { ...request, outbound: true }, fleet).catch(
-    (error: unknown) => {
-      if (!(error instanceof OutboundFlowsUnavailableError)) throw error;
-      session.out.warn(error.message);
-      return { records: [], missing: [], leftOut: [] };
-    },
-  );
+  const fleet = await readFilterFleet(await session.operator(), request, warnIn(session));
+  const found = await readFilteredFlows(await session.operator(), request, fleet);
+  const outbound = await readFilteredFlows(
+    await session.operator(),
+    { ...request, outbound: true },
+    fleet,
+  ).catch((error: unknown) => {
+    if (!(error instanceof OutboundFlowsUnavailableError)) throw error;
+    session.out.warn(error.message);
+    return { records: [], missing: [], leftOut: [] };
+  });
   const times = { timeUnixMs: BigInt(Date.now()), sinceUnixMs: BigInt(sinceMs) };
   const message = create(FlowFileSchema, {
     ...times,
@@ -166,7 +166,7 @@ async function exportFlows(session: Session, request: FlowRequest, file: string)
 async function listFlowGroups(session: Session, request: FlowRequest, keys: string): Promise<void> {
   const { out, operator } = session;
   const { sinceMs, onlyNotAllowed, outbound } = request;
-  const fleet = await readFilterFleet(session, request);
+  const fleet = await readFilterFleet(await session.operator(), request, warnIn(session));
   const filter = flowGroupFilter(request.selector, fleet);
   explainFilters(out, request, fleet);
   if (recorderNeedsFleet(request.selector) && fleet.some(({ node }) => node))
@@ -194,38 +194,46 @@ async function listFlowGroups(session: Session, request: FlowRequest, keys: stri
     last: secondsToIso(Number(group.lastUnixS)),
   }));
   const names = (values: readonly string[]) => values.map((value) => value || "-").join(" ");
-  const otherDirection = await countOtherDenials(session, request, fleet);
+  const otherDirection = await countOtherDenials(
+    await session.operator(),
+    request,
+    fleet,
+    warnIn(session),
+  );
   const result = { groups: rows, more: answer.more, withoutEvidence: answer.missing };
-  out.result({ ...result, ...(otherDirection && { otherDirection }) }, () => [
-    ...fittedTable<(typeof rows)[number]>(
-      out,
-      [
-        { title: "FROM", cell: ({ callers }) => out.paint.bold(names(callers)) },
-        { title: "TO", cell: ({ called }) => out.paint.bold(names(called)) },
-        { title: "PORT", cell: ({ target, protocol }) => protocol ?? target },
-        { title: "CONNECTIONS", cell: ({ connections }) => `${connections}`, align: "right" },
-        {
-          title: "NOT ALLOWED",
-          cell: ({ notAllowed }) => (notAllowed === 0n ? "" : out.paint.yellow(`${notAllowed}`)),
-          align: "right",
-        },
-        LAST_SEEN,
-      ],
-      rows,
-    ),
-    ...(answer.more ? ["more groups exist: use fewer keys or a narrower selector"] : []),
-    ...(answer.missing === 0
-      ? []
-      : [out.paint.yellow(`flow data is incomplete for ${count(answer.missing, "workload")}`)]),
-  ]);
+  out.result(
+    { ...result, ...(otherDirection && { otherDirection: otherDenialsJson(otherDirection) }) },
+    () => [
+      ...fittedTable<(typeof rows)[number]>(
+        out,
+        [
+          { title: "FROM", cell: ({ callers }) => out.paint.bold(names(callers)) },
+          { title: "TO", cell: ({ called }) => out.paint.bold(names(called)) },
+          { title: "PORT", cell: ({ target, protocol }) => protocol ?? target },
+          { title: "CONNECTIONS", cell: ({ connections }) => `${connections}`, align: "right" },
+          {
+            title: "NOT ALLOWED",
+            cell: ({ notAllowed }) => (notAllowed === 0n ? "" : out.paint.yellow(`${notAllowed}`)),
+            align: "right",
+          },
+          LAST_SEEN,
+        ],
+        rows,
+      ),
+      ...(answer.more ? ["more groups exist: use fewer keys or a narrower selector"] : []),
+      ...(answer.missing === 0
+        ? []
+        : [out.paint.yellow(`flow data is incomplete for ${count(answer.missing, "workload")}`)]),
+    ],
+  );
   warnOfOtherDenials(out, request, otherDirection);
 }
 
 async function list(session: Session, request: FlowRequest): Promise<void> {
   const { out, operator } = session;
   const { outbound } = request;
-  const fleet = await readFilterFleet(session, request);
-  const found = await readFilteredFlows(session, request, fleet);
+  const fleet = await readFilterFleet(await session.operator(), request, warnIn(session));
+  const found = await readFilteredFlows(await session.operator(), request, fleet);
   const needsNames = found.workloads.some((each) =>
     each.flows.some((flow) => flow.rule !== "" || denyRuleOf(flow) !== undefined),
   );
@@ -240,15 +248,23 @@ async function list(session: Session, request: FlowRequest): Promise<void> {
     until: secondsToIso(Number(gap?.toUnixS ?? 0)),
     reason,
   }));
-  const otherDirection = await countOtherDenials(session, request, fleet);
+  const otherDirection = await countOtherDenials(
+    await session.operator(),
+    request,
+    fleet,
+    warnIn(session),
+  );
   const deletedLeftOut = found.leftOut.size;
   const result = { flows: rows, missing, ...(deletedLeftOut > 0 && { deletedLeftOut }) };
-  out.result({ ...result, ...(otherDirection && { otherDirection }) }, () => [
-    ...(rows.length === 0
-      ? foldLine(formatNoFlows(request), out.columns, 2)
-      : flowTable(out, rows, outbound)),
-    ...formatFlowGaps(out, found.missing),
-  ]);
+  out.result(
+    { ...result, ...(otherDirection && { otherDirection: otherDenialsJson(otherDirection) }) },
+    () => [
+      ...(rows.length === 0
+        ? foldLine(formatNoFlows(request), out.columns, 2)
+        : flowTable(out, rows, outbound)),
+      ...formatFlowGaps(out, found.missing),
+    ],
+  );
   explainFilters(out, request, found.known, deletedLeftOut);
   warnOfOtherDenials(out, request, otherDirection);
 }
@@ -276,4 +292,8 @@ function formatFlowGaps(
       ? [`  and ${count(reasons.size - visible.length, "other")}`]
       : []),
   ];
+}
+
+function warnIn({ out }: Session): (text: string) => void {
+  return (text) => out.warn(text);
 }

@@ -1,22 +1,16 @@
 import {
-  guestCaveatLines,
-  guestCaveats,
-  hasOutboundRules,
-  type MatrixCell,
-  Reachability,
-  unknownPortsText,
-} from "@ringwall/analysis";
-import {
   type AlwaysAcceptPort,
+  agentFacts,
   alwaysAcceptPorts,
   BY_SERVICE,
   cellPorts,
   count,
   filterableFleet,
-  findNotEnforcing,
   groupingLabel,
   groupingSteps,
+  hasOutboundRules,
   listStatus,
+  type MatrixCell,
   type MatrixQuery,
   type MatrixSide,
   type MatrixView,
@@ -25,6 +19,7 @@ import {
   OWN_HOST_TEXT,
   parseFilter,
   partWordNotes,
+  reachabilityOf,
   readFleet,
   readFleetModel,
   serviceOfGroup,
@@ -77,7 +72,7 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
   warnIfClusterHeld(session.out, estate.configuration);
   const model = await readFleetModel(operator, estate.registry.workloads);
   const workloads = estate.workloads.map(({ workload }) => workload);
-  const reach = new Reachability(estate.configuration, workloads, model);
+  const reach = reachabilityOf(estate, model);
   // The model tolerates missing statuses, but a filter on them would then match nothing.
   const statuses = filters.some(needsStatus) ? await listStatus(operator) : [];
   const fleet = filterableFleet(estate, statuses);
@@ -93,12 +88,13 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
   const hasOutbound = hasOutboundRules(estate.configuration);
   const alwaysSent = (side: MatrixSide) =>
     hasOutbound ? alwaysAcceptPorts(model.alwaysSend, idsOf(side)) : [];
-  const called = new Set(view.columns.flatMap(idsOf));
-  const unknown = model.unknown.filter((id) => called.has(id));
-  const hosts = [...model.hosts].filter(([guest]) => called.has(guest));
-  const caveats = guestCaveats(estate.configuration, model, view.rows.flatMap(idsOf), [...called]);
-  const agents = new Set([...called].map((id) => model.hosts.get(id) ?? model.networkOwnerOf(id)));
-  const notEnforcing = findNotEnforcing([...agents].flatMap((id) => model.statuses.get(id) ?? []));
+  const facts = agentFacts(
+    estate.configuration,
+    model,
+    view.rows.flatMap(idsOf),
+    view.columns.flatMap(idsOf),
+  );
+  const { unknown, unknownText, hosts, caveats, notEnforcing } = facts;
   const document = {
     by: query.by,
     callers: view.rows.map((side) => ({
@@ -130,9 +126,9 @@ async function matrix(session: Session, query: MatrixQuery): Promise<void> {
   session.out.result(document, () => [
     ...formatMatrix(session, view, query.by, { enforced, alwaysOpen, alwaysSent, hasOutbound }),
     ...notEnforcingLines(notEnforcing, session.out.paint),
-    ...guestCaveatLines(caveats).map((line) => session.out.paint.yellow(line)),
+    ...facts.caveatLines.map((line) => session.out.paint.yellow(line)),
     ...(hosts.length === 0 ? [] : [session.out.paint.yellow(OWN_HOST_TEXT)]),
-    ...(unknown.length === 0 ? [] : [session.out.paint.yellow(unknownPortsText(unknown))]),
+    ...(unknownText === undefined ? [] : [session.out.paint.yellow(unknownText)]),
   ]);
 }
 

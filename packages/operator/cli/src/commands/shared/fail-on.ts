@@ -1,4 +1,4 @@
-import type { ConnectionChanges } from "@ringwall/analysis";
+import type { ConnectionChanges } from "@ringwall/client";
 import { type ConnectionEffect, type FlowImpact, isSafe } from "@ringwall/client";
 import { Option } from "commander";
 

@@ -16,7 +16,7 @@ interface GroupControlsProps {
 /** The label to group by and the two filters, for the matrix and the map. */
 export function GroupControls({ answer, query, children }: GroupControlsProps) {
   const set = (parts: Readonly<Record<string, string>>) =>
-    updateViewState({ from: "", to: "", group: "", ...parts }, true);
+    updateViewState({ from: "", to: "", group: "", around: "", ...parts }, true);
   return (
     <>
       <div class="controls">

@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
+import { reachNote } from "@ringwall/client";
 import { PolicyTree } from "@ringwall/policy";
 import { AgentState, WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { createTestFleet } from "../testing/test-fleet.ts";
 import { connectionAnswer } from "./explain.ts";
 import { cellAnswer, matrixAnswer } from "./matrix.ts";
-import { reachNote } from "./workload.ts";
 
 const QUERY = { by: "role", callers: "", called: "" };
 
@@ -32,7 +32,7 @@ function fleet() {
   report("tcp/22,udp/68");
   const ask = (to: string, target: string) =>
     connectionAnswer(fleetView, { from: "192.0.2.1", to, target })?.groups[0]?.example;
-  const note = (id: string) => reachNote(fleetView, { id, mode: "enforced" });
+  const note = (id: string) => reachNote(fleetView.model, { id, mode: "enforced" });
   return { fleetView, report, ask, note };
 }
 

@@ -1,6 +1,14 @@
-import { cidrOf, destinationNames, isRevisionLabel, targetText } from "@ringwall/analysis";
 import { groupBy } from "@ringwall/basics";
-import { type Operator, readFlowSummary, ruleNames, unwrapResponse } from "@ringwall/client";
+import {
+  cidrOf,
+  destinationNames,
+  isRevisionLabel,
+  type Operator,
+  readFlowSummary,
+  ruleNames,
+  targetText,
+  unwrapResponse,
+} from "@ringwall/client";
 import { compareBytes } from "@ringwall/labels";
 import { type BrokenFlow, FlowCheckVerdict, type GroupReadiness } from "@ringwall/wire";
 import {

@@ -1,17 +1,6 @@
 import {
-  type ConnectionVerdict,
-  closedText,
-  type Denial,
-  formerHoldersText,
-  percentText,
-  type RuleVerdict,
-  ruleLabel,
-  ruleTitle,
-  throughText,
-  verdictInputsOf,
-} from "@ringwall/analysis";
-import {
   alikePorts,
+  type ConnectionVerdict,
   decidingRules,
   draftFor,
   type Explanation,
@@ -23,9 +12,12 @@ import {
   GROUPS_SHOWN,
   groupTitle,
   outcomeOf,
+  percentText,
   rankText,
   routeView,
   summaryText,
+  verdictEnds,
+  verdictInputs,
 } from "@ringwall/client";
 import { type Configuration, clusterHoldReason, isClusterRuleset } from "@ringwall/policy";
 import { routeTitle } from "@ringwall/routes";
@@ -34,7 +26,6 @@ import type {
   EndAnswer,
   ExplainAnswer,
   ExplainQueries,
-  MatchedRule,
   RouteAnswer,
 } from "../../shared/explain.ts";
 import type { FleetView } from "../fleet-view.ts";
@@ -48,7 +39,7 @@ export function questionStamp(
   { from, to }: Pick<ExplainQueries["connection"]["ask"], "from" | "to">,
 ): string {
   const inputs = fleetView.cached("verdict-inputs", fleetView.stamp, () =>
-    Array.from(fleetView.model.statuses.values(), verdictInputsOf).join(),
+    verdictInputs(fleetView.model),
   );
   const statuses = fleetView.cached("verdict-stamp", inputs, () => ++statusChanges);
   const ends = [from, to].map((end) => filterStamp(fleetView, end));
@@ -114,19 +105,22 @@ function answerOf(
   verdict: ConnectionVerdict,
   to: string,
 ): ConnectionAnswer {
-  const { by, mode, reason, outbound, destination = to, onlyTypes, deniedBy } = verdict;
-  const ends: EndAnswer[] = [];
+  const { by, reason, onlyTypes, deniedBy } = verdict;
   const deciding = decidingRules(configuration, verdict);
-  const add = (direction: EndAnswer["direction"], end: EndExplanation) => {
-    const side = direction === "inbound" ? "destination" : "source";
-    ends.push({
-      ...endOf(configuration, direction, end),
+  const ends = verdictEnds(verdict, to).map((end): EndAnswer => {
+    const side = end.direction === "inbound" ? "destination" : "source";
+    return {
+      ...end,
+      fallback: end.fallback ? toSentence(end.fallback.text) : "",
+      closedBy: configuration.rulesets
+        .filter(({ name }) => end.closedBy.includes(name))
+        .map((each) => ({
+          name: each.name,
+          policy: isClusterRuleset(each) ? (each.description ?? "") : "",
+        })),
       deciding: deciding.find((each) => each.end === side),
-    });
-  };
-  if (outbound !== undefined) add("outbound", outbound);
-  if (destination !== null)
-    add("inbound", { ...verdict, workload: destination, mode, deniedBy: verdict.inboundDeniedBy });
+    };
+  });
   return {
     verdict: outcomeOf(verdict),
     ...(verdict.interfaces && { interfaces: verdict.interfaces }),
@@ -134,58 +128,6 @@ function answerOf(
     reason,
     ends,
     notes: [...(onlyTypes === undefined ? [] : [onlyTypes]), ...verdict.notes],
-  };
-}
-
-interface EndExplanation extends Pick<EndAnswer, "workload" | "mode" | "uncovered"> {
-  readonly rules: readonly RuleVerdict[];
-  readonly passedBy?: readonly RuleVerdict[] | undefined;
-  readonly deniedBy?: Denial | undefined;
-  readonly nearest?: RuleVerdict | undefined;
-}
-
-function endOf(
-  { rulesets }: Configuration,
-  direction: EndAnswer["direction"],
-  end: EndExplanation,
-): Omit<EndAnswer, "deciding"> {
-  const { workload, mode, uncovered, passedBy = [], deniedBy, nearest } = end;
-  const deciding = [...end.rules, ...(deniedBy?.rule === undefined ? [] : [deniedBy.rule])];
-  const byDefault = direction === "inbound" ? "No rule allows it." : "Allowed by default.";
-  const fallback =
-    deniedBy === undefined ? byDefault : `No rule allows it, and ${closedText(deniedBy)}.`;
-  return {
-    direction,
-    workload,
-    mode,
-    rules: [...passedBy, ...deciding].map(matchedRule),
-    fallback: deciding.length === 0 ? fallback : "",
-    uncovered,
-    closedBy: rulesets
-      .filter(({ name }) => deciding.length === 0 && deniedBy?.closedBy?.includes(name))
-      .map((each) => ({
-        name: each.name,
-        policy: isClusterRuleset(each) ? (each.description ?? "") : "",
-      })),
-    nearest: nearest && {
-      name: ruleLabel(nearest),
-      title: ruleTitle(nearest),
-      misses: nearest.misses.map((miss) => miss.reason),
-    },
-  };
-}
-
-function matchedRule(rule: RuleVerdict): MatchedRule {
-  const { action = "allow", tier = "", entries, formerHolders } = rule;
-  const { peers } = rule.policy ?? rule;
-  return {
-    name: ruleLabel(rule),
-    title: ruleTitle(rule),
-    action,
-    tier,
-    peers: peers.join(", "),
-    entries: entries.join(", ") + throughText(rule.interfaces),
-    note: formerHolders === undefined ? "" : formerHoldersText(formerHolders),
   };
 }
 

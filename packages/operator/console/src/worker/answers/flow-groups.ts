@@ -1,10 +1,10 @@
-import { targetText } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import {
   flowGroupFilter,
   type Operator,
   OutboundFlowsUnavailableError,
   recorderNeedsFleet,
+  targetText,
   unwrapResponse,
 } from "@ringwall/client";
 import type { FlowGroupsAnswer, FlowQueries } from "../../shared/flows.ts";

@@ -1,9 +1,10 @@
-import type { ObservedFlow } from "@ringwall/analysis";
-import { hasNeverEnforced } from "@ringwall/analysis";
+import type { ObservedFlow } from "@ringwall/client";
 import {
   type FlowMatcher,
   type FlowRow,
   flowRowKey,
+  isUnblocked,
+  type LoadedFlows,
   leftOutText,
   otherDirectionEnds,
   rowKey,
@@ -20,10 +21,10 @@ import {
   type OtherDenials,
 } from "../../shared/flows.ts";
 import { csvLine } from "../csv.ts";
-import { type FleetView, hasFileBackend } from "../fleet-view.ts";
-import { type FlowStore, gapsOf, type LoadedFlows } from "../flow-store.ts";
+import type { FleetView } from "../fleet-view.ts";
+import { type FlowStore, gapsOf } from "../flow-store.ts";
 import type { LiveFleet } from "../live-fleet.ts";
-import { type FlowMatchers, flowMatchers, readFlowFilter } from "./flow-matchers.ts";
+import { readFlowFilter, type StampedMatchers, stampedMatchers } from "./flow-matchers.ts";
 
 export { readFlowFilter };
 
@@ -90,7 +91,7 @@ export function flowListAnswer(
       deletedLeftOut: 0,
     };
   const loaded = sources.flows.read(selection);
-  const matchers = loaded && flowMatchers(sources.fleetView, loaded, ask);
+  const matchers = loaded && stampedMatchers(sources.fleetView, loaded, ask);
   if (loaded === undefined || matchers === undefined) return undefined;
   const { isRecorder, isWanted } = matchers;
   const { counts, leftOut } = countRows(loaded, matchers);
@@ -120,7 +121,7 @@ export function flowListAnswer(
 
 function countRows(
   loaded: LoadedFlows,
-  { key, isRecorder, isWanted, leftOut }: FlowMatchers,
+  { key, isRecorder, isWanted, leftOut }: StampedMatchers,
 ): RowCounts {
   const known = [...(rowCounts.get(loaded) ?? [])];
   const found: RowCounts = new Map(known).get(key) ?? { counts: [], leftOut: new Set() };
@@ -222,11 +223,7 @@ function denialText({ live, fleetView }: FlowSources, workload: string): FlowVer
   );
   const mode = modes.get(workload) ?? "";
   if (mode === "") return "not allowed";
-  const isOpen =
-    mode !== "enforced" ||
-    hasFileBackend(fleetView.statusOf(workload)) ||
-    hasNeverEnforced(fleetView.estate?.records.get(workload), fleetView.statusOf(workload));
-  return isOpen ? "would be denied" : "denied";
+  return isUnblocked(fleetView.model, { id: workload, mode }) ? "would be denied" : "denied";
 }
 
 /** Returns every row as CSV, or undefined until all flows have arrived. Throws DataUnavailableError. */
@@ -237,7 +234,7 @@ export function flowCsvAnswer(
   const { selection } = readFlowFilter(ask, sources.fleetView);
   const loaded = selection && sources.flows.read(selection);
   if (loaded?.isComplete !== true || sources.live.isReading) return undefined;
-  const matchers = flowMatchers(sources.fleetView, loaded, ask);
+  const matchers = stampedMatchers(sources.fleetView, loaded, ask);
   if (matchers === undefined) return undefined;
   const { isRecorder, isWanted } = matchers;
   const hasGaps = loaded.missing.some(({ workload }) => isRecorder(workload));

@@ -1,12 +1,13 @@
 import {
   type FlowMatcher,
-  type LeftOutFinder,
-  leftOutFinder,
+  type FlowMatchers,
+  type FlowSelection,
+  flowMatchers,
+  type LoadedFlows,
   parseDuration,
   peerMatcher,
   peerNeedsFleet,
   portMatcher,
-  recorderMatcher,
   recorderNeedsFleet,
   recorderSelector,
   withRecordedWorkloads,
@@ -14,7 +15,6 @@ import {
 import type { FlowFilterProblems, FlowParams } from "../../shared/flows.ts";
 import { fieldProblemOf } from "../cached-value.ts";
 import type { FleetView } from "../fleet-view.ts";
-import type { FlowSelection, LoadedFlows } from "../flow-store.ts";
 import { filterableMembers, filterProblem, filterStamp } from "../typed-filter.ts";
 
 /** The parsed filters. `selection` is undefined if one of them is invalid. */
@@ -26,12 +26,9 @@ interface FlowFilter {
 }
 
 /** The tests for the loaded flows. */
-export interface FlowMatchers {
+export interface StampedMatchers extends FlowMatchers {
   /** Changes whenever the tests may give other results. */
   readonly key: string;
-  readonly isRecorder: (workload: string) => boolean;
-  readonly isWanted: FlowMatcher;
-  readonly leftOut: LeftOutFinder;
 }
 
 /** Parses the screen's filters. With `fleetView`, it also checks that they can be applied now. */
@@ -67,20 +64,15 @@ export function readFlowFilter(params: FlowParams, fleetView?: FleetView): FlowF
  * Applies valid filters to the fleet. Undefined while they need a fleet that is still loading.
  * Throws DataUnavailableError if it could not be read.
  */
-export function flowMatchers(
+export function stampedMatchers(
   fleetView: FleetView,
   { labels }: LoadedFlows,
   { selector, peer, port }: FlowParams,
-): FlowMatchers | undefined {
+): StampedMatchers | undefined {
   const needsFleet = recorderNeedsFleet(selector) || peerNeedsFleet(peer);
   if (needsFleet && fleetView.ruled === undefined) return undefined;
   const fleet = needsFleet ? withRecordedWorkloads(filterableMembers(fleetView), labels) : [];
   const stamps = needsFleet ? [selector, peer].map((text) => filterStamp(fleetView, text)) : [];
-  const [isPeer, isPort] = [peerMatcher(peer, fleet), portMatcher(port)];
-  return {
-    key: JSON.stringify([selector, peer, port, fleet.length, stamps]),
-    isRecorder: recorderMatcher(selector, fleet),
-    isWanted: (flow) => isPeer(flow) && isPort(flow),
-    leftOut: leftOutFinder({ selector, peer, port }, fleet),
-  };
+  const key = JSON.stringify([selector, peer, port, fleet.length, stamps]);
+  return { key, ...flowMatchers({ selector, peer, port }, fleet) };
 }

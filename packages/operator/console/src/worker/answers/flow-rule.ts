@@ -1,7 +1,7 @@
-import { type FlowRule, type ObservedFlow, ruleForFlow } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import { closingText, count, flowRowKey, splitContainerFlows } from "@ringwall/client";
-import { ContainerPools, POOL_REASON, POOL_REMEDY, rulesetText } from "@ringwall/policy";
+import type { FlowRule, ObservedFlow } from "@ringwall/client";
+import { closingText, count, flowRowKey, suggestForFlows } from "@ringwall/client";
+import { POOL_REASON, POOL_REMEDY, rulesetText } from "@ringwall/policy";
 import type { FlowQueries, FlowRuleAnswer } from "../../shared/flows.ts";
 import { type FlowSources, readFlowFilter, tableRows } from "./flow-list.ts";
 
@@ -39,24 +39,9 @@ export function flowRuleAnswer(
   const [row] = tableRows(sources, loaded, workload, isWanted);
   if (row === undefined) throw new OperatorError("refused", NOT_RECORDED);
   const key = JSON.stringify([sources.fleetView.rulesStamp, loaded.span, ask]);
-  const rule = sources.fleetView.cached("flow-rule", key, () => {
-    const pools = new ContainerPools(fleet.workloads.map((each) => each.workload));
-    const { table } = splitContainerFlows(loaded.table, loaded.span, pools, { workload, isWanted });
-    if (table.size === 0) return undefined;
-    return ruleForFlow({
-      table,
-      span: loaded.span,
-      workload,
-      isWanted: () => true,
-      fleet: fleet.workloads.map(({ workload: { id, addresses, host, local }, labels }) => ({
-        id,
-        addresses,
-        ...(local && host && { host, local }),
-        labels,
-      })),
-      configuration: fleet.configuration,
-    });
-  });
+  const rule = sources.fleetView.cached("flow-rule", key, () =>
+    suggestForFlows(fleet, loaded, workload, isWanted),
+  );
   if (rule === undefined) return { row, yaml: "", summary: IN_POOL, warning: "" };
   if (rule.kind !== "rule") return { row, yaml: "", summary: REASONS[rule.kind], warning: "" };
   const opened = rule.suggestion.pairs.reduce((sum, each) => sum + each.opened, 0);

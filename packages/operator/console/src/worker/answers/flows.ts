@@ -1,6 +1,13 @@
-import { hasOutboundRules, targetText } from "@ringwall/analysis";
 import { groupBy, OperatorError } from "@ringwall/basics";
-import { groupKeyOf, idsFitInRequest, type Operator, unwrapResponse } from "@ringwall/client";
+import {
+  groupingKeys,
+  groupKeyOf,
+  hasOutboundRules,
+  idsFitInRequest,
+  type Operator,
+  targetText,
+  unwrapResponse,
+} from "@ringwall/client";
 import { containsCidr } from "@ringwall/policy";
 import type { FlowGroup, GroupFlowsResponse } from "@ringwall/wire";
 import {
@@ -44,7 +51,7 @@ export async function flowsAnswer(
   const verb = "flow.groups";
   const { grouping } = matrix;
   // Repeating a single key gives workloads two values, which distinguishes them from address groups (one).
-  const keys = grouping.includes(",") ? grouping.split(",") : [grouping, grouping];
+  const keys = matrix.groupingKeys.length > 1 ? [...matrix.groupingKeys] : [grouping, grouping];
   const request = {
     keys,
     sinceInstallation: true,
@@ -79,7 +86,7 @@ export async function flowsAnswer(
 
 /** Replaces the workloads' values for several labels with the key of their group, twice. */
 function withGroupKeys(grouping: string, response: GroupFlowsResponse): GroupFlowsResponse {
-  const keys = grouping.split(",");
+  const keys = groupingKeys(grouping);
   if (keys.length === 1) return response;
   const convert = (values: string[]): string[] => {
     if (values.length === 1) return values;

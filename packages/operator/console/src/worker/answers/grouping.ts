@@ -2,6 +2,8 @@
 import {
   BY_ID,
   BY_SERVICE,
+  dividedBy,
+  groupingKeys,
   groupingSteps,
   groupKeyOf,
   labelsOfGroup,
@@ -16,6 +18,9 @@ import type { FleetMember } from "../fleet-view.ts";
 const VALUES_MAX = 500;
 /** Preferred default grouping keys, which describe a workload's purpose. */
 const PREFERRED_KEYS = ["role", "app", "service", "tier"];
+
+/** The labels that name an environment. */
+const ENVIRONMENT_KEYS = ["env", "environment"];
 
 type Member = Pick<FleetMember, "labels">;
 
@@ -49,6 +54,15 @@ export function completeGrouping(members: readonly Member[], by: string): string
   if (by !== BY_SERVICE) return left.some(isContainer) ? `${by},${BY_SERVICE}` : by;
   const other = defaultGroupKey(left);
   return other === BY_ID ? by : `${by},${other}`;
+}
+
+/** Divides a grouping by environment, if the members are in several. Staging is not production. */
+export function byEnvironment(members: readonly Member[], by: string): string {
+  if (by === BY_ID) return by;
+  const key = ENVIRONMENT_KEYS.find(
+    (each) => new Set(members.flatMap(({ labels }) => labels[each] ?? [])).size > 1,
+  );
+  return key === undefined || groupingKeys(by).includes(key) ? by : dividedBy(by, key);
 }
 
 /** Returns the filter terms that select a group of workloads. Empty for any other row or column. */

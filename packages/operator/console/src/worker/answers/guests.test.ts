@@ -1,6 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { connectionVerdict } from "@ringwall/analysis";
-import { parseConnectionTarget } from "@ringwall/client";
+import { parseConnectionTarget, reachNote } from "@ringwall/client";
 import { PolicyTree } from "@ringwall/policy";
 import {
   AgentState,
@@ -14,7 +14,6 @@ import { createTestFleet } from "../testing/test-fleet.ts";
 import { progressAnswer } from "./dashboard.ts";
 import { connectionAnswer } from "./explain.ts";
 import { cellAnswer } from "./matrix.ts";
-import { reachNote } from "./workload.ts";
 
 type Status = MessageInitShape<typeof WorkloadStatusSchema>;
 
@@ -59,7 +58,7 @@ function fleet(podStatus: Status = {}) {
   return {
     fleetView,
     verdict,
-    note: () => reachNote(fleetView, { id: "shop_web", mode: "enforced" }),
+    note: () => reachNote(fleetView.model, { id: "shop_web", mode: "enforced" }),
   };
 }
 

@@ -1,20 +1,14 @@
-import {
-  guestCaveatLines,
-  guestCaveats,
-  type MatrixCell,
-  type Reachability,
-  throughText,
-  unknownPortsText,
-  workloadPairs,
-} from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
+import type { MatrixCell, Reachability } from "@ringwall/client";
 import {
-  alwaysAcceptPorts,
+  agentFacts,
+  allowingRules,
   BY_ID,
   BY_SERVICE,
   cellPorts,
   count,
   filterWorkloads,
+  groupingKeys,
   groupingLabel,
   type MatrixQuery,
   type MatrixSide,
@@ -22,10 +16,10 @@ import {
   matrixView,
   OWN_HOST_TEXT,
   serviceOfGroup,
+  splitDivider,
 } from "@ringwall/client";
-import { formatTargets } from "@ringwall/policy";
 import type { Cell, CellAnswer, CellRule, MatrixAnswer, MatrixGroup } from "../../shared/matrix.ts";
-import { matrixKey, type Queries } from "../../shared/queries.ts";
+import { type MatrixParams, matrixKey, type Queries } from "../../shared/queries.ts";
 import { shownMode } from "../../shared/workloads.ts";
 import type { FleetMember, FleetView } from "../fleet-view.ts";
 import { documentOf, peerText } from "../rules.ts";
@@ -37,7 +31,16 @@ import {
 } from "../typed-filter.ts";
 import { type CellEnd, cellRestrictions } from "./cell-restrictions.ts";
 import { cellFlowLinks, sourcesFlowSelector } from "./flow-links.ts";
-import { completeGrouping, defaultGroupKey, groupTerms, keysOf } from "./grouping.ts";
+import {
+  byEnvironment,
+  completeGrouping,
+  defaultGroupKey,
+  groupTerms,
+  keysOf,
+} from "./grouping.ts";
+
+/** A map shows one group with its neighbours, so it can have more than a table. */
+const MAP_GROUPS_MAX = 200;
 
 /** Cache key for a matrix. With a filter it includes agent states, which filters can match. */
 export function matrixCacheKey(fleetView: FleetView, { callers, called }: MatrixQuery): string {
@@ -48,7 +51,7 @@ export function matrixCacheKey(fleetView: FleetView, { callers, called }: Matrix
  * Computes the connectivity matrix. Returns undefined until the registry and configuration are
  * loaded. Throws FleetTooLargeError or DataUnavailableError.
  */
-export function matrixAnswer(fleetView: FleetView, query: MatrixQuery): MatrixAnswer | undefined {
+export function matrixAnswer(fleetView: FleetView, query: MatrixParams): MatrixAnswer | undefined {
   // Do not compute a matrix from a partly loaded registry.
   const members = fleetView.ruled && fleetView.members;
   if (members === undefined) return undefined;
@@ -61,7 +64,7 @@ export function matrixAnswer(fleetView: FleetView, query: MatrixQuery): MatrixAn
   if (reach === undefined) return undefined;
   const keys = keysOf(members);
   const by = query.by || defaultGroupKey(members, keys);
-  const grouping = completeGrouping(members, by);
+  const grouping = groupingOf(fleetView, members, { ...query, by });
   const view = viewOf(fleetView, reach, { ...query, by: grouping });
   const enforced = enforcedAmong(members);
   const everywhere = view.cells.map((row) => row.every((cell) => verdictOf(cell) !== "none"));
@@ -69,6 +72,7 @@ export function matrixAnswer(fleetView: FleetView, query: MatrixQuery): MatrixAn
     keys,
     by,
     grouping,
+    groupingKeys: groupingKeys(grouping),
     rows: view.rows.map((side, at) => groupOf(grouping, side, enforced, everywhere[at] === true)),
     columns: view.columns.map((side) => groupOf(grouping, side, enforced, false)),
     cells: view.cells.map((row) => row.map(cellOf)),
@@ -89,7 +93,7 @@ export function cellAnswer(
 ): CellAnswer | undefined {
   const { estate, members, reach } = fleetView;
   if (estate === undefined || members === undefined || reach === undefined) return undefined;
-  const grouping = completeGrouping(members, query.by);
+  const grouping = groupingOf(fleetView, members, query);
   const view = viewOf(fleetView, reach, { ...query, by: grouping });
   const row = view.rows.findIndex(({ key }) => key === query.from);
   const column = view.columns.findIndex(({ key }) => key === query.to);
@@ -98,26 +102,13 @@ export function cellAnswer(
     throw new OperatorError("refused", `group ${query.from} or ${query.to} no longer exists`);
   }
   const enforced = enforcedAmong(members);
-  const addresses = callers.kind === "addresses" ? reach.outside(callers.cidrs) : undefined;
-  const rules = reach.rulesInto(called.members).flatMap((allowing): CellRule[] => {
-    const { ruleset, rule, position, passing } = allowing;
-    const pairs =
-      addresses === undefined
-        ? workloadPairs(reach, passing.callers, callers.members, allowing.called)
-        : (passing.callers & addresses) === 0n
-          ? 0
-          : allowing.called.length;
-    if (pairs === 0) return [];
-    return [
-      {
-        name: `${ruleset.name}/${rule.name ?? `rules[${position}]`}`,
-        document: documentOf(estate.tree, ruleset.name),
-        peers: rule.peers.map(peerText).join("; "),
-        ports: formatTargets(passing.ports) + throughText(rule.interfaces),
-        pairs,
-      },
-    ];
-  });
+  const rules = allowingRules(reach, callers, called).map(
+    ({ ruleset, peers, ...rule }): CellRule => ({
+      ...rule,
+      document: documentOf(estate.tree, ruleset),
+      peers: peers.map(peerText).join("; "),
+    }),
+  );
   const all = registered(fleetView);
   const endOf = ({ members: inside, cidrs }: MatrixSide): CellEnd => {
     const own = inside.flatMap((at) => all[reach.owners[at] ?? at]?.effective ?? []);
@@ -134,6 +125,17 @@ export function cellAnswer(
     flows: cellFlowLinks({ ...query, by: grouping }, callers, called),
     next: drillDownKey(members, query.by, [...callers.members, ...called.members]),
   };
+}
+
+function groupingOf(
+  fleetView: FleetView,
+  members: readonly FleetMember[],
+  { by, callers, called, isMap }: MatrixParams,
+): string {
+  const grouping = completeGrouping(members, by);
+  if (!isMap) return grouping;
+  const shown = [callers, called].flatMap((text) => filterRegistered(fleetView, text));
+  return byEnvironment(shown, grouping);
 }
 
 /** Returns the registered workloads, in the order that `reach` indexes them. */
@@ -159,33 +161,42 @@ function agentNotes(
 ): string[] {
   const all = registered(fleetView);
   const idsOf = ({ members }: MatrixSide) => members.flatMap((at) => all[at]?.id ?? []);
-  const ids = columns.flatMap(idsOf);
   const { model, estate } = fleetView;
-  const caveats = estate && guestCaveats(estate.configuration, model, rows.flatMap(idsOf), ids);
-  const open = alwaysAcceptPorts(model.alwaysAccept, ids).map(({ target, workloads }) => {
+  if (estate === undefined) return [];
+  const facts = agentFacts(
+    estate.configuration,
+    model,
+    rows.flatMap(idsOf),
+    columns.flatMap(idsOf),
+  );
+  const open = facts.alwaysAccept.map(({ target, workloads }) => {
     const where = workloads.length === 1 ? workloads[0] : count(workloads.length, "workload");
     return `${target} on ${where}`;
   });
-  const called = new Set(ids);
-  const unknown = model.unknown.filter((id) => called.has(id));
   return [
-    ...guestCaveatLines(caveats).map((line) => `${line.charAt(0).toUpperCase()}${line.slice(1)}.`),
+    ...facts.caveatLines.map((line) => `${line.charAt(0).toUpperCase()}${line.slice(1)}.`),
     ...(open.length === 0 ? [] : [`Open to everyone (always-accept): ${open.join(", ")}.`]),
-    ...(ids.some((id) => model.hosts.has(id)) ? [`Whatever the rules say, ${OWN_HOST_TEXT}.`] : []),
-    ...(unknown.length === 0 ? [] : [`The ${unknownPortsText(unknown)}.`]),
+    ...(facts.hosts.length > 0 ? [`Whatever the rules say, ${OWN_HOST_TEXT}.`] : []),
+    ...(facts.unknownText === undefined ? [] : [`The ${facts.unknownText}.`]),
   ];
 }
 
-function viewOf(fleetView: FleetView, reach: Reachability, query: MatrixQuery): MatrixView {
+function viewOf(fleetView: FleetView, reach: Reachability, query: MatrixParams): MatrixView {
   const key = `${matrixCacheKey(fleetView, query)} ${matrixKey(query)}`;
   return fleetView.cached("matrix", key, () => {
     const { configuration } = fleetView.estate ?? {};
     if (configuration === undefined) return { rows: [], columns: [], cells: [] };
-    return matrixView(reach, configuration, registered(fleetView), {
-      by: query.by,
-      callers: readFilter(query.callers).text,
-      called: readFilter(query.called).text,
-    });
+    return matrixView(
+      reach,
+      configuration,
+      registered(fleetView),
+      {
+        by: query.by,
+        callers: readFilter(query.callers).text,
+        called: readFilter(query.called).text,
+      },
+      query.isMap ? MAP_GROUPS_MAX : undefined,
+    );
   });
 }
 
@@ -212,7 +223,8 @@ function groupOf(
   isEverywhere: boolean,
 ): MatrixGroup {
   const open = members.reduce((sum, at) => sum + Number(!enforced.has(at)), 0);
-  const name = kind === "without" ? `no ${groupingLabel(grouping)}` : serviceOfGroup(key);
+  const [own, environment] = splitDivider(key);
+  const name = kind === "without" ? `no ${groupingLabel(grouping)}` : serviceOfGroup(own);
   const terms = groupTerms(grouping, { key, kind });
   return {
     key,
@@ -224,6 +236,10 @@ function groupOf(
     isEverywhere,
     terms,
     ...(name && { name }),
+    ...(environment && {
+      name: `${name ?? own} (${environment})`,
+      parts: { group: name ?? own, environment },
+    }),
   };
 }
 

@@ -1,6 +1,5 @@
-import { throughText } from "@ringwall/analysis";
 import { groupBy } from "@ringwall/basics";
-import { isClosingRule } from "@ringwall/client";
+import { isClosingRule, throughText } from "@ringwall/client";
 import { ALL_PORTS, formatTargets } from "@ringwall/policy";
 import { actionName, provenance, rulesInOrder, tierName } from "@ringwall/rendered/decide";
 import {

@@ -1,12 +1,19 @@
-import { observedShares, percentText, portText, type ResolvedRoute } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
-import { endpointPortsText } from "@ringwall/client";
+import {
+  endpointPortsText,
+  type FlowSelection,
+  type LoadedFlows,
+  observedShares,
+  percentText,
+  portText,
+  type ResolvedRoute,
+} from "@ringwall/client";
 import { inboundTags, SERVICE_TAG } from "@ringwall/routes";
 import type { RouteAnswer } from "../../shared/explain.ts";
 import type { EndpointRow, ServiceAnswer, Share, ShareRow } from "../../shared/services.ts";
 import { problemOf } from "../cached-value.ts";
 import type { FleetView } from "../fleet-view.ts";
-import type { FlowSelection, FlowStore, LoadedFlows } from "../flow-store.ts";
+import type { FlowStore } from "../flow-store.ts";
 import { routeAnswer } from "./explain.ts";
 import { type ServiceIndex, serviceIndex } from "./services.ts";
 

@@ -1,5 +1,5 @@
-import type { ResolvedRoute, RouteModel } from "@ringwall/analysis";
 import { groupBy } from "@ringwall/basics";
+import type { ResolvedRoute, RouteModel } from "@ringwall/client";
 import {
   type EndpointView,
   endpointViews,

@@ -1,10 +1,9 @@
 import { getServers } from "node:dns";
 import { lookup } from "node:dns/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { tunnelsTo } from "@ringwall/analysis";
 import { OperatorError } from "@ringwall/basics";
 import type { FleetSnapshot } from "@ringwall/client";
-import { residentsOf } from "@ringwall/client";
+import { residentsOf, tunnelsTo } from "@ringwall/client";
 import { interfaceAddresses } from "@ringwall/host-network";
 import { NAMESPACE_LABEL, NODE_LABEL, SERVICE_ACCOUNT_LABEL } from "@ringwall/kubernetes";
 import { matches } from "@ringwall/labels";

@@ -1,8 +1,7 @@
 import { OperatorError } from "@ringwall/basics";
+import { countOtherDenials, readFilterFleet } from "@ringwall/client";
 import { expect, it } from "vitest";
 import type { Session } from "../../../session.ts";
-import { readFilterFleet } from "./filtered-flows.ts";
-import { countOtherDenials } from "./other-denials.ts";
 
 const REQUEST = {
   selector: "",

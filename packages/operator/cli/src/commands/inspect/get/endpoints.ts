@@ -1,7 +1,7 @@
 import { namesFile } from "@ringwall/agent";
-import { RouteModel } from "@ringwall/analysis";
 import { groupBy, OperatorError } from "@ringwall/basics";
 import {
+  calledAddresses,
   count,
   type EndpointView,
   endpointPortsText,
@@ -118,37 +118,11 @@ function table(out: Out, rows: readonly EndpointView[], hasRefused: boolean): st
   );
 }
 
-/** A name gets an address only in the families that the routes of all its callers offer. */
 function printHosts({ out }: Session, fleet: FleetSnapshot, services: readonly string[]): void {
-  const model = new RouteModel(
-    fleet.configuration,
-    fleet.workloads.map(({ workload }) => workload),
-  );
-  const missing = services.filter((name) => !model.addresses.has(name));
-  if (missing.length > 0)
-    throw new OperatorError("refused", `no workload calls ${missing.join(", ")}`);
-  const routes = [...new Set(model.fleet.flatMap((caller) => model.routesOf(caller)))];
-  const named = [...model.addresses]
-    .filter(([outbound]) => services.length === 0 || services.includes(outbound))
-    .map(([outbound, { v4, v6 }]) => {
-      const own = routes.filter(({ service }) => service === outbound);
-      const [has4, has6] = ([4, 6] as const).map((family) =>
-        own.every(({ families }) => families.includes(family)),
-      );
-      return {
-        outbound,
-        virtualAddressV4: has4 || !has6 ? v4 : "",
-        virtualAddressV6: has6 ? v6 : "",
-      };
-    });
+  const { named, hasContainer } = calledAddresses(fleet, services);
   const hosts = namesFile(named, "The services that Ringwall's workloads call.");
   const lines = hosts.trimEnd().split("\n");
   const extraHosts = lines.slice(1).map((line) => line.replace(/^(\S+) (\S+)$/, "$2:$1"));
-  const hasContainer = model.fleet.some(
-    ({ workload, outbounds }) =>
-      (workload.local ?? fleet.records.get(workload.id)?.container) !== undefined &&
-      named.some(({ outbound }) => outbounds.includes(outbound)),
-  );
   out.result({ hosts, extraHosts }, () =>
     verbatim([...lines, ...(hasContainer ? composeLines(extraHosts) : [])].join("\n")),
   );

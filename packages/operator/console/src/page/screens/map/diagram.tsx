@@ -3,13 +3,16 @@ import { groupingName, type MatrixGroup, OUTSIDE_PREFIX } from "../../../shared/
 import { formatCount, formatNumber } from "../../components/numbers.ts";
 import { updateViewState, viewState } from "../../view-state.ts";
 import { groupName } from "../matrix-table.tsx";
-import type { EdgeKind, MapEdge, MapNode, TrafficGraph } from "./graph.ts";
+import type { EdgeKind, MapEdge, MapNode, MapView } from "./graph.ts";
 import { type Link, layOut, NODE } from "./layout.ts";
 
 /** A name with more characters, such as a domain, fits its box only in smaller type. */
 const LONG_NAME = 14;
 /** The boxes grow with the longest name of a service, such as `nextcloud/notify-push`. In pixels. */
 const SERVICE_BOX = { perCharacter: 8, padding: 16, maxWidth: 280 } as const;
+
+/** Fits `staging · 2 of 2 enforced`. In pixels. */
+const WIDTH_WITH_ENVIRONMENT = 156;
 
 export const EDGE_NAMES: Readonly<Record<EdgeKind, string>> = {
   denied: "denied or would be denied",
@@ -23,8 +26,13 @@ export function selectEdge({ from, to }: MapEdge): void {
   updateViewState({ from: from.group.key, to: to.group.key, group: "" });
 }
 
+/** Shows a group with its neighbours, or for "", the whole map. */
+export function stepTo(around: string): void {
+  updateViewState({ around, group: "", from: "", to: "" });
+}
+
 /** The map as a picture. The table below it offers the same edges to the keyboard. */
-export function Diagram({ graph, by }: { readonly graph: TrafficGraph; readonly by: string }) {
+export function Diagram({ graph, by }: { readonly graph: MapView; readonly by: string }) {
   const [pointed, setPointed] = useState("");
   // Sorted, and weighted by order of magnitude, so that the picture stays in place as counts grow.
   const links = graph.edges
@@ -37,10 +45,13 @@ export function Diagram({ graph, by }: { readonly graph: TrafficGraph; readonly 
       }),
     )
     .sort((a, b) => (a.id < b.id ? -1 : 1));
-  const services = graph.nodes.flatMap(({ group }) => (group.kind === "label" && group.name) || []);
+  const services = graph.nodes.flatMap(
+    ({ group }) => (group.kind === "label" && group.name && boxName(group, by)) || [],
+  );
+  const least = graph.nodes.some(({ group }) => group.parts) ? WIDTH_WITH_ENVIRONMENT : NODE.width;
   const needed = Math.max(0, ...services.map(({ length }) => length)) * SERVICE_BOX.perCharacter;
   const nodeWidth = Math.min(
-    Math.max(NODE.width, Math.ceil(needed) + SERVICE_BOX.padding),
+    Math.max(least, Math.ceil(needed) + SERVICE_BOX.padding),
     SERVICE_BOX.maxWidth,
   );
   const { top, width, height, corners, paths } = useMemo(
@@ -76,7 +87,7 @@ export function Diagram({ graph, by }: { readonly graph: TrafficGraph; readonly 
         ))}
         {graph.nodes.map((node) => (
           <foreignObject key={node.id} {...corners.get(node.id)} {...NODE} width={nodeWidth}>
-            <NodeButton node={node} by={by} point={setPointed} />
+            <NodeButton node={node} by={by} centre={graph.centre} point={setPointed} />
           </foreignObject>
         ))}
       </svg>
@@ -104,28 +115,40 @@ function Arrowhead({ kind }: { readonly kind: string }) {
 interface NodeButtonProps {
   readonly node: MapNode;
   readonly by: string;
+  readonly centre: MatrixGroup | undefined;
   /** Called with the node's id while it has the pointer or the focus, and with "" afterwards. */
   readonly point: (id: string) => void;
 }
 
-function NodeButton({ node: { id, group }, by, point }: NodeButtonProps) {
-  const name = groupName(group, by);
+function NodeButton({ node: { id, group }, by, centre, point }: NodeButtonProps) {
+  const name = boxName(group, by);
+  const isNeighbour = centre !== undefined && centre.key !== group.key;
   return (
     <button
       type="button"
-      class={group.kind === "addresses" ? "node outside" : "node"}
-      title={name}
+      class={`node${group.kind === "addresses" ? " outside" : ""}${centre?.key === group.key ? " centre" : ""}`}
+      title={groupName(group, by)}
       aria-pressed={viewState.value.group === group.key}
-      onClick={() => updateViewState({ group: group.key, from: "", to: "" })}
+      onClick={() =>
+        isNeighbour ? stepTo(group.key) : updateViewState({ group: group.key, from: "", to: "" })
+      }
       onPointerEnter={() => point(id)}
       onPointerLeave={() => point("")}
       onFocus={() => point(id)}
       onBlur={() => point("")}
     >
       <strong class={name.length > LONG_NAME ? "long" : undefined}>{name}</strong>{" "}
-      <span>{describeGroup(group)}</span>
+      <span>
+        {group.parts ? `${group.parts.environment} · ` : ""}
+        {describeGroup(group)}
+      </span>
     </button>
   );
+}
+
+/** A box has its environment in the second line. */
+function boxName(group: MatrixGroup, by: string): string {
+  return group.parts?.group ?? groupName(group, by);
 }
 
 /** Says how large a group is and how much of it is enforced. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { flowCellKey } from "../../../shared/matrix.ts";
-import { MAX_EDGES, MAX_NODES, trafficGraph } from "./graph.ts";
+import { MAX_NEIGHBOURS, mapView, trafficGraph } from "./graph.ts";
 import { layOut, NODE } from "./layout.ts";
 
 const group = (key) => ({
@@ -69,14 +69,20 @@ describe("the map", () => {
     expect(graph.nodes).toHaveLength(2);
   });
 
-  it("stays within its limits, keeps denied traffic, and counts what it omits", () => {
-    const many = Array.from({ length: 40 }, (_, index) => `g${index}`);
+  it("shows a small fleet whole, unless a group is chosen", () => {
+    const graph = graphOf(names, allowed, observed);
+    expect(mapView(graph, "gone")).toEqual({ ...graph, listed: graph.edges });
+    expect(edgesOf(mapView(graph, "api"))).toEqual(["web>api used", "api>db unused"]);
+  });
+
+  it("starts a large fleet at its denied traffic, and lists the edges that it cannot draw", () => {
+    const many = Array.from({ length: 50 }, (_, index) => `g${index}`);
     const pairs = many.flatMap((from) => many.map((to) => `${from}>${to}`));
-    const graph = graphOf(many, pairs, { "g39>g38": [1, 1] });
-    expect(graph.nodes).toHaveLength(MAX_NODES);
-    expect(graph.edges).toHaveLength(MAX_EDGES);
-    expect(graph.omitted).toBe(pairs.length - MAX_EDGES);
-    expect(edgesOf(graph)[0]).toBe("g39>g38 denied");
+    const view = mapView(graphOf(many, pairs, { "g49>g38": [1, 1] }), "");
+    expect(view.centre.key).toBe("g38");
+    expect(edgesOf(view)[0]).toBe("g49>g38 denied");
+    expect(view.edges).toHaveLength(2 * MAX_NEIGHBOURS);
+    expect(view.listed).toHaveLength(2 * many.length - 1);
   });
 
   it.each([1, 3, 8])("keeps every path inside the picture of %i fully connected groups", (size) => {

@@ -7,14 +7,16 @@ import {
 } from "../../../shared/matrix.ts";
 import { flowMark } from "../flow-marks.tsx";
 
-/** Limits above which a map is no longer readable. */
-export const MAX_NODES = 30;
+/** Limits above which a whole map is no longer readable. */
+export const MAX_NODES = 24;
 export const MAX_EDGES = 70;
+/** The callers of one group that are drawn, and likewise the groups that it calls. */
+export const MAX_NEIGHBOURS = 10;
 
 /** `unknown`: allowed and not seen, but the flow record is incomplete or unavailable. */
 export type EdgeKind = "denied" | "used" | "unused" | "unknown";
 
-/** The order in which edges are kept when the map is full. */
+/** The order of the edges. The first are drawn if not all fit. */
 const PRIORITY: readonly EdgeKind[] = ["denied", "used", "unused", "unknown"];
 
 /** A group of workloads or addresses. */
@@ -41,8 +43,14 @@ export interface TrafficGraph {
   readonly nodes: readonly MapNode[];
   /** Denied traffic first, then by number of connections. */
   readonly edges: readonly MapEdge[];
-  /** Number of edges beyond the limits. */
-  readonly omitted: number;
+}
+
+/** The part of a graph that is drawn. */
+export interface MapView extends TrafficGraph {
+  /** Set if it shows one group with its neighbours. */
+  readonly centre?: MatrixGroup;
+  /** All edges of what it shows, also those for which it has no room. */
+  readonly listed: readonly MapEdge[];
 }
 
 export interface GraphOptions {
@@ -71,15 +79,36 @@ export function trafficGraph(
         b.notAllowed - a.notAllowed ||
         b.connections - a.connections,
     );
-  const nodes = new Map<string, MapNode>();
-  const edges: MapEdge[] = [];
-  for (const edge of all) {
-    const added = new Set([edge.from.id, edge.to.id].filter((id) => !nodes.has(id)));
-    if (edges.length === MAX_EDGES || nodes.size + added.size > MAX_NODES) continue;
-    nodes.set(edge.from.id, edge.from).set(edge.to.id, edge.to);
-    edges.push(edge);
-  }
-  return { nodes: [...nodes.values()], edges, omitted: all.length - edges.length };
+  return graphOf(all);
+}
+
+function graphOf(edges: readonly MapEdge[]): TrafficGraph {
+  const nodes = new Map(edges.flatMap(({ from, to }) => [from, to]).map((node) => [node.id, node]));
+  return { nodes: [...nodes.values()], edges };
+}
+
+/** True if the whole graph can be read in one picture. */
+export function fitsWhole({ nodes, edges }: TrafficGraph): boolean {
+  return nodes.length <= MAX_NODES && edges.length <= MAX_EDGES;
+}
+
+/**
+ * Returns the group `around` with its neighbours. Without such a group, it returns the whole graph if
+ * that fits, and otherwise starts at the destination of the first edge.
+ */
+export function mapView(graph: TrafficGraph, around: string): MapView {
+  const chosen = graph.nodes.find(({ group }) => group.key === around);
+  const [first] = graph.edges;
+  const start = first?.outside === undefined ? first?.to : first.from;
+  const centre = (chosen ?? (fitsWhole(graph) ? undefined : start))?.group;
+  if (centre === undefined) return { ...graph, listed: graph.edges };
+  const isCentre = ({ group }: MapNode) => group.key === centre.key;
+  const listed = graph.edges.filter(({ from, to }) => isCentre(from) || isCentre(to));
+  const drawn = new Set([
+    ...listed.filter(({ to }) => isCentre(to)).slice(0, MAX_NEIGHBOURS),
+    ...listed.filter(({ from }) => isCentre(from)).slice(0, MAX_NEIGHBOURS),
+  ]);
+  return { ...graphOf(listed.filter((edge) => drawn.has(edge))), centre, listed };
 }
 
 function edgesOf(

@@ -9,24 +9,31 @@ import { ViewLink } from "../../components/view-link.tsx";
 import { updateViewState, viewState } from "../../view-state.ts";
 import { CellPanel } from "../cell-panel.tsx";
 import { GroupControls } from "../group-controls.tsx";
+import { CentreControl } from "./centre-control.tsx";
 import { Diagram } from "./diagram.tsx";
 import { EdgeSample, EdgeTable } from "./edge-table.tsx";
-import { type EdgeKind, MAX_EDGES, MAX_NODES, trafficGraph } from "./graph.ts";
+import { type EdgeKind, mapView, trafficGraph } from "./graph.ts";
 import { GroupPanel } from "./group-panel.tsx";
 import { OutsidePanel } from "./outside-panel.tsx";
 
 /** The map: groups of workloads, and the last day's traffic between them. */
 export function MapScreen() {
   const { by = "", callers = "", called = "" } = viewState.value;
-  const answered = useQuery("matrix", { by, callers, called });
-  const query: MatrixParams = { by: by || (answered.answer?.by ?? ""), callers, called };
+  const answered = useQuery("matrix", { by, callers, called, isMap: true });
+  const query: MatrixParams = {
+    by: by || (answered.answer?.by ?? ""),
+    callers,
+    called,
+    isMap: true,
+  };
   // Flow data is aggregated by label, so it is not available per workload.
   const isByLabel = query.by !== "id";
   const { answer: last, problem } = useQuery("seen", { ...query, by: isByLabel ? query.by : "" });
   const isCurrent = problem === undefined && last?.matrix === matrixKey(query);
   const seen = { answer: isCurrent ? last : undefined, problem };
   const isReady = !isByLabel || isCurrent || problem !== undefined;
-  const grouping = answered.answer?.by === query.by ? answered.answer.grouping : query.by;
+  const grouping =
+    answered.answer?.by === query.by ? answered.answer.groupingKeys.join() : query.by;
   return (
     <div class="screen talk map">
       <div class="head">
@@ -96,12 +103,13 @@ interface TrafficMapProps {
 const FEW_DESTINATIONS = 6;
 
 function TrafficMap({ answer, query, seen }: TrafficMapProps) {
-  const { from = "", to = "", group = "", unused, everywhere } = viewState.value;
+  const { from = "", to = "", group = "", around = "", unused, everywhere } = viewState.value;
   const graph = trafficGraph(answer, seen.answer, {
     isSymmetric: query.callers === query.called,
     showsEverywhere: everywhere === "show" || answer.columns.length < FEW_DESTINATIONS,
     showsUnused: unused !== "hide",
   });
+  const view = mapView(graph, around);
   const kinds: readonly EdgeKind[] =
     seen.answer === undefined
       ? ["unknown"]
@@ -119,15 +127,16 @@ function TrafficMap({ answer, query, seen }: TrafficMapProps) {
           <EdgeSample key={kind} kind={kind} />
         ))}
       </p>
-      <Notes seen={seen} omitted={graph.omitted} />
+      <Notes seen={seen} />
       <OutboundNote seen={seen.answer} query={query} selector={answer.flowSelector ?? ""} />
       {graph.edges.length === 0 ? (
         <p class="note">There is no traffic to show between these groups.</p>
       ) : (
         <div class={isEdgeOpen || group !== "" ? "beside" : undefined}>
           <div class="drawn">
-            <Diagram graph={graph} by={answer.by} />
-            <EdgeTable edges={graph.edges} by={answer.by} />
+            <CentreControl graph={graph} view={view} by={answer.by} />
+            <Diagram graph={view} by={answer.by} />
+            <EdgeTable edges={view.listed} by={answer.by} />
           </div>
           {selected.startsWith(OUTSIDE_PREFIX) ? (
             outside.length > 0 && (
@@ -145,9 +154,8 @@ function TrafficMap({ answer, query, seen }: TrafficMapProps) {
 }
 
 /** Says what the map does not show. */
-function Notes(props: { readonly seen: QueryState<FlowsAnswer>; readonly omitted: number }) {
+function Notes(props: { readonly seen: QueryState<FlowsAnswer> }) {
   const { answer, problem } = props.seen;
-  const { omitted } = props;
   return (
     <>
       {problem === undefined ? null : <FlowProblem problem={problem} />}
@@ -163,12 +171,6 @@ function Notes(props: { readonly seen: QueryState<FlowsAnswer>; readonly omitted
         <p class="caption">
           Not drawn: {formatCount(answer.strangers, "source")} outside the fleet that no rule names.{" "}
           <ViewLink to={{ view: "flows", verdict: "denied" }}>See denied flows</ViewLink>
-        </p>
-      )}
-      {omitted === 0 ? null : (
-        <p class="note">
-          Not drawn: {formatCount(omitted, "less busy edge")}. The map shows at most {MAX_NODES}{" "}
-          groups and {MAX_EDGES} edges, denied traffic first. Filter it to see the others.
         </p>
       )}
     </>

@@ -1,44 +1,35 @@
-import { OperatorError } from "@ringwall/basics";
-import { count, type FilterableWorkload, flowRowKey, otherDirectionEnds } from "@ringwall/client";
+import {
+  count,
+  type FilterableWorkload,
+  type FlowEnds,
+  type FlowRequest,
+  leftOutText,
+  type OtherDenials,
+  partWordNotes,
+} from "@ringwall/client";
 import { quoteShellWord } from "@ringwall/text-formats/shell-words";
 import type { Out } from "../../../output/out.ts";
-import type { Session } from "../../../session.ts";
-import { type FlowRequest, readFilteredFlows, readFilterFleet } from "./filtered-flows.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
-/** Denials that a list leaves out, because they were recorded in the other direction. */
-export type OtherDenials = { readonly command: string } & (
-  | { readonly flows: number; readonly withoutEvidence: number }
-  | { readonly error: string }
-);
+/** Says on stderr which words were read as part of an id, and how many workloads were left out. */
+export function explainFilters(
+  out: Out,
+  { selector, peer }: FlowEnds,
+  known: readonly FilterableWorkload[],
+  leftOut = 0,
+): void {
+  const notes = [selector, peer].flatMap((text) =>
+    partWordNotes(text, known, { areIdsExact: true }),
+  );
+  for (const note of new Set(notes)) out.note(note);
+  if (leftOut > 0) out.warn(leftOutText(leftOut));
+}
 
-/** Counts the rows that `--not-allowed` has in the other direction. Undefined without that option. */
-export async function countOtherDenials(
-  session: Session,
-  request: FlowRequest,
-  fleet: readonly FilterableWorkload[],
-): Promise<OtherDenials[] | undefined> {
-  if (!request.onlyNotAllowed) return undefined;
-  const found: OtherDenials[] = [];
-  for (const ends of otherDirectionEnds(request)) {
-    const other = { ...request, ...ends, outbound: !request.outbound };
-    const command = commandOf(other);
-    try {
-      const known = fleet.length > 0 ? fleet : await readFilterFleet(session, other);
-      const { workloads, missing, leftOut } = await readFilteredFlows(session, other, known);
-      found.push({
-        command,
-        flows: workloads.reduce((sum, { flows }) => sum + new Set(flows.map(flowRowKey)).size, 0),
-        withoutEvidence: new Set([...missing.map(({ workload }) => workload), ...leftOut]).size,
-      });
-    } catch (error) {
-      if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
-      return [...found, { command, error: error.message }];
-    }
-  }
-  return found;
+/** Converts the other direction's denials to JSON, each with the command that lists them. */
+export function otherDenialsJson(found: readonly OtherDenials[] | undefined): object[] | undefined {
+  return found?.map(({ request, ...rest }) => ({ command: commandOf(request), ...rest }));
 }
 
 /** Warns of the other direction's denials on stderr, unless there are certainly none. */
@@ -54,7 +45,7 @@ export function warnOfOtherDenials(
       out.warn(
         `this list leaves out ${count(each.flows, `${direction} flow`)} that no rule allows:`,
       );
-      out.note([`  ${each.command}`]);
+      out.note([`  ${commandOf(each.request)}`]);
     }
   }
   const empty = found.flatMap((each) => ("flows" in each && each.flows === 0 ? [each] : []));

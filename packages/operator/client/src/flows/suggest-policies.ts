@@ -1,55 +1,49 @@
+/** NetworkPolicies that would allow recorded flows. */
 import {
   candidatesOf,
-  type FlowDirection,
-  FlowTable,
   type PodIdentity,
   type PodReader,
-  type SuggestionRequest,
+  type PolicySuggestion,
   suggestNetworkPolicies,
 } from "@ringwall/analysis";
-import { OperatorError } from "@ringwall/basics";
+import { podIdentity } from "@ringwall/kubernetes";
 import {
-  count,
-  type FleetSnapshot,
-  listFlows,
-  namespacesSelector,
-  type Operator,
-  type RecordedFlows,
-  splitContainerFlows,
-} from "@ringwall/client";
-import { NAMESPACE_LABEL, podIdentity } from "@ringwall/kubernetes";
-import {
-  type ContainerPools,
   effectiveWorkload,
   indexInventory,
+  NAMESPACE_LABEL,
   type WorkloadSpec,
 } from "@ringwall/policy";
+import { splitContainerFlows } from "../container-flows.ts";
+import { type FleetSnapshot, readFleet } from "../fleet.ts";
+import { listFlows, namespacesSelector, type RecordedFlows } from "../flows.ts";
+import type { Operator } from "../operator.ts";
+import { flowTableOf } from "./flow-download.ts";
 import {
-  flowsJson,
-  networkPolicyLines,
-  omittedJson,
-  policyNoteLines,
-} from "../../output/suggestion.ts";
-import type { Session } from "../../session.ts";
+  type FleetRequest,
+  fleetRequest,
+  type SuggestionQuery,
+  type WithLeftOut,
+} from "./suggest-rulesets.ts";
 
-/** The options and the fleet, which both formats of `suggest` need. */
-type Request = Omit<SuggestionRequest, "table"> & { readonly pools: ContainerPools };
+export interface SuggestedPolicies extends WithLeftOut<PolicySuggestion> {
+  /** True if a pod has called a domain name, which a NetworkPolicy cannot hold. */
+  readonly hasNames: boolean;
+  /** The pods whose flow data has gaps. */
+  readonly incomplete: readonly string[];
+}
 
-/** `ringwall suggest --format networkpolicy`. */
+/** Suggests one policy for each application. Throws OperatorError. */
 export async function suggestPolicies(
-  session: Session,
-  snapshot: FleetSnapshot,
-  request: Request,
-  isEgressOnly: boolean,
-): Promise<void> {
-  const { out } = session;
-  const [inbound, outbound] = await readFlows(await session.operator(), request);
-  const split = (direction: FlowDirection, { records }: RecordedFlows) => {
-    const table = new FlowTable(direction);
-    for (const record of records) table.put(record);
-    return splitContainerFlows(table, request.span, request.pools);
-  };
-  const [received, sent] = [split("inbound", inbound), split("outbound", outbound)];
+  operator: Operator,
+  query: SuggestionQuery,
+): Promise<SuggestedPolicies> {
+  const snapshot = await readFleet(operator);
+  const request = fleetRequest(snapshot, query);
+  const isEgressOnly = query.outbound;
+  const [inbound, outbound] = await readFlows(operator, request);
+  const split = (isOutbound: boolean, { records }: RecordedFlows) =>
+    splitContainerFlows(flowTableOf(isOutbound, records), request.span, request.pools);
+  const [received, sent] = [split(false, inbound), split(true, outbound)];
   const tables = { inbound: received.table, outbound: sent.table };
   const suggestion = suggestNetworkPolicies({
     ...request,
@@ -59,36 +53,19 @@ export async function suggestPolicies(
     isEgressOnly,
     readPod: createPodReader(snapshot),
   });
-  const { policies, skipped } = suggestion;
   const pooled = [...(isEgressOnly ? [] : received.omitted), ...sent.omitted];
   const omitted = [
     ...suggestion.omitted,
     ...pooled.filter(({ workload }) => suggestion.pods.includes(workload)),
   ];
-  const data = {
-    omitted: omittedJson(omitted),
-    ambiguous: flowsJson(suggestion.ambiguous),
-    skipped,
-  };
-  out.note(policyNoteLines({ ...suggestion, omitted }));
-  if (policies.length === 0) {
-    throw new OperatorError("refused", "the selector matches no pod with labels and flow data", {
-      hint: "nodes report flows once a minute; `ringwall flows` lists them",
-      data,
-    });
-  }
   const hasNames = suggestion.pods.some((id) =>
     [...tables.outbound.flowsTo(id, request.span)].some(
       ({ source }) => source.names && source.party.workload === "",
     ),
   );
-  if (hasNames)
-    out.note("review: a NetworkPolicy cannot hold names; --format ruleset --outbound can");
   const gaps = new Set([...inbound.missing, ...outbound.missing].map(({ workload }) => workload));
   const incomplete = suggestion.pods.filter((id) => gaps.has(id));
-  if (incomplete.length > 0)
-    out.note(`flow data is incomplete for ${count(incomplete.length, "pod")}`);
-  out.result({ policies, ...data, incomplete }, () => networkPolicyLines(policies));
+  return { ...suggestion, omitted, hasNames, incomplete };
 }
 
 /**
@@ -97,7 +74,7 @@ export async function suggestPolicies(
  */
 async function readFlows(
   operator: Operator,
-  { selector, span }: Request,
+  { selector, span }: FleetRequest,
 ): Promise<[RecordedFlows, RecordedFlows]> {
   const list = (names: ReadonlySet<string>): Promise<[RecordedFlows, RecordedFlows]> => {
     const pods = [...names].map((name) => ({ labels: { [NAMESPACE_LABEL]: name } }));

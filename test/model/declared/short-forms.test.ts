@@ -111,7 +111,7 @@ function throughPull(files) {
   const target = { profile: RINGWALL, gateway: "g", environment: "prod", os: "linux" };
   const pulled = pull({ ...target, live: { core, environment: new Map() } });
   expect(pulled.skipped).toEqual([]);
-  const { layers } = render({ ...target, tree: pulled.tree });
+  const { layers } = render({ ...target, tree: pulled.tree, manifest: pulled.manifest });
   return new Map(Array.from(layers.core, ([path, content]) => [path, content.text()]));
 }
 

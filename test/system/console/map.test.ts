@@ -146,18 +146,11 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
   it("shows one of 50 applications with its neighbours, and steps from there", async () => {
     const apps = Array.from({ length: 50 }, (_, at) => `app${at}`);
     const documents = [];
+    const hosts = ["hostname,address,app,env"];
     for (const [at, app] of apps.entries()) {
       for (const [place, env] of ["prod", "staging"].entries()) {
         const id = `${app}-${env}`;
-        await shop.dev.read(
-          "workload",
-          "admit",
-          id,
-          `app=${app}`,
-          `env=${env}`,
-          "--addresses",
-          `10.77.${place}.${at + 1}`,
-        );
+        hosts.push(`${id},10.77.${place}.${at + 1},${app},${env}`);
         const callers = app === "app0" ? apps : [apps[at - 1], apps[(at + 7) % 50]];
         const rules = [{ peers: [`app=${callers.join("|")} env=${env}`], ports: [8080] }];
         documents.push(
@@ -165,6 +158,15 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
         );
       }
     }
+    await writeFile(join(shop.directory, "apps.csv"), hosts.join("\n"));
+    await shop.dev.read(
+      "import",
+      "csv",
+      join(shop.directory, "apps.csv"),
+      "--labels",
+      "app,env",
+      "--apply",
+    );
     const file = join(shop.directory, "apps.yaml");
     await writeFile(file, documents.join("\n---\n"));
     await shop.dev.read("apply", file, "--override", "more applications");

@@ -30,10 +30,8 @@ function type(line: string, options = {}) {
     .replace("SHOP", SHOP)
     .split(" <<< ");
   const stdin = Readable.from(splitShellWords(input).words.map((word) => Buffer.from(word)));
-  const environment = { NO_COLOR: "1", RINGWALL_ENVIRONMENT: "prod" };
-  return runCli([...dev.reach, ...splitShellWords(command).words], {
+  return runCli([...dev.reach, "--env", "prod", ...splitShellWords(command).words], {
     stdin,
-    environment,
     ...options,
   });
 }
@@ -81,7 +79,7 @@ describe("a guessed command", { timeout: 120_000 }, () => {
     ],
     ["explain batch-1 db-1 --expect-verdict denied", "everything is denied"],
     ["explain web-1 cart-1", "the rules allow nothing, but the rest passes"],
-    ["explain role=api db-1", /5432\/tcp {2}api-1, api-2, api-3 → db-1/],
+    ["explain role=api db-1", /5432\/tcp {2}api-1, api-2 → db-1/],
     ["explain stg-web-1 stg-api-1", "every tcp port"],
     ["explain payments-1 api.payments.example.com", /ALLOWED {2}443\/tcp/],
     ["explain api-1 db-1:5432", "ALLOWED  api-1 → db-1 5432/tcp"],
@@ -261,13 +259,15 @@ describe("the output of the first hour", { timeout: 120_000 }, () => {
     "test",
     "plan --repo SHOP --flows",
     "delete ruleset database --dry-run",
-    "delete ruleset database --dry-run --override test",
-    "rollback",
+    "delete ruleset card-data payments",
+    "label stg-api-1 env=prod role=db-primary --dry-run",
+    "rollback --to 1 --dry-run",
     "rollback --yes --wait=90",
     "render --repo SHOP",
     "verify --repo SHOP",
   ])("of %s fits a terminal, and shows no internals", async (line) => {
-    const { output } = await type(line, { columns: COLUMNS });
+    const { code, output } = await type(line, { columns: COLUMNS });
+    expect(code, output).not.toBe(2);
     expect(output).not.toMatch(PUZZLING);
     // A path has no place to break.
     const isFoldable = (text) => text.length > COLUMNS && !/\S{50}/.test(text);

@@ -55,7 +55,8 @@ export function errorJsonEntries({ checker, files }: Sources): string[] {
 
 /** `get rulesets` and its siblings share one generic action: their item type is in a `Listing`. */
 function listingFields({ checker, file }: Sources, path: string, name: string): string[] {
-  return descendants(file(path))
+  if (!path.endsWith("/get/configuration.ts")) return [];
+  return descendants(file(path.replace(/configuration\.ts$/, "listings.ts")))
     .filter(is.isVariableDeclaration)
     .filter((node) => nameOf(node.name) === name.toUpperCase())
     .flatMap((node) => {

@@ -178,6 +178,12 @@ export class Cursor {
     return scalarText(pair?.value);
   }
 
+  /** True if this map has one of the keys, whatever its value. */
+  hasKey(...keys: readonly string[]): boolean {
+    const items = isMap<ParsedNode, ParsedNode | null>(this.#node) ? this.#node.items : [];
+    return items.some(({ key }) => keys.includes(scalarText(key) ?? ""));
+  }
+
   /** True for any scalar but null. Distinguishes a shorthand from a structured value. */
   get isText(): boolean {
     return scalarText(this.#node) !== undefined;
@@ -186,11 +192,6 @@ export class Cursor {
   /** True for null and for blank text. */
   get isEmpty(): boolean {
     return this.#node === null || this.#scalar() === null || scalarText(this.#node)?.trim() === "";
-  }
-
-  /** True if anything in the document has been reported. */
-  get hasFindings(): boolean {
-    return this.#reading.findings.length > 0;
   }
 
   /** Shared by all cursors of the document. */

@@ -126,7 +126,7 @@ rules:
       "1  key-required",
       "6 rules[0].peers key-duplicate",
       "7 rules[0].enabled type",
-      "5 rules[0].peers type",
+      "5 rules[0].peers peer-shape",
       "9 rules[0].entries[0] key-required",
       "9 rules[0].entries[0].ports[0] type",
       "9 rules[0].entries[0].ports[1] type",

@@ -326,7 +326,8 @@ export function readShape(kind: DocumentKind, cursor: Cursor): Document | undefi
   const { kind: _, ...spec } = read;
   // `SHAPES[kind]` yields the spec of that kind.
   const document = { kind, spec: withoutPorts(spec) } as Document;
-  if (document.kind === "Service" && !("entries" in document.spec) && !cursor.hasFindings)
+  // The finding about `port` shows the right form already.
+  if (kind === "Service" && !cursor.hasKey("ports", "entries", "port"))
     cursor.reportMissing("ports");
   if (document.kind === "AlertSink") checkKeyIsSecret(document.spec, cursor);
   return document;

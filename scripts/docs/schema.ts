@@ -22,7 +22,7 @@ function withWrittenPorts(interfaces: ReadonlyMap<string, Described>): Map<strin
 /** The keys of which an interface needs at least one. */
 const ONE_OF: Readonly<Record<string, readonly string[]>> = {
   SplitSpec: ["weight", "fallback"],
-  ServiceSpec: ["entries", "ports"],
+  ServiceSpec: ["ports", "entries"],
 };
 
 /** Numbers and booleans count as text, exactly as typed. */

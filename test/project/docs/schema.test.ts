@@ -36,7 +36,7 @@ function filled(
   if (type === "object") return { service: "shop/web" };
   if (type === "integer") return 1;
   if (type === "boolean") return true;
-  return Array.isArray(own.enum) ? own.enum[0] : "text";
+  return Array.isArray(own.enum) ? own.enum[0] : path.endsWith("ports[0]") ? "22" : "text";
 }
 
 const findings = (document: unknown) => readDocuments(JSON.stringify(document), "a.yaml").findings;

@@ -63,7 +63,7 @@ describe("a rollback", () => {
       DB,
       `# Still wanted.\n${rulesetText("db", 22)}  - peers: [{cidr: 10.9.0.0/16}]\n    entries: [tcp/80]\n`,
     );
-    expect(await run("apply")).toMatchObject(says(refused, `core/${DB}`));
+    expect(await run("apply")).toMatchObject(says(refused, "ruleset db"));
     expect(await live(DB)).toContain("5432");
     merge(DB, rulesetText("db", 5433));
     await ok("apply");
@@ -130,7 +130,7 @@ describe("a rule that was made by hand", () => {
 
   it("is not hidden by a new overlay unasked", async () => {
     merge(OPEN, rulesetText("open", 1), "prod");
-    expect(await run("apply")).toMatchObject(says(refused, `core/${OPEN}`));
+    expect(await run("apply")).toMatchObject(says(refused, "ruleset open"));
   });
 });
 
@@ -179,7 +179,7 @@ describe("pull", () => {
 
   it("--yes names the merges that it takes back", async () => {
     const output = await ok("pull", "--yes");
-    expect(output).toContain(`since its last apply\n    core/${DB}\nalso changes staging`);
+    expect(output).toContain("since its last apply\n    ruleset db\nalso changes staging");
   });
 
   it("gives a new repo the live folder's name", async () => {
@@ -347,7 +347,7 @@ describe("an apply", () => {
     const latest = async () => JSON.parse(await plane.must(["history", "--json"])).commits[0];
     repo.put(DB, rulesetText("db", 1));
     const revision = repo.commit("Move the database");
-    repo.write(`gateways/main/resources/policy/ruleset/db/.ruleset.yaml.swp`, "x");
+    repo.write("gateways/main/resources/policy/ruleset/db/.ruleset.yaml.swp", "x");
     repo.write("estate.json", "{}");
     await ok("apply");
     expect(await latest()).toMatchObject({ message: "Move the database", revision });
@@ -361,7 +361,7 @@ describe("an apply", () => {
     await ok("apply");
     merge(DB, rulesetText("db", 2));
     // The overlay does not allow the port that the base gives up.
-    expect(await ok("apply")).toContain(`an overlay hides 1 change\n    core/${DB}`);
+    expect(await ok("apply")).toContain("an overlay hides 1 change\n    ruleset db");
     await byHand(rulesetText("web", 3), "--layer", "environment");
     merge(WEB, rulesetText("web", 4));
     expect(await run("apply")).toMatchObject(says(refused, "would hide 1 change"));
@@ -382,7 +382,7 @@ describe("an apply", () => {
     merge(WEB, rulesetText("web", 443), "prod");
     merge(DB, undefined);
     merge(OPEN, rulesetText("open", 5433));
-    expect(await run("apply")).toMatchObject(says(usage, `delete 1 file\n  core/${DB}`));
+    expect(await run("apply")).toMatchObject(says(usage, "delete 1 file\n  ruleset db"));
     merge(OPEN, rulesetText("open", 5432));
     await ok("apply");
     await ok("verify");
@@ -422,7 +422,7 @@ describe("the pull request's comment", () => {
       "--fail-on opens-outside",
       "Stops the apply: this would replace 1 file changed live",
       "narrow at night",
-      "unmanaged environment/policy/inventory/db-2 (drift)",
+      "unmanaged inventory db-2 (overlay) (drift)",
       "Stops the apply: this would delete 1 file",
       "Stops the apply: an author may not change 1 file",
     ]) {

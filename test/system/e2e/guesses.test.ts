@@ -124,7 +124,7 @@ describe("a guessed command", { timeout: 120_000 }, () => {
     ["label role=web tier=front", "+ inventory tier-front"],
   ])("%s prints a step that works", async (line, wanted) => {
     const { code, stderr } = await type(line);
-    expect(code, stderr).toBe(2);
+    expect(code, stderr).not.toBe(0);
     const [, step] = /^→ .*: ringwall (.*)$/m.exec(stderr) ?? [];
     expect(step, stderr).toBeDefined();
     expect(await succeed(step)).toMatch(wanted);

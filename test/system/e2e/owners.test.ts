@@ -4,6 +4,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { EXIT_CODES } from "@ringwall/cli";
+import { documentText } from "@ringwall/policy";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { connectOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
 import { runCli } from "../../../packages/operator/cli/src/testing/run-cli.ts";
@@ -102,7 +103,7 @@ describe("a command by hand", () => {
     expect(await asSearch(["delete", "ruleset", "db"])).toMatchObject({ code: denied });
     expect(await live(FIND)).toContain("[2]");
     await plane.must(["delete", "ruleset", "find", "--owner", "search"]);
-    expect(await plane.must(["show", await head()])).toContain(`- core/${FIND}  (repo search)`);
+    expect(await plane.must(["show", await head()])).toContain("- ruleset find  (repo search)");
   });
 
   it("acts for neither of two repos without a scope", async () => {
@@ -401,7 +402,7 @@ describe("the pipeline does not undo an apply", () => {
     await ok(clone, ...PIPELINE);
     merge(shop, WEB, rulesetText("web", 8443));
     expect(await run(shop, ...PIPELINE)).toMatchObject(
-      says(refused, `changed live\n  core/${path}`),
+      says(refused, `changed live\n  ${documentText(path)}`),
     );
     const { estate } = await exportLive(plane);
     expect(await ok(shop, "plan", "--estate", estate)).toContain("replace 1 file changed live");
@@ -434,7 +435,7 @@ describe("the pipeline does not undo an apply", () => {
       await ok(clone, "apply");
     }
     shop.put(WEB, rulesetText("web", 1));
-    expect(await run(shop, "apply")).toMatchObject(says(refused, `core/${DB}`));
+    expect(await run(shop, "apply")).toMatchObject(says(refused, "ruleset db"));
   });
 });
 
@@ -446,7 +447,7 @@ describe("an overlay that was pulled", () => {
     await ok(shop, "apply");
     await passes(byHand(db("10.7.0.0/16", "10.8.0.0/16", "10.9.0.0/16")));
     expect(await ok(shop, "pull", "--drift")).toContain(
-      `hide all later changes to\n    core/${DB}`,
+      "hide all later changes to\n    ruleset db",
     );
     shop.commit();
   });
@@ -471,7 +472,7 @@ describe("an overlay that was pulled", () => {
 
   it("lets the base open more, and is named once it can go", async () => {
     merge(shop, DB, db("10.7.0.0/16", "10.8.0.0/16", "10.9.0.0/16"));
-    expect(await ok(shop, "apply")).toContain(`base says the same\n    environment/${DB}`);
+    expect(await ok(shop, "apply")).toContain("base says the same\n    ruleset db (overlay)");
   });
 });
 

@@ -244,7 +244,9 @@ describe("a server with systemd", { timeout: 60_000 }, () => {
   it.each([
     [`--url a ${CONSOLE}`, "client secret is missing"],
     ["--url a --listen 0.0.0.0", "needs sign-in"],
-    ["", "either --url or --cluster is required"],
+    ["", "--url, --cluster or --join is required"],
+    ["--join --cluster a,b,c", "cannot be used with"],
+    ["--join --no-systemd", "cannot be used with"],
     ["--url a --prefix 'A B'", "prefix"],
   ])("writes nothing for the invalid options `%s`", async (options, message) => {
     const { code, stderr } = await shell.run(`ringwall server init --dir bad ${options}`);

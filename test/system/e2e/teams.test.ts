@@ -106,7 +106,7 @@ describe("apply -f of a document that has an overlay", () => {
   });
 
   it("writes the layer in effect", async () => {
-    expect(await plane.must(["apply", "-f", "-"], db(5432))).toContain(`~ environment/${PATH}`);
+    expect(await plane.must(["apply", "-f", "-"], db(5432))).toContain("~ ruleset db (overlay)");
     expect(await plane.must(["get", "rulesets", "--json"])).toContain("5432");
   });
 
@@ -131,6 +131,6 @@ describe("apply -f of a document that has an overlay", () => {
 
   it("is undone in both layers by delete", async () => {
     const output = await plane.must(["delete", "ruleset", "db"]);
-    expect(output).toContain(`- core/${PATH}\n- environment/${PATH}`);
+    expect(output).toContain("- ruleset db\n- ruleset db (overlay)");
   });
 });

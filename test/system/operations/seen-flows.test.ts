@@ -160,7 +160,7 @@ describe("a control plane with --guard 7d", () => {
     expect(await readFile(file, "utf8")).toBe(await plane.must(["suggest", "role=db"]));
     expect(await plane.must(["history"])).toBe(history);
     await plane.must(["lint", "repo", join(directory, "suggested")]);
-    expect(await plane.must(["plan", ...at])).toContain("policy/ruleset/seen-");
+    expect(await plane.must(["plan", ...at])).toContain("ruleset seen-");
     await appendFile(file, "# reviewed\n");
     expect(await plane.ringwall(suggest)).toMatchObject({ code: 6 });
     expect(await readFile(file, "utf8")).toContain("# reviewed");

@@ -12,7 +12,7 @@ const ringwall = (argv: readonly string[]) =>
 
 describe("ringwall", () => {
   it("shows help with code 0 and lists every command", async () => {
-    const { code, stdout } = await ringwall(["--help"]);
+    const { code, stdout } = await ringwall(["help", "--all"]);
     expect(code).toBe(0);
     for (const name of ["dev", "apply", "get", "label", "mode", "explain", "history", "watch"]) {
       expect(stdout).toContain(`\n  ${name}`);
@@ -34,10 +34,10 @@ describe("ringwall", () => {
   it.each([
     [["nonsense"], "unknown command"],
     [["get", "nonsense"], "add --help for usage"],
-    [["get", "workload"], "Did you mean workloads?"],
-    [["apply"], "--file"],
+    [["get", "worklods"], "Did you mean workloads?"],
+    [["apply"], "ringwall apply rules.yaml"],
     [["mode", "a=b", "strict"], "Allowed choices"],
-    [["explain", "a", "b", "http"], "5432/tcp"],
+    [["explain", "a", "b", "80/http"], "5432/tcp"],
     [
       ["explain", "route", "a", "shop/b", "--expect-verdict", "allowed"],
       "--expect-verdict applies only to connections",

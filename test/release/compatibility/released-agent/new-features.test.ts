@@ -55,7 +55,7 @@ it("a listed feature waits for the last old service, and doctor then names its d
     },
   ]);
   const text = (await plane.ringwall(["doctor"])).stdout.replace(/\s+/g, " ");
-  expect(text).toContain(`${files[2]} and 1 more; --json lists all`);
+  expect(text).toContain(`address group ${NAMES[2]} and 1 more; --json lists all`);
 
   expect(await apply("10.0.0.0/8")).toMatchObject({ code: 0 });
   expect(await downgradeChecks()).toEqual([readable]);

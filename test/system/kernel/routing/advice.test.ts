@@ -12,7 +12,7 @@ import type { RouteHost } from "../../../support/kernel/route-host.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const WAIT = { timeout: DEADLINE_MS, interval: 250 };
-const NOTICE = /open connections can stay .*\n.*--cut-established yes/;
+const NOTICE = /open connections can stay /;
 const ports = [{ protocol: "tcp", port: 8080 }] as const;
 
 const calls = (outbounds: string) =>

@@ -190,7 +190,7 @@ describe("readDocuments", () => {
   });
 
   it("returns the valid documents along with the findings of the invalid ones", () => {
-    const text = "kind: Service\nname: a\nentries: []\n---\nkind: Service\nnames: b\nentries: []\n";
+    const text = "kind: Service\nname: a\nentries: []\n---\nkind: Service\ntitle: b\nentries: []\n";
     const { documents, findings } = readDocuments(text, "all.yaml");
     expect(documents).toHaveLength(1);
     expect(findings.map(({ line, rule }) => `${line} ${rule}`)).toEqual([

@@ -326,8 +326,8 @@ export function readShape(kind: DocumentKind, cursor: Cursor): Document | undefi
   const { kind: _, ...spec } = read;
   // `SHAPES[kind]` yields the spec of that kind.
   const document = { kind, spec: withoutPorts(spec) } as Document;
-  // The finding about `port` shows the right form already.
-  if (kind === "Service" && !cursor.hasKey("ports", "entries", "port"))
+  // The finding about a key in the singular shows the right form already.
+  if (kind === "Service" && !cursor.hasKey("ports", "entries", "port", "entry"))
     cursor.reportMissing("ports");
   if (document.kind === "AlertSink") checkKeyIsSecret(document.spec, cursor);
   return document;

@@ -3,6 +3,7 @@ import { connectionVerdict, FleetModel } from "@ringwall/analysis";
 import {
   assembleConfiguration,
   type Configuration,
+  containsTraffic,
   effectiveWorkloads,
   quarantineRulesets,
   type RulesetSpec,
@@ -12,6 +13,7 @@ import { orderedConfigurations, workloadLists } from "@ringwall/policy/testing";
 import {
   Presence,
   Protocol,
+  parseProtocol,
   WorkloadRecordSchema,
   WorkloadSource,
   WorkloadStatusSchema,
@@ -19,8 +21,8 @@ import {
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { draftFor } from "./draft.ts";
-import { explainQuestion } from "./explain-question.ts";
-import type { KnownFleet } from "./question-connections.ts";
+import { explainQuestion, parseQuestion } from "./explain-question.ts";
+import { connectionsOf, type KnownFleet } from "./question-connections.ts";
 import { groupTitle, outcomeOf } from "./verdict-groups.ts";
 
 type Workload = MessageInitShape<typeof WorkloadRecordSchema>;
@@ -174,7 +176,7 @@ outbound: [{ peers: [{ workloads: role=db }], entries: [tcp/5432] }]
     ["example.com", "db-1", "80", "neither a workload nor an address"],
     ["web-1", "10.0.2.1:80", "80", "not a valid address or prefix"],
     ["web-1", "shop/nope", "80", 'there is no pod or service "shop/nope"'],
-    ["web-1", "db-1", "", "the port is missing"],
+    ["web-1", "db-1", "http", "not a port, a protocol or a Service"],
     ["web-1", "db-1", "70000", "not a valid port"],
     ["192.0.2.0/24", "198.51.100.1", "80", "is a workload, so no rule applies"],
   ])("explains what is wrong with %s → %s %s", (from, to, target, message) => {
@@ -410,6 +412,48 @@ describe("on random policies", { timeout: 600_000 }, () => {
   const LACKING = ["none", "mode", "no-agent"];
   const lacking = ({ connections }: ReturnType<typeof explainQuestion>) =>
     connections.filter(({ verdict }) => LACKING.includes(verdict.by));
+
+  it("without a port, the class of each port has that port's verdict", () => {
+    const TRAFFIC = [0, 22, 23, 53, 80, 443, 8000, 8005, 65_535].flatMap((port) =>
+      [Protocol.TCP, Protocol.UDP].map((protocol) => ({ protocol, port })),
+    );
+    TRAFFIC.push(
+      ...[47, 50, 89].map((number) => ({ protocol: parseProtocol(`${number}`), port: 0 })),
+    );
+    let compared = 0;
+    fc.assert(
+      fc.property(
+        orderedConfigurations,
+        fleets,
+        fc.nat(),
+        fc.nat(),
+        (configuration, workloads, a, b) => {
+          const [from, to] = [a, b].map((at) => workloads[at % workloads.length]?.id);
+          if (from === to) return;
+          const known = knownFleet(configuration, workloads);
+          const text = { from, to, target: "" };
+          const { classes } = connectionsOf(known, parseQuestion(known.fleet, text));
+          const { groups } = explainQuestion(known, text);
+          for (const traffic of TRAFFIC) {
+            const own = classes.filter(({ ranges }) =>
+              containsTraffic(ranges, traffic.protocol, traffic.port),
+            );
+            expect(own).toHaveLength(1);
+            const { example } = groups.find(({ target }) => target === own[0].text);
+            const { allowed, by } = connectionVerdict(configuration, known.model, {
+              from,
+              to,
+              ...traffic,
+            });
+            expect(example).toMatchObject({ allowed, by });
+            compared += 1;
+          }
+        },
+      ),
+      { numRuns: 100 },
+    );
+    expect(compared).toBeGreaterThan(500);
+  });
 
   it("the draft's YAML allows what it claims to, and obstacles explain the rest", () => {
     let drafted = 0;

@@ -114,7 +114,7 @@ function selectorError(selector: string, { set }: LabelChanges): OperatorError {
   const pairs = labels.map(([key, value]) => `${key}: ${value}`).join(", ");
   const document = `{ kind: Inventory, name: ${name}, selector: ${JSON.stringify(selector)}, labels: { ${pairs} } }`;
   return new OperatorError(
-    "usage",
+    "refused",
     "label takes one workload; for a selector, apply an Inventory document",
     {
       hint: `to preview one: ringwall apply - --dry-run <<< ${quoteShellWord(document)}`,

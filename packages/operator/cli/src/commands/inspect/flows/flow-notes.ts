@@ -27,9 +27,14 @@ export function explainFilters(
   if (leftOut > 0) out.warn(leftOutText(leftOut));
 }
 
+type OtherDenialsJson = { readonly command: string } & (
+  | { readonly flows: number; readonly withoutEvidence: number }
+  | { readonly error: string }
+);
+
 /** Converts the other direction's denials to JSON, each with the command that lists them. */
-export function otherDenialsJson(found: readonly OtherDenials[] | undefined): object[] | undefined {
-  return found?.map(({ request, ...rest }) => ({ command: commandOf(request), ...rest }));
+export function otherDenialsJson(found: readonly OtherDenials[]): OtherDenialsJson[] {
+  return found.map(({ request, ...rest }) => ({ command: commandOf(request), ...rest }));
 }
 
 /** Warns of the other direction's denials on stderr, unless there are certainly none. */

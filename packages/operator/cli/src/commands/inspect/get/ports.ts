@@ -16,16 +16,13 @@ export function getPortsCommand(context: CommandContext): Command {
     )
     .argument("<key>", "service key, <namespace>/<service>")
     .action((key: string, _options: unknown, command: Command) =>
-      withSession(context, command, (session) => getPorts(session, key)),
+      withSession(context, command, (session) =>
+        getPorts(session, key).catch((error: unknown) => explainName(key, error)),
+      ),
     );
 }
 
 async function getPorts(session: Session, key: string): Promise<void> {
-  if (!key.includes("/")) {
-    throw new OperatorError("usage", `"${key}" is not a routed service's <namespace>/<service>`, {
-      hint: `for a Service document: ringwall get services ${quoteShellWord(key)}`,
-    });
-  }
   const operator = await session.operator();
   const { revision, service } = unwrapResponse(
     "service.get",
@@ -36,6 +33,15 @@ async function getPorts(session: Session, key: string): Promise<void> {
   if (service === undefined)
     throw new OperatorError("refused", `the control plane returned no data for ${key}`);
   session.out.result({ revision, ...serviceJson(service) }, () => serviceLines(session, service));
+}
+
+/** A name without a namespace is probably that of a Service document. */
+function explainName(key: string, error: unknown): never {
+  const isRefusal =
+    error instanceof OperatorError && ["refused", "invalid", "usage"].includes(error.code);
+  if (key.includes("/") || !isRefusal) throw error;
+  const hint = `for a Service document: ringwall get services ${quoteShellWord(key)}`;
+  throw new OperatorError(error.code, error.message, { ...error.details, hint });
 }
 
 function serviceJson(service: ServiceView) {

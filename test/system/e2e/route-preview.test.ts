@@ -110,5 +110,10 @@ describe("a preview of TCPRoutes", { timeout: 120_000 }, () => {
     const { code, text } = await preview([route("pay/z", { api: 1 })]);
     expect(code).not.toBe(0);
     expect(text).toContain("Ringwall does not follow a cluster's routes");
+    const beside = await preview([
+      route("pay/z", { api: 1 }),
+      { kind: "Service", name: "s", ports: [1] },
+    ]);
+    expect(beside.code, beside.text).toBe(code);
   });
 });

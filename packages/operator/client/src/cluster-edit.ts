@@ -74,7 +74,9 @@ export async function readClusterEdit(
     (title) => ![...applied, ...translation.deleted].includes(title),
   );
   const isOnlyUnfollowed = applied.length + translation.deleted.length + change.puts.length === 0;
-  if (edit.isOnlyRoutes && unfollowed.length > 0 && isOnlyUnfollowed) {
+  // Beside other objects, a route of these kinds is probably meant for a mesh.
+  const isMeant = (title: string) => isOnlyUnfollowed || !/^(HTTP|GRPC)Route /.test(title);
+  if (edit.isOnlyRoutes && unfollowed.some(isMeant)) {
     throw new OperatorError("invalid", "Ringwall does not follow a cluster's routes", {
       hint: "set the chart's value gatewayRoutes, or httpRoutesByConnection for HTTPRoutes",
     });

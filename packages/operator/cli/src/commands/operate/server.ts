@@ -70,7 +70,7 @@ export function serverCommand(context: CommandContext): Command {
       new Option(
         "--join",
         "also start it, make this machine its first host, and follow its containers; without --url, no other host can join",
-      ).conflicts(["cluster", "systemd"]),
+      ).conflicts(["cluster", "from", "systemd"]),
     )
     .option("--url <host>", "HOST or HOST:PORT at which your hosts reach the control plane")
     .option("--cluster <a,b,c>", "write one folder for each of three servers, each HOST[:PORT]")
@@ -134,6 +134,7 @@ async function initAndJoin(session: Session, options: InitOptions): Promise<void
       ? undefined
       : await writeServers(session, { url: LOOPBACK, ...options });
   const server = await readSingleServer(directory);
+  if (written === undefined) requireSameNames(session.globals, server, "--join");
   const again = `ringwall server init --join${options.dir === undefined ? "" : ` --dir ${quoteShellWord(directory)}`}`;
   const host = await joinOwnHost(session, server, id).catch((error: unknown) => {
     if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
@@ -230,14 +231,15 @@ async function readOrigin(
   const origin = await readSingleServer(resolve(from));
   if (directory.startsWith(`${origin.directory}/`))
     throw new OperatorError("usage", `choose a --dir outside ${origin.directory}`);
-  const { prefix, environment = origin.environment } = globals;
-  if (!["rw", origin.prefix].includes(prefix) || environment !== origin.environment)
-    throw new OperatorError(
-      "usage",
-      "--from keeps the server's --prefix and --env; leave them out",
-    );
+  requireSameNames(globals, origin, "--from");
   await requireRoot(join(origin.directory, "keys"));
   return origin;
+}
+
+function requireSameNames(globals: Session["globals"], server: SingleServer, flag: string): void {
+  const { prefix, environment = server.environment } = globals;
+  if (["rw", server.prefix].includes(prefix) && environment === server.environment) return;
+  throw new OperatorError("usage", `${flag} keeps the server's --prefix and --env; leave them out`);
 }
 
 function keptConsoleOf(

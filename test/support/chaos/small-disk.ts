@@ -3,6 +3,8 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
+const REMOUNT_TRIES = 100;
+
 /** A small tmpfs for disk-full tests. Needs root. */
 export class SmallDisk {
   readonly directory: string;
@@ -52,8 +54,14 @@ export class SmallDisk {
   /** Remounts the disk read-only, as happens after a disk error, or read-write again. */
   protect(isReadOnly: boolean): void {
     const options = `remount,${isReadOnly ? "ro" : "rw"}`;
-    const { status, stderr } = spawnSync("mount", ["-o", options, this.directory]);
-    if (status !== 0) throw new Error(`mount -o ${options}: ${String(stderr)}`);
+    for (let left = REMOUNT_TRIES; ; left -= 1) {
+      const { status, stderr } = spawnSync("mount", ["-o", options, this.directory]);
+      if (status === 0) return;
+      // The kernel refuses while the agent has a file open for writing.
+      if (left === 0 || !String(stderr).includes("busy"))
+        throw new Error(`mount -o ${options}: ${String(stderr)}`);
+      spawnSync("sleep", ["0.1"]);
+    }
   }
 
   async unmount(): Promise<void> {

@@ -309,7 +309,7 @@ describe.skipIf(NO_BROWSER !== "")("a host with several Compose projects", () =>
     for (let number = 1; number <= ADDRESSES.size; number += 1)
       await plane.must(["workload", "admit", `web-${number}`, "role=web", "--key", AGENT_KEY]);
     await open("view=map");
-    await expect.poll(() => page.locator(".controls select").inputValue()).toBe("role");
+    await expect.poll(() => page.getByLabel("Group by").inputValue()).toBe("role");
     await expect
       .poll(edges)
       .toMatchObject({ "shop/api → docker": "denied", "nextcloud/app → nextcloud/db": "used" });

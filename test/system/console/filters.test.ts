@@ -184,7 +184,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
       const denied = groups.find(({ called }) => called[0] === OUTSIDE);
       await open({ view: "map", by: "role" });
       const edge = page.locator('.edges tr[data-kind="denied"]', {
-        hasText: `payments → ${OUTSIDE}`,
+        hasText: `payments (prod) → ${OUTSIDE}`,
       });
       expect(await edge.locator("td").last().textContent()).toBe(
         denied?.notAllowed.toLocaleString("en"),
@@ -241,7 +241,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
     });
 
     it("in a panel that passes axe-core", async () => {
-      await open({ view: "map", by: "role", from: "payments", to: `outside:${OUTSIDE}` });
+      await open({ view: "map", by: "role", from: "payments@prod", to: `outside:${OUTSIDE}` });
       await page.locator(".panel .denied-ports a").waitFor();
       await page.locator(".filter-help summary").click();
       await page.evaluate(axe.source);

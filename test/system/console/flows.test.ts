@@ -230,7 +230,9 @@ describe.skipIf(NO_BROWSER !== "")("the Flows screen", () => {
     expect(await rows().locator(".to a").count()).toBe(1);
     expect(await rows().nth(2).textContent()).toContain("unknown no name recorded");
     await rows().first().getByRole("button", { name: "How to allow" }).click();
-    expect(await page.locator(".yaml").textContent()).toContain("- domain: mirror.example.com");
+    expect(await page.locator(".yaml").textContent()).toContain(
+      "- peers: [domain:mirror.example.com]",
+    );
   });
 
   it("sums flows by label like --group-by", async () => {

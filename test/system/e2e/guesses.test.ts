@@ -272,7 +272,6 @@ describe("the output of the first hour", { timeout: 120_000 }, () => {
     // A path has no place to break.
     const isFoldable = (text) => text.length > COLUMNS && !/\S{50}/.test(text);
     expect(output.split("\n").filter(isFoldable)).toEqual([]);
-    if (process.env.RINGWALL_TEST_SHOW) process.stdout.write(`\n$ ${line}\n${output}`);
   });
 
   it("of --help fits one screen", async () => {

@@ -160,7 +160,7 @@ kernelSuite("the rules that `ringwall suggest` writes", () => {
     expect(suggested).not.toContain(`${CLOSED_PORT}`);
     const grouped = await plane.must(["suggest", "role=db", "--group-by", "app"]);
     expect(grouped).toContain("scope: app=shop role=db\n");
-    expect(grouped).toContain("- workloads: app=shop\n");
+    expect(grouped).toContain("- peers: [app=shop]\n");
     await plane.must(["apply", "-f", "-"], suggested);
     const seen = await enforce("--wait=60");
     // The verdict is unknown because the agents have run for less than the week that is checked.

@@ -141,9 +141,8 @@ function suggest(
 
 /** Reads the printed policies as kubectl does, and returns a function that gives their verdicts. */
 function verdictsOf(suggestion: PolicySuggestion): (connection: Connection) => string | undefined {
-  const documents = parseAllDocuments(networkPolicyLines(suggestion.policies).join("\n"), {
-    version: "1.1",
-  });
+  const lines = networkPolicyLines(suggestion.policies).map(({ verbatim }) => verbatim);
+  const documents = parseAllDocuments(lines.join("\n"), { version: "1.1" });
   const policies = documents.map((document): Policy => document.toJS());
   return (connection) => evaluate({ namespaces: NAMESPACES, pods: [], policies }, connection);
 }

@@ -52,7 +52,7 @@ describe.each(KINDS)("the schema of %s", (kind) => {
       return { ...map, odd: 1 };
     });
     const known = findings(odd).map(({ path, message }) => {
-      const keys = message.replace(/^.*valid keys are /, "").split(", ");
+      const keys = message.replace(/^.*valid keys are ([^;]*).*$/, "$1").split(", ");
       return `${path}: ${keys.sort().join(", ")}`;
     });
     expect(known.sort()).toEqual(wanted.sort());

@@ -34,7 +34,7 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
     );
 
   it("draws the traffic that `flows --group-by` lists, and the rest of the matrix as unused", async () => {
-    await open("by=role&everywhere=show");
+    await open("by=role&everywhere=show&unused=hide");
     const shown = await shownEdges();
     const nodes = await page
       .locator(".diagram .node")
@@ -57,9 +57,11 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
     expect(wanted.get("web (prod) → api (prod)")).toBe("used");
     expect(wanted.get("web (staging) → api (staging)")).toBe("used");
     expect(wanted.get("batch (prod) → api (prod)")).toBe("denied");
-    expect(new Map([...shown].filter(([, kind]) => kind !== "unused"))).toEqual(wanted);
-    expect(shown.get("10.90.14.0/28 → payments (prod)")).toBe("unused");
-    expect(await page.locator(".diagram g.edge").count()).toBe(shown.size);
+    expect(shown).toEqual(wanted);
+    await open("by=role");
+    const withUnused = await shownEdges();
+    expect(withUnused.get("10.90.14.0/28 → payments (prod)")).toBe("unused");
+    expect(await page.locator(".diagram g.edge").count()).toBe(withUnused.size);
   });
 
   it.each(["by=role", "by=role&everywhere=show", "by=env"])(
@@ -83,7 +85,7 @@ describe.skipIf(NO_BROWSER !== "")("the map", () => {
   );
 
   it("lists each port of an edge once", async () => {
-    await open("by=role");
+    await open("by=role&everywhere=show&around=api@staging");
     const cells = page.locator(".edges tr", { hasText: "corporate → api (staging)" }).locator("td");
     expect(await cells.nth(2).textContent()).toBe("443, 5432, 8000-8999/tcp, icmp");
   });

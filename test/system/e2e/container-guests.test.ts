@@ -146,7 +146,7 @@ describe("container guests", { timeout: 240_000 }, () => {
     const file = "repo/gateways/site/resources/policy/containers/shop/containers.yaml";
     await writeFile(join(plane.directory, file), SHOP.replace("env: prod", "env: test"));
     const { output } = await runAsAdmin(plane, ["plan", ...repo, "--flows"]);
-    expect(output).toContain("containers/shop");
+    expect(output).toContain("containers shop");
     expect(output).toMatch(/closes.*5432/s);
   });
 

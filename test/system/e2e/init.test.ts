@@ -15,7 +15,7 @@ it("the commands that init prints work on an empty control plane, and pull chang
   const [plan = [], apply = [], test = []] = [...output.matchAll(/ringwall\S* (\w+ --.*)/g)].map(
     ([, line = ""]) => splitShellWords(line).words,
   );
-  expect(await plane.must(plan)).toContain("policy/ruleset/example");
+  expect(await plane.must(plan)).toContain("ruleset example");
   await plane.must(apply);
 
   const hosts = "id,address,role\nweb-1,10.0.0.1,web\napi-1,10.0.0.2,api\n";

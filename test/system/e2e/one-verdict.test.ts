@@ -188,7 +188,7 @@ describe("a pod on its node's network", () => {
       ruleset("db", "app=exporter", "rules", "app=db", "tcp/1234"),
     );
     const { stdout } = await ringwall("plan", ...repo, "--flows");
-    expect(stdout).toContain("ruleset/db");
+    expect(stdout).toContain("ruleset db");
     expect(stdout).not.toMatch(/opens \d/);
   });
 

@@ -78,6 +78,7 @@ describe("a guessed command", { timeout: 120_000 }, () => {
       /ALLOWED {2}5432\/tcp {2}\(database\/from-services\).*everything else is denied/s,
     ],
     ["explain batch-1 db-1 --expect-verdict denied", "everything is denied"],
+    ["explain api-1 payments-1", /is denied\s+gap: the agent of payments-1 only writes/],
     ["explain web-1 cart-1", "the rules allow nothing, but the rest passes"],
     ["explain role=api db-1", /5432\/tcp {2}api-1, api-2 → db-1/],
     ["explain stg-web-1 stg-api-1", "every tcp port"],

@@ -71,7 +71,7 @@ function oneGroupLines({ paint, columns }: Layout, group: VerdictGroup): string[
 export function openPortLines(
   { paint, columns }: Layout,
   { from, to }: { readonly from: string; readonly to: string },
-  { rows, rest }: OpenPorts,
+  { rows, rest, gaps }: OpenPorts,
 ): string[] {
   const lines = rows.flatMap(({ verdict, ports, ends, why }) => {
     const [title, colour] = TITLES[verdict];
@@ -82,7 +82,11 @@ export function openPortLines(
       9,
     );
   });
-  return [`${paint.bold(from)} → ${paint.bold(to)}`, ...lines, `  ${rest}`];
+  const gapLines = questionNoteLines(
+    { paint, columns },
+    gaps.map((gap) => `gap: ${gap}`),
+  );
+  return [`${paint.bold(from)} → ${paint.bold(to)}`, ...lines, `  ${rest}`, ...gapLines];
 }
 
 export function questionNoteLines({ paint, columns }: Layout, notes: readonly string[]): string[] {

@@ -25,6 +25,8 @@ export interface OpenPorts {
   readonly rows: readonly OpenRow[];
   /** Says what happens to all other traffic. */
   readonly rest: string;
+  /** Why traffic that is denied may pass all the same. */
+  readonly gaps: readonly string[];
 }
 
 const isBlocked = ({ verdict }: VerdictGroup) => verdict === "denied" || verdict === "cut-off";
@@ -48,7 +50,9 @@ export function openPorts(
       return { verdict, ports, sources, destinations, ends, why: whyOf(first) };
     }),
   );
-  return { rows, rest: restText(groups.filter(isRest), rows.length > 0) };
+  const rest = groups.filter(isRest);
+  const gaps = rest.flatMap(({ example }) => example?.gaps.map(({ message }) => message) ?? []);
+  return { rows, rest: restText(rest, rows.length > 0), gaps: [...new Set(gaps)] };
 }
 
 function whyOf({ example, problem = "" }: VerdictGroup): string {

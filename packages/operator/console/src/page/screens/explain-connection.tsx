@@ -88,6 +88,11 @@ function OpenList({
         </table>
       )}
       <p>{`${open.rest.charAt(0).toUpperCase()}${open.rest.slice(1)}.`}</p>
+      {open.gaps.map((gap) => (
+        <p key={gap} class="warn">
+          {gap}
+        </p>
+      ))}
       {notes.map((note) => (
         <p key={note} class="caption question-note">
           {note}

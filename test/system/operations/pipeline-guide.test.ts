@@ -170,7 +170,7 @@ describe("the guide's workflow", { timeout: 600_000 }, () => {
       addresses: ["10.1.0.1"],
     });
     await nightly("search", "passes");
-    await propose("search", "wide", "- workloads: role=web", "- cidr: 0.0.0.0/0");
+    await propose("search", "wide", "[role=web]", "[0.0.0.0/0]");
     await plan("search", "wide", "fails");
     expect(hub.search.comments.at(-1)).toContain("would-open-outside");
   });
@@ -208,7 +208,7 @@ describe("the guide's workflow", { timeout: 600_000 }, () => {
   });
 
   it("passes quoted arguments to the apply, and expands nothing", async () => {
-    await propose("shop", "narrow", "- workloads: role=web", "- workloads: role=web tier=front");
+    await propose("shop", "narrow", "[role=web]", "[role=web tier=front]");
     await merge("shop", "narrow");
     const inputs = { arguments: `--message "two $(words) *"` };
     await run("shop", { event: "push", inputs }, { staging: "passes", prod: "passes" });

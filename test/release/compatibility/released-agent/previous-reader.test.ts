@@ -40,7 +40,9 @@ function smallest(schema) {
   if (type === "array") return [smallest(own.items)];
   if (own.properties === undefined)
     return own.const ?? own.enum?.[0] ?? { integer: 1, boolean: true, object: {} }[type] ?? "a";
-  const keys = [...(own.required ?? []), ...(own.anyOf?.[0]?.required ?? [])];
+  // A new form in every document would hide all others that the list lacks.
+  const old = own.anyOf?.find(({ required }) => !required?.includes("ports"));
+  const keys = [...(own.required ?? []), ...(old?.required ?? [])];
   return Object.fromEntries(keys.map((key) => [key, VALID[key] ?? smallest(own.properties[key])]));
 }
 

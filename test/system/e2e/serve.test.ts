@@ -67,7 +67,7 @@ it("`ringwall serve` is healthy before the first commit, and says what to do nex
   await isReady();
   const [status, doctor] = await Promise.all([ringwall("status"), ringwall("doctor")]);
   expect(status.stdout).toContain("no commit yet");
-  expect(status.stdout).toContain("ringwall apply -f FOLDER");
+  expect(status.stdout).toContain("ringwall apply FOLDER");
   expect(doctor.stdout).toContain("no commit yet; next: ringwall apply");
   expect(doctor.code, doctor.stdout).toBe(0);
   const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();

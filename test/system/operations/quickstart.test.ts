@@ -28,7 +28,7 @@ describe("the quickstart", () => {
     const [asked] = askedFiles("docs/quickstart.md");
     const file = join(plane.directory, asked?.name ?? "");
     await writeFile(file, asked?.text ?? "");
-    const block = commandBlocks().find(({ text }) => text.includes(` -f ${asked?.name}`));
+    const block = commandBlocks().find(({ text }) => text.includes(`apply ${asked?.name}`));
     const printed: string[] = [];
     for (const line of block?.text.trim().split("\n") ?? []) {
       const words = line.replace(/#.*/, "").trim().split(/\s+/).slice(2);

@@ -158,7 +158,7 @@ async function checkCommit(
 ): Promise<readonly Check[]> {
   if (heldReason !== "") return [];
   if (head === undefined)
-    return [ok("configuration", "no commit yet; next: ringwall apply -f FOLDER")];
+    return [ok("configuration", "no commit yet; next: ringwall apply FOLDER")];
   const subject = `commit ${head.inputs?.configSequence}`;
   const counted = `${countedNoun(hasGuests)}s`;
   return [

@@ -303,7 +303,7 @@ function nextSteps(isHeld: boolean, hasAgents: boolean): string[] {
     return [
       "The store was lost; hosts keep their policy. Restore a backup, or start again:",
       "  ringwall accept-state --expect-commits 0",
-      "  ringwall apply -f FOLDER",
+      "  ringwall apply FOLDER",
     ];
   }
   return [

@@ -5,7 +5,7 @@ import type { Operator } from "@ringwall/client";
 import { contextFile, readContext, writeLogin } from "@ringwall/keys";
 import { AGENT_KEY, accessTo } from "@ringwall/test-server";
 import { describe, expect, it } from "vitest";
-import { createStartUpRetry } from "../../../connection/start-up-retry.ts";
+import { createStartUpRetry } from "../../connection/start-up-retry.ts";
 import { joinFleet } from "./join-fleet.ts";
 
 const NOBODY = new Proxy({} as Operator, {

@@ -92,7 +92,9 @@ describe("a rule that was made by hand", () => {
   it("fails the check after other merges, until --prune deletes it", async () => {
     expect(await run("plan", "--check")).toMatchObject({ code: 1 });
     expect(await run("verify")).toMatchObject(says(refused, "ruleset open is live"));
-    expect(await ok("apply", "--allow-destructive", "--allow-drift", "x")).toContain("ruleset open");
+    expect(await ok("apply", "--allow-destructive", "--allow-drift", "x")).toContain(
+      "ruleset open",
+    );
     await ok("apply", "--prune");
     expect(await live(OPEN)).toBeUndefined();
     await ok("plan", "--check");

@@ -110,8 +110,9 @@ class FlowKeeper implements ServiceReducer {
       const publisher = new NetworkPublisher(this.#context);
       tasks.every(UPKEEP_MS, () => {
         this.#updateGauges();
-        if (this.#registry.isCurrent && this.#slots.owned.has(partitionSlot(0)))
-          publisher.publish(this.#registry.networks);
+        if (!this.#registry.isCurrent) return;
+        tasks.start(this.#writer.attributeLateSources());
+        if (this.#slots.owned.has(partitionSlot(0))) publisher.publish(this.#registry.networks);
       });
     } else if (message.kind === "failed" && !message.tag.startsWith(`${SLOTS_CONTEXT}/`)) {
       const { tag, effect, code, detail } = message;

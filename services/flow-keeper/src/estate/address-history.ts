@@ -6,7 +6,7 @@ import { readBridgeAddresses, type WorkloadRecord } from "@ringwall/wire";
 export const MAX_ENDED_ASSIGNMENTS = 200_000;
 
 /** Allowance for a workload that opens connections before its registration is stored. */
-const REGISTRATION_GRACE_S = 300;
+export const REGISTRATION_GRACE_S = 300;
 
 /** Used instead of a host's id to mean every host that has an IP route to the guest. */
 const ROUTED = "*";

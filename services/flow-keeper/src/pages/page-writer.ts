@@ -6,10 +6,18 @@ import type { Flow, FlowPage, FlowRecord } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { type Drafts, refreshHead } from "../estate/drafts.ts";
 import type { RegistryView } from "../estate/registry-view.ts";
-import { encodeRecord } from "./encode-record.ts";
+import { type AttributedPage, encodeRecord } from "./encode-record.ts";
 import { SourceAttributor } from "./source-attributor.ts";
+import { UnknownSources } from "./unknown-sources.ts";
 
 const ATTEMPTS = 4;
+
+/** A page as its host sent it. `host` is empty unless the workload is a guest. */
+interface SentPage {
+  readonly workload: string;
+  readonly host: string;
+  readonly page: FlowPage;
+}
 
 /**
  * Attributes a page's sources and stores it, replacing the workload's previous page for that day.
@@ -20,6 +28,7 @@ export class PageWriter {
   readonly #drafts: Drafts;
   /** The stored pages. They have the labels of guests that were deleted before this instance started. */
   readonly #table: FlowTable;
+  readonly #unknown = new UnknownSources();
 
   constructor(context: FlowContext, estate: RegistryView, drafts: Drafts, table: FlowTable) {
     this.#table = table;
@@ -38,28 +47,52 @@ export class PageWriter {
     if (page.sample && this.#context.options.sampleFlows === "refuse") {
       throw new ApiFailure("invalid", "this flow-keeper does not accept sample flows");
     }
-    const { names, nextWrite, outbox } = this.#context;
+    const { names, outbox } = this.#context;
     const subject = names.flow(
       partitionOf(workload),
       workload,
       page.day,
       Number(page.run?.sinceUnixS ?? 0n),
     );
+    const isStored = yield* this.#replace(subject, (before) =>
+      (before?.page?.id ?? -1n) >= page.id ? undefined : { workload, host, page },
+    );
+    outbox.count("ringwall_flow_pages_total", { result: isStored ? "stored" : "older" });
+  }
+
+  /** Stores again each page with an unknown source that has since been registered. */
+  *attributeLateSources(): Task<void> {
+    const nowS = this.#context.moment().wallMs / 1_000;
+    for (const subject of this.#unknown.takeRegistered(this.#registry.addresses, nowS)) {
+      try {
+        yield* this.#replace(subject, (before) => before?.page && { ...before, page: before.page });
+      } catch (error) {
+        // The host's next page attributes the source as well.
+        if (!(error instanceof EffectFailed || error instanceof ApiFailure)) throw error;
+      }
+    }
+  }
+
+  /** Replaces the record on `subject` with the page that `choose` returns. False if it returns none. */
+  *#replace(
+    subject: string,
+    choose: (before: FlowRecord | undefined) => SentPage | undefined,
+  ): Task<boolean> {
+    const { nextWrite, moment } = this.#context;
     yield* refreshHead(this.#drafts);
     for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
       const stored = yield* readLast("FLOWS", subject);
       const before = stored === undefined ? undefined : readFlowRecord(stored);
-      if ((before?.page?.id ?? -1n) >= page.id) {
-        outbox.count("ringwall_flow_pages_total", { result: "older" });
-        return;
-      }
-      const payload = yield* this.#encode(workload, host, page, before);
+      const sent = choose(before);
+      if (sent === undefined) return false;
+      const page = this.#attribute(sent, before);
+      const payload = yield* encodeRecord(page);
       const fence = { sequence: stored?.sequence ?? 0, write: nextWrite() };
       const headers = { "Rw-Type": "FlowRecord" };
       try {
         yield* append({ stream: "FLOWS", subject, payload, headers, fence });
-        outbox.count("ringwall_flow_pages_total", { result: "stored" });
-        return;
+        this.#unknown.note(subject, page, moment().wallMs / 1_000);
+        return true;
       } catch (error) {
         // Another writer stored this day first. Retry, so that its attributions are kept.
         if (!(error instanceof EffectFailed && error.code === "fence-lost")) throw error;
@@ -80,12 +113,7 @@ export class PageWriter {
     }
   }
 
-  *#encode(
-    workload: string,
-    host: string,
-    page: FlowPage,
-    before: FlowRecord | undefined,
-  ): Task<Uint8Array> {
+  #attribute({ workload, host, page }: SentPage, before: FlowRecord | undefined): AttributedPage {
     this.#registry.checkCurrent();
     const attributor = (direction: FlowDirection) =>
       new SourceAttributor(this.#registry, this.#drafts.known, before, direction, host || workload);
@@ -103,7 +131,7 @@ export class PageWriter {
     };
     const sources = attributor("inbound");
     const isKnown = host === "" || this.#registry.lastKnown(workload) !== undefined;
-    return yield* encodeRecord({
+    return {
       workload,
       host,
       page,
@@ -112,6 +140,6 @@ export class PageWriter {
         : (this.#table.days(workload).at(-1)?.labels ?? {}),
       inbound: attribute(sources, page.flows),
       outbound: attribute(attributor("outbound"), page.outboundFlows),
-    });
+    };
   }
 }

@@ -55,12 +55,15 @@ async function doctor(session: Session, hostOnly: boolean): Promise<void> {
   // Nothing depends on the kernel of a cluster's admin, or of a user who could run no agent.
   const isRemote = remote?.cluster !== undefined || !mayChangeFirewall();
   const isWorkstation = !hostOnly && isRemote && !hasAgent(environment);
+  const ofHost = isWorkstation ? [] : await hostChecks(environment);
+  const { checks: ofFleet = [], hasOneHost = false } = remote ?? {};
   const checks = [
     nodeCheck(process.versions.node),
-    ...(isWorkstation ? [] : await hostChecks(environment)),
-    ...(remote?.checks ?? []),
+    // A machine without an agent may be about to join as the second host.
+    ...(hasOneHost && hasAgent(environment) ? ofHost.map(forOneHost) : ofHost),
+    ...(hasOneHost ? ofFleet.map(forOneHost) : ofFleet),
     ...(remote?.cluster ? await kubernetesChecks(remote.cluster) : []),
-  ].map((check) => (remote?.hasOneHost ? forOneHost(check) : check));
+  ];
   if (!hostOnly) {
     // Needs no login, so it also explains a connection that failed.
     const context = findContext(session.globals);

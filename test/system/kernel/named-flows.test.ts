@@ -93,10 +93,10 @@ kernelSuite("flows with names", () => {
     );
     const suggested = await plane.ringwall(["suggest", "app=shop", "--outbound"]);
     // Only the guest needs a rule for DNS.
-    expect(suggested.stdout.match(/(domain|cidr): .*/g)).toEqual([
-      `domain: ${api.name}`,
-      `cidr: ${RESOLVER}/32`,
-      `domain: ${api.name}`,
+    expect(suggested.stdout.match(/peers:.*/g)).toEqual([
+      `peers: [domain:${api.name}]`,
+      `peers: [${RESOLVER}/32]`,
+      `peers: [domain:${api.name}]`,
     ]);
     expect(suggested.stderr).not.toContain("--dns-observe");
     await plane.must(["apply", "-f", "-"], suggested.stdout);

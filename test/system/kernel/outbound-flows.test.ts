@@ -140,8 +140,11 @@ kernelSuite("outbound flows", () => {
     const suggested = await plane.ringwall(["suggest", "role=web", "--outbound"]);
     expect(suggested.stderr).toMatch(/a deny rule decides.*\n.*web-1 → 10\.1\.0\.3\/32 {2}25\/tcp/);
     expect(suggested.stdout).toMatch(/^outbound:\n {2}# opens 1 pair, 1 seen\n/m);
-    expect(suggested.stdout).toContain("protocol: gre");
-    expect(suggested.stdout).not.toMatch(/^rules:|"25"|"81"/m);
+    expect(suggested.stdout.match(/ports:.*/g)?.sort()).toEqual([
+      "ports: [443, gre]",
+      "ports: [5432]",
+    ]);
+    expect(suggested.stdout).not.toMatch(/^rules:/m);
     await plane.must(["apply", "-f", "-"], suggested.stdout);
 
     const enforce = ["mode", "web-1", "enforced", "--expect-closed", "1"];

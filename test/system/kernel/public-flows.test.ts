@@ -4,6 +4,7 @@ import type { FlowRow } from "@ringwall/client";
 import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { expect, it, onTestFailed } from "vitest";
+import { parseAllDocuments } from "yaml";
 import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { awaitRecording } from "../../support/kernel/recorded-flows.ts";
@@ -167,11 +168,10 @@ kernelSuite("flows of workloads outside the private ranges", () => {
 
     // The neighbour's prefixes stand for those that an older agent records.
     const { stdout, stderr } = await plane.ringwall(["suggest", "role=db"]);
-    expect(stdout.match(/(workloads|cidr): .*/g)?.sort()).toEqual([
-      "cidr: 198.18.9.0/24",
-      "cidr: 2001:db8:9::/48",
-      "workloads: role=far",
-    ]);
+    const peers = parseAllDocuments(stdout).flatMap((ruleset) =>
+      ruleset.toJS().rules.flatMap((rule) => rule.peers),
+    );
+    expect(peers.sort()).toEqual(["198.18.9.0/24", "2001:db8:9::/48", "role=far"]);
     for (const text of ["would admit workloads", "198.18.2.0/24 → db", "2001:db8:2::/48 → db"])
       expect(stderr).toContain(text);
     expect(stderr).toContain("--flow-exact");

@@ -141,8 +141,8 @@ kernelSuite("outbound flows", () => {
     expect(suggested.stderr).toMatch(/a deny rule decides.*\n.*web-1 → 10\.1\.0\.3\/32 {2}25\/tcp/);
     expect(suggested.stdout).toMatch(/^outbound:\n {2}# opens 1 pair, 1 seen\n/m);
     expect(suggested.stdout.match(/ports:.*/g)?.sort()).toEqual([
-      "ports: [443, gre]",
       "ports: [5432]",
+      "ports: [gre, 443]",
     ]);
     expect(suggested.stdout).not.toMatch(/^rules:/m);
     await plane.must(["apply", "-f", "-"], suggested.stdout);

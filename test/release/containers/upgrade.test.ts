@@ -13,6 +13,8 @@ import { CLI, CONSOLE_URL, IMAGE } from "./workstation.ts";
 const OLD_IMAGE = "ringwall:released";
 /** The example's scripts are today's, and give each join token a list of services, which 0.3.2 lacks. */
 const DROP_SERVICES = `if (process.argv.includes("--services")) process.argv.splice(process.argv.indexOf("--services"), 2);`;
+/** It cannot read today's rules either, so its image has its own. */
+const USE_OLD_RULES = `process.argv = process.argv.map((each) => each === "rules.yaml" ? "/opt/ringwall/rules.yaml" : each);`;
 
 const { plane, workstation } = await useCompose();
 const readHistory = async (variables = "") =>
@@ -56,8 +58,10 @@ async function buildOldImage(): Promise<void> {
     const cli = join(context, "dist/ringwall.mjs");
     await writeFile(
       cli,
-      (await readFile(cli, "utf8")).replace(/^(#!.*\n)?/, `$&${DROP_SERVICES}\n`),
+      (await readFile(cli, "utf8")).replace(/^(#!.*\n)?/, `$&${DROP_SERVICES}\n${USE_OLD_RULES}\n`),
     );
+    const rules = join(context, "dist/rules.yaml");
+    await writeFile(rules, await readFile(new URL("long-form-rules.yaml", import.meta.url)));
     await writeFile(join(context, "Dockerfile"), `FROM ${IMAGE}\nCOPY dist /opt/ringwall\n`);
     await workstation.run(`docker build --tag ${OLD_IMAGE} '${context}'`);
   } finally {

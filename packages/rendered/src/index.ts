@@ -36,6 +36,13 @@ export { RenderedError, type RenderedErrorCode } from "./errors.ts";
 export { guestBitmap, type SteppedHead, steppedGuests, stepsDigest } from "./guest-steps.ts";
 export { manifestOf } from "./manifest-of.ts";
 export { marshal, type Ordering, unmarshal, writeOrdering } from "./marshal.ts";
+export {
+  NODE_ROUTE_PREFIX,
+  namedNodeRoute,
+  nodeRoutes,
+  ownRoutes,
+  withNodeRoutes,
+} from "./node-routes.ts";
 export { writeResetConnections } from "./reset-connections.ts";
 export { RulePool } from "./rule-pool.ts";
 export {

@@ -3,6 +3,7 @@
 import { beforeAll, describe, expect, it, vi } from "vitest";
 import { FencedAppender } from "../../../services/version-keeper/src/versions/fenced-appender.ts";
 import { countChanges } from "../../support/counts/count-changes.ts";
+import { followedEstate } from "../../support/counts/followed-estate.ts";
 import { hostEstate } from "../../support/counts/host-estate.ts";
 import { peerEstate, wideEstate } from "../../support/counts/ring-estates.ts";
 import { routeEstate } from "../../support/counts/route-estate.ts";
@@ -176,3 +177,14 @@ describe("an endpoint that leaves a Service", () => {
     expect(tally.streams.has("CONTENT")).toBe(false);
   }, 600_000);
 });
+
+it("an endpoint of a route for all 10,000 pods gives each node a version, and no caller", async () => {
+  const estate = followedEstate(100, 100);
+  const tally = (await countChanges(estate, simulateFleet)).get("endpoint");
+  const nodes = estate.hosts.map(({ id }) => id);
+  expect(tally?.versions.toSorted()).toEqual(nodes.toSorted());
+  expect(tally?.streams.get("CONTENT")?.records).toBe(2);
+  // The endpoint's own node also learns its pod's new address.
+  for (const node of nodes.slice(1))
+    expect(tally?.host(node)).toMatchObject({ down: 1, up: 1, guests: 0, nftTransactions: 1 });
+}, 900_000);

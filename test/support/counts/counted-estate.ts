@@ -1,4 +1,4 @@
-import type { ClusterServiceSpec } from "@ringwall/policy";
+import type { ClusterServiceSpec, RouteSpec } from "@ringwall/policy";
 import type { Document, Operator, Reported } from "../plane/operator.ts";
 
 /** The operations that change a fleet. */
@@ -20,7 +20,11 @@ export interface CountedEstate {
   readonly cluster?: readonly object[];
   /** The Services of that cluster. */
   readonly services?: readonly ClusterServiceSpec[];
+  /** The routes that are translated from it. */
+  readonly routes?: readonly RouteSpec[];
   readonly hosts: readonly Reported[];
+  /** True if the hosts are admitted as its nodes. Their agents then report them. */
+  readonly hasNodes?: boolean;
   readonly guests: readonly Reported[];
   /** By name, in order. */
   readonly changes: ReadonlyMap<string, CountedChange>;

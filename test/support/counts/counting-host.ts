@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { type FileHandle, open } from "node:fs/promises";
 import { join } from "node:path";
+import { create } from "@bufbuild/protobuf";
 import type { Clock } from "@ringwall/actor";
 import {
   AgentRuntime,
@@ -14,7 +15,7 @@ import { MemoryBackend, MemoryStore } from "@ringwall/agent/testing";
 import { planFullLoad } from "@ringwall/nftables";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY } from "@ringwall/testkit";
-import type { BodyDigest } from "@ringwall/wire";
+import { type BodyDigest, InventoryReportSchema } from "@ringwall/wire";
 import type { GuestTable } from "../../../packages/host/guest-tables/src/guest-backend.ts";
 import type { CompiledTable } from "../../../packages/host/guest-tables/src/table/compile-table.ts";
 import { planTable } from "../../../packages/host/guest-tables/src/table/plan-table.ts";
@@ -49,6 +50,8 @@ class PlanningBackend extends MemoryGuestBackend {
  */
 export class CountingHosts implements AsyncDisposable {
   tally = new Tally();
+  /** The backends of the hosts' own policies. */
+  readonly backends = new Map<string, MemoryBackend>();
   readonly #directory: string;
   readonly #clock: Clock;
   readonly #running: { readonly agents: AgentRuntime; readonly enforcer: TableEnforcer }[] = [];
@@ -63,8 +66,8 @@ export class CountingHosts implements AsyncDisposable {
     this.#clock = clock;
   }
 
-  /** Starts a host's agent. */
-  async add(id: string, transport: AgentTransport): Promise<void> {
+  /** Starts a host's agent. That of a node also reports its host. */
+  async add(id: string, transport: AgentTransport, isNode = false): Promise<void> {
     this.#stopCounting ??= await this.#countWrites();
     const clock = this.#clock;
     const subjects = (workload: string) => names().agent(AGENT_KEY, workload);
@@ -73,12 +76,15 @@ export class CountingHosts implements AsyncDisposable {
     const enforcer = new TableEnforcer({ backend, source: "registry" });
     this.#running.push({ agents, enforcer });
     const guests = { enforcer, store: this.#createStore(id) };
-    await agents.add({
+    const own = new MemoryBackend();
+    this.backends.set(id, own);
+    const agent = await agents.add({
       workload: id,
       store: new MemoryStore(),
-      backend: new MemoryBackend(),
+      backend: own,
       guests,
     });
+    if (isNode) agent.report(create(InventoryReportSchema));
     agents.open([this.#countMessages(id, transport)]);
   }
 

@@ -4,12 +4,15 @@ import { PolicyModel } from "@ringwall/kubernetes/policies";
 import {
   CLUSTER_FORMAT,
   type ClusterServiceSpec,
+  type RouteSpec,
+  routePages,
   storedRuleset,
   storedServices,
 } from "@ringwall/policy";
 import { HEADER, partitionOf, type StreamName } from "@ringwall/streams";
 import { AGENT_KEY, SimBus } from "@ringwall/testkit";
 import {
+  AdmitWorkloadRequestSchema,
   ClusterPolicyIndexSchema,
   ReportWorkloadRequestSchema,
   ReportWorkloadResponseSchema,
@@ -44,17 +47,20 @@ export class SimulatedFleet implements CountedFleet {
     reportAll: (workloads) => this.#report(workloads),
   };
   readonly bus = new SimBus({ seed: 1 });
-  #records: { readonly stream: StreamName; readonly bytes: number }[] = [];
+  #records: { readonly stream: StreamName; readonly payload: Uint8Array }[] = [];
   /** True if an agent was called, so that its promises must run before time advances. */
   #isAgentBusy = false;
+  readonly #hasNodes: boolean;
 
-  constructor(directory: string, { cluster, services = [] }: Partial<CountedEstate> = {}) {
-    if (cluster !== undefined) this.#storePolicies(cluster, services);
+  constructor(directory: string, estate: Partial<CountedEstate> = {}) {
+    const { cluster, services = [], routes = [], hasNodes = false } = estate;
+    if (cluster !== undefined) this.#storePolicies(cluster, services, routes);
+    this.#hasNodes = hasNodes;
     const bus = this.bus;
     for (const service of SERVICES) {
       bus.spawn(service, { create: () => createService(service, service, bus.names, false) });
     }
-    bus.onStored((stream, { payload }) => this.#records.push({ stream, bytes: payload.length }));
+    bus.onStored((stream, { payload }) => this.#records.push({ stream, payload }));
     const clock: Clock = {
       wallMs: () => bus.wallMs,
       monotonicMs: () => bus.nowMs,
@@ -67,13 +73,17 @@ export class SimulatedFleet implements CountedFleet {
 
   connect(host: string): Promise<void> {
     const bus = this.bus;
-    return this.hosts.add(host, {
-      publish: (subject, payload) => bus.publish(subject, payload),
-      flush: () => undefined,
-      subscribe: (subject, take) =>
-        bus.subscribe(subject, ({ payload }) => this.#callAgent(() => take(payload))),
-      onReconnect: () => undefined,
-    });
+    return this.hosts.add(
+      host,
+      {
+        publish: (subject, payload) => bus.publish(subject, payload),
+        flush: () => undefined,
+        subscribe: (subject, take) =>
+          bus.subscribe(subject, ({ payload }) => this.#callAgent(() => take(payload))),
+        onReconnect: () => undefined,
+      },
+      this.#hasNodes,
+    );
   }
 
   async until(what: string, holds: () => boolean): Promise<void> {
@@ -93,7 +103,10 @@ export class SimulatedFleet implements CountedFleet {
   }
 
   addRecords(tally: Tally): Promise<void> {
-    for (const { stream, bytes } of this.#records) tally.addRecord(stream, bytes);
+    for (const { stream, payload } of this.#records) {
+      tally.addRecord(stream, payload.length);
+      if (stream === "VERSIONS") tally.addVersions(payload);
+    }
     this.#records = [];
     return Promise.resolve();
   }
@@ -103,7 +116,11 @@ export class SimulatedFleet implements CountedFleet {
   }
 
   /** Translates and stores a cluster's policies as the registrar does, before any service reads. */
-  #storePolicies(objects: readonly object[], services: readonly ClusterServiceSpec[]): void {
+  #storePolicies(
+    objects: readonly object[],
+    services: readonly ClusterServiceSpec[],
+    routes: readonly RouteSpec[],
+  ): void {
     const { names, wallMs } = this.bus;
     const append = (subject: string, type: string, payload: Uint8Array) =>
       this.bus.stream("REGISTRY").append(subject, payload, { [HEADER.type]: type }, wallMs);
@@ -111,7 +128,8 @@ export class SimulatedFleet implements CountedFleet {
     for (const object of objects) model.put(object);
     const stored = model.translate([]).rulesets.map(storedRuleset);
     const page = storedServices(services);
-    for (const { digest, text } of [...stored, page]) {
+    const pages = routePages(routes);
+    for (const { digest, text } of [...stored, page, ...pages]) {
       append(names.clusterRuleset(digest), "ClusterRuleset", Buffer.from(text));
     }
     const rulesets = stored.map(({ digest }) => digest);
@@ -119,6 +137,7 @@ export class SimulatedFleet implements CountedFleet {
       format: CLUSTER_FORMAT,
       rulesets,
       servicePages: { digests: [page.digest] },
+      ...(pages.length > 0 && { followedRoutes: { digests: pages.map(({ digest }) => digest) } }),
     });
     append(names.clusterIndex, "ClusterPolicyIndex", toBinary(ClusterPolicyIndexSchema, index));
   }
@@ -153,6 +172,11 @@ export class SimulatedFleet implements CountedFleet {
     const services = [...bus.actors.values()];
     await this.until("the services", () => services.every(({ readiness }) => readiness.ready));
     const answers = workloads.map(({ id, labels, addresses, host, serves }) => {
+      if (this.#hasNodes && host === undefined) {
+        const admission = create(AdmitWorkloadRequestSchema, { id, node: true, keys: [AGENT_KEY] });
+        const subject = bus.names.api("workload.admit", partitionOf(id));
+        return bus.request(subject, toBinary(AdmitWorkloadRequestSchema, admission));
+      }
       const request = create(ReportWorkloadRequestSchema, {
         id,
         source: WorkloadSource.INVENTORY,

@@ -1,7 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { steppedGuests } from "@ringwall/rendered";
 import { names, type StreamName, streamSettings } from "@ringwall/streams";
-import { DownSchema, UpSchema } from "@ringwall/wire";
+import { DownSchema, UpSchema, VersionRecordSchema } from "@ringwall/wire";
 
 /** What one change cost one host. */
 export interface HostCounts {
@@ -39,6 +39,8 @@ export const COUNTED_STREAMS = [...SETTINGS.keys()].filter((stream) => !PERIODIC
 export class Tally {
   readonly hosts = new Map<string, HostCounts>();
   readonly streams = new Map<StreamName, StreamCounts>();
+  /** The workloads that got a version, once for each. Only a simulated fleet lists them. */
+  readonly versions: string[] = [];
   readonly #batches = new Set<string>();
 
   /** Returns a host's counts, which the caller may add to. */
@@ -93,6 +95,13 @@ export class Tally {
     const counts = this.host(host);
     counts.up += 1;
     counts.bytes += payload.length;
+  }
+
+  addVersions(payload: Uint8Array): void {
+    const { record } = fromBinary(VersionRecordSchema, payload);
+    if (record.case !== "batch") return;
+    for (const { workload } of record.value.steps.flatMap(({ advances }) => advances))
+      this.versions.push(workload);
   }
 
   /** `batch` is the id of the atomic batch that the record was stored in, or empty. */

@@ -105,7 +105,8 @@ export class RouteFleet implements AsyncDisposable {
     const number = this.hosts.length + 1;
     const addresses = [`10.1.0.${number}/16`, ...(options.hasV6 ? [`fd00:1::${number}/64`] : [])];
     const role = options.service?.split(/[/,]/)[1] ?? "hv";
-    await this.plane.must(["workload", "admit", name, ...ADMITTED, `role=${role}`]);
+    const node = options.isNode ? ["--node"] : [];
+    await this.plane.must(["workload", "admit", name, ...node, ...ADMITTED, `role=${role}`]);
     const host = await this.lab.addHost(name, addresses);
     const started = await RouteHost.start(host, join(this.plane.directory, name), options);
     this.hosts.push(started);

@@ -13,6 +13,8 @@ export interface RouteHostOptions {
   readonly service?: string;
   /** Gives its agent a guests file. */
   readonly hasGuests?: boolean;
+  /** Admits it as a Kubernetes node. */
+  readonly isNode?: boolean;
   readonly hasV6?: boolean;
   /** A string is a file with a heading for each service. */
   readonly annotations?: Description | string;

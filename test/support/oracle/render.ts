@@ -9,6 +9,7 @@ import {
 } from "@ringwall/wire";
 import { membersOf } from "./containers.ts";
 import { type ExceededLimit, refusalOf } from "./limits.ts";
+import { placedRoutes } from "./node-routes.ts";
 import { quarantinedOf, withoutBridges } from "./quarantines.ts";
 import { type OracleRoute, routesOf, skippedRows } from "./routes.ts";
 import { type OracleRule, rulesOf } from "./rules.ts";
@@ -71,13 +72,13 @@ export function renderByDefinition(
   );
   const rules = rulesOf(configuration, peers);
   const routes = routesOf(configuration, members, quarantined);
+  const placed = placedRoutes(configuration, members, routes);
   const encoder = new Encoder();
   const heads = new Map<string, OracleHead>();
   for (const member of members) {
     const { workload, mode } = member;
     const own = rules(member);
-    const ownRoutes = routes(member);
-    const exceeded = refusalOf(MODES[mode], own, ownRoutes);
+    const exceeded = refusalOf(MODES[mode], own, routes(member));
     heads.set(
       workload.id,
       exceeded === undefined
@@ -86,7 +87,7 @@ export function renderByDefinition(
             mode,
             rules: own.filter(({ ordered }) => ordered === undefined),
             orderedRules: own.filter(({ ordered }) => ordered !== undefined),
-            ...encoder.encode(mode, own, ownRoutes),
+            ...encoder.encode(mode, own, placed(member)),
           }
         : {
             kind: "refused",

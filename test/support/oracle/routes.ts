@@ -160,7 +160,7 @@ export function routesOf(
   };
 }
 
-function isPod({ workload }: Pick<Member, "workload">): boolean {
+export function isPod({ workload }: Pick<Member, "workload">): boolean {
   return workload.host !== undefined && "kubernetes.io/namespace" in workload.labels;
 }
 

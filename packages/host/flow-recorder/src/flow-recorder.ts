@@ -1,5 +1,6 @@
 import { messageOf } from "@ringwall/basics";
 import type { AlwaysAccept } from "@ringwall/nftables";
+import { ownRoutes } from "@ringwall/rendered";
 import { FlowGapKind, type FlowPage, RuleDirection } from "@ringwall/wire";
 import { evaluateFlows } from "./evaluate-flows.ts";
 import type { FleetNetworkFile } from "./fleet-network-file.ts";
@@ -165,11 +166,12 @@ export class FlowRecorder {
     const schedule = this.#schedule;
     if (schedule === undefined || !isOpen()) return;
     const pages = this.#blank === undefined ? this.#journal.pages : [this.#blank];
+    const record = policy();
     const due = schedule.takeDue({
       reports: pages.map((page) => this.#reportOf(page)),
       today: this.#blank ?? this.#journal.today,
-      policyDigest: policy()?.digest,
-      hasRoutes: Boolean(policy()?.policy.outboundRoutes.length),
+      policyDigest: record?.digest,
+      hasRoutes: record !== undefined && ownRoutes(record.policy).length > 0,
       atMs: clock.monotonicMs(),
     });
     const parts = due.flatMap(({ report, id }) => this.#encodeWithVerdicts(report, id));

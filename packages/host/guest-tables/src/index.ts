@@ -13,7 +13,7 @@ export {
 export { createHeldBody, createStandIn, type GuestBody, type HeldBody } from "./guest-body.ts";
 export { parseAnySource } from "./sources/any-source.ts";
 export { changeFleetAddresses, type FleetAddresses } from "./sources/fleet-addresses.ts";
-export { isClosed, isEnforcing } from "./table/compile-table.ts";
+export { bodiesOf, isClosed, isEnforcing } from "./table/compile-table.ts";
 export { closedSubnets } from "./table/engine-bridges.ts";
 export { findExemptCalls } from "./table/exempt-calls.ts";
 export { MemoryGuestBackend } from "./table/memory-guest-backend.ts";

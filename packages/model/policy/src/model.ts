@@ -382,6 +382,8 @@ export interface WorkloadSpec {
   readonly node?: string;
   /** Set for a node whose agent is too old for followed routes. Its pods get none. */
   readonly hasOldAgent?: true;
+  /** Set for a node whose policy holds the followed routes for all pods. Its pods only name them. */
+  readonly holdsRoutes?: true;
   /** Set if the guest stands for containers. `namespace` is the one that its rows were accepted for. */
   readonly container?: { readonly project: string; readonly namespace: string };
   readonly rows: readonly RowSpec[];

@@ -12,6 +12,7 @@ import {
   Silence,
   type WorkloadRecord,
 } from "@ringwall/wire";
+import { NODE_LABEL } from "./cluster/labels.ts";
 import { containerLabels } from "./containers/labels.ts";
 import { Interner } from "./interner.ts";
 import type { CheckSpec, RowSpec, WorkloadSpec } from "./model.ts";
@@ -61,6 +62,10 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
       record.host === "" &&
       record.node !== "" && { node: record.node }),
     ...(record.hasOldAgent && { hasOldAgent: true }),
+    // Any agent can say that it takes them, but only a node may learn the cluster's endpoints.
+    ...(record.takesNodeRoutes &&
+      record.host === "" &&
+      NODE_LABEL in record.labels && { holdsRoutes: true }),
     ...(container && { container: { project: container.project, namespace } }),
     ...(bridgeAddresses.length > 0 && { bridgeAddresses }),
     ...(hasContainerSubnets(record.attributes) && {

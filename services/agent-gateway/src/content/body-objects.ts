@@ -1,4 +1,4 @@
-import { type ContentSet, contentSets, quarantineRole } from "@ringwall/rendered";
+import { type ContentSet, contentSets, namedNodeRoute, quarantineRole } from "@ringwall/rendered";
 import { fromHex } from "@ringwall/wire";
 import type { Body } from "./body.ts";
 
@@ -15,6 +15,8 @@ export interface BodyObjects {
   readonly digests: ReadonlySet<string>;
   /** True if a route takes over a ClusterIP. */
   readonly hasClusterRoutes: boolean;
+  /** True if the node's policy holds such a route for it. */
+  readonly namesNodeRoutes: boolean;
   /** A text that changes with the quarantines' rules and their peers; empty if there are none. */
   readonly quarantines: string;
 }
@@ -28,14 +30,16 @@ export function objectsOf(body: Body): BodyObjects {
   const { digest, manifest } = body;
   const sets = contentSets(body.policy);
   const digests = new Set([digest, ...[...sets.values()].map((set) => set.digest)]);
-  const hasClusterRoutes = body.policy.outboundRoutes.some(({ clusterService }) => clusterService);
+  const routes = body.policy.outboundRoutes;
+  const namesNodeRoutes = routes.some((route) => namedNodeRoute(route) !== undefined);
   const objects = {
     digest,
     digestBytes: fromHex(digest),
     manifest,
     sets,
     digests,
-    hasClusterRoutes,
+    hasClusterRoutes: namesNodeRoutes || routes.some(({ clusterService }) => clusterService),
+    namesNodeRoutes,
     quarantines: describeQuarantines(body),
   };
   cache.set(body, objects);

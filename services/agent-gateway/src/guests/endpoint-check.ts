@@ -3,7 +3,7 @@ import type { BodyCache } from "../content/body-cache.ts";
 import { objectsOf } from "../content/body-objects.ts";
 import type { Logs } from "../logs/logs.ts";
 import { decideAction } from "../session/decision.ts";
-import type { Guest } from "../session/session.ts";
+import type { Guest, Member } from "../session/session.ts";
 import type { HostedGuests } from "./hosted-guests.ts";
 
 /**
@@ -29,14 +29,22 @@ export class EndpointCheck {
     this.#waiting = [...hosted.all];
   }
 
-  /** Checks guests until one is behind, and returns true if none is. No guest passes twice. */
+  /** Checks guests until one is behind, and then the node. Returns true if none is. No guest passes twice. */
   advance(): boolean {
     for (let guest = this.#waiting.pop(); guest !== undefined; guest = this.#waiting.pop()) {
       if (this.#passes(guest)) continue;
       this.#waiting.push(guest);
       return false;
     }
-    return true;
+    return this.#passesNode();
+  }
+
+  /** The node's own policy counts if a pod takes routes from it. */
+  #passesNode(): boolean {
+    const { link, all } = this.#hosted;
+    if (!link.agent.profile.takesNodeRoutes) return true;
+    if (this.#hasEndpoints(link, link.sync.has.digest !== "")) return true;
+    return ![...all].some((guest) => mayRoute(guest, "namesNodeRoutes"));
   }
 
   #passes(guest: Guest): boolean {
@@ -45,15 +53,17 @@ export class EndpointCheck {
     // A guest that the registry does not assign to the node gets no updates.
     if (members.get(workload) !== guest)
       return unassigned.get(workload) !== guest || !mayRoute(guest);
-    return mayRoute(guest) ? this.#hasEndpoints(guest) : this.#getsNoOldEndpoints(guest);
+    if (!mayRoute(guest)) return this.#getsNoOldEndpoints(guest);
+    const { delivered, held } = guest.placement;
+    return this.#hasEndpoints(guest, delivered !== undefined && held !== undefined);
   }
 
-  #hasEndpoints(guest: Guest): boolean {
-    const { agent, placement, sync } = guest;
+  #hasEndpoints(member: Member, isAcknowledged: boolean): boolean {
+    const { agent, sync } = member;
     if (this.#logs.partition(agent.partition).refused.has(agent.workload)) return false;
-    if (decideAction(guest, this.#logs).kind === "synced") return this.#isRendered(agent.partition);
+    if (decideAction(member, this.#logs).kind === "synced")
+      return this.#isRendered(agent.partition);
     // Its newest policy is on the way, but the one that it has acknowledged may be new enough.
-    const isAcknowledged = placement.delivered !== undefined && placement.held !== undefined;
     return isAcknowledged && this.#covers(sync.inputs);
   }
 
@@ -92,8 +102,11 @@ export function isHeld({ link, members }: HostedGuests, logs: Logs): boolean {
   return false;
 }
 
-/** True unless the policy in the node's kernel is known to have no route for a ClusterIP. */
-function mayRoute({ placement, sync }: Guest): boolean {
+/** True unless the policy in the node's kernel is known to have no route of this kind. */
+function mayRoute(
+  { placement, sync }: Guest,
+  kind: "hasClusterRoutes" | "namesNodeRoutes" = "hasClusterRoutes",
+): boolean {
   if (sync.pending.length > 0) return true;
-  return placement.held?.hasClusterRoutes ?? (sync.has.version > 0 || sync.misses > 0);
+  return placement.held?.[kind] ?? (sync.has.version > 0 || sync.misses > 0);
 }

@@ -13,6 +13,8 @@ export interface Profile {
   readonly schemaLevel: number;
   /** True if the agent takes guests, but the cluster's routes would freeze their policies. */
   readonly isOldHost?: true;
+  /** `GuestClaims.takesNodeRoutes`. */
+  readonly takesNodeRoutes?: true;
   readonly version: string;
   /** True for the agent of a node that can join again by itself. */
   readonly rejoins: boolean;
@@ -47,6 +49,7 @@ export function profileOf(hello: Hello): Profile {
     facts,
     quarantines,
     ...(isOldHost && { isOldHost }),
+    ...(hello.guests?.takesNodeRoutes && { takesNodeRoutes: true as const }),
   };
   const text = JSON.stringify(profile);
   const known = profiles.get(text);

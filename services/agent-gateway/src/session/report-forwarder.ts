@@ -148,6 +148,7 @@ export class ReportForwarder {
     const { names } = this.#context;
     const { workload, partition } = member.agent;
     const { addresses, services, annotations, outbounds, attributes, draining } = inventory;
+    const profile = member.link === undefined ? member.agent.profile : undefined;
     const report = {
       addresses,
       services,
@@ -172,7 +173,8 @@ export class ReportForwarder {
       existingOnly: registered === undefined,
       ...(namespace !== undefined && { container: inventory.container, namespace }),
       host: member.link?.agent.workload ?? "",
-      ...(member.link === undefined && member.agent.profile.isOldHost && { hasOldAgent: true }),
+      ...(profile?.isOldHost && { hasOldAgent: true }),
+      ...(profile?.takesNodeRoutes && { takesNodeRoutes: true }),
     };
     const answer = yield* attempt(callService(names, "workload.report", report, { partition }));
     if (answer instanceof EffectFailed) return { code: "unavailable", problem: "", revision: 0n };

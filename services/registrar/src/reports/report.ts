@@ -217,6 +217,8 @@ function applyInventory(
   if (leased && existing?.silence !== undefined) record.silence = existing.silence;
   if (fromAgent && request.confirmId !== undefined) record.confirmId = request.confirmId;
   if (fromAgent ? request.hasOldAgent : existing?.hasOldAgent) record.hasOldAgent = true;
+  if (fromAgent ? request.takesNodeRoutes : existing?.takesNodeRoutes)
+    record.takesNodeRoutes = true;
   if (fromAgent && request.runsWithoutAddress) record.runsWithoutAddress = true;
   return { record, problems: [...services.problems, ...addresses.problems] };
 }
@@ -235,6 +237,7 @@ function applyLiveness(
     draining: request.draining,
     confirmId: request.confirmId,
     hasOldAgent: request.hasOldAgent,
+    takesNodeRoutes: request.takesNodeRoutes,
     leased: true,
     timeUnixMs: BigInt(context.wallMs),
   };

@@ -39,6 +39,7 @@ export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
     a.endpointProblem === b.endpointProblem &&
     a.confirmId === b.confirmId &&
     a.hasOldAgent === b.hasOldAgent &&
+    a.takesNodeRoutes === b.takesNodeRoutes &&
     a.runsWithoutAddress === b.runsWithoutAddress &&
     a.hasRowChecks === b.hasRowChecks &&
     a.unheardUnixMs === b.unheardUnixMs &&

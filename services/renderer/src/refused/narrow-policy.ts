@@ -2,6 +2,7 @@ import {
   hasOrderedRules,
   isFollowedRoute,
   marshal,
+  namedNodeRoute,
   rulesInOrder,
   withProjectMarkers,
   withRules,
@@ -39,7 +40,8 @@ export function narrowPolicy(last: WorkloadPolicy, wanted: WorkloadPolicy): Work
  */
 export function withoutClusterIps(routes: readonly OutboundRoute[]): OutboundRoute[] {
   return routes.flatMap((route) => {
-    if (!isFollowedRoute(route)) return { ...route, clusterService: undefined };
+    if (!isFollowedRoute(route) && namedNodeRoute(route) === undefined)
+      return { ...route, clusterService: undefined };
     const splits = route.splits.filter(({ port }) => port === undefined);
     return splits.length === 0 ? [] : { ...route, route: "", splits, clusterService: undefined };
   });

@@ -2,7 +2,8 @@
 // its pods' firewall. Each test continues from the state that the one before it left.
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { GuestFileStore } from "@ringwall/agent";
+import { FileStore, GuestFileStore } from "@ringwall/agent";
+import { nodeRoutes, withNodeRoutes } from "@ringwall/rendered";
 import { freePort } from "@ringwall/testkit";
 import { EnforcementMode } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -64,8 +65,11 @@ const synced = () => plane.synced(2 * agents.size + 2);
 
 /** Describes the policy that a node's agent has installed for its caller. */
 async function installed(n: number) {
-  const store = new GuestFileStore(`node-${n}`, join(plane.directory, "agents", `node-${n}`));
-  const policy = (await store.load()).saved.guests.get(`shop_web-${n}`)?.body.policy;
+  const [node, directory] = [`node-${n}`, join(plane.directory, "agents", `node-${n}`)];
+  const { saved } = await new GuestFileStore(node, directory).load();
+  const { record } = await new FileStore(node, directory).load();
+  const own = saved.guests.get(`shop_web-${n}`)?.body.policy;
+  const policy = own && withNodeRoutes(own, nodeRoutes(record?.policy));
   const rule = policy?.inboundRules.find(({ peerCidrs }) => peerCidrs.includes(OFFICE));
   return {
     mode: policy?.mode,

@@ -1,7 +1,7 @@
 import { AgentError, Semaphore } from "@ringwall/basics";
 import type { BoundGuests } from "@ringwall/flow-recorder";
 import { bootTableOf } from "@ringwall/guest-tables";
-import type { BodyDigest } from "@ringwall/wire";
+import type { BodyDigest, WorkloadPolicy } from "@ringwall/wire";
 import type { HostFault } from "../host-fault.ts";
 import type { Bindings, ContainerPlan, LocalGuest } from "./bindings.ts";
 import type { TableEnforcerOptions } from "./enforcer-options.ts";
@@ -19,6 +19,7 @@ import { GuestBinder, type GuestProgress, type SourcedBindings } from "./guest-b
 import { type GuestSource, localSource, mayBeRunning, runningGuests } from "./guest-source.ts";
 import { installTable } from "./install-table.ts";
 import { describeLostRunning } from "./lost-policies.ts";
+import { NodeRoutes } from "./node-routes.ts";
 import { OpenPods } from "./open-pods.ts";
 import { LOST_POLICIES_WAIT_MS, StartupWait } from "./startup-wait.ts";
 
@@ -55,6 +56,7 @@ export class TableEnforcer implements GuestEnforcer {
   readonly #foreign: ForeignNetworks;
   readonly #gaps: GapMonitor;
   readonly #openPods: OpenPods | undefined;
+  readonly #nodeRoutes: NodeRoutes;
   #source: GuestSource;
   #list: GuestList | undefined;
   #isStale = false;
@@ -76,6 +78,7 @@ export class TableEnforcer implements GuestEnforcer {
     const { clock, found, followsDecision } = options;
     const changed = () => this.#reviewOpenPods();
     this.#openPods = followsDecision ? new OpenPods({ clock, found, changed }) : undefined;
+    this.#nodeRoutes = new NodeRoutes({ clock, changed: () => this.#rebuild() });
     this.#binder = new GuestBinder(options, this.#foreign, this.#openPods);
     this.#wait = new StartupWait(found);
     this.#cancelTimer = options.clock?.after(LOST_POLICIES_WAIT_MS, () => this.#stopWaiting());
@@ -107,9 +110,16 @@ export class TableEnforcer implements GuestEnforcer {
     if (grant === undefined || grant === this.#grant) return;
     this.#grant = grant;
     void this.#mutex.run(async () => {
+      // The gateway vouches for the endpoints in the node's policy, not for older ones.
+      if (grant.durationMs > 0 && this.#nodeRoutes.isOutdated) return;
       await this.#options.backend.extendClusterLease?.(grant.durationMs);
       this.#publish();
     });
+  }
+
+  followNodeRoutes(policy: WorkloadPolicy | undefined): Promise<void> | undefined {
+    if (this.#nodeRoutes.follow(policy)) this.#rebuild();
+    return this.#nodeRoutes.isBehind ? this.settled() : undefined;
   }
 
   /** Why some calls of guests do not follow their routes. Watchers are told when it changes. */
@@ -255,6 +265,7 @@ export class TableEnforcer implements GuestEnforcer {
     this.#isStopped = true;
     this.#cancelTimer?.();
     this.#openPods?.stop();
+    this.#nodeRoutes.stop();
     return this.settled();
   }
 
@@ -280,8 +291,12 @@ export class TableEnforcer implements GuestEnforcer {
       installed.table.closesUnbound &&
       this.#openPods?.decision.enforcesPods &&
       !this.#isStale;
+    if (!isUnaffected && this.source === "local") this.#rebuild();
+  }
+
+  #rebuild(): void {
     // The copy makes an install that is running count as outdated.
-    if (!isUnaffected && this.source === "local") this.#setSource({ ...this.#source });
+    this.#setSource({ ...this.#source });
   }
 
   #setSource(source: GuestSource): void {
@@ -328,7 +343,9 @@ export class TableEnforcer implements GuestEnforcer {
       }
       for (;;) {
         const next = this.#binder.bind(list, this.#source);
-        const refused = await installTable(this.#options, next.table);
+        const refused = await this.#nodeRoutes.install(next.table, (table) =>
+          installTable(this.#options, table),
+        );
         if (refused.size === 0) {
           await this.#commit(list, next);
           return NO_REFUSALS;
@@ -395,7 +412,7 @@ export class TableEnforcer implements GuestEnforcer {
     const problem = [lost, this.outdatedReason, this.#bootError].filter(Boolean).join("; ");
     const status = this.#gaps.report(unbound, unlisted, problem, this.installed?.inputs.containers);
     const isSame = status === this.#status || isSameStatus(status, this.#status);
-    const { routeProblem } = this.#options.backend;
+    const routeProblem = this.#nodeRoutes.problem ?? this.#options.backend.routeProblem;
     const hasNews = !isSame || routeProblem !== this.#routeProblem;
     this.#status = status;
     this.#routeProblem = routeProblem;

@@ -109,6 +109,11 @@ export interface GuestEnforcer {
   isRunning(workload: string): boolean;
   /** Takes the current state of the host, changed or not. */
   followHost?(state: HostState): void;
+  /**
+   * Takes the routes that the host's policy holds for its pods. If the table lacks them, it returns a
+   * promise that resolves once they are installed, or have failed.
+   */
+  followNodeRoutes?(policy: WorkloadPolicy | undefined): Promise<void> | undefined;
   status(): GuestStatus;
   /** Why the last list must not be acknowledged although `apply` took it. `apply` tries again. */
   readonly hostFault?: HostFault | undefined;

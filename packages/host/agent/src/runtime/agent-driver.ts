@@ -310,6 +310,8 @@ export class AgentDriver {
           this.#reportBackendProblems();
           const isInstalled = outcome.kind === "applied" || outcome.kind === "unstored";
           if (isInstalled) this.#deps.onPolicy?.(effect.record);
+          const routed = isInstalled && this.#guests?.installNodeRoutes(effect.record);
+          if (routed) await routed;
           this.#step({ kind: "applied", outcome });
           if (outcome.kind === "applied" && this.#watchdog.cause !== undefined) this.#checkNow();
         });

@@ -46,7 +46,7 @@ export interface GuestLink {
 
 /**
  * Performs a session's effects for guests. It shares no lock with the host's own policy, so that a
- * slow or failing enforcer never delays that.
+ * slow or failing enforcer never delays the host's rules.
  */
 export class GuestDriver implements GuestLink {
   readonly #enforcer: GuestEnforcer;
@@ -62,6 +62,8 @@ export class GuestDriver implements GuestLink {
   /** The guests that were just installed, until the session asks to save them. */
   #unsaved: GuestState | undefined;
   #closed: Promise<void> | undefined;
+  /** Ends the wait of `installNodeRoutes`. */
+  #endRouteWait: (() => void) | undefined;
   #unwatch: readonly (() => void)[] = [];
   readonly #requestCheck = coalesce(
     (retriesRefused: boolean) => this.#check(retriesRefused),
@@ -102,6 +104,7 @@ export class GuestDriver implements GuestLink {
       }),
       () => this.#watchdog.stop(),
     ];
+    void this.#enforcer.followNodeRoutes?.(this.#session.latest?.policy);
     this.#step({ kind: "restore-guests" });
     await new Promise<void>((resolve) => {
       const cancel = this.#clock.after(RESTORE_TIMEOUT_MS, resolve);
@@ -112,6 +115,20 @@ export class GuestDriver implements GuestLink {
   /** Tells the enforcer the current state of the host. */
   followHost(): void {
     this.#enforcer.followHost?.(this.#session.hostState);
+    if (this.#endRouteWait && this.#session.hasQueuedRules) this.#endRouteWait();
+  }
+
+  /**
+   * Gives the pods the routes of the host's new policy, which must not be acknowledged before. Returns a
+   * promise if there is anything to wait for. A push with other rules for the host ends the wait.
+   */
+  installNodeRoutes({ policy }: PolicyRecord): Promise<void> | undefined {
+    const installed = this.#enforcer.followNodeRoutes?.(policy);
+    if (installed === undefined || this.#session.hasQueuedRules) return undefined;
+    return new Promise((resolve) => {
+      this.#endRouteWait = resolve;
+      void installed.then(resolve);
+    });
   }
 
   perform(effect: GuestEffect): void {

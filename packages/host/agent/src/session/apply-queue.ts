@@ -96,6 +96,11 @@ export class ApplyQueue {
     return this.#pushes.length >= QUEUE_LIMIT;
   }
 
+  /** The pushes behind the update in progress. */
+  get waiting(): readonly Down[] {
+    return this.#pushes;
+  }
+
   get nextCheckDelayMs(): number {
     if (this.#failures === 0) return DRIFT_MS;
     return backoffMs(this.#failures - 1, RETRY_MS, DRIFT_MS);

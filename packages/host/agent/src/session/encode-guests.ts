@@ -63,6 +63,7 @@ export function claimGuests(
       claims: claims.splice(0, CLAIMS_PER_MESSAGE),
       total,
       takesSteps: true,
+      takesNodeRoutes: true,
     }),
   ];
   while (claims.length > 0) {

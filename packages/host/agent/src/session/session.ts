@@ -1,6 +1,6 @@
 import type { StepClock } from "@ringwall/actor";
 import type { FlowWatermark } from "@ringwall/flow-recorder";
-import { type Down, type InventoryReport, ProblemKind } from "@ringwall/wire";
+import { type DeltaChange, type Down, type InventoryReport, ProblemKind } from "@ringwall/wire";
 import type { BootState } from "../boot.ts";
 import type { HostState } from "../guests/guest.ts";
 import type { HeldGuests } from "../guests/guest-installer.ts";
@@ -21,6 +21,13 @@ import { DUPLICATE_STATUS } from "./identity-guard.ts";
 import { type Contact, Link, type LinkListener } from "./link.ts";
 import { type SessionStatus, statusOf } from "./phase.ts";
 import { ProblemReport } from "./problem-report.ts";
+
+const ROUTE_CHANGES: ReadonlySet<DeltaChange["change"]["case"]> = new Set([
+  "upsertRoute",
+  "removeOutbound",
+  "addEndpoints",
+  "removeEndpoints",
+]);
 
 /**
  * One agent's session with the gateways, as a state machine without I/O: `step` takes a message and
@@ -99,9 +106,23 @@ export class AgentSession {
     return this.#host.installer.inForce;
   }
 
+  /** The policy that should be installed. */
+  get latest(): PolicyRecord | undefined {
+    return this.#host.installer.latest;
+  }
+
   /** True once the host has a policy that should be installed. */
   get hasPolicy(): boolean {
-    return this.#host.installer.latest !== undefined;
+    return this.latest !== undefined;
+  }
+
+  /** True if a push for the host is waiting that may change more than routes. */
+  get hasQueuedRules(): boolean {
+    return this.#host.queue.waiting.some(
+      ({ body }) =>
+        body.case !== "delta" ||
+        body.value.changes.some(({ change }) => !ROUTE_CHANGES.has(change.case)),
+    );
   }
 
   get hostState(): HostState {

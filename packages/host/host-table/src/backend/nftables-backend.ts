@@ -16,7 +16,7 @@ import {
   tableScript,
   toScript,
 } from "@ringwall/nftables";
-import { bodyDigest, type Canonical } from "@ringwall/rendered";
+import { bodyDigest, type Canonical, ownRoutes } from "@ringwall/rendered";
 import { ProblemKind, type WorkloadPolicy } from "@ringwall/wire";
 import { BridgeQuarantine } from "../quarantine/bridge-table.ts";
 import { quarantineAgentChains } from "../quarantine/exemptions.ts";
@@ -280,9 +280,9 @@ export class NftablesBackend implements EnforcementBackend {
   }
 
   /** Takes the addresses at which the routes of `policy` can pick this host. */
-  #readOwnAddresses({ outboundRoutes }: WorkloadPolicy): void {
+  #readOwnAddresses(policy: WorkloadPolicy): void {
     const read = this.#options.ownAddresses;
-    const ownAddresses = read && (outboundRoutes.length > 0 ? read() : []);
+    const ownAddresses = read && (ownRoutes(policy).length > 0 ? read() : []);
     if (ownAddresses && ownAddresses.join() !== this.#compile.ownAddresses?.join())
       this.#compile = { ...this.#compile, ownAddresses };
   }

@@ -10,7 +10,7 @@ import {
   readOpenTcpEntry,
   type TcpEntry,
 } from "@ringwall/nftables";
-import { quarantineRole } from "@ringwall/rendered";
+import { ownRoutes, quarantineRole } from "@ringwall/rendered";
 import { type Endpoint, parseEndpoint } from "@ringwall/routes";
 import { memoize, type OutboundRoute, type WorkloadPolicy } from "@ringwall/wire";
 import { type Identify, socketOf } from "../backend/socket-mover.ts";
@@ -39,12 +39,12 @@ const listingsOf = memoize((routes: readonly OutboundRoute[]): readonly Listing[
   routes.filter(({ resetConnections }) => resetConnections).map(listingOf),
 );
 
-/** Returns a policy's routes. Those of a quarantined workload reset nothing, because its quarantine is silent. */
+/** Returns a policy's own routes. Those of a quarantined workload reset nothing, because its quarantine is silent. */
 export const followedRoutes: (policy: WorkloadPolicy) => readonly OutboundRoute[] = memoize(
   (policy: WorkloadPolicy) =>
     policy.orderedRules.some(({ match }) => quarantineRole({ id: match?.ruleId ?? "" }) === "self")
-      ? policy.outboundRoutes.map((route) => ({ ...route, resetConnections: false }))
-      : policy.outboundRoutes,
+      ? ownRoutes(policy).map((route) => ({ ...route, resetConnections: false }))
+      : ownRoutes(policy),
 );
 
 export interface RouteResetterOptions extends ResetterOptions {

@@ -1,6 +1,12 @@
 import { create } from "@bufbuild/protobuf";
 import { type Chain, type DynamicSet, fullScript, inexpressible } from "@ringwall/nftables";
-import { bodyDigest, type Canonical, canonical, readAdmittedProjects } from "@ringwall/rendered";
+import {
+  bodyDigest,
+  type Canonical,
+  canonical,
+  ownRoutes,
+  readAdmittedProjects,
+} from "@ringwall/rendered";
 import {
   EnforcementMode,
   memoize,
@@ -35,7 +41,7 @@ export const NO_RULES = canonical(
 const ALL_FLOW_SETS = [...INBOUND_FLOW_SETS, ...OUTBOUND_FLOW_SETS];
 
 const routeCompilerOf = memoize((options: CompileOptions) =>
-  memoize((routes: WorkloadPolicy["outboundRoutes"]) => compileRoutes(routes, options)),
+  memoize((routes: ReturnType<typeof ownRoutes>) => compileRoutes(routes, options)),
 );
 const withContainers = memoize(
   (options: CompileOptions): CompileOptions => ({
@@ -72,7 +78,7 @@ export function compileRuleset(
     ),
   };
   const compiled = compileRuleChains(rules, layout, former);
-  const routes = routeCompilerOf(options)(policy.outboundRoutes);
+  const routes = routeCompilerOf(options)(ownRoutes(policy));
   const denials = deniedPeers(policy);
   const fixed = fixedChains(policy.mode, layout, options);
   const bindsConnections = layout.hasInterfaces && policy.mode === EnforcementMode.ENFORCED;

@@ -16,8 +16,11 @@ export class ClusterCallers {
   #routes: readonly Pick<RouteSpec, "sources" | "destinations">[] = [];
   #followed = new FollowedRoutes([]);
   #hasChanged = false;
-  /** The nodes whose agents are too old for followed routes, and those that have become so or ceased to be. */
+  /** The nodes whose agents are too old for followed routes. */
   readonly #oldNodes = new Set<string>();
+  /** The nodes whose policies hold the followed routes for all pods. */
+  readonly #holdingNodes = new Set<string>();
+  /** The nodes that have joined or left one of those sets. */
   #toggledNodes: string[] = [];
   /** By label set and rows. Cleared at every flush. */
   readonly #known = new Map<string, readonly string[]>();
@@ -58,10 +61,14 @@ export class ClusterCallers {
     return hasChanged;
   }
 
-  /** Takes a workload whose `hasOldAgent` has changed. */
-  defineNode(id: string, hasOldAgent: boolean): void {
-    if (hasOldAgent) this.#oldNodes.add(id);
+  /** Takes any workload that has changed or was removed. */
+  defineNode(id: string, former?: WorkloadSpec, spec?: WorkloadSpec): void {
+    if (former?.hasOldAgent === spec?.hasOldAgent && former?.holdsRoutes === spec?.holdsRoutes)
+      return;
+    if (spec?.hasOldAgent) this.#oldNodes.add(id);
     else this.#oldNodes.delete(id);
+    if (spec?.holdsRoutes) this.#holdingNodes.add(id);
+    else this.#holdingNodes.delete(id);
     if (!this.#followed.isEmpty || this.#routes.length > 0) this.#toggledNodes.push(id);
   }
 
@@ -75,6 +82,12 @@ export class ClusterCallers {
   /** True if a workload takes followed routes. On an old agent, they would freeze its firewall policy. */
   follows(spec: WorkloadSpec): boolean {
     return !this.#followed.isEmpty && this.canRefuse(spec);
+  }
+
+  /** True for a node whose policy holds the followed routes for all pods, and for the pods that take them there. */
+  usesNodeRoutes(spec: WorkloadSpec): boolean {
+    if (isHostedPod(spec)) return this.follows(spec) && this.#holdingNodes.has(siteOf(spec));
+    return !this.#followed.isEmpty && spec.holdsRoutes === true;
   }
 
   /** True for a pod whose agent can refuse calls to a ClusterIP. */

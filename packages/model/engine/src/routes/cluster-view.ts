@@ -69,4 +69,9 @@ export class ClusterView {
     if (this.#finest === undefined) return NOWHERE;
     return preferredPlace(this.placeOf(spec), hasOutbounds ? this.#finest : "zone");
   }
+
+  /** Returns as much of a node's place as the followed routes of its pods may depend on. */
+  podsPlaceOn(node: string): Place {
+    return this.#finest === undefined ? NOWHERE : { zone: this.#zones.get(node) };
+  }
 }

@@ -20,6 +20,8 @@ export interface RouteContent {
   readonly cluster?: ClusterTakeover | undefined;
 }
 
+export const NO_CONTENT: RouteContent = { v4: "", v6: "", splits: [] };
+
 /** What a decision needs to know of its callers. */
 export interface CallerView {
   readonly isPod: boolean;
@@ -64,4 +66,7 @@ export interface Decision {
   unknownSlices: readonly string[];
   /** Cached encoding of the route as a BodyManifest field. Cleared when the route changes. */
   encoded: Uint8Array | undefined;
+  /** The forms of node-forms.ts, once they are needed. `onNode` is cleared when the route changes. */
+  onNode: Decision | undefined;
+  inPod: Decision | undefined;
 }

@@ -14,15 +14,13 @@ import { Links } from "../store/links.ts";
 import { SetMultimap } from "../store/set-multimap.ts";
 import type { Bucket, BucketScope, EndpointBuckets } from "./buckets.ts";
 import type { ClusterView } from "./cluster-view.ts";
-import type { CallerView, Decision, RouteContent } from "./decision.ts";
+import { type CallerView, type Decision, NO_CONTENT } from "./decision.ts";
 import { planClusterIps } from "./kube-proxy.ts";
 import { preferenceOf, preferredPlace } from "./nearest.ts";
 import { followedTakeover, planFollowedRoute } from "./plan-followed.ts";
 import { planRoute } from "./plan-route.ts";
 import { type RouteList, RouteLists } from "./route-lists.ts";
 import type { VirtualNames } from "./virtual-names.ts";
-
-const NO_CONTENT: RouteContent = { v4: "", v6: "", splits: [] };
 
 /** Enough to reach a caller's node and zone, in which thousands of decisions may differ. */
 const KEY_CHARACTERS_HASHED = 1_024;
@@ -103,6 +101,8 @@ export class RouteDecisions {
         isOnFallback: false,
         unknownSlices: [],
         encoded: undefined,
+        onNode: undefined,
+        inPod: undefined,
       };
       this.#byOutbound.add(outbound, decision);
       for (const bucket of bucketsOf(decision)) this.#byBucket.link(bucket.id, index);
@@ -130,6 +130,7 @@ export class RouteDecisions {
     this.#dirty = new Set();
     for (const decision of changed) {
       decision.encoded = undefined;
+      decision.onNode = undefined;
       const { splits } = decision.content.now;
       decision.size = splits.reduce(
         (sum, { set }) => sum + 1 + this.#deps.buckets.sets.size(set),

@@ -5,14 +5,16 @@ import {
   followedRoute,
   LIMITS,
   NAMESPACE_LABEL,
+  NODE_LABEL,
   type RouteSpec,
   type WorkloadSpec,
   workloadSpec,
   ZONE_LABEL,
 } from "@ringwall/policy";
-import { schemaLevelOf } from "@ringwall/rendered";
+import { nodeRoutes, schemaLevelOf, withNodeRoutes } from "@ringwall/rendered";
 import { PortClass, Protocol, WorkloadRecordSchema } from "@ringwall/wire";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { Bodies } from "../bodies/bodies.ts";
 import { Engine } from "../engine.ts";
 import { flush, renderPolicies } from "../testing/render-policies.ts";
 import { RouteDecisions } from "./decisions.ts";
@@ -168,4 +170,49 @@ it("gives the pods of a zone one policy, even if a tenant's Service prefers thei
   expect(heads.get("stable-a1")).toEqual(heads.get("stable-a2"));
   expect(heads.get("stable-a1")).not.toEqual(heads.get("stable-b1"));
   expect(hold).toHaveBeenCalledTimes(2);
+});
+
+const nodeWith = (labels: Record<string, string>) =>
+  workloadSpec(create(WorkloadRecordSchema, { id: "node", labels, takesNodeRoutes: true }));
+const NODE = nodeWith({ [NODE_LABEL]: "true" });
+
+it("renders only the node again if its policy holds a route that changes", () => {
+  const stable = pod("stable", "pay/stable", "10.0.1.1");
+  const { engine } = engineWith(CANARY, [NODE, pod("client"), stable]);
+  const render = vi.spyOn(Bodies.prototype, "render");
+  onTestFinished(() => render.mockRestore());
+  const moved = flush(engine, [asChange({ ...stable, addresses: ["10.0.1.2"] })]);
+  expect([[...moved.heads.keys()], render.mock.calls.length]).toEqual([["node"], 1]);
+  const configuration = configured(routeTo(PAYMENTS, { "pay/stable": 50, "pay/canary": 50 }));
+  expect([...flush(engine, [{ kind: "configuration", configuration }]).heads.keys()]).toEqual([
+    "node",
+  ]);
+});
+
+it("tells no other host the cluster's endpoints, whatever its agent says", () => {
+  const policies = renderPolicies(CANARY, [nodeWith({}), pod("client")]);
+  expect(policies.get("node")?.outboundRoutes).toEqual([]);
+  expect(schemaLevelOf(policies.get("client"))).toBe(6);
+});
+
+it("gives a pod a route itself that its node's policy has no room for", () => {
+  const spy = vi.spyOn(LIMITS, "followedEndpoints", "get").mockReturnValue(4 as never);
+  onTestFinished(() => spy.mockRestore());
+  const routes = ["big/api", PAYMENTS].map((service) => routeTo(service, { [service]: 1 }));
+  const own = {
+    namespace: "pay",
+    name: "own",
+    sources: [{ app: "client" }],
+    destinations: [{ service: PAYMENTS }],
+    split: [],
+  };
+  const configuration = { ...configured(...routes), routes: [...routes, own] };
+  const big = [1, 2].map((at) => pod(`big-${at}`, "big/api", `10.0.2.${at}`));
+  const fleet = [pod("client"), pod("payments", PAYMENTS), ...big];
+  const policies = renderPolicies(configuration, [NODE, ...fleet]);
+  const names = (id: string) => policies.get(id)?.outboundRoutes.map(({ route }) => route);
+  expect(names("client")).toEqual(["big/service:api"]);
+  expect(names("payments")).toEqual(["node:pay/service:payments"]);
+  for (const [id, whole] of renderPolicies(configuration, fleet))
+    expect(withNodeRoutes(policies.get(id), nodeRoutes(policies.get("node")))).toEqual(whole);
 });

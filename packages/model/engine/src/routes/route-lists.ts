@@ -4,15 +4,27 @@ import { Links } from "../store/links.ts";
 import type { FlushPhase } from "../store/string-sets.ts";
 import type { Decision } from "./decision.ts";
 import { oversizedNamespaces } from "./followed-limit.ts";
+import { heldByNode, namedByPod } from "./node-forms.ts";
+
+/** The followed routes of a list. Many lists share these parts. */
+export interface FollowedParts {
+  /** Those that a pod takes. */
+  readonly taken?: RouteList | undefined;
+  /** Those that its node's policy holds. Without `taken`, the list is that node's own. */
+  readonly onNode?: RouteList | undefined;
+}
 
 /** An interned list of a caller's decisions. */
 export interface RouteList {
   readonly index: number;
   /** In byte order of their outbounds. A followed route comes after the implicit one to the same service. */
   readonly decisions: readonly Decision[];
-  /** The list of the followed routes among them, which many lists share. */
-  readonly followed: RouteList | undefined;
-  /** The decisions that a policy has: all but the followed routes that take over nothing, or are too large. */
+  /** Undefined if there are no followed routes among them. */
+  readonly followed: FollowedParts | undefined;
+  /**
+   * The decisions that a policy has, in the forms of node-forms.ts: all but the followed routes that take
+   * over nothing, or are too large.
+   */
   readonly rendered: Record<FlushPhase, readonly Decision[]>;
   /** The number of caller classes that have the list. */
   callers: number;
@@ -42,8 +54,9 @@ export class RouteLists {
   }
 
   /** Takes a reference to the list of `own` and `followed`, consuming one reference to each of `own`. */
-  hold(own: readonly Decision[], followed?: RouteList): RouteList {
-    const key = `${followed?.index ?? ""} ${own.map((decision) => decision.index).join()}`;
+  hold(own: readonly Decision[], followed?: FollowedParts): RouteList {
+    const parts = [followed?.taken?.index, followed?.onNode?.index];
+    const key = `${parts.join()} ${own.map((decision) => decision.index).join()}`;
     const list = this.#lists.hold(key, (index) => this.#create(index, own, followed));
     for (const decision of own) this.#decisions.release(decision.index);
     return list;
@@ -70,9 +83,21 @@ export class RouteLists {
 
   /** Takes the decisions whose content has changed. Returns the lists that may need re-rendering. */
   update(changed: readonly Decision[]): ReadonlySet<RouteList> {
-    const lists = new Set([...this.#added, ...changed.flatMap((each) => this.#listsOf(each))]);
+    const added = new Set(this.#added);
+    const lists = new Set([...added, ...changed.flatMap((each) => this.#listsOf(each))]);
+    const isChanged = new Set(changed);
     this.#added = [];
-    for (const list of lists) if (list.followed !== undefined) this.#fit(list);
+    for (const list of lists) {
+      if (list.followed === undefined) continue;
+      const before = list.rendered.now;
+      this.#fit(list, list.followed);
+      const { now } = list.rendered;
+      // A pod that only names a route does not change with it.
+      const isSame =
+        now.length === before.length &&
+        now.every((each, at) => each === before[at] && !isChanged.has(each));
+      if (isSame && !added.has(list)) lists.delete(list);
+    }
     return lists;
   }
 
@@ -85,44 +110,35 @@ export class RouteLists {
       for (const list of gone) {
         this.#byDecision.dropRight(list.index);
         this.#oversized.delete(list);
-        if (list.followed !== undefined) this.release(list.followed);
+        for (const part of listsIn(list.followed)) this.release(part);
         for (const decision of list.decisions) this.#decisions.release(decision.index);
       }
     }
   }
 
-  #create(index: number, own: readonly Decision[], followed: RouteList | undefined): RouteList {
-    const decisions = followed
-      ? [...own, ...followed.decisions].sort((a, b) => compareBytes(a.outbound, b.outbound))
-      : own;
-    for (const decision of decisions) {
-      this.#decisions.keep(decision.index);
+  #create(index: number, own: readonly Decision[], followed: FollowedParts | undefined): RouteList {
+    const [first] = listsIn(followed);
+    const decisions = first ? [...own, ...first.decisions].sort(byOutbound) : own;
+    for (const decision of decisions) this.#decisions.keep(decision.index);
+    // The size of a route that a pod does not take can displace one that it takes from its node.
+    for (const decision of new Set([...decisions, ...(followed?.onNode?.decisions ?? [])]))
       this.#byDecision.link(decision.index, index);
-    }
     const list = { index, decisions, followed, rendered: { before: own, now: own }, callers: 0 };
-    if (followed !== undefined) {
-      this.keep(followed);
-      this.#added.push(list);
-    }
+    for (const part of listsIn(followed)) this.keep(part);
+    if (followed !== undefined) this.#added.push(list);
     return list;
   }
 
-  #fit(list: RouteList): void {
-    const namespaces = oversizedNamespaces(
-      list.decisions.flatMap(({ followedIn: namespace, size }) =>
-        namespace === undefined ? [] : { namespace, size },
-      ),
-    );
-    const isOmitted = ({ followedIn, size }: Decision) =>
-      followedIn !== undefined && (size === 0 || namespaces.has(followedIn));
-    list.rendered.now = list.decisions.filter((decision) => !isOmitted(decision));
+  #fit(list: RouteList, { taken, onNode }: FollowedParts): void {
+    const kept = fitting(list.decisions);
+    const held = new Set(onNode && fitting(onNode.decisions));
+    list.rendered.now = taken
+      ? [...kept].map((each) => (held.has(each) ? namedByPod(each) : each))
+      : [...kept].map((each) => (held.has(each) ? heldByNode(each) : each)).sort(byOutbound);
     this.#fitted.push(list);
-    if (namespaces.size === 0) this.#oversized.delete(list);
-    else
-      this.#oversized.set(
-        list,
-        list.decisions.filter((each) => each.size > 0 && isOmitted(each)),
-      );
+    const oversized = taken && list.decisions.filter((each) => each.size > 0 && !kept.has(each));
+    if (oversized?.length) this.#oversized.set(list, oversized);
+    else this.#oversized.delete(list);
   }
 
   #listsOf({ index }: Decision): RouteList[] {
@@ -133,4 +149,24 @@ export class RouteLists {
     }
     return lists;
   }
+}
+
+/** Leaves out the followed routes that take over nothing, or are too large. Keeps the order. */
+function fitting(decisions: readonly Decision[]): ReadonlySet<Decision> {
+  const namespaces = oversizedNamespaces(
+    decisions.flatMap(({ followedIn: namespace, size }) =>
+      namespace === undefined ? [] : { namespace, size },
+    ),
+  );
+  const isOmitted = ({ followedIn, size }: Decision) =>
+    followedIn !== undefined && (size === 0 || namespaces.has(followedIn));
+  return new Set(decisions.filter((decision) => !isOmitted(decision)));
+}
+
+function listsIn(followed: FollowedParts | undefined): RouteList[] {
+  return [followed?.taken, followed?.onNode].filter((list) => list !== undefined);
+}
+
+function byOutbound(a: Decision, b: Decision): number {
+  return compareBytes(a.outbound, b.outbound);
 }

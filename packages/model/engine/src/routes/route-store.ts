@@ -1,5 +1,5 @@
 import { rowProblem } from "@ringwall/endpointmeta";
-import { isHostedPod, type RouteSpec, type WorkloadSpec } from "@ringwall/policy";
+import { isHostedPod, NAMESPACE_LABEL, type RouteSpec, type WorkloadSpec } from "@ringwall/policy";
 import {
   type Audience,
   callerInbounds,
@@ -9,6 +9,7 @@ import {
   routeName,
   select,
   servicesReached,
+  WILDCARD,
 } from "@ringwall/routes";
 import type { LabelIndex } from "../labels/label-index.ts";
 import { Interner } from "../store/interner.ts";
@@ -25,6 +26,9 @@ import { NOWHERE } from "./nearest.ts";
 import type { RouteList } from "./route-lists.ts";
 import type { VirtualNames } from "./virtual-names.ts";
 
+/** A pod that only the sources for all pods match. */
+const ANY_POD: readonly Inbound[] = [{ tags: { [NAMESPACE_LABEL]: WILDCARD } }];
+
 /** A class of workloads that are routed identically: same labels, service rows and outbounds. */
 interface Caller extends CallerView {
   readonly id: number;
@@ -33,6 +37,8 @@ interface Caller extends CallerView {
   readonly outbounds: readonly string[];
   /** True if they take followed routes. */
   readonly follows: boolean;
+  /** True if their node's policy, or their own as a node, holds the followed routes for all pods. */
+  readonly usesNodeRoutes: boolean;
   /** Their audience, once it is needed. */
   audience: Audience | undefined;
   /** Undefined until routes have been selected. */
@@ -85,12 +91,14 @@ export class RouteStore {
   readonly #followedLists: FollowedLists;
   /** The followed routes that the callers have. */
   #followed: FollowedRoutes;
+  #allPods: Audience;
 
   constructor(deps: RouteStoreDeps) {
     this.#deps = deps;
     this.#none = deps.decisions.lists.hold([]);
     this.#followedLists = new FollowedLists(deps.decisions);
     this.#followed = deps.clusterCallers.followed;
+    this.#allPods = this.#followed.audienceOf(ANY_POD);
   }
 
   /** Adds or replaces a route. Followed routes come through `ClusterCallers` instead. */
@@ -162,10 +170,11 @@ export class RouteStore {
     };
   }
 
-  /** Has the routes of all pods selected again. */
+  /** Has the routes of all pods selected again, also those that their nodes hold. */
   touchPods(): void {
     this.#followedLists.clear();
-    for (const caller of this.#callers.values()) if (caller.isPod) this.#touched.add(caller);
+    for (const caller of this.#callers.values())
+      if (caller.isPod || caller.usesNodeRoutes) this.#touched.add(caller);
   }
 
   /** The route list of a workload. */
@@ -182,8 +191,10 @@ export class RouteStore {
     site: string,
   ): boolean {
     const former = this.#members.of(workload);
-    const follows = this.#deps.clusterCallers.follows(spec);
-    if (outbounds.length === 0 && !follows) {
+    const { cluster, clusterCallers } = this.#deps;
+    const follows = clusterCallers.follows(spec);
+    const usesNodeRoutes = clusterCallers.usesNodeRoutes(spec);
+    if (outbounds.length === 0 && !follows && !usesNodeRoutes) {
       this.leave(workload);
       return former !== NO_LIST;
     }
@@ -191,9 +202,11 @@ export class RouteStore {
       .filter((row) => rowProblem(row) === "")
       .map(({ service, metadata }) => ({ service, metadata }));
     const isPod = isHostedPod(spec);
-    const place = isPod ? this.#deps.cluster.callerPlaceOf(spec, outbounds.length > 0) : NOWHERE;
-    const canRefuse = this.#deps.clusterCallers.canRefuse(spec);
-    const key = `${set} ${site} ${JSON.stringify([place, outbounds, usable, isPod, follows, canRefuse])}`;
+    const nodePlace = usesNodeRoutes ? cluster.podsPlaceOn(spec.id) : NOWHERE;
+    const place = isPod ? cluster.callerPlaceOf(spec, outbounds.length > 0) : nodePlace;
+    const canRefuse = clusterCallers.canRefuse(spec);
+    const traits = [isPod, follows, usesNodeRoutes, canRefuse];
+    const key = `${set} ${site} ${JSON.stringify([place, outbounds, usable, traits])}`;
     const { id } = this.#callers.hold(key, (made) => {
       const inbounds = callerInbounds(this.#deps.labels.labels(set), usable);
       return this.#createCaller({
@@ -202,6 +215,7 @@ export class RouteStore {
         outbounds,
         isPod,
         follows,
+        usesNodeRoutes,
         site,
         place,
         canRefuse,
@@ -246,10 +260,12 @@ export class RouteStore {
       decisions.hold(outbound, selection, caller),
     );
     if (caller.follows) caller.audience ??= this.#followed.audienceOf(caller.inbounds);
-    const followed =
-      caller.audience && this.#followedLists.hold(this.#followed, caller.audience, caller);
-    this.#setList(caller, decisions.lists.hold(selected, followed));
-    if (followed !== undefined) decisions.lists.release(followed);
+    const hold = (audience: Audience) =>
+      this.#followedLists.hold(this.#followed, audience, { ...caller, isPod: true });
+    const taken = caller.audience && hold(caller.audience);
+    const onNode = caller.usesNodeRoutes ? hold(this.#allPods) : undefined;
+    this.#setList(caller, decisions.lists.hold(selected, (taken ?? onNode) && { taken, onNode }));
+    for (const list of [taken, onNode]) if (list !== undefined) decisions.lists.release(list);
   }
 
   /** Takes over a reference to `list`. */
@@ -268,9 +284,10 @@ export class RouteStore {
     if (followed === this.#followed) return;
     const keepsAudiences = followed.audiencesKey === this.#followed.audiencesKey;
     this.#followed = followed;
+    this.#allPods = followed.audienceOf(ANY_POD);
     this.#followedLists.clear();
     for (const caller of this.#callers.values()) {
-      if (caller.follows) this.#touched.add(caller);
+      if (caller.follows || caller.usesNodeRoutes) this.#touched.add(caller);
       if (!keepsAudiences) caller.audience = undefined;
     }
   }

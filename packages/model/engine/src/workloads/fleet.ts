@@ -158,7 +158,7 @@ export class Fleet {
       workload++
     ) {
       const spec = touchesPods ? this.#presentSpec(workload) : undefined;
-      if (sets.has(roles.baseOf(workload)) || (spec && isHostedPod(spec))) touched.push(workload);
+      if (sets.has(roles.baseOf(workload)) || (spec && hasPodRoutes(spec))) touched.push(workload);
     }
     const pause = new YieldBudget(perStep);
     for (const workload of touched) {
@@ -215,7 +215,7 @@ export class Fleet {
     }
   }
 
-  /** Re-evaluates the workloads of the hosts that start or stop having local addresses, or an old agent. */
+  /** Re-evaluates the workloads of the hosts that start or stop having local addresses, or get another kind of agent. */
   *applySites(perStep: number): Generator<void, void> {
     const { clusterCallers, roles, sites } = this.#deps;
     const toggled = new Set([...sites.takeToggled(), ...clusterCallers.takeToggledNodes()]);
@@ -239,7 +239,7 @@ export class Fleet {
     const pause = new YieldBudget(perStep);
     for (let workload = 0; workload < this.#ids.bound; workload++) {
       const spec = this.#presentSpec(workload);
-      if (spec === undefined || !isHostedPod(spec)) continue;
+      if (spec === undefined || !hasPodRoutes(spec)) continue;
       if (!change.hasNewPreference && !change.nodes.has(siteOf(spec))) continue;
       roles.assign(workload, spec);
       if (pause.isDue(1)) yield;
@@ -260,8 +260,7 @@ export class Fleet {
   #applyChange(workload: number, former?: WorkloadSpec, spec?: WorkloadSpec): void {
     const { cluster, containers, quarantines, roles, sites } = this.#deps;
     cluster.defineZone(this.name(workload), spec?.labels[ZONE_LABEL]);
-    if (former?.hasOldAgent !== spec?.hasOldAgent)
-      this.#deps.clusterCallers.defineNode(this.name(workload), spec?.hasOldAgent === true);
+    this.#deps.clusterCallers.defineNode(this.name(workload), former, spec);
     containers.touch(former);
     containers.touch(spec);
     const before = roles.sets.of(workload);
@@ -303,6 +302,10 @@ export class Fleet {
     }
     this.#deps.addressesMoved(set, held);
   }
+}
+
+function hasPodRoutes(spec: WorkloadSpec): boolean {
+  return isHostedPod(spec) || spec.holdsRoutes === true;
 }
 
 function isSameToOthers(former?: WorkloadSpec, spec?: WorkloadSpec): boolean {

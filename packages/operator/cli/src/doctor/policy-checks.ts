@@ -5,6 +5,7 @@ import { ANY_WORKLOAD, FileStore } from "@ringwall/agent";
 import { OperatorError } from "@ringwall/basics";
 import { count } from "@ringwall/client";
 import type { HostNetwork } from "@ringwall/host-network";
+import { ownRoutes } from "@ringwall/rendered";
 import { EnforcementMode } from "@ringwall/wire";
 import { isOnlyInFile, patternsIn } from "../commands/operate/agent/local.ts";
 import { readNamesView } from "../commands/operate/agent/running-agent.ts";
@@ -32,7 +33,7 @@ export async function policyChecks(
     ...problemChecks({ fileBackends: isInFile ? [{ id: "this host", isEnforced }] : [] }),
     ...interfaceChecks(interfaces, network.names),
     ...(record ? await readResolverChecks(environment, record.policy, network) : []),
-    ...(await timestampChecks(record?.policy.outboundRoutes ?? [])),
+    ...(await timestampChecks(record ? ownRoutes(record.policy) : [])),
     ...(await nameChecks(environment, domains.length > 0)),
   ];
 }

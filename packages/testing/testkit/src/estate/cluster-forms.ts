@@ -43,6 +43,11 @@ export function asPod(given: WorkloadSpec, chance: SeededRandom): WorkloadSpec {
   return { ...heard, rows: [row], presence: isTerminating ? "draining" : "live" };
 }
 
+/** Lets every possible node hold the routes for all pods, unless its agent is old. */
+export function withNodeAgent({ holdsRoutes: _, ...spec }: WorkloadSpec): WorkloadSpec {
+  return spec.host === undefined && !spec.hasOldAgent ? { ...spec, holdsRoutes: true } : spec;
+}
+
 function randomSlice(name: string, chance: SeededRandom): EndpointSliceSpec {
   const endpoints = chance
     .some(["10.0.0.1", "10.0.0.2", "10.7.0.1", "fd00::1"], 3)

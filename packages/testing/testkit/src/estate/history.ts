@@ -6,7 +6,12 @@ import {
   type WorkloadSpec,
 } from "@ringwall/policy";
 import { normalizeCidr } from "@ringwall/rendered";
-import { asPod, randomClusterRoute, randomClusterServices } from "./cluster-forms.ts";
+import {
+  asPod,
+  randomClusterRoute,
+  randomClusterServices,
+  withNodeAgent,
+} from "./cluster-forms.ts";
 import {
   asContainer,
   CONTAINERS_NAMES,
@@ -172,9 +177,10 @@ export class HistoryGenerator {
     const own = this.#hasPods ? asPod(spec, this.#chance) : spec;
     const placed = this.#hasQuarantines ? this.#place(own) : own;
     const [first, ...rest] = this.#pool.ids;
-    const workload = this.#hasLocal
+    const local = this.#hasLocal
       ? asLocalGuest(placed, [first, ...rest.slice(0, 2)], this.#chance)
       : placed;
+    const workload = this.#hasPods ? withNodeAgent(local) : local;
     this.#workloads.set(workload.id, workload);
     return { kind: "workload", workload };
   }

@@ -224,14 +224,16 @@ export const PortRangeSchema: GenMessage<PortRange> = /*@__PURE__*/
  */
 export type OutboundRoute = Message<"ringwall.v1.OutboundRoute"> & {
   /**
-   * Service key "<namespace>/<service>".
+   * Service key "<namespace>/<service>". With the prefix "node:", a node holds the route for its pods.
    *
    * @generated from field: string outbound = 1;
    */
   outbound: string;
 
   /**
-   * "<namespace>/<name>" of the traffic route that won; empty for the implicit route.
+   * "<namespace>/<name>" of the traffic route that won; empty for the implicit route. With the prefix
+   * "node:", the pod also takes the ClusterIPs and splits of its node's route of that name. Both
+   * prefixes need GuestClaims.takes_node_routes.
    *
    * @generated from field: string route = 2;
    */

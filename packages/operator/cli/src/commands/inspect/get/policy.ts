@@ -1,6 +1,18 @@
 import { toJson } from "@bufbuild/protobuf";
-import { modeName, readConfiguration, readPolicy, ruleNames, shortHex } from "@ringwall/client";
-import { bodyRules, hasOrderedRules, readNewPodDecision } from "@ringwall/rendered";
+import {
+  modeName,
+  readConfiguration,
+  readJoinedPolicy,
+  ruleNames,
+  shortHex,
+} from "@ringwall/client";
+import {
+  bodyRules,
+  hasOrderedRules,
+  NODE_ROUTE_PREFIX,
+  nodeRoutes,
+  readNewPodDecision,
+} from "@ringwall/rendered";
 import { toHex, WorkloadPolicySchema } from "@ringwall/wire";
 import { Command, Option } from "commander";
 import { readWorkloadName } from "../../../input/workload-name.ts";
@@ -35,7 +47,11 @@ export function getPolicyCommand(context: CommandContext): Command {
 async function getPolicy(session: Session, id: string, options: PolicyOptions): Promise<void> {
   const { out } = session;
   const operator = await session.operator();
-  const { policy, answer } = await readPolicy(operator, id, BigInt(options.version));
+  const { policy, answer, node, missingRoutes } = await readJoinedPolicy(
+    operator,
+    id,
+    BigInt(options.version),
+  );
   const rules = bodyRules(policy);
   const order = hasOrderedRules(policy) ? evaluationOrder(policy) : undefined;
   const openNamespaces = [...readNewPodDecision(policy).openNamespaces];
@@ -48,6 +64,7 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
     policy: toJson(WorkloadPolicySchema, policy),
     ...(order && { evaluationOrder: order }),
     ...(openNamespaces.length > 0 && { openNamespaces }),
+    ...(node && { routesFromNode: node }),
   };
   const names = out.json
     ? new Map<string, string>()
@@ -75,6 +92,14 @@ async function getPolicy(session: Session, id: string, options: PolicyOptions): 
       for (const name of openNamespaces) lines.push(`  ${name}`);
     }
     if (policy.outboundRoutes.length === 0) return lines;
-    return [...lines, "", ...routeTable(out, policy.outboundRoutes)];
+    const notes = [
+      ...(node ? [`the routes for all pods come from ${node.id}, version ${node.version}`] : []),
+      ...missingRoutes.map((name) => `the node's policy lacks the route ${name}`),
+      ...(nodeRoutes(policy).size > 0
+        ? [`a route with ${NODE_ROUTE_PREFIX} is for the node's pods`]
+        : []),
+    ];
+    const table = routeTable(out, policy.outboundRoutes);
+    return [...lines, "", ...table, ...(notes.length > 0 ? ["", ...notes] : [])];
   });
 }

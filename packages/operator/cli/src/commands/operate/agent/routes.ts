@@ -7,7 +7,8 @@ import {
 } from "@ringwall/agent";
 import { groupBy } from "@ringwall/basics";
 import { count } from "@ringwall/client";
-import { isFollowedRoute } from "@ringwall/rendered";
+import { isFollowedRoute, nodeRoutes, ownRoutes, withNodeRoutes } from "@ringwall/rendered";
+import type { WorkloadPolicy } from "@ringwall/wire";
 import { Command } from "commander";
 import { type Out, verbatim } from "../../../output/out.ts";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
@@ -40,8 +41,8 @@ async function routes({ out }: Session, options: RoutesOptions): Promise<void> {
     out.result({ hosts: text }, () => verbatim(text));
     return;
   }
-  const parts = routeShares(policy.outboundRoutes);
-  const ofPods = await podShares(workload, options.stateDir);
+  const parts = routeShares(ownRoutes(policy));
+  const ofPods = await podShares(workload, policy, options.stateDir);
   out.result(
     [
       ...parts.map((part) => ({ ...part, name: outboundName(part.outbound) })),
@@ -59,11 +60,17 @@ async function routes({ out }: Session, options: RoutesOptions): Promise<void> {
 }
 
 /** Returns the shares of the stored pods' followed routes. Pods with equal ones are listed together. */
-async function podShares(host: string, stateDir: string): Promise<PodShares[]> {
+async function podShares(
+  host: string,
+  hostPolicy: WorkloadPolicy,
+  stateDir: string,
+): Promise<PodShares[]> {
   const { latest } = await new GuestFileStore(host, stateDir).load();
   const groups = new Map<string, PodShares>();
+  const onNode = nodeRoutes(hostPolicy);
   for (const guests of groupBy([...latest.guests.values()], ({ body }) => body.digest).values()) {
-    const followed = (guests[0]?.body.policy.outboundRoutes ?? []).filter(isFollowedRoute);
+    const policy = guests[0] && withNodeRoutes(guests[0].body.policy, onNode);
+    const followed = (policy?.outboundRoutes ?? []).filter(isFollowedRoute);
     const shares = routeShares(
       followed.map((route) => ({ ...route, virtualAddressV4: "", virtualAddressV6: "" })),
     );

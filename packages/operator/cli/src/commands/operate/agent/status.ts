@@ -2,7 +2,7 @@ import { ANY_WORKLOAD, FileStore, type PolicyRecord, readDrainState } from "@rin
 import { OperatorError } from "@ringwall/basics";
 import { count, modeName } from "@ringwall/client";
 import { NOT_ENFORCING_FIX, NOT_ENFORCING_REASONS } from "@ringwall/problems";
-import { bodyRules, hasOrderedRules, rulesInOrder } from "@ringwall/rendered";
+import { bodyRules, hasOrderedRules, ownRoutes, rulesInOrder } from "@ringwall/rendered";
 import {
   containerNoteView,
   type NotEnforcingCause,
@@ -110,7 +110,7 @@ function describe({ epoch, digest, policy }: PolicyRecord) {
     mode: modeName(policy.mode),
     rules: rules.length,
     peers: rules.reduce((sum, { peerCidrs }) => sum + peerCidrs.length, 0),
-    routes: policy.outboundRoutes.length,
+    routes: ownRoutes(policy).length,
     ...(hasOrderedRules(policy) && {
       inbound: countActions(policy, RuleDirection.INBOUND),
       outbound: countActions(policy, RuleDirection.OUTBOUND),

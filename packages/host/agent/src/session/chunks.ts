@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import type { SnapshotChunk } from "@ringwall/wire";
 
-/** Maximum snapshot size: the limit for a rendered policy, plus room for its version. */
-export const SNAPSHOT_LIMIT_BYTES = 33 * 1024 * 1024;
+/** The limit for a rendered policy, plus room for the routes that tenants can add to a node's. */
+export const SNAPSHOT_LIMIT_BYTES = 48 * 1024 * 1024;
 
 /** Maximum number of chunks in a snapshot. */
 export const CHUNK_LIMIT = 1024;

@@ -73,3 +73,17 @@ describe("a stored policy with ordered rules", () => {
     expect(digestToHex(digest)).toBe(bodyDigest(closed));
   });
 });
+
+it("stores a node's routes for its pods only once", () => {
+  const splits = [{ key: "a", weight: 1, port: "tcp/80", endpoints: ["tcp/10.4.0.1:80@80"] }];
+  const outboundRoutes = [{ outbound: "node:pay/api", route: "pay/service:api", splits }];
+  const policy = canonical(create(WorkloadPolicySchema, { version: 1n, outboundRoutes }));
+  const record = { workload: "node", epoch: 1n, policy, digest: bodyDigest(policy) };
+  const file = encodePolicyFile(record);
+  expect(
+    Buffer.from(file)
+      .toString("latin1")
+      .match(/10\.4\.0\.1/g),
+  ).toHaveLength(1);
+  expect(decodePolicyFile(file)).toMatchObject({ ok: true, record });
+});

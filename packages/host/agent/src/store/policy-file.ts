@@ -2,7 +2,7 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { type Failure, failure } from "@ringwall/basics";
 import { frame, unframe } from "@ringwall/files";
-import { bodyDigest, canonical, schemaLevelOf } from "@ringwall/rendered";
+import { bodyDigest, canonical, ownRoutes, schemaLevelOf } from "@ringwall/rendered";
 import { type Down, DownSchema, WorkloadPolicySchema } from "@ringwall/wire";
 import { digestBytes, digestToHex } from "../digest.ts";
 import type { PolicyRecord } from "../record.ts";
@@ -57,13 +57,13 @@ function encodeRecord(record: PolicyRecord): Uint8Array {
 /**
  * Returns the record that an agent of a lower schema level reads in place of the real one. Such an
  * agent would otherwise take the file for damaged, and use the previous policy, which may lack the
- * denials, or none at all. Level 1 gets the same mode and routes, and no rules. Level 2 loses only
+ * denials, or none at all. Level 1 gets the same mode and own routes, and no rules. Level 2 loses only
  * what interfaces and domains allow, and level 4 only the resets. The placeholder has version 0, so
  * that the gateway does not see a second body for a version.
  */
 function placeholderOf(record: PolicyRecord, level: 1 | 2 | 4): PolicyRecord {
   const { mode, inboundRules, orderedRules } = record.policy;
-  const outboundRoutes = record.policy.outboundRoutes.map((route) => ({
+  const outboundRoutes = ownRoutes(record.policy).map((route) => ({
     ...route,
     resetConnections: false,
   }));

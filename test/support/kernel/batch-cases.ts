@@ -88,10 +88,10 @@ const recognizesOwnBatches: BatchCase = async (nft) => {
   let [reports, listings] = [0, 0];
   const driver = new TableDriver({ table: table.name, nft });
   using _closing = { [Symbol.dispose]: () => driver.close() };
-  const listFull = driver.lister.listFull.bind(driver.lister);
-  driver.lister.listFull = () => {
+  const dumpStructure = driver.lister.dumpStructure.bind(driver.lister);
+  driver.lister.dumpStructure = () => {
     listings += 1;
-    return listFull();
+    return dumpStructure();
   };
   const isCheckListed = async () => {
     const before = listings;

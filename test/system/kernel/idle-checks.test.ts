@@ -67,9 +67,9 @@ kernelSuite("drift checks on an idle host", () => {
 
   async function becomeIdle(check: () => Promise<unknown>): Promise<void> {
     await eventually("a check lists no table", async () => {
-      using listFull = vi.spyOn(NftLister.prototype, "listFull");
+      using dumps = vi.spyOn(NftLister.prototype, "dumpStructure");
       await check();
-      return listFull.mock.calls.length === 0;
+      return dumps.mock.calls.length === 0;
     });
   }
 
@@ -120,8 +120,8 @@ kernelSuite("drift checks on an idle host", () => {
     onTestFinished(driver.watch(() => undefined));
     await driver.install(table);
     await becomeIdle(() => driver.repair(table));
-    using listFull = vi.spyOn(driver.lister, "listFull");
+    using dumps = vi.spyOn(driver.lister, "dumpStructure");
     for (let check = 0; check < 121; check += 1) await driver.repair(table);
-    expect(listFull).toHaveBeenCalledOnce();
+    expect(dumps).toHaveBeenCalledOnce();
   });
 });

@@ -10,6 +10,7 @@ import {
 } from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { NftLister } from "../../../packages/host/nftables/src/driver/nftables-lister.ts";
 import { NftMonitor } from "../../../packages/host/nftables/src/driver/nftables-monitor.ts";
 import { addressTable } from "../../support/kernel/batch-cases.ts";
 import { ChildRecorder } from "../../support/kernel/child-recorder.ts";
@@ -31,10 +32,9 @@ const policyOf = (peer: number, port = 80) =>
 
 /** Runs a check that must find no drift, and returns how many listings of `table` it compared. */
 async function listingsOf(table: string, check: Subject["check"]): Promise<number> {
-  using differences = vi.spyOn(TableDriver.prototype, "differences");
+  using dumps = vi.spyOn(NftLister.prototype, "dumpStructure");
   expect(await check()).toEqual(NO_DRIFT);
-  const drivers = differences.mock.contexts as TableDriver[];
-  return drivers.filter(({ installed }) => installed?.name === table).length;
+  return dumps.mock.settledResults.filter(({ value }) => `inet ${value?.name}` === table).length;
 }
 
 const becomeIdle = (table: string, check: Subject["check"]) =>

@@ -1,4 +1,5 @@
 import type { DriftReport } from "@ringwall/host-table";
+import type { DriftFindings } from "@ringwall/nftables";
 import { type TableListener, toNftComment } from "@ringwall/nftables";
 import type { BodyDigest, ContainerNetwork, PublishedPort, SourceDrops } from "@ringwall/wire";
 import type { AddressGaps } from "./gaps/address-gap.ts";
@@ -107,8 +108,13 @@ export interface GuestBackend {
   extendClusterLease?(durationMs: number): Promise<void>;
   /** Why some calls of guests do not follow their routes, from what it already knows. */
   readonly routeProblem?: string | undefined;
-  /** Compares the live rules with the installed table and repairs any difference. */
-  repairDrift(): Promise<DriftReport>;
+  /**
+   * Does the slow part of a drift check, for `repairDrift`. It may overlap with any other method, so
+   * that no policy waits for it. Never rejects.
+   */
+  findDrift?(): Promise<DriftFindings>;
+  /** Repairs any difference between the live rules and the installed table. Without `findings`, it compares them first. */
+  repairDrift(findings?: DriftFindings): Promise<DriftReport>;
   /** Calls `changed` when another process modifies the rules. Returns a function that stops this. */
   watch?(changed: TableListener): () => void;
   /** Removes everything that this backend installed, and the rules for the next boot. */

@@ -10,6 +10,7 @@ export {
 } from "./conntrack/conntrack.ts";
 export { type PortlessFlow, readPortlessFlows } from "./conntrack/portless-flows.ts";
 export * from "./conntrack/tcp-entries.ts";
+export type { DriftFindings } from "./driver/drift-check.ts";
 export type { NftLister } from "./driver/nftables-lister.ts";
 export type { NftResponse } from "./driver/nftables-session.ts";
 export * from "./driver/refusal-classifier.ts";

@@ -62,6 +62,26 @@ function setUp(options: Partial<TableEnforcerOptions> = {}) {
 }
 
 describe("binding running guests", () => {
+  it("installs a policy and binds a starting pod while a check looks for drift", async () => {
+    const { backend, enforcer, rules } = setUp();
+    const listing = Promise.withResolvers<object>();
+    const findDrift = vi.fn(() => listing.promise);
+    const repairDrift = vi.fn(async () => ({ repaired: 1, detail: "table missing" }));
+    Object.assign(backend, { findDrift, repairDrift });
+    enforcer.replace([pod("a", 2)]);
+    await enforcer.apply(pushed(guest("a", "visible")));
+    const check = enforcer.check();
+    await enforcer.apply(pushed(guest("a", "web"), guest("b", "db")));
+    enforcer.add(pod("b", 3));
+    expect(await rules()).toMatchObject({ 2: "web", 3: "db" });
+    expect(findDrift).toHaveBeenCalledOnce();
+    expect(repairDrift).not.toHaveBeenCalled();
+    const findings = { differences: ["table missing"] };
+    listing.resolve(findings);
+    expect(await check).toMatchObject({ repaired: 1 });
+    expect(repairDrift).toHaveBeenCalledExactlyOnceWith(findings);
+  });
+
   it("installs and checks policies while a search for masquerading hangs", async () => {
     const { backend, enforcer, rules } = setUp();
     const findMasquerades = vi.fn(() => new Promise<never>(() => undefined));

@@ -41,8 +41,8 @@ const NO_REFUSALS: ReadonlyMap<BodyDigest, string> = new Map();
  * - It is stale (`#isStale`) after the source has changed or an install has failed. A change of the
  *   source queues one flush (`#isFlushQueued`), and every check flushes too.
  *
- * `#mutex` lets one install or check run at a time, and the next install takes all changes that
- * arrived meanwhile. A list that the host refuses, or that fails to install, does not replace the
+ * `#mutex` lets one install or repair run at a time, and the next install takes all changes that
+ * arrived meanwhile. A check looks for drift without it. A list that the host refuses, or that fails to install, does not replace the
  * current one. The exception is the first list from the store, because there is none to return to.
  * An installed table is repaired even while it is stale, because guests without a table are open.
  * `#problems` and `#bootError` hold the failures that the status reports.
@@ -220,17 +220,20 @@ export class TableEnforcer implements GuestEnforcer {
     return this.#mutex.run(() => Promise.resolve());
   }
 
-  check(retriesRefused = false): Promise<GuestCheck> {
+  async check(retriesRefused = false): Promise<GuestCheck> {
     const { backend } = this.#options;
-    return this.#mutex.run(async () => {
+    let error = await this.#mutex.run(async () => {
       if (retriesRefused) this.#binder.retryRefused();
       if ((await this.#foreign.refresh()) || retriesRefused) this.#isStale = true;
+      return this.#flush();
+    });
+    const findings = this.#isStopped ? undefined : await backend.findDrift?.();
+    return this.#mutex.run(async () => {
       let drift = { repaired: 0, detail: "" };
-      let error = await this.#flush();
       // Even an outdated table is repaired, because guests without one are open.
       if (this.#binder.installed !== undefined && !this.#isStopped) {
         try {
-          drift = await backend.repairDrift();
+          drift = await backend.repairDrift(findings);
           await this.#gaps.search();
           await this.#gaps.countDrops();
         } catch (thrown) {

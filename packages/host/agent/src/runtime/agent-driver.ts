@@ -13,7 +13,6 @@ import type { EnforcementBackend } from "@ringwall/host-table";
 import { type ContainerNote, type InventoryReport, ProblemKind } from "@ringwall/wire";
 import { applyPolicy } from "../apply.ts";
 import { type BootState, boot } from "../boot.ts";
-import type { PolicyRecord } from "../record.ts";
 import {
   type AgentEffect,
   type AgentMessage,
@@ -38,9 +37,9 @@ export class AgentDriver {
   #guests: GuestDriver | undefined;
   readonly #timers = new Map<string, () => void>();
   readonly #watchers = new Set<() => void>();
-  /** A mutex, because calls to a backend must not overlap. */
+  /** A mutex, because calls to a backend must not overlap, except for `findDrift`. */
   readonly #hostMutex = new Semaphore(1);
-  readonly #requestCheck = coalesce((policy: PolicyRecord["policy"]) => this.#checkDrift(policy));
+  readonly #requestCheck = coalesce<void>(() => this.#checkDrift());
   readonly #watchdog: TableWatchdog;
   #transport: AgentTransport | undefined;
   #unsubscribe: (() => void) | undefined;
@@ -329,7 +328,7 @@ export class AgentDriver {
       case "check-drift":
         for (const loop of this.#recordingLoops) loop.checkDrift();
         this.#watchdog.onCheckDue();
-        this.#requestCheck(effect.policy);
+        this.#requestCheck();
         break;
       case "read-validator-version":
         void this.#runOnBackend(async () => {
@@ -361,17 +360,19 @@ export class AgentDriver {
     }
   }
 
-  #checkDrift(policy: PolicyRecord["policy"]): Promise<void> {
-    return this.#runOnBackend(
+  /** Updates go on while the backend looks for drift, so the repair takes the policy that is then in force. */
+  async #checkDrift(): Promise<void> {
+    if (this.#stopped) return;
+    const { backend } = this.#deps;
+    const verified = this.#watchdog.onCheck();
+    const findings = await backend.findDrift?.();
+    await this.#runOnBackend(
       async () => {
         if (this.#stopped) return;
-        if (this.#session.inForce?.policy !== policy) {
-          // An update came first. It may have left the drift, so the session asks for a new check.
-          this.#checkNow();
-          return;
-        }
-        const verified = this.#watchdog.onCheck();
-        const { repaired, detail } = await this.#deps.backend.repairDrift(policy);
+        const policy = this.#session.inForce?.policy;
+        // An update has failed, so the session has to install the policy again.
+        if (policy === undefined) return this.#checkNow();
+        const { repaired, detail } = await backend.repairDrift(policy, findings);
         verified();
         this.#reportBackendProblems();
         this.#step({ kind: "drift", repaired, detail });

@@ -13,7 +13,7 @@ import {
   UpSchema,
   WorkloadPolicySchema,
 } from "@ringwall/wire";
-import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { digestBytes } from "../digest.ts";
 import { FileStore } from "../store/file-store.ts";
 import { MemoryBackend } from "../testing/memory-backend.ts";
@@ -206,6 +206,63 @@ it("an agent checks for drift at the configured interval", async () => {
   expect(timers.map(({ delayMs }) => delayMs)).toEqual([500, 500]);
 });
 
+/** Starts an agent with an open policy, whose drift checks do not end until the test says so. */
+async function startHeldChecks(on: AgentRuntime) {
+  const open = canonical(create(WorkloadPolicySchema, { mode: EnforcementMode.VISIBILITY }));
+  const store = new MemoryStore();
+  await store.save({ ...RECORD, digest: bodyDigest(open), policy: open });
+  const listing = Promise.withResolvers();
+  const backend = new MemoryBackend();
+  let reportChange = () => {};
+  backend.watch = (changed) => {
+    reportChange = () => changed(true);
+    return () => {};
+  };
+  backend.findDrift = () => listing.promise;
+  const agent = await on.add({ workload: "web-1", store, backend });
+  onTestFinished(() => on.stop());
+  on.open([wire]);
+  return { agent, backend, listing, reportChange };
+}
+
+it("installs a policy during a drift check, whose repair then keeps that policy", async () => {
+  const { agent, backend, listing, reportChange } = await startHeldChecks(runtime);
+  const repairDrift = vi.spyOn(backend, "repairDrift");
+  reportChange();
+  pushPolicy();
+  await new Promise(setImmediate);
+  expect(backend.policy.mode).toBe(EnforcementMode.ENFORCED);
+  expect(repairDrift).not.toHaveBeenCalled();
+  const findings = { differences: [] };
+  listing.resolve(findings);
+  await new Promise(setImmediate);
+  expect(repairDrift).toHaveBeenCalledExactlyOnceWith(backend.policy, findings);
+  expect(agent.status).toMatchObject({ version: 3n, installed: true, driftCount: 0 });
+});
+
+it("reports the rules as not verified while a check hangs, although updates succeed", async () => {
+  const timers = new Map<() => void, number>();
+  const after = (delayMs: number, call: () => void) => {
+    timers.set(call, delayMs);
+    return () => timers.delete(call);
+  };
+  const { agent, listing, reportChange } = await startHeldChecks(
+    new AgentRuntime({
+      agentVersion: "test",
+      subjects: (id) => ({ hello: "hello", down: `${id}.down`, up: () => "up" }),
+      clock: { ...systemClock, after },
+    }),
+  );
+  reportChange();
+  pushPolicy();
+  await new Promise(setImmediate);
+  for (const [call, delayMs] of [...timers]) if (delayMs === 5000) call();
+  expect(agent.status).toMatchObject({ version: 3n, unverified: expect.any(String) });
+  listing.resolve({ differences: [] });
+  await new Promise(setImmediate);
+  expect(agent.status.unverified).toBeUndefined();
+});
+
 it("a drift check that waited behind an update checks the new policy, and keeps it", async () => {
   const open = canonical(create(WorkloadPolicySchema, { mode: EnforcementMode.VISIBILITY }));
   const store = new MemoryStore();
@@ -231,6 +288,7 @@ it("a drift check that waited behind an update checks the new policy, and keeps 
   };
 
   reportChange();
+  await new Promise(setImmediate);
   reportChange();
   pushPolicy();
   for (const { resolve } of [check, install]) {

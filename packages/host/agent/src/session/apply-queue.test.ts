@@ -87,6 +87,12 @@ describe("a stored policy that is not in force", () => {
   });
 });
 
+it("starts a drift check during an update, so that steady updates cannot postpone it", () => {
+  const bench = holding(1n, "10.0.0.1/32");
+  bench.snapshot(policy(2n, "10.0.0.2/32"));
+  expect(look(bench)).toContainEqual(expect.objectContaining({ kind: "check-drift" }));
+});
+
 describe("a pushed policy whose apply failed", () => {
   it("is retried without another push, and a new Hello reports it once installed", () => {
     const bench = holding(1n, "10.0.0.1/32");

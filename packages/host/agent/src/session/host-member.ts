@@ -105,8 +105,8 @@ export class HostMember implements ApplyTarget {
   }
 
   check(): boolean {
-    const { inForce, isBusy } = this.installer;
-    if (inForce === undefined || isBusy) return false;
+    const { inForce } = this.installer;
+    if (inForce === undefined) return false;
     this.#link.emit({ kind: "check-drift", policy: inForce.policy });
     return true;
   }

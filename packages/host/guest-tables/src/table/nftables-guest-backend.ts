@@ -9,6 +9,7 @@ import {
 import type { DriftReport, OwnHostCalls } from "@ringwall/host-table";
 import { PendingReleases, PolicyDriver } from "@ringwall/host-table";
 import {
+  type DriftFindings,
   forgetListings,
   GUEST_TABLE,
   type NftResponse,
@@ -298,10 +299,14 @@ export class NftablesGuestBackend implements GuestBackend {
     return networks.filter((each) => routes.hasRemotePart(each));
   }
 
-  async repairDrift(): Promise<DriftReport> {
+  findDrift(): Promise<DriftFindings> {
+    return this.#driver.findDrift();
+  }
+
+  async repairDrift(findings?: DriftFindings): Promise<DriftReport> {
     const table = this.#table;
     if (table === undefined) return NO_DRIFT;
-    const report = await this.#driver.repair(table);
+    const report = await this.#driver.repair(table, findings);
     // Follow new uplinks, bridges and addresses. If there are none, this changes nothing.
     await this.#install(table.source, await this.#tableOptions(table.source, true));
     await this.#connections?.retry();

@@ -1,4 +1,4 @@
-import type { AgentTraffic, DriftReport, TableListener } from "@ringwall/nftables";
+import type { AgentTraffic, DriftFindings, DriftReport, TableListener } from "@ringwall/nftables";
 import type { Canonical } from "@ringwall/rendered";
 import type {
   BodyDigest,
@@ -95,8 +95,13 @@ export interface EnforcementBackend {
   remove(): Promise<void>;
   /** Counters of the policy in force; undefined if the backend keeps none. */
   counters(): Promise<CounterReading | undefined>;
-  /** Compares the live ruleset with `expected` and repairs any difference. */
-  repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport>;
+  /**
+   * Does the slow part of a drift check, for `repairDrift`. It may overlap with any other method, so
+   * that no policy waits for it. Never rejects.
+   */
+  findDrift?(): Promise<DriftFindings>;
+  /** Repairs any difference between the live ruleset and `expected`. Without `findings`, it compares them first. */
+  repairDrift(expected: Canonical<WorkloadPolicy>, findings?: DriftFindings): Promise<DriftReport>;
   /**
    * Calls `changed` when another process modifies the installed rules. Returns a function that
    * stops watching. Without this method, only the periodic comparison detects drift.

@@ -6,6 +6,7 @@ import {
   type AgentTraffic,
   agentChain,
   type Chain,
+  type DriftFindings,
   fullScript,
   type NftResponse,
   overwriteScript,
@@ -246,9 +247,13 @@ export class NftablesBackend implements EnforcementBackend {
     );
   }
 
-  repairDrift(expected: Canonical<WorkloadPolicy>): Promise<DriftReport> {
+  findDrift(): Promise<DriftFindings> {
+    return this.#driver.findDrift();
+  }
+
+  repairDrift(expected: Canonical<WorkloadPolicy>, findings?: DriftFindings): Promise<DriftReport> {
     return this.#mutex.run(async () => {
-      const report = await this.#driver.repair(this.#rulesetOf(expected));
+      const report = await this.#driver.repair(this.#rulesetOf(expected), findings);
       await this.#followOwnAddresses(expected);
       if (report.repaired > 0 || this.#socketProblem) await this.#endDeniedSockets(expected);
       await this.#cutter.afterCheck(expected, report.repaired > 0);

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { type NameDemand, type NameLearner, nameSets } from "@ringwall/domain-names";
 import {
+  type DriftFindings,
   type DriftReport,
-  type LiveTable,
   type LoadResult,
   planFullLoad,
   planReload,
@@ -20,8 +20,6 @@ import { byAddress, fillScript, type ListedSets, readNameElements } from "./name
 export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> {
   readonly #name: string;
   readonly #learner: NameLearner | undefined;
-  /** The listing that the running drift check has taken. */
-  #listed: ListedSets;
   #demand = NO_DEMAND;
 
   constructor(options: TableDriverOptions, learner: NameLearner | undefined) {
@@ -46,29 +44,20 @@ export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> 
     }
   }
 
-  override differences(
-    live: LiveTable | undefined,
-    scope?: "structure",
-  ): Promise<readonly string[]> {
-    this.#listed = live;
-    return super.differences(live, scope);
-  }
-
   /** Also undoes what another process has done to the name sets. Their addresses do not count as drift. */
-  override async repair(table: Model): Promise<DriftReport> {
+  override async repair(table: Model, findings?: DriftFindings): Promise<DriftReport> {
     try {
-      const report = await super.repair(table);
+      const found = findings ?? (await this.findDrift());
+      const report = await super.repair(table, found);
       if (table.names.patterns.length === 0) return report;
       // A reload keeps the name sets as it finds them.
-      const live = report.repaired > 0 ? await this.lister.listSets() : this.#listed;
-      if (live) await this.#restore(table.names, live);
+      const { members } = report.repaired > 0 ? ((await this.lister.listSets()) ?? {}) : found;
+      if (members) await this.#restore(table.names, { members });
       return report;
     } catch (thrown) {
       // Otherwise an update that changes nothing would succeed, although the table may be missing.
       this.forget();
       throw thrown;
-    } finally {
-      this.#listed = undefined;
     }
   }
 

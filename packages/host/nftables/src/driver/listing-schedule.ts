@@ -38,11 +38,11 @@ export class ListingSchedule {
     if (this.#period !== undefined) this.#period.transactions += 1;
   }
 
-  /** Returns the differences that `compare` finds in a listing, or none if no listing is due. */
-  async check(
-    revision: Revision | undefined,
-    compare: () => Promise<readonly string[]>,
-  ): Promise<readonly string[]> {
+  /**
+   * Returns true if the check has to list the table. Call `reset` if that listing fails or differs.
+   * No update may come between `revision` and this call, because it would be counted twice or never.
+   */
+  beginCheck(revision: Revision | undefined): boolean {
     const period = this.#period;
     if (
       period !== undefined &&
@@ -51,15 +51,9 @@ export class ListingSchedule {
       period.skips < period.maxSkips
     ) {
       period.skips += 1;
-      return [];
+      return false;
     }
     this.#period = revision && { ...revision, maxSkips: MAX_SKIPS_UNCHANGED, skips: 0 };
-    let found: readonly string[] | undefined;
-    try {
-      found = await compare();
-      return found;
-    } finally {
-      if (found?.length !== 0) this.reset();
-    }
+    return true;
   }
 }

@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "@ringwall/basics";
+import type { RawTable } from "../netlink/raw-table.ts";
 import { withDumps } from "../netlink/requests.ts";
 import { TableDump } from "../netlink/table-dump.ts";
 import { matchesModel, type RulesetListing } from "../table/compare.ts";
@@ -38,6 +39,22 @@ export class NftLister {
   async listFull(): Promise<LiveTable | undefined> {
     const dumped = await this.#dump((table) => table.readTable("full"));
     return dumped ? dumped.result : this.#list(`list table ${this.#table}`);
+  }
+
+  /** False if nft lists the table. The two `dump…` methods then reject. */
+  async usesNetlink(): Promise<boolean> {
+    if (this.#source === undefined) await this.#dump(() => Promise.resolve());
+    return this.#source === "netlink";
+  }
+
+  /** Dumps the table without set elements. See `TableDump.readRaw`. */
+  dumpStructure(earlier?: RawTable): Promise<RawTable | undefined> {
+    return this.#mustDump((table) => table.readRaw("terse", earlier));
+  }
+
+  /** Lists the elements of some sets of a dumped table. */
+  dumpSets(raw: RawTable, names: readonly string[]): Promise<LiveTable["members"]> {
+    return this.#mustDump((table) => table.readSets(raw, names));
   }
 
   /** Lists the elements of all sets. Undefined if the table does not exist. */
@@ -83,6 +100,12 @@ export class NftLister {
   /** Stops the long-lived nft process. */
   close(): void {
     this.#session.close();
+  }
+
+  async #mustDump<Result>(read: (table: TableDump) => Promise<Result>): Promise<Result> {
+    const dumped = await this.#dump(read);
+    if (dumped === undefined) throw listingError("perl did not start");
+    return dumped.result;
   }
 
   /** Returns undefined if nft has to list the table. */

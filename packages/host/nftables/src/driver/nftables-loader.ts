@@ -1,3 +1,4 @@
+import { Semaphore } from "@ringwall/basics";
 import { encodeBatch } from "../netlink/batch.ts";
 import { commitBatch, waitForPackets } from "../netlink/requests.ts";
 import type { Table } from "../table/table.ts";
@@ -31,7 +32,7 @@ export interface ScriptContext {
 
 /**
  * Runs the transactions on one table: over netlink if `encodeBatch` can translate them, and
- * otherwise with nft. Calls must not overlap.
+ * otherwise with nft. They run one at a time, because a drift check's barrier can come at any moment.
  *
  * Before nft changes an element, it reads the interval sets of all tables, and starts again after
  * any transaction. Next to a large blocklist that keeps changing, it never finishes. After one such
@@ -43,6 +44,7 @@ export class NftLoader {
   readonly #nft: readonly string[];
   readonly #table: string;
   readonly #session: NftSession;
+  readonly #mutex = new Semaphore(1);
   #hasStalled = false;
   #hasRelay = true;
   #lastEndedMs = 0;
@@ -54,14 +56,16 @@ export class NftLoader {
   }
 
   /** Runs a script as one transaction. Rejects like `NftSession.run`. */
-  async run(script: string, context: ScriptContext = {}): Promise<NftResponse> {
-    try {
-      if (context.waitsForPackets) await this.#waitForPackets();
-      if (await this.#tryNetlink(script, context)) return { ok: true, errorText: "" };
-      return await this.#runNft(script, context);
-    } finally {
-      this.#lastEndedMs = performance.now();
-    }
+  run(script: string, context: ScriptContext = {}): Promise<NftResponse> {
+    return this.#mutex.run(async () => {
+      try {
+        if (context.waitsForPackets) await this.#waitForPackets();
+        if (await this.#tryNetlink(script, context)) return { ok: true, errorText: "" };
+        return await this.#runNft(script, context);
+      } finally {
+        this.#lastEndedMs = performance.now();
+      }
+    });
   }
 
   close(): void {

@@ -21,7 +21,12 @@ export class ReferenceListing {
         readonly tracker: ExternalChangeTracker;
         readonly former: PendingListing | "none";
       }
-    | { readonly kind: "read"; readonly reading: PendingListing };
+    | {
+        readonly kind: "read";
+        /** Resolves once the listing no longer depends on the kernel or the monitor. */
+        readonly reading: Promise<unknown>;
+        readonly listing: PendingListing;
+      };
 
   /**
    * Lists the table immediately, unless `tracker` began before the load and still holds. `former` is
@@ -32,13 +37,15 @@ export class ReferenceListing {
     tracker?: ExternalChangeTracker,
     former: PendingListing | "none" = "none",
   ) {
-    this.#state =
-      tracker?.isUnchanged === true
-        ? { kind: "unread", tracker, former }
-        : { kind: "read", reading: verifyAgainst(former, print()) };
+    if (tracker?.isUnchanged === true) {
+      this.#state = { kind: "unread", tracker, former };
+      return;
+    }
+    const reading = print();
+    this.#state = { kind: "read", reading, listing: verifyAgainst(former, reading) };
   }
 
-  /** The listing, once it has started. Await it before changing the table. */
+  /** Defined once the listing has started. Await it before changing the table. */
   get reading(): Promise<unknown> | undefined {
     return this.#state.kind === "read" ? this.#state.reading : undefined;
   }
@@ -50,19 +57,28 @@ export class ReferenceListing {
   afterUpdate(print: ListTable, tracker: ExternalChangeTracker | undefined): ReferenceListing {
     return this.#state.kind === "unread"
       ? this
-      : new ReferenceListing(print, tracker, this.#state.reading);
+      : new ReferenceListing(print, tracker, this.#state.listing);
   }
 
   /** Returns the reference listing, taking it now if it was deferred. */
   read(print: ListTable): PendingListing {
+    if (this.#state.kind === "read") return this.#state.listing;
+    const listing = print();
+    return this.offer(listing, listing);
+  }
+
+  /**
+   * Returns the reference listing. If that was deferred, `listing` becomes it. `dumped` resolves once
+   * the kernel has been read for `listing`, which by default has happened since the last load.
+   */
+  offer(listing: PendingListing, dumped: Promise<unknown> = Promise.resolve()): PendingListing {
     if (this.#state.kind === "unread") {
       const { tracker, former } = this.#state;
-      const confirmed = print().then(async (printed) =>
-        (await tracker.confirm()) ? printed : undefined,
-      );
-      this.#state = { kind: "read", reading: verifyAgainst(former, confirmed) };
+      const reading = dumped.then(() => tracker.confirm());
+      const confirmed = reading.then((isConfirmed) => (isConfirmed ? listing : undefined));
+      this.#state = { kind: "read", reading, listing: verifyAgainst(former, confirmed) };
     }
-    return this.#state.reading;
+    return this.#state.listing;
   }
 }
 

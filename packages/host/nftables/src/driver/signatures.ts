@@ -10,6 +10,15 @@ export interface Signature {
 }
 
 /**
+ * True for the name of a marker's chain. A dump can show that chain while its transaction is being
+ * prepared, because deleting a new object marks it as active in the current generation
+ * (`nft_deactivate_next` in the kernel's include/net/netfilter/nf_tables.h).
+ */
+export function isSignatureChain(name: string): boolean {
+  return /^by_[0-9a-f]{6}_\d+$/.test(name);
+}
+
+/**
  * Generates and recognizes the markers of one agent's transactions. Process ids would not work: in
  * a container, the kernel reports a different pid for nft than the agent sees.
  */

@@ -1,12 +1,13 @@
 import { release } from "node:os";
-import { AgentError } from "@ringwall/basics";
+import { AgentError, Semaphore } from "@ringwall/basics";
 import { KernelSupport } from "../kernel/kernel-support.ts";
 import { watchNetwork } from "../network/network-monitor.ts";
 import { planFullLoad, type TableUpdate } from "../planner/plan-update.ts";
-import { findDifferences, matchesModel } from "../table/compare.ts";
+import { findDifferences, findStructureDifferences, matchesModel } from "../table/compare.ts";
 import type { LiveTable } from "../table/live-table.ts";
 import { checkScript, removeScript } from "../table/script.ts";
 import type { Table } from "../table/table.ts";
+import { DriftCheck, type DriftFindings, type LoadedTable } from "./drift-check.ts";
 import { ListingSchedule } from "./listing-schedule.ts";
 import { NftLister } from "./nftables-lister.ts";
 import { NftLoader, type ScriptContext } from "./nftables-loader.ts";
@@ -59,8 +60,8 @@ const ADDRESSES_CHANGED = "the host's addresses have changed";
 const ADDRESS_CHECK_MS = 500;
 
 /**
- * Loads, monitors, compares and repairs one table, and touches no other. Calls must not overlap. A
- * host failure rejects with `backend-unavailable`.
+ * Loads, monitors, compares and repairs one table, and touches no other. Calls must not overlap,
+ * except that one `findDrift` may run at any time. A host failure rejects with `backend-unavailable`.
  *
  * The driver either knows which table it has put in the kernel, or it does not:
  * - `#loaded` is set after a successful load or `adopt`. It has the table's model, and a reference
@@ -75,9 +76,9 @@ const ADDRESS_CHECK_MS = 500;
  * `watch` starts `#monitor`, which reports the changes of other processes. The driver signs its own
  * transactions, so that the monitor can tell them apart. The monitor is paused during a large load.
  *
- * `repair` compares a listing with the model and the reference, and answers any difference with a
- * full load. `#schedule` lets it skip the listing for a limited number of checks, but only while
- * the monitor has counted exactly the driver's own transactions since the last listing that
+ * `findDrift` compares a listing with the model and the reference, and `repair` answers any
+ * difference with a full load. `#schedule` lets a limited number of checks skip the listing, but only
+ * while the monitor has counted exactly the driver's own transactions since the last listing that
  * matched. Without a monitor, every check lists the table.
  */
 export class TableDriver<Model extends Table = Table> {
@@ -88,10 +89,13 @@ export class TableDriver<Model extends Table = Table> {
   readonly #checker: NftSession;
   readonly #loader: NftLoader;
   readonly #schedule = new ListingSchedule();
+  /** Keeps loads apart from those steps of a drift check that need a table at rest. */
+  readonly #mutex = new Semaphore(1);
+  readonly #driftCheck: DriftCheck;
   #monitor: NftMonitor | undefined;
   #onChange: (() => void) | undefined;
   #unwatchAddresses: (() => void) | undefined;
-  #loaded: { readonly table: Model; readonly reference: ReferenceListing } | undefined;
+  #loaded: LoadedTable<Model> | undefined;
 
   constructor(options: TableDriverOptions) {
     const { table, directory, nft: command = ["nft"] } = options;
@@ -101,6 +105,14 @@ export class TableDriver<Model extends Table = Table> {
     this.#checker = new NftSession({ command, directory, purpose: "check" });
     this.#loader = new NftLoader(command, table, directory);
     this.lister = new NftLister(command, table, directory !== undefined);
+    this.#driftCheck = new DriftCheck({
+      lister: this.lister,
+      schedule: this.#schedule,
+      mutex: this.#mutex,
+      loaded: () => this.#loaded,
+      revision: async () => this.#monitor?.revision(),
+      differences: (live) => this.differences(live),
+    });
   }
 
   /** The table from which an update can start. Undefined if the kernel's state is not known. */
@@ -135,7 +147,11 @@ export class TableDriver<Model extends Table = Table> {
   }
 
   /** Brings the kernel to `table`. An incremental `update` must start from `installed`. */
-  async load(table: Model, update = planFullLoad(table)): Promise<LoadResult> {
+  load(table: Model, update: TableUpdate = planFullLoad(table)): Promise<LoadResult> {
+    return this.#mutex.run(() => this.#load(table, update));
+  }
+
+  async #load(table: Model, update: TableUpdate): Promise<LoadResult> {
     const { scope, transactions, size } = update;
     const before = this.#loaded;
     if (scope !== "elements" || before === undefined) this.#schedule.reset();
@@ -143,8 +159,9 @@ export class TableDriver<Model extends Table = Table> {
     const paused = size > MONITORED_LOAD ? this.#monitor : undefined;
     // Take any deferred listing now, while the monitor can still confirm it.
     if (paused !== undefined)
-      await before?.reference.read(() => this.lister.listStructure(before.table));
-    if (scope !== "elements" || table.body !== before?.table.body) await before?.reference.reading;
+      void before?.reference.read(() => this.lister.listStructure(before.table));
+    const keepsStructure = scope === "elements" && table.body === before?.table.body;
+    if (paused !== undefined || !keepsStructure) await before?.reference.reading;
     const tracker = this.#monitor?.tracker;
     if (scope === "table") this.kernel.forgetAddresses();
     const refill = scope === "table" ? (this.#options.refill?.() ?? "") : "";
@@ -171,7 +188,9 @@ export class TableDriver<Model extends Table = Table> {
     const print = () => this.lister.listStructure(table);
     let reference = scope === "table" ? undefined : before?.reference;
     if (scope === "rules") reference = reference?.afterUpdate(print, tracker);
-    this.#loaded = { table, reference: reference ?? new ReferenceListing(print, tracker) };
+    reference ??= new ReferenceListing(print, tracker);
+    const structure = keepsStructure && before ? before.structure : Symbol();
+    this.#loaded = { table, reference, structure };
     this.#watchAddresses();
     return { ok: true, errorText: "", scope };
   }
@@ -184,7 +203,7 @@ export class TableDriver<Model extends Table = Table> {
     if (!matchesModel(table, live)) return false;
     this.#schedule.reset();
     const listing = Promise.resolve({ ruleset: table, frame: live.frame });
-    this.#loaded = { table, reference: new ReferenceListing(() => listing) };
+    this.#loaded = { table, reference: new ReferenceListing(() => listing), structure: Symbol() };
     return true;
   }
 
@@ -205,13 +224,24 @@ export class TableDriver<Model extends Table = Table> {
     if (this.kernel.hasStaleAddresses) return [ADDRESSES_CHANGED];
     const { table, reference } = this.#loaded;
     const listing = await reference.read(async () => live && { ruleset: table, frame: live.frame });
-    const compared = scope === "structure" ? { ...table, addressSets: [], bindingSets: [] } : table;
-    return findDifferences(compared, listing?.frame, live);
+    const compare = scope === "structure" ? findStructureDifferences : findDifferences;
+    return compare(table, listing?.frame, live);
   }
 
-  /** Compares the kernel with `table`, and repairs any difference by a full load. */
-  async repair(table: Model): Promise<DriftReport> {
-    const found = table === this.installed ? await this.#compare() : [NOT_IN_FORCE];
+  /**
+   * Compares the kernel with the installed table, without holding up loads. Never rejects: pass the
+   * result to `repair`, which reports a failure.
+   */
+  findDrift(): Promise<DriftFindings> {
+    return this.#driftCheck.run().catch((thrown: unknown) => ({
+      differences: [],
+      error: AgentError.from(thrown, "backend-unavailable"),
+    }));
+  }
+
+  /** Loads `table` in full if it is not in force, or if a check has found drift. By default, it runs that check. */
+  async repair(table: Model, findings?: DriftFindings): Promise<DriftReport> {
+    const found = await this.#reasonsToReload(table, findings);
     if (found.length > 0) {
       const { ok, errorText } = await this.load(table);
       if (!ok) throw new AgentError("backend-unavailable", `drift can't be repaired: ${errorText}`);
@@ -224,11 +254,12 @@ export class TableDriver<Model extends Table = Table> {
     this.#loaded = undefined;
   }
 
-  async #compare(): Promise<readonly string[]> {
+  async #reasonsToReload(table: Model, findings?: DriftFindings): Promise<readonly string[]> {
+    if (table !== this.installed) return [NOT_IN_FORCE];
     if (this.kernel.hasStaleAddresses) return [ADDRESSES_CHANGED];
-    return this.#schedule.check(await this.#monitor?.revision(), async () =>
-      this.differences(await this.lister.listFull()),
-    );
+    const { differences, error } = findings ?? (await this.findDrift());
+    if (error !== undefined) throw error;
+    return differences;
   }
 
   /** Calls `changed` when another process modifies the table, or it is out of date. Returns a function that stops this. */

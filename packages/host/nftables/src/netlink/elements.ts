@@ -1,6 +1,6 @@
 /** Decodes set elements into the form that `nft -j -n` prints. */
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { formatIp } from "@ringwall/addresses";
+import { forEachYielding } from "../table/for-each-yielding.ts";
 import {
   type Attributes,
   align,
@@ -62,7 +62,7 @@ export interface DecodedElements {
   readonly duplicates: number;
 }
 
-/** Decodes a set's dump. Yields after each message, so that a large set delays no other work. */
+/** Decodes a set's dump. Yields between messages, so that a large set delays no other work. */
 export async function decodeElements(
   type: SetType,
   messages: readonly Buffer[],
@@ -71,7 +71,7 @@ export async function decodeElements(
   const byKey = new Map<string, unknown>();
   const ends = new Set<string>();
   let count = 0;
-  for (const message of messages) {
+  await forEachYielding(messages, (message) => {
     for (const element of elementsOf(message)) {
       const key = readAttributes(element[ELEMENT.key])[1];
       const id = key?.toString("hex") ?? "*";
@@ -79,8 +79,7 @@ export async function decodeElements(
       else byKey.set(id, decodeElement(key === undefined ? id : readKey(key), element));
       count += 1;
     }
-    await nextTurn();
-  }
+  });
   const elements = type.hasBoundaries
     ? joinBoundaries([...byKey.keys()].sort(), [...ends].sort(), readKey)
     : [...byKey.values()];

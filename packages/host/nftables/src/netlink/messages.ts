@@ -27,6 +27,24 @@ export const MESSAGE = {
 /** Every message about a table or its contents names the table in this attribute. */
 export const TABLE_ATTRIBUTE = 1;
 export const CHAIN = { name: 3, hook: 4, policy: 5, type: 7, flags: 10, userData: 12 } as const;
+export const SET = {
+  flags: 3,
+  keyType: 4,
+  keyBytes: 5,
+  dataType: 6,
+  size: 9,
+  timeout: 11,
+  handle: 16,
+  expression: 17,
+} as const;
+export const SET_FLAG = {
+  anonymous: 0x1,
+  constant: 0x2,
+  interval: 0x4,
+  map: 0x8,
+  dynamic: 0x20,
+  concatenated: 0x80,
+} as const;
 export const ELEMENT_LIST = { set: 2, elements: 3 } as const;
 export const ELEMENT = {
   key: 1,

@@ -1,4 +1,5 @@
-import { buildLiveTable, type ListedObject, type LiveTable } from "../table/live-table.ts";
+import { forEachYielding } from "../table/for-each-yielding.ts";
+import type { LiveTable } from "../table/live-table.ts";
 import { decodeElements, serializeElements } from "./elements.ts";
 import {
   type Attributes,
@@ -8,39 +9,20 @@ import {
   isAboutTable,
   MESSAGE,
   parseTableId,
-  readAttributes,
-  readComment,
-  readList,
   readNumber,
-  readPackets,
   readString,
+  SET,
+  SET_FLAG,
   serialize,
   TABLE_ATTRIBUTE,
   type TableId,
 } from "./messages.ts";
+import { type AnonymousSet, decodeTable, type RawTable } from "./raw-table.ts";
 import type { Dump } from "./requests.ts";
 
 /** The attribute with the name of a set, a stateful object or a flowtable. */
 const NAME = 2;
 const TABLE = { flags: 2, handle: 4 } as const;
-const RULE = { chain: 2, expressions: 4, userData: 7 } as const;
-const SET = {
-  flags: 3,
-  keyType: 4,
-  keyBytes: 5,
-  dataType: 6,
-  size: 9,
-  timeout: 11,
-  expression: 17,
-} as const;
-const SET_FLAG = {
-  anonymous: 0x1,
-  interval: 0x4,
-  map: 0x8,
-  dynamic: 0x20,
-  concatenated: 0x80,
-} as const;
-const LOOKUP = { source: 2, destination: 3, flags: 5 } as const;
 
 const MAX_ATTEMPTS = 20;
 /** In a set that packets fill, new elements explain this share of duplicates. */
@@ -49,6 +31,8 @@ const MAX_ELEMENT_DUMPS = 3;
 
 /** `terse` leaves out the elements of named sets, and `sets` everything but those sets. */
 type Scope = "terse" | "sets" | "full";
+
+type Contents = Omit<RawTable, "name" | "handle" | "flags">;
 
 /**
  * Reads one table from the kernel. nft starts a listing again after any transaction in the network
@@ -64,19 +48,38 @@ export class TableDump {
     this.#table = parseTableId(table);
   }
 
-  /** Returns undefined if the table does not exist. Starts again if it is replaced meanwhile. */
+  /** Returns undefined if the table does not exist. */
   async readTable(scope: Scope): Promise<LiveTable | undefined> {
+    const raw = await this.readRaw(scope);
+    return raw && decodeTable(raw);
+  }
+
+  /**
+   * Returns undefined if the table does not exist. Starts again if it is replaced meanwhile. The
+   * anonymous sets that an `earlier` dump has are not read again.
+   */
+  async readRaw(scope: Scope, earlier?: RawTable): Promise<RawTable | undefined> {
     let [table] = await this.#dumpFamily(MESSAGE.getTables);
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
       if (table === undefined) return undefined;
       const handle = readNumber(table[TABLE.handle]);
-      const contents = await this.#readContents(scope);
+      const known = earlier?.handle === handle ? earlier.anonymous : undefined;
+      const contents = await this.#readContents(scope, known);
       [table] = await this.#dumpFamily(MESSAGE.getTables);
       if (table === undefined || readNumber(table[TABLE.handle]) !== handle) continue;
-      const flags = readNumber(table[TABLE.flags]) || undefined;
-      return buildLiveTable([["table", { name: this.#table.name, flags }], ...contents]);
+      return { name: this.#table.name, handle, flags: readNumber(table[TABLE.flags]), ...contents };
     }
     throw new Error("another process keeps replacing it");
+  }
+
+  /** Returns the elements of some sets of a dumped table. A set that does not exist has none. */
+  async readSets({ sets }: RawTable, names: readonly string[]): Promise<LiveTable["members"]> {
+    const members = new Map<string, readonly unknown[]>();
+    for (const name of names) {
+      const set = sets.get(name);
+      members.set(name, set === undefined ? [] : await this.#readElements(set));
+    }
+    return members;
   }
 
   /** Returns the elements of a set. Empty if the set does not exist. */
@@ -95,34 +98,37 @@ export class TableDump {
   }
 
   /** Reads the sets in the order of their declaration, and the rules' counters after them. */
-  async #readContents(scope: Scope): Promise<ListedObject[]> {
-    const listed: ListedObject[] = [];
-    const anonymous = new Map<string, string>();
-    for (const set of (await this.#dumpTable(MESSAGE.getSets)).map(attributesOf)) {
+  async #readContents(scope: Scope, known: RawTable["anonymous"] | undefined): Promise<Contents> {
+    const declared: Attributes[] = [];
+    const messages = await this.#dumpTable(MESSAGE.getSets);
+    await forEachYielding(messages, (message) => declared.push(attributesOf(message)));
+    const sets = new Map<string, Attributes>();
+    const members = new Map<string, readonly unknown[]>();
+    const anonymous = new Map<string, AnonymousSet>();
+    for (const set of declared) {
       const name = readString(set[NAME]);
-      const flags = readNumber(set[SET.flags]);
-      if (flags & SET_FLAG.anonymous) {
-        if (scope === "sets") continue;
-        anonymous.set(name, serializeElements(await this.#dumpTable(MESSAGE.getElements, name)));
+      if (readNumber(set[SET.flags]) & SET_FLAG.anonymous) {
+        if (scope !== "sets") anonymous.set(name, await this.#readAnonymous(set, known?.get(name)));
         continue;
       }
-      const elem = scope === "terse" ? [] : await this.#readElements(set);
-      const declaration = serialize(set, Object.values(SET));
-      listed.push([flags & SET_FLAG.map ? "map" : "set", { name, declaration, elem }]);
+      sets.set(name, set);
+      if (scope !== "terse") members.set(name, await this.#readElements(set));
     }
-    if (scope === "sets") return listed;
-    for (const chain of await this.#dumpFamily(MESSAGE.getChains)) {
-      const name = readString(chain[CHAIN.name]);
-      const declaration = serialize(chain, Object.values(CHAIN));
-      listed.push(["chain", { name, declaration, hook: chain[CHAIN.hook] && true }]);
-    }
-    for (const rule of await this.#dumpTable(MESSAGE.getRules))
-      listed.push(decodeRule(attributesOf(rule), anonymous));
+    if (scope === "sets") return { sets, members, anonymous, chains: [], rules: [], objects: [] };
+    const chains = await this.#dumpFamily(MESSAGE.getChains);
+    const rules = await this.#dumpTable(MESSAGE.getRules);
+    const objects: string[] = [];
     for (const type of [MESSAGE.getObjects, MESSAGE.getFlowtables]) {
-      for (const object of await this.#dumpFamily(type))
-        listed.push(["object", { name: readString(object[NAME]) }]);
+      for (const object of await this.#dumpFamily(type)) objects.push(readString(object[NAME]));
     }
-    return listed;
+    return { sets, members, anonymous, chains, rules, objects };
+  }
+
+  async #readAnonymous(set: Attributes, known: AnonymousSet | undefined): Promise<AnonymousSet> {
+    const handle = readNumber(set[SET.handle]);
+    if (known?.handle === handle && readNumber(set[SET.flags]) & SET_FLAG.constant) return known;
+    const messages = await this.#dumpTable(MESSAGE.getElements, readString(set[NAME]));
+    return { handle, elements: serializeElements(messages) };
   }
 
   /** A hash table that is resized during its dump repeats some elements and omits others. */
@@ -170,20 +176,4 @@ export class TableDump {
 function identify(message: Buffer, type: number): string {
   const name = type === MESSAGE.getChains ? CHAIN.name : NAME;
   return serialize(attributesOf(message), [TABLE_ATTRIBUTE, name]);
-}
-
-/** The kernel numbers anonymous sets differently in each load, so their elements replace their names. */
-function decodeRule(rule: Attributes, anonymous: ReadonlyMap<string, string>): ListedObject {
-  const expressions = readList(rule[RULE.expressions]);
-  const code = expressions.map(([, nameBytes, data]) => {
-    const name = readString(nameBytes);
-    if (name === "counter") return name;
-    if (name !== "lookup") return `${name} ${data?.toString("base64")}`;
-    const lookup = readAttributes(data);
-    const set = readString(lookup[1]);
-    return `${name} ${anonymous.get(set) ?? set} ${serialize(lookup, Object.values(LOOKUP))}`;
-  });
-  const chain = readString(rule[RULE.chain]);
-  const expr = [{ counter: { packets: readPackets(expressions) } }];
-  return ["rule", { chain, comment: readComment(rule[RULE.userData]), code: code.join(), expr }];
 }

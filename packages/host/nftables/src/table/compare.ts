@@ -1,6 +1,6 @@
 import { type AddressRange, parseV4, parseV6, rangeOf } from "@ringwall/addresses";
 import { isJsonObject, type LiveTable, ruleNames, type TableStructure } from "./live-table.ts";
-import { type AddressSet, changedChains, setNames, type Table } from "./table.ts";
+import { type AddressSet, type BindingSet, changedChains, setNames, type Table } from "./table.ts";
 
 const MAX_EXAMPLES = 3;
 
@@ -21,6 +21,21 @@ export function findDifferences(
   frame: TableStructure | undefined,
   live: LiveTable | undefined,
 ): readonly string[] {
+  const found = [...findStructureDifferences(expected, frame, live)];
+  if (live === undefined) return found;
+  for (const { name, findDifference } of comparedSets(expected)) {
+    const difference = findDifference(live.members.get(name) ?? []);
+    if (difference !== undefined) found.push(difference);
+  }
+  return found;
+}
+
+/** Like `findDifferences`, but ignores the elements of named sets. */
+export function findStructureDifferences(
+  expected: Table,
+  frame: TableStructure | undefined,
+  live: LiveTable | undefined,
+): readonly string[] {
   if (live === undefined) return ["the table is missing"];
   const found: string[] = [];
   if (!matchesModel(expected, live) || differingParts(frame ?? live.frame, live.frame).length > 0) {
@@ -29,18 +44,29 @@ export function findDifferences(
     found.push("chains or rules may have changed since they were loaded");
   }
   if (live.body !== expected.body) found.push("another policy is in force");
-  for (const set of expected.addressSets) {
-    const description = memberDifference(set, live.members.get(set.name) ?? []);
-    if (description !== undefined) found.push(`set ${set.name} differs: ${description}`);
-  }
-  for (const { name, entries, read } of expected.bindingSets ?? []) {
-    const listed = live.members.get(name) ?? [];
-    const matching = listed.flatMap(read).filter(([key, rest]) => entries.get(key) === rest);
-    if (listed.length !== entries.size || matching.length !== entries.size) {
-      found.push(`the addresses in ${name} differ`);
-    }
-  }
   return found;
+}
+
+/** A set whose elements the model decides. */
+export interface ComparedSet {
+  readonly name: string;
+  /** Returns a message if the listed elements are not those of the model. */
+  findDifference(listed: readonly unknown[]): string | undefined;
+}
+
+/** Returns the address sets and the binding sets of a table. */
+export function* comparedSets({ addressSets, bindingSets = [] }: Table): Generator<ComparedSet> {
+  for (const set of addressSets)
+    yield { name: set.name, findDifference: (listed) => memberDifference(set, listed) };
+  for (const set of bindingSets)
+    yield { name: set.name, findDifference: (listed) => bindingDifference(set, listed) };
+}
+
+function bindingDifference(set: BindingSet, listed: readonly unknown[]): string | undefined {
+  const { name, entries, read } = set;
+  const matching = listed.flatMap(read).filter(([key, rest]) => entries.get(key) === rest);
+  const isSame = listed.length === entries.size && matching.length === entries.size;
+  return isSame ? undefined : `the addresses in ${name} differ`;
 }
 
 /**
@@ -112,7 +138,7 @@ function memberDifference(set: AddressSet, members: readonly unknown[]): string 
   const texts = new Set(members.map((member) => JSON.stringify(member)));
   const missing = [...set.elements].filter((text) => !texts.has(JSON.stringify(text)));
   const hint = missing.slice(0, MAX_EXAMPLES).join(", ");
-  return `${members.length} members instead of ${set.elements.length}${set.interval || hint === "" ? "" : `, missing ${hint}`}`;
+  return `set ${set.name} differs: ${members.length} members instead of ${set.elements.length}${set.interval || hint === "" ? "" : `, missing ${hint}`}`;
 }
 
 /** Merges adjacent and overlapping ranges, and serializes the result for comparison. */

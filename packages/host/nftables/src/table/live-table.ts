@@ -55,40 +55,54 @@ export function readLiveTable(printed: string): LiveTable {
   const isCutOff = json.trimEnd().endsWith('"flags":');
   const document: unknown = JSON.parse(isCutOff ? `${json} "dormant"}}]}` : json);
   const list = isJsonObject(document) && Array.isArray(document.nftables) ? document.nftables : [];
-  return buildLiveTable(
-    list.flatMap((entry) => (isJsonObject(entry) ? Object.entries(entry) : [])),
-  );
+  const builder = new LiveTableBuilder();
+  for (const entry of list.filter(isJsonObject)) {
+    for (const object of Object.entries(entry)) builder.add(object);
+  }
+  return builder.table;
 }
 
 /** An entry of nft's JSON listing, such as `["chain", { name: "input" }]`. */
 export type ListedObject = readonly [kind: string, value: unknown];
 
 /** Collects the objects of one table. */
-export function buildLiveTable(list: readonly ListedObject[]): LiveTable {
-  const frame = new Map<string, string>();
-  const rules: LiveRule[] = [];
-  const members = new Map<string, readonly unknown[]>();
-  const chains = new Map<string, boolean>();
-  let body: BodyDigest | undefined;
-  let isDormant = false;
-  for (const [kind, value] of list) {
-    if (!isJsonObject(value) || kind === "metainfo") continue;
+export class LiveTableBuilder {
+  readonly #frame = new Map<string, string>();
+  readonly #rules: LiveRule[] = [];
+  readonly #members = new Map<string, readonly unknown[]>();
+  readonly #chains = new Map<string, boolean>();
+  #body: BodyDigest | undefined;
+  #isDormant = false;
+
+  get table(): LiveTable {
+    return {
+      frame: this.#frame,
+      body: this.#body,
+      isDormant: this.#isDormant,
+      chains: this.#chains,
+      rules: this.#rules,
+      members: this.#members,
+    };
+  }
+
+  add([kind, value]: ListedObject): void {
+    if (!isJsonObject(value) || kind === "metainfo") return;
     const name = stringOrEmpty(value.name);
     if (kind === "chain" && name.startsWith(BODY_CHAIN)) {
       // The cast is safe: the value is only ever compared with a real digest.
-      body = name.slice(BODY_CHAIN.length) as BodyDigest;
-      continue;
+      this.#body = name.slice(BODY_CHAIN.length) as BodyDigest;
+      return;
     }
     if (kind === "set" || kind === "map") {
-      members.set(name, Array.isArray(value.elem) ? value.elem : []);
+      this.#members.set(name, Array.isArray(value.elem) ? value.elem : []);
     }
-    if (kind === "table") isDormant = value.flags !== undefined;
-    if (kind === "chain") chains.set(name, value.hook !== undefined);
+    if (kind === "table") this.#isDormant = value.flags !== undefined;
+    if (kind === "chain") this.#chains.set(name, value.hook !== undefined);
     const chain = stringOrEmpty(value.chain);
     if (kind === "rule") {
       const comment = stringOrEmpty(value.comment);
-      const first = comment === TWIN_COMMENT ? rules.pop() : undefined;
-      rules.push({
+      const first = comment === TWIN_COMMENT ? this.#rules.pop() : undefined;
+      this.#rules.push({
         chain,
         comment,
         ...first,
@@ -96,9 +110,9 @@ export function buildLiveTable(list: readonly ListedObject[]): LiveTable {
       });
     }
     const part = kind === "rule" ? `chain ${chain}` : `${kind} ${name}`;
-    frame.set(part, `${frame.get(part) ?? ""}${JSON.stringify(value, omitVolatileFields)}`);
+    const text = JSON.stringify(value, omitVolatileFields);
+    this.#frame.set(part, `${this.#frame.get(part) ?? ""}${text}`);
   }
-  return { frame, body, isDormant, chains, rules, members };
 }
 
 /** Returns `chain comment` for each rule of a ruleset, in order. */

@@ -32,6 +32,8 @@ my ($on_silence, $on_exit) = map { pack "H*", $_ } @ARGV[1, 2];
 my $kernel;
 # The input that has not been sent yet, because its last message or batch is incomplete.
 my $unsent = "";
+# The replies that have not been written yet.
+my $unwritten = "";
 
 sub open_socket {
   my $protocol = $purpose eq "network" ? $NETLINK_ROUTE : $NETLINK_NETFILTER;
@@ -63,6 +65,7 @@ sub protect_queued_packets {
 
 # Returns how many bytes of $unsent are whole messages outside an unfinished batch. A batch must go
 # out in one send: the kernel would abort a part of one, and still acknowledge its commands.
+# Requests go out one by one, because a socket refuses a dump while another one is running.
 sub sendable_bytes {
   my ($offset, $sendable, $is_in_batch) = (0, 0, 0);
   while ($offset + $HEADER_BYTES <= length $unsent) {
@@ -71,7 +74,9 @@ sub sendable_bytes {
     last if $length == 0 or $offset > length $unsent;
     $is_in_batch = 1 if $type == $BATCH_BEGIN;
     $is_in_batch = 0 if $type == $BATCH_END;
-    $sendable = $offset unless $is_in_batch;
+    next if $is_in_batch;
+    $sendable = $offset;
+    last if $purpose eq "requests";
   }
   return $sendable;
 }
@@ -79,22 +84,31 @@ sub sendable_bytes {
 sub copy_to_kernel {
   sysread(STDIN, $unsent, $READ_BYTES, length $unsent) or exit;
   alarm $SILENCE_SECONDS if $on_silence;
-  my $sendable = sendable_bytes();
-  return if $sendable == 0;
-  send($kernel, substr($unsent, 0, $sendable, ""), 0) or die "$!\n";
+  while (my $sendable = sendable_bytes()) {
+    send($kernel, substr($unsent, 0, $sendable, ""), 0) or die "$!\n";
+    next if $purpose ne "requests";
+    # The kernel continues a dump during each read, so an empty socket means that it has ended.
+    write_replies() while read_replies();
+  }
 }
 
-sub copy_from_kernel {
-  my ($replies, $datagram) = ("", "");
-  while (length $replies < $WRITE_BYTES) {
+# Returns true if it has stopped at $WRITE_BYTES, and false if the socket is empty.
+sub read_replies {
+  my $datagram = "";
+  while (length $unwritten < $WRITE_BYTES) {
     if (!defined recv($kernel, $datagram, $DATAGRAM_BYTES, $MSG_DONTWAIT)) {
-      last if $! == $EAGAIN;
+      return 0 if $! == $EAGAIN;
       die "$!\n";
     }
     # The reader expects each message to start at a multiple of four bytes.
-    $replies .= $datagram . "\0" x (-length($datagram) % 4);
+    $unwritten .= $datagram . "\0" x (-length($datagram) % 4);
   }
-  print $replies or exit;
+  return 1;
+}
+
+sub write_replies {
+  print $unwritten or exit;
+  $unwritten = "";
 }
 
 END {
@@ -118,5 +132,6 @@ while (1) {
     die "$!\n";
   }
   copy_to_kernel() if vec($readable, fileno STDIN, 1);
-  copy_from_kernel() if vec($readable, fileno $kernel, 1);
+  read_replies() if vec($readable, fileno $kernel, 1);
+  write_replies();
 }

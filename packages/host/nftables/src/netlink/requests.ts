@@ -22,7 +22,7 @@ const MAX_IDLE_RELAYS = 4;
 const IDLE_MS = 90_000;
 const GENERATION_ID = 1;
 
-/** Asks the kernel for all objects of a kind. Empty if their table or set is missing. Calls must not overlap. */
+/** Asks the kernel for all objects of a kind. Empty if their table or set is missing. Calls run in their order. */
 export type Dump = (type: number, family: number, names: readonly string[]) => Promise<Buffer[]>;
 
 /** The kernel's answer to a request. `code` is a negative errno if the request failed. */
@@ -33,7 +33,7 @@ interface Answer {
 
 type Send = (request: Buffer) => Promise<Answer>;
 
-/** A relay that serves one request at a time. */
+/** A relay that answers requests in their order. */
 interface RequestRelay extends Relay {
   readonly send: Send;
 }
@@ -158,25 +158,31 @@ function removeIdle(key: string, relay: RequestRelay): void {
 }
 
 function startRequestRelay(nft: readonly string[]): RequestRelay | undefined {
-  let request: (Deferred<Answer> & { readonly messages: Buffer[] }) | undefined;
+  const unanswered: Deferred<Answer>[] = [];
+  let messages: Buffer[] = [];
   let ended: Error | undefined;
   const relay = startRelay(nft, "requests", (message) => {
     if (typeOf(message) !== MESSAGE.done && typeOf(message) !== MESSAGE.error) {
-      request?.messages.push(message);
+      if (unanswered.length > 0) messages.push(message);
       return;
     }
-    request?.resolve({ code: message.readInt32LE(HEADER_BYTES), messages: request.messages });
-    request = undefined;
+    unanswered.shift()?.resolve({ code: message.readInt32LE(HEADER_BYTES), messages });
+    messages = [];
   });
   if (relay === undefined) return undefined;
   relay.child.once("close", (code, signal) => {
     ended = new Error(`perl ended with ${signal ?? code}`);
-    request?.reject(ended);
+    for (const request of unanswered) request.reject(ended);
   });
   const send: Send = (bytes) => {
     if (ended !== undefined) return Promise.reject(ended);
-    request = { ...deferred<Answer>(), messages: [] };
-    relay.child.stdin.write(bytes);
+    const request = deferred<Answer>();
+    unanswered.push(request);
+    // Requests that are made together share one write.
+    const { stdin } = relay.child;
+    stdin.cork();
+    stdin.write(bytes);
+    queueMicrotask(() => stdin.uncork());
     return request.promise;
   };
   return { ...relay, send };

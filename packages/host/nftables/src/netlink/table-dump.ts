@@ -28,6 +28,8 @@ const MAX_ATTEMPTS = 20;
 /** In a set that packets fill, new elements explain this share of duplicates. */
 const USUAL_DUPLICATES = 0.02;
 const MAX_ELEMENT_DUMPS = 3;
+/** Each set needs a request of its own, but so many share one round trip to the relay. */
+const SETS_PER_ROUND_TRIP = 64;
 
 /** `terse` leaves out the elements of named sets, and `sets` everything but those sets. */
 type Scope = "terse" | "sets" | "full";
@@ -75,10 +77,12 @@ export class TableDump {
   /** Returns the elements of some sets of a dumped table. A set that does not exist has none. */
   async readSets({ sets }: RawTable, names: readonly string[]): Promise<LiveTable["members"]> {
     const members = new Map<string, readonly unknown[]>();
-    for (const name of names) {
+    const read = async (name: string) => {
       const set = sets.get(name);
       members.set(name, set === undefined ? [] : await this.#readElements(set));
-    }
+    };
+    for (let at = 0; at < names.length; at += SETS_PER_ROUND_TRIP)
+      await Promise.all(names.slice(at, at + SETS_PER_ROUND_TRIP).map(read));
     return members;
   }
 

@@ -113,12 +113,12 @@ export {
 export { UNTRACKED_DNS_ANSWERS, UNTRACKED_DNS_QUERY } from "./rules/untracked-dns.ts";
 export { findDifferences, matchesModel } from "./table/compare.ts";
 export {
+  commentOf,
   isJsonObject,
   type LiveRule,
   type LiveTable,
   lastListing,
   readLiveTable,
-  ruleNames,
   terseListCommand,
 } from "./table/live-table.ts";
 export { elementCommands, fullScript, tableScript, toScript } from "./table/script.ts";

@@ -1,4 +1,4 @@
-import { findDifferences, readLiveTable, ruleNames } from "@ringwall/nftables";
+import { commentOf, findDifferences, readLiveTable } from "@ringwall/nftables";
 import { canonical } from "@ringwall/rendered";
 import { EnforcementMode, Protocol } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
@@ -28,7 +28,10 @@ function ruleset(...peerCidrs: string[]): Ruleset {
 
 /** Returns nft's JSON listing of a ruleset whose sets hold `members`. */
 function printed(of: Ruleset, members: Readonly<Record<string, readonly unknown[]>>, packets = 0) {
-  const rules = ruleNames(of).map((name, handle) => {
+  const names = of.chains.flatMap(({ name, rules }) =>
+    rules.map((rule) => `${name} ${commentOf(rule)}`),
+  );
+  const rules = names.map((name, handle) => {
     const [chain = ""] = name.split(" ", 1);
     const expr = [{ counter: { packets, bytes: packets * 60 } }, { accept: null }];
     return { rule: { chain, handle, comment: name.slice(chain.length + 1), expr } };

@@ -1,6 +1,13 @@
 import { type AddressRange, parseV4, parseV6, rangeOf } from "@ringwall/addresses";
-import { isJsonObject, type LiveTable, ruleNames, type TableStructure } from "./live-table.ts";
-import { type AddressSet, type BindingSet, changedChains, setNames, type Table } from "./table.ts";
+import { commentOf, isJsonObject, type LiveTable, type TableStructure } from "./live-table.ts";
+import {
+  type AddressSet,
+  type BindingSet,
+  changedChains,
+  countRules,
+  setNames,
+  type Table,
+} from "./table.ts";
 
 const MAX_EXAMPLES = 3;
 
@@ -95,34 +102,32 @@ function changedParts(ruleset: Table, other: Table): readonly string[] {
 }
 
 function differingParts(one: TableStructure, other: TableStructure): readonly string[] {
-  return [...one.keys(), ...other.keys()].filter((part) => one.get(part) !== other.get(part));
+  if (one === other) return [];
+  const changed = [...one.keys()].filter((part) => one.get(part) !== other.get(part));
+  return [...changed, ...[...other.keys()].filter((part) => !one.has(part))];
 }
 
 /** True if the live table is active and has the expected sets, chains and rule comments. */
 export function matchesModel(expected: Table, live: LiveTable): boolean {
-  const listed = live.rules.map(({ chain, comment }) => `${chain} ${comment}`);
   return (
     !live.isDormant &&
     live.chains.size === expected.chains.length &&
     expected.chains.every(({ name, hook }) => live.chains.get(name) === (hook !== "")) &&
     setNames(expected).every((name) => live.members.has(name)) &&
-    // nft lists chains either in declaration order or by name, so chain order is ignored.
-    byChain(ruleNames(expected)) === byChain(listed)
+    hasSameComments(expected, live)
   );
 }
 
-function byChain(rules: readonly string[]): string {
-  const chains = new Map<string, string[]>();
-  for (const rule of rules) {
-    const [chain = ""] = rule.split(" ", 1);
-    const list = chains.get(chain);
-    if (list === undefined) chains.set(chain, [rule]);
-    else list.push(rule);
-  }
-  return [...chains.keys()]
-    .sort()
-    .flatMap((chain) => chains.get(chain) ?? [])
-    .join("\n");
+/** nft lists chains either in declaration order or by name, so the order of chains is ignored. */
+function hasSameComments({ chains }: Table, live: LiveTable): boolean {
+  const unmatched = new Map(chains.map(({ name, rules }) => [name, rules.values()]));
+  return (
+    live.rules.length === countRules(chains) &&
+    live.rules.every(({ chain, comment }) => {
+      const rule = unmatched.get(chain)?.next().value;
+      return rule !== undefined && commentOf(rule) === comment;
+    })
+  );
 }
 
 function memberDifference(set: AddressSet, members: readonly unknown[]): string | undefined {

@@ -1,5 +1,5 @@
 import type { BodyDigest } from "@ringwall/wire";
-import { BODY_CHAIN, type Table } from "./table.ts";
+import { BODY_CHAIN } from "./table.ts";
 
 /**
  * A table's listed structure, without set elements, counter values and handles. Maps
@@ -115,11 +115,9 @@ export class LiveTableBuilder {
   }
 }
 
-/** Returns `chain comment` for each rule of a ruleset, in order. */
-export function ruleNames(ruleset: Table): readonly string[] {
-  return ruleset.chains.flatMap(({ name, rules }) =>
-    rules.map((rule) => `${name} ${/ comment "([^"]*)"$/.exec(rule)?.[1] ?? ""}`),
-  );
+/** Returns the comment at the end of a rule, or an empty string. */
+export function commentOf(rule: string): string {
+  return / comment "([^"]*)"$/.exec(rule)?.[1] ?? "";
 }
 
 /**

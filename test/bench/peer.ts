@@ -6,21 +6,28 @@
  * - `peer20`, `peer1000`: a peer joins or leaves a set that 20 or 1,000 workloads allow
  * - `move`: a workload moves to another application
  * - `all`: a rule changes for all workloads
+ * - `idle`: a minute without changes
  * - `minute`: twelve `peer20` changes a minute
  *
- * It prints the idle CPU time, and then each change's median wall time and CPU time above idle: for
- * the first PEER_ROUNDS rounds (cold), and for as many after PEER_WARM_UP more (warm). For `minute` it
- * prints all CPU time per minute, with idle and periodic work. That is the mean of PEER_MINUTES
- * minutes (default 5, because an agent lists a changing table once in five minutes).
+ * Each change is first made PEER_WARM_UP times (default 30; 0 measures a cold start). Then, in each of
+ * PEER_ROUNDS rounds (default 15), the systems take turns to make a batch of PEER_BATCH changes, 0.3 s apart.
+ * The default is 2, such as a peer that joins and one that leaves. A longer batch of `peer1000` also
+ * measures the renderer's pause.
+ *
+ * `wall` runs from a request to the last host's acknowledgement. `cpu` is all that a system uses from the start
+ * of its own batch until 1 s after the last acknowledgement. Nothing is subtracted, so it includes that time's
+ * share of `idle`. Both are per change, as the median of the rounds, with the lowest and the highest.
+ * `idle` and `minute` are means, which include periodic work. `minute` takes PEER_MINUTES minutes (default 5,
+ * because an agent lists a changing table once in five minutes).
  *
  * `centralCpu` is that of the control plane with its store, and `hostsCpu` that of all hosts. Lines with
- * `ratio` divide one system's figures by another's. RINGWALL_BENCH_BASELINE names another checkout, which
- * then takes part in the same rounds, with its own control plane and hosts.
+ * `ratio` divide one system's figures by another's within each round. RINGWALL_BENCH_BASELINE names another
+ * checkout, which then takes part in the same rounds, with its own control plane and hosts.
  *
  * PEER_N sets the number of guests (default 1,000, at least 200), PEER_HOSTS that of hosts (default 10, at most
- * 20), and PEER_CHANGES the changes. PEER_OVN=0 leaves out OVN. RINGWALL_BENCH_SYNCED=1 makes NATS
- * sync every write, and RINGWALL_BENCH_PROFILE names a directory for profiles of the warm rounds,
- * whose figures then include the profiler.
+ * 20), and PEER_CHANGES the cases. PEER_OVN=0 leaves out OVN. RINGWALL_BENCH_SYNCED=1 makes NATS
+ * sync every write, and RINGWALL_BENCH_PROFILE names a directory for profiles of all that follows the
+ * warm-up, whose figures then include the profiler.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

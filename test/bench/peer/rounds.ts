@@ -3,33 +3,26 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { type Edit, Ring } from "../../support/ring.ts";
-import { Meter, type Sample } from "./measure.ts";
+import { Ring } from "../../support/ring.ts";
+import { Meter, type Series } from "./measure.ts";
 import { BUILDS, HOSTS, IS_WITH_OVN, SIZE } from "./network.ts";
 import { startOvn } from "./ovn/system.ts";
 import { startRingwall } from "./ringwall.ts";
 import type { System } from "./system.ts";
 
-const ROUNDS = Number(process.env.PEER_ROUNDS ?? 9);
+const ROUNDS = Number(process.env.PEER_ROUNDS ?? 15);
+const BATCH = Number(process.env.PEER_BATCH ?? 2);
 const WARM_UP_ROUNDS = Number(process.env.PEER_WARM_UP ?? 30);
 const MINUTES = Number(process.env.PEER_MINUTES ?? 5);
-const NAMES = (process.env.PEER_CHANGES ?? "noop,peer20,peer1000,move,all,minute").split(",");
+const NAMES = (process.env.PEER_CHANGES ?? "noop,peer20,peer1000,move,all,idle,minute").split(",");
 /** Lets the agents finish the drift check that follows their start or a change of rules. */
 const SETTLE_MS = 35_000;
 /** Lets the work of the warm-up end. */
 const REST_MS = 3000;
 
-/** The rounds of one change. */
-interface Series {
-  readonly name: string;
-  /** The number of hosts that each round reaches. */
-  readonly hosts: number;
-  next(): Edit;
-}
-
 process.setMaxListeners(0);
 const ring = new Ring(SIZE, HOSTS);
-const allSeries = NAMES.filter((name) => name !== "minute").map(seriesOf);
+const allSeries = NAMES.filter((name) => name !== "idle" && name !== "minute").map(seriesOf);
 const minuteSeries = NAMES.includes("minute")
   ? (allSeries.find(({ name }) => name === "peer20") ?? seriesOf("peer20"))
   : undefined;
@@ -46,20 +39,18 @@ for (const build of BUILDS) {
 if (IS_WITH_OVN) systems.push(await startOvn(ring, join(directory, "ovn"), cleanup));
 const meter = new Meter(systems);
 
-await setTimeout(SETTLE_MS);
-await meter.measureIdle();
-for (const series of allSeries) await measure(series, "cold");
+const settled = setTimeout(SETTLE_MS);
 for (let round = 0; round < WARM_UP_ROUNDS; round += 1) {
   for (const series of usedSeries) await makeNext(series);
 }
-await setTimeout(REST_MS);
+await Promise.all([settled, setTimeout(REST_MS)]);
 for (const system of systems) await system.profile?.("start");
-for (const series of allSeries) await measure(series, "warm");
+for (const series of allSeries) await meter.measureBatches(series, ROUNDS, BATCH);
+const hasLongRounds = NAMES.length > allSeries.length;
+if (hasLongRounds && usedSeries.size > 0) await setTimeout(SETTLE_MS);
+if (NAMES.includes("idle")) await meter.measureIdle();
+if (minuteSeries !== undefined) await meter.measureMinutes(minuteSeries, MINUTES);
 for (const system of systems) await system.profile?.("stop");
-if (minuteSeries !== undefined) {
-  await setTimeout(SETTLE_MS);
-  await meter.measureMinutes(MINUTES, minuteSeries.next, minuteSeries.hosts);
-}
 for (const series of usedSeries) await checkRules(series);
 
 function seriesOf(name: string): Series {
@@ -67,12 +58,6 @@ function seriesOf(name: string): Series {
   if (change === undefined) throw new Error(`there is no change ${name}`);
   let round = 0;
   return { name, hosts: Math.min(HOSTS, change.affected), next: () => change.edit(round++) };
-}
-
-async function measure({ name, hosts, next }: Series, state: string): Promise<void> {
-  const rounds: (readonly Sample[])[] = [];
-  while (rounds.length < ROUNDS) rounds.push(await meter.measure(next(), hosts));
-  meter.print(name, state, rounds);
 }
 
 async function makeNext({ hosts, next }: Series): Promise<void> {

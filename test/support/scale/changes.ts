@@ -98,12 +98,10 @@ export class Changes {
     );
   }
 
-  /** Deletes a pod, and creates another one with a new name and address. Returns it as a peer. */
+  /** Replaces the pod in a slot. Returns the new one as a peer. */
   #replace(slot: number): string {
     const { estate, cluster } = this.#deps;
-    cluster.delete(estate.pod(slot));
-    estate.revisions.pods[slot] = (estate.revisions.pods[slot] ?? 0) + 1;
-    cluster.put(estate.pod(slot));
+    replacePodIn(cluster, estate, slot);
     this.#newestPod = estate.workloadId(slot);
     return `${estate.address(slot)}/32`;
   }
@@ -129,6 +127,13 @@ export class Changes {
       )) - startMs
     );
   }
+}
+
+/** Deletes a pod, and creates another one with a new name and address. */
+export function replacePodIn(cluster: ClusterServer, estate: Estate, slot: number): void {
+  cluster.delete(estate.pod(slot));
+  estate.revisions.pods[slot] = (estate.revisions.pods[slot] ?? 0) + 1;
+  cluster.put(estate.pod(slot));
 }
 
 /** Expects a rule for every pod on all nodes. */

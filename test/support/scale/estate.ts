@@ -15,6 +15,9 @@ export const MONITOR = 0;
 /** The application whose first pods serve DNS. */
 const DNS = 1;
 export const DNS_SLOTS: readonly number[] = slotsOf(DNS).slice(0, 2);
+/** The application that gets a route for all callers. */
+export const ROUTED = 3;
+const ROUTED_CLUSTER_IP = "10.96.0.10";
 export const PORTS = { next: 443, previous: 8443, metrics: 9100, dns: 53, mesh: 7000 } as const;
 const LARGE_NAMESPACE = "large";
 const OFFICE = "192.168.0.0/16";
@@ -73,8 +76,7 @@ export class Estate {
         yield { kind: "Namespace", metadata: { name: namespace } };
         yield monitorPolicy(namespace);
       }
-      const spec = { selector: { app: appName(app) }, ports: [{ port: PORTS.next }] };
-      yield { kind: "Service", metadata: { namespace, name: appName(app) }, spec };
+      yield this.#service(app);
     }
     yield networkPolicy(LARGE_NAMESPACE, "mesh", {}, [{ podSelector: {} }]);
     const zones = Array.from({ length: this.#zones }, (_, zone) => ({
@@ -83,6 +85,21 @@ export class Estate {
     }));
     yield networkPolicy(teamOf(DNS), "dns", { matchLabels: { role: "dns" } }, zones);
     for (let slot = 0; slot < this.pods; slot += 1) yield this.pod(slot);
+  }
+
+  /** Returns the objects that send every pod's calls to `ROUTED` through a route. */
+  routeObjects(): object[] {
+    const [namespace, name] = [this.#namespaceOf(ROUTED), appName(ROUTED)];
+    const port = PORTS.next;
+    const spec = {
+      parentRefs: [{ group: "", kind: "Service", name, port }],
+      rules: [{ backendRefs: [{ name, port }] }],
+    };
+    const apiVersion = "gateway.networking.k8s.io/v1";
+    return [
+      this.#service(ROUTED, { clusterIP: ROUTED_CLUSTER_IP }),
+      { apiVersion, kind: "TCPRoute", metadata: { namespace, name }, spec },
+    ];
   }
 
   /** Returns the Pod object that is in a slot now. */
@@ -187,6 +204,12 @@ export class Estate {
 
   workloadId(slot: number): string {
     return podWorkloadId(this.#namespaceOf(appOf(slot)), this.#podName(slot));
+  }
+
+  #service(app: number, moreSpec: object = {}): object {
+    const name = appName(app);
+    const spec = { selector: { app: name }, ports: [{ port: PORTS.next }], ...moreSpec };
+    return { kind: "Service", metadata: { namespace: this.#namespaceOf(app), name }, spec };
   }
 
   #namespaceOf(app: number): string {

@@ -67,6 +67,11 @@ export class Meter {
     );
   }
 
+  /** Returns the CPU time so far of all services and NATS together. */
+  planeCpuMs(): number {
+    return [...this.#pids().values()].reduce((sum, pid) => sum + cpuMs(pid), 0);
+  }
+
   #notePeaks(): void {
     for (const [name, pid] of this.#pids()) {
       this.#peakMiB.set(name, Math.max(this.#peakMiB.get(name) ?? 0, mibOf(pid, "VmHWM")));

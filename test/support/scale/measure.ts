@@ -32,11 +32,13 @@ export async function measure(estate: Estate, settings: Settings, root?: string)
   await using stack = new AsyncDisposableStack();
   const { server: cluster, environment } = stack.use(await startCluster());
   cluster.forbidden.clear();
+  const followsRoutes = settings.steps.includes("rollout");
+  if (followsRoutes) cluster.gatewayVersions.set("TCPRoute", ["v1"]);
   for (const object of estate.objects()) cluster.put(object);
   const nats = stack.adopt(await startNats({ jetstream: JETSTREAM }), (each) => each.stop());
   const plane = await ControlPlane.start({
     nats,
-    environment,
+    environment: { ...environment, RINGWALL_GATEWAY_ROUTES: followsRoutes ? "on" : "off" },
     separate: true,
     settings: SETTINGS,
     ...(root !== undefined && { root }),

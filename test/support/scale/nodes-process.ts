@@ -1,28 +1,16 @@
 /** Runs the agents of many nodes: real sessions and connections, with rules and state in memory. */
-import {
-  AgentRuntime,
-  type GuestState,
-  MemoryGuestBackend,
-  natsTransport,
-  TableEnforcer,
-} from "@ringwall/agent";
+import { AgentRuntime, type GuestState, natsTransport, TableEnforcer } from "@ringwall/agent";
 import { MemoryBackend, MemoryGuestStore, MemoryStore } from "@ringwall/agent/testing";
 import { firstIndex } from "@ringwall/basics";
 import { connectBus } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
-import {
-  EnforcementMode,
-  type ResolvedRule,
-  RuleAction,
-  RuleDirection,
-  RuleTier,
-  type WorkloadPolicy,
-} from "@ringwall/wire";
+import { EnforcementMode, type ResolvedRule } from "@ringwall/wire";
 import { unixMs } from "../timing.ts";
 import { Estate, nodeName, PODS_PER_NODE } from "./estate.ts";
-import { PeerCheck } from "./peer-check.ts";
+import { inboundAllowRules, PeerCheck } from "./peer-check.ts";
 import type { Expectation, NodesApi, Request, Response } from "./protocol.ts";
+import { WatchedBackend } from "./watched-backend.ts";
 
 /** Checks expectations whenever the agent saves its guests, which directly precedes its acknowledgement. */
 class WatchedStore extends MemoryGuestStore {
@@ -69,7 +57,7 @@ class WatchedStore extends MemoryGuestStore {
 
 interface Node {
   readonly runtime: AgentRuntime;
-  readonly backend: MemoryGuestBackend;
+  readonly backend: WatchedBackend;
   readonly store: WatchedStore;
 }
 
@@ -84,7 +72,7 @@ const api: NodesApi = {
         agentVersion: "bench",
         subjects: (workload) => names().agent(AGENT_KEY, workload),
       });
-      const [backend, store] = [new MemoryGuestBackend(), new WatchedStore()];
+      const [backend, store] = [new WatchedBackend(), new WatchedStore()];
       await runtime.add({
         workload: nodeName(number),
         store: new MemoryStore(),
@@ -108,6 +96,11 @@ const api: NodesApi = {
       expectations.map((each) => nodes.get(each.node)?.store.reach(each) ?? Number.NaN),
     );
     return Math.max(...times);
+  },
+
+  async awaitInstalled(replacement) {
+    const times = [...nodes.values()].map(({ backend }) => backend.awaitInstalled(replacement));
+    return Math.max(...(await Promise.all(times)));
   },
 
   async verify(pods, revisions) {
@@ -138,17 +131,6 @@ const api: NodesApi = {
 /** A linear search of DNS's peers for each waiting change would stall this process's agents. */
 function hasPeer(sorted: readonly string[], peer: string): boolean {
   return sorted[firstIndex(sorted, (each) => each >= peer)] === peer;
-}
-
-/** Leaves out Kubernetes' default, which an isolated pod never reaches. */
-function inboundAllowRules({ inboundRules, orderedRules }: WorkloadPolicy): ResolvedRule[] {
-  const ordered = orderedRules.filter(
-    ({ direction, action, tier }) =>
-      direction === RuleDirection.INBOUND &&
-      action === RuleAction.ALLOW &&
-      tier !== RuleTier.DEFAULT,
-  );
-  return [...inboundRules, ...ordered.flatMap(({ match }) => match ?? [])];
 }
 
 process.on("message", async (message) => {

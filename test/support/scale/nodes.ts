@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { Estate } from "./estate.ts";
-import type { Expectation, NodesApi, Request, Response } from "./protocol.ts";
+import type { Expectation, NodesApi, Replacement, Request, Response } from "./protocol.ts";
 
 const MAIN = fileURLToPath(new URL("./nodes-process.ts", import.meta.url));
 const NODES_PER_PROCESS = 500;
@@ -47,6 +47,11 @@ export class Nodes implements Disposable {
     return Math.max(
       ...(await Promise.all(calls.map(([at, own]) => this.#call(at, "reach", [own])))),
     );
+  }
+
+  /** Waits until every pod's installed rules have a replacement. Returns that time, in Unix milliseconds. */
+  async awaitInstalled(replacement: Replacement): Promise<number> {
+    return Math.max(...(await this.#callAll("awaitInstalled", () => [replacement])));
   }
 
   /** Returns a difference between the nodes' rules and the estate, or "" if there is none. */

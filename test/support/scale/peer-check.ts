@@ -1,5 +1,12 @@
 import { crc32 } from "node:zlib";
-import { memoize, type ResolvedRule } from "@ringwall/wire";
+import {
+  memoize,
+  type ResolvedRule,
+  RuleAction,
+  RuleDirection,
+  RuleTier,
+  type WorkloadPolicy,
+} from "@ringwall/wire";
 import type { Estate } from "./estate.ts";
 
 /** A checksum that ignores order, and adds up over several sets. Each set is read only once. */
@@ -39,4 +46,15 @@ export class PeerCheck {
   #before(slot: number): number {
     return this.#prefixSums[slot] ?? 0;
   }
+}
+
+/** Leaves out Kubernetes' default, which an isolated pod never reaches. */
+export function inboundAllowRules({ inboundRules, orderedRules }: WorkloadPolicy): ResolvedRule[] {
+  const ordered = orderedRules.filter(
+    ({ direction, action, tier }) =>
+      direction === RuleDirection.INBOUND &&
+      action === RuleAction.ALLOW &&
+      tier !== RuleTier.DEFAULT,
+  );
+  return [...inboundRules, ...ordered.flatMap(({ match }) => match ?? [])];
 }

@@ -20,6 +20,7 @@ import { type Estate, nodeName } from "./estate.ts";
 import { type Figures, Meter } from "./figures.ts";
 import { LeaseWatch } from "./lease-watch.ts";
 import type { Nodes } from "./nodes.ts";
+import { Rollouts } from "./rollouts.ts";
 import type { Settings } from "./settings.ts";
 
 const CLI = program("ringwall");
@@ -74,14 +75,17 @@ export class Scenario {
         measureBackup(this.#deps.nats, this.#meter, () => this.#churn(WARM_UP_SECONDS)).then(() =>
           this.#verify(),
         ),
+      rollout: () => new Rollouts(this.#deps, this.#meter, () => this.#verify()).measure(),
     };
     await this.#step("converge", () => this.#converge());
     for (const step of steps) {
       if (step === "idle") await delay(SETTLE_MS);
       if (step === "restart") await this.#restart(limit);
-      await this.#step(step, measure[step]);
+      if (step !== "rollout") await this.#step(step, measure[step]);
     }
     await this.#meter.recordTotals();
+    // The route stays, so it comes after the totals of memory and store.
+    if (steps.includes("rollout")) await this.#step("rollout", measure.rollout);
     return this.#meter.figures;
   }
 

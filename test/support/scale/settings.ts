@@ -1,5 +1,5 @@
 /** The steps that can be chosen. They run in this order, after the fleet has converged. */
-export const STEPS = ["idle", "churn", "status", "wide", "restart", "backup"] as const;
+export const STEPS = ["idle", "churn", "status", "wide", "restart", "backup", "rollout"] as const;
 
 /** The settings of a run. test/README.md describes their variables. */
 export interface Settings {

@@ -51,7 +51,7 @@ export async function startRingwall(
   }
   await eventually(
     "every workload has its policy",
-    () => api(plane.bus).call("status.convergence", {}),
+    () => api(plane.bus).call("status.convergence", {}, { timeoutMs: DEADLINE_MS }),
     ({ converged, acked }) => converged && acked === SIZE + HOSTS,
     DEADLINE_MS,
   );

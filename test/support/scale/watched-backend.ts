@@ -30,9 +30,9 @@ export class WatchedBackend extends MemoryGuestBackend {
 
   #has(replacement: Replacement): boolean {
     if (this.table?.bindings.size !== PODS_PER_NODE) return false;
-    return this.table.bindings
-      .values()
-      .every(({ rules }) => typeof rules === "object" && hasReplacement(rules.policy, replacement));
+    return [...this.table.bindings.values()].every(
+      ({ rules }) => typeof rules === "object" && hasReplacement(rules.policy, replacement),
+    );
   }
 }
 

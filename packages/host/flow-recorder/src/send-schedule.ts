@@ -76,7 +76,9 @@ export class SendSchedule {
       const againMs = isSame ? sent.againMs : UPDATE_RESEND_MS;
       const calls = hasRoutes ? countConnections(report.outbound) : 0;
       const hasDoubled = calls >= Math.max(MIN_CALLS_TO_RESEND, 2 * (sent?.calls ?? 0));
-      const pauseMs = isNews || hasDoubled ? restMs : Math.max(restMs, againMs);
+      // A page that was sent before the first policy has no verdicts.
+      const hasFirstVerdicts = sent?.policyDigest === undefined && policyDigest !== undefined;
+      const pauseMs = isNews || hasDoubled || hasFirstVerdicts ? restMs : Math.max(restMs, againMs);
       if (sent !== undefined && atMs - sent.atMs < pauseMs) continue;
       const id = this.#nextId();
       const nextMs = isNews ? RETRY_MS : Math.min(againMs * 2, RESEND_INTERVAL_MS);

@@ -42,8 +42,9 @@ const NO_REFUSALS: ReadonlyMap<BodyDigest, string> = new Map();
  *   source queues one flush (`#isFlushQueued`), and every check flushes too.
  *
  * `#mutex` lets one install or repair run at a time, and the next install takes all changes that
- * arrived meanwhile. A check looks for drift without it. A list that the host refuses, or that fails to install, does not replace the
- * current one. The exception is the first list from the store, because there is none to return to.
+ * arrived meanwhile. A check looks for drift without it. A list that the host refuses, or that fails
+ * to install, does not replace the current one. The exception is the first list from the store,
+ * because there is none to return to.
  * An installed table is repaired even while it is stale, because guests without a table are open.
  * `#problems` and `#bootError` hold the failures that the status reports.
  */

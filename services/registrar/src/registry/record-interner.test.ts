@@ -35,6 +35,7 @@ describe("RecordInterner", () => {
       check: {},
       hasRowChecks: true,
       hasOldAgent: true,
+      takesNodeRoutes: true,
       runsWithoutAddress: true,
       endpointProblem: "x",
       confirmId: 1n,

@@ -276,14 +276,19 @@ it("remembers that a host has an old agent until a newer one reports", () => {
   const fromAgent = { source: WorkloadSource.AGENT, addresses: ["10.0.0.1"] };
   for (const source of [WorkloadSource.AGENT, WorkloadSource.OPERATOR]) {
     const host = existing({ source, addresses: ["10.0.0.1"] });
-    const old = stored({ ...fromAgent, hasOldAgent: true }, host).record;
-    const relabelled = stored({ source: WorkloadSource.OPERATOR, labels: { a: "b" } }, old).record;
-    const upgraded = stored(fromAgent, old).record;
-    expect([old, relabelled, upgraded].map((each) => each.hasOldAgent)).toEqual([
-      true,
-      true,
-      undefined,
-    ]);
-    expect(sameRecord(old, upgraded)).toBe(false);
+    for (const flag of ["hasOldAgent", "takesNodeRoutes"] as const) {
+      const old = stored({ ...fromAgent, [flag]: true }, host).record;
+      const relabelled = stored(
+        { source: WorkloadSource.OPERATOR, labels: { a: "b" } },
+        old,
+      ).record;
+      const upgraded = stored(fromAgent, old).record;
+      expect([old, relabelled, upgraded].map((each) => each[flag])).toEqual([
+        true,
+        true,
+        undefined,
+      ]);
+      expect(sameRecord(old, upgraded)).toBe(false);
+    }
   }
 });

@@ -34,7 +34,7 @@ const SETTLED = listFixtures().filter((name) => name !== UNCONFIRMED_FIXTURE);
 /** The Kubernetes node of the fixtures with guests. */
 const NODE = "node-1";
 
-/** Fixtures with rules by name. Their releases already have what `afterUpgrade` adds. */
+/** Fixtures with rules by name. Their releases already have the prefixes and the decision of `afterUpgrade`. */
 const WITH_NAMES = [
   "format-2-names",
   DELETED_FIXTURE,
@@ -67,12 +67,21 @@ function readPolicies(): Promise<Buffer[]> {
 
 /**
  * A workload keeps its history. It gets one more version if the ids of its quarantine rules gain their
- * prefix, or if it is a Kubernetes node, which gains the decision for new pods.
+ * prefix, if it is a Kubernetes node that gains the decision for new pods, or if a route for all pods
+ * moves from the pods to their node.
  */
-function afterUpgrade(workload: StateReport["workloads"][number], hasQuarantines: boolean) {
+function afterUpgrade(
+  workload: StateReport["workloads"][number],
+  fixture: string,
+  report: StateReport,
+) {
+  const isOld = !WITH_NAMES.includes(fixture);
+  const [isNode, isPod] = [workload.id === NODE, workload.id.startsWith("shop_")];
   const added = [
-    ...(workload.id === NODE ? ["new-pods:enforced"] : []),
-    ...(hasQuarantines ? ["quarantine"] : []),
+    ...(isOld && isNode ? ["new-pods:enforced"] : []),
+    ...(isOld && report.quarantines?.length ? ["quarantine"] : []),
+    ...(report.followedRoutes && isNode ? ["upsert route node:shop/archive"] : []),
+    ...(report.followedRoutes && isPod ? ["via=node:shop/service:archive"] : []),
   ];
   if (added.length === 0) return workload;
   const version = workload.version + 1;
@@ -112,9 +121,7 @@ describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
     const report = await unpackFixture(fixture, stateDir);
     const { commits, rulesets, quarantines } = report;
     const hasQuarantines = (quarantines ?? []).length > 0;
-    const workloads = report.workloads.map((each) =>
-      WITH_NAMES.includes(fixture) ? each : afterUpgrade(each, hasQuarantines),
-    );
+    const workloads = report.workloads.map((each) => afterUpgrade(each, fixture, report));
     const policies = await readPolicies();
     await using release = await openFixture(stateDir, report);
 

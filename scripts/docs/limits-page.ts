@@ -113,7 +113,7 @@ const POLICIES = section(
     ["`rulesPerPolicy`: rules of a workload, one for each protocol", count(LIMITS.rulesPerPolicy)],
     ["`policyBytes`: size of a workload's policy", size(LIMITS.policyBytes)],
     [
-      "Further backends and endpoints of a pod, for Gateway API routes",
+      "Further backends and endpoints of a pod or a node, for Gateway API routes",
       count(LIMITS.followedEndpoints),
     ],
   ],

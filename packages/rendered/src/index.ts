@@ -53,5 +53,15 @@ export {
 } from "./schema-level.ts";
 export { knownDifference, setDifference } from "./set-difference.ts";
 export { endpointSet, peerSet } from "./sets.ts";
+export { swapSets } from "./swap-sets.ts";
+export {
+  joinManifest,
+  listedSets,
+  WIDE_SET_PREFIX,
+  WIDE_SETS_ID,
+  wideSetEntry,
+  wideSetNames,
+  withWideSets,
+} from "./wide-sets.ts";
 export { varintBytes, WireWriter } from "./wire-writer.ts";
 export { withProjectMarkers, withRules } from "./with-rules.ts";

@@ -18,6 +18,7 @@ import { OtherGateways } from "./gateways/other-gateways.ts";
 import { UnansweredHellos } from "./gateways/unanswered-hellos.ts";
 import { Withdrawal } from "./gateways/withdrawal.ts";
 import { Gauges } from "./gauges.ts";
+import { WideSetFollower } from "./guests/wide-follower.ts";
 import { HEARTBEAT_MS, STALL_TICK_MS } from "./limits.ts";
 import { Logs } from "./logs/logs.ts";
 import { createOperations } from "./operations.ts";
@@ -69,20 +70,30 @@ class Gateway implements ServiceReducer {
     const context = { names, instance, heartbeatMs, outbox, tasks, keepalives, stalls, moment };
     const logs = new Logs(context, environment, {
       moved: () => {
+        wideSets.reviewAll();
         sessions.queue.addAll(sessions.reconciler.blocked);
         sessions.cluster.onLogsMoved();
         sessions.handover.onRendered();
       },
-      confirmed: () => sessions.handover.onRendered(),
+      confirmed: () => {
+        wideSets.reviewAll();
+        sessions.handover.onRendered();
+      },
       registered: (workload) => changes.onRegistryChange(workload),
       readdressed: () => sessions.guests.reviewAddresses(),
       registryLost: () => changes.onRegistryLost(),
       headsLost: () => pages.marks.endTickets(),
-      recorded: (record, taken) => changes.onVersionRecord(record, taken),
+      recorded: (record, taken) => {
+        changes.onVersionRecord(record, taken);
+        wideSets.review(taken.partition);
+      },
     });
     const content = new PolicyCaches(context, logs, {
-      changed: (digest) => sessions.queue.addAll(sessions.reconciler.takeAwaiting(digest)),
-      isAwaited: (digest) => sessions.reconciler.awaits(digest),
+      changed: (digest) => {
+        sessions.queue.addAll(sessions.reconciler.takeAwaiting(digest));
+        wideSets.onBody(digest);
+      },
+      isAwaited: (digest) => sessions.reconciler.awaits(digest) || wideSets.awaits(digest),
     });
     const heads = createHeadLookup(logs, content.bodies);
     const pages: StatusWriter = new StatusWriter({
@@ -111,6 +122,9 @@ class Gateway implements ServiceReducer {
         index.noteAck(guest);
         events.addMarked(guest, epoch, version);
       },
+      onWideSets: (host) => {
+        for (const guest of logs.registry.guests.of(host)) index.noteAck(guest);
+      },
       onSilence: (host) => index.touchWithGuests(host),
       onOwnLogPage: (position) => pages.guestLog.noteStored(position),
       lost: () => pages.rewrite(),
@@ -126,6 +140,14 @@ class Gateway implements ServiceReducer {
     );
     const states = new DeliveryStates({ context, logs, others, heads, ...sessions });
     const index: StatusIndex = new StatusIndex(context, logs, states);
+    const { bodies } = content;
+    const wideSets: WideSetFollower = new WideSetFollower({
+      context,
+      logs,
+      bodies,
+      index,
+      ...sessions,
+    });
     const confirmer = new ReportConfirmer({ context, logs, states, index, ...sessions });
     const gauges = new Gauges({ context, logs, content, index, ...sessions });
     const changes = new LogChanges({ context, logs, others, index, events, ...sessions });
@@ -134,7 +156,7 @@ class Gateway implements ServiceReducer {
     const unanswered = new UnansweredHellos();
     const withdrawal = new Withdrawal(context, sessions, env.streamsProblem);
     const peers = { watch, unanswered, withdrawal };
-    const queries = new StatusQueries({ logs, states, index, bodies: content.bodies });
+    const queries = new StatusQueries({ logs, states, index, bodies });
     this.#operations = createOperations(context, queries, events);
     this.#context = context;
     this.#logs = logs;

@@ -11,8 +11,7 @@ export function createOperations(
 ): Operations {
   const operations = new Operations({ names, context: tasks, queue: "gateway" });
   operations.addDirect("status.list", (request, reply) => {
-    if (request.missingAgents) tasks.start(queries.listWithModes(request, reply));
-    else reply(queries.list(request));
+    tasks.start(queries.list(request, reply));
   });
   operations.addDirect("status.convergence", (request, reply) =>
     reply(queries.convergence(request)),

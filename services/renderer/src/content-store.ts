@@ -1,4 +1,5 @@
 import { chain, type Effect, type Task, waitForSignal } from "@ringwall/actor";
+import type { Engine } from "@ringwall/engine";
 import { HEADER, splitObject } from "@ringwall/streams";
 import type { RendererContext } from "./context.ts";
 
@@ -30,7 +31,7 @@ export class ContentStore {
     let missing = [...objects];
     for (;;) {
       // Objects that were found fresh are not checked again, or a slow write would never finish.
-      missing = missing.filter(([digest]) => !this.isFresh(digest, maxAgeMs));
+      missing = missing.filter(([digest]) => !this.#isFresh(digest, maxAgeMs));
       if (missing.length === 0) return;
       const mine = missing.filter(([digest]) => !this.#inFlight.has(digest));
       if (mine.length > 0) {
@@ -42,13 +43,25 @@ export class ContentStore {
     }
   }
 
-  /** Returns an object's bytes if its write is in flight. */
-  pending(digest: string): Uint8Array | undefined {
-    return this.#inFlight.get(digest);
+  /**
+   * Encodes the objects of these bodies that are not stored yet. Call it before yielding, because a later
+   * flush may free them. Bytes of writes in flight are reused, so a body that many partitions share is
+   * encoded once.
+   */
+  unstored(source: Pick<Engine, "objectsOf">, bodies: Iterable<string>): Map<string, Uint8Array> {
+    const objects = new Map<string, Uint8Array>();
+    for (const body of bodies) {
+      for (const { digest, encode } of source.objectsOf(body)) {
+        if (!objects.has(digest) && !this.#isFresh(digest)) {
+          objects.set(digest, this.#inFlight.get(digest) ?? encode());
+        }
+      }
+    }
+    return objects;
   }
 
   /** True if the object was put within the last `maxAgeMs`. */
-  isFresh(digest: string, maxAgeMs: number = this.#context.options.contentAgeMs): boolean {
+  #isFresh(digest: string, maxAgeMs: number = this.#context.options.contentAgeMs): boolean {
     const storedMs = this.#stored.get(digest);
     return storedMs !== undefined && this.#context.moment().monotonicMs - storedMs <= maxAgeMs;
   }

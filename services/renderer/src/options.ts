@@ -21,6 +21,8 @@ export interface RendererOptions extends RendererFlags {
   readonly retryMs: number;
   /** Polling interval while the control plane is held. Default: 10 seconds. */
   readonly heldCheckMs: number;
+  /** The number of guests from which a set of peers is wide. Default: 200. */
+  readonly wideGuests: number;
 }
 
 /** The defaults. */
@@ -29,4 +31,5 @@ export const DEFAULT_OPTIONS: RendererOptions = {
   contentAgeMs: CONTENT_REUSE_MS,
   retryMs: 1_000,
   heldCheckMs: 10_000,
+  wideGuests: 200,
 };

@@ -19,6 +19,7 @@ import {
   ALL_PARTITIONS,
   ConfigReader,
   HEADER,
+  isLaterCommit,
   partitionOf,
   RegistryFollower,
   type RegistryKey,
@@ -61,7 +62,7 @@ export class RenderRun {
   readonly #cluster: ClusterInput;
   readonly #tree: HeadTree;
   readonly #gate: RenderGate;
-  readonly #engine = new Engine();
+  readonly #engine: Engine;
   readonly #routes: RouteMonitor;
   readonly #content: ContentStore;
   readonly #heads = new Heads();
@@ -81,6 +82,7 @@ export class RenderRun {
   /** `lost` is called if a stream was recreated or rolled back. The run must then be ended. */
   constructor(context: RendererContext, history: RendererHistory, lost: (why: string) => void) {
     this.#context = context;
+    this.#engine = new Engine({ wideGuests: context.options.wideGuests });
     this.#cluster = new ClusterInput(context.names);
     this.#routes = new RouteMonitor(context, this.#engine);
     this.#content = new ContentStore(context);
@@ -140,6 +142,8 @@ export class RenderRun {
       registry: this.#registry,
       content: this.#content,
       gate: this.#gate,
+      reached: (partition: number, batch: Inputs | undefined) =>
+        this.#unchanged.reached(partition, batch),
     };
     this.#writers = ALL_PARTITIONS.map((each) => new PartitionWriter(host, each));
     this.#unchanged = new UnchangedWriter({ ...host, writers: this.#writers });
@@ -353,11 +357,16 @@ export class RenderRun {
       yield* yieldToMailbox();
       changes = this.#engine.work();
     }
+    const { wideSets } = this.#engine;
+    if (wideSets !== undefined) inputs.wideSets = fromHex(wideSets);
+    const renewed = isLaterCommit(inputs, this.#heads.inputs)
+      ? groupBy(this.#engine.usersOfChangedSets(), partitionOf)
+      : new Map<number, string[]>();
     // Accepting a state starts a new generation, which every partition must confirm with a batch.
     const isAccepted = inputs.generation !== this.#heads.inputs?.generation;
     // Update heads and pending marks before waking any writer, so that no enforced policy is
     // published before the registry lists its workload as enforced.
-    const touched = this.#heads.apply(changes, inputs);
+    const touched = this.#heads.apply(changes, inputs, renewed);
     const oversized = this.#refused.update(changes, this.#engine);
     let changed = 0;
     for (const [partition, ids] of touched.entries()) {
@@ -370,6 +379,7 @@ export class RenderRun {
     const trace = joined === undefined ? undefined : this.#span(joined, inputs, changed);
     for (const [partition, writer] of this.#writers.entries()) {
       const needsBatch = isAccepted || awaited.has(partition);
+      writer.markRenewed(renewed.get(partition) ?? []);
       writer.enqueueChanges(touched[partition] ?? [], needsBatch, trace);
     }
     this.#revisit(oversized);

@@ -29,6 +29,7 @@ export const HELP = `Simulates a whole control plane under faults and checks its
 
   --seed S          first seed; default 1; from 1000000000 on, with deny, pass and outbound rules;
                     from 2000000000 on, also with pods and other guests;
+                    from 2050000000 to 2099999999, also with wide sets;
                     from 2100000000 on, also with outages that outlast a removal marker;
                     from 2120000000 on, also with workloads that are forgotten and return;
                     from 2140000000 on, with steps of the server's clock instead of those two

@@ -32,6 +32,14 @@ export function staleReason(have: PolicyPosition, push: PolicyPosition): string 
   return undefined;
 }
 
+/** Like `staleReason`, for a guest. Newer wide sets give its version another body. */
+export function staleGuestReason(have: PolicyPosition, push: PolicyPosition): string | undefined {
+  const mayHaveNewSets = push.inputs?.wideSets !== undefined && isBelow(have.inputs, push.inputs);
+  if (!mayHaveNewSets) return staleReason(have, push);
+  const { epoch, version, inputs } = push;
+  return staleReason(have, { epoch, version, inputs, digest: have.digest });
+}
+
 function formatInputs(inputs: Inputs | undefined): string {
   return inputs === undefined
     ? "none"

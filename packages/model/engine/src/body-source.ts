@@ -19,6 +19,8 @@ export type Head = (
       readonly kind: "body";
       /** Digest of its BodyManifest, 64 hex digits. */
       readonly digest: string;
+      /** Set if the body is complete only with `Engine.wideSets`. */
+      readonly namesWideSets?: true;
     }
   | {
       readonly kind: "refused";
@@ -71,7 +73,7 @@ export interface ChangeWidth {
 
 /** The net difference between two flushes. Changes that cancel out are omitted. */
 export interface BodyChanges {
-  /** One step per distinct head. */
+  /** One step per distinct head. The list of wide sets counts as the workload `WIDE_SETS_ID`. */
   readonly steps: readonly BodyStep[];
   readonly removed: readonly string[];
   /** Stored rows and endpoints that were left out of routes. */

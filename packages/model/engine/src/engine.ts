@@ -25,16 +25,16 @@ const MOVES_PER_STEP = 5_000;
  * The incremental render engine. It keeps all inputs interned and re-renders only what a change
  * affects: the touched selectors, the peer sets that they feed, the bodies that use those sets, and
  * the workloads that have those bodies. The result does not depend on the order, repetition or
- * batching of changes, and equals a full render of the same inputs.
+ * batching of changes, and equals a full render of the same inputs. Only the choice of wide sets does.
  *
  * A flush runs in slices of a few milliseconds, so that an actor can serve its mailbox in between.
  * Changes applied during a flush belong to the next one.
  */
 export class Engine {
-  readonly #state = new EngineState();
+  readonly #state: EngineState;
   #pending = new PendingChanges();
   #running: Generator<void, BodyChanges> | undefined;
-  readonly #steps = new StepCollector(this.#state);
+  readonly #steps: StepCollector;
   /** Label sets and workloads that the current flush has already visited. */
   readonly #rescopedSets = new MarkSet();
   readonly #placed = new MarkSet();
@@ -51,6 +51,26 @@ export class Engine {
     refusedShares: [],
     unknownSlices: [],
   };
+
+  /** With `wideGuests`, bodies only name the peer sets that so many guests allow. */
+  constructor({ wideGuests = Number.POSITIVE_INFINITY }: { readonly wideGuests?: number } = {}) {
+    this.#state = new EngineState(wideGuests);
+    this.#steps = new StepCollector(this.#state);
+  }
+
+  /** The digest of the body that lists the wide sets, if there are any. Call it only between flushes. */
+  get wideSets(): string | undefined {
+    return this.#state.wideSets.digest("now");
+  }
+
+  /** Returns the guests that name a wide set whose members the last flush changed. Call it only between flushes. */
+  usersOfChangedSets(): readonly string[] {
+    const { classes, wideSets } = this.#state;
+    const users = new Set(wideSets.changed.flatMap((source) => classes.usersOf(source)));
+    return [...users]
+      .filter(({ takesWideSets, head }) => takesWideSets && head?.head.kind === "body")
+      .flatMap((policyClass) => classes.names(policyClass, new MarkSet()));
+  }
 
   /** The state of the routes after the last flush. */
   get routes(): RouteReport {
@@ -225,10 +245,13 @@ export class Engine {
 
   /** Brings peer sets and routes up to date, and marks the classes that use them as dirty. */
   *#updateSets(): Generator<void, ChangeWidth> {
-    const { buckets, classes, decisions, peers, sites } = this.#state;
+    const { bodies, buckets, classes, decisions, peers, sites, wideSets } = this.#state;
+    const changed = yield* peers.update();
+    for (const source of wideSets.update()) classes.peersChanged(source);
     let workloads = 0;
-    for (const source of yield* peers.update()) {
-      workloads = Math.max(workloads, classes.peersChanged(source));
+    for (const source of changed) {
+      const keepsBody = wideSets.has(source) ? bodies.keepsBody.bind(bodies) : undefined;
+      workloads = Math.max(workloads, classes.peersChanged(source, keepsBody));
     }
     for (const list of decisions.update()) {
       workloads = Math.max(workloads, classes.routesChanged(list.index));

@@ -13,6 +13,7 @@ import { LabelIndex } from "./labels/label-index.ts";
 import { PeerSets } from "./peers/peer-sets.ts";
 import { PeerSources } from "./peers/peer-sources.ts";
 import { SitePeers } from "./peers/site-peers.ts";
+import { WideSets } from "./peers/wide-sets.ts";
 import { EndpointBuckets } from "./routes/buckets.ts";
 import { ClusterCallers } from "./routes/cluster-callers.ts";
 import { ClusterView } from "./routes/cluster-view.ts";
@@ -29,6 +30,7 @@ import { Inventory } from "./workloads/inventory.ts";
 import { Quarantines } from "./workloads/quarantines.ts";
 import { Roles } from "./workloads/roles.ts";
 import { Sites } from "./workloads/sites.ts";
+import { WideHosts } from "./workloads/wide-hosts.ts";
 
 /** Maximum number of classes, label sets and selectors that are freed without yielding. */
 const SWEPT_PER_STEP = 500;
@@ -57,10 +59,12 @@ export class EngineState {
   readonly routes: RouteStore = new RouteStore(this);
   readonly rulesetStore = new RulesetStore(this.labels, this.sources);
   readonly containers = new Containers(this.rulesetStore);
+  readonly wideHosts: WideHosts = new WideHosts(this);
   readonly roles: Roles = new Roles(this);
   readonly fleet: Fleet = new Fleet(this);
   readonly peers: PeerSets = new PeerSets(this);
   readonly sitePeers: SitePeers = new SitePeers(this);
+  readonly wideSets: WideSets = new WideSets(this);
   readonly lists = new RuleLists(this.labels, this.rulesetStore);
   readonly classes: PolicyClasses = new PolicyClasses(this);
   readonly bodies: Bodies = new Bodies(this);
@@ -78,6 +82,13 @@ export class EngineState {
     this.texts,
     this.fleet,
   ];
+
+  /** The number of guests from which a set is wide. Infinity if none is. */
+  readonly wideGuests: number;
+
+  constructor(wideGuests: number) {
+    this.wideGuests = wideGuests;
+  }
 
   specOf(workload: number): WorkloadSpec | undefined {
     return this.fleet.get(workload);
@@ -150,6 +161,7 @@ export class EngineState {
   *collectGarbage(): Generator<void, void> {
     this.peers.sets.discardPrevious();
     this.sitePeers.discardPrevious();
+    this.wideSets.discardPrevious();
     this.buckets.sets.discardPrevious();
     const gone = this.classes.sweep();
     for (const policyClass of gone) this.bodies.drop(policyClass);

@@ -66,6 +66,7 @@ export function workloadSpec(record: WorkloadRecord): WorkloadSpec {
     ...(record.takesNodeRoutes &&
       record.host === "" &&
       NODE_LABEL in record.labels && { holdsRoutes: true }),
+    ...(record.takesWideSets && { takesWideSets: true }),
     ...(container && { container: { project: container.project, namespace } }),
     ...(bridgeAddresses.length > 0 && { bridgeAddresses }),
     ...(hasContainerSubnets(record.attributes) && {

@@ -14,6 +14,7 @@ export function copyInputs(inputs: Inputs | undefined): Inputs | undefined {
     return inputs && latest;
   }
   latest = create(InputsSchema, { ...inputs, commitId: new Uint8Array(inputs.commitId) });
+  if (inputs.wideSets !== undefined) latest.wideSets = new Uint8Array(inputs.wideSets);
   return latest;
 }
 

@@ -30,6 +30,8 @@ export {
   isLaterCommit,
   sameInputs,
   sameTakeover,
+  sameWideSets,
+  wideSetsOf,
 } from "./inputs.ts";
 export { ALL_PARTITIONS, type Names, names } from "./names.ts";
 export { CONTENT_REUSE_MS, PART_BYTES, partCount, readObject, splitObject } from "./objects.ts";

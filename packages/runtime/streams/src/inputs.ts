@@ -1,5 +1,7 @@
 import { type CommitPlace, type Inputs, toHex } from "@ringwall/wire";
 
+const NO_BYTES = new Uint8Array();
+
 /**
  * True if `inputs` are older than `other`: they have an earlier generation or, within the same
  * generation, an earlier commit or an earlier registry revision. Either suffices, so two inputs can
@@ -24,9 +26,23 @@ export function sameInputs(one: Inputs | undefined, other: Inputs | undefined): 
     one.configSequence === other.configSequence &&
     one.registryRevision === other.registryRevision &&
     one.registryTimeUnixMs === other.registryTimeUnixMs &&
-    one.commitId.length === other.commitId.length &&
-    one.commitId.every((byte, at) => byte === other.commitId[at])
+    sameBytes(one.commitId, other.commitId) &&
+    sameWideSets(one, other)
   );
+}
+
+/** True if both renders have the same wide sets, or none. */
+export function sameWideSets(one: Inputs | undefined, other: Inputs | undefined): boolean {
+  return sameBytes(one?.wideSets ?? NO_BYTES, other?.wideSets ?? NO_BYTES);
+}
+
+/** Returns the hex digest of the body that lists a render's wide sets; empty if it has none. */
+export function wideSetsOf(inputs: Inputs | undefined): string {
+  return inputs?.wideSets === undefined ? "" : toHex(inputs.wideSets);
+}
+
+function sameBytes(one: Uint8Array, other: Uint8Array): boolean {
+  return one.length === other.length && one.every((byte, at) => byte === other[at]);
 }
 
 /** True if both name the same takeover, or none. `sameInputs` ignores it, as older releases do. */

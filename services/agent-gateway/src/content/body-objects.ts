@@ -1,4 +1,10 @@
-import { type ContentSet, contentSets, namedNodeRoute, quarantineRole } from "@ringwall/rendered";
+import {
+  type ContentSet,
+  contentSets,
+  namedNodeRoute,
+  quarantineRole,
+  wideSetNames,
+} from "@ringwall/rendered";
 import { fromHex } from "@ringwall/wire";
 import type { Body } from "./body.ts";
 
@@ -17,6 +23,8 @@ export interface BodyObjects {
   readonly hasClusterRoutes: boolean;
   /** True if the node's policy holds such a route for it. */
   readonly namesNodeRoutes: boolean;
+  /** The wide sets that the body names, separated by commas. */
+  readonly wideNames: string;
   /** A text that changes with the quarantines' rules and their peers; empty if there are none. */
   readonly quarantines: string;
 }
@@ -40,6 +48,7 @@ export function objectsOf(body: Body): BodyObjects {
     digests,
     hasClusterRoutes: namesNodeRoutes || routes.some(({ clusterService }) => clusterService),
     namesNodeRoutes,
+    wideNames: wideSetNames(body.policy).toSorted().join(),
     quarantines: describeQuarantines(body),
   };
   cache.set(body, objects);

@@ -12,6 +12,7 @@ import {
   fromHex,
   type GuestMark,
   type Inputs,
+  toHex,
   type WorkloadStatus,
 } from "@ringwall/wire";
 import type { Logs } from "../logs/logs.ts";
@@ -35,12 +36,19 @@ interface Progress {
 /** A mark for a record that this gateway has read too. */
 interface TrustedMark {
   readonly mark: GuestMark;
+  /** `GuestMark.wideSets`, in hex. */
+  readonly wideSets: string;
   /** Decoded when a guest first needs it. */
   tickets?: MarkedTickets;
 }
 
-/** Called when a mark has shown that a guest has a later version. */
-type AckListener = (workload: string, epoch: bigint, version: number) => void;
+/** What the marks show. */
+export interface MarkEvents {
+  /** Called when a mark has shown that a guest has acknowledged a version. */
+  readonly onAck: (guest: string, epoch: bigint, version: number) => void;
+  /** Called when a mark has shown that the guests of a host may have other wide sets. */
+  readonly onWideSets: (host: string) => void;
+}
 
 /**
  * Works out the versions of other gateways' guests from their rows, their hosts' marks and this gateway's
@@ -50,7 +58,7 @@ type AckListener = (workload: string, epoch: bigint, version: number) => void;
 export class MarkReader {
   readonly #logs: Logs;
   readonly #view: StatusView;
-  readonly #acked: AckListener;
+  readonly #events: MarkEvents;
   readonly #progress = new Map<string, Progress>();
   /** The guests with later heads, by their host's session. */
   readonly #behind = new Map<AgentLink, Set<Progress>>();
@@ -60,10 +68,10 @@ export class MarkReader {
   /** While `resuming`, what the marks show is not news. */
   #phase: "suspended" | "resuming" | "active" = "suspended";
 
-  constructor(logs: Logs, view: StatusView, acked: AckListener) {
+  constructor(logs: Logs, view: StatusView, events: MarkEvents) {
     this.#logs = logs;
     this.#view = view;
-    this.#acked = acked;
+    this.#events = events;
   }
 
   /** Forgets everything while the logs are being read. */
@@ -91,6 +99,14 @@ export class MarkReader {
     const hasHead = ackedVersion >= (heads.get(workload)?.version ?? 0);
     const isSynced = hasHead && (row.ticket === 0 || (epoch === row.epoch && blocked === ""));
     return { state: isSynced ? AgentState.SYNCED : AgentState.PENDING, ackedVersion };
+  }
+
+  /** Returns `WorkloadStatus.wideSets` in hex, for the version that `resolve` returns. Undefined if it is not known. */
+  wideSetsOf(workload: string, row: StatusRow): string | undefined {
+    const trusted = row.ticket === 0 ? undefined : this.#trusted.get(row.link);
+    if (trusted !== undefined && ticketsOf(trusted).ackedUnixMs(row.ticket) !== undefined)
+      return trusted.wideSets;
+    return this.#progressOf(workload, row)?.acked === undefined ? row.wideSets : undefined;
   }
 
   /** Returns the fields in which a workload's status differs from its stored row. */
@@ -175,8 +191,13 @@ export class MarkReader {
   #trust(link: AgentLink, mark: GuestMark): void {
     const record = { sequence: Number(mark.sequence), timeUnixMs: Number(mark.recordUnixMs) };
     if (!this.#logs.records.has(record)) return;
-    const trusted = { mark };
+    const before = this.#trusted.get(link);
+    const trusted = { mark, wideSets: mark.wideSets === undefined ? "" : toHex(mark.wideSets) };
     this.#trusted.set(link, trusted);
+    // A host's row repeats its mark every ten seconds.
+    const hasWideSets = trusted.wideSets !== "" || Boolean(before?.wideSets);
+    if (hasWideSets && describeGuests(before) !== describeGuests(trusted))
+      this.#events.onWideSets(link.workload);
     for (const progress of this.#behind.get(link) ?? []) this.#cover(progress, trusted);
   }
 
@@ -187,8 +208,7 @@ export class MarkReader {
     const at = later.findLastIndex(({ sequence }) => sequence <= mark.sequence);
     const head = later[at];
     if (head === undefined) return;
-    trusted.tickets ??= new MarkedTickets(mark);
-    const unixMs = trusted.tickets.ackedUnixMs(row.ticket);
+    const unixMs = ticketsOf(trusted).ackedUnixMs(row.ticket);
     if (unixMs === undefined) return;
     progress.version = head.version;
     // If heads were left out after this one, the guest may have one of those.
@@ -197,7 +217,7 @@ export class MarkReader {
     progress.acked = { unixMs, inputs: mark.inputs[0] };
     progress.later = later.slice(at + 1);
     if (progress.later.length === 0) this.#stopWaiting(progress);
-    if (this.#phase === "active") this.#acked(workload, row.epoch, head.version);
+    if (this.#phase === "active") this.#events.onAck(workload, row.epoch, head.version);
   }
 
   #stopWaiting(progress: Progress): void {
@@ -205,4 +225,14 @@ export class MarkReader {
     const behind = this.#behind.get(link);
     if (behind?.delete(progress) && behind.size === 0) this.#behind.delete(link);
   }
+}
+
+function ticketsOf(trusted: TrustedMark): MarkedTickets {
+  trusted.tickets ??= new MarkedTickets(trusted.mark);
+  return trusted.tickets;
+}
+
+/** Returns a text that changes with the guests that a mark lists, and with their wide sets. */
+function describeGuests(trusted: TrustedMark | undefined): string {
+  return `${trusted?.wideSets} ${trusted?.mark.guests.map(({ tickets }) => tickets.join()).join(" ")}`;
 }

@@ -15,7 +15,7 @@ import type { GatewayContext } from "../context.ts";
 import { ListingIndex } from "../guests/listing-index.ts";
 import { DEAD_INTERVALS, PURGE_MARKER_TTL } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
-import { MarkReader } from "./mark-reader.ts";
+import { type MarkEvents, MarkReader } from "./mark-reader.ts";
 
 const NO_DIGESTS: readonly string[] = [];
 
@@ -34,13 +34,11 @@ const SILENCE_CHECK_INTERVAL_MS = 1000;
 const CLEANUP_INTERVAL_MS = 10 * 60_000;
 
 /** Callbacks for changes in STATUS. */
-interface OtherGatewaysEvents {
+interface OtherGatewaysEvents extends MarkEvents {
   /** Called when another gateway has written a page. */
   readonly onPage: (gateway: string, listed: readonly StatusUpdate[]) => void;
   /** Called when a workload's row may have changed. */
   readonly onRow: (workload: string) => void;
-  /** Called when a mark has shown that a guest has acknowledged a version. */
-  readonly onAck: (guest: string, epoch: bigint, version: number) => void;
   /** Called when a host's agent has fallen silent or is back, which affects its guests too. */
   readonly onSilence: (host: string) => void;
   /** Called for each page of a guest log under this gateway's own name. */
@@ -76,7 +74,7 @@ export class OtherGateways {
     this.#context = context;
     this.#logs = logs;
     this.#events = events;
-    this.marks = new MarkReader(logs, this.#view, events.onAck);
+    this.marks = new MarkReader(logs, this.#view, events);
   }
 
   /** Starts following STATUS. */
@@ -199,7 +197,7 @@ export class OtherGateways {
     if (status === undefined) return undefined;
     // An agent can report a time that rounds up beyond the range of the field.
     const flowsUntilUnixS = BigInt(Math.min(flowsUntilS(row), Number.MAX_SAFE_INTEGER));
-    const { guestMark: _, ...stored } = status;
+    const { guestMark: _mark, wideSets: _sets, ...stored } = status;
     const seenUnixMs = BigInt(link.seenUnixMs);
     return { ...stored, ...this.marks.expand(workload, row), seenUnixMs, flowsUntilUnixS };
   }

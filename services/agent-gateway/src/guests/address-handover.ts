@@ -1,3 +1,4 @@
+import { wideSetsOf } from "@ringwall/streams";
 import { AgentState } from "@ringwall/wire";
 import { GIVEN_UP_PER_GUEST } from "../limits.ts";
 import type { GuestRecord } from "../logs/guest-index.ts";
@@ -5,6 +6,7 @@ import type { Logs } from "../logs/logs.ts";
 import type { Guest, Member, Session } from "../session/session.ts";
 import { recordToSend, whyNotForInstance } from "./guest-decision.ts";
 import type { HostedGuests, ReadyHead } from "./hosted-guests.ts";
+import { hasWideSets, namesWideSets } from "./wide-delivery.ts";
 
 /** The addresses that a container guest has given up, and that policies on its host may still allow. */
 interface GivenUp {
@@ -136,6 +138,13 @@ export class AddressHandover {
     return this.#logs.hasInputs(reached) ? Number(reached.registryRevision) : 0;
   }
 
+  /** False if a guest's wide sets may be older than its partition's render. */
+  #hasRenderedSets(member: Member): boolean {
+    if (member.link === undefined || !namesWideSets(member)) return true;
+    const { reached, wideList } = this.#logs.partition(member.agent.partition);
+    return wideList?.digest === wideSetsOf(reached) && hasWideSets(member, this.#logs);
+  }
+
   /** Returns the REGISTRY revision that the policy in force for a member takes into account. */
   #appliedRevision(member: Member): number {
     const { agent, sync } = member;
@@ -145,7 +154,8 @@ export class AddressHandover {
     if (isIdle && sync.has.version === 0) return rendered;
     // The head of a refused workload is an amended old body.
     const head = refused.has(agent.workload) ? undefined : heads.get(agent.workload);
-    if (isIdle && sync.has.digest === head?.digest) return rendered;
+    if (isIdle && sync.has.digest === head?.digest && this.#hasRenderedSets(member))
+      return rendered;
     // Under steady change a member never has its head, but the one that it has may be new enough.
     const isInStep = sync.misses === 0 && sync.reached?.generation === this.#logs.config.generation;
     return isInStep ? Math.min(rendered, Number(sync.reached?.registryRevision ?? 0n)) : 0;

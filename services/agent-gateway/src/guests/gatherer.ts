@@ -1,4 +1,5 @@
 import { pause, type Task } from "@ringwall/actor";
+import type { Inputs } from "@ringwall/wire";
 import type { BodyCache } from "../content/body-cache.ts";
 import { objectsOf } from "../content/body-objects.ts";
 import type { GatewayContext } from "../context.ts";
@@ -65,6 +66,12 @@ export class Gatherer {
       if (wait.partition === partition) this.#requeue(hosted);
     }
     if (!this.#isPolling && !this.#batches.isEmpty) this.#context.tasks.start(this.#poll());
+  }
+
+  /** Call when a partition has new wide sets, which may have come without a record in VERSIONS. */
+  onWideSets(partition: number, inputs: Inputs): void {
+    this.#batches.expectWideSets(inputs, this.#context.moment().monotonicMs);
+    this.onVersionRecord(partition);
   }
 
   /** Call when a guest may have a new head for its host's next push. A quarantine waits for nothing. */

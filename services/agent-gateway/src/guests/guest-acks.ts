@@ -130,12 +130,12 @@ export class GuestAcks {
 
   #settle(hosted: HostedGuests, { builtAt }: PushInFlight, sent: SentHead, ack: PolicyAck): void {
     const { context, reconciler, events, marks } = this.#deps;
-    const { guest, body, record } = sent;
+    const { guest, body, record, wideSets } = sent;
     const moment = context.moment();
     reconciler.recordOutcome(guest, guest.sync.handleAck(ack, moment));
     events.acked(guest.agent.workload, ack);
     if (ack.status === AckStatus.APPLIED) {
-      hosted.setHeld(guest, body);
+      hosted.setHeld(guest, body, wideSets);
       guest.placement.delivered = record;
       guest.placement.instance = record.instance;
       if (marks.of(hosted.link).noteApplied(guest, builtAt, moment.monotonicMs)) return;

@@ -2,6 +2,7 @@ import { CLOCK_SKEW_MS, isBelow } from "@ringwall/streams";
 import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Guest } from "../session/session.ts";
+import { isWithinCut } from "./wide-delivery.ts";
 
 /**
  * Returns why the guest's head cannot be attributed to its registered instance; empty if it can. A
@@ -62,8 +63,8 @@ export function hasDeparted(guest: Guest, logs: Logs): boolean {
   if (host !== undefined) return host !== link.agent.workload;
   if (registry.has(agent.workload)) return isReplaced(guest, logs);
   const partition = logs.partition(agent.partition);
-  const isCurrent =
-    partition.blocked === "" && !logs.isOverruled(partition) && !isBelow(partition.inputs, inputs);
+  const isRendered = !isBelow(partition.inputs, inputs) || isWithinCut(guest, logs);
+  const isCurrent = partition.blocked === "" && !logs.isOverruled(partition) && isRendered;
   return isCurrent && (partition.heads.get(agent.workload)?.digest ?? "") === "";
 }
 

@@ -18,6 +18,7 @@ import { hasDeparted, hasEarlierInstance, recordToSend } from "./guest-decision.
 import type { GuestListings } from "./guest-listings.ts";
 import type { HostedGuests, PushInFlight, ReadyHead, SentHead } from "./hosted-guests.ts";
 import { PushBuilder } from "./push-builder.ts";
+import { areCurrent, cutFor, hasWideSets } from "./wide-delivery.ts";
 
 const NO_BYTES = new Uint8Array();
 
@@ -79,14 +80,15 @@ export class GuestPusher {
     this.#send(hosted);
   }
 
-  /** True if a member lacks nothing but a new head, whose body is loaded. */
+  /** True if a member lacks nothing but a new head or new wide sets, and its body is loaded. */
   #hasAdvanced(hosted: HostedGuests, guest: Guest): boolean {
     const { logs, content, marks } = this.#deps;
     const { agent, status, sync } = guest;
     const wasSynced = status.enforcesLatestPolicy || marks.of(hosted.link).isBehind(guest);
     if (!wasSynced || hosted.members.get(agent.workload) !== guest) return false;
     const digest = logs.partition(agent.partition).heads.get(agent.workload)?.digest ?? "";
-    return digest !== "" && digest !== sync.sent.digest && content.bodies.get(digest) !== undefined;
+    const hasNews = digest !== sync.sent.digest || !hasWideSets(guest, logs);
+    return digest !== "" && hasNews && content.bodies.get(digest) !== undefined;
   }
 
   #evaluate(hosted: HostedGuests, guest: Guest): void {
@@ -100,6 +102,7 @@ export class GuestPusher {
       guest.status.setCoverage(coverageOf(hosted, workload, record, listing, shared));
       guest.status.setSourceDrops(hosted.drops.get(workload));
       guest.status.setOutdatedInstance(hasEarlierInstance(guest, logs));
+      this.#retryWithNewSets(guest);
       const due = hosted.takesGuests ? reconciler.evaluate(guest) : undefined;
       const ready = due && this.#prepare(hosted, guest, due);
       hosted.setReady(guest, ready);
@@ -115,6 +118,13 @@ export class GuestPusher {
     }
   }
 
+  /** A body that the host has refused is another one with other members. */
+  #retryWithNewSets(guest: Guest): void {
+    const { sync, placement } = guest;
+    if (sync.refusals.size === 0 || sync.pending.length > 0 || !placement.sentSets) return;
+    if (!areCurrent(placement.sentSets, guest, this.#deps.logs)) sync.forgetRefusals();
+  }
+
   /** True if the guest's new body or its claimed one is being read, and no read of it has failed. */
   #isLoading({ agent, sync, placement }: Guest, due: DuePush | undefined): boolean {
     const { logs, content } = this.#deps;
@@ -124,7 +134,7 @@ export class GuestPusher {
     return digest !== sync.sent.digest && content.bodies.isLoading(digest);
   }
 
-  /** Returns undefined while the body that the guest has claimed is being loaded. */
+  /** Returns undefined while the body that the guest has claimed is being loaded, or its wide sets are not known. */
   #prepare(hosted: HostedGuests, guest: Guest, { head, body, as }: DuePush): ReadyHead | undefined {
     const { logs, reconciler, marks } = this.#deps;
     marks.of(hosted.link).noteMode(guest, body.policy.mode);
@@ -135,11 +145,18 @@ export class GuestPusher {
       if (base === "wait") return undefined;
       hosted.setHeld(guest, base === "none" ? undefined : objectsOf(base));
     }
+    const cut = cutFor(guest, objectsOf(body), logs);
+    if (!cut.ok) {
+      reconciler.withhold(guest, cut.reason);
+      return undefined;
+    }
     return (
       record && {
         head,
         record,
         body: objectsOf(body),
+        inputs: cut.value.inputs,
+        wideSets: cut.value.wideSets,
         enforces: body.policy.mode === EnforcementMode.ENFORCED,
         isWhole: as === "snapshot",
       }
@@ -198,22 +215,21 @@ export class GuestPusher {
     sendable: [Guest, ReadyHead][],
     builder: PushBuilder,
   ): SentHead[] {
-    const { logs, reconciler } = this.#deps;
+    const { reconciler } = this.#deps;
     const heads: SentHead[] = [];
     const seq = hosted.link.sync.seq + 1;
     const wholeFirst = sendable.sort(([, a], [, b]) => +b.isWhole - +a.isWhole);
     for (const [guest, ready] of wholeFirst) {
       if (heads.length >= GUESTS_PER_PUSH || builder.objectBytes >= GUEST_PUSH_BYTES) break;
-      const { head, body, record, isWhole, enforces } = ready;
-      const { inputs } = logs.partition(guest.agent.partition);
+      const { head, body, record, inputs, wideSets, isWhole, enforces } = ready;
       hosted.setReady(guest, undefined);
-      if (inputs === undefined) continue;
       hosted.numbers?.assign(guest);
-      const isStep = builder.add(guest, ready, inputs) === "step";
+      const isStep = builder.add(guest, ready) === "step";
       guest.placement.sentInstance = record.instance;
+      guest.placement.sentSets = wideSets;
       const kind = isWhole || guest.sync.has.version === 0 ? "snapshot" : "delta";
-      const push = reconciler.track(guest, { seq, head, kind, enforces });
-      heads.push({ guest, body, record, push, isStep });
+      const push = reconciler.track(guest, { seq, head, kind, enforces }, inputs);
+      heads.push({ guest, body, record, wideSets, push, isStep });
     }
     return heads;
   }

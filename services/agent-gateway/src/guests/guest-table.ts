@@ -190,7 +190,10 @@ export class GuestTable {
   }
 
   #create(link: Session, workload: string, claim: Hello, instance: string): Guest {
-    const sync = initialSyncState(claim, NO_REFUSALS, false);
+    // An older agent claims the digest of the body with the members, as its successor has stored it.
+    const isJoined = claim.inputs?.wideSets !== undefined && !link.agent.profile.takesWideSets;
+    const known = isJoined ? { ...claim, digest: NO_CLAIM.digest } : claim;
+    const sync = initialSyncState(known, NO_REFUSALS, false);
     const claimed = sync.has.digest;
     return {
       link,
@@ -211,6 +214,8 @@ export class GuestTable {
         delivered: undefined,
         widened: undefined,
         held: undefined,
+        heldSets: undefined,
+        sentSets: undefined,
         number: 0,
         hasLeft: false,
       },

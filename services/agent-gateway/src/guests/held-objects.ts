@@ -3,6 +3,9 @@ import { addCount } from "../add-count.ts";
 import type { BodyCache } from "../content/body-cache.ts";
 import type { BodyObjects } from "../content/body-objects.ts";
 
+/** A body, or the wide sets that go with one. */
+export type Held = Pick<BodyObjects, "digest" | "digests" | "sets">;
+
 /**
  * The manifests and sets that a host holds for its guests. Only a body's first and last guest touch
  * its sets, so a change costs time in proportion to the distinct bodies.
@@ -27,7 +30,7 @@ export class HeldObjects {
   }
 
   /** Records that one guest went from one body to another. */
-  replace(before: BodyObjects | undefined, after: BodyObjects | undefined): void {
+  replace(before: Held | undefined, after: Held | undefined): void {
     if (before === after) return;
     if (after !== undefined && addCount(this.#guests, after.digest, 1) === 1) this.#add(after);
     if (before !== undefined && addCount(this.#guests, before.digest, -1) === 0) {
@@ -39,12 +42,12 @@ export class HeldObjects {
    * Returns a held set from which a rule's new set can be sent as a step: the one in the guest's
    * `own` body, or else the one that the same rule has for another guest.
    */
-  baseFor(key: string, own: BodyObjects | undefined): ContentSet | undefined {
+  baseFor(key: string, own: Held | undefined): ContentSet | undefined {
     const set = own?.sets.get(key) ?? this.#latest.get(key)?.set;
     return set !== undefined && this.has(set.digest) ? set : undefined;
   }
 
-  #add({ digest: body, digests, sets }: BodyObjects): void {
+  #add({ digest: body, digests, sets }: Held): void {
     this.#bodies.pin(body);
     for (const digest of digests) addCount(this.#objects, digest, 1);
     for (const [key, set] of sets) {
@@ -55,7 +58,7 @@ export class HeldObjects {
     }
   }
 
-  #remove({ digest: body, digests, sets }: BodyObjects): void {
+  #remove({ digest: body, digests, sets }: Held): void {
     this.#bodies.unpin(body);
     for (const digest of digests) addCount(this.#objects, digest, -1);
     for (const key of sets.keys()) {

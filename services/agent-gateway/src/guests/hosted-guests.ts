@@ -3,6 +3,7 @@ import type { GuestClaims, GuestGap, SourceDrops } from "@ringwall/wire";
 import { addCount } from "../add-count.ts";
 import type { BodyCache } from "../content/body-cache.ts";
 import type { BodyObjects } from "../content/body-objects.ts";
+import type { NamedSets } from "../content/wide-list.ts";
 import type { AddressList } from "../logs/fleet-addresses.ts";
 import type { GuestRecord } from "../logs/guest-index.ts";
 import type { Guest, Session } from "../session/session.ts";
@@ -10,9 +11,10 @@ import type { PendingPush, PolicyVersion } from "../session/sync-state.ts";
 import type { GuestPushSpan } from "../session/trace-state.ts";
 import { GuestNumbers } from "./guest-numbers.ts";
 import { HeldObjects } from "./held-objects.ts";
+import type { Cut } from "./wide-delivery.ts";
 
 /** A guest's head that may be pushed, and waits for the host's next push. */
-export interface ReadyHead {
+export interface ReadyHead extends Cut {
   readonly head: PolicyVersion;
   readonly record: GuestRecord;
   readonly body: BodyObjects;
@@ -22,7 +24,7 @@ export interface ReadyHead {
 }
 
 /** A guest's head in a push that was sent. */
-export interface SentHead extends Pick<ReadyHead, "body" | "record"> {
+export interface SentHead extends Pick<ReadyHead, "body" | "record" | "wideSets"> {
   readonly guest: Guest;
   readonly push: PendingPush;
   /** True if the head was sent as part of a GuestStep. */
@@ -135,10 +137,13 @@ export class HostedGuests {
   }
 
   /** Records which objects the host holds for a guest, and withdraws the guest's ready head. */
-  setHeld(guest: Guest, body: BodyObjects | undefined): void {
+  setHeld(guest: Guest, body: BodyObjects | undefined, wideSets?: NamedSets): void {
+    const { placement } = guest;
     this.setReady(guest, undefined);
-    this.held.replace(guest.placement.held, body);
-    guest.placement.held = body;
-    guest.placement.claimed = "";
+    this.held.replace(placement.held, body);
+    this.held.replace(placement.heldSets, wideSets);
+    placement.held = body;
+    placement.heldSets = wideSets;
+    placement.claimed = "";
   }
 }

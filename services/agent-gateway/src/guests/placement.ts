@@ -1,4 +1,5 @@
 import type { BodyObjects } from "../content/body-objects.ts";
+import type { NamedSets } from "../content/wide-list.ts";
 import type { GuestRecord } from "../logs/guest-index.ts";
 
 /** What a host holds for one guest, apart from the version. */
@@ -18,6 +19,10 @@ export interface GuestPlacement {
   claimed: string;
   /** The objects that the host is known to hold for the guest. */
   held: BodyObjects | undefined;
+  /** The wide sets that the host has acknowledged with `held`. */
+  heldSets: NamedSets | undefined;
+  /** The wide sets of the last head sent. */
+  sentSets: NamedSets | undefined;
   /** `GuestHead.number`; 0 before the first head, or if the agent takes no steps. */
   number: number;
   /** True if this gateway has read the record that removes the guest. */

@@ -1,17 +1,19 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { sameInputs } from "@ringwall/streams";
 import {
+  fromHex,
   type GuestHead,
   type GuestPush,
   GuestPushSchema,
   type Inputs,
   varint,
+  type WideSet,
 } from "@ringwall/wire";
-import type { BodyObjects } from "../content/body-objects.ts";
 import type { SetChangeCache } from "../content/set-change-cache.ts";
+import type { NamedSets } from "../content/wide-list.ts";
 import type { Guest } from "../session/session.ts";
 import type { ForeignClosing } from "./foreign-closing.ts";
-import type { HeldObjects } from "./held-objects.ts";
+import type { Held, HeldObjects } from "./held-objects.ts";
 import type { ReadyHead } from "./hosted-guests.ts";
 import { StepBuilder } from "./step-builder.ts";
 
@@ -33,6 +35,10 @@ export class PushBuilder {
   readonly #fields: Uint8Array[] = [];
   readonly #heads: GuestHead[] = [];
   readonly #inputs: Inputs[] = [];
+  /** By the index of the inputs and the name. */
+  readonly #wideSets = new Map<string, WideSet>();
+  /** The index of the inputs for which each selection of wide sets was added last. */
+  readonly #selections = new Map<NamedSets, number>();
   #objectBytes = 0;
 
   constructor(held: HeldObjects, changes: SetChangeCache) {
@@ -46,14 +52,15 @@ export class PushBuilder {
   }
 
   /** Adds a guest's head and the objects that it needs. Add the heads with `isWhole` first. */
-  add(guest: Guest, ready: ReadyHead, inputs: Inputs): "step" | "head" {
-    const { body, isWhole } = ready;
+  add(guest: Guest, ready: ReadyHead): "step" | "head" {
+    const { body, isWhole, inputs } = ready;
     const inputsIndex = this.#indexOf(inputs);
     const isStep = this.#steps.add(guest, ready, inputsIndex);
     if (isWhole || !this.#held.has(body.digest)) {
       if (!isStep) this.#addObject(MANIFEST_TAG, body.digest, () => body.manifest);
-      this.#addSets(ready, guest.placement.held);
+      this.#addSets(body, isWhole, guest.placement.held);
     }
+    this.#addWideSets(ready, inputsIndex, guest.placement.heldSets);
     if (isStep) return "step";
     this.#addHead(guest, ready, inputsIndex);
     return "head";
@@ -64,6 +71,7 @@ export class PushBuilder {
     const rest = create(GuestPushSchema, {
       heads: this.#heads,
       inputs: this.#inputs,
+      wideSets: [...this.#wideSets.values()],
       gone,
       ...this.#steps.finish(),
       ...others,
@@ -72,8 +80,18 @@ export class PushBuilder {
     return Buffer.concat([...this.#fields, toBinary(GuestPushSchema, rest)]);
   }
 
-  /** Adds the sets of a body that the host lacks, or all if `isWhole`. `own` is the previous body. */
-  #addSets({ body, isWhole }: ReadyHead, own: BodyObjects | undefined): void {
+  #addWideSets({ wideSets, isWhole }: ReadyHead, inputsIndex: number, own?: NamedSets): void {
+    if (wideSets === undefined || this.#selections.get(wideSets) === inputsIndex) return;
+    this.#selections.set(wideSets, inputsIndex);
+    this.#addSets(wideSets, isWhole, own);
+    for (const [name, { digest }] of wideSets.sets) {
+      const entry = { inputsIndex, name, peers: fromHex(digest) };
+      this.#wideSets.set(`${inputsIndex} ${name}`, { $typeName: "ringwall.v1.WideSet", ...entry });
+    }
+  }
+
+  /** Adds the sets that the host lacks, or all if `isWhole`. `own` is what the guest had before. */
+  #addSets(body: Held, isWhole: boolean, own: Held | undefined): void {
     if (this.#bodies.has(body.digest)) return;
     this.#bodies.add(body.digest);
     for (const [key, set] of body.sets) {

@@ -1,4 +1,11 @@
-import { fromPartitionMask, isBelow, isLaterCommit, sameInputs } from "@ringwall/streams";
+import {
+  ALL_PARTITIONS,
+  fromPartitionMask,
+  isBelow,
+  isLaterCommit,
+  sameInputs,
+  sameWideSets,
+} from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
 import { BATCH_GAP_MS, MAX_BATCH_GAP_MS } from "../limits.ts";
 import type { Logs } from "./logs.ts";
@@ -72,6 +79,18 @@ export class ExpectedBatches {
       this.#changes.push({ inputs, missing, firstBatchMs: nowMs, idleMs: 0 });
     }
     this.#changes = this.#changes.filter(({ missing }) => missing.size > 0).slice(-MAX_CHANGES);
+  }
+
+  /** Call when a partition has got the new wide sets of `inputs`. All others will get them too. */
+  expectWideSets(inputs: Inputs, nowMs: number): void {
+    const missing = ALL_PARTITIONS.filter((partition) => {
+      const { reached } = this.#logs.partition(partition);
+      return isBelow(reached, inputs) && !sameWideSets(reached, inputs);
+    });
+    const known = this.#changes.find((each) => sameInputs(each.inputs, inputs));
+    for (const partition of missing) known?.missing.add(partition);
+    if (known === undefined && missing.length > 0)
+      this.#changes.push({ inputs, missing: new Set(missing), firstBatchMs: nowMs, idleMs: 0 });
   }
 
   /** Call on each tick of a timer, with its interval. Time in which the gateway was busy does not count. */

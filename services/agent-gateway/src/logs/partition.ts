@@ -7,10 +7,18 @@ import {
   type UnchangedLog,
   type VersionChange,
 } from "@ringwall/streams";
-import { type Inputs, InputsSchema, type VersionRecord } from "@ringwall/wire";
+import { type Inputs, InputsSchema, memoize, type VersionRecord } from "@ringwall/wire";
+import type { WideList } from "../content/wide-list.ts";
 import { CommitChanges } from "./commit-changes.ts";
 
 const NO_BYTES = new Uint8Array();
+
+const stripWideSets = memoize(({ wideSets: _, ...rest }: Inputs): Inputs => rest);
+
+/** Returns inputs as an agent gets them with a body that names no wide set. */
+export function withoutWideSets(inputs: Inputs): Inputs {
+  return inputs.wideSets === undefined ? inputs : stripWideSets(inputs);
+}
 
 /** A partition of VERSIONS, extended with the state needed to deliver policies. */
 export class Partition extends PartitionLog {
@@ -22,6 +30,9 @@ export class Partition extends PartitionLog {
   newCommit: number | undefined;
   /** Bit mask of the partitions that the last record's render changed; 0 if unknown. */
   changedPartitions = 0n;
+  /** The wide sets of `cut`, or the ones before while those are being read. Only `WideSetFollower` sets it. */
+  wideList: WideList | undefined;
+  #cut: { readonly batch: Inputs; readonly inputs: Inputs } | undefined;
   #encoded: { readonly inputs: Inputs | undefined; readonly bytes: Uint8Array } | undefined;
 
   /** `unchanged` tracks the commits that did not affect this partition. */
@@ -36,9 +47,22 @@ export class Partition extends PartitionLog {
    * later ones that changed nothing in it.
    */
   override get reached(): Inputs | undefined {
+    return this.#unchanged.reached(this.#partition, super.reached);
+  }
+
+  /**
+   * The newest inputs whose render has exactly these heads, so that its wide sets belong with them.
+   * Undefined while the heads may come from several renders.
+   */
+  get cut(): Inputs | undefined {
     const batch = super.reached;
-    const said = this.#unchanged.upTo(this.#partition, batch);
-    return isBelow(batch, said) ? said : batch;
+    if (batch === undefined || batch !== this.inputs || this.rendered === undefined)
+      return undefined;
+    const reached = this.reached ?? batch;
+    // What the renderers said stays true when they go on to a batch that is not versioned yet.
+    if (this.#cut?.batch !== batch || isBelow(this.#cut.inputs, reached))
+      this.#cut = { batch, inputs: reached };
+    return this.#cut.inputs;
   }
 
   /** The inputs of the last complete batch. */
@@ -50,7 +74,8 @@ export class Partition extends PartitionLog {
   get inputsBytes(): Uint8Array {
     const { inputs } = this;
     if (this.#encoded?.inputs !== inputs) {
-      const bytes = inputs === undefined ? NO_BYTES : toBinary(InputsSchema, inputs);
+      const bytes =
+        inputs === undefined ? NO_BYTES : toBinary(InputsSchema, withoutWideSets(inputs));
       this.#encoded = { inputs, bytes };
     }
     return this.#encoded?.bytes ?? NO_BYTES;

@@ -1,6 +1,7 @@
 import { CLAIM_LIMIT, isBelow, predatesAcceptance, sameTakeover } from "@ringwall/streams";
 import { AgentState, StatusReason } from "@ringwall/wire";
 import { hasRecord, whyNotForInstance } from "../guests/guest-decision.ts";
+import { hasWideSets, isWithinCut } from "../guests/wide-delivery.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
 import type { Member } from "./session.ts";
@@ -38,13 +39,14 @@ export function decideAction(member: Member, logs: Logs): Decision {
     return withhold(AgentState.PENDING, "no commit yet; run `ringwall apply` to create one");
   }
   if (head === undefined) return withhold(AgentState.PENDING, "not rendered yet");
-  const ground = checkLog(member.sync, partition, logs, head.version);
+  const ground = checkLog(member, partition, logs, head.version);
   if (ground !== undefined) return ground;
   const point = { epoch: partition.epoch, version: head.version, digest: head.digest };
   const hasHeadRecord = member.link === undefined || hasRecord(member, logs);
-  if (hasHeadRecord && isSame(member.sync.has, point)) return { kind: "synced" };
+  const hasHead = isSame(member.sync.has, point) && hasWideSets(member, logs);
+  if (hasHeadRecord && hasHead) return { kind: "synced" };
   const widened = member.link && member.placement.widened;
-  if (widened && member.placement.delivered === widened && isSame(member.sync.has, point)) {
+  if (widened && member.placement.delivered === widened && hasHead) {
     return withhold(
       AgentState.PENDING,
       "a policy on its host may still allow an address that it has given up",
@@ -132,11 +134,12 @@ function wasForgotten({ agent, sync }: Member, logs: Logs): boolean {
 }
 
 function checkLog(
-  { has, inputs }: Readonly<SyncState>,
+  member: Member,
   partition: Partition,
   logs: Logs,
   headVersion: number,
 ): Decision | undefined {
+  const { has, inputs } = member.sync;
   if (partition.blocked !== "") return withhold(AgentState.PENDING, partition.blocked);
   // Versions of different epochs cannot be compared.
   const isFarAhead = has.epoch === partition.epoch && has.version > headVersion + CLAIM_LIMIT;
@@ -146,7 +149,13 @@ function checkLog(
       `agent reports policy version ${has.version}, more than ${CLAIM_LIMIT} above the latest (${headVersion})`,
     );
   }
-  if (isBelow(partition.inputs, inputs)) {
+  if (isBelow(partition.inputs, inputs) && !isWithinCut(member, logs)) {
+    // Wide sets reach the gateways apart from VERSIONS, and the renderers report them again if that is lost.
+    if (inputs?.wideSets !== undefined && logs.hasInputs(inputs))
+      return withhold(
+        AgentState.PENDING,
+        "the gateway has not yet read the peers that its host has",
+      );
     return withhold(
       AgentState.HELD,
       "the agent's policy is from a newer commit or registry than the control plane's",

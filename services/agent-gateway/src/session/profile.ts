@@ -15,6 +15,8 @@ export interface Profile {
   readonly isOldHost?: true;
   /** `GuestClaims.takesNodeRoutes`. */
   readonly takesNodeRoutes?: true;
+  /** `GuestClaims.takesWideSets`. */
+  readonly takesWideSets?: true;
   readonly version: string;
   /** True for the agent of a node that can join again by itself. */
   readonly rejoins: boolean;
@@ -50,6 +52,7 @@ export function profileOf(hello: Hello): Profile {
     quarantines,
     ...(isOldHost && { isOldHost }),
     ...(hello.guests?.takesNodeRoutes && { takesNodeRoutes: true as const }),
+    ...(hello.guests?.takesWideSets && { takesWideSets: true as const }),
   };
   const text = JSON.stringify(profile);
   const known = profiles.get(text);

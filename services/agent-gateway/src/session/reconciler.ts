@@ -1,7 +1,7 @@
 import { childTrace } from "@ringwall/actor";
 import { schemaLevelOf } from "@ringwall/rendered";
 import { ALL_PARTITIONS, type CommitPosition, isStillEnforced } from "@ringwall/streams";
-import { AgentState, EnforcementMode, StatusReason } from "@ringwall/wire";
+import { AgentState, EnforcementMode, type Inputs, StatusReason } from "@ringwall/wire";
 import type { Body } from "../content/body.ts";
 import type { BodyCache } from "../content/body-cache.ts";
 import type { DeltaCache } from "../content/delta-cache.ts";
@@ -188,17 +188,24 @@ export class Reconciler {
     return "wait";
   }
 
+  /** Holds back a due push, and has the member evaluated again later. */
+  withhold(member: Member, detail: string): void {
+    this.#showHead(member, AgentState.PENDING, detail);
+    this.#blocked[member.agent.partition]?.add(member);
+  }
+
   /** Records a pending push. The caller must send it in this step, or queue it for chunks. */
   track(
     member: Member,
     sent: Pick<PendingPush, "seq" | "head" | "kind" | "enforces">,
+    inputs: Inputs | undefined = this.#deps.logs.partition(member.agent.partition).inputs,
   ): PendingPush {
     const { context, logs, traces } = this.#deps;
     const { monotonicMs, random } = context.moment();
     const due = traces.send(member);
     // The guests of one push share a span.
     const trace = member.link === undefined ? due?.change.trace : undefined;
-    const { inputs, reached, refused } = logs.partition(member.agent.partition);
+    const { reached, refused } = logs.partition(member.agent.partition);
     const push: PendingPush = {
       seq: sent.seq,
       head: sent.head,

@@ -175,6 +175,7 @@ export class ReportForwarder {
       host: member.link?.agent.workload ?? "",
       ...(profile?.isOldHost && { hasOldAgent: true }),
       ...(profile?.takesNodeRoutes && { takesNodeRoutes: true }),
+      ...(profile?.takesWideSets && { takesWideSets: true }),
     };
     const answer = yield* attempt(callService(names, "workload.report", report, { partition }));
     if (answer instanceof EffectFailed) return { code: "unavailable", problem: "", revision: 0n };

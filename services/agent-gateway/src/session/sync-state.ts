@@ -9,6 +9,7 @@ import {
   markSnapshotSent,
   markUnanswered,
   mergeHelloRefusals,
+  NO_REFUSALS,
   type Refusals,
 } from "./refusals.ts";
 import type { DueChange } from "./trace-state.ts";
@@ -165,6 +166,10 @@ export class SyncState {
   /** Merges the refusals of a repeated Hello, which may list a body refused since the first one. */
   repeatHello(hello: Parameters<typeof mergeHelloRefusals>[1]): void {
     this.refusals = mergeHelloRefusals(this.refusals, hello, this.has.digest);
+  }
+
+  forgetRefusals(): void {
+    this.refusals = NO_REFUSALS;
   }
 
   /** Clears and returns the pending pushes. */

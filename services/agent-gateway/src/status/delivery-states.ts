@@ -1,3 +1,4 @@
+import { WIDE_SETS_ID } from "@ringwall/rendered";
 import { partitionOf, type StatusRow } from "@ringwall/streams";
 import {
   AgentState,
@@ -8,9 +9,11 @@ import {
   StatusReason,
   type WorkloadStatus,
 } from "@ringwall/wire";
+import { splitFingerprints } from "../content/wide-list.ts";
 import type { GatewayContext } from "../context.ts";
 import type { OtherGateways } from "../gateways/other-gateways.ts";
 import type { GuestTable } from "../guests/guest-table.ts";
+import { hasWideSets, namesWideSets } from "../guests/wide-delivery.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
 import type { Member } from "../session/session.ts";
@@ -79,7 +82,43 @@ export class DeliveryStates {
     const resolved = others.marks.resolve(workload, entry);
     const ackedVersion = entry.isWhollyInForce ? resolved.ackedVersion : 0;
     if (others.isSilent(entry)) return { ...OFFLINE, ackedVersion };
-    return { state: resolved.state, reason: entry.reason, detail: entry.detail, ackedVersion };
+    const state = this.#stateWithSets(workload, resolved.state);
+    return { state, reason: entry.reason, detail: entry.detail, ackedVersion };
+  }
+
+  /** True for a guest that may lack the current members of a wide set. */
+  lacksWideSets(workload: string): boolean {
+    const { logs, others } = this.#deps;
+    const member = this.#session(workload);
+    if (member !== undefined) return !hasWideSets(member, logs);
+    const entry = this.#entry(workload);
+    if (entry === undefined || entry.host === "") return false;
+    const held = others.marks.wideSetsOf(workload, entry);
+    const { wideList } = this.partition(workload);
+    if (held === undefined) return wideList !== undefined;
+    // A mark has the sets of guests in other partitions too, whose renderer may have chosen others.
+    const isCurrent = (fingerprint: string) =>
+      wideList?.matches(fingerprint) ??
+      logs.partitions.some((each) => each.wideList?.matches(fingerprint));
+    return !splitFingerprints(held).every(isCurrent);
+  }
+
+  /** The workloads that other gateways list. */
+  get listedElsewhere(): Iterable<string> {
+    return this.#deps.others.workloads;
+  }
+
+  /** False if it is known that a workload's policy on its host names no wide set. */
+  mayNameWideSets(workload: string): boolean {
+    const member = this.#session(workload);
+    if (member !== undefined) return member.link !== undefined && namesWideSets(member);
+    const entry = this.#entry(workload);
+    if (entry === undefined || entry.host === "") return false;
+    return entry.wideSets !== "" || this.partition(workload).wideList !== undefined;
+  }
+
+  #stateWithSets(workload: string, state: AgentState): AgentState {
+    return state === AgentState.SYNCED && this.lacksWideSets(workload) ? AgentState.PENDING : state;
   }
 
   /** True if the workload's own agent filters no packets. */
@@ -124,6 +163,7 @@ export class DeliveryStates {
     const status = { ...told, ...(told.detail !== "" && decodeReason(told)) };
     status.headVersion = BigInt(head.version);
     status.epoch = head.epoch;
+    status.state = this.#stateWithSets(workload, status.state);
     return others.isSilent(entry) ? { ...status, ...OFFLINE } : status;
   }
 
@@ -156,7 +196,8 @@ export class DeliveryStates {
    * A host-network pod has no state of its own.
    */
   isListed(workload: string, state: AgentState): boolean {
-    if (this.#deps.logs.registry.isOnHostNetwork(workload)) return false;
+    if (workload === WIDE_SETS_ID || this.#deps.logs.registry.isOnHostNetwork(workload))
+      return false;
     return state !== AgentState.OFFLINE || this.#head(workload).version > 0;
   }
 

@@ -1,7 +1,9 @@
 import { groupBy } from "@ringwall/basics";
 import { encodeTickets, isLaterCommit, type RecordPosition } from "@ringwall/streams";
 import { AgentState, EnforcementMode, type GuestMark, type Inputs } from "@ringwall/wire";
+import { encodeFingerprints } from "../content/wide-list.ts";
 import { hasRecord } from "../guests/guest-decision.ts";
+import { hasWideSets } from "../guests/wide-delivery.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Guest, Session } from "../session/session.ts";
 import type { Listing } from "./session-status.ts";
@@ -20,6 +22,9 @@ export interface MarkListener {
   /** Called when a guest with a ticket has acknowledged a version. */
   readonly acked: (mark: HostMark, workload: string) => void;
 }
+
+/** The fields of a mark that describe its guests. */
+type Listed = Pick<GuestMark, "guests" | "inputs" | "wideSets">;
 
 /** A guest with a ticket. */
 interface Holder {
@@ -54,7 +59,7 @@ export class HostMark implements Listing {
   /** The last record that was read before the last acknowledged push was sent. */
   #pushedAt: RecordPosition | undefined;
   /** What a mark for the last record lists, until that changes. */
-  #current: Pick<GuestMark, "guests" | "inputs"> | undefined;
+  #current: Listed | undefined;
 
   constructor(link: Session, logs: Logs, listener: MarkListener) {
     this.#link = link;
@@ -93,7 +98,7 @@ export class HostMark implements Listing {
     this.#current = undefined;
   }
 
-  /** Takes note of a guest's new head. Returns false if the guest has no ticket. */
+  /** Takes note of a guest's new head or wide sets. Returns false if the guest has no ticket. */
   noteAdvance(guest: Guest, lag: Lag): boolean {
     if (guest.status.ticket === 0) return false;
     if (!this.#behind.has(guest)) this.#behind.set(guest, lag);
@@ -115,7 +120,8 @@ export class HostMark implements Listing {
     const { agent, sync, status } = guest;
     const isSynced = this.#hasHead(guest);
     const head = this.#logs.partition(agent.partition).heads.get(agent.workload);
-    const isOvertaken = (head?.sequence ?? 0) > pushedAt.sequence;
+    const isOvertaken =
+      (head?.sequence ?? 0) > pushedAt.sequence || !hasWideSets(guest, this.#logs);
     if (!this.#behind.has(guest) || sync.refusals.size > 0 || !(isSynced || isOvertaken)) {
       status.touch();
       return false;
@@ -167,10 +173,10 @@ export class HostMark implements Listing {
       return false;
     }
     const isPlain = blocked === "" && status.reportProblem === "" && !refused.has(agent.workload);
-    return isPlain && hasRecord(guest, this.#logs);
+    return isPlain && hasRecord(guest, this.#logs) && hasWideSets(guest, this.#logs);
   }
 
-  #toMark(at: RecordPosition, listed: Pick<GuestMark, "guests" | "inputs">): GuestMark {
+  #toMark(at: RecordPosition, listed: Listed): GuestMark {
     const { workload, session } = this.#link.agent;
     return {
       $typeName: "ringwall.v1.GuestMark",
@@ -183,7 +189,7 @@ export class HostMark implements Listing {
   }
 
   /** Lists the guests that have every head up to a record. */
-  #list({ sequence }: RecordPosition): Pick<GuestMark, "guests" | "inputs"> {
+  #list({ sequence }: RecordPosition): Listed {
     const all = Array.from(this.#holders.values(), ({ guest }) => guest);
     const covered = all.filter((each) => (this.#behind.get(each)?.sequence ?? Infinity) > sequence);
     const times = [...new Set(covered.map(({ sync }) => sync.ackedUnixMs))].sort((a, b) => b - a);
@@ -191,7 +197,9 @@ export class HostMark implements Listing {
     const groups = groupBy(covered, ({ sync }) =>
       sync.ackedUnixMs < oldest ? 0 : sync.ackedUnixMs,
     );
+    const wideSets = encodeFingerprints(covered.map(({ placement }) => placement.heldSets));
     return {
+      ...(wideSets && { wideSets }),
       guests: Array.from(groups, ([unixMs, guests]) => ({
         $typeName: "ringwall.v1.MarkedGuests",
         ackedUnixMs: BigInt(Math.trunc(unixMs)),

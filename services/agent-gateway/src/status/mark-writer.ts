@@ -1,7 +1,9 @@
 import { attempt, pause, type Task } from "@ringwall/actor";
 import { append } from "@ringwall/streams";
 import { AgentState, type WorkloadStatus } from "@ringwall/wire";
+import { encodeFingerprints, UNKNOWN_FINGERPRINT } from "../content/wide-list.ts";
 import type { GatewayContext } from "../context.ts";
+import { namesWideSets } from "../guests/wide-delivery.ts";
 import { PAGE_SIZE } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Member, Session } from "../session/session.ts";
@@ -86,6 +88,8 @@ export class MarkWriter {
     if (logs.loading === "" && logs.records.isComplete) {
       this.of(member.link).offerTicket(member, row.mode);
     }
+    if (namesWideSets(member))
+      row.wideSets = encodeFingerprints([member.placement.heldSets]) ?? UNKNOWN_FINGERPRINT;
     row.ticket = member.status.ticket;
     // The row will outlast its version. Without its host's mark, it must not count as synced.
     if (row.ticket > 0) row.state = AgentState.PENDING;

@@ -14,12 +14,13 @@ import { Absences } from "./absences.ts";
 import type { DeliveryStates } from "./delivery-states.ts";
 import { fitGaps } from "./fit-gaps.ts";
 import type { StatusIndex } from "./status-index.ts";
+import { WholeDigests } from "./whole-digests.ts";
 
 const LIST_DEFAULT = 500;
 const LIST_LIMIT = 1000;
-/** A list of missing agents waits for their modes in this many pauses, well within a client's timeout. */
-const MODE_PAUSES = 20;
-const MODE_PAUSE_MS = 50;
+/** A list waits for bodies in this many pauses, well within a client's timeout. */
+const LOAD_PAUSES = 20;
+const LOAD_PAUSE_MS = 50;
 
 interface QueryDeps {
   readonly logs: Logs;
@@ -36,24 +37,19 @@ export class StatusQueries {
     this.#deps = deps;
   }
 
-  /** Like `list`, but first gives the policies of offline hosts a moment to load. */
-  *listWithModes(
-    request: ListStatusRequest,
-    reply: (answer: ListStatusResponse) => void,
-  ): Task<void> {
+  /** Lists delivery states, sorted bytewise by workload id. The bodies that this needs get a moment to load. */
+  *list(request: ListStatusRequest, reply: (answer: ListStatusResponse) => void): Task<void> {
     for (let pauses = 0; ; pauses += 1) {
       const absences = this.#createAbsences();
-      const answer = this.list(request, absences);
-      if (!absences.isLoading || pauses === MODE_PAUSES) return reply(answer);
-      yield* pause(MODE_PAUSE_MS);
+      const digests = new WholeDigests(this.#deps.states, this.#deps.bodies);
+      const answer = this.#list(request, absences, digests);
+      const isLoading = digests.isLoading || (request.missingAgents && absences.isLoading);
+      if (!isLoading || pauses === LOAD_PAUSES) return reply(answer);
+      yield* pause(LOAD_PAUSE_MS);
     }
   }
 
-  /** Lists delivery states, sorted bytewise by workload id. */
-  list(
-    request: ListStatusRequest,
-    absences: Absences = this.#createAbsences(),
-  ): ListStatusResponse {
+  #list(request: ListStatusRequest, absences: Absences, digests: WholeDigests): ListStatusResponse {
     const { index, states } = this.#deps;
     const groups = [...index.byState(request.ids)].sort(([a], [b]) => a - b);
     const limit = Math.min(request.limit === 0 ? LIST_DEFAULT : request.limit, LIST_LIMIT);
@@ -64,7 +60,10 @@ export class StatusQueries {
     else if (request.missingAgents) chosen = [index.missingAgents];
     const ids = chosen.flatMap((group) => group.after(request.after, limit + 1)).sort();
     const statuses = ids.slice(0, limit).map((id) => states.status(id));
-    for (const status of statuses) status.absence = absences.of(status);
+    for (const status of statuses) {
+      status.absence = absences.of(status);
+      status.ackedDigest = digests.of(status);
+    }
     return create(ListStatusResponseSchema, {
       workloads: fitGaps(statuses),
       more: ids.length > limit,

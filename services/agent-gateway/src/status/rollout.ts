@@ -1,4 +1,5 @@
 import { SortedIds } from "@ringwall/basics";
+import { WIDE_SETS_ID } from "@ringwall/rendered";
 import { AgentState, type MissingAgent, StatusReason } from "@ringwall/wire";
 import type { Logs } from "../logs/logs.ts";
 import type { Partition } from "../logs/partition.ts";
@@ -112,6 +113,7 @@ export class Rollout {
 
   /** Returns undefined if the commit does not affect the workload. */
   #reasonOf(workload: string, delivery: DeliveryState): string | undefined {
+    if (workload === WIDE_SETS_ID) return undefined;
     const partition = this.#states.partition(workload);
     if (this.#states.isAlwaysAffected(workload, delivery.state)) {
       return partition.refused.has(workload) ? "refused" : missingReason(delivery, 0);
@@ -122,6 +124,9 @@ export class Rollout {
     const version = changes === undefined ? head.version : changes.get(workload);
     if (version === undefined)
       return this.#isAdmittedSince(workload) ? missingReason(delivery, 1) : undefined;
+    // A commit that changes a wide set renews its users, so only their heads need this check.
+    if (changes === undefined && this.#states.lacksWideSets(workload))
+      return missingReason(delivery, 0);
     // A version above the head is from a log that was lost, and says nothing about this commit.
     return missingReason(delivery, delivery.ackedVersion > head.version ? 0 : version);
   }

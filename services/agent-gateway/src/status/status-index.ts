@@ -40,6 +40,8 @@ export class StatusIndex {
   /** Guests with a ticket that have a new head, and those that have acknowledged one, since they were indexed. */
   readonly #advanced = new Set<string>();
   readonly #acked = new Set<string>();
+  /** True if wide sets have changed since the other gateways' guests were indexed. */
+  #hasNewSets = false;
 
   constructor(context: GatewayContext, logs: Logs, states: DeliveryStates) {
     this.#context = context;
@@ -71,6 +73,11 @@ export class StatusIndex {
     this.#advanced.delete(guest);
     this.#acked.add(guest);
     for (const { rollout } of this.#commits.values()) rollout.touch(guest);
+  }
+
+  /** Notes that a partition has other wide sets. The caller notes this gateway's own guests. */
+  noteWideSets(): void {
+    this.#hasNewSets = true;
   }
 
   /** Like `touch`, and includes the workload's guests. The id may be a slice of a longer string. */
@@ -164,6 +171,10 @@ export class StatusIndex {
 
   #updateAll(): void {
     this.#update();
+    for (const workload of this.#hasNewSets ? this.#states.listedElsewhere : []) {
+      if (this.#states.hostOf(workload) !== "") this.#advanced.add(workload);
+    }
+    this.#hasNewSets = false;
     for (const guest of this.#advanced) this.#indexVersion(guest);
     this.#advanced.clear();
   }

@@ -40,6 +40,7 @@ export function sameRecord(a: WorkloadRecord, b: WorkloadRecord): boolean {
     a.confirmId === b.confirmId &&
     a.hasOldAgent === b.hasOldAgent &&
     a.takesNodeRoutes === b.takesNodeRoutes &&
+    a.takesWideSets === b.takesWideSets &&
     a.runsWithoutAddress === b.runsWithoutAddress &&
     a.hasRowChecks === b.hasRowChecks &&
     a.unheardUnixMs === b.unheardUnixMs &&

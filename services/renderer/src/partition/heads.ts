@@ -30,10 +30,14 @@ export class Heads {
     return this.#partitions[partition] ?? new Map();
   }
 
-  /** Applies the result of a flush and returns the changed workloads, by partition. */
-  apply(changes: BodyChanges, inputs: Inputs): readonly (readonly string[])[] {
+  /** Applies the result of a flush. Returns the changed workloads and the `renewed` ones, by partition. */
+  apply(
+    changes: BodyChanges,
+    inputs: Inputs,
+    renewed: ReadonlyMap<number, readonly string[]>,
+  ): readonly (readonly string[])[] {
     this.#inputs = inputs;
-    const touched = this.#partitions.map((): string[] => []);
+    const touched = ALL_PARTITIONS.map((partition) => [...(renewed.get(partition) ?? [])]);
     const touch = (id: string, partition = partitionOf(id)) => {
       touched[partition]?.push(id);
       return this.#partitions[partition];

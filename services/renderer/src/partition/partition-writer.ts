@@ -15,7 +15,10 @@ import {
   encodeBatch,
   HEADER,
   isBelow,
+  isLaterCommit,
   readBatch,
+  sameWideSets,
+  wideSetsOf,
 } from "@ringwall/streams";
 import { type Inputs, toHex } from "@ringwall/wire";
 import type { ContentStore } from "../content-store.ts";
@@ -43,6 +46,8 @@ interface PartitionWriterDeps {
   readonly content: ContentStore;
   readonly gate: RenderGate;
   readonly refused: RefusedWorkloads;
+  /** Returns the newest inputs that a partition was reported to have reached since its batch from `batch`. */
+  readonly reached: (partition: number, batch: Inputs | undefined) => Inputs | undefined;
 }
 
 /** A workload whose policy exceeds a limit, or whose rulesets are unavailable. */
@@ -63,6 +68,7 @@ interface DraftBatch extends BatchContent {
 interface Emitted {
   /** The digest of its body. A refused workload may have none. */
   readonly digest: string | undefined;
+  readonly namesWideSets?: true | undefined;
   /** Why it is refused, if it is. */
   readonly refusal?: string;
 }
@@ -75,6 +81,8 @@ interface Position {
   inputs: Inputs | undefined;
   /** Inputs of the last message that the writer found, before its own. */
   readonly inherited: Inputs | undefined;
+  /** The newest inputs that were reported for that message's bodies. Set when the first batch is built. */
+  inheritedReach?: Inputs | undefined;
   /** Each workload's state in the log. Undefined until this writer has emitted a full batch. */
   emitted: Map<string, Emitted> | undefined;
   /** Monotonic time at which that message was last checked to be the end of the log. */
@@ -110,6 +118,8 @@ export class PartitionWriter {
   readonly #partition: number;
   readonly #signal: string;
   readonly #dirty = new Set<string>();
+  /** Those of `#dirty` that get a version even if their bodies stay. */
+  readonly #renewed = new Set<string>();
   /** Traces of the renders that have not been emitted yet. */
   readonly #traces = new TraceCoalescer();
   #moveInputs = false;
@@ -149,6 +159,7 @@ export class PartitionWriter {
       this.#deps.context.tasks.drop(this.#task);
       this.#task = undefined;
       this.#dirty.clear();
+      this.#renewed.clear();
       this.#traces.take();
       this.#moveInputs = false;
       this.#requestFullBatch = false;
@@ -166,6 +177,11 @@ export class PartitionWriter {
     }
     this.#moveInputs ||= moveInputs;
     this.wake();
+  }
+
+  /** Marks guests whose wide sets a commit has changed, so that their versions show its rollout. Queue them next. */
+  markRenewed(workloads: readonly string[]): void {
+    if (this.#task !== undefined) for (const id of workloads) this.#renewed.add(id);
   }
 
   /** Requests a full batch. */
@@ -313,16 +329,19 @@ export class PartitionWriter {
   }
 
   *#emit(position: Position, inputs: Inputs): Task<void> {
-    const { context, content } = this.#deps;
+    const { context, source, content, reached } = this.#deps;
     const full = position.emitted === undefined || this.#requestFullBatch;
+    if (position.emitted === undefined)
+      position.inheritedReach = reached(this.#partition, position.inherited);
     // Mutating `emitted` early is safe: if the batch fails, the whole position is discarded.
     const emitted = (full ? undefined : position.emitted) ?? new Map<string, Emitted>();
     const { batch, refused } = this.#assemble(inputs, full, emitted, position);
-    const objects = this.#objectsOf(batch);
+    const objects = content.unstored(source, [...batch.set.keys(), wideSetsOf(inputs)]);
     const beganMs = context.moment().monotonicMs;
     const moves = this.#moveInputs && inputs !== position.inputs;
     const joined = this.#traces.take();
     this.#dirty.clear();
+    this.#renewed.clear();
     this.#moveInputs = false;
     this.#requestFullBatch = false;
     if (refused.length > 0) this.#idlePosition = undefined;
@@ -360,8 +379,16 @@ export class PartitionWriter {
     inputs: Inputs,
     full: boolean,
     emitted: Map<string, Emitted>,
-    { emitted: before, inherited }: Position,
+    position: Position,
   ): { batch: DraftBatch; refused: readonly Refused[] } {
+    const { emitted: before, inheritedReach } = position;
+    // A new owner does not know which sets the commits since then have changed.
+    const renewsAll =
+      before === undefined &&
+      inheritedReach?.wideSets !== undefined &&
+      isLaterCommit(inputs, inheritedReach) &&
+      !sameWideSets(inputs, inheritedReach);
+    const renewed: string[] = [];
     const heads = this.#deps.heads.of(this.#partition);
     const set = new Map<string, string[]>();
     const refused: Refused[] = [];
@@ -373,15 +400,25 @@ export class PartitionWriter {
         continue;
       }
       if (head.kind === "refused") {
-        const last = { emitted: before?.get(id)?.digest, inherited };
+        const last = this.#lastBody(id, position);
         refused.push({ id, reason: head.reason, wanted: this.#deps.refused.wantedOf(id), last });
-      } else if (recordChange(emitted, id, { digest: head.digest })) {
-        assign(set, head.digest, id);
+        continue;
       }
+      const { digest, namesWideSets } = head;
+      if (recordChange(emitted, id, { digest, namesWideSets })) assign(set, digest, id);
+      if (namesWideSets && (renewsAll || this.#renewed.has(id))) renewed.push(id);
     }
     const { changedPartitions } = this.#deps.heads;
-    const batch = { inputs, full, set, removed, refused: new Map(), changedPartitions };
+    const batch = { inputs, full, set, removed, renewed, refused: new Map(), changedPartitions };
     return { batch, refused };
+  }
+
+  #lastBody(id: string, { emitted, inputs, inherited, inheritedReach }: Position): LastBody {
+    const { digest, namesWideSets } = emitted?.get(id) ?? {};
+    if (digest === undefined)
+      return { emitted: undefined, inherited, wideSets: wideSetsOf(inheritedReach) };
+    const wideSets = namesWideSets ? wideSetsOf(this.#deps.reached(this.#partition, inputs)) : "";
+    return { emitted: digest, inherited, wideSets };
   }
 
   /** Adds the refusal of a workload, and its amended last body. */
@@ -399,24 +436,6 @@ export class PartitionWriter {
       for (const [digest, bytes] of amended.objects) objects.set(digest, bytes);
     }
     assign(batch.set, amended.digest, id);
-  }
-
-  /**
-   * Encodes the objects that a batch refers to and that are not stored yet. This must happen now,
-   * because a later flush may free them. Bytes of writes in flight are reused, so a body that many
-   * partitions share is encoded once.
-   */
-  #objectsOf(batch: BatchContent): Map<string, Uint8Array> {
-    const { source, content } = this.#deps;
-    const objects = new Map<string, Uint8Array>();
-    for (const body of batch.set.keys()) {
-      for (const { digest, encode } of source.objectsOf(body)) {
-        if (!objects.has(digest) && !content.isFresh(digest)) {
-          objects.set(digest, content.pending(digest) ?? encode());
-        }
-      }
-    }
-    return objects;
   }
 
   #append(sequence: number, payload: Uint8Array, trace: string | undefined): Task<number> {
@@ -441,8 +460,8 @@ function recordChange(emitted: Map<string, Emitted>, id: string, next: Emitted):
   return true;
 }
 
-function isEmpty({ set, removed, refused }: BatchContent): boolean {
-  return set.size === 0 && removed.length === 0 && refused.size === 0;
+function isEmpty({ set, removed, refused, renewed = [] }: BatchContent): boolean {
+  return set.size + removed.length + refused.size + renewed.length === 0;
 }
 
 function assign(set: Map<string, string[]>, digest: string, id: string): void {

@@ -1,6 +1,16 @@
 import { EffectFailed, pause, type Task, waitForSignal } from "@ringwall/actor";
-import { append, HEADER, isBelow, isLaterCommit, UnchangedLog } from "@ringwall/streams";
+import type { Engine } from "@ringwall/engine";
+import {
+  append,
+  HEADER,
+  isBelow,
+  isLaterCommit,
+  sameWideSets,
+  UnchangedLog,
+  wideSetsOf,
+} from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
+import type { ContentStore } from "../content-store.ts";
 import type { RendererContext } from "../context.ts";
 import type { RenderGate } from "../held/render-gate.ts";
 import type { Heads } from "./heads.ts";
@@ -8,6 +18,8 @@ import { COMPLETE_SIGNAL, type PartitionWriter } from "./partition-writer.ts";
 
 interface UnchangedWriterDeps {
   readonly context: RendererContext;
+  readonly source: Engine;
+  readonly content: ContentStore;
   readonly heads: Heads;
   readonly gate: RenderGate;
   readonly writers: readonly PartitionWriter[];
@@ -19,6 +31,8 @@ interface UnchangedWriterDeps {
  *
  * A change of a container guest is reported like a commit. Its host learns that it has given up an
  * address only once the partitions of all peers there are known to be rendered without it.
+ *
+ * So is a change of a wide set. The record is then what delivers it, to all these partitions at once.
  */
 export class UnchangedWriter {
   readonly #deps: UnchangedWriterDeps;
@@ -60,25 +74,33 @@ export class UnchangedWriter {
     this.#requested = inputs;
   }
 
+  /** Returns the newest inputs that a partition was reported to have reached since its batch from `batch`. */
+  reached(partition: number, batch: Inputs | undefined): Inputs | undefined {
+    return this.#log.reached(partition, batch);
+  }
+
   /** Wakes the writer task to check for unreported partitions. */
   wake(): void {
     this.#deps.context.tasks.signal(COMPLETE_SIGNAL);
   }
 
   *#run(): Task<never> {
-    const { context, heads } = this.#deps;
+    const { context, source, content, heads } = this.#deps;
     for (;;) {
       const news = this.#unreportedPartitions();
-      if (heads.inputs === undefined || news.size === 0) {
+      const { inputs } = heads;
+      if (inputs === undefined || news.size === 0) {
         yield* waitForSignal(COMPLETE_SIGNAL, 60_000);
         continue;
       }
       const { sequence } = this.#log;
+      const payload = this.#log.encodeRecord(inputs, news);
       try {
+        yield* content.ensure(content.unstored(source, [wideSetsOf(inputs)]));
         const stored = yield* append({
           stream: "RENDERED",
           subject: context.names.renderedUnchanged,
-          payload: this.#log.encodeRecord(heads.inputs, news),
+          payload,
           headers: { [HEADER.type]: "RenderBatch" },
           fence: { sequence, write: context.nextWrite() },
         });
@@ -98,11 +120,18 @@ export class UnchangedWriter {
     const { heads, gate, writers } = this.#deps;
     const news = new Map<number, Inputs>();
     if (!this.#isRead || gate.reason !== undefined) return news;
-    const isOutdated = (reported: Inputs | undefined): boolean =>
-      isLaterCommit(heads.inputs, reported) || isBelow(reported, this.#requested);
     for (const [partition, { complete }] of writers.entries()) {
-      if (complete === undefined || !isOutdated(complete)) continue;
-      if (isOutdated(this.#log.upTo(partition, complete))) news.set(partition, complete);
+      if (complete === undefined) continue;
+      const reported = this.#log.reached(partition, complete);
+      // Hosts may have the wide sets that an earlier owner has reported, and take no older ones.
+      const last = this.#log.lastOf(partition);
+      const floor = last?.wideSets === undefined ? undefined : last;
+      const isOutdated =
+        isLaterCommit(heads.inputs, reported) ||
+        isBelow(reported, this.#requested) ||
+        isBelow(reported, floor) ||
+        (!sameWideSets(heads.inputs, reported) && isBelow(reported, heads.inputs));
+      if (isOutdated && !isBelow(heads.inputs, floor)) news.set(partition, complete);
     }
     return news;
   }

@@ -5,6 +5,7 @@ import type { Inputs } from "@ringwall/wire";
 import type { RendererContext } from "../context.ts";
 import { VersionedBodies } from "./versioned-bodies.ts";
 import { WantedBody } from "./wanted-body.ts";
+import { WholeBodies } from "./whole-bodies.ts";
 
 /** What a partition's writer knows about the body that a workload had last. */
 export interface LastBody {
@@ -12,6 +13,8 @@ export interface LastBody {
   readonly emitted: string | undefined;
   /** Inputs of the batch that was last in the log when the writer started. */
   readonly inherited: Inputs | undefined;
+  /** The digest of the list of wide sets that went with the body. Empty if the body names none. */
+  readonly wideSets: string;
 }
 
 /**
@@ -22,6 +25,7 @@ export interface LastBody {
 export class RefusedWorkloads {
   readonly #context: RendererContext;
   readonly #versioned: VersionedBodies;
+  readonly #whole: WholeBodies;
   readonly #wanted = new Map<string, WantedBody>();
   readonly #oversized = new Set<string>();
   /** Each workload's last amended body. The engine could not restore it if CONTENT lost it. */
@@ -32,6 +36,7 @@ export class RefusedWorkloads {
   constructor(context: RendererContext, revisit: (workloads: readonly string[]) => void) {
     this.#context = context;
     this.#versioned = new VersionedBodies(context, revisit);
+    this.#whole = new WholeBodies(context);
   }
 
   /** What a workload's body should be; undefined unless the last flush refused it. */
@@ -44,14 +49,19 @@ export class RefusedWorkloads {
    * EffectFailed.
    */
   *amend(workload: string, wanted: WantedBody, last: LastBody): Task<Content | undefined> {
-    const { emitted, inherited } = last;
+    const { emitted, inherited, wideSets } = last;
+    const needsAmending =
+      wanted.oversized !== undefined || this.#hasSeenQuarantine || wideSets !== "";
     // Spares a large cluster from reading every body whenever its policies are briefly unavailable.
-    if (emitted !== undefined && wanted.oversized === undefined && !this.#hasSeenQuarantine) {
+    if (emitted !== undefined && !needsAmending) {
       return { digest: emitted, objects: new Map() };
     }
     const found = emitted ? { digest: emitted } : this.#versioned.find(workload, inherited);
     if (found === undefined) return undefined;
-    const amended = yield* wanted.amend(this.#context, found.digest, this.#amended.get(workload));
+    const whole =
+      found.digest && wideSets ? yield* this.#whole.join(found.digest, wideSets) : undefined;
+    const kept = whole ?? this.#amended.get(workload);
+    const amended = yield* wanted.amend(this.#context, whole?.digest ?? found.digest, kept);
     if (amended !== undefined && this.#wanted.has(workload)) this.#amended.set(workload, amended);
     return amended;
   }

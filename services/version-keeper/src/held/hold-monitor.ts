@@ -116,6 +116,11 @@ export class HoldMonitor {
     return this.#registry;
   }
 
+  /** Which partitions the renderers' newer inputs have left unchanged. */
+  get unchanged(): Pick<UnchangedLog, "reached"> {
+    return this.#unchanged;
+  }
+
   /** Returns every CONFIG and REGISTRY state that the logs and checkpoints reference. */
   referencedStates(): StateReference[] {
     const unchanged = this.#unchanged.named.map((inputs) => ({ where: "RENDERED", inputs }));

@@ -7,7 +7,7 @@ const WORKLOADS_PER_STEP = 5_000;
 
 /**
  * Computes the version changes that a render batch causes. An unchanged body keeps its version and
- * a changed one gets the next. A workload without a head starts above the partition's floor, so one
+ * a changed or renewed one gets the next. A workload without a head starts above the partition's floor, so one
  * that returns exceeds its last version even if it was forgotten. `belongs` returns whether a
  * workload is valid in this partition.
  */
@@ -17,13 +17,17 @@ export function* advancesOf(
   belongs: (workload: string) => boolean,
 ): Task<Advances> {
   const named = yield* collect(batch.parts, belongs);
+  for (const workload of named.renewed) {
+    const digest = log.heads.get(workload)?.digest;
+    if (digest && !named.set.has(workload)) named.set.set(workload, digest);
+  }
   const advances: Advance[] = [];
   const accepted: string[] = [];
   let looked = 0;
   for (const [workload, digest] of named.set) {
     looked += 1;
     if (looked % WORKLOADS_PER_STEP === 0) yield* yieldToMailbox();
-    const advance = advanceOf(workload, log, digest);
+    const advance = advanceOf(workload, log, digest, named.renewed.has(workload));
     if (advance !== undefined) {
       advances.push(advance);
     } else if (log.refused.has(workload) && !named.refused.has(workload)) {
@@ -54,6 +58,7 @@ export function* advancesOf(
 interface BatchEntries {
   readonly set: Map<string, string>;
   readonly removed: Set<string>;
+  readonly renewed: Set<string>;
   readonly refused: Map<string, string>;
   strangers: number;
 }
@@ -65,6 +70,7 @@ function* collect(
   const named: BatchEntries = {
     set: new Map(),
     removed: new Set(),
+    renewed: new Set(),
     refused: new Map(),
     strangers: 0,
   };
@@ -83,6 +89,7 @@ function* collect(
       }
     }
     for (const workload of part.removed) named.removed.add(workload);
+    for (const workload of part.renewed) named.renewed.add(workload);
     for (const { workload, reason } of part.refused) {
       if (belongs(workload)) {
         named.refused.set(workload, reason);
@@ -105,11 +112,16 @@ function* findUnlisted(log: PartitionLog, named: BatchEntries): Task<string[]> {
   return gone;
 }
 
-function advanceOf(workload: string, log: PartitionLog, toDigest: string): Advance | undefined {
+function advanceOf(
+  workload: string,
+  log: PartitionLog,
+  toDigest: string,
+  isRenewed: boolean,
+): Advance | undefined {
   const head = log.heads.get(workload);
   const fromVersion = head?.version ?? 0;
   const fromDigest = head?.digest ?? "";
-  return fromDigest === toDigest
+  return fromDigest === toDigest && !isRenewed
     ? undefined
     : { workload, fromDigest, toDigest, fromVersion, toVersion: (head?.version ?? log.floor) + 1 };
 }

@@ -8,6 +8,7 @@ import {
   waitForSignal,
 } from "@ringwall/actor";
 import { Operations } from "@ringwall/bus";
+import { WIDE_SETS_ID } from "@ringwall/rendered";
 import {
   type Advances,
   BatchAssembler,
@@ -275,7 +276,8 @@ export class PartitionOwner {
     const { moment } = this.#context;
     const belongs = (workload: string) =>
       this.#log.heads.has(workload) ||
-      (isWorkloadId(workload) && partitionOf(workload) === this.#partition);
+      ((isWorkloadId(workload) || workload === WIDE_SETS_ID) &&
+        partitionOf(workload) === this.#partition);
     const advances = yield* advancesOf(batch, this.#log, belongs);
     if (advances.strangers > 0) {
       const fields = { partition: this.#partition, strangers: advances.strangers };

@@ -1,5 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Effect, Message, StoredRecord } from "@ringwall/actor";
+import { WIDE_SETS_ID } from "@ringwall/rendered";
 import { PARTITIONS, partitionOf, type StreamName } from "@ringwall/streams";
 import type { SimBus } from "@ringwall/testkit";
 import { type Inputs, RenderBatchSchema } from "@ringwall/wire";
@@ -19,6 +20,7 @@ import { RenderOracle } from "./render-oracle.ts";
 import { UnchangedChecks } from "./unchanged-checks.ts";
 import { type LogHead, type PartitionFold, VersionOracle } from "./version-oracle.ts";
 import { Violation } from "./violation.ts";
+import { WideOracle } from "./wide-oracle.ts";
 
 /** Most subscriptions that may be open on the simulated bus. More indicates a subscription leak. */
 const SUBSCRIPTIONS = 1200;
@@ -32,6 +34,7 @@ export class Checker implements HostWatcher {
   readonly registry: RegistryOracle;
   readonly versions = new VersionOracle();
   readonly renders = new RenderOracle();
+  readonly wide = new WideOracle();
   readonly hosts: HostChecks;
   readonly openings: OpeningChecks;
   readonly guests: GuestChecks;
@@ -60,8 +63,8 @@ export class Checker implements HostWatcher {
       versions: this.versions,
     });
     this.openings = new OpeningChecks({ config: this.config, registry: this.registry });
-    const { config, registry, renders, versions, openings } = this;
-    this.guests = new GuestChecks({ config, registry, renders, versions, openings });
+    const { config, registry, renders, versions, openings, wide } = this;
+    this.guests = new GuestChecks({ config, registry, renders, versions, openings, wide });
     bus.onStored((stream, record) => this.#stored(stream, record));
   }
 
@@ -201,6 +204,9 @@ export class Checker implements HostWatcher {
       case "BLOBS":
         this.config.takeBlob(record);
         break;
+      case "CONTENT":
+        this.wide.take(record);
+        break;
       case "CONFIG":
         this.config.take(record);
         break;
@@ -271,10 +277,12 @@ export class Checker implements HostWatcher {
       : fold.inputs;
   }
 
-  /** Returns a workload's current head in the version log. */
+  /** Returns a workload's current head in the version log, with the digest of its whole policy. */
   head(workload: string): LogHead | undefined {
-    const subject = this.#bus.names.version(this.partitionOf(workload));
-    return this.versions.partition(subject).heads.get(workload);
+    const partition = this.partitionOf(workload);
+    const head = this.versions.partition(this.#bus.names.version(partition)).heads.get(workload);
+    if (!head?.digest) return head;
+    return { ...head, digest: this.wide.wholeAt(head.digest, this.reached(partition)) };
   }
 
   /** Checks that a partition reported as unchanged matches a full render of the newer inputs. */
@@ -301,7 +309,7 @@ export class Checker implements HostWatcher {
     let difference = "";
     for (const state of states.toReversed()) {
       const bodies = this.renders.bodies(tree, state);
-      difference = this.differenceFrom(fold, partition, bodies);
+      difference = this.differenceFrom(fold, partition, bodies, inputs);
       if (difference === "") {
         this.guests.rendered(fold.heads.keys(), state, bodies);
         return;
@@ -312,17 +320,20 @@ export class Checker implements HostWatcher {
   }
 
   /**
-   * Describes the first difference between a partition's heads and a full render, or returns "".
+   * Describes the first difference between a full render and a partition's heads with the wide sets of
+   * `inputs`, or returns "".
    */
   differenceFrom(
     fold: PartitionFold,
     partition: number,
     bodies: ReadonlyMap<string, string | undefined>,
+    inputs: Inputs,
   ): string {
     for (const [workload, { digest }] of fold.heads) {
-      const wanted = bodies.get(workload);
-      if (digest !== "" && wanted !== digest) {
-        return `${workload} has ${short(digest)}, a full render gives ${short(wanted ?? "")}`;
+      if (digest === "" || workload === WIDE_SETS_ID) continue;
+      const [whole, wanted] = [this.wide.wholeAt(digest, inputs), bodies.get(workload)];
+      if (wanted !== whole) {
+        return `${workload} has ${short(whole)}, a full render gives ${short(wanted ?? "")}`;
       }
     }
     for (const [workload, digest] of bodies) {

@@ -10,6 +10,7 @@ import type { RegistryOracle, RegistryState } from "./registry-oracle.ts";
 import type { Bodies, RenderOracle } from "./render-oracle.ts";
 import type { VersionOracle } from "./version-oracle.ts";
 import { Violation } from "./violation.ts";
+import type { WideOracle } from "./wide-oracle.ts";
 
 interface GuestCheckDeps {
   readonly config: ConfigOracle;
@@ -17,6 +18,7 @@ interface GuestCheckDeps {
   readonly renders: RenderOracle;
   readonly versions: VersionOracle;
   readonly openings: OpeningChecks;
+  readonly wide: WideOracle;
 }
 
 /** Checks what the control plane stores, sends and shows about guests. */
@@ -65,20 +67,27 @@ export class GuestChecks {
   }
 
   /** Checks a push that a gateway sends to a host. */
-  pushed(host: string, { heads, inputs }: GuestPush): void {
+  pushed(host: string, { heads, inputs, wideSets }: GuestPush): void {
     for (const head of heads) {
-      this.checkHead(host, { ...head, digest: hex(head.digest), inputs: inputs[head.inputsIndex] });
+      const sets = wideSets.filter(({ inputsIndex }) => inputsIndex === head.inputsIndex);
+      const digest = this.#deps.wide.whole(hex(head.digest), sets);
+      this.checkHead(host, { ...head, digest, inputs: inputs[head.inputsIndex] });
     }
   }
 
-  /** Checks that a policy is for a guest of this host, and was rendered for that instance. */
+  /** Checks that a whole policy is for a guest of this host, and was rendered for that instance. */
   checkHead(host: string, head: Head): void {
-    const { workload, instance, epoch, version, digest } = head;
+    const { workload, instance, epoch, version, digest, inputs } = head;
     const words = `${host} gets ${epoch}/${version} ${short(digest)} for ${workload} "${instance}"`;
     if (!this.#assigned.has(`${workload} ${instance} ${host}`)) {
       throw new Violation("I9", `${words}, which never was its guest`);
     }
-    if (!this.#deps.versions.named(workload, epoch, version, digest)) {
+    if (inputs?.wideSets !== undefined && !this.#isRenderOfInputs(head)) {
+      throw new Violation("I14", `${words}, whose rules and wide sets no render has together`);
+    }
+    const { versions, wide } = this.#deps;
+    const bodies = versions.bodiesOf(workload, epoch, version);
+    if (!bodies.some((body) => body !== "" && wide.wholeAt(body, inputs) === digest)) {
       throw new Violation("I2", `${words}, which no log ever named`);
     }
     if (!this.#wasRendered(head)) {
@@ -116,17 +125,21 @@ export class GuestChecks {
     throw new Violation("I13", `${words}, which ${host} never had in force and on disk`);
   }
 
-  #wasRendered({ workload, instance, digest, inputs }: Head): boolean {
+  #wasRendered(head: Head): boolean {
+    const { workload, instance, digest } = head;
     if (this.#rendered.has(`${workload} ${instance} ${digest}`)) return true;
+    return this.#isRenderOfInputs(head, (state) => state.instances.get(workload) === instance);
+  }
+
+  #isRenderOfInputs(
+    { workload, digest, inputs }: Head,
+    fits: (state: RegistryState) => boolean = () => true,
+  ): boolean {
     const { config, registry, renders } = this.#deps;
     const tree = inputs && config.tree(hex(inputs.commitId));
     if (inputs === undefined || tree === undefined) return false;
     return registry
       .statesAt(Number(inputs.registryRevision))
-      .some(
-        (state) =>
-          state.instances.get(workload) === instance &&
-          renders.bodies(tree, state).get(workload) === digest,
-      );
+      .some((state) => fits(state) && renders.bodies(tree, state).get(workload) === digest);
   }
 }

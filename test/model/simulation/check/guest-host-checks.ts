@@ -92,8 +92,9 @@ export class GuestHostChecks {
 
   saved({ guests }: GuestState): void {
     this.#saved = guests;
-    for (const { workload, version, body } of guests.values()) {
+    for (const { workload, version, body, named = body } of guests.values()) {
       this.#settled.add(`${workload} ${version} ${body.digest}`);
+      this.#settled.add(`${workload} ${version} ${named.digest}`);
     }
   }
 

@@ -66,6 +66,11 @@ export class VersionOracle {
     return this.#named.get(`${workload} ${epoch} ${version}`)?.has(digest) === true;
   }
 
+  /** Returns the bodies that the log named for this version at any time. */
+  bodiesOf(workload: string, epoch: bigint, version: bigint): string[] {
+    return [...(this.#named.get(`${workload} ${epoch} ${version}`) ?? [])];
+  }
+
   /** True if the log named this body for any version of a workload at any time. */
   namedBody(workload: string, digest: string): boolean {
     return this.#bodies.has(`${workload} ${digest}`);

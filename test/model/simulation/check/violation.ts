@@ -1,5 +1,7 @@
 /** The invariants of the design, by number. */
-export type InvariantId = `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13}` | "crash";
+export type InvariantId =
+  | `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14}`
+  | "crash";
 
 /** Description of each invariant. */
 export const INVARIANTS: Readonly<Record<InvariantId, string>> = {
@@ -16,6 +18,7 @@ export const INVARIANTS: Readonly<Record<InvariantId, string>> = {
   I11: "no loss, wipe, restore or fault makes an enforced host more open",
   I12: "expiry or revocation never opens: what passes afterwards passed before",
   I13: "a guest is shown as synced only with a policy that its host has installed and stored",
+  I14: "a guest's rules and wide sets are those of one full render",
   crash: "no reducer throws",
 };
 

@@ -1,4 +1,5 @@
 import { FIRST_GUEST_SEED } from "../schedule/guests.ts";
+import { FIRST_WIDE_SEED } from "../schedule/wide-sets.ts";
 import type { Mutation } from "./mutation.ts";
 
 /** Bugs that show only with pods and other guests. */
@@ -84,6 +85,47 @@ export const GUEST: readonly Mutation[] = [
         file: "agent-gateway/src/session/reconciler.ts",
         find: "member.link !== undefined && hasEarlierInstance(member, logs)",
         replace: "member.link !== undefined",
+      },
+    ],
+  },
+  {
+    name: "send-a-body-before-its-sets",
+    description: "a gateway sends a guest's new body, and its new wide sets only in the next push",
+    firstSeed: FIRST_WIDE_SEED,
+    patches: [
+      {
+        file: "agent-gateway/src/guests/wide-delivery.ts",
+        find: "return success({ inputs: cut, wideSets });",
+        replace: `const { heads } = logs.partition(agent.partition);
+          const isNewBody = heads.get(agent.workload)?.digest !== sync.has.digest;
+          const { heldSets } = guest.placement;
+          const isLate = isNewBody && heldSets?.names === wideNames;
+          return success({ inputs: cut, wideSets: isLate ? heldSets : wideSets });`,
+      },
+    ],
+  },
+  {
+    name: "report-sets-before-their-bodies",
+    description: "a gateway takes new wide sets for a partition whose new bodies it has not read",
+    firstSeed: FIRST_WIDE_SEED,
+    patches: [
+      {
+        file: "agent-gateway/src/logs/partition.ts",
+        find: "const reached = this.reached ?? batch;",
+        replace:
+          "const reached = this.#unchanged.named.find((each) => isBelow(batch, each)) ?? batch;",
+      },
+    ],
+  },
+  {
+    name: "leave-a-guest-its-old-sets",
+    description: "a gateway counts a guest as synced although its wide sets have changed",
+    firstSeed: FIRST_WIDE_SEED,
+    patches: [
+      {
+        file: "agent-gateway/src/guests/wide-delivery.ts",
+        find: "return areCurrent(member.placement.heldSets, member, logs);",
+        replace: "return true;",
       },
     ],
   },

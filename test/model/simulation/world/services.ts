@@ -29,6 +29,7 @@ export function createService(
   instance: string,
   names: Names,
   hurried: boolean,
+  wideGuests?: number,
 ): Reducer {
   const env = { names, instance, environment: ENVIRONMENT };
   switch (service) {
@@ -38,7 +39,10 @@ export function createService(
         options: hurried ? { staleAfterMs: 15_000, expireAfterMs: 40_000 } : {},
       });
     case "renderer":
-      return createRenderer({ ...env, options: hurried ? { contentAgeMs: 3000 } : {} });
+      return createRenderer({
+        ...env,
+        options: { ...(hurried && { contentAgeMs: 3000 }), ...(wideGuests && { wideGuests }) },
+      });
     case "keeper":
       return createKeeper({ ...env, options: hurried ? HURRIED_KEEPER : {} });
     case "gateway":

@@ -76,7 +76,7 @@ export function unsettled(world: World): string {
     if (reached.generation !== wanted.generation) {
       return `partition ${partition} has not reached generation ${wanted.generation}`;
     }
-    const difference = checker.differenceFrom(fold, partition, bodies);
+    const difference = checker.differenceFrom(fold, partition, bodies, reached);
     if (difference !== "") return difference;
   }
   return unsettledHost(world, bodies) || unsettledGuest(world, bodies);

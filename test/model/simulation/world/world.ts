@@ -15,6 +15,7 @@ import {
 } from "../schedule/estate.ts";
 import { NODES } from "../schedule/guests.ts";
 import type { Setting } from "../schedule/move.ts";
+import { wideGuestsOf } from "../schedule/wide-sets.ts";
 import { AgentActor } from "./agent-actor.ts";
 import { Observed } from "./observed.ts";
 import { Operator, type Wish, workloadOf } from "./operator.ts";
@@ -76,7 +77,10 @@ export class World {
   /** The last answer to `status.list`. Only a world with guests asks for it. */
   statuses: readonly WorkloadStatus[] = [];
 
+  readonly #wideGuests: number | undefined;
+
   constructor(seed: number, setting: Setting) {
+    this.#wideGuests = wideGuestsOf(seed);
     this.#setting = setting;
     this.bus = new SimBus({ seed });
     this.checker = new Checker(this.bus, setting.hasClockSteps);
@@ -207,7 +211,7 @@ export class World {
       denied: this.deniedTo(name),
       create: (life) => {
         const instance = `${name}-${life}`;
-        const reducer = createService(service, instance, this.bus.names, hurried);
+        const reducer = createService(service, instance, this.bus.names, hurried, this.#wideGuests);
         if (service === "registrar") {
           return new Observed(reducer, {
             wants: (effects) => this.checker.registrarWants(effects),

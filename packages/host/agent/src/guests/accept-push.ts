@@ -1,8 +1,9 @@
 import { failure, type Result, success } from "@ringwall/basics";
+import type { HeldBody } from "@ringwall/guest-tables";
 import { copyInputs } from "@ringwall/streams";
 import type { GuestHead, GuestPush, Inputs } from "@ringwall/wire";
 import { digestToHex } from "../digest.ts";
-import { staleReason } from "../policy-position.ts";
+import { staleGuestReason } from "../policy-position.ts";
 import { BodyAssembler } from "./body-assembler.ts";
 import type { GuestRecord, GuestState } from "./guest-record.ts";
 
@@ -23,7 +24,9 @@ export function acceptPush(
   installed: GuestState,
   push: GuestPush,
 ): AcceptedPush {
-  const held = [...installed.guests.values(), ...latest.guests.values()].map(({ body }) => body);
+  const held = new Set<HeldBody>();
+  for (const { body, named } of [...installed.guests.values(), ...latest.guests.values()])
+    held.add(body).add(named ?? body);
   const assembler = new BodyAssembler(held, push);
   const guests = new Map(latest.guests);
   const rejected = new Map<string, string>();
@@ -49,14 +52,17 @@ function acceptHead(
 ): Result<GuestRecord> {
   const { workload, epoch, version, instance, addresses } = head;
   if (workload === "") return failure("push names no guest");
-  const digest = digestToHex(head.digest);
-  if (digest === undefined)
+  const sentDigest = digestToHex(head.digest);
+  if (sentDigest === undefined)
     return failure(`push has a digest of ${head.digest.length} bytes, expected 32`);
-  const stale = have && staleReason(have, { epoch, version, digest, inputs });
+  const sent = assembler.body(sentDigest);
+  const whole = sent.ok ? assembler.withWideSets(sent.value, head.inputsIndex) : sent;
+  if (sent.ok && !whole.ok) return whole;
+  const digest = whole.ok ? whole.value.digest : sentDigest;
+  const stale = have && staleGuestReason(have, { epoch, version, digest, inputs });
   if (stale !== undefined) return failure(stale);
-  const assembled = assembler.body(digest);
-  if (!assembled.ok) return assembled;
-  const body = assembled.value;
+  if (!whole.ok) return whole;
+  const body = whole.value;
   return success({
     workload,
     epoch,
@@ -64,6 +70,7 @@ function acceptHead(
     digest,
     inputs,
     body,
+    ...(sent.ok && sent.value !== body && { named: sent.value }),
     instance,
     addresses,
     isDeparted: false,

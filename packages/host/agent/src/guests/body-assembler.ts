@@ -2,11 +2,14 @@ import { failure, type Result, success } from "@ringwall/basics";
 import { createHeldBody, type HeldBody } from "@ringwall/guest-tables";
 import {
   assembleManifest,
+  bodyDigest,
   type Canonical,
   changeSet,
   digestOfManifest,
   RenderedError,
   RulePool,
+  wideSetNames,
+  withWideSets,
 } from "@ringwall/rendered";
 import { type BodyManifest, type GuestPush, type SetChange, SetKind, toHex } from "@ringwall/wire";
 import { catchRendered } from "../rendered-result.ts";
@@ -22,17 +25,24 @@ export class BodyAssembler {
   readonly #bodies = new Map<string, Result<HeldBody>>();
   readonly #sets = new Map<string, Result<Canonical<string[]>>>();
   readonly #manifests = new Map<string, BodyManifest>();
+  /** By the index of the inputs and the name: the hex digest of a wide set. */
+  readonly #wideSets = new Map<string, string>();
+  /** By the index of the inputs and the digest of the body that names wide sets. */
+  readonly #joined = new Map<string, Result<HeldBody>>();
 
   constructor(held: Iterable<HeldBody>, push: GuestPush) {
+    const needsSets = push.manifests.length + push.wideSets.length > 0;
+    for (const { inputsIndex, name, peers } of push.wideSets)
+      this.#wideSets.set(`${inputsIndex} ${name}`, toHex(peers));
     for (const body of held) {
       if (this.#bodies.has(body.digest)) continue;
       this.#bodies.set(body.digest, success(body));
-      if (push.manifests.length === 0) continue;
+      if (!needsSets) continue;
       for (const [digest, set] of body.sets) this.#sets.set(digest, success(set));
     }
     for (const manifest of push.manifests)
       this.#manifests.set(digestOfManifest(manifest), manifest);
-    if (push.manifests.length > 0) for (const change of push.sets) this.#addSet(change);
+    if (needsSets) for (const change of push.sets) this.#addSet(change);
   }
 
   /** Returns the body with this digest, or the reason why it can't be assembled. */
@@ -40,6 +50,28 @@ export class BodyAssembler {
     const body = this.#bodies.get(digest) ?? catchRendered(() => this.#assemble(digest));
     this.#bodies.set(digest, body);
     return body;
+  }
+
+  /** Returns a body with the members of the wide sets that it names, or the same body if it names none. */
+  withWideSets(body: HeldBody, inputsIndex: number): Result<HeldBody> {
+    if (wideSetNames(body.policy).length === 0) return success(body);
+    const key = `${inputsIndex} ${body.digest}`;
+    const joined = this.#joined.get(key) ?? catchRendered(() => this.#join(body, inputsIndex));
+    this.#joined.set(key, joined);
+    return joined;
+  }
+
+  #join({ policy }: HeldBody, inputsIndex: number): Result<HeldBody> {
+    const membersOf = (name: string) => {
+      const digest = this.#wideSets.get(`${inputsIndex} ${name}`);
+      return digest === undefined ? undefined : this.#set(digest);
+    };
+    const joined = withWideSets(policy, membersOf, RULES);
+    // Guests with the same digest share one object.
+    const known = this.#bodies.get(bodyDigest(joined));
+    const body = known?.ok ? known.value : createHeldBody(joined);
+    this.#bodies.set(body.digest, success(body));
+    return success(body);
   }
 
   #addSet({ kind, from, to, added, removed }: SetChange): void {

@@ -11,6 +11,7 @@ import {
 import { digestBytes } from "../digest.ts";
 import type { GuestStatus } from "../guests/guest.ts";
 import type { GuestInstaller, GuestRejection } from "../guests/guest-installer.ts";
+import { versionDigest } from "../guests/guest-record.ts";
 import { encodeUp, truncateDetail } from "./encode-up.ts";
 
 /** Limits of session.proto: claims in all, and in one message. */
@@ -49,7 +50,8 @@ export function claimGuests(
       claim.appliedVersion = record.version;
       claim.mode = enforces(workload) ? EnforcementMode.ENFORCED : record.body.policy.mode;
       if (record.inputs !== undefined) claim.inputs = record.inputs;
-      if (installer.isSettled(record)) claim.digest = digestBytes(record.digest);
+      const digest = installer.isSettled(record) ? versionDigest(record) : undefined;
+      if (digest !== undefined) claim.digest = digestBytes(digest);
     }
     if (refusal !== undefined) {
       claim.refusedDigests = [digestBytes(refusal.digest)];
@@ -64,6 +66,7 @@ export function claimGuests(
       total,
       takesSteps: true,
       takesNodeRoutes: true,
+      takesWideSets: true,
     }),
   ];
   while (claims.length > 0) {

@@ -1,4 +1,11 @@
-import { digestOfManifest, type SteppedHead, steppedGuests, stepsDigest } from "@ringwall/rendered";
+import type { HeldBody } from "@ringwall/guest-tables";
+import {
+  digestOfManifest,
+  type SteppedHead,
+  steppedGuests,
+  stepsDigest,
+  swapSets,
+} from "@ringwall/rendered";
 import {
   type BodyManifest,
   fromHex,
@@ -13,7 +20,8 @@ type Swaps = ReadonlyMap<string, RuleManifest["peers"]>;
 
 /** A body after a step. */
 interface SteppedBody {
-  readonly manifest: BodyManifest;
+  /** Absent if the body stays. */
+  readonly manifest?: BodyManifest;
   readonly digest: string;
   readonly digestBytes: Uint8Array<ArrayBuffer>;
 }
@@ -41,8 +49,9 @@ export class StepExpander {
       for (const number of steppedGuests(step)) {
         const record = latest.guests.get(this.#workloads.get(number) ?? "");
         if (record === undefined) return undefined;
-        const body = bodies.get(record.body.digest) ?? stepBody(record.body.manifest, swaps);
-        bodies.set(record.body.digest, body);
+        const before = record.named ?? record.body;
+        const body = bodies.get(before.digest) ?? stepBody(before, swaps);
+        bodies.set(before.digest, body);
         const { workload, epoch, instance, addresses } = record;
         const version = record.version + step.advance;
         const { digest } = body;
@@ -59,33 +68,16 @@ export class StepExpander {
           number,
         });
       }
-      for (const { manifest } of bodies.values()) manifests.push(manifest);
+      for (const { manifest } of bodies.values()) if (manifest) manifests.push(manifest);
     }
     if (stepsDigest(stepped) !== toHex(push.stepsDigest)) return undefined;
     return { ...push, manifests, heads, steps: [] };
   }
 }
 
-function stepBody(before: BodyManifest, swaps: Swaps): SteppedBody {
-  const swapPeers = (rule: RuleManifest): RuleManifest => {
-    const peers = swaps.get(toHex(rule.peers));
-    return peers === undefined ? rule : { ...rule, peers };
-  };
-  const manifest: BodyManifest = {
-    ...before,
-    rules: before.rules.map(swapPeers),
-    orderedRules: before.orderedRules.map((rule) => {
-      const match = rule.match && swapPeers(rule.match);
-      return match === rule.match ? rule : { ...rule, match };
-    }),
-    routes: before.routes.map((route) => ({
-      ...route,
-      splits: route.splits.map((split) => ({
-        ...split,
-        endpoints: swaps.get(toHex(split.endpoints)) ?? split.endpoints,
-      })),
-    })),
-  };
+function stepBody(before: HeldBody, swaps: Swaps): SteppedBody {
+  if (swaps.size === 0) return { digest: before.digest, digestBytes: fromHex(before.digest) };
+  const manifest = swapSets(before.manifest, swaps);
   const digest = digestOfManifest(manifest);
   return { manifest, digest, digestBytes: fromHex(digest) };
 }

@@ -3,7 +3,7 @@ import { AgentError, messageOf } from "@ringwall/basics";
 import { unwritableError } from "@ringwall/files";
 import { type GuestRecord, type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { describeLostPolicies } from "../guests/lost-policies.ts";
-import { staleReason } from "../policy-position.ts";
+import { staleGuestReason } from "../policy-position.ts";
 import { GuestDirectory } from "./guest-directory.ts";
 import { GuestSnapshot } from "./guest-snapshot.ts";
 import type { GuestStore, StoredGuests } from "./guest-store.ts";
@@ -136,7 +136,8 @@ function merge(first: GuestState | undefined, second: GuestState | undefined) {
   const guests = new Map(first.guests);
   for (const [workload, guest] of second.guests) {
     const known = guests.get(workload);
-    if (known === undefined || staleReason(known, guest) === undefined) guests.set(workload, guest);
+    if (known === undefined || staleGuestReason(known, guest) === undefined)
+      guests.set(workload, guest);
   }
   return { guests, networks: second.networks };
 }

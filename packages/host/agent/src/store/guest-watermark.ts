@@ -6,7 +6,7 @@ import { createStandIn } from "@ringwall/guest-tables";
 import { deniedPeers } from "@ringwall/host-table";
 import { EnforcementMode } from "@ringwall/wire";
 import { type GuestRecord, type GuestState, isEnforced } from "../guests/guest-record.ts";
-import { staleReason } from "../policy-position.ts";
+import { staleGuestReason } from "../policy-position.ts";
 import { decodeHeadsFile, encodeHeadsFile, restoreHead } from "./guest-heads-file.ts";
 
 /** The file may grow by this much, or by its initial size if that is more. */
@@ -110,7 +110,7 @@ export function findLostGuests(
 
 /** True if `guest` has the policy of `mark`, or a later one. */
 export function reaches(guest: GuestRecord | undefined, mark: GuestRecord): boolean {
-  return guest === mark || (guest !== undefined && staleReason(mark, guest) === undefined);
+  return guest === mark || (guest !== undefined && staleGuestReason(mark, guest) === undefined);
 }
 
 /** True if a guest has entered enforcement, or if its quarantines have changed. */

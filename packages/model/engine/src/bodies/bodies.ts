@@ -4,6 +4,7 @@ import { WireWriter } from "@ringwall/rendered";
 import type { ContentObject, QuarantinePart } from "../body-source.ts";
 import type { PeerSets } from "../peers/peer-sets.ts";
 import type { SitePeers } from "../peers/site-peers.ts";
+import type { WideSets } from "../peers/wide-sets.ts";
 import type { EndpointBuckets } from "../routes/buckets.ts";
 import { renderedRuleId } from "../rules/ruleset.ts";
 import { Interner } from "../store/interner.ts";
@@ -28,6 +29,7 @@ interface BodiesDeps {
   readonly classes: PolicyClasses;
   readonly peers: PeerSets;
   readonly sitePeers: SitePeers;
+  readonly wideSets: WideSets;
 }
 
 /**
@@ -37,6 +39,7 @@ interface BodiesDeps {
 export class Bodies {
   readonly #deps: BodiesDeps;
   readonly #sets: BodySets;
+  readonly #namedSets: BodySets;
   readonly #writer = new WireWriter();
   /** Interned heads. Unused ones survive until the next flush, so equal heads stay one object. */
   readonly #heads = new Interner<InternedHead>(DIGITS_HASHED);
@@ -47,6 +50,15 @@ export class Bodies {
   constructor(deps: BodiesDeps) {
     this.#deps = deps;
     this.#sets = { peers: deps.peers.sets, endpoints: deps.buckets.sets };
+    this.#namedSets = { ...this.#sets, peers: deps.wideSets.view };
+  }
+
+  /** True if a class keeps its body when a wide set changes. The members count towards its limits. */
+  keepsBody(policyClass: PolicyClass): boolean {
+    const { takesWideSets, head, manifestBytes } = policyClass;
+    if (!takesWideSets || head?.head.kind !== "body") return false;
+    const sets = this.#sets;
+    return !countRefusal(policyClass, sets) && !sizeRefusal(policyClass, sets, manifestBytes);
   }
 
   /** Renders a class. Returns true if its head changed. */
@@ -79,13 +91,15 @@ export class Bodies {
    */
   objectsOf(digest: string): readonly ContentObject[] {
     const found = this.#find(digest);
-    return found === undefined ? [] : this.#objects(digest, found.policyClass, found.moment);
+    if (found === undefined) return this.#deps.wideSets.objectsOf(digest) ?? [];
+    return this.#objects(digest, found.policyClass, found.moment);
   }
 
-  /** Content objects of a class's body as it is now, even if that body exceeds a limit. */
-  unlimitedObjects(policyClass: BodyParts): readonly ContentObject[] {
-    this.#writeHashed(policyClass);
-    return this.#objects(hash("sha256", this.#writer.view(), "hex"), policyClass, "now");
+  /** Content objects of a class's body as it is now, with all its peers, even if it exceeds a limit. */
+  unlimitedObjects(policyClass: Omit<BodyParts, "takesWideSets">): readonly ContentObject[] {
+    const whole = { ...policyClass, takesWideSets: false };
+    this.#writeHashed(whole);
+    return this.#objects(hash("sha256", this.#writer.view(), "hex"), whole, "now");
   }
 
   /** Returns the part of a class's body that concerns quarantines. */
@@ -100,8 +114,8 @@ export class Bodies {
     };
   }
 
-  #setsOf({ site }: BodyParts): BodySets {
-    if (site === undefined) return this.#sets;
+  #setsOf({ site, takesWideSets }: BodyParts): BodySets {
+    if (site === undefined) return takesWideSets ? this.#namedSets : this.#sets;
     return { peers: this.#deps.sitePeers.viewOf(site), endpoints: this.#sets.endpoints };
   }
 
@@ -136,8 +150,8 @@ export class Bodies {
       if (manifest !== undefined) found.set(digest, manifest.encode());
     }
     const wanted = new Set(digests);
-    const { buckets, peers, sitePeers } = this.#deps;
-    for (const { sets } of [peers, sitePeers, buckets]) {
+    const { buckets, peers, sitePeers, wideSets } = this.#deps;
+    for (const sets of [peers.sets, sitePeers.sets, buckets.sets, wideSets]) {
       for (const { digest, encode } of sets.find(wanted)) found.set(digest, encode());
     }
     return found;
@@ -168,13 +182,14 @@ export class Bodies {
     const tooMany = countRefusal(policyClass, sets);
     if (tooMany !== undefined) return this.#holdRefused(tooMany, policyClass);
     this.#writeHashed(policyClass);
-    const tooLarge = sizeRefusal(policyClass, sets, this.#writer.length);
+    policyClass.manifestBytes = this.#writer.length;
+    const tooLarge = sizeRefusal(policyClass, sets, policyClass.manifestBytes);
     if (tooLarge !== undefined) return this.#holdRefused(tooLarge, policyClass);
     const digest = hash("sha256", this.#writer.view(), "hex");
-    return this.#heads.hold(
-      digest,
-      (id) => new InternedHead(id, new BodyHead(digest, policyClass.mode)),
-    );
+    return this.#heads.hold(digest, (id) => {
+      const namesWideSets = this.#deps.wideSets.isNamedBy(policyClass);
+      return new InternedHead(id, new BodyHead(digest, policyClass.mode, namesWideSets));
+    });
   }
 
   #holdRefused(refusal: Refusal, { mode }: PolicyClass): InternedHead {

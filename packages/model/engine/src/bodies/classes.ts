@@ -1,9 +1,8 @@
-import type { ModeName } from "@ringwall/policy";
 import type { SitePeers } from "../peers/site-peers.ts";
+import { mayNameWideSets, type WideSets } from "../peers/wide-sets.ts";
 import type { RouteDecisions } from "../routes/decisions.ts";
-import type { RouteList } from "../routes/route-lists.ts";
 import type { RouteStore } from "../routes/route-store.ts";
-import type { RuleList, RuleLists } from "../rules/rule-lists.ts";
+import type { RuleLists } from "../rules/rule-lists.ts";
 import type { RulesetStore } from "../rules/ruleset-store.ts";
 import { DirtySet } from "../store/dirty-set.ts";
 import { itemAt } from "../store/item-at.ts";
@@ -27,7 +26,14 @@ interface PolicyClassesDeps {
   readonly roles: Roles;
   readonly routes: RouteStore;
   readonly sitePeers: SitePeers;
+  readonly wideSets: WideSets;
 }
+
+/** What the workloads of a class have in common. */
+type ClassKey = Pick<PolicyClass, "list" | "mode" | "routes" | "site" | "takesWideSets">;
+
+/** Added to the mode in the key of a class that takes wide sets. */
+const TAKES_WIDE_SETS = 16;
 
 /** The policy classes and the workloads that are in each. */
 export class PolicyClasses {
@@ -43,8 +49,8 @@ export class PolicyClasses {
   readonly #dirty = new DirtySet();
   readonly #emptied = new DirtySet();
   readonly #key = new Int32Array(4);
-  /** The classes that were already counted as users of one changed set. */
-  readonly #counted = new MarkSet();
+  /** The classes that `#linked` has already found. */
+  readonly #found = new MarkSet();
 
   constructor(deps: PolicyClassesDeps) {
     this.#deps = deps;
@@ -65,20 +71,23 @@ export class PolicyClasses {
 
   /** Assigns a workload to its class. Returns true if the class changed. */
   assign(workload: number): boolean {
-    const { containers, fleet, lists, roles, routes } = this.#deps;
+    const { containers, fleet, lists, roles, routes, wideSets } = this.#deps;
     const before = this.of(workload);
     const set = roles.sets.of(workload);
     const markers = containers.markersOf(fleet.name(workload));
+    const list = set === NO_LIST ? undefined : lists.of(set, markers);
     const after =
-      set === NO_LIST
-        ? undefined
-        : this.#intern(
-            lists.of(set, markers),
-            roles.modeOf(workload),
-            routes.listOf(workload),
-            roles.siteOf(workload),
-          );
+      list &&
+      this.#intern({
+        list,
+        mode: roles.modeOf(workload),
+        routes: routes.listOf(workload),
+        site: roles.siteOf(workload),
+        takesWideSets: roles.takesWideSets(workload) && mayNameWideSets(list),
+      });
     if (before === after) return false;
+    wideSets.count(before, -1);
+    wideSets.count(after, 1);
     this.#members.move(workload, after?.index ?? NO_LIST);
     if (before !== undefined) {
       before.names = undefined;
@@ -117,26 +126,31 @@ export class PolicyClasses {
     return this.count(policyClass) > 0;
   }
 
-  /** Marks every class that uses a peer set as dirty. Returns the number of their workloads. */
-  peersChanged(source: number): number {
+  /** Returns the classes that use a peer set. */
+  usersOf(source: number): PolicyClass[] {
     const { rulesetStore } = this.#deps;
-    this.#counted.clear();
-    let workloads = 0;
-    for (let rule = rulesetStore.countOfSource(source) - 1; rule >= 0; rule--) {
-      workloads += this.#markAll(this.#byRuleset, rulesetStore.ofSourceAt(source, rule));
-    }
-    return workloads;
+    const rulesets = Array.from({ length: rulesetStore.countOfSource(source) }, (_, rule) =>
+      rulesetStore.ofSourceAt(source, rule),
+    );
+    return this.#linked(this.#byRuleset, rulesets.reverse());
+  }
+
+  /**
+   * Marks every class that uses a peer set as dirty, unless `keepsBody` is true for it. Returns the number
+   * of the workloads that use it.
+   */
+  peersChanged(source: number, keepsBody?: (policyClass: PolicyClass) => boolean): number {
+    return this.#markAll(this.usersOf(source), keepsBody);
   }
 
   /** Marks every class that uses a route list as dirty. Returns the number of their workloads. */
   routesChanged(list: number): number {
-    this.#counted.clear();
-    return this.#markAll(this.#byRoutes, list);
+    return this.#markAll(this.#linked(this.#byRoutes, [list]));
   }
 
   /** Marks every class of a site as dirty. */
   siteChanged({ index }: Site): void {
-    this.#markAll(this.#bySite, index);
+    this.#markAll(this.#linked(this.#bySite, [index]));
   }
 
   /** Returns and clears the set of dirty classes. */
@@ -155,19 +169,34 @@ export class PolicyClasses {
     return gone;
   }
 
-  #markAll(links: Links, part: number): number {
+  /** Returns each class that is linked to any of `parts` once. */
+  #linked(links: Links, parts: readonly number[]): PolicyClass[] {
+    const found: PolicyClass[] = [];
+    this.#found.clear();
+    for (const part of parts) {
+      for (let index = links.countOfLeft(part) - 1; index >= 0; index--) {
+        const policyClass = this.#classes[links.rightAt(part, index)];
+        if (policyClass && this.#found.add(policyClass.index)) found.push(policyClass);
+      }
+    }
+    return found;
+  }
+
+  #markAll(
+    classes: readonly PolicyClass[],
+    keepsBody?: (policyClass: PolicyClass) => boolean,
+  ): number {
     let workloads = 0;
-    for (let index = links.countOfLeft(part) - 1; index >= 0; index--) {
-      const policyClass = links.rightAt(part, index);
-      this.#dirty.add(policyClass);
-      if (this.#counted.add(policyClass)) workloads += this.#members.count(policyClass);
+    for (const policyClass of classes) {
+      if (!keepsBody?.(policyClass)) this.#dirty.add(policyClass.index);
+      workloads += this.count(policyClass);
     }
     return workloads;
   }
 
-  #intern(list: RuleList, mode: ModeName, routes: RouteList, site: Site | undefined): PolicyClass {
+  #intern({ list, mode, routes, site, takesWideSets }: ClassKey): PolicyClass {
     this.#key[0] = list.index;
-    this.#key[1] = MODES[mode];
+    this.#key[1] = MODES[mode] + (takesWideSets ? TAKES_WIDE_SETS : 0);
     this.#key[2] = routes.index;
     this.#key[3] = site?.index ?? 0;
     const index = this.#keys.intern(this.#key, site === undefined ? 3 : 4);
@@ -179,7 +208,9 @@ export class PolicyClasses {
       mode,
       routes,
       site,
+      takesWideSets,
       head: undefined,
+      manifestBytes: 0,
       renderedIn: 0,
       names: undefined,
     };

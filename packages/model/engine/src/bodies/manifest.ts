@@ -26,6 +26,7 @@ export interface BodyParts {
   readonly mode: PolicyClass["mode"];
   readonly routes: Pick<PolicyClass["routes"], "rendered">;
   readonly site: PolicyClass["site"];
+  readonly takesWideSets: boolean;
 }
 
 /** Writes the BodyManifest of a class as it is now or was before the present flush. */

@@ -12,8 +12,12 @@ export interface PolicyClass {
   readonly routes: RouteList;
   /** Set for the workloads of a host with local addresses. */
   readonly site: Site | undefined;
+  /** True if the body names the wide sets among its peers. */
+  readonly takesWideSets: boolean;
   /** Undefined until the class is first rendered. */
   head: InternedHead | undefined;
+  /** The size of its manifest. */
+  manifestBytes: number;
   /** Number of the flush that last rendered the class. */
   renderedIn: number;
   /** Cached workload ids. Cleared when a workload joins or leaves. */
@@ -32,10 +36,12 @@ export class BodyHead {
   readonly kind = "body";
   readonly digest: string;
   readonly mode: ModeName;
+  declare readonly namesWideSets?: true;
 
-  constructor(digest: string, mode: ModeName) {
+  constructor(digest: string, mode: ModeName, namesWideSets = false) {
     this.digest = digest;
     this.mode = mode;
+    if (namesWideSets) this.namesWideSets = true;
   }
 }
 

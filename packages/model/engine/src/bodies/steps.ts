@@ -1,9 +1,10 @@
+import { WIDE_SETS_ID } from "@ringwall/rendered";
 import type { BodyChanges, BodyStep } from "../body-source.ts";
 import type { EngineState } from "../state.ts";
 import { Column } from "../store/column.ts";
 import { MarkSet } from "../store/mark-set.ts";
 import type { YieldBudget } from "../store/yield-budget.ts";
-import type { InternedHead, PolicyClass } from "./policy-class.ts";
+import { BodyHead, type InternedHead, type PolicyClass } from "./policy-class.ts";
 
 /**
  * Collects the result of a flush: which workloads got which head. A re-rendered class is reported
@@ -42,7 +43,7 @@ export class StepCollector {
 
   /** Returns the changes of the flush and resets the collector. */
   *collect(pause: YieldBudget): Generator<void, BodyChanges> {
-    const { buckets, classes, fleet } = this.#state;
+    const { buckets, classes, fleet, wideSets } = this.#state;
     const removed: string[] = [];
     for (let at = 0; at < this.#moved.length; at++) {
       if (pause.isDue(1)) yield;
@@ -58,6 +59,11 @@ export class StepCollector {
       if (policyClass.head !== undefined && names.length > 0) this.#add(policyClass.head, names);
     }
     const steps = this.#steps;
+    const list = wideSets.digest("now");
+    if (list !== wideSets.digest("before")) {
+      if (list === undefined) removed.push(WIDE_SETS_ID);
+      else steps.push({ to: new BodyHead(list, "visibility"), workloads: [WIDE_SETS_ID] });
+    }
     this.#reset();
     return { steps, removed, skippedRows: buckets.skipped };
   }

@@ -85,6 +85,19 @@ export class LabelIndex {
     this.#selectorHolders.release(selector);
   }
 
+  /** Returns a text that differs between any two selectors, and does not depend on their ids. */
+  describeSelector(selector: number): string {
+    const items = (from: number, count: number) =>
+      Array.from({ length: count }, (_, index) => this.#selectors.at(selector, from + index));
+    const clauses: string[][][] = [];
+    for (let at = 0; at < this.#selectors.length(selector); ) {
+      const pairs = items(at + 1, this.#selectors.at(selector, at));
+      clauses.push(pairs.map((pair) => [this.#pairs.key(pair), this.#pairs.value(pair)]));
+      at += 1 + pairs.length;
+    }
+    return JSON.stringify(clauses);
+  }
+
   /** Number of selectors that a set satisfies. */
   selectorCount(set: number): number {
     return this.#matches.countOfRight(set);

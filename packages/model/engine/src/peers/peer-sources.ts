@@ -148,6 +148,21 @@ export class PeerSources {
     return this.#terms.length(source) > 0 && this.#terms.at(source, 0) < 0;
   }
 
+  /** True if a source can change without a commit. */
+  hasSelector(source: number): boolean {
+    return this.#termsOf(source).some((term) => term % KINDS === SELECTOR);
+  }
+
+  /** Returns a text that differs between any two sources, and does not depend on their ids. */
+  describe(source: number): string {
+    const terms = this.#termsOf(source).map((term) => {
+      if (term < 0) return `${term}`;
+      const [kind, id] = [term % KINDS, Math.floor(term / KINDS)];
+      return `${kind} ${kind === SELECTOR ? this.#labels.describeSelector(id) : this.#texts.text(id)}`;
+    });
+    return JSON.stringify(terms.sort());
+  }
+
   /** Number of terms of a source. */
   termCount(source: number): number {
     return this.#terms.length(source);
@@ -166,6 +181,10 @@ export class PeerSources {
     const text = Math.floor(term / KINDS);
     if (term % KINDS === PREFIX) return new Set([text]);
     return this.#groups.get(text) ?? NOTHING;
+  }
+
+  #termsOf(source: number): number[] {
+    return Array.from({ length: this.termCount(source) }, (_, at) => this.#terms.at(source, at));
   }
 
   /** Adds a term for an id that the caller holds. */

@@ -8,6 +8,7 @@ import { Membership, NO_LIST } from "../store/membership.ts";
 import type { Containers } from "./containers.ts";
 import type { Inventory } from "./inventory.ts";
 import type { Site, Sites } from "./sites.ts";
+import type { WideHosts } from "./wide-hosts.ts";
 
 interface RolesDeps {
   readonly clusterCallers: ClusterCallers;
@@ -16,6 +17,7 @@ interface RolesDeps {
   readonly labels: LabelIndex;
   readonly routes: RouteStore;
   readonly sites: Sites;
+  readonly wideHosts: WideHosts;
 }
 
 /** A workload that stays enforced although the inventory declares another mode, or none. */
@@ -34,6 +36,8 @@ export class Roles {
   readonly #bases = new Column();
   readonly #modes: (ModeName | undefined)[] = [];
   readonly #sites = new Map<number, Site>();
+  /** 1 for a guest whose body may name wide sets. */
+  readonly #takesWideSets = new Column();
   /** Workloads added, removed or given a new role since `takeTouched`. */
   #touched: number[] = [];
   /** Label sets that lost their last workload since `takeVacated`. */
@@ -45,6 +49,10 @@ export class Roles {
 
   siteOf(workload: number): Site | undefined {
     return this.#sites.size === 0 ? undefined : this.#sites.get(workload);
+  }
+
+  takesWideSets(workload: number): boolean {
+    return this.#takesWideSets.at(workload) === 1;
   }
 
   modeOf(workload: number): ModeName {
@@ -95,9 +103,13 @@ export class Roles {
     if (site !== undefined) this.#sites.set(workload, site);
     else if (hasMoved) this.#sites.delete(workload);
     const called = routes.enter(workload, set, outbounds, spec, site?.id ?? "");
-    if (called || hasMoved || set !== this.sets.of(workload) || mode !== this.#modes[workload]) {
+    // A site's peers differ from the common ones.
+    const takesWideSets = site === undefined && this.#deps.wideHosts.serves(spec);
+    const hasNewForm = called || hasMoved || takesWideSets !== this.takesWideSets(workload);
+    if (hasNewForm || set !== this.sets.of(workload) || mode !== this.#modes[workload]) {
       this.#touched.push(workload);
     }
+    this.#takesWideSets.put(workload, takesWideSets ? 1 : 0);
     this.#move(workload, base, set);
     this.#modes[workload] = mode;
   }

@@ -199,8 +199,12 @@ export const WORKLOAD_PROBLEMS = {
 } as const satisfies Record<string, ProblemType>;
 
 /** True if a workload is offline and has not acknowledged its latest policy. */
-export function isOfflineAndBehind({ state, headVersion, ackedVersion }: WorkloadStatus): boolean {
-  return state === AgentState.OFFLINE && headVersion > 0n && ackedVersion !== headVersion;
+export function isOfflineAndBehind(status: WorkloadStatus): boolean {
+  const { state, headVersion, ackedVersion, host, ackedDigest, inputs } = status;
+  // A guest's version stays when a wide set changes. Its digest is then unknown.
+  const lacksWideSets = host !== "" && inputs?.wideSets !== undefined && ackedDigest.length === 0;
+  const isBehind = ackedVersion !== headVersion || lacksWideSets;
+  return state === AgentState.OFFLINE && headVersion > 0n && isBehind;
 }
 
 function setMode(id: string): string {

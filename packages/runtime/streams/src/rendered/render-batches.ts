@@ -18,6 +18,8 @@ export interface BatchContent {
   readonly removed: readonly string[];
   /** Maps each refused workload to the reason. */
   readonly refused: ReadonlyMap<string, string>;
+  /** `RenderBatch.renewed`. Default: none. */
+  readonly renewed?: readonly string[];
   /** Bit mask of the partitions that the render from `inputs` changed. Default: unknown. */
   readonly changedPartitions?: bigint;
 }
@@ -65,6 +67,10 @@ export function encodeBatch(batch: BatchContent): Uint8Array[] {
   for (const workload of [...removed].sort()) {
     reserve(workload.length + STRING_OVERHEAD_BYTES);
     part.removed.push(workload);
+  }
+  for (const workload of batch.renewed?.toSorted() ?? []) {
+    reserve(workload.length + STRING_OVERHEAD_BYTES);
+    part.renewed.push(workload);
   }
   for (const workload of [...refused.keys()].sort()) {
     const text = refused.get(workload)?.slice(0, REASON_CHARS) ?? "";

@@ -19,7 +19,7 @@ interface Unchanged {
  * Tracks which partitions the latest commits did not change. A commit produces batches only for the
  * partitions that it changes; one record states that the last batch of every other partition is
  * still current. The record only compares two sets of inputs, so it is also valid for a reader that
- * has seen a different incarnation of RENDERED.
+ * has seen a different incarnation of RENDERED. A change of a wide set is reported in the same way.
  */
 export class UnchangedLog {
   #partitions: ReadonlyMap<number, Unchanged> = new Map();
@@ -57,6 +57,17 @@ export class UnchangedLog {
   upTo(partition: number, batch: Inputs | undefined): Inputs | undefined {
     const said = this.#partitions.get(partition);
     return sameInputs(said?.batch, batch) ? said?.inputs : undefined;
+  }
+
+  /** Returns the newest inputs that a partition is up to date with, if its last batch is from `batch`. */
+  reached(partition: number, batch: Inputs | undefined): Inputs | undefined {
+    const said = this.upTo(partition, batch);
+    return isBelow(batch, said) ? said : batch;
+  }
+
+  /** Returns the inputs that the record has for a partition, whichever batch it compares them with. */
+  lastOf(partition: number): Inputs | undefined {
+    return this.#partitions.get(partition)?.inputs;
   }
 
   /**

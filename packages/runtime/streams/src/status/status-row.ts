@@ -70,6 +70,8 @@ export interface StatusRow {
   /** As stored. `flowsUntilS` returns the current value. */
   readonly storedFlowsUntilS: number;
   readonly sharesFlowsUntil: boolean;
+  /** `WorkloadStatus.wideSets`, in hex. */
+  readonly wideSets: string;
 }
 
 export function toStatusRow(
@@ -106,6 +108,7 @@ export function toStatusRow(
     flowsId: Number(status.flowsId),
     storedFlowsUntilS: Number(status.flowsUntilUnixS),
     sharesFlowsUntil: status.sharesFlowsUntil,
+    wideSets: status.wideSets === undefined ? "" : toHex(status.wideSets),
   };
 }
 

@@ -3,8 +3,11 @@ import {
   assemble,
   bodyDigest,
   type Canonical,
+  listedSets,
   RenderedError,
   references,
+  wideSetNames,
+  withWideSets,
 } from "@ringwall/rendered";
 import { GenerationalCache, readObject, requestContent } from "@ringwall/streams";
 import type { WorkloadPolicy } from "@ringwall/wire";
@@ -53,6 +56,25 @@ export class ContentStore {
       reading = yield* this.#read(digest, version);
     }
     return reading;
+  }
+
+  /** Like `policy`, and adds the members of the wide sets that it names, from the list `wideSets`. */
+  *wholePolicy(
+    digest: string,
+    wideSets: string,
+    version: number,
+    want: boolean,
+  ): Task<PolicyReadResult> {
+    const own = yield* this.policy(digest, version, want);
+    const names = own.ok ? wideSetNames(own.policy) : [];
+    if (!own.ok || names.length === 0) return own;
+    if (wideSets === "") return { ok: false, missing: names };
+    const list = yield* this.policy(wideSets, 0, want);
+    if (!list.ok) return list;
+    const sets = listedSets(list.policy);
+    const missing = names.filter((name) => !sets.has(name));
+    if (missing.length > 0) return { ok: false, missing };
+    return { ok: true, policy: withWideSets(own.policy, (name) => sets.get(name)?.members) };
   }
 
   /**

@@ -1,6 +1,7 @@
 import { readAt, scan, type Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import { compareBytes } from "@ringwall/byte-order";
+import { WIDE_SETS_ID } from "@ringwall/rendered";
 import { PARTITIONS, readBatch, readConfigRecord, readVersionRecord } from "@ringwall/streams";
 import type { CallResponseInit, Inputs, TraceCommitRequest } from "@ringwall/wire";
 import type { KeeperContext } from "../../context.ts";
@@ -97,7 +98,8 @@ function* versionedAt(
     const { inputs, more, steps: groups, refused } = content.value;
     if (!reaches(inputs, sequence)) return false;
     for (const { workload, fromVersion, toVersion } of groups.flatMap((each) => each.advances)) {
-      steps.set(workload, { workload, fromVersion, version: toVersion });
+      if (workload !== WIDE_SETS_ID)
+        steps.set(workload, { workload, fromVersion, version: toVersion });
     }
     for (const { workload } of refused) {
       steps.set(workload, { workload, fromVersion: 0n, version: 0n });

@@ -1,50 +1,63 @@
 import { readAt, type Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import { marshal } from "@ringwall/rendered";
-import { PART_BYTES, partitionOf } from "@ringwall/streams";
+import { bodyDigest, marshal } from "@ringwall/rendered";
+import { PART_BYTES, partitionOf, type UnchangedLog, wideSetsOf } from "@ringwall/streams";
 import { type CallResponseInit, fromHex, type GetPolicyRequest } from "@ringwall/wire";
 import type { KeeperLogs } from "../../context.ts";
 import type { ContentStore } from "../content/content-store.ts";
 import { type PastVersion, pastVersion } from "./past-version.ts";
 
-type Wanted = Pick<PastVersion, "version" | "digest" | "inputs" | "epoch">;
+type Wanted = Pick<PastVersion, "version" | "digest" | "inputs" | "epoch"> & {
+  /** The digest of the list of wide sets that goes with the body. */
+  readonly wideSets: string;
+};
 
 /** Serves `policy.get`: returns a workload's head, or an older version that is still in the log. */
 export class PolicyReader {
   readonly #versions: KeeperLogs["versions"];
   readonly #content: ContentStore;
+  readonly #unchanged: Pick<UnchangedLog, "reached">;
   /** Caches the last multi-part policy, because a client requests its parts in succession. */
-  #lastLargePolicy: { readonly key: string; readonly bytes: Uint8Array } | undefined;
+  #lastLargePolicy:
+    | { readonly key: string; readonly digest: string; readonly bytes: Uint8Array }
+    | undefined;
 
-  constructor({ versions }: KeeperLogs, content: ContentStore) {
+  constructor(
+    { versions }: KeeperLogs,
+    content: ContentStore,
+    unchanged: Pick<UnchangedLog, "reached">,
+  ) {
+    this.#unchanged = unchanged;
     this.#versions = versions;
     this.#content = content;
   }
 
   /** Returns the policy, or one part of a large one. Throws ApiFailure and EffectFailed. */
   *get(request: GetPolicyRequest): Task<CallResponseInit<"policy.get">> {
-    const { version, digest, inputs, epoch } = yield* this.#find(request);
-    const response = { epoch, digest: fromHex(digest), inputs };
-    const key = `${digest}:${version}`;
-    let bytes = this.#lastLargePolicy?.key === key ? this.#lastLargePolicy.bytes : undefined;
-    if (bytes === undefined) {
-      const reading = yield* this.#content.policy(digest, version, true);
+    const { version, digest, wideSets, inputs, epoch } = yield* this.#find(request);
+    const key = `${digest}:${wideSets}:${version}`;
+    let large = this.#lastLargePolicy?.key === key ? this.#lastLargePolicy : undefined;
+    if (large === undefined) {
+      const reading = yield* this.#content.wholePolicy(digest, wideSets, version, true);
       if (!reading.ok) {
         const code = request.version === 0n ? "unavailable" : "not_found";
         const message = `content of ${request.workload} version ${version} is no longer kept: ${reading.missing[0]}`;
         throw new ApiFailure(code, message);
       }
-      bytes = marshal(reading.policy);
-      if (bytes.length <= PART_BYTES) return { ...response, policy: reading.policy };
-      this.#lastLargePolicy = { key, bytes };
+      const { policy } = reading;
+      large = { key, digest: bodyDigest(policy), bytes: marshal(policy) };
+      if (large.bytes.length <= PART_BYTES)
+        return { epoch, digest: fromHex(large.digest), inputs, policy };
+      this.#lastLargePolicy = large;
     }
+    const { bytes } = large;
     const count = Math.ceil(bytes.length / PART_BYTES);
     if (request.part >= count) {
       const message = `the policy has ${count} parts, but part ${request.part} was requested`;
       throw new ApiFailure("invalid", message);
     }
     const data = bytes.slice(request.part * PART_BYTES, (request.part + 1) * PART_BYTES);
-    return { ...response, count, data };
+    return { epoch, digest: fromHex(large.digest), inputs, count, data };
   }
 
   *#find(request: GetPolicyRequest): Task<Wanted> {
@@ -61,14 +74,15 @@ export class PolicyReader {
         const message = `version ${version} of ${workload} is not in the policy history; the latest is ${head.version}`;
         throw new ApiFailure("not_found", message);
       }
-      return past;
+      return { ...past, wideSets: wideSetsOf(past.inputs) };
     }
     if (head.digest === "") {
       const message = `workload ${workload} was removed at version ${head.version}`;
       throw new ApiFailure("not_found", message);
     }
     const { inputs, epoch } = log;
-    return { version, digest: head.digest, inputs, epoch };
+    const wideSets = wideSetsOf(this.#unchanged.reached(partitionOf(workload), inputs));
+    return { version, digest: head.digest, wideSets, inputs, epoch };
   }
 
   *#past(workload: string, version: number): Task<PastVersion | undefined> {

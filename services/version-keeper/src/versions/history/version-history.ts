@@ -1,19 +1,22 @@
-import { readAt, type Task, yieldToMailbox } from "@ringwall/actor";
+import { type Task, yieldToMailbox } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
-import { describeChanges, diff } from "@ringwall/rendered";
+import { describeChanges, diff, wideSetNames } from "@ringwall/rendered";
 import { PART_BYTES, partitionOf } from "@ringwall/streams";
 import { type CallResponseInit, fromHex, type ListHistoryRequest } from "@ringwall/wire";
 import type { KeeperLogs } from "../../context.ts";
 import type { ContentStore } from "../content/content-store.ts";
 import { HISTORY_VERSIONS } from "../history-index.ts";
-import { type PastVersion, pastVersion } from "./past-version.ts";
+import { type PastChange, readTimeline } from "./timeline.ts";
 
 /** Estimated bytes per entry, excluding its change descriptions. */
 const ENTRY_BYTES = 256;
 
+const RENUMBERED = "renumbered after a version conflict with the agent; the policy is unchanged";
+
 /**
  * Handles `policy.history`: lists the versions still in the log, newest first. Each version's
- * changes are computed on demand by diffing the bodies. Throws ApiFailure and EffectFailed.
+ * changes are computed on demand by diffing the bodies. A change of a wide set that a guest allows is
+ * listed under the version that it had. Throws ApiFailure and EffectFailed.
  */
 export function* listHistory(
   { versions }: KeeperLogs,
@@ -27,11 +30,11 @@ export function* listHistory(
   const entries = [];
   let bytes = 0;
   const most = Math.min(limit || HISTORY_VERSIONS, HISTORY_VERSIONS);
-  for (const sequence of log.history.newestFirst(workload).slice(0, most)) {
-    const record = yield* readAt("VERSIONS", sequence);
-    const past = record === undefined ? undefined : pastVersion(record, workload);
-    if (past === undefined) break;
+  for (const past of yield* readTimeline(versions, workload, most)) {
+    if (entries.length === most) break;
+    yield* yieldToMailbox();
     let { changes, note } = yield* changesOf(past, content);
+    if (past.fromVersion === past.version && changes.length === 0 && note === "") continue;
     const size = changes.reduce((sum, line) => sum + Buffer.byteLength(line) + 4, 0);
     if (bytes + size <= PART_BYTES) {
       bytes += size;
@@ -51,27 +54,25 @@ export function* listHistory(
       version: BigInt(version),
       digest: fromHex(digest),
     });
-    yield* yieldToMailbox();
   }
   return { entries };
 }
 
 function* changesOf(
-  past: PastVersion,
+  past: PastChange,
   content: ContentStore,
 ): Task<{ changes: string[]; note: string }> {
   if (past.digest === "") return { changes: [], note: "removed" };
   if (past.digest === past.fromDigest) {
-    return {
-      changes: [],
-      note: "renumbered after a version conflict with the agent; the policy is unchanged",
-    };
+    const own = past.wideSets ? yield* content.policy(past.digest, past.version, false) : undefined;
+    if (!own?.ok || wideSetNames(own.policy).length === 0)
+      return { changes: [], note: past.fromVersion === past.version ? "" : RENUMBERED };
   }
-  const after = yield* content.policy(past.digest, past.version, false);
+  const after = yield* content.wholePolicy(past.digest, past.wideSets, past.version, false);
   const before =
     past.fromDigest === ""
       ? undefined
-      : yield* content.policy(past.fromDigest, past.fromVersion, false);
+      : yield* content.wholePolicy(past.fromDigest, past.fromWideSets, past.fromVersion, false);
   if (!after.ok || before?.ok === false) return { changes: [], note: "content no longer kept" };
   const changes = diff(before?.policy, after.policy);
   return { changes: describeChanges(changes, before?.policy ?? []), note: "" };

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ringwall/v1/inputs.proto.
  */
 export const file_ringwall_v1_inputs: GenFile = /*@__PURE__*/
-  fileDesc("ChhyaW5nd2FsbC92MS9pbnB1dHMucHJvdG8SC3Jpbmd3YWxsLnYxIrQBCgZJbnB1dHMSEgoKZ2VuZXJhdGlvbhgBIAEoBBIXCg9jb25maWdfc2VxdWVuY2UYAiABKAQSEQoJY29tbWl0X2lkGAMgASgMEhkKEXJlZ2lzdHJ5X3JldmlzaW9uGAQgASgEEh0KFXJlZ2lzdHJ5X3RpbWVfdW5peF9tcxgFIAEoBBIwChFyZWdpc3RyeV90YWtlb3ZlchgGIAEoCzIVLnJpbmd3YWxsLnYxLlRha2VvdmVyIjsKCFRha2VvdmVyEhEKCXBhcnRpdGlvbhgBIAEoDRIQCghyZXZpc2lvbhgCIAEoBBIKCgJpZBgDIAEoByI6CgtDb21taXRQbGFjZRISCgpnZW5lcmF0aW9uGAEgASgEEhcKD2NvbmZpZ19zZXF1ZW5jZRgCIAEoBGIGcHJvdG8z");
+  fileDesc("ChhyaW5nd2FsbC92MS9pbnB1dHMucHJvdG8SC3Jpbmd3YWxsLnYxItoBCgZJbnB1dHMSEgoKZ2VuZXJhdGlvbhgBIAEoBBIXCg9jb25maWdfc2VxdWVuY2UYAiABKAQSEQoJY29tbWl0X2lkGAMgASgMEhkKEXJlZ2lzdHJ5X3JldmlzaW9uGAQgASgEEh0KFXJlZ2lzdHJ5X3RpbWVfdW5peF9tcxgFIAEoBBIwChFyZWdpc3RyeV90YWtlb3ZlchgGIAEoCzIVLnJpbmd3YWxsLnYxLlRha2VvdmVyEhYKCXdpZGVfc2V0cxgHIAEoDEgAiAEBQgwKCl93aWRlX3NldHMiOwoIVGFrZW92ZXISEQoJcGFydGl0aW9uGAEgASgNEhAKCHJldmlzaW9uGAIgASgEEgoKAmlkGAMgASgHIjoKC0NvbW1pdFBsYWNlEhIKCmdlbmVyYXRpb24YASABKAQSFwoPY29uZmlnX3NlcXVlbmNlGAIgASgEYgZwcm90bzM");
 
 /**
  * The configuration and registry state that a result was computed from. Compared by generation
@@ -66,6 +66,14 @@ export type Inputs = Message<"ringwall.v1.Inputs"> & {
    * @generated from field: ringwall.v1.Takeover registry_takeover = 6;
    */
   registryTakeover?: Takeover | undefined;
+
+  /**
+   * Digest of the body that lists the wide sets of this render, 32 bytes. Unset if there are none.
+   * An agent gets it only with a guest's head that names such a set.
+   *
+   * @generated from field: optional bytes wide_sets = 7;
+   */
+  wideSets?: Uint8Array | undefined;
 };
 
 /**

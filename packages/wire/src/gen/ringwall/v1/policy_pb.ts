@@ -161,7 +161,9 @@ export type ResolvedRule = Message<"ringwall.v1.ResolvedRule"> & {
   ruleId: string;
 
   /**
-   * Peers that may connect, as CIDR strings; canonical order is byte order.
+   * Peers that may connect, as CIDR strings; canonical order is byte order. With
+   * GuestClaims.takes_wide_sets, a guest's allow rule may instead have one entry "set:<hex>", which
+   * names a wide set.
    *
    * @generated from field: repeated string peer_cidrs = 2;
    */

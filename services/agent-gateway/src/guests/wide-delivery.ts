@@ -1,0 +1,62 @@
+/** Decides which wide sets and inputs go with a guest's head. See docs/adr/0023-wide-sets-have-no-versions.md. */
+import { failure, type Result, success } from "@ringwall/basics";
+import { isBelow, wideSetsOf } from "@ringwall/streams";
+import type { Inputs } from "@ringwall/wire";
+import type { BodyObjects } from "../content/body-objects.ts";
+import type { NamedSets } from "../content/wide-list.ts";
+import type { Logs } from "../logs/logs.ts";
+import { withoutWideSets } from "../logs/partition.ts";
+import type { Guest, Member } from "../session/session.ts";
+
+/** What is sent with a guest's head. */
+export interface Cut {
+  readonly inputs: Inputs;
+  /** Undefined if the body names none. */
+  readonly wideSets: NamedSets | undefined;
+}
+
+/** True if the body that the host has for a guest names wide sets. A claim shows that by its inputs. */
+export function namesWideSets({ sync, placement }: Guest): boolean {
+  return Boolean(placement.held?.wideNames) || sync.inputs?.wideSets !== undefined;
+}
+
+/** False if the host may lack the current members of a wide set that it needs for the member. */
+export function hasWideSets(member: Member, logs: Logs): boolean {
+  if (member.link === undefined || !namesWideSets(member)) return true;
+  return areCurrent(member.placement.heldSets, member, logs);
+}
+
+/** True if these are still the members of the sets in the guest's partition. */
+export function areCurrent(sets: NamedSets | undefined, { agent }: Guest, logs: Logs): boolean {
+  const { wideList } = logs.partition(agent.partition);
+  return sets !== undefined && sets.digest === wideList?.select(sets.names)?.digest;
+}
+
+/** True if wide sets have taken a guest past its partition's last batch, and the partition has come as far. */
+export function isWithinCut({ agent, link, sync }: Member, logs: Logs): boolean {
+  const { cut } = logs.partition(agent.partition);
+  return (
+    link !== undefined && cut !== undefined && !isBelow(cut, sync.inputs) && logs.hasInputs(cut)
+  );
+}
+
+/** Returns what goes with the body of a guest's head, or why the body must not be sent now. */
+export function cutFor(guest: Guest, { wideNames }: BodyObjects, logs: Logs): Result<Cut> {
+  const { agent, sync } = guest;
+  const { inputs, cut, wideList, refused } = logs.partition(agent.partition);
+  if (wideNames === "") {
+    const newest = isBelow(inputs, sync.inputs) ? cut : inputs;
+    if (newest === undefined) return failure("not rendered yet");
+    return success({ inputs: withoutWideSets(newest), wideSets: undefined });
+  }
+  if (!agent.profile.takesWideSets)
+    return failure("its policy is rendered again once its host's agent has reported its addresses");
+  // Its rules are from an earlier render, so newer members could allow what no policy did.
+  const refusal = refused.get(agent.workload);
+  if (refusal !== undefined) return failure(`not rendered: ${refusal}`);
+  const isRead = cut !== undefined && wideList?.digest === wideSetsOf(cut) && logs.hasInputs(cut);
+  const wideSets = isRead ? wideList.select(wideNames) : undefined;
+  if (cut === undefined || wideSets === undefined)
+    return failure("the gateway has not yet read the peers that it shares with other guests");
+  return success({ inputs: cut, wideSets });
+}

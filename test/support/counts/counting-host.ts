@@ -66,8 +66,8 @@ export class CountingHosts implements AsyncDisposable {
     this.#clock = clock;
   }
 
-  /** Starts a host's agent. That of a node also reports its host. */
-  async add(id: string, transport: AgentTransport, isNode = false): Promise<void> {
+  /** Starts a host's agent. Its report tells the control plane what it takes. */
+  async add(id: string, transport: AgentTransport): Promise<void> {
     this.#stopCounting ??= await this.#countWrites();
     const clock = this.#clock;
     const subjects = (workload: string) => names().agent(AGENT_KEY, workload);
@@ -84,7 +84,7 @@ export class CountingHosts implements AsyncDisposable {
       backend: own,
       guests,
     });
-    if (isNode) agent.report(create(InventoryReportSchema));
+    agent.report(create(InventoryReportSchema));
     agents.open([this.#countMessages(id, transport)]);
   }
 

@@ -73,17 +73,13 @@ export class SimulatedFleet implements CountedFleet {
 
   connect(host: string): Promise<void> {
     const bus = this.bus;
-    return this.hosts.add(
-      host,
-      {
-        publish: (subject, payload) => bus.publish(subject, payload),
-        flush: () => undefined,
-        subscribe: (subject, take) =>
-          bus.subscribe(subject, ({ payload }) => this.#callAgent(() => take(payload))),
-        onReconnect: () => undefined,
-      },
-      this.#hasNodes,
-    );
+    return this.hosts.add(host, {
+      publish: (subject, payload) => bus.publish(subject, payload),
+      flush: () => undefined,
+      subscribe: (subject, take) =>
+        bus.subscribe(subject, ({ payload }) => this.#callAgent(() => take(payload))),
+      onReconnect: () => undefined,
+    });
   }
 
   async until(what: string, holds: () => boolean): Promise<void> {

@@ -1,4 +1,4 @@
-import { type CommitPlace, type Inputs, toHex } from "@ringwall/wire";
+import { type CommitPlace, type Inputs, memoize, toHex } from "@ringwall/wire";
 
 const NO_BYTES = new Uint8Array();
 
@@ -38,11 +38,16 @@ export function sameWideSets(one: Inputs | undefined, other: Inputs | undefined)
 
 /** Returns the hex digest of the body that lists a render's wide sets; empty if it has none. */
 export function wideSetsOf(inputs: Inputs | undefined): string {
-  return inputs?.wideSets === undefined ? "" : toHex(inputs.wideSets);
+  return inputs?.wideSets === undefined ? "" : hexOf(inputs.wideSets);
 }
 
+const hexOf = memoize(toHex);
+
 function sameBytes(one: Uint8Array, other: Uint8Array): boolean {
-  return one.length === other.length && one.every((byte, at) => byte === other[at]);
+  if (one === other) return true;
+  if (one.length !== other.length) return false;
+  for (let at = 0; at < one.length; at++) if (one[at] !== other[at]) return false;
+  return true;
 }
 
 /** True if both name the same takeover, or none. `sameInputs` ignores it, as older releases do. */

@@ -2,6 +2,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import type { StoredRecord } from "@ringwall/actor";
 import {
   type Inputs,
+  memoize,
   RenderBatchSchema,
   type UnchangedPartitions,
   UnchangedPartitionsSchema,
@@ -13,6 +14,8 @@ import { readBatch } from "../records.ts";
 interface Unchanged {
   readonly batch: Inputs;
   readonly inputs: Inputs;
+  /** True for inputs that equal `batch`. A gateway asks that for every guest. */
+  readonly isAbout: (batch: Inputs) => boolean;
 }
 
 /**
@@ -40,7 +43,7 @@ export class UnchangedLog {
     const all = new Map<number, Unchanged>();
     for (const { batch, inputs, partitions } of readBatch(record)?.unchanged ?? []) {
       if (batch !== undefined && inputs !== undefined) {
-        const unchanged = { batch, inputs };
+        const unchanged = toUnchanged(batch, inputs);
         for (const partition of partitions) all.set(partition, unchanged);
       }
     }
@@ -56,7 +59,7 @@ export class UnchangedLog {
   /** Returns the newest inputs known to give the same result as `batch` in a partition, if any. */
   upTo(partition: number, batch: Inputs | undefined): Inputs | undefined {
     const said = this.#partitions.get(partition);
-    return sameInputs(said?.batch, batch) ? said?.inputs : undefined;
+    return batch !== undefined && said?.isAbout(batch) ? said.inputs : undefined;
   }
 
   /** Returns the newest inputs that a partition is up to date with, if its last batch is from `batch`. */
@@ -77,7 +80,8 @@ export class UnchangedLog {
   encodeRecord(inputs: Inputs, partitions: ReadonlyMap<number, Inputs>): Uint8Array {
     const all = new Map(this.#partitions);
     for (const [partition, batch] of partitions) {
-      if (!isBelow(inputs, this.upTo(partition, batch))) all.set(partition, { batch, inputs });
+      if (!isBelow(inputs, this.upTo(partition, batch)))
+        all.set(partition, toUnchanged(batch, inputs));
     }
     const unchanged: UnchangedPartitions[] = [];
     for (const [partition, said] of all) {
@@ -85,11 +89,21 @@ export class UnchangedLog {
         (each) => sameInputs(each.batch, said.batch) && sameInputs(each.inputs, said.inputs),
       );
       if (group === undefined) {
-        unchanged.push(create(UnchangedPartitionsSchema, { ...said, partitions: [partition] }));
+        unchanged.push(
+          create(UnchangedPartitionsSchema, {
+            batch: said.batch,
+            inputs: said.inputs,
+            partitions: [partition],
+          }),
+        );
       } else {
         group.partitions.push(partition);
       }
     }
     return toBinary(RenderBatchSchema, create(RenderBatchSchema, { inputs, count: 1, unchanged }));
   }
+}
+
+function toUnchanged(batch: Inputs, inputs: Inputs): Unchanged {
+  return { batch, inputs, isAbout: memoize((other: Inputs) => sameInputs(batch, other)) };
 }

@@ -150,7 +150,6 @@ export {
   workloadDetail,
   workloadViews,
 } from "./inventory-view.ts";
-export { readJoinedPolicy } from "./joined-policy.ts";
 export { type LayerName, type LiveFile, layerName, wireLayer } from "./live-file.ts";
 export { agentFacts, allowingRules, reachabilityOf } from "./matrix-facts.ts";
 export {

@@ -1,6 +1,11 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { OperatorError } from "@ringwall/basics";
-import { type GetPolicyResponse, type WorkloadPolicy, WorkloadPolicySchema } from "@ringwall/wire";
+import {
+  type GetPolicyResponse,
+  toHex,
+  type WorkloadPolicy,
+  WorkloadPolicySchema,
+} from "@ringwall/wire";
 import { concatBytes } from "./bytes.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
@@ -11,6 +16,8 @@ export interface PolicyReading {
 }
 
 const PARTS_LIMIT = 128;
+/** A policy that changes while its parts are read is read again. */
+const ATTEMPTS = 10;
 
 /** Fetches a workload's policy, reassembling it if it comes in chunks. Version 0 is the latest. */
 export async function readPolicy(
@@ -18,6 +25,18 @@ export async function readPolicy(
   workload: string,
   version: bigint,
 ): Promise<PolicyReading> {
+  for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
+    const reading = await readOnce(operator, workload, version);
+    if (reading !== undefined) return reading;
+  }
+  throw new OperatorError("transport", "policy.get: the policy keeps changing while it is read");
+}
+
+async function readOnce(
+  operator: Operator,
+  workload: string,
+  version: bigint,
+): Promise<PolicyReading | undefined> {
   const read = async (part: number) =>
     unwrapResponse(
       "policy.get",
@@ -36,6 +55,11 @@ export async function readPolicy(
     );
   }
   const parts = [answer.data];
-  for (let part = 1; part < answer.count; part += 1) parts.push((await read(part)).data);
+  for (let part = 1; part < answer.count; part += 1) {
+    const { digest, nodeVersion, data } = await read(part);
+    if (toHex(digest) !== toHex(answer.digest) || nodeVersion !== answer.nodeVersion)
+      return undefined;
+    parts.push(data);
+  }
   return { policy: fromBinary(WorkloadPolicySchema, concatBytes(parts)), answer };
 }

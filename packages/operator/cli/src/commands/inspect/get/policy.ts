@@ -1,15 +1,10 @@
 import { toJson } from "@bufbuild/protobuf";
-import {
-  modeName,
-  readConfiguration,
-  readJoinedPolicy,
-  ruleNames,
-  shortHex,
-} from "@ringwall/client";
+import { modeName, readConfiguration, readPolicy, ruleNames, shortHex } from "@ringwall/client";
 import {
   bodyRules,
   hasOrderedRules,
   NODE_ROUTE_PREFIX,
+  namedNodeRoute,
   nodeRoutes,
   readNewPodDecision,
 } from "@ringwall/rendered";
@@ -47,11 +42,9 @@ export function getPolicyCommand(context: CommandContext): Command {
 async function getPolicy(session: Session, id: string, options: PolicyOptions): Promise<void> {
   const { out } = session;
   const operator = await session.operator();
-  const { policy, answer, node, missingRoutes } = await readJoinedPolicy(
-    operator,
-    id,
-    BigInt(options.version),
-  );
+  const { policy, answer } = await readPolicy(operator, id, BigInt(options.version));
+  const node = answer.node && { id: answer.node, version: answer.nodeVersion };
+  const missingRoutes = policy.outboundRoutes.flatMap((route) => namedNodeRoute(route) ?? []);
   const rules = bodyRules(policy);
   const order = hasOrderedRules(policy) ? evaluationOrder(policy) : undefined;
   const openNamespaces = [...readNewPodDecision(policy).openNamespaces];

@@ -162,10 +162,12 @@ function entryLines(
 ): string[] {
   const { paint } = session.out;
   const removed = entry.digest.length === 0;
+  // The peers of a wide set change without a new version.
+  const isSameVersion = entry.fromVersion === entry.version;
   const title = removed
     ? paint.red(`removed at version ${entry.version}`)
-    : paint.bold(`version ${entry.version}`);
-  const body = removed ? "" : ` body ${shortHex(entry.digest)}`;
+    : paint.bold(`${isSameVersion ? "still " : ""}version ${entry.version}`);
+  const body = removed || isSameVersion ? "" : ` body ${shortHex(entry.digest)}`;
   const time = timeText(new Date(Number(entry.timeUnixMs)).toISOString());
   const inputs = `commit ${entry.inputs?.configSequence ?? 0n}, registry ${entry.inputs?.registryRevision ?? 0n}`;
   return [

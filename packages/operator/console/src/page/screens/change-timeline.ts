@@ -33,7 +33,7 @@ export function timeline(
   }
   for (const version of versions) {
     addEventsAfter(version.timeUnixMs);
-    rows.push({ kind: "version", key: `${version.version} ${version.isRemoval}`, version });
+    rows.push({ kind: "version", key: `${version.version} ${version.timeUnixMs}`, version });
   }
   addEventsAfter(0);
   return rows;

@@ -3,6 +3,7 @@ import { FIRST_GUEST_SEED } from "./schedule/guests.ts";
 import { FIRST_MARKER_SEED } from "./schedule/markers.ts";
 import { FIRST_ORDERED_SEED } from "./schedule/ordered-rules.ts";
 import { FIRST_RETURN_SEED } from "./schedule/returns.ts";
+import { FIRST_WIDE_SEED } from "./schedule/wide-sets.ts";
 
 /** One simulation of the corpus. */
 export interface CorpusEntry {
@@ -119,8 +120,8 @@ const WITH_GUESTS: readonly Omit<CorpusEntry, "partitions">[] = [
 /**
  * Returns the corpus in run order: regression seeds, seeds with 64 partitions, a range of
  * single-server seeds, a range of cluster seeds, a range with ordered rules, seeds with guests, a
- * range with expired removal markers, ranges in which forgotten workloads return, and a range with
- * clock steps.
+ * range with expired removal markers, ranges in which forgotten workloads return, a range with
+ * clock steps, and seeds with wide sets.
  */
 export function corpus(): readonly CorpusEntry[] {
   const onOneServer = [
@@ -169,6 +170,13 @@ export function corpus(): readonly CorpusEntry[] {
     ...Array.from({ length: 8 }, (_, index) => ({
       seed: FIRST_CLOCK_SEED + index,
       steps: 150,
+      partitions: 4,
+      singleServer: false,
+    })),
+    // In 6 and 21, a second gateway judged a guest by the sets of its outdated row.
+    ...[0, 1, 2, 6, 21].map((index) => ({
+      seed: FIRST_WIDE_SEED + index,
+      steps: 200,
       partitions: 4,
       singleServer: false,
     })),

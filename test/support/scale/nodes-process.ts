@@ -1,11 +1,12 @@
 /** Runs the agents of many nodes: real sessions and connections, with rules and state in memory. */
+import { create } from "@bufbuild/protobuf";
 import { AgentRuntime, type GuestState, natsTransport, TableEnforcer } from "@ringwall/agent";
 import { MemoryBackend, MemoryGuestStore, MemoryStore } from "@ringwall/agent/testing";
 import { firstIndex } from "@ringwall/basics";
 import { connectBus } from "@ringwall/bus";
 import { names } from "@ringwall/streams";
 import { AGENT_KEY, accessTo } from "@ringwall/testkit";
-import { EnforcementMode, type ResolvedRule } from "@ringwall/wire";
+import { EnforcementMode, InventoryReportSchema, type ResolvedRule } from "@ringwall/wire";
 import { unixMs } from "../timing.ts";
 import { Estate, nodeName, PODS_PER_NODE } from "./estate.ts";
 import { inboundAllowRules, PeerCheck } from "./peer-check.ts";
@@ -22,7 +23,8 @@ class WatchedStore extends MemoryGuestStore {
     await super.save(state);
     for (const [id, guest] of state.guests) {
       const before = this.#guests.get(id);
-      if (before?.version !== guest.version || before.epoch !== guest.epoch) this.updates += 1;
+      const isSame = before?.version === guest.version && before.epoch === guest.epoch;
+      if (!isSame || before.digest !== guest.digest) this.updates += 1;
     }
     this.#guests = state.guests;
     this.#check();
@@ -73,12 +75,14 @@ const api: NodesApi = {
         subjects: (workload) => names().agent(AGENT_KEY, workload),
       });
       const [backend, store] = [new WatchedBackend(), new WatchedStore()];
-      await runtime.add({
+      const agent = await runtime.add({
         workload: nodeName(number),
         store: new MemoryStore(),
         backend: new MemoryBackend(),
         guests: { enforcer: new TableEnforcer({ backend, source: "registry" }), store },
       });
+      // A report tells the control plane what the agent takes.
+      agent.report(create(InventoryReportSchema));
       nodes.set(number, { runtime, backend, store });
     }
   },

@@ -10,10 +10,12 @@ const INPUTS = {
   registryRevision: 4n,
   registryTimeUnixMs: 5n,
   registryTakeover: { partition: 1, revision: 3n, id: 6 },
+  wideSets: new Uint8Array(32).fill(7),
 };
 
 const OTHERS: Readonly<Record<string, unknown>> = {
   commitId: new Uint8Array(32),
+  wideSets: new Uint8Array(32),
   registryTakeover: { ...INPUTS.registryTakeover, id: 9 },
 };
 

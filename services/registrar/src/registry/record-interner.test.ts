@@ -36,6 +36,7 @@ describe("RecordInterner", () => {
       hasRowChecks: true,
       hasOldAgent: true,
       takesNodeRoutes: true,
+      takesWideSets: true,
       runsWithoutAddress: true,
       endpointProblem: "x",
       confirmId: 1n,

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { canonical, knownDifference } from "@ringwall/rendered";
-import { type GuestPush, SetKind, WorkloadPolicySchema } from "@ringwall/wire";
+import { bodyDigest, canonical, knownDifference } from "@ringwall/rendered";
+import { type GuestPush, SetKind, WideSetSchema, WorkloadPolicySchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { acceptPush } from "./accept-push.ts";
 import { type GuestState, NO_GUESTS } from "./guest-record.ts";
@@ -110,5 +110,40 @@ describe("acceptPush", () => {
       added: ["10.2.0.1/32"],
       removed: [],
     });
+  });
+});
+
+describe("a body that names a wide set", () => {
+  const NAME = "set:0123";
+
+  /** A push of version 2 at a registry revision, in which the set has the peers of `members`. */
+  function widePush(members: typeof OLD, revision: bigint): GuestPush {
+    const push = wholePush(2n, { a: body(80, [NAME]) }, revision);
+    const set = first(wholePush(2n, { a: members }).sets);
+    push.sets.push(set);
+    push.wideSets.push(create(WideSetSchema, { name: NAME, peers: set.to }));
+    first(push.inputs).wideSets = new Uint8Array(32);
+    return push;
+  }
+  const before = acceptPush(NO_GUESTS, NO_GUESTS, widePush(OLD, 5n)).state;
+
+  it("is kept with the members, and gets newer ones under the same version", () => {
+    expect(before.guests.get("a")).toMatchObject({
+      digest: bodyDigest(OLD),
+      body: { policy: OLD },
+    });
+    const { state } = acceptPush(before, before, widePush(NEW, 6n));
+    expect(state.guests.get("a")).toMatchObject({ version: 2n, body: { policy: NEW } });
+  });
+
+  it.each<[string, GuestPush, RegExp]>([
+    ["other members from the same registry", widePush(NEW, 5n), /different digest/],
+    ["members from an older registry", widePush(NEW, 4n), /different digest|inputs/],
+    ["no members", { ...widePush(NEW, 6n), wideSets: [] }, /members of set:0123 are missing/],
+    ["members that the agent lacks", { ...widePush(NEW, 6n), sets: [] }, /does not have set/],
+  ])("is rejected with %s", (_title, push, reason) => {
+    const { state, rejected } = acceptPush(before, before, push);
+    expect(rejected.get("a")).toMatch(reason);
+    expect(state.guests.get("a")).toBe(before.guests.get("a"));
   });
 });

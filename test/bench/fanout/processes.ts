@@ -1,4 +1,4 @@
-import { writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { NatsServer } from "@ringwall/testkit";
 import { type ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
@@ -36,6 +36,7 @@ export async function profileAll(
   what: "start" | "stop",
 ): Promise<void> {
   if (PROFILES === undefined) return;
+  await mkdir(PROFILES, { recursive: true });
   for (const [name, each] of processes) {
     const text = await each.profile(what);
     if (what === "stop") await writeFile(join(PROFILES, `${name}.cpuprofile`), text);

@@ -25,7 +25,10 @@ export function writeManifestPatch(
   let prefix = before.equals(after) ? shorter : 0;
   while (prefix < shorter && before[prefix] === after[prefix]) prefix += 1;
   let suffix = 0;
-  while (prefix + suffix < shorter && before.at(-1 - suffix) === after.at(-1 - suffix)) suffix += 1;
+  // `Buffer.at` would take a twelfth of an agent's time for a rule of all guests.
+  const [lastBefore, lastAfter] = [before.length - 1, after.length - 1];
+  while (prefix + suffix < shorter && before[lastBefore - suffix] === after[lastAfter - suffix])
+    suffix += 1;
   writer.uint32(prefix).uint32(suffix);
   writer.bytes(after.subarray(prefix, after.length - suffix));
 }

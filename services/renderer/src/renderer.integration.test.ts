@@ -40,12 +40,13 @@ afterEach(async () => {
   await nats.stop();
 });
 
-async function start(instance: string, environment = "prod"): Promise<RunningService> {
-  const options = serviceOptions(
+async function start(instance: string, environment = "prod", own = {}): Promise<RunningService> {
+  const parsed = serviceOptions(
     [...nats.flags, "--instance", instance, "--env", environment],
     { RINGWALL_LOG_LEVEL: "silent" },
     rendererService.own,
   );
+  const options = { ...parsed, own: { ...parsed.own, ...own } };
   const service = await startService({ ...rendererService, createsStreams: true, options });
   services.push(service);
   return service;
@@ -383,6 +384,38 @@ describe("renderer", () => {
     });
     bus.nc.publish(bus.names.internal("content.want"), toBinary(ContentWantSchema, content));
     await eventually("the content", async () => (await plane.content(body)) !== undefined);
+  });
+
+  it("renews a guest whose wide set a commit has changed, also if a batch or a renderer was lost", async () => {
+    const relabel = (app: string) =>
+      plane.commit({
+        [MODE]: `kind: Inventory\nname: db\nworkload: spare\nlabels: {app: ${app}}\n`,
+      });
+    const renewedBy = async (cause: () => unknown) => {
+      const { length } = await plane.batches("db");
+      await cause();
+      return (await batchesOf("db", (each) => each.length > length)).at(-1)?.batch.renewed;
+    };
+    const restart = async (meanwhile?: () => unknown) => {
+      await services.pop()?.stop();
+      await meanwhile?.();
+      await start("one", "prod", { wideGuests: 1 });
+    };
+    const want = create(FullBatchWantSchema, { partition: partitionOf("db") });
+    const askForAll = () =>
+      bus.nc.publish(bus.names.internal("batch.want"), toBinary(FullBatchWantSchema, want));
+    await plane.workload("hv", { takesWideSets: true });
+    await plane.workload("db", { labels: { app: "db" }, host: "hv" });
+    await plane.workload("spare", { addresses: ["10.0.0.2"] });
+    await plane.commit({ [RULESET]: rules(5432) });
+    await renewedBy(restart);
+
+    expect(await renewedBy(() => relabel("web"))).toEqual(["db"]);
+    expect(await renewedBy(restart)).toEqual([]);
+    expect(await renewedBy(askForAll)).toEqual([]);
+    expect(await renewedBy(() => relabel("idle"))).toEqual(["db"]);
+    expect(await renewedBy(askForAll)).toEqual(["db"]);
+    expect(await renewedBy(() => restart(() => relabel("web")))).toEqual(["db"]);
   });
 
   it("sends no full batch while a record of the partition can't be read", async () => {

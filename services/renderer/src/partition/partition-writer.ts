@@ -83,6 +83,8 @@ interface Position {
   readonly inherited: Inputs | undefined;
   /** The newest inputs that were reported for that message's bodies. Set when the first batch is built. */
   inheritedReach?: Inputs | undefined;
+  /** True once one of this writer's batches has renewed a guest. */
+  hasRenewed?: true;
   /** Each workload's state in the log. Undefined until this writer has emitted a full batch. */
   emitted: Map<string, Emitted> | undefined;
   /** Monotonic time at which that message was last checked to be the end of the log. */
@@ -356,6 +358,7 @@ export class PartitionWriter {
     }
     position.inputs = inputs;
     position.emitted = emitted;
+    if (batch.renewed?.length) position.hasRenewed = true;
     position.seenMs = context.moment().monotonicMs;
     if (joined !== undefined && trace !== undefined) {
       const work = { ...joined, trace };
@@ -381,13 +384,7 @@ export class PartitionWriter {
     emitted: Map<string, Emitted>,
     position: Position,
   ): { batch: DraftBatch; refused: readonly Refused[] } {
-    const { emitted: before, inheritedReach } = position;
-    // A new owner does not know which sets the commits since then have changed.
-    const renewsAll =
-      before === undefined &&
-      inheritedReach?.wideSets !== undefined &&
-      isLaterCommit(inputs, inheritedReach) &&
-      !sameWideSets(inputs, inheritedReach);
+    const renewsAll = full && mayLackRenewals(position, inputs);
     const renewed: string[] = [];
     const heads = this.#deps.heads.of(this.#partition);
     const set = new Map<string, string[]>();
@@ -458,6 +455,20 @@ function recordChange(emitted: Map<string, Emitted>, id: string, next: Emitted):
     return false;
   emitted.set(id, next);
   return true;
+}
+
+/** True if a commit may have changed a wide set without giving its guests a version, which `--wait` relies on. */
+function mayLackRenewals(
+  { emitted, inheritedReach, hasRenewed }: Position,
+  inputs: Inputs,
+): boolean {
+  // A version-keeper asks for a full batch if it has skipped others.
+  if (emitted !== undefined) return hasRenewed === true;
+  // A new owner does not know which sets the commits since the last batch have changed.
+  if (inheritedReach === undefined) return true;
+  const hasOtherSets =
+    inheritedReach.wideSets !== undefined && !sameWideSets(inputs, inheritedReach);
+  return hasOtherSets && isLaterCommit(inputs, inheritedReach);
 }
 
 function isEmpty({ set, removed, refused, renewed = [] }: BatchContent): boolean {

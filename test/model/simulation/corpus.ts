@@ -174,7 +174,7 @@ export function corpus(): readonly CorpusEntry[] {
       singleServer: false,
     })),
     // In 6 and 21, a second gateway judged a guest by the sets of its outdated row.
-    ...[0, 1, 2, 6, 21].map((index) => ({
+    ...[0, 1, 2, 6, 21, 48].map((index) => ({
       seed: FIRST_WIDE_SEED + index,
       steps: 200,
       partitions: 4,

@@ -95,6 +95,8 @@ export class GuestHostChecks {
     for (const { workload, version, body, named = body } of guests.values()) {
       this.#settled.add(`${workload} ${version} ${body.digest}`);
       this.#settled.add(`${workload} ${version} ${named.digest}`);
+      // A gateway that is reading its logs cannot work out the digest with the wide sets, and gives none.
+      if (named !== body) this.#settled.add(`${workload} ${version} `);
     }
   }
 

@@ -72,7 +72,13 @@ it("the previous release takes back the store and the agents that this release c
 
   await using downgraded = await openFixture(stateDir, report, previous);
   expect(await downgraded.read("version")).toMatchObject({ version: PREVIOUS_RELEASE });
-  await expect.poll(() => reportAll(downgraded), POLL).toEqual(changed);
+  // The route for all pods moves from the node back into the pod's policy.
+  const pod = changed.callers.shop_queue as { version: string };
+  const callers = {
+    ...changed.callers,
+    shop_queue: { ...pod, version: `${Number(pod.version) + 1}` },
+  };
+  await expect.poll(() => reportAll(downgraded), POLL).toEqual({ ...changed, callers });
   expect(await rulesOf("batch-2")).toContain("chain quarantine_forward");
   expect(await databaseCallers()).toBe(API_ADDRESS);
   await downgraded.read("label", "web-1", "role=api");

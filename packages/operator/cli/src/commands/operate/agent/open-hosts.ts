@@ -34,8 +34,6 @@ export class OpenHosts {
   readonly #allowing: ReadonlySet<string>;
   /** Cache of whether a policy body lists one of the prefixes, by digest. Hosts share bodies. */
   readonly #verdicts = new Map<string, Promise<boolean | undefined>>();
-  /** Those of `#allowing` that have dropped it. Under steady change, no single poll may know all policies. */
-  readonly #closed = new Set<string>();
 
   private constructor(
     operator: Operator,
@@ -75,14 +73,12 @@ export class OpenHosts {
       ({ workload, host, state }) =>
         workload !== this.#revoked &&
         host !== this.#revoked &&
-        !this.#closed.has(workload) &&
         (this.#allowing.has(workload) || state !== AgentState.SYNCED),
     );
     const open = await mapParallel(candidates, async (status): Promise<OpenHost[]> => {
       const { workload, state, detail, ackedVersion } = status;
       const listsPeer = await this.#listsPeer(status);
       const isOpen = listsPeer ?? (this.#allowing.has(workload) || ackedVersion > 0n);
-      if (!isOpen && state === AgentState.SYNCED) this.#closed.add(workload);
       if (!isOpen) return [];
       const why = listsPeer
         ? "this host's rules still list the revoked address"

@@ -36,6 +36,17 @@ it("claims no policy after a failed repair, until an install succeeds", () => {
   expect(installer.claimed.installed).toBe(true);
 });
 
+it("claims no policy while a failed install may be in force, however its retries fail", () => {
+  const installer = behind({ kind: "applied" }, true);
+  installer.retry();
+  // The retry fails before it reaches the kernel, so it says nothing about the first attempt.
+  installer.onApplied({ kind: "failed", detail: "nft cannot start", mayBeInForce: false });
+  expect(installer.claimed.installed).toBe(false);
+  expect(installer.retry()).toMatchObject({ record: LATER, previous: undefined });
+  installer.onApplied({ kind: "failed", detail: "nft cannot start", mayBeInForce: false });
+  expect(installer.rollBack(STORED)).toMatchObject({ installed: false });
+});
+
 describe("a host without rules that failed to install a newer policy", () => {
   it("first reinstalls the stored policy after its table was deleted", () => {
     const installer = behind({ kind: "applied" });

@@ -8,6 +8,14 @@ import { describeFault, type HostFault } from "../host-fault.ts";
 import { type PolicyRecord, rememberRefused } from "../record.ts";
 import { ChunkAssembler } from "./chunks.ts";
 import type { ApplyEffect } from "./contract.ts";
+import {
+  type HostRules,
+  lastInstalled,
+  mayBeBare,
+  rulesAfterApply,
+  rulesAfterFailedCheck,
+  rulesAtBoot,
+} from "./host-rules.ts";
 import { type PushBody, validatePush } from "./validate-push.ts";
 
 /** The next step for a push: apply a policy, or reject the push. Undefined while chunks are due. */
@@ -16,22 +24,9 @@ type PushAction = ApplyEffect | { readonly kind: "out-of-step" } | undefined;
 /**
  * Takes the host's own policy through one update at a time. It outlives sessions.
  *
- * It tracks three policies, which are the same on a healthy host: `#desired` should be installed,
- * `#inForce` is installed, and `#stored` is on disk. A push, a retry or a rollback puts a policy in
- * `#applying`, and the outcome of the apply moves it on:
- * - After `applied`, all three are that policy. Only this outcome ends `isBehind`.
- * - After `unstored`, the policy is desired and in force, but it is not on disk.
- * - After `failed`, the policy is desired. It is either known to be missing (`#isLatestMissing`),
- *   or it may be in force (`#isInstalledUnknown`).
- * - After `refused`, its digest joins `#refused`. If it was the desired policy, the one in force or
- *   on disk takes its place.
- * - After `overtaken`, the host keeps rules that a previous process installed but did not store.
- *   Only their mode is known (`#foundMode`).
- *
- * A delta applies to the stored policy, and no push may be older than the desired one. Rules that a
- * previous process left may be newer than anything on disk. An apply therefore asks to keep an
- * enforced table if it only restores the policy from before the restart, or if it would weaken a
- * host whose rules are not known yet (`#knowsHost`).
+ * It tracks three policies, which are the same on a healthy host: `#desired` should be installed, `#rules`
+ * says what is installed, and `#stored` is on disk. A delta applies to the stored policy, and no push may
+ * be older than the desired one.
  */
 export class HostInstaller {
   readonly #chunks = new ChunkAssembler(unmarshal);
@@ -39,23 +34,11 @@ export class HostInstaller {
   #stored: PolicyRecord | undefined;
   /** The latest policy that the previous process left, whether or not it was fully stored. */
   readonly #booted: PolicyRecord | undefined;
-  /** The last policy known to have been installed. */
-  #inForce: PolicyRecord | undefined;
-  /** True if it is unknown whether `#inForce` or `#desired` is installed. */
-  #isInstalledUnknown = false;
-  /** True from a failed drift check until an install succeeds. A failed install does not end it. */
-  #mayBeAltered = false;
+  #rules: HostRules;
   /** True if the latest policy is known not to be installed. */
   #isLatestMissing = false;
-  /**
-   * Mode of an installed policy that a previous process did not store. UNSPECIFIED if there is
-   * none.
-   */
-  #foundMode: EnforcementMode;
   /** The inputs of the last policy that a previous process began to install. */
   readonly #notedInputs: Inputs | undefined;
-  /** False while it is unknown what a previous process left installed. */
-  #knowsHost: boolean;
   /** The desired state: the latest accepted policy, to be installed and stored. */
   #desired: PolicyRecord | undefined;
   /** True if `#desired` was ahead of the last push, or conflicted with it (see `isAheadOf`). */
@@ -66,10 +49,10 @@ export class HostInstaller {
   #applying: PolicyRecord | undefined;
   #detail = "";
 
-  constructor({ record, latest = record, outcome, foundMode, notedInputs }: BootState) {
-    this.#notedInputs = notedInputs;
-    this.#foundMode = foundMode ?? EnforcementMode.UNSPECIFIED;
-    this.#knowsHost = latest === undefined ? foundMode !== undefined : outcome.kind !== "failed";
+  constructor(boot: BootState) {
+    const { record, latest = record, outcome } = boot;
+    this.#notedInputs = boot.notedInputs;
+    this.#rules = rulesAtBoot(boot);
     this.#stored = record;
     this.#desired = latest;
     this.#booted = latest;
@@ -99,7 +82,7 @@ export class HostInstaller {
 
   /** The installed policy, stored or not. Undefined if there is none or it is unknown. */
   get inForce(): PolicyRecord | undefined {
-    return this.#isInstalledUnknown || this.#mayBeAltered ? undefined : this.#inForce;
+    return this.#rules.kind === "installed" ? this.#rules.record : undefined;
   }
 
   /** The latest accepted policy, installed or not. Older pushes are rejected. */
@@ -110,7 +93,7 @@ export class HostInstaller {
   /** The inputs of the latest policy, which may be one that a previous process did not store. */
   get inputs(): Inputs | undefined {
     const own = this.#desired?.inputs;
-    const mayBeInForce = this.hasUnstoredPolicy || !this.#knowsHost;
+    const mayBeInForce = this.hasUnstoredPolicy || this.#rules.kind === "unread";
     return mayBeInForce && !isBelow(this.#notedInputs, own) ? this.#notedInputs : own;
   }
 
@@ -126,14 +109,14 @@ export class HostInstaller {
    * reads the value.
    */
   get mode(): EnforcementMode {
-    return this.#applying?.policy.mode === EnforcementMode.ENFORCED
-      ? EnforcementMode.ENFORCED
-      : this.#foundMode || (this.#desired?.policy.mode ?? EnforcementMode.UNSPECIFIED);
+    if (this.#applying?.policy.mode === EnforcementMode.ENFORCED) return EnforcementMode.ENFORCED;
+    if (this.#rules.kind === "inherited") return this.#rules.mode;
+    return this.#desired?.policy.mode ?? EnforcementMode.UNSPECIFIED;
   }
 
   /** True if the installed policy is one that a previous process did not store. */
   get hasUnstoredPolicy(): boolean {
-    return this.#foundMode !== EnforcementMode.UNSPECIFIED;
+    return this.#rules.kind === "inherited";
   }
 
   /** True from a failure until the latest policy is installed and stored. */
@@ -191,8 +174,7 @@ export class HostInstaller {
    * open to all traffic. The gateway then pushes the latest policy again.
    */
   retry(): ApplyEffect | undefined {
-    const isBare = this.#isLatestMissing && this.inForce === undefined && !this.hasUnstoredPolicy;
-    const former = isBare ? (this.#inForce ?? this.#stored) : undefined;
+    const former = this.#isLatestMissing && mayBeBare(this.#rules) ? this.#lastGood : undefined;
     const record = former ?? this.#desired;
     return record && this.#apply(record);
   }
@@ -213,7 +195,7 @@ export class HostInstaller {
    * Marks the installed policy as unknown, after the live ruleset could not be read or repaired.
    */
   markUnknown(detail: string): void {
-    this.#mayBeAltered = true;
+    this.#rules = rulesAfterFailedCheck(this.#rules);
     this.#isBehind = true;
     this.#detail = describeFault({ part: "kernel", detail });
   }
@@ -221,6 +203,11 @@ export class HostInstaller {
   /** Clears the refused list, so that those bodies can be retried. */
   clearRefused(): void {
     this.#refused = [];
+  }
+
+  /** The last policy that the host has accepted. */
+  get #lastGood(): PolicyRecord | undefined {
+    return lastInstalled(this.#rules) ?? this.#stored;
   }
 
   #processPush(down: Down, body: PushBody): PushAction {
@@ -231,8 +218,7 @@ export class HostInstaller {
     const afterMs = Number(down.rollbackAfterMs);
     // An unstored policy from a previous process is not available here, so it can't be a rollback
     // target.
-    const to =
-      afterMs === 0 || this.hasUnstoredPolicy ? undefined : (this.#inForce ?? this.#stored);
+    const to = afterMs === 0 || this.hasUnstoredPolicy ? undefined : this.#lastGood;
     return to === undefined ? apply : { ...apply, rollback: { to, afterMs } };
   }
 
@@ -243,10 +229,12 @@ export class HostInstaller {
     const order = { kind: "apply", record, previous: inForce?.policy, installed } as const;
     // Until this process installs a policy, rules left by the previous one may be newer.
     const isFormer =
-      this.#inForce === undefined && (record === this.#stored || record === this.#booted);
+      lastInstalled(this.#rules) === undefined &&
+      (record === this.#stored || record === this.#booted);
     // The host may be enforcing without any gateway knowing it. Don't relax the host before one
     // does.
-    const mayOpen = !this.#knowsHost && record.policy.mode !== EnforcementMode.ENFORCED;
+    const mayOpen =
+      this.#rules.kind === "unread" && record.policy.mode !== EnforcementMode.ENFORCED;
     return isFormer || mayOpen ? { ...order, keepsEnforcedTable: true } : order;
   }
 
@@ -254,19 +242,17 @@ export class HostInstaller {
     const fault = faultOf(outcome);
     if (fault !== undefined) this.#detail = describeFault(fault);
     else this.#detail = outcome.kind === "applied" ? "" : outcome.detail;
+    this.#rules = rulesAfterApply(this.#rules, record, outcome);
     switch (outcome.kind) {
       case "applied":
-        this.#stored = record;
-        this.#markInstalled(record);
-        this.#isBehind = false;
-        return;
       case "unstored":
-        this.#markInstalled(record);
-        this.#isBehind = true;
+        if (outcome.kind === "applied") this.#stored = record;
+        this.#desired = record;
+        this.#isLatestMissing = false;
+        this.#isBehind = outcome.kind === "unstored";
+        this.#refused = this.#refused.filter((digest) => digest !== record.digest);
         return;
       case "overtaken":
-        this.#foundMode = outcome.mode;
-        this.#knowsHost = true;
         this.#isBehind = true;
         return;
       case "refused":
@@ -274,30 +260,18 @@ export class HostInstaller {
         this.#refusedDetail = outcome.detail;
         if (record.digest === this.#desired?.digest) {
           // Fall back to the previous policy. A stored policy is retried indefinitely.
-          this.#desired = this.#inForce ?? this.#stored;
+          this.#desired = this.#lastGood;
           this.#isBehind = true;
         }
         return;
       case "failed":
         this.#desired = record;
-        this.#isInstalledUnknown = outcome.mayBeInForce;
         this.#isLatestMissing = !outcome.mayBeInForce;
         this.#isBehind = true;
         return;
       default:
         outcome satisfies never;
     }
-  }
-
-  #markInstalled(record: PolicyRecord): void {
-    this.#desired = record;
-    this.#inForce = record;
-    this.#foundMode = EnforcementMode.UNSPECIFIED;
-    this.#knowsHost = true;
-    this.#isInstalledUnknown = false;
-    this.#mayBeAltered = false;
-    this.#isLatestMissing = false;
-    this.#refused = this.#refused.filter((digest) => digest !== record.digest);
   }
 
   #reject(detail: string): PushAction {

@@ -266,9 +266,10 @@ class TestEvaluator {
         : atEnd.map((grant) => ({ ...grant, peers: grant.peers & forwarded }));
     const send = (grants: readonly Grant[], member: number) => {
       if (endpoint === undefined || !hasOutbound) return grants;
+      const sent = this.#restrict(rules, grants, member, group, name);
       // One class can mix workloads with and without the exemption, so it never proves `allowed`.
-      const exempt = check.mustPass || group ? [] : intersectGrants(grants, this.#alwaysSend);
-      return [...this.#restrict(rules, grants, member, group, name), ...exempt];
+      if (check.mustPass || group !== undefined) return sent;
+      return [...sent, ...intersectGrants(grants, this.#alwaysSend)];
     };
     const direct = { accepted, passing: send(accepted, endpoint?.member ?? 0), send };
     const passing = [...this.#sites.passing(rules, destination, direct), ...fromHost];

@@ -5,10 +5,8 @@ import { containsCidr, isCidr } from "@ringwall/policy";
 import { readNodeNetwork, type Tunnel, type WorkloadRecord } from "@ringwall/wire";
 import { hostRoute } from "../connections/address-classes.ts";
 import { reasonFor } from "../explain/reasons.ts";
-import { type Question, routesAt } from "./question.ts";
+import { type Decide, type Question, routesAt } from "./question.ts";
 import { type ConnectionVerdict, withGap, withNote } from "./verdict.ts";
-
-type Decide = (question: Question) => ConnectionVerdict;
 
 /** Returns the tunnels through which a node reaches any of these addresses. */
 export function tunnelsTo(

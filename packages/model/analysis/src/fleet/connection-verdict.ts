@@ -8,12 +8,24 @@ import type { FleetModel } from "./fleet-model.ts";
 import { withNameGaps } from "./name-gaps.ts";
 import { withPublishedPorts } from "./published-ports.ts";
 import { withQuarantines } from "./quarantine-effects.ts";
-import { type Question, resolveQuestion } from "./question.ts";
+import { type Decide, type Question, resolveQuestion } from "./question.ts";
 import { withSourceDrops } from "./source-drops.ts";
 import { withSourceNat } from "./source-nat.ts";
 import { translate } from "./translation.ts";
 import { withUnknownAddresses } from "./unknown-addresses.ts";
 import { type ConnectionVerdict, canPass, type Gap, openness } from "./verdict.ts";
+
+/**
+ * What lies between a question and the rules, outermost first. A stage asks the stages after it, once or
+ * for several variants of the question, and combines their verdicts.
+ */
+const STAGES: readonly ((question: Question, next: Decide) => ConnectionVerdict)[] = [
+  withPublishedPorts,
+  withNameGaps,
+  withUnknownAddresses,
+  withClusterSources,
+  withSourceNat,
+];
 
 /** Explains a connection. One to a service passes if it does to every endpoint. Throws ExplainError. */
 export function connectionVerdict(
@@ -60,15 +72,7 @@ function directVerdict(
   query: ConnectionQuery,
 ): ConnectionVerdict {
   const question = resolveQuestion(configuration, fleet, query);
-  const decide = (asked: Question) => withQuarantines(asked, verdictOfEnds(asked));
-  const ruled = withPublishedPorts(question, (dialled) =>
-    withNameGaps(dialled, (named) =>
-      withUnknownAddresses(named, (asked) =>
-        withClusterSources(asked, (seen) => withSourceNat(seen, decide)),
-      ),
-    ),
-  );
-  const verdict = withSourceDrops(question, ruled);
+  const verdict = withSourceDrops(question, decideFrom(0, question));
   const shared = [query.from, query.to]
     .filter((id) => fleet.networkOwnerOf(id) !== id)
     .map((id) => `${id} is on the network of ${fleet.networkOwnerOf(id)}, and counts as that node`);
@@ -80,6 +84,12 @@ function directVerdict(
     ...verdict,
     ...distinctCaveats([...shared, ...verdict.notes, ...sharers], verdict.gaps),
   };
+}
+
+function decideFrom(index: number, question: Question): ConnectionVerdict {
+  const stage = STAGES[index];
+  if (stage === undefined) return withQuarantines(question, verdictOfEnds(question));
+  return stage(question, (asked) => decideFrom(index + 1, asked));
 }
 
 function distinctCaveats(

@@ -13,10 +13,8 @@ import {
 import { ruleLabel } from "../explain/explanation.ts";
 import { shortList } from "../explain/phrases.ts";
 import { PARTS_MAX, splitAllAddresses } from "../explain/resolve-ends.ts";
-import type { Question } from "./question.ts";
+import type { Decide, Question } from "./question.ts";
 import { type ConnectionVerdict, canPass, type Gap, withGap, withNote } from "./verdict.ts";
-
-type Decide = (question: Question) => ConnectionVerdict;
 
 /** Returns the verdict of `decide`, with a gap wherever a DNS answer can reverse it. */
 export function withNameGaps(question: Question, decide: Decide): ConnectionVerdict {

@@ -6,10 +6,8 @@ import type { WorkloadRecord } from "@ringwall/wire";
 import { hostRoute, isLocalRoute } from "../connections/address-classes.ts";
 import { reasonFor } from "../explain/reasons.ts";
 import { listensAt, type PublishedSocket } from "./published-sockets.ts";
-import { askRules, type Question, routesAt } from "./question.ts";
+import { askRules, type Decide, type Question, routesAt } from "./question.ts";
 import { type ConnectionVerdict, canPass, openness, withGap, withNote } from "./verdict.ts";
-
-type Decide = (question: Question) => ConnectionVerdict;
 
 /** Says that other hosts cannot call a container's port. */
 export function unpublishedText(host: string, container: string): string {

@@ -25,7 +25,7 @@ import type { ConnectionExplanation } from "../explain/explanation.ts";
 import { shortList } from "../explain/phrases.ts";
 import type { FleetModel } from "./fleet-model.ts";
 import { isBypassed } from "./guest-report.ts";
-import type { Gap } from "./verdict.ts";
+import type { ConnectionVerdict, Gap } from "./verdict.ts";
 
 export type End = "source" | "destination";
 
@@ -33,6 +33,8 @@ export interface Question extends ConnectionQuery, Pick<ExplainOptions, "source"
   readonly configuration: Configuration;
   readonly fleet: FleetModel;
 }
+
+export type Decide = (question: Question) => ConnectionVerdict;
 
 /** Resolves the ends that the registry alone would attribute to the wrong workload, or to none. */
 export function resolveQuestion(

@@ -5,7 +5,7 @@ import { isLocalRoute } from "../connections/address-classes.ts";
 import { ruleLabel } from "../explain/explanation.ts";
 import { reasonFor } from "../explain/reasons.ts";
 import { masqueradedRoutes } from "./guest-report.ts";
-import { endsOf, type Question, routesAt } from "./question.ts";
+import { type Decide, endsOf, type Question, routesAt } from "./question.ts";
 import { type ConnectionVerdict, canPass, withGap, withNote } from "./verdict.ts";
 
 /** Says whose address the destination of a masqueraded guest sees. */
@@ -14,10 +14,7 @@ export function masqueradeText(host: string, guest: string, destination: string)
 }
 
 /** Returns the verdict that `decide` gives for the source address that arrives. */
-export function withSourceNat(
-  question: Question,
-  decide: (question: Question) => ConnectionVerdict,
-): ConnectionVerdict {
+export function withSourceNat(question: Question, decide: Decide): ConnectionVerdict {
   const { fleet } = question;
   const own = decide(question);
   const { source, destination } = endsOf(question, own);
@@ -80,7 +77,7 @@ function withClusterNat(
   question: Question,
   verdict: ConnectionVerdict,
   node: string,
-  decide: (question: Question) => ConnectionVerdict,
+  decide: Decide,
 ): ConnectionVerdict {
   const { fleet } = question;
   const { source, destination } = endsOf(question, verdict);

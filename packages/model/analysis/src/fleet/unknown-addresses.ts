@@ -3,14 +3,11 @@ import { packetCidr } from "@ringwall/addresses";
 import { containsCidr } from "@ringwall/policy";
 import { hostRoute } from "../connections/address-classes.ts";
 import { prefixesOf } from "../connections/compared-fleet.ts";
-import { endsOf, type Question, routesAt } from "./question.ts";
+import { type Decide, endsOf, type Question, routesAt } from "./question.ts";
 import { type ConnectionVerdict, canPass, withGap, withNote } from "./verdict.ts";
 
 /** Returns the verdict of `decide`, with a gap for each such end that can reverse it. */
-export function withUnknownAddresses(
-  question: Question,
-  decide: (question: Question) => ConnectionVerdict,
-): ConnectionVerdict {
+export function withUnknownAddresses(question: Question, decide: Decide): ConnectionVerdict {
   const { fleet } = question;
   let verdict = decide(question);
   const ends = endsOf(question, verdict);
@@ -46,7 +43,7 @@ export function withUnknownAddresses(
 function withUnknownNat(
   question: Question,
   verdict: ConnectionVerdict,
-  decide: (question: Question) => ConnectionVerdict,
+  decide: Decide,
 ): ConnectionVerdict {
   const { fleet } = question;
   const { source, destination } = endsOf(question, verdict);

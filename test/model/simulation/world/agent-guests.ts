@@ -72,7 +72,6 @@ export class AgentGuests {
         load: () => store.load(),
         prepare: (state) => store.prepare(state),
         save: (state) => store.save(state).then(() => checks.saved(state)),
-        close: () => store.close(),
       },
     };
   }

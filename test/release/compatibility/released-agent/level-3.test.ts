@@ -89,14 +89,13 @@ describe.each([
     ).toEqual(keptRules);
   });
 
-  it.each(["a clean stop", "a kill"])("closes only that stored guest after %s", async (end) => {
+  it("closes only that stored guest", async () => {
     const directory = await mkdtemp(join(root, "state-"));
     const store = new GuestFileStore("node-1", directory);
     const first = stateWith(1n, { a: PLAIN, b: PLAIN });
     await store.load();
     await store.save(first);
     await store.save(stateWith(2n, { a: policy }, first));
-    if (end === "a clean stop") await store.close();
     const rulesIn = async (Store: typeof GuestFileStore) => {
       const { guests } = (await new Store("node-1", directory).load()).latest;
       return ["a", "b"].map((id) => bodyRules(guests.get(id)?.body.policy));

@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GuestFileStore } from "@ringwall/agent";
@@ -19,14 +19,31 @@ describe("guests that the previous release stored and this release changed", () 
     return () => rm(root, { recursive: true, force: true });
   }, 120_000);
 
-  it.each(["a clean stop", "a kill"])("open whole in that release after %s", async (end) => {
-    const directory = await mkdtemp(join(tmpdir(), "ringwall-downgrade-"));
-    onTestFinished(() => rm(directory, { recursive: true, force: true }));
-    await new ReleasedStore("node-1", directory).save(WIDE);
-    const store = new GuestFileStore("node-1", directory);
-    expect(await store.load()).toEqual(restoreGuests(WIDE));
-    await store.save(NARROW);
-    if (end === "a clean stop") await store.close();
-    expect(await new ReleasedStore("node-1", directory).load()).toEqual(restoreGuests(NARROW));
+  it.each(["a clean stop", "a kill"])(
+    "open whole in both, if that release ended in %s",
+    async (end) => {
+      const directory = await mkdtemp(join(tmpdir(), "ringwall-downgrade-"));
+      onTestFinished(() => rm(directory, { recursive: true, force: true }));
+      const released = new ReleasedStore("node-1", directory);
+      await released.save(WIDE);
+      if (end === "a clean stop") await released.close();
+      const store = new GuestFileStore("node-1", directory);
+      expect(await store.load()).toEqual(restoreGuests(WIDE));
+      await store.save(NARROW);
+      expect(await new ReleasedStore("node-1", directory).load()).toEqual(restoreGuests(NARROW));
+    },
+  );
+
+  it("open from the spare directory in that release, after the disk has failed", async () => {
+    const root = await mkdtemp(join(tmpdir(), "ringwall-downgrade-"));
+    onTestFinished(() => rm(root, { recursive: true, force: true }));
+    const [directory, spare] = [join(root, "state"), join(root, "run")];
+    await new ReleasedStore("node-1", directory, spare).save(WIDE);
+    await mkdir(join(directory, "guests", "journal.tmp"));
+    const store = new GuestFileStore("node-1", directory, spare);
+    await store.load();
+    await expect(store.save(NARROW)).rejects.toMatchObject({ code: "store-unwritable" });
+    const found = await new ReleasedStore("node-1", directory, spare).load();
+    expect(found).toEqual(restoreGuests(NARROW));
   });
 });

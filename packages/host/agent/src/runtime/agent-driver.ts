@@ -209,7 +209,7 @@ export class AgentDriver {
     // Wait for any apply in progress, so that the kernel and the disk agree.
     await this.#hostMutex.run(() => Promise.resolve());
     await this.#guests?.stop().catch((thrown: unknown) => {
-      this.#deps.log("warn", "cannot write the guests' snapshot; their journal is kept", {
+      this.#deps.log("warn", "cannot save the guests' last change", {
         workload: this.#deps.env.workload,
         detail: messageOf(thrown),
       });

@@ -299,17 +299,19 @@ describe("an agent with guests", () => {
     expect(reported()).toBe(3);
   });
 
-  it("saves an install that a stop interrupts, and then closes the store", async () => {
+  it("saves an install that a stop interrupts", async () => {
     const node = await GuestBench.with({ a: WIDE });
     const sent = node.send({ body: { case: "guests", value: wholePush(2n, { a: NARROW }) } });
     await Promise.all([node.agent?.stop(), sent]);
-    expect(node.store.closedWith?.guests.get("a")?.body.policy).toEqual(NARROW);
+    expect((await node.store.load()).saved.guests.get("a")?.body.policy).toEqual(NARROW);
   });
 
-  it("stops although its store can't be closed", async () => {
+  it("stops although its last install can't be saved", async () => {
     const node = await GuestBench.with({ a: WIDE });
     node.store.isFull = true;
+    const sent = node.send({ body: { case: "guests", value: wholePush(2n, { a: NARROW }) } });
     await expect(node.agent?.stop()).resolves.toBeUndefined();
+    await sent;
   });
 
   it("repeats a pod's report only while the registry lacks its addresses", async () => {

@@ -61,7 +61,7 @@ export class GuestDriver implements GuestLink {
   #running: Promise<void> | undefined;
   /** The guests that were just installed, until the session asks to save them. */
   #unsaved: GuestState | undefined;
-  #closed: Promise<void> | undefined;
+  #lastSave: Promise<void> | undefined;
   /** Ends the wait of `installNodeRoutes`. */
   #endRouteWait: (() => void) | undefined;
   #unwatch: readonly (() => void)[] = [];
@@ -157,8 +157,9 @@ export class GuestDriver implements GuestLink {
   async stop(): Promise<void> {
     for (const unwatch of this.#unwatch) unwatch();
     await this.#idle();
-    this.#closed ??= this.#closeStore();
-    await this.#closed;
+    // A stopped session asks for no save.
+    this.#lastSave ??= this.#unsaved && this.#store.save(this.#unsaved);
+    await this.#lastSave;
   }
 
   policies(): ReadonlyMap<string, PolicyRecord> {
@@ -226,12 +227,6 @@ export class GuestDriver implements GuestLink {
       outcome = failedInstall(thrown);
     }
     return { kind: "guests-installed", outcome };
-  }
-
-  async #closeStore(): Promise<void> {
-    // A stopped session asks for no save, without which the store would write no snapshot.
-    if (this.#unsaved !== undefined) await this.#store.save(this.#unsaved);
-    await this.#store.close?.();
   }
 
   async #save(state: GuestState): Promise<GuestMessage> {

@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from "vitest";
 import { type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { body, stateWith } from "../guests/testing/pushes.ts";
 import { GuestFileStore } from "./guest-file-store.ts";
+import { GuestSnapshot } from "./guest-snapshot.ts";
 import type { StoredGuests } from "./guest-store.ts";
 import { type DiskImage, disk, MEMORY } from "./testing/crash-disk.ts";
 
@@ -15,28 +16,26 @@ const FIRST = stateWith(1n, { a: body(80, ["10.0.0.0/8"]), b: body(443, ["10.9.0
 const version = (n: number) =>
   stateWith(BigInt(n), { a: body(80, ["10.1.0.0/16", "10.2.0.0/16", `10.0.0.${n}/32`]) }, FIRST);
 
-type Step = readonly ["prepare" | "save", number] | readonly ["close" | "restart"];
+type Step = readonly ["prepare" | "save", number] | readonly ["restart"];
 const push = (n: number): Step[] => [
   ["prepare", n],
   ["save", n],
 ];
 const HISTORY: readonly Step[] = [
+  ["restart"],
   ...push(2),
   ...push(3),
   // The host refuses version 4.
   ["prepare", 4],
   ...push(3),
-  ["close"],
   ["restart"],
   ...push(3),
   ...push(5),
   ["prepare", 6],
-  ["close"],
   ["restart"],
   ...push(6),
   ["restart"],
   ...push(7),
-  ["close"],
 ];
 
 /** Files after a crash, and the versions that they may hold. 0 stands for no guests. */
@@ -48,10 +47,19 @@ interface Crash {
   readonly oldestSaved: number;
 }
 
+/** The history starts on an empty disk, or from version 2 in the snapshot of an older agent. */
+const STARTS = [0, 2];
+
+async function resetDisk(start: number): Promise<void> {
+  disk.reset();
+  if (start > 0) await new GuestSnapshot("node-1", "/state/guests").save(version(start));
+  disk.reset(disk.afterKill());
+}
+
 /** Runs the history, and returns what a crash at each point leaves. */
-async function collectCrashes(withTornWrites: boolean): Promise<Crash[]> {
+async function collectCrashes(start: number, withTornWrites: boolean): Promise<Crash[]> {
   const crashes: Crash[] = [];
-  let [kernel, acknowledged, newest] = [0, 0, 0];
+  let [kernel, acknowledged, newest] = [start, start, start];
   let store = open();
   for (const [index, step] of HISTORY.entries()) {
     const add = (image: DiskImage, kind: string, oldest: number) => {
@@ -68,8 +76,7 @@ async function collectCrashes(withTornWrites: boolean): Promise<Crash[]> {
         kernel = Math.min(kernel, step[1]);
         await store[step[0]](version(step[1]));
         if (step[0] === "save") acknowledged = step[1];
-      } else if (step[0] === "close") await store.close();
-      else {
+      } else {
         store = open();
         await store.load();
       }
@@ -133,23 +140,27 @@ async function checkCrashes(crashes: readonly Crash[], seen: Set<string>): Promi
 
 describe("the stored guests", { timeout: 300_000 }, () => {
   it("survive a crash after every file operation and every written byte", async () => {
-    disk.reset();
     const seen = new Set<string>();
-    await checkCrashes(await collectCrashes(true), seen);
+    for (const start of STARTS) {
+      await resetDisk(start);
+      await checkCrashes(await collectCrashes(start, true), seen);
+    }
     expect(seen.size).toBeGreaterThan(1_000);
   });
 
   it.each([1, 2, 8, 1_000])(
     "survive any crash after %i operations in a row have failed, at any point",
     async (failures) => {
-      disk.reset();
-      await collectCrashes(false);
-      const { operations } = disk.counts;
       const seen = new Set<string>();
-      for (let first = 1; first <= operations; first += 1) {
-        disk.reset();
-        disk.fails = (operation) => operation >= first && operation < first + failures;
-        await checkCrashes(await collectCrashes(false), seen);
+      for (const start of STARTS) {
+        await resetDisk(start);
+        await collectCrashes(start, false);
+        const { operations } = disk.counts;
+        for (let first = 1; first <= operations; first += 1) {
+          await resetDisk(start);
+          disk.fails = (operation) => operation >= first && operation < first + failures;
+          await checkCrashes(await collectCrashes(start, false), seen);
+        }
       }
     },
   );
@@ -168,11 +179,10 @@ describe("the stored guests", { timeout: 300_000 }, () => {
     expect([...outcomes]).toEqual(["lost", 4]);
   });
 
-  it.each([true, false])("need no write after a restart (clean stop: %s)", async (isClean) => {
+  it.each([true, false])("need no write after a restart (snapshot: %s)", async (isSnapshot) => {
     disk.reset();
-    const first = open();
-    await first.save(version(2));
-    if (isClean) await first.close();
+    await open().save(version(2));
+    if (isSnapshot) await new GuestSnapshot("node-1", "/state/guests").save(version(2));
     disk.reset(disk.afterKill());
     const store = open();
     await store.save((await store.load()).latest);

@@ -6,6 +6,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { type GuestState, hasStandIn } from "../guests/guest-record.ts";
 import { body, stateWith } from "../guests/testing/pushes.ts";
 import { FileStore } from "./file-store.ts";
+import { GuestDirectory } from "./guest-directory.ts";
 import { GuestFileStore } from "./guest-file-store.ts";
 import { GuestSnapshot } from "./guest-snapshot.ts";
 
@@ -26,15 +27,22 @@ const packs = async () => (await readdir(path())).filter((name) => name.includes
 const policies = ({ guests }: GuestState) =>
   Object.fromEntries([...guests].map(([id, guest]) => [id, guest.body.policy]));
 
-/** Stores guest `a` with a wide policy and then with a narrow one, and leaves a snapshot. */
+/** Stores guest `a` with a wide policy and then with a narrow one, and leaves a snapshot as 0.7.0 did. */
 async function storeHistory(): Promise<GuestState> {
   const store = open();
   const first = stateWith(1n, { a: WIDE });
   await store.save(first);
   const second = stateWith(2n, { a: NARROW }, first);
   await store.save(second);
-  await store.close();
+  await openSnapshot().save(second);
+  await rm(path("journal"));
   return second;
+}
+
+/** Makes both an append to the journal and its replacement fail. */
+async function breakDisk(): Promise<void> {
+  await rm(path("journal"));
+  await mkdir(path("journal.tmp"));
 }
 
 describe("GuestFileStore", () => {
@@ -138,8 +146,7 @@ describe("GuestFileStore", () => {
     const store = open();
     const first = stateWith(1n, { a: WIDE });
     await store.save(first);
-    await store.close();
-    await mkdir(path("journal.tmp"));
+    await breakDisk();
     const second = stateWith(2n, { a: NARROW }, first);
     await expect(store.save(second)).rejects.toMatchObject({ code: "store-unwritable" });
     const restarted = open();
@@ -152,12 +159,33 @@ describe("GuestFileStore", () => {
     expect(policies((await open().load()).saved)).toEqual({ a: NARROW });
   });
 
+  it("reads a journal in the spare directory too, and removes it once the disk has caught up", async () => {
+    const first = stateWith(1n, { a: WIDE });
+    await open().save(first);
+    const spare = new GuestDirectory("node-1", join(root, "run", "guests"));
+    await spare.save(stateWith(2n, { a: NARROW }, first));
+    const store = open();
+    const { latest } = await store.load();
+    expect(policies(latest)).toEqual({ a: NARROW });
+    await store.save(latest);
+    expect(await readdir(join(root, "run"))).toEqual([]);
+  });
+
+  it("replaces an older agent's snapshot with a journal at the first change", async () => {
+    const state = await storeHistory();
+    const store = open();
+    await store.save((await store.load()).latest);
+    expect(await readdir(path())).not.toContain("journal");
+    await store.save(stateWith(3n, { a: OTHER }, state));
+    expect(await readdir(path())).toEqual(["journal"]);
+    expect(policies((await open().load()).saved)).toEqual({ a: OTHER });
+  });
+
   it("says so if the spare directory fails too", async () => {
     const store = open();
     const first = stateWith(1n, { a: WIDE });
     await store.save(first);
-    await store.close();
-    await mkdir(path("journal.tmp"));
+    await breakDisk();
     await rm(join(root, "run"), { recursive: true, force: true });
     await writeFile(join(root, "run"), "");
     await expect(store.save(stateWith(2n, { a: NARROW }, first))).rejects.toMatchObject({

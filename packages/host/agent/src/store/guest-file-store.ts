@@ -4,7 +4,7 @@ import { unwritableError } from "@ringwall/files";
 import { type GuestRecord, type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { describeLostPolicies } from "../guests/lost-policies.ts";
 import { staleGuestReason } from "../policy-position.ts";
-import { GuestDirectory } from "./guest-directory.ts";
+import { GuestDirectory, readGuests } from "./guest-directory.ts";
 import { GuestSnapshot } from "./guest-snapshot.ts";
 import type { GuestStore, StoredGuests } from "./guest-store.ts";
 import { findLostGuests, GuestWatermark, reaches } from "./guest-watermark.ts";
@@ -22,7 +22,10 @@ export class GuestFileStore implements GuestStore {
   readonly #directory: string;
   readonly #disk: GuestDirectory;
   readonly #watermark: GuestWatermark;
-  /** Never a journal: an older agent would ignore it, and trust an outdated snapshot on the disk. */
+  /**
+   * Written as a snapshot: 0.7.0 would ignore a journal there, and trust the outdated guests on the disk.
+   * A journal is read too, so that the next release can write one and drop the snapshot's writer.
+   */
   readonly #spare: GuestSnapshot | undefined;
   #isSpareUsed = false;
 
@@ -40,7 +43,7 @@ export class GuestFileStore implements GuestStore {
     const watermarkFaults: string[] = [];
     const watermark = await this.#watermark.load(watermarkFaults);
     const { saved, prepared, wasUsed } = await this.#disk.load(faults);
-    const spare = await this.#spare?.load([]);
+    const spare = this.#spare && (await readGuests(this.#spare, []));
     this.#isSpareUsed = spare?.wasUsed ?? false;
     faults.push(...watermarkFaults);
     const installed = merge(saved, spare?.saved);
@@ -82,14 +85,6 @@ export class GuestFileStore implements GuestStore {
     } catch {
       // The next save tries again.
     }
-  }
-
-  async close(): Promise<void> {
-    // After a failed write, the disk may be behind the spare directory.
-    if (this.#isSpareUsed) return;
-    await this.#disk.close().catch((thrown: unknown) => {
-      throw unwritableError(this.#directory, thrown);
-    });
   }
 
   async #saveToDisk(state: GuestState): Promise<void> {

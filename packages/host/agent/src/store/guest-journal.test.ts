@@ -103,7 +103,7 @@ describe("the guests' journal", { timeout: 120_000 }, () => {
       bodies: fc.array(fc.tuple(fc.array(id, { maxLength: 2 }), policy), { maxLength: 2 }),
       gone: fc.array(id, { maxLength: 1 }),
       networks: fc.subarray(["10.244.0.0/24"]),
-      end: fc.constantFrom("saved", "saved", "saved", "refused", "killed", "stopped"),
+      end: fc.constantFrom("saved", "saved", "saved", "refused", "restarted"),
     });
     const property = fc.asyncProperty(fc.array(update), async (updates) => {
       disk.reset();
@@ -119,13 +119,12 @@ describe("the guests' journal", { timeout: 120_000 }, () => {
         await store.prepare({ guests, networks });
         if (end !== "refused") state = { guests, networks };
         await store.save(state);
-        if (end === "stopped") await store.close();
         const next = open();
         const loaded = await next.load();
         expect(loaded).toEqual(restoreGuests(state));
         await new GuestSnapshot("node-1", `/${at}/guests`).save(state);
         expect(loaded).toEqual(await new GuestFileStore("node-1", `/${at}`).load());
-        if (end === "killed" || end === "stopped") [store, state] = [next, loaded.latest];
+        if (end === "restarted") [store, state] = [next, loaded.latest];
       }
     });
     await fc.assert(property);

@@ -1,7 +1,7 @@
-import { readdir, readFile, rename, rm } from "node:fs/promises";
+import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { failure, messageOf, type Result, success, systemCode, unwrap } from "@ringwall/basics";
-import { prepareFile, syncDirectory } from "@ringwall/files";
+import { replaceFile, syncDirectory } from "@ringwall/files";
 import { createHeldBody, type HeldBody } from "@ringwall/guest-tables";
 import { assemble } from "@ringwall/rendered";
 import { type GuestRecord, type GuestState, hasStandIn } from "../guests/guest-record.ts";
@@ -32,22 +32,20 @@ interface EncodedHeads {
   readonly bodies: ReadonlySet<HeldBody>;
 }
 
-/** The heads of all of a host's guests and their objects, in the files that every release reads. */
+/**
+ * The heads of all of a host's guests and their objects. Agents up to 0.7.0 left this format in the
+ * state directory when they stopped. It is now written only to the spare directory, which is in memory.
+ */
 export class GuestSnapshot {
-  readonly #host: string;
-  readonly #path: string;
+  readonly host: string;
+  readonly path: string;
   #packs: ObjectPacks;
   /** What each file of heads holds. */
   readonly #files = new Map<HeadsFile, EncodedHeads>();
-  /** What `heads.tmp` holds, once it is synced. */
-  #staged: EncodedHeads | undefined;
-  /** False while a power cut could undo a rename, also one by a process that was killed. */
-  #isSynced = false;
-  #encoded: (EncodedHeads & { readonly state: GuestState }) | undefined;
 
   constructor(host: string, path: string) {
-    this.#host = host;
-    this.#path = path;
+    this.host = host;
+    this.path = path;
     this.#packs = new ObjectPacks(path);
   }
 
@@ -55,10 +53,10 @@ export class GuestSnapshot {
   async load(faults: string[]): Promise<DirectoryContent & { readonly mayHaveHeads: boolean }> {
     let names: string[];
     try {
-      names = await readdir(this.#path);
+      names = await readdir(this.path);
     } catch (thrown) {
       const isMissing = systemCode(thrown) === "ENOENT";
-      if (!isMissing) faults.push(`${this.#path} can't be read: ${String(thrown)}`);
+      if (!isMissing) faults.push(`${this.path} can't be read: ${String(thrown)}`);
       return {
         saved: undefined,
         prepared: undefined,
@@ -86,105 +84,54 @@ export class GuestSnapshot {
     };
   }
 
-  /**
-   * Replaces `heads.next`, after the objects that it needs. That is enough for a killed process. A
-   * power cut may undo it until `save`, but also clears the kernel's rules.
-   */
-  async prepare(state: GuestState): Promise<void> {
-    const heads = this.#encode(state);
-    if (isSame(this.#files.get("heads.next"), heads)) return;
-    const wasSynced = this.#isSynced;
-    // A file system can commit concurrent syncs together.
-    await settleAll([
-      this.#packs.write(heads.bodies),
-      prepareFile(join(this.#path, "heads.next"), heads.bytes),
-      this.#stage(heads),
-    ]);
-    await this.#commit("heads.next", heads);
-    // Otherwise packs would pile up while every install fails.
-    if (!wasSynced) await this.#sync();
+  /** Replaces `heads.next`. */
+  prepare(state: GuestState): Promise<void> {
+    return this.#write("heads.next", state);
   }
 
-  /** Replaces both files of heads durably. Skips what is up to date. */
+  /** Replaces both files of heads. */
   async save(state: GuestState): Promise<void> {
     await this.prepare(state);
-    const heads = this.#encode(state);
-    if (!isSame(this.#files.get("heads"), heads)) {
-      await this.#stage(heads);
-      this.#staged = undefined;
-      await this.#commit("heads", heads);
-    }
-    if (!this.#isSynced) await this.#sync();
+    await this.#write("heads", state);
   }
 
   /** Deletes the snapshot durably. At each step, the files that remain have the newest heads or none. */
   async clear(): Promise<void> {
     this.#files.clear();
-    this.#staged = undefined;
-    this.#encoded = undefined;
-    this.#packs = new ObjectPacks(this.#path);
-    const names = await readdir(this.#path).catch((thrown: unknown): string[] => {
+    this.#packs = new ObjectPacks(this.path);
+    const names = await readdir(this.path).catch((thrown: unknown): string[] => {
       if (systemCode(thrown) === "ENOENT") return [];
       throw thrown;
     });
     const heads = HEADS_FILES.filter((file) => names.includes(file));
-    for (const file of heads) await rm(join(this.#path, file));
-    if (heads.length > 0) await syncDirectory(this.#path);
-    for (const name of names) if (PACK_NAME.test(name)) await rm(join(this.#path, name));
+    for (const file of heads) await rm(join(this.path, file));
+    if (heads.length > 0) await syncDirectory(this.path);
+    for (const name of names) if (PACK_NAME.test(name)) await rm(join(this.path, name));
   }
 
   /** Deletes the snapshot and its directory. */
   async remove(): Promise<void> {
     await this.clear();
-    await rm(this.#path, { recursive: true, force: true });
+    await rm(this.path, { recursive: true, force: true });
   }
 
-  #encode(state: GuestState): EncodedHeads {
-    if (this.#encoded === undefined || !hasSameRecords(this.#encoded.state, state)) {
-      this.#encoded = { state, bytes: encodeHeadsFile(this.#host, state), bodies: bodiesOf(state) };
-    }
-    return this.#encoded;
-  }
-
-  async #stage(heads: EncodedHeads): Promise<void> {
-    if (isSame(this.#staged, heads)) return;
-    this.#staged = undefined;
-    await prepareFile(join(this.#path, "heads"), heads.bytes);
-    this.#staged = heads;
-  }
-
-  async #commit(file: HeadsFile, heads: EncodedHeads): Promise<void> {
-    const path = join(this.#path, file);
-    this.#isSynced = false;
-    await rename(`${path}.tmp`, path).catch((thrown: unknown) => this.#distrust(thrown, heads));
+  /** A kill at any step leaves each file of heads with the objects that it needs. */
+  async #write(file: HeadsFile, state: GuestState): Promise<void> {
+    const heads = { bytes: encodeHeadsFile(this.host, state), bodies: bodiesOf(state) };
+    if (isSame(this.#files.get(file), heads)) return;
+    await this.#packs.write(heads.bodies);
+    await replaceFile(join(this.path, file), heads.bytes);
     this.#files.set(file, heads);
-  }
-
-  /** Packs are deleted only here, when no power cut can bring back heads that need them. */
-  async #sync(): Promise<void> {
-    await syncDirectory(this.#path).catch((thrown: unknown) => this.#distrust(thrown));
-    this.#isSynced = true;
-    await this.#packs.collectGarbage(new Set(this.#liveBodies()));
-  }
-
-  /** After a failure the files may have any recent content, so both must be written again. */
-  #distrust(thrown: unknown, attempted?: EncodedHeads): never {
-    const bodies = new Set([...this.#liveBodies(), ...(attempted?.bodies ?? [])]);
-    const unknown = { bytes: new Uint8Array(), bodies };
-    this.#files.set("heads", unknown).set("heads.next", unknown);
-    throw thrown;
-  }
-
-  #liveBodies(): HeldBody[] {
-    return [...this.#files.values()].flatMap(({ bodies }) => [...bodies]);
+    const live = [...this.#files.values()].flatMap(({ bodies }) => [...bodies]);
+    await this.#packs.collectGarbage(new Set(live));
   }
 
   async #readHeads(file: HeadsFile, faults: string[]) {
-    const path = join(this.#path, file);
+    const path = join(this.path, file);
     try {
       const bytes = await readFile(path);
       const heads = unwrap(decodeHeadsFile(bytes));
-      if (heads.host === this.#host) return { bytes, heads };
+      if (heads.host === this.host) return { bytes, heads };
       faults.push(`${path} is ignored: it belongs to workload "${heads.host}"`);
     } catch (thrown) {
       faults.push(`${path} is damaged: ${messageOf(thrown)}`);
@@ -196,20 +143,6 @@ export class GuestSnapshot {
 /** Equal heads still need their objects if a stand-in was replaced by the real body. */
 function isSame(known: EncodedHeads | undefined, heads: EncodedHeads): boolean {
   return known?.bodies.size === heads.bodies.size && Buffer.compare(known.bytes, heads.bytes) === 0;
-}
-
-function hasSameRecords(one: GuestState, other: GuestState): boolean {
-  return (
-    one.networks === other.networks &&
-    one.guests.size === other.guests.size &&
-    [...one.guests.values()].every((record) => other.guests.get(record.workload) === record)
-  );
-}
-
-/** Like `Promise.all`, but waits for all writes, so that none overlaps with the next attempt. */
-async function settleAll(writes: readonly Promise<void>[]): Promise<void> {
-  await Promise.allSettled(writes);
-  await Promise.all(writes);
 }
 
 function bodiesOf({ guests }: GuestState): Set<HeldBody> {

@@ -23,8 +23,6 @@ export interface GuestStore {
   prepare?(state: GuestState): Promise<void>;
   /** Records the installed guests. */
   save(state: GuestState): Promise<void>;
-  /** Leaves the guests in a form that older agents can read. Nothing is lost without this call. */
-  close?(): Promise<void>;
 }
 
 /** Returns what a store that has saved `state` loads. */

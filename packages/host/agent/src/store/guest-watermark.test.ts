@@ -13,6 +13,7 @@ import { beforeEach, describe, expect, it, vi } from "vitest";
 import { type GuestState, hasStandIn, isEnforced } from "../guests/guest-record.ts";
 import { body, stateWith } from "../guests/testing/pushes.ts";
 import { GuestFileStore } from "./guest-file-store.ts";
+import { GuestSnapshot } from "./guest-snapshot.ts";
 import { type DiskImage, disk } from "./testing/crash-disk.ts";
 
 vi.mock("node:fs/promises", async () => (await import("./testing/crash-disk.ts")).disk.fs);
@@ -49,13 +50,18 @@ const ISOLATED = stateWith(4n, { a: QUARANTINED }, NARROWED);
 const HISTORY = [FIRST, ENFORCED, NARROWED, ISOLATED];
 
 /** Stores the history up to `last`, and returns the files after each step. */
-async function storeUpTo(last: GuestState, closes = false): Promise<DiskImage[]> {
-  const store = open();
+async function storeUpTo(last: GuestState, asSnapshot = false): Promise<DiskImage[]> {
+  let store = open();
   const images: DiskImage[] = [];
   for (const state of HISTORY.slice(0, HISTORY.indexOf(last) + 1)) {
     await store.prepare(state);
     await store.save(state);
-    if (closes) await store.close();
+    if (asSnapshot) {
+      await new GuestSnapshot("node-1", "/state/guests").save(state);
+      await disk.fs.rm(JOURNAL);
+      store = open();
+      await store.load();
+    }
     images.push(disk.afterKill());
   }
   return images;
@@ -96,8 +102,8 @@ describe.each([
 
   it.each([false, true])(
     "is closed by any older folder, or none (snapshot: %s)",
-    async (closes) => {
-      const images = await storeUpTo(last, closes);
+    async (asSnapshot) => {
+      const images = await storeUpTo(last, asSnapshot);
       const outside = filter(disk.afterKill(), (path) => !isInFolder(path));
       for (const older of [new Map(), ...images.slice(0, -1)]) {
         const image = new Map([...outside, ...filter(older, isInFolder)]);

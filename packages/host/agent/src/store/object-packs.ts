@@ -56,7 +56,7 @@ export class ObjectPacks {
 
   /**
    * Writes and syncs the objects of these bodies that are not stored yet. Objects in a pack that is
-   * mostly garbage are written again, so that the pack can be deleted. The caller syncs the directory.
+   * mostly garbage are written again, so that the pack can be deleted.
    */
   async write(bodies: ReadonlySet<HeldBody>): Promise<void> {
     const liveBytes = new Map<string, number>();

@@ -60,12 +60,6 @@ class ScriptedEnforcer implements GuestEnforcer {
 class FlakyStore extends MemoryGuestStore {
   isFull = false;
   loads: StoredGuests | undefined;
-  closedWith: GuestState | undefined;
-
-  async close(): Promise<void> {
-    if (this.isFull) throw new Error("disk full");
-    this.closedWith = (await super.load()).saved;
-  }
 
   override async load(): Promise<StoredGuests> {
     return this.loads ?? super.load();

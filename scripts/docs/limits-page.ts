@@ -169,7 +169,7 @@ const NAMES = section(
     ["Addresses of wildcards whose names are renewed", count(dns.MAX_WATCHED_ADDRESSES)],
     ["Unanswered questions", count(dns.MAX_OPEN_QUESTIONS)],
     ["TCP connections to resolvers", count(dns.MAX_TCP_CONNECTIONS)],
-    ["Answers waiting in the kernel", count(dns.MAX_HELD_PACKETS)],
+    ["Answers waiting in the kernel", count(dns.MAX_QUEUED_PACKETS)],
     ["Queries per second from one guest", count(dns.MAX_GUEST_QUERIES_PER_S)],
   ],
 );

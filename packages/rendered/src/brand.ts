@@ -25,7 +25,7 @@ class Given {
   }
 }
 
-class MessageMark extends Given {
+class MessageBrand extends Given {
   #digest: string | undefined;
 
   static has(target: object): boolean {
@@ -41,7 +41,7 @@ class MessageMark extends Given {
   }
 }
 
-class SetMark extends Given {
+class SetBrand extends Given {
   readonly #kind: SetKind;
   #digest: string | undefined;
 
@@ -65,21 +65,21 @@ class SetMark extends Given {
 
 /** Marks a message as canonical and freezes it. Its parts must already be canonical. */
 export function sealMessage<T extends object>(message: T): Canonical<T> {
-  new MessageMark(message);
+  new MessageBrand(message);
   // The cast is safe: the mark was just added.
   return Object.freeze(message) as Canonical<T>;
 }
 
 /** Marks a list as a canonical set. It must be sorted, unique and normalised for its kind. */
 export function sealSet(texts: string[], kind: SetKind): Canonical<string[]> {
-  new SetMark(texts, kind);
+  new SetBrand(texts, kind);
   // The cast is safe: the mark was just added.
   return texts as Canonical<string[]>;
 }
 
 /** True if this object was marked by `sealMessage`. An equal copy does not count. */
 export function isCanonicalMessage<T extends object>(message: T): message is Canonical<T> {
-  return MessageMark.has(message);
+  return MessageBrand.has(message);
 }
 
 /** True if this array was marked by `sealSet` with this kind. An equal copy does not count. */
@@ -87,19 +87,19 @@ export function isCanonicalSet(
   texts: readonly string[],
   kind: SetKind,
 ): texts is Canonical<string[]> {
-  return SetMark.has(texts, kind);
+  return SetBrand.has(texts, kind);
 }
 
 /** Returns the cached digest of a canonical policy, if any. */
-export const messageDigest = (message: object): string | undefined => MessageMark.digest(message);
+export const messageDigest = (message: object): string | undefined => MessageBrand.digest(message);
 
 /** Caches the digest of a canonical policy. */
 export const rememberMessageDigest = (message: object, digest: string): void =>
-  MessageMark.remember(message, digest);
+  MessageBrand.remember(message, digest);
 
 /** Returns the cached digest of a canonical set, if any. */
-export const setDigest = (texts: readonly string[]): string | undefined => SetMark.digest(texts);
+export const setDigest = (texts: readonly string[]): string | undefined => SetBrand.digest(texts);
 
 /** Caches the digest of a canonical set. */
 export const rememberSetDigest = (texts: readonly string[], digest: string): void =>
-  SetMark.remember(texts, digest);
+  SetBrand.remember(texts, digest);

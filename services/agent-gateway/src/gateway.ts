@@ -82,7 +82,7 @@ class Gateway implements ServiceReducer {
       registered: (workload) => changes.onRegistryChange(workload),
       readdressed: () => sessions.guests.reviewAddresses(),
       registryLost: () => changes.onRegistryLost(),
-      headsLost: () => pages.marks.endTickets(),
+      headsLost: () => pages.guestMarks.endTickets(),
       recorded: (record, taken) => {
         changes.onVersionRecord(record, taken);
         wideSets.review(taken.partition);
@@ -193,10 +193,10 @@ class Gateway implements ServiceReducer {
     const { loading, held } = this.#logs;
     // Serve operations only once the logs are fully read, or the answers would miss versions.
     if (loading === "") {
-      this.#others.marks.resume();
+      this.#others.guestMarks.resume();
       this.#operations.open();
     } else {
-      this.#others.marks.suspend();
+      this.#others.guestMarks.suspend();
       this.#index.invalidate();
     }
     outbox.setReadiness(loading || (held && `held: ${held}`));

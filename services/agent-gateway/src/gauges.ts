@@ -64,7 +64,7 @@ export class Gauges {
     outbox.gauge("ringwall_guests_not_enforced", this.#notEnforced.size);
     outbox.gauge("ringwall_guests_with_source_drops", this.#withDrops.size);
     // A guest with a ticket stays in the tally as synced.
-    const { behind } = this.#deps.marks;
+    const { behind } = this.#deps.guestMarks;
     const moved: Readonly<Record<string, number>> = { synced: -behind, pending: behind };
     for (const [state, value] of STATES) {
       const guests = this.#guestStates.count(value) + (moved[state] ?? 0);

@@ -37,8 +37,8 @@ export const GUESTS_PER_PUSH = 500;
 export const GUEST_PUSH_BYTES = 8 * 1024 * 1024;
 
 /** The shortest and the longest time for which a push waits for the next batch of a change. */
-export const BATCH_GAP_MS = 200;
-export const MAX_BATCH_GAP_MS = 3000;
+export const BATCH_WAIT_MS = 200;
+export const MAX_BATCH_WAIT_MS = 3000;
 
 /** Longest time for which a push waits for later changes. */
 export const GATHER_MS = 100;

@@ -2,25 +2,25 @@ import type { ChangeWidth } from "@ringwall/engine";
 import { ALL_PARTITIONS } from "@ringwall/streams";
 import { Throttle } from "./throttle.ts";
 
-/** What a partition's `enforced` marks mean for the last render. */
-interface MarkState {
-  /** True if a mark still has to be stored. */
+/** What a partition's `enforced` flags mean for the last render. */
+interface FlagState {
+  /** True if a flag still has to be stored. */
   isPending(partition: number): boolean;
-  /** True if a mark was stored that the render did not read. */
+  /** True if a flag was stored that the render did not read. */
   isUnread(partition: number): boolean;
 }
 
-/** Decides which renders wait for the throttle. Urgent changes and awaited marks interrupt a rest. */
+/** Decides which renders wait for the throttle. Urgent changes and awaited flags interrupt a rest. */
 export class RenderPace {
   readonly #throttle: Throttle;
-  readonly #marks: MarkState;
+  readonly #flags: FlagState;
   #isUrgent = false;
-  /** Partitions that cannot emit a render until a further one has read their marks. */
-  #awaitingMarks: readonly number[] = [];
+  /** Partitions that cannot emit a render until a further one has read their flags. */
+  #awaitingFlags: readonly number[] = [];
 
-  constructor(restMs: number, marks: MarkState) {
+  constructor(restMs: number, flags: FlagState) {
     this.#throttle = new Throttle(restMs);
-    this.#marks = marks;
+    this.#flags = flags;
   }
 
   /** True if an urgent change has arrived since the last render began. */
@@ -28,13 +28,13 @@ export class RenderPace {
     return this.#isUrgent;
   }
 
-  /** True if a mark has arrived that keeps its partition from emitting the last render. */
-  get hasAwaitedMark(): boolean {
-    return this.#awaitingMarks.some((partition) => this.#marks.isUnread(partition));
+  /** True if a flag has arrived that keeps its partition from emitting the last render. */
+  get hasAwaitedFlag(): boolean {
+    return this.#awaitingFlags.some((partition) => this.#flags.isUnread(partition));
   }
 
-  awaitsMarks(partition: number): boolean {
-    return this.#awaitingMarks.includes(partition);
+  awaitsFlags(partition: number): boolean {
+    return this.#awaitingFlags.includes(partition);
   }
 
   noteUrgent(): void {
@@ -47,16 +47,16 @@ export class RenderPace {
   }
 
   beginRender(nowMs: number): void {
-    // A render that interrupts a rest to read marks also takes in new workloads. Their marks must
+    // A render that interrupts a rest to read flags also takes in new workloads. Their flags must
     // not interrupt it again, or a steady flow of new pods would prevent every rest.
-    if (this.restMs(nowMs) === 0) this.#awaitingMarks = ALL_PARTITIONS;
+    if (this.restMs(nowMs) === 0) this.#awaitingFlags = ALL_PARTITIONS;
     this.#isUrgent = false;
   }
 
   endRender(width: ChangeWidth, beganMs: number): void {
     this.#throttle.charge(width, beganMs);
-    this.#awaitingMarks = this.#awaitingMarks.filter(
-      (partition) => this.#marks.isPending(partition) || this.#marks.isUnread(partition),
+    this.#awaitingFlags = this.#awaitingFlags.filter(
+      (partition) => this.#flags.isPending(partition) || this.#flags.isUnread(partition),
     );
   }
 }

@@ -30,8 +30,8 @@ import { ContentStore } from "./content-store.ts";
 import type { RendererContext } from "./context.ts";
 import { Debounce } from "./debounce.ts";
 import { type RendererHistory, RenderGate } from "./held/render-gate.ts";
-import { EarlyMarks } from "./partition/early-marks.ts";
-import { EnforcementMarks } from "./partition/enforcement-marks.ts";
+import { EarlyFlags } from "./partition/early-flags.ts";
+import { EnforcedFlags } from "./partition/enforced-flags.ts";
 import { Heads } from "./partition/heads.ts";
 import { PartitionWriter } from "./partition/partition-writer.ts";
 import { ProgressNotice } from "./partition/progress-notice.ts";
@@ -66,8 +66,8 @@ export class RenderRun {
   readonly #routes: RouteMonitor;
   readonly #content: ContentStore;
   readonly #heads = new Heads();
-  readonly #marks = new EnforcementMarks();
-  readonly #earlyMarks: EarlyMarks;
+  readonly #flags = new EnforcedFlags();
+  readonly #earlyFlags: EarlyFlags;
   readonly #refused: RefusedWorkloads;
   readonly #debounce: Debounce;
   readonly #pace: RenderPace;
@@ -88,11 +88,11 @@ export class RenderRun {
     this.#content = new ContentStore(context);
     this.#debounce = new Debounce(context.options.quietMs, context.options.windowMs);
     this.#pace = new RenderPace(context.options.restMs, {
-      isPending: (partition) => this.#marks.hasPending(partition),
+      isPending: (partition) => this.#flags.hasPending(partition),
       isUnread: (partition) =>
-        this.#registry.markedAt(partition) > Number(this.inputs?.registryRevision ?? 0n),
+        this.#registry.flaggedAt(partition) > Number(this.inputs?.registryRevision ?? 0n),
     });
-    this.#earlyMarks = new EarlyMarks(context);
+    this.#earlyFlags = new EarlyFlags(context);
     const wake = () => context.tasks.signal(WAKE);
     this.#follower = new RegistryFollower(context, {
       apply: (record, key) => this.#handleRegistryRecord(record, key),
@@ -138,7 +138,7 @@ export class RenderRun {
       context,
       source: this.#engine,
       heads: this.#heads,
-      marks: this.#marks,
+      flags: this.#flags,
       registry: this.#registry,
       content: this.#content,
       gate: this.#gate,
@@ -220,13 +220,13 @@ export class RenderRun {
     }
     if (this.#review(partition, id)) this.#writers[partition]?.wake();
     this.#addTrace(record);
-    const wasLastAwaited = this.#earlyMarks.settle(id);
+    const wasLastAwaited = this.#earlyFlags.settle(id);
     const isTrusted = this.#gate.reason === undefined && this.#follower.isConsistent;
     const added = isTrusted && this.#writers[partition]?.isOpen && this.#registry.getIfNew(id);
-    if (added) this.#earlyMarks.request(partition, added, record.headers[HEADER.trace]);
+    if (added) this.#earlyFlags.request(partition, added, record.headers[HEADER.trace]);
     // A revocation is stored as an expiry.
     this.#noteChange(moment().monotonicMs, this.#registry.get(id)?.presence === "expired");
-    if (wasLastAwaited || this.#pace.awaitsMarks(partition)) this.#context.tasks.signal(WAKE);
+    if (wasLastAwaited || this.#pace.awaitsFlags(partition)) this.#context.tasks.signal(WAKE);
   }
 
   /** Returns a workload that was never readable, if rendering without it could lift a denial. */
@@ -254,7 +254,7 @@ export class RenderRun {
 
   #noteUrgent(): void {
     this.#pace.noteUrgent();
-    this.#earlyMarks.suspend();
+    this.#earlyFlags.suspend();
   }
 
   /** Adds a record's trace, starting from its store time so that spans leave no gap. */
@@ -272,10 +272,10 @@ export class RenderRun {
     tasks.signal(WAKE);
   }
 
-  /** Compares a workload's head with its registry record. True if its pending marks changed. */
+  /** Compares a workload's head with its registry record. True if its pending flags changed. */
   #review(partition: number, id: string): boolean {
     const head = this.#heads.of(partition).get(id);
-    return this.#marks.review(partition, id, head, this.#registry);
+    return this.#flags.review(partition, id, head, this.#registry);
   }
 
   /** The render loop: one flush per debounce window. */
@@ -298,15 +298,15 @@ export class RenderRun {
         yield* waitForSignal(WAKE, options.heldCheckMs);
       } else if (waitMs === undefined || !this.#follower.isConsistent) {
         yield* waitForSignal(WAKE, 60_000);
-      } else if (restMs > 0 && !this.#pace.hasAwaitedMark) {
+      } else if (restMs > 0 && !this.#pace.hasAwaitedFlag) {
         yield* waitForSignal(WAKE, restMs);
       } else if (waitMs > 0) {
         yield* pause(waitMs);
       } else if (this.#cluster.shouldWait(this.#tree.configuration, moment().monotonicMs)) {
         yield* pause(options.quietMs);
       } else {
-        const marksMs = restMs > 0 ? 0 : this.#earlyMarks.waitMs(moment().monotonicMs);
-        yield* marksMs > 0 ? waitForSignal(WAKE, marksMs) : this.#flush();
+        const flagsMs = restMs > 0 ? 0 : this.#earlyFlags.waitMs(moment().monotonicMs);
+        yield* flagsMs > 0 ? waitForSignal(WAKE, flagsMs) : this.#flush();
       }
     }
   }
@@ -337,7 +337,7 @@ export class RenderRun {
     const awaited = this.#registry.takeAwaitedPartitions();
     const hasContainerChange = this.#registry.takeContainerChange();
     this.#registry.beginRender();
-    this.#earlyMarks.reset();
+    this.#earlyFlags.reset();
     this.#debounce.close(beganMs);
     this.#pace.beginRender(beganMs);
     const weakened = this.#config.log.takeWeakened();
@@ -364,7 +364,7 @@ export class RenderRun {
       : new Map<number, string[]>();
     // Accepting a state starts a new generation, which every partition must confirm with a batch.
     const isAccepted = inputs.generation !== this.#heads.inputs?.generation;
-    // Update heads and pending marks before waking any writer, so that no enforced policy is
+    // Update heads and pending flags before waking any writer, so that no enforced policy is
     // published before the registry lists its workload as enforced.
     const touched = this.#heads.apply(changes, inputs, renewed);
     const oversized = this.#refused.update(changes, this.#engine);
@@ -374,7 +374,7 @@ export class RenderRun {
       for (const id of ids) this.#review(partition, id);
     }
     for (const id of weakened.keys()) this.#review(partitionOf(id), id);
-    if (!this.#pace.isUrgent) this.#earlyMarks.resume(configuration, inputs);
+    if (!this.#pace.isUrgent) this.#earlyFlags.resume(configuration, inputs);
     this.#pace.endRender(this.#engine.width, beganMs);
     const trace = joined === undefined ? undefined : this.#span(joined, inputs, changed);
     for (const [partition, writer] of this.#writers.entries()) {

@@ -9,7 +9,7 @@ export const MAX_ADDRESSES = 65_536;
 export const MAX_ALIASES = 8192;
 export const MAX_OPEN_QUESTIONS = 16_384;
 /** Further answers pass unseen. */
-export const MAX_HELD_PACKETS = 4096;
+export const MAX_QUEUED_PACKETS = 4096;
 /** Further queries of one guest pass unseen. */
 export const MAX_GUEST_QUERIES_PER_S = 5000;
 /** The addresses of wildcards whose names are looked up again while they are called. */

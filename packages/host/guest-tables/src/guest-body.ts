@@ -28,13 +28,13 @@ export interface GuestBody {
 }
 
 /** A body with the sets that it refers to. */
-export interface HeldBody extends GuestBody {
+export interface BodyWithSets extends GuestBody {
   /** By hex digest. */
   readonly sets: ReadonlyMap<string, Canonical<string[]>>;
 }
 
 /** Indexes the sets of a policy by digest. */
-export function createHeldBody(policy: Canonical<WorkloadPolicy>): HeldBody {
+export function createBodyWithSets(policy: Canonical<WorkloadPolicy>): BodyWithSets {
   // A decoded manifest would keep the buffer of its whole push in memory.
   const manifest = manifestOf(policy);
   return { digest: bodyDigest(policy), manifest, policy, sets: setsByDigest(policy) };
@@ -44,7 +44,7 @@ export function createHeldBody(policy: Canonical<WorkloadPolicy>): HeldBody {
  * Returns the body for a guest whose own is damaged or refused. It has the same mode and denies
  * both directions. Leaving the guest out would open it if it is exempt.
  */
-export function createStandIn(mode: EnforcementMode): HeldBody {
+export function createStandIn(mode: EnforcementMode): BodyWithSets {
   const closesOutbound = {
     match: { ruleId: "closed-out/any", protocol: Protocol.ANY, peerCidrs: ["0.0.0.0/0", "::/0"] },
     direction: RuleDirection.OUTBOUND,
@@ -53,7 +53,7 @@ export function createStandIn(mode: EnforcementMode): HeldBody {
     order: 1,
   };
   const policy = canonical(create(WorkloadPolicySchema, { mode, orderedRules: [closesOutbound] }));
-  return createHeldBody(policy);
+  return createBodyWithSets(policy);
 }
 
 const CLOSING_DIGEST = createStandIn(EnforcementMode.ENFORCED).digest;

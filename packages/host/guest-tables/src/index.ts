@@ -10,7 +10,12 @@ export {
   type GuestTable,
   holderOf,
 } from "./guest-backend.ts";
-export { createHeldBody, createStandIn, type GuestBody, type HeldBody } from "./guest-body.ts";
+export {
+  type BodyWithSets,
+  createBodyWithSets,
+  createStandIn,
+  type GuestBody,
+} from "./guest-body.ts";
 export { parseAnySource } from "./sources/any-source.ts";
 export { changeFleetAddresses, type FleetAddresses } from "./sources/fleet-addresses.ts";
 export { bodiesOf, isClosed, isEnforcing } from "./table/compile-table.ts";

@@ -11,7 +11,7 @@ import { PendingChanges } from "./pending.ts";
 import type { EndpointCounts } from "./routes/buckets.ts";
 import type { RouteReport } from "./routes/route-store.ts";
 import { EngineState } from "./state.ts";
-import { MarkSet } from "./store/mark-set.ts";
+import { ScratchIdSet } from "./store/scratch-id-set.ts";
 import { YieldBudget } from "./store/yield-budget.ts";
 import type { KeptWorkload } from "./workloads/roles.ts";
 
@@ -36,8 +36,8 @@ export class Engine {
   #running: Generator<void, BodyChanges> | undefined;
   readonly #steps: StepCollector;
   /** Label sets and workloads that the current flush has already visited. */
-  readonly #rescopedSets = new MarkSet();
-  readonly #placed = new MarkSet();
+  readonly #rescopedSets = new ScratchIdSet();
+  readonly #placed = new ScratchIdSet();
   #width: ChangeWidth = { bytes: 0, workloads: 0 };
   #routes: RouteReport = {
     empty: [],
@@ -69,7 +69,7 @@ export class Engine {
     const users = new Set(wideSets.changed.flatMap((source) => classes.usersOf(source)));
     return [...users]
       .filter(({ takesWideSets, head }) => takesWideSets && head?.head.kind === "body")
-      .flatMap((policyClass) => classes.names(policyClass, new MarkSet()));
+      .flatMap((policyClass) => classes.names(policyClass, new ScratchIdSet()));
   }
 
   /** The state of the routes after the last flush. */

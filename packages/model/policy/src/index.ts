@@ -204,15 +204,15 @@ export {
   withPeerAddresses,
 } from "./quarantine/isolation.ts";
 export {
-  differOnlyInMarks,
+  differOnlyInQuarantineLabels,
   enforceUntilRelease,
   FORENSICS_LABEL,
-  hasQuarantineMarks,
+  hasQuarantineLabels,
   isEnforcedUntilRelease,
   modeEdit,
   QUARANTINE_LABEL,
   releaseEdit,
-} from "./quarantine/marks.ts";
+} from "./quarantine/labels.ts";
 export {
   allowedTreeSize,
   isQuarantineChange,

@@ -196,7 +196,7 @@ export {
 export { closedAfterRelease } from "./quarantine/closed-after-release.ts";
 export { commitEnforcing } from "./quarantine/commit-enforcing.ts";
 export { quarantineFiles } from "./quarantine/documents.ts";
-export { type ExemptTraffic, findGaps, type QuarantineGaps } from "./quarantine/gaps.ts";
+export { type ExemptTraffic, findQuarantineGaps, type QuarantineGaps } from "./quarantine/gaps.ts";
 export { findImpact, type QuarantineImpact, residentsOf } from "./quarantine/impact.ts";
 export { type RendererSupport, readRendererSupport } from "./quarantine/renderers.ts";
 export { planQuarantines, selectQuarantines, selectWorkloads } from "./quarantine/targets.ts";

@@ -41,7 +41,7 @@ export type {
   ServiceEnv,
   ServiceReducer,
 } from "./service/service-definition.ts";
-export { LEASE_MS } from "./slots/peer-liveness.ts";
+export { SLOT_LEASE_MS } from "./slots/peer-liveness.ts";
 export { partitionOfSlot, SLOTS_CONTEXT, Slots } from "./slots/slots.ts";
 export { ensureTopology } from "./store/apply-topology.ts";
 export { type RecordStore, recordStore } from "./store/record-store.ts";

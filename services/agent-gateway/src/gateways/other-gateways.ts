@@ -15,7 +15,7 @@ import type { GatewayContext } from "../context.ts";
 import { ListingIndex } from "../guests/listing-index.ts";
 import { DEAD_INTERVALS, PURGE_MARKER_TTL } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
-import { type MarkEvents, MarkReader } from "./mark-reader.ts";
+import { type GuestMarkEvents, GuestMarkReader } from "./guest-mark-reader.ts";
 
 const NO_DIGESTS: readonly string[] = [];
 
@@ -34,7 +34,7 @@ const SILENCE_CHECK_INTERVAL_MS = 1000;
 const CLEANUP_INTERVAL_MS = 10 * 60_000;
 
 /** Callbacks for changes in STATUS. */
-interface OtherGatewaysEvents extends MarkEvents {
+interface OtherGatewaysEvents extends GuestMarkEvents {
   /** Called when another gateway has written a page. */
   readonly onPage: (gateway: string, listed: readonly StatusUpdate[]) => void;
   /** Called when a workload's row may have changed. */
@@ -61,7 +61,7 @@ export interface StatusUpdate {
 export class OtherGateways {
   /** The foreign guests that the other gateways' hosts list. */
   readonly listings = new ListingIndex();
-  readonly marks: MarkReader;
+  readonly guestMarks: GuestMarkReader;
   readonly #context: GatewayContext;
   readonly #logs: Logs;
   readonly #events: OtherGatewaysEvents;
@@ -74,7 +74,7 @@ export class OtherGateways {
     this.#context = context;
     this.#logs = logs;
     this.#events = events;
-    this.marks = new MarkReader(logs, this.#view, events);
+    this.guestMarks = new GuestMarkReader(logs, this.#view, events);
   }
 
   /** Starts following STATUS. */
@@ -130,17 +130,17 @@ export class OtherGateways {
     const { page, former, marked } = change;
     const listed = (page?.workloads ?? []).map((status) => {
       const row = former.get(status.workload);
-      return { status, former: row && this.marks.resolve(status.workload, row) };
+      return { status, former: row && this.guestMarks.resolve(status.workload, row) };
     });
     for (const workload of former.keys()) {
-      this.marks.onRow(workload);
+      this.guestMarks.onRow(workload);
       const row = this.get(workload);
       if (row !== undefined) this.#checkSilence(row.link);
       const listings = row?.hasForeignGuests ? this.status(workload)?.foreignGuests : undefined;
       this.#setListings(workload, listings ?? []);
       this.#events.onRow(workload);
     }
-    for (const link of marked) this.marks.onMark(link);
+    for (const link of marked) this.guestMarks.onGuestMark(link);
     if (page !== undefined) this.#events.onPage(page.gateway, listed);
   }
 
@@ -199,7 +199,7 @@ export class OtherGateways {
     const flowsUntilUnixS = BigInt(Math.min(flowsUntilS(row), Number.MAX_SAFE_INTEGER));
     const { guestMark: _mark, wideSets: _sets, ...stored } = status;
     const seenUnixMs = BigInt(link.seenUnixMs);
-    return { ...stored, ...this.marks.expand(workload, row), seenUnixMs, flowsUntilUnixS };
+    return { ...stored, ...this.guestMarks.expand(workload, row), seenUnixMs, flowsUntilUnixS };
   }
 
   /** Purges dead gateways' pages. Each rollout would otherwise leave a copy of the fleet in memory. */

@@ -99,7 +99,7 @@ export class AddressHandover {
     const untoldSince = this.#untoldSince(hosted);
     return ready.filter(([guest, { record, body }]) => {
       if (record.project === "") return true;
-      if (body.quarantines !== "" && body.quarantines !== guest.placement.held?.quarantines)
+      if (body.quarantines !== "" && body.quarantines !== guest.placement.onHost?.quarantines)
         return true;
       const { inputs } = this.#logs.partition(guest.agent.partition);
       if (Number(inputs?.registryRevision ?? 0n) >= untoldSince) return false;

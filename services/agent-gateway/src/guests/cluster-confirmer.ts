@@ -13,7 +13,7 @@ const RENEWAL = { noticeMs: 15_000, checkMs: 15_000 } as const;
 const RETURN = { noticeMs: 7000, checkMs: 3000 } as const;
 
 /** An agent's lease lasts for `DEAD_INTERVALS` pulses, and at least this long. */
-const MIN_LEASE_MS = 30_000;
+const MIN_CLUSTER_LEASE_MS = 30_000;
 
 /** A node that comes from a faster gateway looks held until this one has read as far. */
 const HOLD_GRACE_MS = 2000;
@@ -30,7 +30,7 @@ interface ClusterConfirmerDeps {
 }
 
 /** What a session knows about its node's lease. Times are monotonic. */
-interface Lease {
+interface ClusterLeaseState {
   /** When the last confirmation ends. A new session assumes that the lease has lapsed. */
   endMs: number;
   heldSinceMs: number | undefined;
@@ -44,7 +44,7 @@ interface Lease {
  */
 export class ClusterConfirmer {
   readonly #deps: ClusterConfirmerDeps;
-  readonly #leases = new WeakMap<HostedGuests, Lease>();
+  readonly #leases = new WeakMap<HostedGuests, ClusterLeaseState>();
   /** The nodes whose check or grace period is running. */
   readonly #undecided = new Set<HostedGuests>();
   #isPolling = false;
@@ -87,7 +87,7 @@ export class ClusterConfirmer {
     return this.#confirmIfCurrent(hosted, lease);
   }
 
-  #endAfterGrace(hosted: HostedGuests, lease: Lease): boolean {
+  #endAfterGrace(hosted: HostedGuests, lease: ClusterLeaseState): boolean {
     const nowMs = this.#nowMs;
     lease.check = undefined;
     lease.heldSinceMs ??= nowMs;
@@ -100,7 +100,7 @@ export class ClusterConfirmer {
     return true;
   }
 
-  #confirmIfCurrent(hosted: HostedGuests, lease: Lease): boolean {
+  #confirmIfCurrent(hosted: HostedGuests, lease: ClusterLeaseState): boolean {
     const { context, logs, bodies, downs } = this.#deps;
     const nowMs = this.#nowMs;
     const { noticeMs, checkMs } = this.#isLeased(hosted) ? RENEWAL : RETURN;
@@ -119,7 +119,7 @@ export class ClusterConfirmer {
       return false;
     }
     lease.check = undefined;
-    lease.endMs = nowMs + Math.max(MIN_LEASE_MS, context.heartbeatMs * DEAD_INTERVALS);
+    lease.endMs = nowMs + Math.max(MIN_CLUSTER_LEASE_MS, context.heartbeatMs * DEAD_INTERVALS);
     downs.sendPulse(hosted.link, 0, "confirm");
     return true;
   }
@@ -142,7 +142,7 @@ export class ClusterConfirmer {
     return this.#nowMs < this.#leaseOf(hosted).endMs;
   }
 
-  #leaseOf(hosted: HostedGuests): Lease {
+  #leaseOf(hosted: HostedGuests): ClusterLeaseState {
     const known = this.#leases.get(hosted);
     if (known !== undefined) return known;
     const lease = { endMs: Number.NEGATIVE_INFINITY, heldSinceMs: undefined, check: undefined };

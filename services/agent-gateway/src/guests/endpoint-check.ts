@@ -54,8 +54,8 @@ export class EndpointCheck {
     if (members.get(workload) !== guest)
       return unassigned.get(workload) !== guest || !mayRoute(guest);
     if (!mayRoute(guest)) return this.#getsNoOldEndpoints(guest);
-    const { delivered, held } = guest.placement;
-    return this.#hasEndpoints(guest, delivered !== undefined && held !== undefined);
+    const { delivered, onHost } = guest.placement;
+    return this.#hasEndpoints(guest, delivered !== undefined && onHost !== undefined);
   }
 
   #hasEndpoints(member: Member, isAcknowledged: boolean): boolean {
@@ -71,7 +71,7 @@ export class EndpointCheck {
   #getsNoOldEndpoints({ agent, placement }: Guest): boolean {
     const { heads, refused } = this.#logs.partition(agent.partition);
     const digest = heads.get(agent.workload)?.digest ?? "";
-    if (digest === placement.held?.digest) return true;
+    if (digest === placement.onHost?.digest) return true;
     const body = digest === "" ? undefined : this.#bodies.get(digest);
     if (body !== undefined && !objectsOf(body).hasClusterRoutes) return true;
     return refused.has(agent.workload) ? digest === "" : this.#isRendered(agent.partition);
@@ -108,5 +108,5 @@ function mayRoute(
   kind: "hasClusterRoutes" | "namesNodeRoutes" = "hasClusterRoutes",
 ): boolean {
   if (sync.pending.length > 0) return true;
-  return placement.held?.[kind] ?? (sync.has.version > 0 || sync.misses > 0);
+  return placement.onHost?.[kind] ?? (sync.has.version > 0 || sync.misses > 0);
 }

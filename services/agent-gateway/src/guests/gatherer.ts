@@ -109,7 +109,7 @@ export class Gatherer {
     const digest = this.#logs.partition(agent.partition).heads.get(agent.workload)?.digest;
     const body = digest && sync.has.version > 0 ? this.#bodies.get(digest) : undefined;
     const quarantines = body === undefined ? "" : objectsOf(body).quarantines;
-    return quarantines !== "" && quarantines !== placement.held?.quarantines;
+    return quarantines !== "" && quarantines !== placement.onHost?.quarantines;
   }
 
   #findWait(hosted: HostedGuests, sinceMs: number, nowMs: number): Wait | undefined {

@@ -18,7 +18,7 @@ import { sharedConditions } from "../session/decision.ts";
 import type { DownSender } from "../session/down-sender.ts";
 import type { Reconciler } from "../session/reconciler.ts";
 import type { Guest } from "../session/session.ts";
-import type { MarkWriter } from "../status/mark-writer.ts";
+import type { GuestMarkWriter } from "../status/guest-mark-writer.ts";
 import type { VersionEvents } from "../watch/version-events.ts";
 import type { GuestListings } from "./guest-listings.ts";
 import type { HostedGuests, PushInFlight, SentHead } from "./hosted-guests.ts";
@@ -35,7 +35,7 @@ interface GuestAcksDeps {
   readonly downs: DownSender;
   readonly reconciler: Reconciler;
   readonly events: VersionEvents;
-  readonly marks: MarkWriter;
+  readonly guestMarks: GuestMarkWriter;
   readonly traces: ChangeTraces;
 }
 
@@ -103,7 +103,7 @@ export class GuestAcks {
     if (inFlight !== undefined && Number.isFinite(inFlight.seq) && inFlight.sentMs < overdueMs) {
       this.#abandon(hosted, inFlight);
     }
-    this.#deps.marks.of(link).endOverdueTickets(nowMs);
+    this.#deps.guestMarks.of(link).endOverdueTickets(nowMs);
     this.#markDoubtful(hosted);
   }
 
@@ -129,18 +129,18 @@ export class GuestAcks {
   }
 
   #settle(hosted: HostedGuests, { builtAt }: PushInFlight, sent: SentHead, ack: PolicyAck): void {
-    const { context, reconciler, events, marks } = this.#deps;
+    const { context, reconciler, events, guestMarks } = this.#deps;
     const { guest, body, record, wideSets } = sent;
     const moment = context.moment();
     reconciler.recordOutcome(guest, guest.sync.handleAck(ack, moment));
     events.acked(guest.agent.workload, ack);
     if (ack.status === AckStatus.APPLIED) {
-      hosted.setHeld(guest, body, wideSets);
+      hosted.setOnHost(guest, body, wideSets);
       guest.placement.delivered = record;
       guest.placement.instance = record.instance;
-      if (marks.of(hosted.link).noteApplied(guest, builtAt, moment.monotonicMs)) return;
+      if (guestMarks.of(hosted.link).noteApplied(guest, builtAt, moment.monotonicMs)) return;
     } else {
-      if (ack.status === AckStatus.OUT_OF_STEP) hosted.setHeld(guest, undefined);
+      if (ack.status === AckStatus.OUT_OF_STEP) hosted.setOnHost(guest, undefined);
       guest.status.touch();
     }
     hosted.dirty.add(guest);
@@ -156,7 +156,7 @@ export class GuestAcks {
     hosted.closesForeign = new Map();
     for (const { guest } of heads) {
       reconciler.recordOutcome(guest, guest.sync.handleTimeout(context.moment()));
-      hosted.setHeld(guest, undefined);
+      hosted.setOnHost(guest, undefined);
       guest.placement.delivered = undefined;
       guest.status.endTicket();
       hosted.dirty.add(guest);

@@ -9,7 +9,7 @@ import { ChunkedSender } from "../session/chunked-sender.ts";
 import type { DownSender } from "../session/down-sender.ts";
 import type { DuePush, Reconciler } from "../session/reconciler.ts";
 import type { Guest } from "../session/session.ts";
-import type { MarkWriter } from "../status/mark-writer.ts";
+import type { GuestMarkWriter } from "../status/guest-mark-writer.ts";
 import type { AddressHandover } from "./address-handover.ts";
 import { takeForeignClosing } from "./foreign-closing.ts";
 import type { Gatherer } from "./gatherer.ts";
@@ -31,7 +31,7 @@ interface GuestPusherDeps {
   readonly gatherer: Gatherer;
   readonly handover: AddressHandover;
   readonly listings: GuestListings;
-  readonly marks: MarkWriter;
+  readonly guestMarks: GuestMarkWriter;
   readonly traces: ChangeTraces;
 }
 
@@ -82,9 +82,9 @@ export class GuestPusher {
 
   /** True if a member lacks nothing but a new head or new wide sets, and its body is loaded. */
   #hasAdvanced(hosted: HostedGuests, guest: Guest): boolean {
-    const { logs, content, marks } = this.#deps;
+    const { logs, content, guestMarks } = this.#deps;
     const { agent, status, sync } = guest;
-    const wasSynced = status.enforcesLatestPolicy || marks.of(hosted.link).isBehind(guest);
+    const wasSynced = status.enforcesLatestPolicy || guestMarks.of(hosted.link).isBehind(guest);
     if (!wasSynced || hosted.members.get(agent.workload) !== guest) return false;
     const digest = logs.partition(agent.partition).heads.get(agent.workload)?.digest ?? "";
     const hasNews = digest !== sync.sent.digest || !hasWideSets(guest, logs);
@@ -136,14 +136,14 @@ export class GuestPusher {
 
   /** Returns undefined while the body that the guest has claimed is being loaded, or its wide sets are not known. */
   #prepare(hosted: HostedGuests, guest: Guest, { head, body, as }: DuePush): ReadyHead | undefined {
-    const { logs, reconciler, marks } = this.#deps;
-    marks.of(hosted.link).noteMode(guest, body.policy.mode);
+    const { logs, reconciler, guestMarks } = this.#deps;
+    guestMarks.of(hosted.link).noteMode(guest, body.policy.mode);
     const record = recordToSend(guest, logs);
     const { claimed } = guest.placement;
     if (claimed !== "") {
       const base = reconciler.loadBase(guest, claimed);
       if (base === "wait") return undefined;
-      hosted.setHeld(guest, base === "none" ? undefined : objectsOf(base));
+      hosted.setOnHost(guest, base === "none" ? undefined : objectsOf(base));
     }
     const cut = cutFor(guest, objectsOf(body), logs);
     if (!cut.ok) {
@@ -183,12 +183,12 @@ export class GuestPusher {
     const guests = ready.length + hosted.departed.size + foreign;
     if (guests === 0 && !hasNewNetworks && fleetAddresses === undefined) return;
     const gone = [...hosted.departed].slice(0, GUESTS_PER_PUSH);
-    const builder = new PushBuilder(hosted.held, content.sets);
+    const builder = new PushBuilder(hosted.objects, content.sets);
     const heads = this.#addHeads(hosted, ready, builder);
     for (const guest of gone) {
       hosted.departed.delete(guest);
       hosted.unassigned.delete(guest.agent.workload);
-      hosted.setHeld(guest, undefined);
+      hosted.setOnHost(guest, undefined);
       hosted.numbers?.release(guest);
     }
     hosted.networks = networks;

@@ -151,7 +151,7 @@ export class GuestTable {
   forget(session: Session): void {
     const hosted = this.of(session);
     if (hosted === undefined) return;
-    for (const guest of hosted.all) hosted.setHeld(guest, undefined);
+    for (const guest of hosted.all) hosted.setOnHost(guest, undefined);
     for (const guest of hosted.members.values()) this.#unassign(guest);
     this.#hosts.delete(session.agent.workload);
   }
@@ -213,8 +213,8 @@ export class GuestTable {
         claimed,
         delivered: undefined,
         widened: undefined,
-        held: undefined,
-        heldSets: undefined,
+        onHost: undefined,
+        setsOnHost: undefined,
         sentSets: undefined,
         number: 0,
         hasLeft: false,

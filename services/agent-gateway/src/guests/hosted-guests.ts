@@ -10,7 +10,7 @@ import type { Guest, Session } from "../session/session.ts";
 import type { PendingPush, PolicyVersion } from "../session/sync-state.ts";
 import type { GuestPushSpan } from "../session/trace-state.ts";
 import { GuestNumbers } from "./guest-numbers.ts";
-import { HeldObjects } from "./held-objects.ts";
+import { HostObjects } from "./host-objects.ts";
 import type { Cut } from "./wide-delivery.ts";
 
 /** A guest's head that may be pushed, and waits for the host's next push. */
@@ -65,7 +65,7 @@ export class HostedGuests {
   readonly loading = new Set<Guest>();
   /** Unassigned guests that the next push lists as `gone`. */
   readonly departed = new Set<Guest>();
-  readonly held: HeldObjects;
+  readonly objects: HostObjects;
   /** Number of claims that the agent has announced but not sent yet. */
   claimsDue = 0;
   /** Monotonic time at which the last claims arrived. */
@@ -92,7 +92,7 @@ export class HostedGuests {
   /** `claims` are those of the agent's Hello. */
   constructor(link: Session, claims: GuestClaims | undefined, bodies: BodyCache) {
     this.link = link;
-    this.held = new HeldObjects(bodies);
+    this.objects = new HostObjects(bodies);
     this.takesGuests = claims !== undefined;
     this.numbers = claims?.takesSteps === true ? new GuestNumbers() : undefined;
   }
@@ -137,13 +137,13 @@ export class HostedGuests {
   }
 
   /** Records which objects the host holds for a guest, and withdraws the guest's ready head. */
-  setHeld(guest: Guest, body: BodyObjects | undefined, wideSets?: NamedSets): void {
+  setOnHost(guest: Guest, body: BodyObjects | undefined, wideSets?: NamedSets): void {
     const { placement } = guest;
     this.setReady(guest, undefined);
-    this.held.replace(placement.held, body);
-    this.held.replace(placement.heldSets, wideSets);
-    placement.held = body;
-    placement.heldSets = wideSets;
+    this.objects.replace(placement.onHost, body);
+    this.objects.replace(placement.setsOnHost, wideSets);
+    placement.onHost = body;
+    placement.setsOnHost = wideSets;
     placement.claimed = "";
   }
 }

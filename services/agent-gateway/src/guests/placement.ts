@@ -18,9 +18,9 @@ export interface GuestPlacement {
   /** Digest of the claimed body until that body is loaded or found missing; otherwise empty. */
   claimed: string;
   /** The objects that the host is known to hold for the guest. */
-  held: BodyObjects | undefined;
-  /** The wide sets that the host has acknowledged with `held`. */
-  heldSets: NamedSets | undefined;
+  onHost: BodyObjects | undefined;
+  /** The wide sets that the host has acknowledged with `onHost`. */
+  setsOnHost: NamedSets | undefined;
   /** The wide sets of the last head sent. */
   sentSets: NamedSets | undefined;
   /** `GuestHead.number`; 0 before the first head, or if the agent takes no steps. */

@@ -13,7 +13,7 @@ import type { SetChangeCache } from "../content/set-change-cache.ts";
 import type { NamedSets } from "../content/wide-list.ts";
 import type { Guest } from "../session/session.ts";
 import type { ForeignClosing } from "./foreign-closing.ts";
-import type { Held, HeldObjects } from "./held-objects.ts";
+import type { HostObjects, ObjectGroup } from "./host-objects.ts";
 import type { ReadyHead } from "./hosted-guests.ts";
 import { StepBuilder } from "./step-builder.ts";
 
@@ -26,7 +26,7 @@ type AboutOthers = ForeignClosing & Pick<GuestPush, "fleetAddresses">;
 
 /** Builds one encoded GuestPush, in which each object that the host lacks appears once. */
 export class PushBuilder {
-  readonly #held: HeldObjects;
+  readonly #objects: HostObjects;
   readonly #changes: SetChangeCache;
   readonly #included = new Set<string>();
   /** The bodies whose sets were added. */
@@ -41,8 +41,8 @@ export class PushBuilder {
   readonly #selections = new Map<NamedSets, number>();
   #objectBytes = 0;
 
-  constructor(held: HeldObjects, changes: SetChangeCache) {
-    this.#held = held;
+  constructor(objects: HostObjects, changes: SetChangeCache) {
+    this.#objects = objects;
     this.#changes = changes;
   }
 
@@ -56,11 +56,11 @@ export class PushBuilder {
     const { body, isWhole, inputs } = ready;
     const inputsIndex = this.#indexOf(inputs);
     const isStep = this.#steps.add(guest, ready, inputsIndex);
-    if (isWhole || !this.#held.has(body.digest)) {
+    if (isWhole || !this.#objects.has(body.digest)) {
       if (!isStep) this.#addObject(MANIFEST_TAG, body.digest, () => body.manifest);
-      this.#addSets(body, isWhole, guest.placement.held);
+      this.#addSets(body, isWhole, guest.placement.onHost);
     }
-    this.#addWideSets(ready, inputsIndex, guest.placement.heldSets);
+    this.#addWideSets(ready, inputsIndex, guest.placement.setsOnHost);
     if (isStep) return "step";
     this.#addHead(guest, ready, inputsIndex);
     return "head";
@@ -91,12 +91,12 @@ export class PushBuilder {
   }
 
   /** Adds the sets that the host lacks, or all if `isWhole`. `own` is what the guest had before. */
-  #addSets(body: Held, isWhole: boolean, own: Held | undefined): void {
+  #addSets(body: ObjectGroup, isWhole: boolean, own: ObjectGroup | undefined): void {
     if (this.#bodies.has(body.digest)) return;
     this.#bodies.add(body.digest);
     for (const [key, set] of body.sets) {
-      if (!isWhole && this.#held.has(set.digest)) continue;
-      const base = isWhole ? undefined : this.#held.baseFor(key, own);
+      if (!isWhole && this.#objects.has(set.digest)) continue;
+      const base = isWhole ? undefined : this.#objects.baseFor(key, own);
       this.#addObject(SET_TAG, set.digest, () => this.#changes.encode(base, set));
     }
   }

@@ -19,14 +19,14 @@ export class StepBuilder {
 
   /** Adds a head if the host can derive it from the one that it has acknowledged. Returns true if so. */
   add({ agent, sync, placement }: Guest, ready: ReadyHead, inputsIndex: number): boolean {
-    const { number, held, delivered } = placement;
+    const { number, onHost, delivered } = placement;
     const { head, body, record, isWhole, wideSets } = ready;
     const { epoch, version, digest } = head;
     const advance = version - sync.has.version;
     if (number === 0 || isWhole || delivered !== record) return false;
-    if (held?.digest !== sync.has.digest || epoch !== sync.has.epoch) return false;
+    if (onHost?.digest !== sync.has.digest || epoch !== sync.has.epoch) return false;
     if (advance < (wideSets === undefined ? 1 : 0)) return false;
-    const step = stepBetween(held, body);
+    const step = stepBetween(onHost, body);
     if (step === undefined) return false;
     const { instance, addresses } = record;
     const { heads } = this.#groupOf(step, advance, inputsIndex);

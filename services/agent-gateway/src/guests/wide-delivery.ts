@@ -17,13 +17,13 @@ export interface Cut {
 
 /** True if the body that the host has for a guest names wide sets. A claim shows that by its inputs. */
 export function namesWideSets({ sync, placement }: Guest): boolean {
-  return Boolean(placement.held?.wideNames) || sync.inputs?.wideSets !== undefined;
+  return Boolean(placement.onHost?.wideNames) || sync.inputs?.wideSets !== undefined;
 }
 
 /** False if the host may lack the current members of a wide set that it needs for the member. */
 export function hasWideSets(member: Member, logs: Logs): boolean {
   if (member.link === undefined || !namesWideSets(member)) return true;
-  return areCurrent(member.placement.heldSets, member, logs);
+  return areCurrent(member.placement.setsOnHost, member, logs);
 }
 
 /** True if these are still the members of the sets in the guest's partition. */

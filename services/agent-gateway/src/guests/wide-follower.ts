@@ -8,7 +8,7 @@ import type { StatusIndex } from "../status/status-index.ts";
 import { areCurrent } from "./wide-delivery.ts";
 
 interface WideSetFollowerDeps
-  extends Pick<Sessions, "guests" | "marks" | "gatherer" | "reconciler" | "queue"> {
+  extends Pick<Sessions, "guests" | "guestMarks" | "gatherer" | "reconciler" | "queue"> {
   readonly context: GatewayContext;
   readonly logs: Logs;
   readonly bodies: BodyCache;
@@ -60,16 +60,16 @@ export class WideSetFollower {
   }
 
   #queueGuests(partition: number): void {
-    const { context, logs, guests, marks, index } = this.#deps;
+    const { context, logs, guests, guestMarks, index } = this.#deps;
     const lag = { sequence: logs.records.last.sequence + 1, sinceMs: context.moment().monotonicMs };
     for (const workload of logs.partition(partition).heads.keys()) {
       const guest = guests.listed.get(workload);
       if (guest === undefined) continue;
-      const { heldSets, sentSets } = guest.placement;
-      if (sentSets === undefined && heldSets === undefined) continue;
+      const { setsOnHost, sentSets } = guest.placement;
+      if (sentSets === undefined && setsOnHost === undefined) continue;
       const isSent = areCurrent(sentSets, guest, logs);
-      if (isSent && sentSets === heldSets) continue;
-      if (marks.of(guest.link).noteAdvance(guest, lag)) index.noteAdvance(workload);
+      if (isSent && sentSets === setsOnHost) continue;
+      if (guestMarks.of(guest.link).noteAdvance(guest, lag)) index.noteAdvance(workload);
       else index.touch(workload);
       if (guest.presence.isOpen) guests.markDirty(guest);
     }

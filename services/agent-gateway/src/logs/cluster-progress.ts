@@ -95,7 +95,9 @@ export class ClusterProgress {
 /** True if two notices were read as far apart as they were stored. It needs no synchronized clocks. */
 function keepsPace(last: Arrival | undefined, next: Arrival): boolean {
   if (last === undefined) return false;
-  const storedGapMs = next.storedUnixMs - last.storedUnixMs;
-  const readGapMs = next.readMs - last.readMs;
-  return storedGapMs > MAX_DELAY_MS && Math.abs(readGapMs - storedGapMs) <= MAX_DELAY_MS;
+  const storedIntervalMs = next.storedUnixMs - last.storedUnixMs;
+  const readIntervalMs = next.readMs - last.readMs;
+  return (
+    storedIntervalMs > MAX_DELAY_MS && Math.abs(readIntervalMs - storedIntervalMs) <= MAX_DELAY_MS
+  );
 }

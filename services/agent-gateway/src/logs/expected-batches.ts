@@ -7,7 +7,7 @@ import {
   sameWideSets,
 } from "@ringwall/streams";
 import type { Inputs } from "@ringwall/wire";
-import { BATCH_GAP_MS, MAX_BATCH_GAP_MS } from "../limits.ts";
+import { BATCH_WAIT_MS, MAX_BATCH_WAIT_MS } from "../limits.ts";
 import type { Logs } from "./logs.ts";
 
 /** Maximum number of incomplete changes that are tracked. The oldest is dropped first. */
@@ -32,7 +32,7 @@ interface IncompleteChange {
  * partition, and each batch lists all partitions of the change.
  *
  * A batch is expected for as long as its change makes progress. Every partition confirms a commit, so
- * such a batch is given up only after `MAX_BATCH_GAP_MS`. For a change of REGISTRY the list is only a
+ * such a batch is given up only after `MAX_BATCH_WAIT_MS`. For a change of REGISTRY the list is only a
  * hint, because another renderer may have cut the changes differently. Such a batch is expected at
  * the pace that the services have shown lately.
  */
@@ -41,7 +41,7 @@ export class ExpectedBatches {
   #changes: IncompleteChange[] = [];
   /** The partitions that have missed a commit and sent nothing since. Their owners may be dead. */
   readonly #silent = new Set<number>();
-  #slowest = { gapMs: 0, atMs: 0 };
+  #slowest = { waitMs: 0, atMs: 0 };
 
   constructor(logs: Pick<Logs, "partition">) {
     this.#logs = logs;
@@ -64,12 +64,12 @@ export class ExpectedBatches {
   /** Call after a record was applied to a partition. */
   update(partition: number, nowMs: number): void {
     const { inputs, reached, changedPartitions } = this.#logs.partition(partition);
-    if (nowMs - this.#slowest.atMs > PACE_KEPT_MS) this.#slowest = { gapMs: 0, atMs: nowMs };
+    if (nowMs - this.#slowest.atMs > PACE_KEPT_MS) this.#slowest = { waitMs: 0, atMs: nowMs };
     this.#silent.delete(partition);
     for (const change of this.#changes) {
       if (!change.missing.has(partition) || isBelow(reached, change.inputs)) continue;
-      const isSlowest = change.idleMs >= this.#slowest.gapMs && sameInputs(inputs, change.inputs);
-      if (isSlowest) this.#slowest = { gapMs: change.idleMs, atMs: nowMs };
+      const isSlowest = change.idleMs >= this.#slowest.waitMs && sameInputs(inputs, change.inputs);
+      if (isSlowest) this.#slowest = { waitMs: change.idleMs, atMs: nowMs };
       change.missing.delete(partition);
       change.idleMs = 0;
     }
@@ -97,20 +97,20 @@ export class ExpectedBatches {
   age(intervalMs: number): void {
     for (const change of this.#changes) {
       change.idleMs += intervalMs;
-      if (change.idleMs < MAX_BATCH_GAP_MS) continue;
+      if (change.idleMs < MAX_BATCH_WAIT_MS) continue;
       for (const partition of change.missing) {
         if (isLaterCommit(change.inputs, this.#logs.partition(partition).reached))
           this.#silent.add(partition);
       }
     }
-    this.#changes = this.#changes.filter(({ idleMs }) => idleMs < MAX_BATCH_GAP_MS);
+    this.#changes = this.#changes.filter(({ idleMs }) => idleMs < MAX_BATCH_WAIT_MS);
   }
 
   #isExpected({ inputs, idleMs }: IncompleteChange, partition: number): boolean {
     const { reached } = this.#logs.partition(partition);
     if (!isBelow(reached, inputs)) return false;
-    if (idleMs < BATCH_GAP_MS) return true;
+    if (idleMs < BATCH_WAIT_MS) return true;
     if (this.#silent.has(partition)) return false;
-    return isLaterCommit(inputs, reached) || idleMs < this.#slowest.gapMs * PACE_FACTOR;
+    return isLaterCommit(inputs, reached) || idleMs < this.#slowest.waitMs * PACE_FACTOR;
   }
 }

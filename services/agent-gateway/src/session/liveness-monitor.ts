@@ -13,7 +13,7 @@ const LEASES_PER_BATCH = 2500;
 
 /** Interval at which blocked sessions are re-evaluated. */
 const RECHECK_INTERVAL_MS = 1000;
-const LEASE_MS = 1000;
+const LEASE_RENEWAL_MS = 1000;
 /** The largest value of LeaseBatch.stalled_ms. */
 const MAX_STALLED_MS = 2 ** 32 - 1;
 const CLEANUP_INTERVAL_MS = 10 * 60_000;
@@ -68,7 +68,7 @@ export class LivenessMonitor {
     tasks.every(STALL_TICK_MS, () => stalls.tick(moment().monotonicMs));
     keepalives.every(sweepMs, () => this.#sweepDueGroups(sweepMs));
     tasks.every(RECHECK_INTERVAL_MS, () => queue.addAll(reconciler.blocked));
-    keepalives.every(LEASE_MS, () => this.#renewLeases());
+    keepalives.every(LEASE_RENEWAL_MS, () => this.#renewLeases());
     tasks.every(CLEANUP_INTERVAL_MS, () => table.pruneOffline(moment().monotonicMs));
   }
 

@@ -96,7 +96,7 @@ export class LogChanges {
   onVersionRecord(record: StoredRecord, taken: AppliedVersionRecord<Partition>): void {
     this.#deps.events.reached(record.sequence);
     this.#applyChange(record, taken);
-    this.#deps.others.marks.onRecord();
+    this.#deps.others.guestMarks.onRecord();
   }
 
   #applyChange(
@@ -131,11 +131,13 @@ export class LogChanges {
   }
 
   #advance(advance: Advance, trace: ChangeTrace): void {
-    const { table, guests, marks, others, traces, queue, index } = this.#deps;
+    const { table, guests, guestMarks, others, traces, queue, index } = this.#deps;
     const { workload } = advance;
     const guest = guests.listed.get(workload);
-    const hasTicketElsewhere = others.marks.onAdvance(advance);
-    if (guest === undefined ? hasTicketElsewhere : marks.of(guest.link).noteAdvance(guest, trace)) {
+    const hasTicketElsewhere = others.guestMarks.onAdvance(advance);
+    if (
+      guest === undefined ? hasTicketElsewhere : guestMarks.of(guest.link).noteAdvance(guest, trace)
+    ) {
       index.noteAdvance(workload);
     } else {
       index.touch(workload);

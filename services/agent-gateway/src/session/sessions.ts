@@ -171,7 +171,7 @@ export function createSessions(
     handover,
     listings,
     traces,
-    marks: pages.marks,
+    guestMarks: pages.guestMarks,
   });
   const flows = new FlowForwarder(context, downs);
   const cluster = new ClusterConfirmer({
@@ -184,7 +184,7 @@ export function createSessions(
   return {
     table,
     guests,
-    marks: pages.marks,
+    guestMarks: pages.guestMarks,
     listings,
     containers,
     queue,

@@ -79,7 +79,7 @@ export class DeliveryStates {
     const entry = this.#entry(workload);
     if (entry === undefined) return { ...OFFLINE, ackedVersion: 0 };
     const { others } = this.#deps;
-    const resolved = others.marks.resolve(workload, entry);
+    const resolved = others.guestMarks.resolve(workload, entry);
     const ackedVersion = entry.isWhollyInForce ? resolved.ackedVersion : 0;
     if (others.isSilent(entry)) return { ...OFFLINE, ackedVersion };
     const state = this.#stateWithSets(workload, resolved.state);
@@ -93,7 +93,7 @@ export class DeliveryStates {
     if (member !== undefined) return !hasWideSets(member, logs);
     const entry = this.#entry(workload);
     if (entry === undefined || entry.host === "") return false;
-    const held = others.marks.wideSetsOf(workload, entry);
+    const held = others.guestMarks.wideSetsOf(workload, entry);
     const { wideList } = this.partition(workload);
     if (held === undefined) return wideList !== undefined;
     // A mark has the sets of guests in other partitions too, whose renderer may have chosen others.

@@ -8,7 +8,7 @@ const DROPS_BYTES = 160;
  * Cuts the gaps of the rows that have the most, so that no host can make a message too large for
  * NATS. A guest keeps its state, its reason and the kinds of its gaps, and one entry of its drops.
  */
-export function fitGaps(rows: WorkloadStatus[]): WorkloadStatus[] {
+export function fitGuestGaps(rows: WorkloadStatus[]): WorkloadStatus[] {
   const sized = rows
     .map((row) => ({ row, size: sizeOf(row) }))
     .filter(({ size }) => size > 0)

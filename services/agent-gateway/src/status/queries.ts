@@ -12,7 +12,7 @@ import type { BodyCache } from "../content/body-cache.ts";
 import type { Logs } from "../logs/logs.ts";
 import { Absences } from "./absences.ts";
 import type { DeliveryStates } from "./delivery-states.ts";
-import { fitGaps } from "./fit-gaps.ts";
+import { fitGuestGaps } from "./fit-gaps.ts";
 import type { StatusIndex } from "./status-index.ts";
 import { WholeDigests } from "./whole-digests.ts";
 
@@ -65,7 +65,7 @@ export class StatusQueries {
       status.ackedDigest = digests.of(status);
     }
     return create(ListStatusResponseSchema, {
-      workloads: fitGaps(statuses),
+      workloads: fitGuestGaps(statuses),
       more: ids.length > limit,
       counts: groups
         .map(([state, group]) => ({ state, workloads: group.countAfter(request.after) }))

@@ -14,7 +14,7 @@ import type { GatewayContext } from "../context.ts";
 import { DETAIL_LIMIT } from "../limits.ts";
 import { parkedOf } from "../session/refusals.ts";
 import type { Member } from "../session/session.ts";
-import { fitGaps } from "./fit-gaps.ts";
+import { fitGuestGaps } from "./fit-gaps.ts";
 import type { HeadLookup, HeadView } from "./head-view.ts";
 
 const NO_POLICY = { version: 0, digest: "" };
@@ -99,6 +99,11 @@ export function encodePage(
   more?: Pick<StatusPage, "removed" | "logStart"> | Pick<StatusPage, "marks">,
 ): Uint8Array {
   const seenUnixMs = BigInt(Math.trunc(moment().wallMs));
-  const page = create(StatusPageSchema, { gateway, seenUnixMs, workloads: fitGaps(rows), ...more });
+  const page = create(StatusPageSchema, {
+    gateway,
+    seenUnixMs,
+    workloads: fitGuestGaps(rows),
+    ...more,
+  });
   return toBinary(StatusPageSchema, page);
 }

@@ -80,7 +80,7 @@ export class SessionStatus {
   #workload = "";
   /** A host's position across this gateway's STATUS pages; -1 if it has none. */
   place = -1;
-  /** The number under which a guest's host acknowledges for it; 0 if it does not. See `HostMark`. */
+  /** The number under which a guest's host acknowledges for it; 0 if it does not. See `GuestMarkTracker`. */
   ticket = 0;
 
   /** A workload that is otherwise synced is DEGRADED by a duplicate, a lack of enforcement or a problem. */

@@ -2,8 +2,8 @@ import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Member } from "../session/session.ts";
 import { GuestLog } from "./guest-log.ts";
+import { GuestMarkWriter } from "./guest-mark-writer.ts";
 import type { HeadLookup } from "./head-view.ts";
-import { MarkWriter } from "./mark-writer.ts";
 import { StatusPageWriter } from "./page-writer.ts";
 
 interface StatusWriterDeps {
@@ -24,11 +24,11 @@ interface StatusWriterDeps {
  */
 export class StatusWriter {
   readonly guestLog: GuestLog;
-  readonly marks: MarkWriter;
+  readonly guestMarks: GuestMarkWriter;
   readonly #hosts: StatusPageWriter;
 
   constructor({ context, logs, heads, guest, changed, acked }: StatusWriterDeps) {
-    const marks: MarkWriter = new MarkWriter({
+    const guestMarks: GuestMarkWriter = new GuestMarkWriter({
       context,
       logs,
       heads,
@@ -38,10 +38,10 @@ export class StatusWriter {
         changed(workload);
       },
     });
-    const rowOf = (member: Member) => marks.rowOf(member);
+    const rowOf = (member: Member) => guestMarks.rowOf(member);
     const guestLog: GuestLog = new GuestLog({ context, rowOf, guest });
     this.guestLog = guestLog;
-    this.marks = marks;
+    this.guestMarks = guestMarks;
     this.#hosts = new StatusPageWriter({ context, rowOf, changed, guestLog });
   }
 
@@ -52,13 +52,13 @@ export class StatusWriter {
 
   add(member: Member): void {
     if (member.link === undefined) this.#hosts.add(member);
-    else member.status.list(this.marks.of(member.link), member.agent.workload);
+    else member.status.list(this.guestMarks.of(member.link), member.agent.workload);
   }
 
   remove(member: Member): void {
     if (member.link === undefined) {
       this.#hosts.remove(member);
-      this.marks.forget(member);
+      this.guestMarks.forget(member);
     } else {
       member.status.unlist();
     }

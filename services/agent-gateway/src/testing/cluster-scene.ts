@@ -19,7 +19,7 @@ import { body, inputsAt } from "./records.ts";
 export const CALLERS = ["pod-0", "pod-1"] as const;
 
 export const TICK_MS = 500;
-const LEASE_MS = 30_000;
+const CLUSTER_LEASE_MS = 30_000;
 
 /** Stands for a policy without routes, in place of the number of an endpoint. */
 export const UNROUTED = -1;
@@ -220,7 +220,7 @@ export class ClusterScene {
     const event = { kind, wasLapsed: !this.isLeased } as const;
     this.events.push(event);
     this.onEvent(event);
-    this.#leaseEndMs = this.nowMs + (kind === "end" ? 0 : LEASE_MS);
+    this.#leaseEndMs = this.nowMs + (kind === "end" ? 0 : CLUSTER_LEASE_MS);
   }
 
   #install({ seq, value }: { seq: bigint; value: GuestPush }): void {

@@ -8,7 +8,7 @@ import {
 import { ApiFailure, callService } from "@ringwall/bus";
 import { withClusterPolicies } from "@ringwall/policy";
 import type { CheckFlowsRequest, CheckFlowsResponse } from "@ringwall/wire";
-import { createGapLookup, LAG_S } from "./evidence.ts";
+import { createFlowGapLookup, LAG_S } from "./evidence.ts";
 import type { QueryDeps } from "./query-deps.ts";
 
 const WEEK_S = 7 * 86_400;
@@ -26,7 +26,10 @@ export function* checkDraft(
   const nowS = Math.floor(context.moment().wallMs / 1_000);
   const span = { sinceS: nowS - withinS, untilS: nowS };
   const workloads = estate.members(drafts.log);
-  const evidence = (table: FlowTable) => ({ table, missing: createGapLookup(table, deps, span) });
+  const evidence = (table: FlowTable) => ({
+    table,
+    missing: createFlowGapLookup(table, deps, span),
+  });
   const weakened = draft.weakens;
   const steps = checkFlows({
     before: withClusterPolicies(sides.before, estate.cluster),

@@ -16,7 +16,7 @@ import type { QueryDeps } from "./query-deps.ts";
 export const LAG_S = 180;
 
 /** Returns a function that lists the gaps in a workload's flow data, from one STATUS snapshot taken at its first call. */
-export function createGapLookup(
+export function createFlowGapLookup(
   table: FlowTable,
   { hosts, estate, log }: Pick<QueryDeps, "hosts" | "estate" | "log">,
   { sinceS, untilS }: Span,

@@ -16,7 +16,7 @@ import {
   type ListFlowsResponseSchema,
   type MissingEvidence,
 } from "@ringwall/wire";
-import { createGapLookup } from "./evidence.ts";
+import { createFlowGapLookup } from "./evidence.ts";
 import type { QueryDeps } from "./query-deps.ts";
 import type { SelectedWorkload } from "./selection.ts";
 
@@ -48,7 +48,7 @@ export function* listFlows(
   deps: QueryDeps,
   { table, selected, span, gapSpan, onlyNotAllowed, after }: Listing,
 ): Task<MessageInitShape<typeof ListFlowsResponseSchema>> {
-  const evidence = createGapLookup(table, deps, gapSpan);
+  const evidence = createFlowGapLookup(table, deps, gapSpan);
   const view = yield* flowView(deps, { table, selected, onlyNotAllowed });
   const [first = "", day = "", run = "0"] = after.split(" ");
   const records: FlowRecord[] = [];

@@ -11,7 +11,7 @@ import { withClusterPolicies } from "@ringwall/policy";
 import type { WorkloadFilter } from "@ringwall/wire";
 import type { FlowContext } from "../context.ts";
 import { checkDraft, finish } from "./check-draft.ts";
-import { createGapLookup, sinceInstallation } from "./evidence.ts";
+import { createFlowGapLookup, sinceInstallation } from "./evidence.ts";
 import { flowView, listFlows } from "./list-flows.ts";
 import type { QueryDeps } from "./query-deps.ts";
 import { type SelectedWorkload, selectWorkloads } from "./selection.ts";
@@ -65,7 +65,7 @@ export function addFlowOperations(
       return flow && calling?.has(flow.source.party.workload) === false ? undefined : flow;
     });
     const groups = yield* finish(steps);
-    const evidence = createGapLookup(table, deps, gapSpanOf(deps, span, request));
+    const evidence = createFlowGapLookup(table, deps, gapSpanOf(deps, span, request));
     return {
       outbound,
       sample: table.hasSample,

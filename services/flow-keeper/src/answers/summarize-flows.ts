@@ -17,7 +17,7 @@ import { withClusterPolicies } from "@ringwall/policy";
 import { FLOW_DAYS } from "@ringwall/streams";
 import type { FlowGap, SummarizeFlowsRequest, SummarizeFlowsResponseSchema } from "@ringwall/wire";
 import { checkedWindowS, finish } from "./check-draft.ts";
-import { createGapLookup, sinceInstallation } from "./evidence.ts";
+import { createFlowGapLookup, sinceInstallation } from "./evidence.ts";
 import type { QueryDeps } from "./query-deps.ts";
 
 const MAX_KEYS = 8;
@@ -38,7 +38,7 @@ export function* summarizeFlows(
   const span = { sinceS: nowS - withinS, untilS: nowS };
   const evidence = (table: FlowTable, gapSpan = span) => {
     const [lookUp, known] = [
-      createGapLookup(table, deps, gapSpan),
+      createFlowGapLookup(table, deps, gapSpan),
       new Map<string, readonly FlowGap[]>(),
     ];
     const missing = (id: string) => known.get(id) ?? known.set(id, lookUp(id)).get(id) ?? [];

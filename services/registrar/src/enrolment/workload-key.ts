@@ -9,7 +9,7 @@ import {
 } from "@ringwall/wire";
 import { hasAdmittedGuests, isPod, type WriteContext } from "../guests/guest-rules.ts";
 import {
-  enforcedMark,
+  enforcedFlag,
   refused,
   restrictToNamespace,
   sortedMap,
@@ -84,7 +84,7 @@ export function enrolKey(
       source: WorkloadSource.AGENT,
       presence: Presence.LIVE,
       leased: true,
-      ...enforcedMark(undefined, context),
+      ...enforcedFlag(undefined, context),
     });
     return { kind: "record", record, problems: [] };
   }

@@ -12,7 +12,7 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { CONTAINER_GUESTS_PER_HOST, containerGuestId } from "@ringwall/wire/node";
-import { enforcedMark, type Refusal, type ReportContext, refused } from "../reports/report.ts";
+import { enforcedFlag, type Refusal, type ReportContext, refused } from "../reports/report.ts";
 import { validateLabels } from "../reports/report-check.ts";
 import type { HostDirectory } from "./host-directory.ts";
 
@@ -39,8 +39,8 @@ export function containerRecord(
   if (containerGuestsOf(host, context.hosts).length >= limit)
     return refused("too_large", `its host has ${limit} container guests, which is the limit`);
   const source = WorkloadSource.AGENT;
-  const mark = enforcedMark(undefined, context);
-  const record = create(WorkloadRecordSchema, { id, source, host, namespace, container, ...mark });
+  const flag = enforcedFlag(undefined, context);
+  const record = create(WorkloadRecordSchema, { id, source, host, namespace, container, ...flag });
   return { kind: "guest", record };
 }
 

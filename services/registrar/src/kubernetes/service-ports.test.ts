@@ -28,7 +28,7 @@ function service(name: string, ports: readonly object[], spec: object = {}): obj
 }
 
 function evaluate(report: ReportWorkloadRequest): ReturnType<typeof evaluateReport> {
-  return evaluateReport(report, undefined, { scopes: SCOPES, wallMs: 1, removedMark: undefined });
+  return evaluateReport(report, undefined, { scopes: SCOPES, wallMs: 1, removedFlag: undefined });
 }
 
 function register(pod: object, ...services: object[]): WorkloadRecord {

@@ -16,7 +16,7 @@ export interface SyncSample {
 export class SyncProgress {
   #readingSinceMs: number | undefined;
   /** The changes before `changesMs` had all reached the writer by `queuedMs`. */
-  #mark: { readonly changesMs: number; readonly queuedMs: number } | undefined;
+  #checkpoint: { readonly changesMs: number; readonly queuedMs: number } | undefined;
   /** All changes before this time are in REGISTRY. */
   #writtenMs = Number.NEGATIVE_INFINITY;
 
@@ -27,11 +27,11 @@ export class SyncProgress {
       return false;
     }
     this.#readingSinceMs ??= nowMs;
-    if (this.#mark === undefined || unwrittenSinceMs > this.#mark.queuedMs) {
-      this.#writtenMs = this.#mark?.changesMs ?? this.#writtenMs;
-      this.#mark = { changesMs: Math.min(untranslatedSinceMs, nowMs), queuedMs: nowMs };
+    if (this.#checkpoint === undefined || unwrittenSinceMs > this.#checkpoint.queuedMs) {
+      this.#writtenMs = this.#checkpoint?.changesMs ?? this.#writtenMs;
+      this.#checkpoint = { changesMs: Math.min(untranslatedSinceMs, nowMs), queuedMs: nowMs };
     }
-    if (unwrittenSinceMs > nowMs) this.#writtenMs = this.#mark.changesMs;
+    if (unwrittenSinceMs > nowMs) this.#writtenMs = this.#checkpoint.changesMs;
     return this.#writtenMs > this.#readingSinceMs && nowMs - this.#writtenMs <= MAX_LAG_MS;
   }
 }

@@ -2,7 +2,7 @@
 export const TICK_MS = 1_000;
 
 /** A longer gap between ticks means that the process was paused. */
-const TICK_GAP_MAX_MS = 5_000;
+const MAX_TICK_INTERVAL_MS = 5_000;
 
 /** After this long without any NATS traffic, missing heartbeats say nothing about the workloads. */
 const OUTAGE_AFTER_MS = 10_000;
@@ -32,7 +32,7 @@ export class LeaseClock {
   }
 
   tick(nowMs: number): TickResult {
-    const paused = nowMs - this.#tickMs > TICK_GAP_MAX_MS;
+    const paused = nowMs - this.#tickMs > MAX_TICK_INTERVAL_MS;
     const wasBlind = this.#blind;
     this.#tickMs = nowMs;
     this.#blind = nowMs - this.#lastTrafficMs > OUTAGE_AFTER_MS;

@@ -19,7 +19,7 @@ export function localRegistry(
   { registry, scopes, hosts }: Pick<WriteContext, "scopes" | "hosts"> & { registry: Registry },
   isCaughtUp: () => boolean,
 ): LocalRegistry {
-  const context = { scopes, hosts, wallMs: 0, removedMark: undefined };
+  const context = { scopes, hosts, wallMs: 0, removedFlag: undefined };
   return {
     revision: () => (isCaughtUp() ? registry.revision : 0),
     records: () => Array.from(registry.workloads(), ({ served }) => served),

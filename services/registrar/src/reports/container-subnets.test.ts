@@ -18,7 +18,7 @@ function report(fields: object, existing?: WorkloadRecord): WorkloadRecord {
   const decision = evaluateReport(request, existing, {
     scopes: new Scopes({}),
     wallMs: 1,
-    removedMark: undefined,
+    removedFlag: undefined,
   });
   if (decision.kind !== "record") throw new Error(decision.kind);
   return decision.record;

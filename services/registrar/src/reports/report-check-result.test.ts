@@ -35,7 +35,7 @@ describe.each(["shared", "own"])("a service's %s check", (form) => {
         ? { services: ["shop/db"], annotations, check }
         : { describedServices: [{ service: "shop/db", annotations, check }] }),
     });
-    const context = { scopes: new Scopes({}), wallMs, removedMark: undefined };
+    const context = { scopes: new Scopes({}), wallMs, removedFlag: undefined };
     const decision = evaluateReport(request, record, context);
     if (decision.kind === "refused") throw new Error(decision.message);
     record = new RecordInterner().intern(decision.record);

@@ -16,7 +16,7 @@ import { Scopes } from "./scopes.ts";
 type Init = MessageInitShape<typeof ReportWorkloadRequestSchema>;
 
 const ADDRESS = "10.0.0.1";
-const context = { scopes: new Scopes({}), wallMs: 1, removedMark: undefined };
+const context = { scopes: new Scopes({}), wallMs: 1, removedFlag: undefined };
 const service = (name: string, port: string, passing?: string[]) => ({
   service: `shop/${name}`,
   annotations: { [PORT_ANNOTATION]: port, ...(passing && { [CHECK_ANNOTATION]: "tcp" }) },

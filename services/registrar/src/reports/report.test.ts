@@ -9,7 +9,7 @@ import {
   WorkloadSource,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { type EnforcedMark, evaluateReport } from "./report.ts";
+import { type EnforcedFlag, evaluateReport } from "./report.ts";
 import { sameRecord } from "./same-record.ts";
 import { Scopes } from "./scopes.ts";
 
@@ -19,17 +19,17 @@ const SCOPES = new Scopes({
   shop: { services: ["shop/*", "shared/metrics"], subnets: ["10.0.0.0/8", "fd00::/8"] },
 });
 
-function judge(request: Init, existing?: WorkloadRecord, removedMark?: EnforcedMark) {
+function judge(request: Init, existing?: WorkloadRecord, removedFlag?: EnforcedFlag) {
   const message = create(ReportWorkloadRequestSchema, {
     id: "web-1",
     source: WorkloadSource.KUBERNETES,
     ...request,
   });
-  return evaluateReport(message, existing, { scopes: SCOPES, wallMs: 1_000, removedMark });
+  return evaluateReport(message, existing, { scopes: SCOPES, wallMs: 1_000, removedFlag });
 }
 
-function stored(request: Init, existing?: WorkloadRecord, removedMark?: EnforcedMark) {
-  const verdict = judge(request, existing, removedMark);
+function stored(request: Init, existing?: WorkloadRecord, removedFlag?: EnforcedFlag) {
+  const verdict = judge(request, existing, removedFlag);
   if (verdict.kind === "refused") throw new Error(verdict.message);
   return verdict;
 }

@@ -57,8 +57,8 @@ type RefusalCode =
 export interface ReportContext {
   readonly scopes: Scopes;
   readonly wallMs: number;
-  /** The workload's last enforced mark, if it was removed while enforced. */
-  readonly removedMark: EnforcedMark | undefined;
+  /** The workload's last enforced flag, if it was removed while enforced. */
+  readonly removedFlag: EnforcedFlag | undefined;
 }
 
 /** Combines a lease's presence with the source's draining flag. Expiry takes precedence. */
@@ -70,7 +70,7 @@ export function presenceOf(lease: Presence, draining: boolean): Presence {
  * Computes a workload's record from a report. An invalid row, address or outbound is omitted and
  * reported. A report that violates the grammar or a limit is refused entirely. An agent's report
  * never replaces the labels or namespace set by an adapter or operator. Addresses and services come
- * from the adapter, else from a declaration, else from the agent. The `enforced` mark is kept.
+ * from the adapter, else from a declaration, else from the agent. The `enforced` flag is kept.
  */
 export function evaluateReport(
   given: ReportWorkloadRequest,
@@ -100,14 +100,14 @@ export function evaluateReport(
 }
 
 /** The record fields that say whether a workload is enforced, and as of which commit. */
-export type EnforcedMark = Pick<WorkloadRecord, "enforced" | "enforcedAt">;
+export type EnforcedFlag = Pick<WorkloadRecord, "enforced" | "enforcedAt">;
 
-/** Returns the enforced mark to carry over when a workload's record is rebuilt. */
-export function enforcedMark(
+/** Returns the enforced flag to carry over when a workload's record is rebuilt. */
+export function enforcedFlag(
   existing: WorkloadRecord | undefined,
-  { removedMark }: ReportContext,
-): EnforcedMark {
-  const { enforced, enforcedAt } = existing ?? removedMark ?? { enforced: false };
+  { removedFlag }: ReportContext,
+): EnforcedFlag {
+  const { enforced, enforcedAt } = existing ?? removedFlag ?? { enforced: false };
   return enforcedAt === undefined ? { enforced } : { enforced, enforcedAt };
 }
 
@@ -201,7 +201,7 @@ function applyInventory(
     nodeRole: existing?.nodeRole ?? NodeRole.UNSPECIFIED,
   };
   // Spreading this into the literal would make the engine add every later field one by one.
-  Object.assign(record, enforcedMark(existing, context));
+  Object.assign(record, enforcedFlag(existing, context));
   Object.assign(
     record,
     readHealth(request, services, {

@@ -196,7 +196,7 @@ it("a host can't keep a list out by filling its record", () => {
     allowedServices: { patterns: ["shop/db"] },
   });
   const job = { id: "h", operation: { kind: "admit", request }, sinceMs: 0, settle() {} } as const;
-  const ownerKey = { markOf: () => undefined } as unknown as OwnerKey;
+  const ownerKey = { flagOf: () => undefined } as unknown as OwnerKey;
   const after = evaluateJobs({ record, sequence: 1 }, [job], {
     ...writeContext(),
     wallMs,

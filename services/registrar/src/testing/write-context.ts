@@ -7,7 +7,7 @@ export function writeContext(records = new Map<string, WorkloadRecord>()): Write
   return {
     scopes: new Scopes(),
     wallMs: 1,
-    removedMark: undefined,
+    removedFlag: undefined,
     hosts: {
       get: (id) => records.get(id),
       dependents: (id) => [...records.values()].filter(({ host, node }) => (node || host) === id),

@@ -7,7 +7,7 @@ import { writeContext } from "../testing/write-context.ts";
 import { evaluateJobs } from "./evaluate-jobs.ts";
 import type { Job } from "./job.ts";
 import { OwnerKey } from "./owner-key.ts";
-import { RemovedMarks } from "./removed-marks.ts";
+import { RemovedFlags } from "./removed-flags.ts";
 
 it("revokes a host whose record is nearly as large as allowed", () => {
   const [key = "", ...retiredKeys] = [1, 2, 3, 4, 5].map(() => KeyPair.create("user").publicKey);
@@ -17,7 +17,7 @@ it("revokes a host whose record is nearly as large as allowed", () => {
   const job: Job = { id: "web-1", operation: { kind: "revoke" }, sinceMs: 0, settle: () => {} };
   const context = {
     ...writeContext(),
-    ownerKey: new OwnerKey("one", new RemovedMarks(() => false)),
+    ownerKey: new OwnerKey("one", new RemovedFlags(() => false)),
   };
   expect(evaluateJobs({ record, sequence: 1 }, [job], context).record).toMatchObject({
     keys: [],

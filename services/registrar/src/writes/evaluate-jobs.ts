@@ -38,7 +38,7 @@ export function evaluateJobs(
   let reported = false;
   const results: Result[] = [];
   for (const { id, operation } of jobs) {
-    const context = { scopes, hosts, wallMs, removedMark: ownerKey.markOf(id) };
+    const context = { scopes, hosts, wallMs, removedFlag: ownerKey.flagOf(id) };
     const result = applyOperation({ ...before, record }, operation, context);
     if (result.kind === "next") {
       const reports = operation.kind === "report";

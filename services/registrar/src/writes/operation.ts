@@ -44,7 +44,7 @@ import {
 } from "../guests/node-rules.ts";
 import { unheardSince } from "../leases/silence-tracker.ts";
 import {
-  enforcedMark,
+  enforcedFlag,
   keysAfter,
   presenceOf,
   type Refusal,
@@ -263,7 +263,7 @@ function admit(request: AdmitWorkloadRequest, current: Current, context: WriteCo
           source: WorkloadSource.OPERATOR,
           labels,
           presence: Presence.LIVE,
-          ...enforcedMark(undefined, context),
+          ...enforcedFlag(undefined, context),
           timeUnixMs,
           namespace,
           keys,
@@ -300,8 +300,8 @@ function withPresence(
 }
 
 /**
- * Sets the workload's `enforced` mark, which records that its host enforces a policy as of a
- * commit. Does nothing if the evidence is no newer than the existing mark. Evidence that
+ * Sets the workload's `enforced` flag, which records that its host enforces a policy as of a
+ * commit. Does nothing if the evidence is no newer than the existing flag. Evidence that
  * predates a weakening still sets it, together with its commit position, which renderers compare
  * with the weakening commit.
  */
@@ -311,7 +311,7 @@ function markEnforced(record: WorkloadRecord, at: CommitPlace | undefined): Work
 }
 
 /**
- * Clears the enforced mark, but only for a commit later than the mark. A request without a commit
+ * Clears the enforced flag, but only for a commit later than the flag. A request without a commit
  * position cannot show that a commit weakened the workload, so it is ignored.
  */
 function clearEnforced(record: WorkloadRecord, at: CommitPlace | undefined): WorkloadRecord {

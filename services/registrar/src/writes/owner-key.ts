@@ -7,9 +7,9 @@ import {
   type WorkloadRecord,
 } from "@ringwall/wire";
 import { registryPosition, type StoredOwner } from "../registry/stored-workload.ts";
-import type { EnforcedMark } from "../reports/report.ts";
+import type { EnforcedFlag } from "../reports/report.ts";
+import type { RemovedFlags } from "./removed-flags.ts";
 import { hasGeneratedName } from "./removed-kinds.ts";
-import type { RemovedMarks } from "./removed-marks.ts";
 
 /** Maximum takeover times recorded per partition. The oldest are dropped. */
 const TAKE_OVERS_MAX = 128;
@@ -22,7 +22,7 @@ const TAKE_OVERS_MAX = 128;
  */
 export class OwnerKey {
   readonly #instance: string;
-  readonly #marks: RemovedMarks;
+  readonly #flags: RemovedFlags;
   #takeOvers: readonly RegistryPlace[] = [];
   /** The revision of this instance's takeover, until that record's timestamp has been read. */
   #takenAt: number | undefined;
@@ -31,8 +31,8 @@ export class OwnerKey {
   #due = false;
   #adopted: PartitionOwner | undefined;
 
-  constructor(instance: string, marks: RemovedMarks) {
-    this.#marks = marks;
+  constructor(instance: string, flags: RemovedFlags) {
+    this.#flags = flags;
     this.#instance = instance;
   }
 
@@ -41,9 +41,9 @@ export class OwnerKey {
     return this.#due;
   }
 
-  /** Returns the enforced mark of a workload that was removed while enforced. */
-  markOf(id: string): EnforcedMark | undefined {
-    return this.#marks.get(id);
+  /** Returns the enforced flag of a workload that was removed while enforced. */
+  flagOf(id: string): EnforcedFlag | undefined {
+    return this.#flags.get(id);
   }
 
   /** Marks the key as due for a write. */
@@ -52,23 +52,23 @@ export class OwnerKey {
   }
 
   /**
-   * Saves the mark of an enforced workload that is about to be removed. A new mark makes the key
+   * Saves the flag of an enforced workload that is about to be removed. A new flag makes the key
    * due, except that of a pod with a random name, which can wait for the write after the removal.
    */
   remember(record: WorkloadRecord): void {
-    if (this.#marks.add(record) && !hasGeneratedName(record)) this.#due = true;
+    if (this.#flags.add(record) && !hasGeneratedName(record)) this.#due = true;
   }
 
-  /** Drops the saved mark of a workload that is about to be removed while not enforced. */
+  /** Drops the saved flag of a workload that is about to be removed while not enforced. */
   forget(id: string): void {
-    this.#marks.delete(id);
+    this.#flags.delete(id);
   }
 
-  /** Merges in the stored value's marks of removed workloads. The later of two marks wins. */
+  /** Merges in the stored value's flags of removed workloads. The later of two flags wins. */
   adopt(stored: PartitionOwner | undefined): void {
     if (stored === undefined || stored === this.#adopted) return;
     this.#adopted = stored;
-    this.#marks.merge(stored);
+    this.#flags.merge(stored);
   }
 
   /**
@@ -103,7 +103,7 @@ export class OwnerKey {
    * Returns the encoded value to write and clears `due`. Drops the oldest entries over the limits.
    */
   write(wallMs: number, chain: StoredChain): Uint8Array {
-    this.#marks.trim();
+    this.#flags.trim();
     this.#takeOvers = this.#takeOvers.slice(-TAKE_OVERS_MAX);
     this.#lacksTakeOver = this.#takenAt !== undefined;
     this.#due = false;
@@ -112,7 +112,7 @@ export class OwnerKey {
       create(PartitionOwnerSchema, {
         instance: this.#instance,
         timeUnixMs: BigInt(wallMs),
-        ...this.#marks.encode(),
+        ...this.#flags.encode(),
         claims: [...this.#takeOvers],
         ...chain,
       }),

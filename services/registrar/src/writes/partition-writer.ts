@@ -23,7 +23,7 @@ import { LatestWorkloads } from "./latest-workloads.ts";
 import { OwnerChain } from "./owner-chain.ts";
 import { OwnerKey } from "./owner-key.ts";
 import { PartitionReload } from "./partition-reload.ts";
-import { RemovedMarks } from "./removed-marks.ts";
+import { RemovedFlags } from "./removed-flags.ts";
 import { traceWrite } from "./write-trace.ts";
 import { recordOf, type WrittenWorkload } from "./written-workload.ts";
 
@@ -121,8 +121,8 @@ export class PartitionWriter {
     this.#host = host;
     this.#partition = partition;
     this.#signal = `writer.${partition}`;
-    const marks = new RemovedMarks((namespace) => host.registry.indexes.hasPods(namespace));
-    this.#ownerKey = new OwnerKey(host.context.instance, marks);
+    const flags = new RemovedFlags((namespace) => host.registry.indexes.hasPods(namespace));
+    this.#ownerKey = new OwnerKey(host.context.instance, flags);
     this.#chain = new OwnerChain(host.context);
     this.#latest = new LatestWorkloads(host.registry);
   }
@@ -191,7 +191,7 @@ export class PartitionWriter {
   /** Call after the registry has applied a record of this partition. */
   onRecordApplied(record: StoredRecord): void {
     const { context, registry } = this.#host;
-    // The fence moves past another instance's writes, so that instance's enforced marks must be
+    // The fence moves past another instance's writes, so that instance's enforced flags must be
     // merged in.
     const { owner, place } = registry.owner(this.#partition) ?? {};
     if (this.#isOwned && owner !== undefined && place?.revision === BigInt(record.sequence)) {

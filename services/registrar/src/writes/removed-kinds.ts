@@ -6,7 +6,7 @@ import { isPod } from "../guests/guest-rules.ts";
  * How likely a removed workload is to return under its id.
  * - `host`: a host, a node or a guest such as a VM.
  * - `numbered-pod`: a pod such as `db-0`, whose name a StatefulSet or an operator uses again. A
- *   container guest counts as one, so that a host that invents names cannot displace hosts' marks.
+ *   container guest counts as one, so that a host that invents names cannot displace hosts' flags.
  * - `pod`: any other pod.
  */
 export type RemovedKind = "pod" | "numbered-pod" | "host";

@@ -12,7 +12,7 @@ interface WriteTrace {
 /**
  * Chooses the trace for an append: the newest of the jobs' traces, linked to the others. If the
  * jobs have none, a new trace starts with probability `ratio`. Internal writes (presence and
- * enforced marks) never start one.
+ * enforced flags) never start one.
  */
 export function traceWrite(
   jobs: readonly Job[],

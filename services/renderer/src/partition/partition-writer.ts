@@ -27,7 +27,7 @@ import type { RenderGate } from "../held/render-gate.ts";
 import type { LastBody, RefusedWorkloads } from "../refused/refused-workloads.ts";
 import type { WantedBody } from "../refused/wanted-body.ts";
 import type { RegistryFeed } from "../registry/registry-feed.ts";
-import { type EnforcementMarks, type MarkRequest, requestMarks } from "./enforcement-marks.ts";
+import { type EnforcedFlags, type FlagRequest, requestFlags } from "./enforced-flags.ts";
 import type { Heads } from "./heads.ts";
 
 /** Signalled when a partition's log is up to date. */
@@ -41,7 +41,7 @@ interface PartitionWriterDeps {
   readonly context: RendererContext;
   readonly source: Engine;
   readonly heads: Heads;
-  readonly marks: EnforcementMarks;
+  readonly flags: EnforcedFlags;
   readonly registry: RegistryFeed;
   readonly content: ContentStore;
   readonly gate: RenderGate;
@@ -99,7 +99,7 @@ interface Position {
  *   That yields its `Position`.
  * - It is waiting while nothing is rendered yet, the control plane is held, or its CONFIG or
  *   REGISTRY position is behind the log's.
- * - It is marking while it asks the registry to record which workloads are enforced.
+ * - It is flagging while it asks the registry to record which workloads are enforced.
  * - It is emitting while it stores the content of a batch and then appends the batch. The first
  *   batch after loading is a full one, and later ones are deltas unless a full one is requested.
  * - It is idle (`#idlePosition`) when the log is up to date. It then checks now and again that no
@@ -112,8 +112,8 @@ interface Position {
  * for all workloads. Changes that arrive during an append go into the next batch.
  *
  * One append is in flight at a time, fenced on the log's last sequence, and its inputs are never
- * below those of the batch before. A workload is marked as enforced before its enforced body is
- * emitted, and a mark is cleared only when no batch is due.
+ * below those of the batch before. A workload is flagged as enforced before its enforced body is
+ * emitted, and a flag is cleared only when no batch is due.
  */
 export class PartitionWriter {
   readonly #deps: PartitionWriterDeps;
@@ -181,7 +181,7 @@ export class PartitionWriter {
     this.wake();
   }
 
-  /** Marks guests whose wide sets a commit has changed, so that their versions show its rollout. Queue them next. */
+  /** Notes guests whose wide sets a commit has changed, so that their versions show its rollout. Queue them next. */
   markRenewed(workloads: readonly string[]): void {
     if (this.#task !== undefined) for (const id of workloads) this.#renewed.add(id);
   }
@@ -196,8 +196,8 @@ export class PartitionWriter {
 
   /** Wakes the writer unless it is idle. A small change thus wakes only the affected partitions. */
   wake(): void {
-    const { context, marks } = this.#deps;
-    const isIdle = this.complete !== undefined && !marks.hasPending(this.#partition);
+    const { context, flags } = this.#deps;
+    const isIdle = this.complete !== undefined && !flags.hasPending(this.#partition);
     if (!isIdle) context.tasks.signal(this.#signal);
   }
 
@@ -246,20 +246,20 @@ export class PartitionWriter {
   }
 
   *#emitFrom(position: Position): Task<never> {
-    const { marks, gate, heads } = this.#deps;
+    const { flags, gate, heads } = this.#deps;
     for (;;) {
       const inputs = heads.inputs;
       const due = position.emitted === undefined || this.#isDue;
-      const wanted = marks.marks(this.#partition);
-      const ended = marks.clears(this.#partition);
+      const wanted = flags.flags(this.#partition);
+      const ended = flags.clears(this.#partition);
       if (inputs === undefined || gate.reason !== undefined) {
         yield* this.#wait();
       } else if (wanted.length > 0) {
-        yield* this.#mark({ workloads: wanted, enforced: true, at: inputs });
+        yield* this.#flag({ workloads: wanted, enforced: true, at: inputs });
       } else if (due && this.#mayEmit(position, inputs)) {
         yield* this.#emit(position, inputs);
       } else if (!due && ended !== undefined) {
-        yield* this.#mark({ ...ended, enforced: false });
+        yield* this.#flag({ ...ended, enforced: false });
       } else {
         if (!due && this.#idlePosition !== position) {
           this.#idlePosition = position;
@@ -300,7 +300,7 @@ export class PartitionWriter {
     if (position.inputs !== undefined && isBelow(inputs, position.inputs)) return false;
     // An enforced body must cite a registry revision that lists the workload as enforced, so
     // that a registry which lost this record cannot be mistaken for that revision.
-    if (inputs.registryRevision < BigInt(registry.markedAt(this.#partition))) return false;
+    if (inputs.registryRevision < BigInt(registry.flaggedAt(this.#partition))) return false;
     const full = position.emitted === undefined || this.#requestFullBatch;
     // A full batch would report a workload with an unreadable record as removed.
     const blocked = full && [...registry.unreadable.values()].includes(this.#partition);
@@ -308,11 +308,11 @@ export class PartitionWriter {
     return !blocked;
   }
 
-  /** Requests a mark change, then waits until the registry shows it or a retry is due. */
-  *#mark(order: Omit<MarkRequest, "trace">): Task<void> {
+  /** Requests a flag change, then waits until the registry shows it or a retry is due. */
+  *#flag(order: Omit<FlagRequest, "trace">): Task<void> {
     const { context } = this.#deps;
     const traced = { ...order, trace: this.#traces.newest };
-    const problem = yield* attempt(requestMarks(context.names, this.#partition, traced));
+    const problem = yield* attempt(requestFlags(context.names, this.#partition, traced));
     if (problem instanceof EffectFailed) {
       context.outbox.count("ringwall_mark_failures_total", { reason: problem.code });
     } else if (problem !== undefined) {
@@ -323,10 +323,10 @@ export class PartitionWriter {
         fields,
       );
     }
-    const { marks } = this.#deps;
+    const { flags } = this.#deps;
     const isOpen = order.enforced
-      ? marks.marks(this.#partition).length > 0
-      : marks.clears(this.#partition) !== undefined;
+      ? flags.flags(this.#partition).length > 0
+      : flags.clears(this.#partition) !== undefined;
     if (isOpen) yield* waitForSignal(this.#signal, context.options.retryMs);
   }
 

@@ -16,7 +16,7 @@ interface Decided {
 /** Adds the nodes' decision for new pods to the configuration. A fleet without nodes pays nothing. */
 export class NewPodInput {
   #nodes = 0;
-  /** The number of pods that are marked as enforced, by namespace. */
+  /** The number of pods that are flagged as enforced, by namespace. */
   readonly #enforced = new Map<string, number>();
   readonly #decider = new NewPodDecider();
   #last: Decided | undefined;

@@ -9,14 +9,14 @@ import { NewPodInput } from "./new-pod-input.ts";
 export class RegistryFeed {
   readonly newPods = new NewPodInput();
   readonly #workloads = new Map<string, WorkloadSpec>();
-  /** Stored `enforced` marks, each with the commit that justified it. */
-  readonly #marks = new Map<string, CommitPlace | undefined>();
+  /** Stored `enforced` flags, each with the commit that justified it. */
+  readonly #flags = new Map<string, CommitPlace | undefined>();
   /** The last commit that weakened a workload. */
   readonly #weakened = new Map<string, CommitPlace>();
   /** Workloads whose latest record is unreadable, each with its partition. */
   readonly #unreadable = new Map<string, number>();
-  /** By partition, the sequence of the newest record that added a mark to a rendered workload. */
-  readonly #markedAt = new Map<number, number>();
+  /** By partition, the sequence of the newest record that added a flag to a rendered workload. */
+  readonly #flaggedAt = new Map<number, number>();
   /** Partitions in which the record of a workload with an instance has changed. */
   #withInstances = new Set<number>();
   #awaitsConfirmation = false;
@@ -43,7 +43,7 @@ export class RegistryFeed {
   }
 
   /**
-   * Records that a commit weakened a workload, voiding older marks. Returns any resulting change.
+   * Records that a commit weakened a workload, voiding older flags. Returns any resulting change.
    */
   weaken(id: string, commit: CommitPlace): SourceChange | undefined {
     this.#weakened.set(id, commit);
@@ -55,14 +55,14 @@ export class RegistryFeed {
     return { kind: "workload", workload };
   }
 
-  /** Returns the commit that voided a workload's mark, if that mark is still stored. */
-  markVoidedBy(id: string): CommitPlace | undefined {
-    return this.#marks.has(id) && !this.#isEnforced(id) ? this.#weakened.get(id) : undefined;
+  /** Returns the commit that voided a workload's flag, if that flag is still stored. */
+  flagVoidedBy(id: string): CommitPlace | undefined {
+    return this.#flags.has(id) && !this.#isEnforced(id) ? this.#weakened.get(id) : undefined;
   }
 
   #isEnforced(id: string): boolean {
-    const mark = { enforced: this.#marks.has(id), enforcedAt: this.#marks.get(id) };
-    return isStillEnforced(mark, this.#weakened.get(id));
+    const flag = { enforced: this.#flags.has(id), enforcedAt: this.#flags.get(id) };
+    return isStillEnforced(flag, this.#weakened.get(id));
   }
 
   /**
@@ -95,9 +95,9 @@ export class RegistryFeed {
     return this.#unreadable;
   }
 
-  /** Returns the REGISTRY sequence of the newest mark that a render of the partition needs, or 0. */
-  markedAt(partition: number): number {
-    return this.#markedAt.get(partition) ?? 0;
+  /** Returns the REGISTRY sequence of the newest flag that a render of the partition needs, or 0. */
+  flaggedAt(partition: number): number {
+    return this.#flaggedAt.get(partition) ?? 0;
   }
 
   /** Applies a workload's record, and returns the change for the engine. */
@@ -105,7 +105,7 @@ export class RegistryFeed {
     const value = readWorkload(id, stored);
     if (value === "unreadable") this.#unreadable.set(id, partition);
     else this.#unreadable.delete(id);
-    if (value !== "unreadable") this.#marks.delete(id);
+    if (value !== "unreadable") this.#flags.delete(id);
     this.#endpointProblems.delete(id);
     const known = this.#workloads.get(id);
     const isNew = this.#isNew.get(id) ?? known === undefined;
@@ -114,7 +114,7 @@ export class RegistryFeed {
       if (record.instance !== "") this.#withInstances.add(partition);
       if (record.confirmId !== undefined) this.#awaitsConfirmation = true;
       if (record.endpointProblem) this.#endpointProblems.set(id, record.endpointProblem);
-      if (record.enforced) this.#marks.set(id, record.enforcedAt);
+      if (record.enforced) this.#flags.set(id, record.enforcedAt);
       return { ...workloadSpec(record), enforced: this.#isEnforced(id) };
     });
     this.newPods.workloadChanged(known, workload);
@@ -124,7 +124,7 @@ export class RegistryFeed {
       return { kind: "removal", id };
     }
     if (workload.enforced && !known?.enforced && !isNew)
-      this.#markedAt.set(partition, stored.sequence);
+      this.#flaggedAt.set(partition, stored.sequence);
     this.#workloads.set(id, workload);
     return { kind: "workload", workload };
   }

@@ -3,7 +3,7 @@ import { EffectFailed, readLast, type Task } from "@ringwall/actor";
 import { ApiFailure } from "@ringwall/bus";
 import {
   type Configuration,
-  hasQuarantineMarks,
+  hasQuarantineLabels,
   LIMITS,
   pathOf,
   quarantineKeyOfPath,
@@ -65,7 +65,7 @@ function isQuarantineFile(bytes: Uint8Array, { inventory }: Configuration): bool
     return document !== undefined && quarantineKeyOfPath(pathOf(document)) !== undefined;
   }
   const replaced = inventory.filter(({ name }) => name === document.spec.name);
-  return [document.spec, ...replaced].some(hasQuarantineMarks);
+  return [document.spec, ...replaced].some(hasQuarantineLabels);
 }
 
 /** Handles `config.get-blob`: returns one stored part of a file. */

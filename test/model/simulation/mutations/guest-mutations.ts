@@ -70,7 +70,7 @@ export const GUEST: readonly Mutation[] = [
     firstSeed: FIRST_GUEST_SEED + 3,
     patches: [
       {
-        file: "agent-gateway/src/gateways/mark-reader.ts",
+        file: "agent-gateway/src/gateways/guest-mark-reader.ts",
         find: "later.findLastIndex(({ sequence }) => sequence <= mark.sequence)",
         replace: "later.length - 1",
       },
@@ -98,9 +98,9 @@ export const GUEST: readonly Mutation[] = [
         find: "return success({ inputs: cut, wideSets });",
         replace: `const { heads } = logs.partition(agent.partition);
           const isNewBody = heads.get(agent.workload)?.digest !== sync.has.digest;
-          const { heldSets } = guest.placement;
-          const isLate = isNewBody && heldSets?.names === wideNames;
-          return success({ inputs: cut, wideSets: isLate ? heldSets : wideSets });`,
+          const { setsOnHost } = guest.placement;
+          const isLate = isNewBody && setsOnHost?.names === wideNames;
+          return success({ inputs: cut, wideSets: isLate ? setsOnHost : wideSets });`,
       },
     ],
   },
@@ -124,7 +124,7 @@ export const GUEST: readonly Mutation[] = [
     patches: [
       {
         file: "agent-gateway/src/guests/wide-delivery.ts",
-        find: "return areCurrent(member.placement.heldSets, member, logs);",
+        find: "return areCurrent(member.placement.setsOnHost, member, logs);",
         replace: "return true;",
       },
     ],

@@ -10,7 +10,7 @@ import {
 import { containerGuestId } from "@ringwall/wire/node";
 
 /** `excess` has those of the guest's containers for whose addresses it has no room. */
-export function findGaps(
+export function findContainerGaps(
   workload: string,
   containers: readonly Container[],
   excess: readonly Container[],

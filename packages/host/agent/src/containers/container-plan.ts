@@ -27,7 +27,7 @@ import {
   networksOf,
   useNetworks,
 } from "./closed-networks.ts";
-import { findCoveredGaps, findGaps } from "./container-gaps.ts";
+import { findContainerGaps, findCoveredGaps } from "./container-gaps.ts";
 import { problemOf } from "./container-list.ts";
 import { findClosedByDoubt, standInsOf } from "./doubted-containers.ts";
 import { findUnreportedJobs } from "./ended-jobs.ts";
@@ -146,7 +146,7 @@ export function planContainers(inputs: ContainerInputs): ContainerPlan {
       ...(isOpen && { withoutPolicy: "open" }),
     });
     for (const address of guest.addresses) holders.set(address, id);
-    gaps.push(...findGaps(id, all, excess, listed, project.isEnforced));
+    gaps.push(...findContainerGaps(id, all, excess, listed, project.isEnforced));
   }
   // An ended job's address is free, so it must give no access to the container that takes it next.
   const isOnEnforced = prefixMatcher(enforced.flatMap(({ subnets }) => subnets));

@@ -1,5 +1,5 @@
 import { failure, type Result, success } from "@ringwall/basics";
-import type { HeldBody } from "@ringwall/guest-tables";
+import type { BodyWithSets } from "@ringwall/guest-tables";
 import { copyInputs } from "@ringwall/streams";
 import type { GuestHead, GuestPush, Inputs } from "@ringwall/wire";
 import { digestToHex } from "../digest.ts";
@@ -24,7 +24,7 @@ export function acceptPush(
   installed: GuestState,
   push: GuestPush,
 ): AcceptedPush {
-  const held = new Set<HeldBody>();
+  const held = new Set<BodyWithSets>();
   for (const { body, named } of [...installed.guests.values(), ...latest.guests.values()])
     held.add(body).add(named ?? body);
   const assembler = new BodyAssembler(held, push);

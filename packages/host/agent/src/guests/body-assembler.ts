@@ -1,5 +1,5 @@
 import { failure, type Result, success } from "@ringwall/basics";
-import { createHeldBody, type HeldBody } from "@ringwall/guest-tables";
+import { type BodyWithSets, createBodyWithSets } from "@ringwall/guest-tables";
 import {
   assembleManifest,
   bodyDigest,
@@ -22,15 +22,15 @@ const RULES = new RulePool();
  */
 export class BodyAssembler {
   /** By hex digest: the object, or the reason why it could not be built. */
-  readonly #bodies = new Map<string, Result<HeldBody>>();
+  readonly #bodies = new Map<string, Result<BodyWithSets>>();
   readonly #sets = new Map<string, Result<Canonical<string[]>>>();
   readonly #manifests = new Map<string, BodyManifest>();
   /** By the index of the inputs and the name: the hex digest of a wide set. */
   readonly #wideSets = new Map<string, string>();
   /** By the index of the inputs and the digest of the body that names wide sets. */
-  readonly #joined = new Map<string, Result<HeldBody>>();
+  readonly #joined = new Map<string, Result<BodyWithSets>>();
 
-  constructor(held: Iterable<HeldBody>, push: GuestPush) {
+  constructor(held: Iterable<BodyWithSets>, push: GuestPush) {
     const needsSets = push.manifests.length + push.wideSets.length > 0;
     for (const { inputsIndex, name, peers } of push.wideSets)
       this.#wideSets.set(`${inputsIndex} ${name}`, toHex(peers));
@@ -46,14 +46,14 @@ export class BodyAssembler {
   }
 
   /** Returns the body with this digest, or the reason why it can't be assembled. */
-  body(digest: string): Result<HeldBody> {
+  body(digest: string): Result<BodyWithSets> {
     const body = this.#bodies.get(digest) ?? catchRendered(() => this.#assemble(digest));
     this.#bodies.set(digest, body);
     return body;
   }
 
   /** Returns a body with the members of the wide sets that it names, or the same body if it names none. */
-  withWideSets(body: HeldBody, inputsIndex: number): Result<HeldBody> {
+  withWideSets(body: BodyWithSets, inputsIndex: number): Result<BodyWithSets> {
     if (wideSetNames(body.policy).length === 0) return success(body);
     const key = `${inputsIndex} ${body.digest}`;
     const joined = this.#joined.get(key) ?? catchRendered(() => this.#join(body, inputsIndex));
@@ -61,7 +61,7 @@ export class BodyAssembler {
     return joined;
   }
 
-  #join({ policy }: HeldBody, inputsIndex: number): Result<HeldBody> {
+  #join({ policy }: BodyWithSets, inputsIndex: number): Result<BodyWithSets> {
     const membersOf = (name: string) => {
       const digest = this.#wideSets.get(`${inputsIndex} ${name}`);
       return digest === undefined ? undefined : this.#set(digest);
@@ -69,7 +69,7 @@ export class BodyAssembler {
     const joined = withWideSets(policy, membersOf, RULES);
     // Guests with the same digest share one object.
     const known = this.#bodies.get(bodyDigest(joined));
-    const body = known?.ok ? known.value : createHeldBody(joined);
+    const body = known?.ok ? known.value : createBodyWithSets(joined);
     this.#bodies.set(body.digest, success(body));
     return success(body);
   }
@@ -94,11 +94,11 @@ export class BodyAssembler {
     return set.value;
   }
 
-  #assemble(digest: string): Result<HeldBody> {
+  #assemble(digest: string): Result<BodyWithSets> {
     const manifest = this.#manifests.get(digest);
     if (manifest === undefined) return failure(`the agent does not have body ${digest}`);
     return success(
-      createHeldBody(assembleManifest(manifest, digest, (set) => this.#set(set), 0n, RULES)),
+      createBodyWithSets(assembleManifest(manifest, digest, (set) => this.#set(set), 0n, RULES)),
     );
   }
 }

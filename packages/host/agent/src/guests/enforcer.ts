@@ -6,7 +6,7 @@ import type { HostFault } from "../host-fault.ts";
 import type { Bindings, ContainerPlan, LocalGuest } from "./bindings.ts";
 import type { TableEnforcerOptions } from "./enforcer-options.ts";
 import { ForeignNetworks } from "./foreign-networks.ts";
-import { GapMonitor } from "./gap-monitor.ts";
+import { GuestGapMonitor } from "./gap-monitor.ts";
 import {
   type GuestCheck,
   type GuestEnforcer,
@@ -55,7 +55,7 @@ export class TableEnforcer implements GuestEnforcer {
   readonly #binder: GuestBinder;
   readonly #wait: StartupWait;
   readonly #foreign: ForeignNetworks;
-  readonly #gaps: GapMonitor;
+  readonly #gaps: GuestGapMonitor;
   readonly #openPods: OpenPods | undefined;
   readonly #nodeRoutes: NodeRoutes;
   #source: GuestSource;
@@ -74,7 +74,7 @@ export class TableEnforcer implements GuestEnforcer {
   constructor(options: TableEnforcerOptions) {
     this.#options = options;
     this.#foreign = new ForeignNetworks(options.backend);
-    this.#gaps = new GapMonitor({ ...options, changed: () => this.#publishLater() });
+    this.#gaps = new GuestGapMonitor({ ...options, changed: () => this.#publishLater() });
     this.#source = options.source === "local" ? localSource(undefined) : { kind: "registry" };
     const { clock, found, followsDecision } = options;
     const changed = () => this.#reviewOpenPods();

@@ -13,7 +13,7 @@ import { type ContainerPlan, isEnforced } from "./bindings.ts";
 import { type CountDrops, DropReport } from "./drop-report.ts";
 import type { GuestStatus } from "./guest.ts";
 
-interface GapMonitorDeps {
+interface GuestGapMonitorDeps {
   readonly backend: GuestBackend;
   readonly log?: AgentLog | undefined;
   readonly countDrops?: CountDrops | undefined;
@@ -30,8 +30,8 @@ interface AddressUse {
 const UNLISTED = "it is registered on this host, but the guests file does not list it";
 
 /** Finds where an installed table falls short, builds the guests' status, and logs its changes. */
-export class GapMonitor {
-  readonly #deps: GapMonitorDeps;
+export class GuestGapMonitor {
+  readonly #deps: GuestGapMonitorDeps;
   #bindings: ReadonlyMap<string, AddressUse> | undefined;
   readonly #drops: DropReport;
   #bypass = "";
@@ -42,7 +42,7 @@ export class GapMonitor {
   #reported: { readonly inputs: readonly unknown[]; readonly status: GuestStatus } | undefined;
   #logged = { problem: "", gaps: new Map<string, GuestGap>() };
 
-  constructor(deps: GapMonitorDeps) {
+  constructor(deps: GuestGapMonitorDeps) {
     this.#deps = deps;
     this.#drops = new DropReport(deps.log, deps.countDrops);
   }

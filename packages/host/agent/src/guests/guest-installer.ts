@@ -41,7 +41,7 @@ export interface GuestRefusal {
 }
 
 /** A read-only view of the guests that an agent holds. */
-export interface HeldGuests {
+export interface GuestsView {
   /** The guests that the enforcer has accepted last. Empty until it has accepted any. */
   readonly inForce: GuestState;
   /** Guests that a gateway has withdrawn, and that are kept while they run. */
@@ -83,7 +83,7 @@ interface Update {
  * in the same mode. A host that refuses only stand-ins, or bodies that are already in force, has a
  * fault of its own.
  */
-export class GuestInstaller implements HeldGuests {
+export class GuestInstaller implements GuestsView {
   readonly refusals = new Map<string, GuestRefusal>();
   /** True from a failure until the latest guests are installed and stored. */
   isBehind = false;

@@ -1,4 +1,4 @@
-import type { HeldBody } from "@ringwall/guest-tables";
+import type { BodyWithSets } from "@ringwall/guest-tables";
 import { type BodyDigest, EnforcementMode } from "@ringwall/wire";
 import type { PolicyPosition } from "../policy-position.ts";
 import type { Guest } from "./guest.ts";
@@ -6,9 +6,9 @@ import type { Guest } from "./guest.ts";
 /** A guest and its policy. `digest` differs from that of `body` if the body is a stand-in. */
 export interface GuestRecord extends Guest, PolicyPosition {
   /** Has all its peers, also those of wide sets. */
-  readonly body: HeldBody;
+  readonly body: BodyWithSets;
   /** The body as the gateway sent it, if it names wide sets. Not stored: a gateway sends it again. */
-  readonly named?: HeldBody | undefined;
+  readonly named?: BodyWithSets | undefined;
   /**
    * True if a gateway has withdrawn the guest, which is kept until it stops running. Not stored: a
    * restarted agent claims the guest, and a gateway withdraws it again.

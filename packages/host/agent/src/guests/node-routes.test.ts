@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { createHeldBody, MemoryGuestBackend } from "@ringwall/guest-tables";
+import { createBodyWithSets, MemoryGuestBackend } from "@ringwall/guest-tables";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { EnforcementMode, WorkloadPolicySchema } from "@ringwall/wire";
 import { expect, it, vi } from "vitest";
@@ -36,7 +36,7 @@ function start() {
         workload: "web",
         instance: "1",
         addresses: [ADDRESS],
-        body: createHeldBody(policy),
+        body: createBodyWithSets(policy),
       };
       return enforcer.apply({ guests: new Map([["web", guest]]), networks: [], hasEnforced: true });
     },

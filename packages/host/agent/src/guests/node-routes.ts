@@ -1,5 +1,10 @@
 import type { Clock } from "@ringwall/actor";
-import { bodiesOf, createHeldBody, type GuestBody, type GuestTable } from "@ringwall/guest-tables";
+import {
+  bodiesOf,
+  createBodyWithSets,
+  type GuestBody,
+  type GuestTable,
+} from "@ringwall/guest-tables";
 import { namedNodeRoute, nodeRoutes, withNodeRoutes } from "@ringwall/rendered";
 import { type BodyDigest, memoize, type OutboundRoute, type WorkloadPolicy } from "@ringwall/wire";
 
@@ -122,7 +127,7 @@ export class NodeRoutes {
     const used = namesIn(own).map((name) => routes.get(name));
     const known = this.#joined.get(own);
     if (known?.used.every((route, at) => route === used[at])) return known.body;
-    const body = createHeldBody(withNodeRoutes(own.policy, routes));
+    const body = createBodyWithSets(withNodeRoutes(own.policy, routes));
     this.#joined.set(own, { body, used });
     return body;
   }

@@ -1,5 +1,5 @@
 import { deepStrictEqual } from "node:assert";
-import { createHeldBody, MemoryGuestBackend } from "@ringwall/guest-tables";
+import { createBodyWithSets, MemoryGuestBackend } from "@ringwall/guest-tables";
 import { EnforcementMode } from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -11,7 +11,9 @@ import { body, stateWith } from "./testing/pushes.ts";
 const IDS = ["a", "b", "c"];
 const ADDRESSES = [1, 2, 3, 4, 5, 6].map((n) => `10.244.0.${n}`);
 const BODIES = [1, 2, 3, 4, 5].map((port) =>
-  createHeldBody(body(port, [], port < 4 ? EnforcementMode.ENFORCED : EnforcementMode.VISIBILITY)),
+  createBodyWithSets(
+    body(port, [], port < 4 ? EnforcementMode.ENFORCED : EnforcementMode.VISIBILITY),
+  ),
 );
 
 const rarely = <T>(usual: T, other: fc.Arbitrary<T>) =>

@@ -3,7 +3,7 @@ import type { FlowWatermark } from "@ringwall/flow-recorder";
 import { type DeltaChange, type Down, type InventoryReport, ProblemKind } from "@ringwall/wire";
 import type { BootState } from "../boot.ts";
 import type { HostState } from "../guests/guest.ts";
-import type { HeldGuests } from "../guests/guest-installer.ts";
+import type { GuestsView } from "../guests/guest-installer.ts";
 import type { PolicyRecord } from "../record.ts";
 import type { StoredGuests } from "../store/guest-store.ts";
 import {
@@ -133,7 +133,7 @@ export class AgentSession {
   }
 
   /** Undefined if the agent takes no guests. */
-  get guests(): HeldGuests | undefined {
+  get guests(): GuestsView | undefined {
     return this.#guests?.installer;
   }
 

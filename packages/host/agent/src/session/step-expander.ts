@@ -1,4 +1,4 @@
-import type { HeldBody } from "@ringwall/guest-tables";
+import type { BodyWithSets } from "@ringwall/guest-tables";
 import {
   digestOfManifest,
   type SteppedHead,
@@ -75,7 +75,7 @@ export class StepExpander {
   }
 }
 
-function stepBody(before: HeldBody, swaps: Swaps): SteppedBody {
+function stepBody(before: BodyWithSets, swaps: Swaps): SteppedBody {
   if (swaps.size === 0) return { digest: before.digest, digestBytes: fromHex(before.digest) };
   const manifest = swapSets(before.manifest, swaps);
   const digest = digestOfManifest(manifest);

@@ -1,7 +1,7 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { unwrap } from "@ringwall/basics";
-import type { HeldBody } from "@ringwall/guest-tables";
+import type { BodyWithSets } from "@ringwall/guest-tables";
 import { type ContentSet, contentSets, setDifference } from "@ringwall/rendered";
 import { sameInputs } from "@ringwall/streams";
 import {
@@ -37,7 +37,7 @@ export function isStoredAlike(before: GuestState | undefined, after: GuestState)
 export function encodeChange(host: string, before: GuestState, after: GuestState): EncodedChange {
   const guests = changedGuests(before, after);
   const held = bodiesByDigest(before);
-  const heldBodies = [...held.values()];
+  const knownBodies = [...held.values()];
   const patches = new BinaryWriter();
   const sets = new Map<
     string,
@@ -55,7 +55,7 @@ export function encodeChange(host: string, before: GuestState, after: GuestState
     writeManifestPatch(patches, body, base, replaced);
   }
   const newSets = [...sets.values()].filter(
-    ({ to }) => !heldBodies.some((body) => body.sets.has(to.digest)),
+    ({ to }) => !knownBodies.some((body) => body.sets.has(to.digest)),
   );
   const push = create(GuestPushSchema, {
     gone: [...before.guests.keys()].filter((workload) => !after.guests.has(workload)),
@@ -109,8 +109,8 @@ function hasSameHead(one: GuestRecord | undefined, other: GuestRecord): boolean 
   );
 }
 
-function bodiesByDigest({ guests }: GuestState): Map<string, HeldBody> {
-  const bodies = new Map<string, HeldBody>();
+function bodiesByDigest({ guests }: GuestState): Map<string, BodyWithSets> {
+  const bodies = new Map<string, BodyWithSets>();
   for (const guest of guests.values()) if (!hasStandIn(guest)) bodies.set(guest.digest, guest.body);
   return bodies;
 }
@@ -119,9 +119,9 @@ function bodiesByDigest({ guests }: GuestState): Map<string, HeldBody> {
 function newBodies(
   changed: Iterable<GuestRecord>,
   before: GuestState,
-  held: ReadonlyMap<string, HeldBody>,
-): Map<HeldBody, HeldBody | undefined> {
-  const bases = new Map<HeldBody, HeldBody | undefined>();
+  held: ReadonlyMap<string, BodyWithSets>,
+): Map<BodyWithSets, BodyWithSets | undefined> {
+  const bases = new Map<BodyWithSets, BodyWithSets | undefined>();
   for (const guest of changed) {
     if (hasStandIn(guest) || held.has(guest.digest) || bases.get(guest.body)) continue;
     bases.set(guest.body, held.get(before.guests.get(guest.workload)?.digest ?? ""));

@@ -60,8 +60,8 @@ export class GuestFileStore implements GuestStore {
     const latest = withGuests(found ?? NO_GUESTS, lost);
     // A guest returns to its saved policy if the host refuses a later one, so that must not be older.
     const outdated = [...latest.guests.values()].filter(({ workload }) => {
-      const mark = watermark.get(workload);
-      return mark !== undefined && !reaches(installed?.guests.get(workload), mark);
+      const floor = watermark.get(workload);
+      return floor !== undefined && !reaches(installed?.guests.get(workload), floor);
     });
     return { saved: withGuests(installed ?? latest, outdated), latest, isLost, faults };
   }

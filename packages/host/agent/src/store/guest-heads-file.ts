@@ -2,7 +2,7 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { failure, type Result, success } from "@ringwall/basics";
 import { frame, unframe } from "@ringwall/files";
-import { createStandIn, type HeldBody } from "@ringwall/guest-tables";
+import { type BodyWithSets, createStandIn } from "@ringwall/guest-tables";
 import { WireWriter } from "@ringwall/rendered";
 import { EnforcementMode, GuestPushSchema, type Inputs } from "@ringwall/wire";
 import { digestToHex } from "../digest.ts";
@@ -41,7 +41,7 @@ export interface StoredHeads {
 /** Returns the guest for a stored head, with a stand-in if its body is lost. */
 export function restoreHead(
   { mode, ...head }: StoredHead,
-  body: HeldBody | undefined,
+  body: BodyWithSets | undefined,
 ): GuestRecord {
   return { ...head, body: body ?? createStandIn(mode), addresses: [], isDeparted: false };
 }

@@ -2,7 +2,7 @@ import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { failure, messageOf, type Result, success, systemCode, unwrap } from "@ringwall/basics";
 import { replaceFile, syncDirectory } from "@ringwall/files";
-import { createHeldBody, type HeldBody } from "@ringwall/guest-tables";
+import { type BodyWithSets, createBodyWithSets } from "@ringwall/guest-tables";
 import { assemble } from "@ringwall/rendered";
 import { type GuestRecord, type GuestState, hasStandIn } from "../guests/guest-record.ts";
 import { catchRendered } from "../rendered-result.ts";
@@ -29,7 +29,7 @@ export interface DirectoryContent {
 /** A list of guests as a file of heads has it, with the bodies that it refers to. */
 interface EncodedHeads {
   readonly bytes: Uint8Array;
-  readonly bodies: ReadonlySet<HeldBody>;
+  readonly bodies: ReadonlySet<BodyWithSets>;
 }
 
 /**
@@ -66,7 +66,7 @@ export class GuestSnapshot {
     }
     const packs = names.filter((name) => PACK_NAME.test(name));
     const objects = await this.#packs.load(packs, faults);
-    const bodies = new Map<string, HeldBody | undefined>();
+    const bodies = new Map<string, BodyWithSets | undefined>();
     const read = async (file: HeadsFile) => {
       const found = names.includes(file) ? await this.#readHeads(file, faults) : undefined;
       if (found === undefined) return undefined;
@@ -145,7 +145,7 @@ function isSame(known: EncodedHeads | undefined, heads: EncodedHeads): boolean {
   return known?.bodies.size === heads.bodies.size && Buffer.compare(known.bytes, heads.bytes) === 0;
 }
 
-function bodiesOf({ guests }: GuestState): Set<HeldBody> {
+function bodiesOf({ guests }: GuestState): Set<BodyWithSets> {
   return new Set([...guests.values()].flatMap((guest) => (hasStandIn(guest) ? [] : guest.body)));
 }
 
@@ -153,7 +153,7 @@ function bodiesOf({ guests }: GuestState): Set<HeldBody> {
 function assembleState(
   { heads, networks }: StoredHeads,
   objects: ReadonlyMap<string, Uint8Array>,
-  bodies: Map<string, HeldBody | undefined>,
+  bodies: Map<string, BodyWithSets | undefined>,
   faults: string[],
 ): GuestState {
   const guests = new Map<string, GuestRecord>();
@@ -176,11 +176,14 @@ export function describeLostBody(workload: string, reason: string): string {
   );
 }
 
-function assembleBody(digest: string, objects: ReadonlyMap<string, Uint8Array>): Result<HeldBody> {
+function assembleBody(
+  digest: string,
+  objects: ReadonlyMap<string, Uint8Array>,
+): Result<BodyWithSets> {
   const manifest = objects.get(digest);
   if (manifest === undefined) return failure(`body ${digest} is missing`);
   return catchRendered(() => {
-    const body = createHeldBody(assemble(manifest, (set) => objects.get(set), 0n));
+    const body = createBodyWithSets(assemble(manifest, (set) => objects.get(set), 0n));
     return body.digest === digest
       ? success(body)
       : failure(`body ${digest} does not match its digest`);

@@ -108,9 +108,9 @@ export function findLostGuests(
   });
 }
 
-/** True if `guest` has the policy of `mark`, or a later one. */
-export function reaches(guest: GuestRecord | undefined, mark: GuestRecord): boolean {
-  return guest === mark || (guest !== undefined && staleGuestReason(mark, guest) === undefined);
+/** True if `guest` has the policy of `floor`, or a later one. */
+export function reaches(guest: GuestRecord | undefined, floor: GuestRecord): boolean {
+  return guest === floor || (guest !== undefined && staleGuestReason(floor, guest) === undefined);
 }
 
 /** True if a guest has entered enforcement, or if its quarantines have changed. */

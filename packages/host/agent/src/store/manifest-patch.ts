@@ -1,5 +1,5 @@
 import type { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
-import type { HeldBody } from "@ringwall/guest-tables";
+import type { BodyWithSets } from "@ringwall/guest-tables";
 import { encodeManifest } from "@ringwall/rendered";
 import { toHex } from "@ringwall/wire";
 
@@ -10,8 +10,8 @@ import { toHex } from "@ringwall/wire";
  */
 export function writeManifestPatch(
   writer: BinaryWriter,
-  body: HeldBody,
-  base: HeldBody | undefined,
+  body: BodyWithSets,
+  base: BodyWithSets | undefined,
   replacedSets: ReadonlyMap<string, string>,
 ): void {
   const [before, after] = [bytesOf(base), bytesOf(body)];
@@ -36,7 +36,7 @@ export function writeManifestPatch(
 /** Reads a patch and returns the encoded manifest. `bodies` holds its base, by digest. */
 export function readManifestPatch(
   reader: BinaryReader,
-  bodies: ReadonlyMap<string, HeldBody>,
+  bodies: ReadonlyMap<string, BodyWithSets>,
 ): Uint8Array {
   const base = bytesOf(bodies.get(toHex(reader.bytes())));
   for (let left = reader.uint32(); left > 0; left -= 1) {
@@ -53,7 +53,7 @@ function replaceAll(bytes: Buffer, from: Uint8Array, to: Uint8Array): void {
   }
 }
 
-function bytesOf(body: HeldBody | undefined): Buffer {
+function bytesOf(body: BodyWithSets | undefined): Buffer {
   const { buffer, byteOffset, byteLength } = encodeManifest(body?.policy);
   return Buffer.from(buffer, byteOffset, byteLength);
 }

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { failure, messageOf, type Result, success } from "@ringwall/basics";
 import { frame, prepareFile, unframe } from "@ringwall/files";
-import type { HeldBody } from "@ringwall/guest-tables";
+import type { BodyWithSets } from "@ringwall/guest-tables";
 import { content } from "@ringwall/rendered";
 import { fromHex, toHex } from "@ringwall/wire";
 
@@ -58,7 +58,7 @@ export class ObjectPacks {
    * Writes and syncs the objects of these bodies that are not stored yet. Objects in a pack that is
    * mostly garbage are written again, so that the pack can be deleted.
    */
-  async write(bodies: ReadonlySet<HeldBody>): Promise<void> {
+  async write(bodies: ReadonlySet<BodyWithSets>): Promise<void> {
     const liveBytes = new Map<string, number>();
     for (const digest of digestsOf(bodies)) {
       const { pack = "", size = 0 } = this.#index.get(digest) ?? {};
@@ -88,7 +88,7 @@ export class ObjectPacks {
   }
 
   /** Deletes the packs that hold nothing of these bodies. One that can't be deleted is tried again. */
-  async collectGarbage(bodies: ReadonlySet<HeldBody>): Promise<void> {
+  async collectGarbage(bodies: ReadonlySet<BodyWithSets>): Promise<void> {
     const live = digestsOf(bodies);
     const garbage = new Set(this.#packs.keys());
     for (const [digest, { pack }] of this.#index) {
@@ -123,7 +123,7 @@ export class ObjectPacks {
   }
 }
 
-function digestsOf(bodies: ReadonlySet<HeldBody>): Set<string> {
+function digestsOf(bodies: ReadonlySet<BodyWithSets>): Set<string> {
   const digests = new Set<string>();
   for (const body of bodies) {
     digests.add(body.digest);

@@ -14,12 +14,12 @@ export interface LookUp {
 }
 
 /** An address that an answer gave for a name in a rule. */
-export interface Lease extends LookUp {
+export interface AnsweredAddress extends LookUp {
   readonly address: string;
   readonly expiresAt: number;
 }
 
-interface Timer extends Lease {
+interface Timer extends AnsweredAddress {
   dueAt: number;
 }
 
@@ -65,12 +65,12 @@ export class Renewals {
     }
   }
 
-  learned(lease: Lease, now: number): void {
-    const timer = { ...lease, dueAt: halfway(now, lease.expiresAt) };
-    const exact = this.#exact.get(lease.name);
+  learned(answered: AnsweredAddress, now: number): void {
+    const timer = { ...answered, dueAt: halfway(now, answered.expiresAt) };
+    const exact = this.#exact.get(answered.name);
     if (exact === undefined)
-      this.#watch(timer, this.#watched.get(lease.address)?.wasEverCalled ?? false);
-    else exact.timers.set(isIpv6(lease.address), timer);
+      this.#watch(timer, this.#watched.get(answered.address)?.wasEverCalled ?? false);
+    else exact.timers.set(isIpv6(answered.address), timer);
   }
 
   /** Takes over a name from an earlier process. The next call to its address renews it. */

@@ -10,7 +10,7 @@ import {
   readString,
   typeOf,
 } from "@ringwall/nftables/netlink";
-import { MAX_HELD_PACKETS } from "../limits.ts";
+import { MAX_QUEUED_PACKETS } from "../limits.ts";
 
 const TYPES = {
   beginBatch: 16,
@@ -58,7 +58,7 @@ export function bindQueue(resource: number): Buffer {
   return encodeMessage({ type: TYPES.configureQueue, flags: ACKNOWLEDGED_REQUEST, resource }, [
     encodeAttribute(QUEUE.command, Buffer.of(BIND, 0, 0, 0)),
     encodeAttribute(QUEUE.copy, COPY_WHOLE_PACKETS),
-    encodeAttribute(QUEUE.length, numbers(MAX_HELD_PACKETS)),
+    encodeAttribute(QUEUE.length, numbers(MAX_QUEUED_PACKETS)),
     encodeAttribute(QUEUE.mask, numbers(FAIL_OPEN | KEEP_OFFLOADS)),
     encodeAttribute(QUEUE.flags, numbers(FAIL_OPEN | KEEP_OFFLOADS)),
   ]);

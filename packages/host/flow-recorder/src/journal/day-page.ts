@@ -20,7 +20,7 @@ export interface ObservedFlow {
 }
 
 /** A period for which flow data is incomplete. */
-export interface Gap {
+export interface RecordingGap {
   readonly kind: FlowGapKind;
   readonly fromS: number;
   readonly toS: number;
@@ -48,7 +48,7 @@ export class DayPage {
   readonly fromS: number;
   untilS: number;
   readonly flows = new Map<string, ObservedFlow>();
-  #gaps: readonly Gap[] = [];
+  #gaps: readonly RecordingGap[] = [];
   #nameBytes = 0;
   /** A counter that increases with every change that the control plane needs promptly. */
   news = 1;
@@ -62,7 +62,7 @@ export class DayPage {
   }
 
   /** The gaps, in the order in which they were detected. */
-  get gaps(): readonly Gap[] {
+  get gaps(): readonly RecordingGap[] {
     return this.#gaps;
   }
 
@@ -96,7 +96,7 @@ export class DayPage {
    * Adds a gap, extended to at least one second and clipped to this day. It is merged with the last
    * gap of its kind if it continues that gap.
    */
-  addGap(gap: Gap): void {
+  addGap(gap: RecordingGap): void {
     const fromS = Math.max(gap.fromS, this.day * DAY_S);
     const toS = Math.min(Math.max(gap.toS, gap.fromS + 1), (this.day + 1) * DAY_S);
     if (fromS >= toS) return;

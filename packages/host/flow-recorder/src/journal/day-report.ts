@@ -1,12 +1,12 @@
 import { FlowGapKind } from "@ringwall/wire";
-import { DAY_S, type DayPage, type Gap } from "./day-page.ts";
+import { DAY_S, type DayPage, type RecordingGap } from "./day-page.ts";
 
 /** A day's pages of both directions, which are sent as one FlowPage. */
 export interface DayReport {
   readonly inbound: DayPage;
   /** Undefined if no outbound flows were recorded on that day. */
   readonly outbound: DayPage | undefined;
-  readonly outboundGaps: readonly Gap[];
+  readonly outboundGaps: readonly RecordingGap[];
   /** Changes with every change that the control plane needs promptly. */
   readonly news: string;
   /** Increases when a gap grows. */

@@ -1,7 +1,7 @@
 import { FlowAnswer, FlowGapKind } from "@ringwall/wire";
 import { type FlowKey, type FlowTableReading, formatFlowKey } from "../tables/parse-flow-table.ts";
 import { FLOW_TIMEOUT_S, sinceOf } from "../tables/recording-layout.ts";
-import { DAY_S, DayPage, dayOf, type Gap, type ObservedFlow } from "./day-page.ts";
+import { DAY_S, DayPage, dayOf, type ObservedFlow, type RecordingGap } from "./day-page.ts";
 import { classifyAnswer } from "./flow-answer.ts";
 
 /** Retention, in days, of pages that the control plane has not confirmed as stored. */
@@ -159,7 +159,7 @@ export class FlowJournal {
   }
 
   /** Adds a gap to the pages of the days that it overlaps. */
-  addGap(gap: Pick<Gap, "kind" | "fromS" | "toS"> & Partial<Gap>): void {
+  addGap(gap: Pick<RecordingGap, "kind" | "fromS" | "toS"> & Partial<RecordingGap>): void {
     for (const page of this.#pages.values()) page.addGap({ lost: 0, detail: "", ...gap });
   }
 

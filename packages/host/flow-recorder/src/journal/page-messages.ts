@@ -14,7 +14,7 @@ import {
 import type { FlowEvaluation } from "../evaluate-flows.ts";
 import type { InstalledPolicy } from "../installed-policy.ts";
 import type { FlowKey } from "../tables/parse-flow-table.ts";
-import { DayPage, type Gap, nameBytes, type ObservedFlow } from "./day-page.ts";
+import { DayPage, nameBytes, type ObservedFlow, type RecordingGap } from "./day-page.ts";
 import type { DayReport } from "./day-report.ts";
 
 /** Target size of a part. It leaves room for the other fields within the 192 KiB limit. */
@@ -142,7 +142,7 @@ function encodeFlow(flow: ObservedFlow): Flow {
   });
 }
 
-function encodeGap({ kind, fromS, toS, lost, detail }: Gap): FlowGap {
+function encodeGap({ kind, fromS, toS, lost, detail }: RecordingGap): FlowGap {
   return create(FlowGapSchema, {
     kind,
     fromUnixS: BigInt(fromS),

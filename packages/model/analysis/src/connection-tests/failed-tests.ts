@@ -326,7 +326,7 @@ class TestEvaluator {
   /** True if the violation only concerns a workload calling itself, which rules do not filter. */
   #isSelf(side: TestSide, violation: Violation, { id, addresses }: WorkloadSpec): boolean {
     const { classes } = this.#fleet;
-    if (classes.countHeld(violation.callers) > addresses.length) return false;
+    if (classes.countAssigned(violation.callers) > addresses.length) return false;
     if (classes.localGuestsIn(violation.callers).some((guest) => guest !== id)) return false;
     const { prefixes, addresses: theirs } = this.#callersOf(side, violation);
     const own = new Set(addresses.map(packetCidr));

@@ -131,7 +131,7 @@ export class GuestCases {
     }
     const isInside = memberTest(this.#parties.addresses(after, from));
     return ({ workload }) =>
-      routesOf(workload).some((route) => classes.ofHeld(workload, route).some(isInside));
+      routesOf(workload).some((route) => classes.ofAssigned(workload, route).some(isInside));
   }
 
   #from(
@@ -167,7 +167,7 @@ export class GuestCases {
     const peers = called === undefined ? [] : routesOf(called);
     return ({ id, workload, routes }) => {
       const calling = routes.filter((each) =>
-        this.#fleet.classes.ofHeld(workload, each).some(isInside),
+        this.#fleet.classes.ofAssigned(workload, each).some(isInside),
       );
       if (id === called?.id || (routes.length > 0 && calling.length === 0)) return false;
       if (kind === "not-filtered") return this.#isOpenTo(id, peers);
@@ -198,10 +198,10 @@ export class GuestCases {
   #classesOf(guests: readonly Guest[]): BitSet {
     const { classes } = this.#fleet;
     const members = guests.flatMap(({ workload, routes }) =>
-      routes.flatMap((each) => classes.ofHeld(workload, each)),
+      routes.flatMap((each) => classes.ofAssigned(workload, each)),
     );
     const isUnknown = guests.some(({ routes }) => routes.length === 0);
-    return bitSet(members, classes.size) | (isUnknown ? classes.unheldIn(classes.all) : EMPTY);
+    return bitSet(members, classes.size) | (isUnknown ? classes.unassignedIn(classes.all) : EMPTY);
   }
 
   /** Returns the destinations that accept everything, because they are not filtered. */

@@ -65,10 +65,10 @@ export class SiteReach {
       const local = this.#localOn.get(site) ?? EMPTY;
       this.#callersOn.set(site, local | bitSet(classesOf(visible), classes.size));
       const sockets = model.socketsOn(site).flatMap((socket) => {
-        const held = model
+        const assigned = model
           .find(socket.container)
-          .flatMap((spec) => routesOf(spec).flatMap((route) => classes.ofHeld(spec, route)));
-        const own = bitSet(held, classes.size);
+          .flatMap((spec) => routesOf(spec).flatMap((route) => classes.ofAssigned(spec, route)));
+        const own = bitSet(assigned, classes.size);
         const itself = classes.localGuestsIn(own).join() === socket.container ? own : EMPTY;
         return classesOf(socket.routes).map((member) => ({ ...socket, member, itself }));
       });

@@ -76,7 +76,7 @@ export class TestParties {
     this.#owners = model.networkOwners(workloads);
     this.#positions = new Map(workloads.map(({ id }, at) => [id, at]));
     this.#byProfile = groupBy(workloads.keys(), (at) => fleet.profileOf[at] ?? 0);
-    this.#outside = fleet.classes.unheldIn(fleet.classes.all);
+    this.#outside = fleet.classes.unassignedIn(fleet.classes.all);
   }
 
   /** Returns the addresses that a party matches, using one side's labels. */
@@ -94,7 +94,7 @@ export class TestParties {
       .flatMap((spec) =>
         routesOf(spec).map((route) =>
           isLocalRoute(spec, route)
-            ? bitSet(classes.ofHeld(spec, route), classes.size)
+            ? bitSet(classes.ofAssigned(spec, route), classes.size)
             : peers.inPrefix(route),
         ),
       )
@@ -111,7 +111,7 @@ export class TestParties {
         return workload?.presence === "expired" ? lastRoutesOf(workload) : [];
       });
       const classOf = (route: string) =>
-        classes.unheldIn(bitSet(classes.ofAddress(route), classes.size));
+        classes.unassignedIn(bitSet(classes.ofAddress(route), classes.size));
       return [...groupBy(routes, classOf)]
         .filter(([callers]) => callers !== EMPTY)
         .map(([callers, some]) => ({ profile, callers, addresses: some.map(bareAddress) }));
@@ -202,9 +202,9 @@ export class TestParties {
       open: [],
       fromHost: [],
     }));
-    const held = addresses & ~this.#outside;
-    if (held === EMPTY) return outside;
-    const isInside = memberTest(held);
+    const assigned = addresses & ~this.#outside;
+    if (assigned === EMPTY) return outside;
+    const isInside = memberTest(assigned);
     const inside = [...this.#byProfile].flatMap(([profile, positions]) =>
       [...groupBy(positions, (at) => this.#fleet.endpointsOf(at))].flatMap(([endpoints, some]) => {
         const live = some.filter((at) => this.#isHolder(at));

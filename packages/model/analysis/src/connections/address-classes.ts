@@ -20,7 +20,7 @@ export interface Callers {
 }
 
 /** The host route of a workload address, with the label profile of that workload. */
-interface HeldRoute {
+interface AssignedRoute {
   readonly route: string;
   readonly profile: number;
   /** Set for a local address, which its guest shares with no holder on another site. */
@@ -34,7 +34,7 @@ interface PrefixNode {
   readonly parent: number;
 }
 
-interface HeldClass {
+interface AssignedClass {
   readonly node: number;
   readonly profiles: readonly number[];
   readonly addresses: string[];
@@ -49,8 +49,7 @@ const ABOVE_MAX_LENGTH = 129;
 /**
  * Partitions the IPv4 and IPv6 address space into equivalence classes that no rule can distinguish.
  * Two addresses share a class if they lie in the same prefixes and are either both unassigned
- * ("unheld") or assigned to workloads with the same profiles. A set of addresses is then a bit set
- * of classes.
+ * or assigned to workloads with the same profiles. A set of addresses is then a bit set of classes.
  */
 export class AddressClasses {
   readonly #nodes: PrefixNode[] = [];
@@ -58,15 +57,15 @@ export class AddressClasses {
   /** Prefix lengths in use, longest first, keyed by whether the family is IPv6. */
   readonly #lengths = new Map<boolean, number[]>();
   /** Class of each node's unassigned addresses. Absent if the node has none. */
-  readonly #unheld = new Map<number, number>();
-  readonly #held: HeldClass[];
+  readonly #unassigned = new Map<number, number>();
+  readonly #assigned: AssignedClass[];
   /** The classes that contain each profile's addresses. */
   readonly #ofProfile = new Map<number, number[]>();
-  /** Indexes into `#held`, keyed by node and profiles. */
+  /** Indexes into `#assigned`, keyed by node and profiles. */
   readonly #places = new Map<string, number>();
   /** The classes of each site's local addresses. Empty without `bySite`. */
   readonly #ofSite = new Map<string, number[]>();
-  /** Indexes into `#held`, keyed by host route, and for a local address also by site. */
+  /** Indexes into `#assigned`, keyed by host route, and for a local address also by site. */
   readonly #placeOf = new Map<string, number>();
   /** Classes by their smallest enclosing prefix. `#inside` lists each prefix's direct children. */
   readonly #membersAt: readonly number[][];
@@ -85,14 +84,14 @@ export class AddressClasses {
    */
   constructor(
     prefixes: Iterable<string>,
-    held: Iterable<HeldRoute>,
-    former: Iterable<HeldRoute> = [],
+    assigned: Iterable<AssignedRoute>,
+    former: Iterable<AssignedRoute> = [],
     bySite = false,
   ) {
     this.#buildPrefixTree(prefixes);
     const holders = new Map<string, Set<number>>();
     const guests = new Map<string, string[]>();
-    for (const { route, profile, local } of held) {
+    for (const { route, profile, local } of assigned) {
       const key = local ? `${route} ${local.site}` : route;
       const profiles = holders.get(key);
       if (profiles === undefined) holders.set(key, new Set([profile]));
@@ -104,7 +103,7 @@ export class AddressClasses {
       const above = free[parent];
       if (above !== undefined) free[parent] = above - (1n << BigInt(bitsOf(text) - length));
     }
-    this.#held = [];
+    this.#assigned = [];
     for (const [key, profiles] of holders) {
       const [route = key, site] = guests.has(key) ? key.split(" ") : [];
       const node = this.#longestMatch(route, ABOVE_MAX_LENGTH);
@@ -112,7 +111,7 @@ export class AddressClasses {
       if (site === undefined) free[node] = (free[node] ?? 0n) - 1n;
       const sorted = [...profiles].sort((a, b) => a - b);
       const place = this.#classOf(node, sorted, bySite ? site : undefined);
-      const found = this.#held[place];
+      const found = this.#assigned[place];
       this.#placeOf.set(key, place);
       found?.addresses.push(bareAddress(route));
       if (site === undefined || found === undefined) continue;
@@ -124,26 +123,26 @@ export class AddressClasses {
       this.#classOf(this.#longestMatch(route, ABOVE_MAX_LENGTH), [profile]);
     }
     for (const [at, count] of free.entries()) {
-      if (count > 0n) this.#unheld.set(at, this.#unheld.size);
+      if (count > 0n) this.#unassigned.set(at, this.#unassigned.size);
     }
-    for (const [at, { profiles }] of this.#held.entries()) {
+    for (const [at, { profiles }] of this.#assigned.entries()) {
       for (const profile of profiles) {
-        append(this.#ofProfile, profile, this.#unheld.size + at);
+        append(this.#ofProfile, profile, this.#unassigned.size + at);
       }
     }
     this.#inside = this.#nodes.map(() => []);
     for (const [at, { parent }] of this.#nodes.entries()) this.#inside[parent]?.push(at);
     this.#membersAt = this.#nodes.map(() => []);
-    for (const [node, at] of this.#unheld) this.#membersAt[node]?.push(at);
-    for (const [at, { node }] of this.#held.entries()) {
-      this.#membersAt[node]?.push(this.#unheld.size + at);
+    for (const [node, at] of this.#unassigned) this.#membersAt[node]?.push(at);
+    for (const [at, { node }] of this.#assigned.entries()) {
+      this.#membersAt[node]?.push(this.#unassigned.size + at);
     }
-    this.size = this.#unheld.size + this.#held.length;
+    this.size = this.#unassigned.size + this.#assigned.length;
     this.all = (1n << BigInt(this.size)) - 1n;
   }
 
   /** Returns the addresses of all workloads with one of these profiles. */
-  heldBy(profiles: Iterable<number>): BitSet {
+  assignedTo(profiles: Iterable<number>): BitSet {
     const members = Array.from(profiles, (profile) => this.#ofProfile.get(profile) ?? []);
     return bitSet(members.flat(), this.size);
   }
@@ -151,21 +150,21 @@ export class AddressClasses {
   /** Returns an address's current class. An unassigned address has the class of its prefix. */
   ofAddress(route: string): readonly number[] {
     const place = this.#placeOf.get(route);
-    return place === undefined ? this.ofUnassigned(route) : [this.#unheld.size + place];
+    return place === undefined ? this.ofUnassigned(route) : [this.#unassigned.size + place];
   }
 
   /** Like `ofAddress`, for one of a workload's own addresses, which may be local. */
-  ofHeld(workload: WorkloadSpec, route: string): readonly number[] {
+  ofAssigned(workload: WorkloadSpec, route: string): readonly number[] {
     if (!isLocalRoute(workload, route)) return this.ofAddress(route);
     const place = this.#placeOf.get(`${route} ${siteOf(workload)}`);
-    return place === undefined ? this.ofUnassigned(route) : [this.#unheld.size + place];
+    return place === undefined ? this.ofUnassigned(route) : [this.#unassigned.size + place];
   }
 
   /** Returns each site's local addresses. Empty without `bySite`. */
   localBySite(): ReadonlyMap<string, BitSet> {
     const setOf = (places: readonly number[]) =>
       bitSet(
-        places.map((at) => this.#unheld.size + at),
+        places.map((at) => this.#unassigned.size + at),
         this.size,
       );
     return new Map(Array.from(this.#ofSite, ([site, places]) => [site, setOf(places)]));
@@ -173,7 +172,7 @@ export class AddressClasses {
 
   /** Returns the ids of the guests with a local address in a set. */
   localGuestsIn(set: BitSet): string[] {
-    return [...new Set(this.#heldIn(set).flatMap(({ guests = [] }) => guests))];
+    return [...new Set(this.#assignedIn(set).flatMap(({ guests = [] }) => guests))];
   }
 
   /**
@@ -181,14 +180,14 @@ export class AddressClasses {
    * `cidr`. Empty if workloads hold all of its addresses.
    */
   ofUnassigned(cidr: string): readonly number[] {
-    const member = this.#unheld.get(this.#longestMatch(cidr, lengthOf(cidr) + 1));
+    const member = this.#unassigned.get(this.#longestMatch(cidr, lengthOf(cidr) + 1));
     return member === undefined ? [] : [member];
   }
 
   /** The class of one of the `former` addresses. */
   ofFormer(route: string, profile: number): readonly number[] {
     const place = this.#places.get(`${this.#longestMatch(route, ABOVE_MAX_LENGTH)}|${profile}`);
-    return place === undefined ? [] : [this.#unheld.size + place];
+    return place === undefined ? [] : [this.#unassigned.size + place];
   }
 
   /**
@@ -203,8 +202,8 @@ export class AddressClasses {
 
   /** Returns the classes whose addresses belong to workloads of several profiles. */
   shared(): { readonly member: number; readonly profiles: readonly number[] }[] {
-    return this.#held.flatMap(({ profiles }, at) =>
-      profiles.length > 1 ? [{ member: this.#unheld.size + at, profiles }] : [],
+    return this.#assigned.flatMap(({ profiles }, at) =>
+      profiles.length > 1 ? [{ member: this.#unassigned.size + at, profiles }] : [],
     );
   }
 
@@ -220,8 +219,8 @@ export class AddressClasses {
   }
 
   /** Returns the unassigned addresses of the classes that `pick` chooses by their prefixes. */
-  unheldWhere(pick: (prefixes: readonly string[]) => readonly string[]): BitSet {
-    const prefixes = [...this.#unheld.keys()].flatMap((node) => this.#nodes[node]?.text ?? []);
+  unassignedWhere(pick: (prefixes: readonly string[]) => readonly string[]): BitSet {
+    const prefixes = [...this.#unassigned.keys()].flatMap((node) => this.#nodes[node]?.text ?? []);
     return bitSet(
       pick(prefixes).flatMap((prefix) => this.ofUnassigned(prefix)),
       this.size,
@@ -229,8 +228,8 @@ export class AddressClasses {
   }
 
   /** Returns the unassigned addresses in a set. */
-  unheldIn(set: BitSet): BitSet {
-    return set & ((1n << BigInt(this.#unheld.size)) - 1n);
+  unassignedIn(set: BitSet): BitSet {
+    return set & ((1n << BigInt(this.#unassigned.size)) - 1n);
   }
 
   /** Returns the addresses in a prefix that was passed to the constructor. Empty for any other. */
@@ -247,8 +246,8 @@ export class AddressClasses {
   }
 
   /** Number of workloads' addresses in a set. */
-  countHeld(set: BitSet): number {
-    return this.#heldIn(set).reduce((sum, { addresses }) => sum + addresses.length, 0);
+  countAssigned(set: BitSet): number {
+    return this.#assignedIn(set).reduce((sum, { addresses }) => sum + addresses.length, 0);
   }
 
   /** Expands a set of classes into prefixes and addresses. */
@@ -259,22 +258,22 @@ export class AddressClasses {
     // The part that covers each node. A nested node that is not in the set becomes an exclusion.
     const partOf: (number | undefined)[] = [];
     for (const [at, { text, parent }] of this.#nodes.entries()) {
-      const unheld = this.#unheld.get(at);
+      const unassigned = this.#unassigned.get(at);
       const wasIn = isIn[parent] === true;
-      const isNow = unheld === undefined ? wasIn : members.has(unheld);
+      const isNow = unassigned === undefined ? wasIn : members.has(unassigned);
       isIn[at] = isNow;
       const outer = partOf[parent];
       if (isNow && !wasIn) parts.set(at, { prefix: text, without: [] });
       if (!isNow && wasIn && outer !== undefined) parts.get(outer)?.without.push(text);
       partOf[at] = isNow ? (wasIn ? outer : at) : undefined;
     }
-    const isWhole = this.#held.every(
-      ({ node }, at) => members.has(this.#unheld.size + at) === isIn[node],
+    const isWhole = this.#assigned.every(
+      ({ node }, at) => members.has(this.#unassigned.size + at) === isIn[node],
     );
     return {
       prefixes: [...parts.values()],
       whole: parts.size > 0 && isWhole,
-      addresses: this.#heldIn(set).flatMap(({ addresses }) => addresses),
+      addresses: this.#assignedIn(set).flatMap(({ addresses }) => addresses),
     };
   }
 
@@ -284,23 +283,25 @@ export class AddressClasses {
       if (lengthOf(cidr) < length) return;
       append(groups, packetCidr(`${bareAddress(cidr)}/${length}`), member);
     };
-    for (const [at, member] of this.#unheld) put(this.#nodes[at]?.text ?? FAMILIES[0], member);
+    for (const [at, member] of this.#unassigned) put(this.#nodes[at]?.text ?? FAMILIES[0], member);
     for (const [key, place] of this.#placeOf)
-      put(key.split(" ")[0] ?? key, this.#unheld.size + place);
+      put(key.split(" ")[0] ?? key, this.#unassigned.size + place);
     return groups;
   }
 
-  /** Returns the `#held` index of the class for a node and profiles, creating it if needed. */
+  /** Returns the `#assigned` index of the class for a node and profiles, creating it if needed. */
   #classOf(node: number, profiles: readonly number[], site?: string): number {
     const key = `${node}|${profiles.join()}${site === undefined ? "" : `|${site}`}`;
     const known = this.#places.get(key);
     if (known !== undefined) return known;
-    this.#places.set(key, this.#held.length);
-    return this.#held.push({ node, profiles, addresses: [] }) - 1;
+    this.#places.set(key, this.#assigned.length);
+    return this.#assigned.push({ node, profiles, addresses: [] }) - 1;
   }
 
-  #heldIn(set: BitSet): HeldClass[] {
-    return membersOf(set >> BigInt(this.#unheld.size)).flatMap((at) => this.#held[at] ?? []);
+  #assignedIn(set: BitSet): AssignedClass[] {
+    return membersOf(set >> BigInt(this.#unassigned.size)).flatMap(
+      (at) => this.#assigned[at] ?? [],
+    );
   }
 
   /** Builds the prefix tree, shortest prefixes first, so that parents precede their children. */

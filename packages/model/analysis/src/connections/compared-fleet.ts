@@ -126,18 +126,21 @@ export class ComparedFleet {
     const profiles = profilesOf(allSelectors, older, newer, this.hasOutbound, isGuest);
     this.profiles = profiles.list;
     this.profileOf = profiles.of;
-    const held = (route: string, holder: number) => ({ route, profile: profiles.of[holder] ?? 0 });
+    const assigned = (route: string, holder: number) => ({
+      route,
+      profile: profiles.of[holder] ?? 0,
+    });
     const expired = this.#expiredRoutes(rules);
     this.classes = new AddressClasses(
       [...sides.flatMap(prefixesOf), ...prefixes, ...[...expired.values()].flat()],
       this.#workloads.flatMap((each, at) =>
         routesOf(each).map((route) =>
           isLocalRoute(each, route)
-            ? { ...held(route, at), local: { guest: each.id, site: siteOf(each) } }
-            : held(route, at),
+            ? { ...assigned(route, at), local: { guest: each.id, site: siteOf(each) } }
+            : assigned(route, at),
         ),
       ),
-      former.map(({ route, holder }) => held(route, holder)),
+      former.map(({ route, holder }) => assigned(route, holder)),
       options.bySite,
     );
     this.#checkSize(sides);
@@ -206,13 +209,13 @@ export class ComparedFleet {
 
   /** The addresses that a name is assumed to have. */
   get typicalAddresses(): BitSet {
-    this.#typical ??= this.classes.unheldWhere(typicalParts);
+    this.#typical ??= this.classes.unassignedWhere(typicalParts);
     return this.#typical;
   }
 
   /** The public addresses outside the fleet, any of which a name may have. */
   get publicAddresses(): BitSet {
-    this.#public ??= this.classes.unheldWhere((prefixes) => prefixes.filter(isPublic));
+    this.#public ??= this.classes.unassignedWhere((prefixes) => prefixes.filter(isPublic));
     return this.#public;
   }
 
@@ -229,7 +232,7 @@ export class ComparedFleet {
     const members = [
       ...new Set(
         routes.flatMap((route) =>
-          workload ? classes.ofHeld(workload, route) : classes.ofAddress(route),
+          workload ? classes.ofAssigned(workload, route) : classes.ofAddress(route),
         ),
       ),
     ];

@@ -231,7 +231,7 @@ class ConnectionDiff {
         connections,
         outside:
           kind === "all-but" || connections.some(({ callers }) => callers.prefixes.length > 0),
-        pairs: classes.countHeld(meant) * called.length,
+        pairs: classes.countAssigned(meant) * called.length,
       };
     }).sort((a, b) => Number(b.outside) - Number(a.outside) || b.pairs - a.pairs);
   }

@@ -50,9 +50,9 @@ export function outboundChanges(
       for (const id of ids) change.callers.push(id);
     }
   };
-  const unheld = classes.unheldIn(classes.all);
+  const unassigned = classes.unassignedIn(classes.all);
   const outside = (grants: readonly Grant[]) =>
-    grants.map((grant) => ({ ...grant, peers: grant.peers & unheld }));
+    grants.map((grant) => ({ ...grant, peers: grant.peers & unassigned }));
   // Many groups and names share their grants.
   const subtract = memoize((some: readonly Grant[]) =>
     memoize((others: readonly Grant[]) => subtractGrants(outside(some), outside(others))),

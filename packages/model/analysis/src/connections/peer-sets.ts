@@ -42,7 +42,7 @@ export class PeerSets {
     const id = this.#index.holdSelector(selector);
     const known = this.#selected.get(id);
     if (known !== undefined) return known;
-    const set = this.#classes.heldBy(
+    const set = this.#classes.assignedTo(
       this.#matching(id).filter((each) => !this.#withdrawn.has(each)),
     );
     this.#selected.set(id, set);
@@ -53,7 +53,9 @@ export class PeerSets {
   expired(selector: SelectorSpec): BitSet {
     if (this.#expired.size + this.#withdrawn.size === 0) return EMPTY;
     const profiles = this.profiles(selector);
-    const withdrawn = this.#classes.heldBy(profiles.filter((each) => this.#withdrawn.has(each)));
+    const withdrawn = this.#classes.assignedTo(
+      profiles.filter((each) => this.#withdrawn.has(each)),
+    );
     const routes = profiles.flatMap((profile) => this.#expired.get(profile) ?? []);
     return routes.reduce((set, route) => set | this.inPrefix(route), withdrawn);
   }

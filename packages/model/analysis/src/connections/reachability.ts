@@ -83,7 +83,7 @@ export class Reachability {
     this.#senders = hasOutbound ? new Senders(after, () => true) : undefined;
     for (const [at, workload] of workloads.entries()) {
       const owner = workloads[this.owners[at] ?? at] ?? workload;
-      const members = routesOf(owner).flatMap((route) => classes.ofHeld(owner, route));
+      const members = routesOf(owner).flatMap((route) => classes.ofAssigned(owner, route));
       this.#classesOf.push(members);
       for (const member of new Set(members)) append(this.#holders, member, at);
     }
@@ -177,13 +177,13 @@ export class Reachability {
   outside(cidrs: readonly string[]): BitSet {
     const { after, classes } = this.#fleet;
     const all = cidrs.reduce((set, cidr) => set | after.peers.inPrefix(cidr), EMPTY);
-    const unheld = classes.unheldIn(all);
-    return unheld === EMPTY ? all : unheld;
+    const unassigned = classes.unassignedIn(all);
+    return unassigned === EMPTY ? all : unassigned;
   }
 
   /** True if `cidrs` contain an address that no workload has. They must occur in the rules. */
   hasOutside(cidrs: readonly string[]): boolean {
-    return this.#fleet.classes.unheldIn(this.outside(cidrs)) !== EMPTY;
+    return this.#fleet.classes.unassignedIn(this.outside(cidrs)) !== EMPTY;
   }
 
   /** Returns the domain patterns in the rules of some workloads, sorted. */

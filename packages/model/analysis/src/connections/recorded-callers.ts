@@ -72,7 +72,7 @@ function membersOf(
     const holder = workloads[place];
     return holder === undefined || routes.length === 0
       ? classes.ofFormer(source, profileOf[place] ?? 0)
-      : routes.flatMap((route) => classes.ofHeld(holder, route));
+      : routes.flatMap((route) => classes.ofAssigned(holder, route));
   });
   const unregistered = mayBeNonWorkload
     ? [...classes.ofUnassigned(source), ...classes.ofAddress(source)]

@@ -97,7 +97,7 @@ export class Senders {
 
   #add(rule: PolicyRule, profiles: readonly number[], name: string | undefined): void {
     const { classes, rules } = this.#side;
-    const byName = matchesCondition(rule, name) ? classes.unheldIn(classes.all) : EMPTY;
+    const byName = matchesCondition(rule, name) ? classes.unassignedIn(classes.all) : EMPTY;
     // Only allow rules drop expired workloads, so equal peers can differ by action.
     const key = `${rule.action === RuleAction.ALLOW}${JSON.stringify(authoredPeers(rule))}`;
     const group = this.#groups.get(key) ?? {
@@ -145,7 +145,7 @@ export class Senders {
 
   #bitsOf(rule: SenderRule): BitSet {
     rule.bits ??=
-      (this.#side.classes.heldBy(rule.profiles) & this.#unshared) |
+      (this.#side.classes.assignedTo(rule.profiles) & this.#unshared) |
       this.#sharersAmong([...rule.profiles]);
     return rule.bits;
   }

@@ -12,7 +12,7 @@ import type { TrafficQuery } from "../explain/connection-paths.ts";
 import { hasNoPolicy, isEnforcementUnknown } from "./enforcement.ts";
 import { unknownPortsText } from "./fleet-model.ts";
 import { bypassAt, type End, type Question } from "./question.ts";
-import type { Exemption, Gap, GapKind } from "./verdict.ts";
+import type { Exemption, GapKind, VerdictGap } from "./verdict.ts";
 
 /** The destination ports of the DHCP and DHCPv6 messages that a client sends and receives. */
 const DHCP_PORTS: Readonly<Record<End, readonly number[]>> = {
@@ -26,7 +26,7 @@ export interface AgentReport {
   /** True if the end may not apply its current rules. */
   readonly isInDoubt?: boolean;
   /** These matter only if the rules deny the connection. */
-  readonly gaps: readonly Gap[];
+  readonly gaps: readonly VerdictGap[];
 }
 
 /** Reports how the agent that enforces the workload `id` treats some traffic. */
@@ -38,7 +38,7 @@ export function agentReport(question: Question, end: End, id: string): AgentRepo
     exemption: { by, why },
     gaps: [],
   });
-  const gap = (kind: GapKind, message: string): Gap => ({ kind, workload: id, message });
+  const gap = (kind: GapKind, message: string): VerdictGap => ({ kind, workload: id, message });
   const bypass = bypassAt(question, end, id);
   // The host cannot tell whether the packets really skip the rules, so this is a gap too.
   if (bypass !== undefined) return { ...exempt("no-agent", bypass.message), gaps: [bypass] };
@@ -62,7 +62,7 @@ export function agentReport(question: Question, end: End, id: string): AgentRepo
     return { end, isInDoubt: true, gaps: [gap("host-offline", caveat)] };
   }
   const isInDoubt = decodeReason(status).reason === StatusReason.AGENT_TOO_OLD;
-  const gaps: Gap[] = [];
+  const gaps: VerdictGap[] = [];
   const add = (kind: GapKind, message: string) => gaps.push(gap(kind, message));
   if (isInDoubt) {
     add("agent-too-old", `the agent of ${id} is too old for these rules, so this may still pass`);

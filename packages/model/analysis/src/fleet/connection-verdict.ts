@@ -13,7 +13,7 @@ import { withSourceDrops } from "./source-drops.ts";
 import { withSourceNat } from "./source-nat.ts";
 import { translate } from "./translation.ts";
 import { withUnknownAddresses } from "./unknown-addresses.ts";
-import { type ConnectionVerdict, canPass, type Gap, openness } from "./verdict.ts";
+import { type ConnectionVerdict, canPass, openness, type VerdictGap } from "./verdict.ts";
 
 /**
  * What lies between a question and the rules, outermost first. A stage asks the stages after it, once or
@@ -94,7 +94,7 @@ function decideFrom(index: number, question: Question): ConnectionVerdict {
 
 function distinctCaveats(
   notes: readonly string[],
-  gaps: readonly Gap[],
+  gaps: readonly VerdictGap[],
 ): Pick<ConnectionVerdict, "notes" | "gaps"> {
   const byMessage = new Map(gaps.map((gap) => [gap.message, gap]));
   return { gaps: [...byMessage.values()], notes: [...new Set([...notes, ...byMessage.keys()])] };

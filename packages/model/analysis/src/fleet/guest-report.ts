@@ -12,12 +12,12 @@ import {
 } from "@ringwall/wire";
 import { hostRoute } from "../connections/address-classes.ts";
 import { notEnforcedReason } from "./enforcement.ts";
-import type { Gap } from "./verdict.ts";
+import type { VerdictGap } from "./verdict.ts";
 
 /** Addresses are host routes. */
 export interface GuestReport {
   /** Present if the guest's own rules may miss some packets. */
-  readonly problem: Gap | undefined;
+  readonly problem: VerdictGap | undefined;
   /** True if it may run somewhere other than on its registered host. */
   readonly isAbsent: boolean;
   /** The host that lists it instead, or else its registered host. */

@@ -14,7 +14,7 @@ import { ruleLabel } from "../explain/explanation.ts";
 import { shortList } from "../explain/phrases.ts";
 import { PARTS_MAX, splitAllAddresses } from "../explain/resolve-ends.ts";
 import type { Decide, Question } from "./question.ts";
-import { type ConnectionVerdict, canPass, type Gap, withGap, withNote } from "./verdict.ts";
+import { type ConnectionVerdict, canPass, type VerdictGap, withGap, withNote } from "./verdict.ts";
 
 /** Returns the verdict of `decide`, with a gap wherever a DNS answer can reverse it. */
 export function withNameGaps(question: Question, decide: Decide): ConnectionVerdict {
@@ -70,7 +70,7 @@ function withOtherAddresses(
   }
   if (opposite.length === 0) return verdict;
   const message = `the rules ${allowed ? "deny" : "allow"} it if the address is in ${shortList(opposite)}`;
-  const gap: Gap = { kind: "name-address", workload: outbound.workload, message };
+  const gap: VerdictGap = { kind: "name-address", workload: outbound.workload, message };
   return addGap(verdict, gap, opposite.some(isPublic));
 }
 
@@ -97,6 +97,10 @@ function withOtherNames(
   return addGap(verdict, { kind: "domain", workload: outbound.workload, message }, isExpected);
 }
 
-function addGap(verdict: ConnectionVerdict, gap: Gap, isInDoubt: boolean): ConnectionVerdict {
+function addGap(
+  verdict: ConnectionVerdict,
+  gap: VerdictGap,
+  isInDoubt: boolean,
+): ConnectionVerdict {
   return isInDoubt ? withGap(verdict, gap) : { ...verdict, gaps: [...verdict.gaps, gap] };
 }

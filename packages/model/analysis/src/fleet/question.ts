@@ -25,7 +25,7 @@ import type { ConnectionExplanation } from "../explain/explanation.ts";
 import { shortList } from "../explain/phrases.ts";
 import type { FleetModel } from "./fleet-model.ts";
 import { isBypassed } from "./guest-report.ts";
-import type { ConnectionVerdict, Gap } from "./verdict.ts";
+import type { ConnectionVerdict, VerdictGap } from "./verdict.ts";
 
 export type End = "source" | "destination";
 
@@ -129,7 +129,7 @@ export function routesAt(question: Question, end: End): readonly string[] {
 }
 
 /** Returns the gap of the guest `id` at one end, if this connection may skip that guest's rules. */
-export function bypassAt(question: Question, end: End, id: string): Gap | undefined {
+export function bypassAt(question: Question, end: End, id: string): VerdictGap | undefined {
   const report = question.fleet.guests.get(id);
   if (report === undefined) return undefined;
   const peers = routesAt(question, end === "source" ? "destination" : "source");

@@ -28,7 +28,7 @@ export type GapKind =
   | "source-check";
 
 /** A reason why real packets may differ from a verdict. */
-export interface Gap {
+export interface VerdictGap {
   readonly kind: GapKind;
   /** The workload whose status shows the cause. */
   readonly workload: string;
@@ -60,7 +60,7 @@ export interface ConnectionVerdict extends Omit<ConnectionExplanation, "by"> {
   /** Present if an end is a guest whose quarantined host does not forward the connection. */
   readonly quarantinedHost?: string;
   /** Only the gaps that can change this connection's outcome. */
-  readonly gaps: readonly Gap[];
+  readonly gaps: readonly VerdictGap[];
   /** Caveats about the agents, one sentence each. They include the messages of `gaps`. */
   readonly notes: readonly string[];
   /** Present if a service's address was dialled. The other fields describe its least open endpoint. */
@@ -71,7 +71,7 @@ export interface ConnectionVerdict extends Omit<ConnectionExplanation, "by"> {
 }
 
 /** Adds a gap that can reverse the verdict. */
-export function withGap(verdict: ConnectionVerdict, gap: Gap): ConnectionVerdict {
+export function withGap(verdict: ConnectionVerdict, gap: VerdictGap): ConnectionVerdict {
   return { ...verdict, ...(!verdict.allowed && { mayPass: true }), gaps: [...verdict.gaps, gap] };
 }
 

@@ -76,12 +76,12 @@ export interface FlowCheckInput extends FlowEvidence {
     workload: string,
     direction: FlowDirection,
     broken: readonly ObservedFlow[],
-    gaps: readonly WorkloadGap[],
+    gaps: readonly WorkloadFlowGap[],
   ) => void;
 }
 
 /** A period in which a workload may have had connections that were not recorded. */
-export interface WorkloadGap {
+export interface WorkloadFlowGap {
   readonly workload: string;
   readonly direction: FlowDirection;
   readonly gap: FlowGap;
@@ -101,7 +101,7 @@ export interface FlowCheck {
   /** Newly denied one-off flows to ephemeral ports that have since closed. They make nothing unsafe. */
   readonly ephemeral: readonly WorkloadFlow[];
   /** Gaps in the flow data of the workloads and directions in which the draft closes anything. */
-  readonly missing: readonly WorkloadGap[];
+  readonly missing: readonly WorkloadFlowGap[];
 }
 
 /** A snapshot of one workload's flow data in one direction. */
@@ -110,7 +110,7 @@ export interface RecordedEnd {
   readonly direction: FlowDirection;
   /** Its own pages, and for a pod those of its replicas. */
   readonly days: readonly CountedDay[];
-  readonly gaps: readonly WorkloadGap[];
+  readonly gaps: readonly WorkloadFlowGap[];
 }
 
 /** A page with the cutoff time for its flows. */
@@ -233,7 +233,13 @@ export function checkFlowsSync(question: FlowCheckInput): FlowCheck {
   }
 }
 
-function heldPodGaps({ before, after, workloads, weakened, span }: FlowCheckInput): WorkloadGap[] {
+function heldPodGaps({
+  before,
+  after,
+  workloads,
+  weakened,
+  span,
+}: FlowCheckInput): WorkloadFlowGap[] {
   const detail = clusterHoldReason(after) ?? "";
   const gap = { ...gapOf(FlowGapKind.NO_PAGE, span.sinceS, span.untilS), detail };
   const held = closingHeldPods(before, after, workloads, weakened);

@@ -11,7 +11,7 @@ import {
 } from "@ringwall/wire";
 import { MAX_LISTED_FLOWS, type WorkloadFlow } from "./broken-flows.ts";
 import type { FlowCheck } from "./check-flows.ts";
-import { gapReason } from "./evidence.ts";
+import { flowGapReason } from "./evidence.ts";
 import { encodeFlow, type FlowDirection } from "./stored-day.ts";
 
 /** Byte budget for each list of flows in a response. A flow takes less than 1 KB. */
@@ -51,7 +51,7 @@ export function encodeMissingEvidence(
     workload,
     gap,
     outbound,
-    reason: gapReason(gap, direction),
+    reason: flowGapReason(gap, direction),
   });
 }
 

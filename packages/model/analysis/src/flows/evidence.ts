@@ -120,7 +120,7 @@ const OUTBOUND_REASONS: Readonly<Partial<Record<FlowGapKind, string>>> = {
 };
 
 /** Returns a human-readable reason for a gap. */
-export function gapReason(
+export function flowGapReason(
   { kind, lost, detail }: FlowGap,
   direction: FlowDirection = "inbound",
 ): string {

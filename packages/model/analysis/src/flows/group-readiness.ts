@@ -10,7 +10,7 @@ import {
   checkFlows,
   type FlowCheck,
   type FlowCheckInput,
-  type WorkloadGap,
+  type WorkloadFlowGap,
 } from "./check-flows.ts";
 import type { RecordedFleet } from "./unused-rules.ts";
 
@@ -34,7 +34,7 @@ export interface GroupReadiness {
   /** The newly denied flow with the most connections. */
   readonly broken: WorkloadFlow | undefined;
   /** One gap for each workload that has any. */
-  readonly missing: readonly WorkloadGap[];
+  readonly missing: readonly WorkloadFlowGap[];
 }
 
 /**
@@ -50,7 +50,7 @@ export function* groupReadiness(input: ReadinessInput): Generator<void, GroupRea
     return { id, values, isPending: mode !== "enforced" && !isOnHostNetwork(id) };
   });
   const broken = new Map<string, { readonly count: number; readonly top: WorkloadFlow }>();
-  const gaps = new Map<string, WorkloadGap>();
+  const gaps = new Map<string, WorkloadFlowGap>();
   const { missing } = yield* checkFlows({
     ...input,
     ...inbound,

@@ -3,7 +3,7 @@ import type { Configuration, WorkloadSpec } from "@ringwall/policy";
 import { type FlowRecord, FlowRecordSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { checkFlowsSync } from "./check-flows.ts";
-import { gapReason } from "./evidence.ts";
+import { flowGapReason } from "./evidence.ts";
 import { FlowTable } from "./flow-table.ts";
 import { missingGuestEvidence } from "./guest-evidence.ts";
 import { DAY_S } from "./stored-day.ts";
@@ -85,7 +85,7 @@ function enforce(registered: readonly string[], ...records: readonly FlowRecord[
   return [
     verdict,
     ...broken.map(({ workload, source }) => `${source.cidr} -> ${workload}`),
-    ...missing.map(({ workload, gap }) => `${workload}: ${gapReason(gap)}`),
+    ...missing.map(({ workload, gap }) => `${workload}: ${flowGapReason(gap)}`),
   ];
 }
 

@@ -8,7 +8,7 @@ import {
 import { ClusterPolicyIndexSchema, WorkloadRecordSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { checkFlowsSync } from "./check-flows.ts";
-import { gapReason } from "./evidence.ts";
+import { flowGapReason } from "./evidence.ts";
 import { FlowTable } from "./flow-table.ts";
 
 const labels = { "kubernetes.io/namespace": "shop" };
@@ -41,7 +41,7 @@ describe("a flow check while the Kubernetes policies are unavailable", () => {
   it("does not call it safe to enforce a pod", () => {
     const { verdict, missing } = enforce("shop_web", { unavailable: "no access" });
     expect(verdict).toBe("unknown");
-    expect(missing.map(({ workload, gap }) => `${workload}: ${gapReason(gap)}`)).toEqual([
+    expect(missing.map(({ workload, gap }) => `${workload}: ${flowGapReason(gap)}`)).toEqual([
       "shop_web: the Kubernetes policies are unavailable: no access",
     ]);
   });

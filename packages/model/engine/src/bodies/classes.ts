@@ -7,8 +7,8 @@ import type { RulesetStore } from "../rules/ruleset-store.ts";
 import { DirtySet } from "../store/dirty-set.ts";
 import { itemAt } from "../store/item-at.ts";
 import { Links } from "../store/links.ts";
-import { MarkSet } from "../store/mark-set.ts";
 import { Membership, NO_LIST } from "../store/membership.ts";
+import { ScratchIdSet } from "../store/scratch-id-set.ts";
 import { SequenceInterner } from "../store/sequence-interner.ts";
 import type { Containers } from "../workloads/containers.ts";
 import type { Fleet } from "../workloads/fleet.ts";
@@ -50,7 +50,7 @@ export class PolicyClasses {
   readonly #emptied = new DirtySet();
   readonly #key = new Int32Array(4);
   /** The classes that `#linked` has already found. */
-  readonly #found = new MarkSet();
+  readonly #found = new ScratchIdSet();
 
   constructor(deps: PolicyClassesDeps) {
     this.#deps = deps;
@@ -108,7 +108,7 @@ export class PolicyClasses {
   /**
    * Returns the ids of a class's workloads, omitting `except`, which have just joined the class.
    */
-  names(policyClass: PolicyClass, except: MarkSet): readonly string[] {
+  names(policyClass: PolicyClass, except: ScratchIdSet): readonly string[] {
     if (policyClass.names !== undefined) return policyClass.names;
     const names = new Array<string>(this.count(policyClass));
     let found = 0;

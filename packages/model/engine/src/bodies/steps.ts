@@ -2,7 +2,7 @@ import { WIDE_SETS_ID } from "@ringwall/rendered";
 import type { BodyChanges, BodyStep } from "../body-source.ts";
 import type { EngineState } from "../state.ts";
 import { Column } from "../store/column.ts";
-import { MarkSet } from "../store/mark-set.ts";
+import { ScratchIdSet } from "../store/scratch-id-set.ts";
 import type { YieldBudget } from "../store/yield-budget.ts";
 import { BodyHead, type InternedHead, type PolicyClass } from "./policy-class.ts";
 
@@ -16,9 +16,9 @@ export class StepCollector {
   #moved: number[] = [];
   #formerHeads: (InternedHead | undefined)[] = [];
   #rendered: PolicyClass[] = [];
-  readonly #isRendered = new MarkSet();
+  readonly #isRendered = new ScratchIdSet();
   /** Workloads that changed class but kept the same head. */
-  readonly #unchanged = new MarkSet();
+  readonly #unchanged = new ScratchIdSet();
   #steps: BodyStep[] = [];
   /** Index into `#steps`, by head id. */
   readonly #stepOf = new Column();

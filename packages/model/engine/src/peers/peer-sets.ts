@@ -2,8 +2,8 @@ import type { WireWriter } from "@ringwall/rendered";
 import type { LabelIndex } from "../labels/label-index.ts";
 import { Column } from "../store/column.ts";
 import { IntLists } from "../store/int-lists.ts";
-import { MarkSet } from "../store/mark-set.ts";
 import { ScratchBuffer } from "../store/scratch-buffer.ts";
+import { ScratchIdSet } from "../store/scratch-id-set.ts";
 import { insertionSort, RUN_LENGTH, sortStringIds } from "../store/sort-strings.ts";
 import type { StringInterner } from "../store/string-interner.ts";
 import { StringSets } from "../store/string-sets.ts";
@@ -44,7 +44,7 @@ export class PeerSets {
   /** Addresses to recheck, per source. */
   readonly #touched = new IntLists("in heads");
   #dirty: number[] = [];
-  readonly #seen = new MarkSet();
+  readonly #seen = new ScratchIdSet();
   /** Addresses found so far for the source being rebuilt. */
   readonly #found = new ScratchBuffer();
 

@@ -3,7 +3,7 @@ import { NODE_ROUTE_PREFIX } from "@ringwall/rendered";
 import { type Decision, NO_CONTENT } from "./decision.ts";
 
 /** Returns the form for the node's policy. It shares the decision's content. */
-export function heldByNode(decision: Decision): Decision {
+export function keptByNode(decision: Decision): Decision {
   const outbound = NODE_ROUTE_PREFIX + decision.outbound;
   decision.onNode ??= { ...decision, outbound, encoded: undefined };
   return decision.onNode;

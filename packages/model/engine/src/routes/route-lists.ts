@@ -4,7 +4,7 @@ import { Links } from "../store/links.ts";
 import type { FlushPhase } from "../store/string-sets.ts";
 import type { Decision } from "./decision.ts";
 import { oversizedNamespaces } from "./followed-limit.ts";
-import { heldByNode, namedByPod } from "./node-forms.ts";
+import { keptByNode, namedByPod } from "./node-forms.ts";
 
 /** The followed routes of a list. Many lists share these parts. */
 export interface FollowedParts {
@@ -131,10 +131,10 @@ export class RouteLists {
 
   #fit(list: RouteList, { taken, onNode }: FollowedParts): void {
     const kept = fitting(list.decisions);
-    const held = new Set(onNode && fitting(onNode.decisions));
+    const ofNode = new Set(onNode && fitting(onNode.decisions));
     list.rendered.now = taken
-      ? [...kept].map((each) => (held.has(each) ? namedByPod(each) : each))
-      : [...kept].map((each) => (held.has(each) ? heldByNode(each) : each)).sort(byOutbound);
+      ? [...kept].map((each) => (ofNode.has(each) ? namedByPod(each) : each))
+      : [...kept].map((each) => (ofNode.has(each) ? keptByNode(each) : each)).sort(byOutbound);
     this.#fitted.push(list);
     const oversized = taken && list.decisions.filter((each) => each.size > 0 && !kept.has(each));
     if (oversized?.length) this.#oversized.set(list, oversized);

@@ -1,19 +1,19 @@
-import { MarkSet } from "./mark-set.ts";
+import { ScratchIdSet } from "./scratch-id-set.ts";
 
 /** A dirty set: collects distinct ids until they are taken. */
 export class DirtySet {
-  readonly #marks = new MarkSet();
+  readonly #members = new ScratchIdSet();
   #ids: number[] = [];
 
   add(id: number): void {
-    if (this.#marks.add(id)) this.#ids.push(id);
+    if (this.#members.add(id)) this.#ids.push(id);
   }
 
   /** Returns the ids added since the last call, and clears the set. */
   take(): readonly number[] {
     const ids = this.#ids;
     this.#ids = [];
-    this.#marks.clear();
+    this.#members.clear();
     return ids;
   }
 }

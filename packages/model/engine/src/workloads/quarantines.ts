@@ -2,7 +2,7 @@ import { packetCidr } from "@ringwall/addresses";
 import {
   type Configuration,
   findQuarantines,
-  hasQuarantineMarks,
+  hasQuarantineLabels,
   hasStandardRulesets,
   Isolation,
   type Quarantine,
@@ -32,7 +32,7 @@ export class Quarantines {
   configure(configuration: Configuration, edited: readonly Configuration[]): void {
     const isConcerned = ({ rulesets, inventory }: Configuration) =>
       rulesets.some(({ name }) => name.startsWith("quarantine.")) ||
-      inventory.some(hasQuarantineMarks);
+      inventory.some(hasQuarantineLabels);
     if (!edited.some(isConcerned)) return;
     const found = findQuarantines(configuration);
     this.hasRulesets = found.length > 0;

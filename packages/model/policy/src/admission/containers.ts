@@ -3,7 +3,7 @@ import { isLabelValue } from "@ringwall/labels";
 import { NAMESPACE_LABEL } from "../cluster/labels.ts";
 import { isContainerLabel } from "../containers/labels.ts";
 import type { ContainersSpec } from "../model.ts";
-import { isQuarantineMark } from "../quarantine/marks.ts";
+import { isQuarantineLabel } from "../quarantine/labels.ts";
 import type { AddFinding } from "./add-finding.ts";
 import { checkLabels, checkName, checkSelector, checkServiceKey } from "./grammar.ts";
 
@@ -30,5 +30,5 @@ export function checkContainers(spec: ContainersSpec, prefix: string, note: AddF
 }
 
 function isReserved(key: string): boolean {
-  return isContainerLabel(key) || isQuarantineMark(key) || key === NAMESPACE_LABEL;
+  return isContainerLabel(key) || isQuarantineLabel(key) || key === NAMESPACE_LABEL;
 }

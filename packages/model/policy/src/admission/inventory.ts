@@ -1,7 +1,7 @@
 import { groupBy } from "@ringwall/basics";
 import { isWorkloadId } from "@ringwall/wire";
 import type { InventorySpec } from "../model.ts";
-import { isQuarantineMark } from "../quarantine/marks.ts";
+import { isQuarantineLabel } from "../quarantine/labels.ts";
 import type { AddFinding } from "./add-finding.ts";
 import { checkLabels, checkName, checkSelector, checkServiceKey } from "./grammar.ts";
 
@@ -39,7 +39,7 @@ function checkUnit(unit: InventorySpec, prefix: string, note: AddFinding): void 
   }
   if (unit.selector !== undefined) checkSelector(unit.selector, `${prefix}.selector`, note);
   // A quarantine's marks are checked apart, so that they fit into a unit with the most labels.
-  const parts = groupBy(Object.entries(unit.labels ?? {}), ([key]) => isQuarantineMark(key));
+  const parts = groupBy(Object.entries(unit.labels ?? {}), ([key]) => isQuarantineLabel(key));
   for (const part of parts.values())
     checkLabels(Object.fromEntries(part), `${prefix}.labels`, note);
   if (unit.mode !== undefined && !MODES.has(unit.mode)) {

@@ -11,7 +11,7 @@ import {
   isEnforcedUntilRelease,
   QUARANTINE_LABEL,
   releaseEdit,
-} from "./marks.ts";
+} from "./labels.ts";
 import { findQuarantines, type Quarantine, quarantineKey, quarantineRulesets } from "./rulesets.ts";
 
 const RULESET_HEADER = "# Written by `ringwall quarantine`. Lift it with --release.\n";

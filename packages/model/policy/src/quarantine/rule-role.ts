@@ -1,6 +1,6 @@
 import type { QuarantineRole } from "@ringwall/rendered/decide";
 import type { RuleSpec, RulesetSpec } from "../model.ts";
-import { QUARANTINE_LABEL } from "./marks.ts";
+import { QUARANTINE_LABEL } from "./labels.ts";
 import { quarantineKeyOf } from "./rulesets.ts";
 
 /**

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { admit } from "../admission/admit.ts";
 import type { Configuration } from "../model.ts";
-import { QUARANTINE_LABEL } from "./marks.ts";
+import { QUARANTINE_LABEL } from "./labels.ts";
 import { findQuarantines, quarantineKey, quarantineRulesets } from "./rulesets.ts";
 
 const EMPTY: Configuration = {

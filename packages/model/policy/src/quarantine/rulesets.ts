@@ -10,7 +10,7 @@ import { EVERY_WORKLOAD, isLabelValue } from "@ringwall/labels";
 import { rulesetDocument } from "../documents/ruleset-document.ts";
 import type { Configuration, PeerSpec, RuleSpec, RulesetSpec, SelectorSpec } from "../model.ts";
 import { authoredRuleId } from "../rule-id.ts";
-import { FORENSICS_LABEL, QUARANTINE_LABEL } from "./marks.ts";
+import { FORENSICS_LABEL, QUARANTINE_LABEL } from "./labels.ts";
 
 /** A key leaves room for the longest ruleset name, which can have 63 characters. */
 const MAX_KEY_LENGTH = 42;

@@ -31,7 +31,7 @@ import type { ChosenProfile } from "./options.ts";
 import { findOutOfReach } from "./out-of-reach.ts";
 import { type OwnershipOptions, readOwnership } from "./ownership.ts";
 import { planChange } from "./plan-change.ts";
-import { keepQuarantineMarks } from "./quarantine-view.ts";
+import { keepQuarantineLabels } from "./quarantine-view.ts";
 import { checkStale, type StaleCheck } from "./stale-check.ts";
 import { compareThreeWays } from "./three-way.ts";
 
@@ -126,7 +126,7 @@ async function planControlPlane(
     prune: options.prune === true,
     findOutOfReach: (keys) => (isSnapshot ? [] : findOutOfReach(session, live, keys)),
   });
-  const change = keepQuarantineMarks(live, planChange(compared.plan));
+  const change = keepQuarantineLabels(live, planChange(compared.plan));
   const handOvers = await findHandOvers(operator, { ...ownership, repo, reading, checkout });
   const released = new Set(handOvers.released);
   const isKept = (key: string) => !released.has(key) && !authority.otherOwnerOf(splitKey(key).path);

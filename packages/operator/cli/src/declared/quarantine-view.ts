@@ -1,16 +1,16 @@
 /**
  * Quarantines belong to the control plane, not to a repo. A repo is compared with the live
- * configuration as it would be after every release, and its changes keep the quarantines' marks.
+ * configuration as it would be after every release, and its changes keep the quarantines' labels.
  */
 import type { Change, Put, Removal } from "@ringwall/client";
 import { Content, type Layer, type LiveTrees, orderedTree } from "@ringwall/declared";
 import {
-  differOnlyInMarks,
+  differOnlyInQuarantineLabels,
   documentPath,
   editUnit,
   enforceUntilRelease,
   FORENSICS_LABEL,
-  hasQuarantineMarks,
+  hasQuarantineLabels,
   type InventorySpec,
   isEnforcedUntilRelease,
   newUnit,
@@ -38,7 +38,7 @@ export interface QuarantineView {
   readonly quarantined: readonly string[];
 }
 
-const MARK_PREFIX = "ringwall/";
+const LABEL_PREFIX = "ringwall/";
 
 function readUnit(path: string, content: Content | undefined): OwnUnit | undefined {
   if (content === undefined || readPath(path)?.kind !== "Inventory") return undefined;
@@ -48,11 +48,11 @@ function readUnit(path: string, content: Content | undefined): OwnUnit | undefin
   return { text, spec: document.spec, workload: document.spec.workload };
 }
 
-function readMarkedUnit(path: string, content: Content | undefined): OwnUnit | undefined {
-  const mayBeMarked =
-    readPath(path)?.kind === "Inventory" && content?.text()?.includes(MARK_PREFIX);
-  const unit = mayBeMarked ? readUnit(path, content) : undefined;
-  return unit && hasQuarantineMarks(unit.spec) ? unit : undefined;
+function readLabelledUnit(path: string, content: Content | undefined): OwnUnit | undefined {
+  const mayBeLabelled =
+    readPath(path)?.kind === "Inventory" && content?.text()?.includes(LABEL_PREFIX);
+  const unit = mayBeLabelled ? readUnit(path, content) : undefined;
+  return unit && hasQuarantineLabels(unit.spec) ? unit : undefined;
 }
 
 function isQuarantineRuleset(path: string, content: Content): boolean {
@@ -62,8 +62,8 @@ function isQuarantineRuleset(path: string, content: Content): boolean {
 }
 
 /** Returns a unit as a release would leave it, or undefined if the quarantine created it. */
-function withoutMarks({ text, spec }: OwnUnit): Content | undefined {
-  if (text.startsWith(QUARANTINE_UNIT_HEADER) && differOnlyInMarks(spec, undefined)) {
+function withoutQuarantineLabels({ text, spec }: OwnUnit): Content | undefined {
+  if (text.startsWith(QUARANTINE_UNIT_HEADER) && differOnlyInQuarantineLabels(spec, undefined)) {
     return undefined;
   }
   const released = editUnit(editUnit(text, releaseEdit(spec)), { removeLabels: [FORENSICS_LABEL] });
@@ -71,7 +71,7 @@ function withoutMarks({ text, spec }: OwnUnit): Content | undefined {
 }
 
 /**
- * True if two Inventories differ only in a quarantine's marks and in layout. A quarantine rewrites
+ * True if two Inventories differ only in a quarantine's labels and in layout. A quarantine rewrites
  * the document, so its release does not bring back the same bytes.
  */
 export function isSameUnit(path: string, a: Content | undefined, b: Content | undefined): boolean {
@@ -86,7 +86,7 @@ export function isSameUnit(path: string, a: Content | undefined, b: Content | un
     );
   return (
     first.workload === second.workload &&
-    differOnlyInMarks(first.spec, second.spec) &&
+    differOnlyInQuarantineLabels(first.spec, second.spec) &&
     commentsOf(first) === commentsOf(second)
   );
 }
@@ -100,11 +100,11 @@ export function asDeclared(
   content: Content,
   wanted: Content | undefined,
 ): Content | undefined {
-  if (wanted?.sha256 === content.sha256 || readMarkedUnit(path, wanted)) return content;
+  if (wanted?.sha256 === content.sha256 || readLabelledUnit(path, wanted)) return content;
   if (wanted === undefined && isQuarantineRuleset(path, content)) return undefined;
   if (wanted !== undefined && isSameUnit(path, content, wanted)) return wanted;
-  const marked = readMarkedUnit(path, content);
-  return marked === undefined ? content : withoutMarks(marked);
+  const labelled = readLabelledUnit(path, content);
+  return labelled === undefined ? content : withoutQuarantineLabels(labelled);
 }
 
 /** Leaves the quarantines out of the live files. `owned` has the keys of the repo's ledger. */
@@ -119,8 +119,9 @@ export function setQuarantinesAside(
     for (const [path, content] of live[layer]) {
       const wanted = declared[layer].get(path);
       const shown = asDeclared(path, content, wanted);
-      const marked = shown === content ? undefined : readMarkedUnit(path, content);
-      if (marked?.spec.labels?.[QUARANTINE_LABEL] !== undefined) quarantined.add(marked.workload);
+      const labelled = shown === content ? undefined : readLabelledUnit(path, content);
+      if (labelled?.spec.labels?.[QUARANTINE_LABEL] !== undefined)
+        quarantined.add(labelled.workload);
       if (shown === undefined) files.delete(path);
       else files.set(path, shown);
     }
@@ -128,7 +129,8 @@ export function setQuarantinesAside(
     for (const [path, wanted] of declared[layer]) {
       if (effectiveContent(live, path) !== undefined || !owned.has(`${layer}/${path}`)) continue;
       const unit = readUnit(path, wanted);
-      if (unit !== undefined && differOnlyInMarks(unit.spec, undefined)) files.set(path, wanted);
+      if (unit !== undefined && differOnlyInQuarantineLabels(unit.spec, undefined))
+        files.set(path, wanted);
     }
     return orderedTree(files);
   };
@@ -146,15 +148,15 @@ type Files = Pick<Change, "puts" | "removals">;
 /** The writes of a commit, by key. Undefined deletes the file. */
 type Writes = Map<string, { layer: Layer; path: string; content: Content | undefined }>;
 
-/** Moves the marks of each live quarantine to the Inventory that names its workload afterwards. */
-export function keepQuarantineMarks(live: LiveTrees, change: Files): Files {
-  const marked = LAYERS.flatMap((layer) =>
+/** Moves the labels of each live quarantine to the Inventory that names its workload afterwards. */
+export function keepQuarantineLabels(live: LiveTrees, change: Files): Files {
+  const labelled = LAYERS.flatMap((layer) =>
     [...live[layer]].flatMap(([path, content]) => {
-      const unit = effectiveContent(live, path) === content && readMarkedUnit(path, content);
+      const unit = effectiveContent(live, path) === content && readLabelledUnit(path, content);
       return unit ? [{ layer, path, unit }] : [];
     }),
   );
-  if (marked.length === 0) return change;
+  if (labelled.length === 0) return change;
   const writes: Writes = new Map();
   const write = (layer: Layer, path: string, content: Content | undefined) =>
     writes.set(`${layer}/${path}`, { layer, path, content });
@@ -164,9 +166,11 @@ export function keepQuarantineMarks(live: LiveTrees, change: Files): Files {
   const named = new Map(
     change.puts.map(({ path, bytes }) => [readUnit(path, new Content(bytes))?.workload, path]),
   );
-  const touched = marked.filter(({ path, unit }) => written.has(path) || named.has(unit.workload));
+  const touched = labelled.filter(
+    ({ path, unit }) => written.has(path) || named.has(unit.workload),
+  );
   for (const { layer, path, unit } of touched) {
-    if (!writes.has(`${layer}/${path}`)) write(layer, path, withoutMarks(unit));
+    if (!writes.has(`${layer}/${path}`)) write(layer, path, withoutQuarantineLabels(unit));
   }
   const inEffect = (path: string) =>
     LAYERS.flatMap((layer) => {
@@ -181,25 +185,37 @@ export function keepQuarantineMarks(live: LiveTrees, change: Files): Files {
     if (holder?.unit === undefined) {
       const name = inEffect(path) === undefined ? spec.name : `workload-${workload}`;
       const text = QUARANTINE_UNIT_HEADER + newUnit(name, workload);
-      write("environment", documentPath("Inventory", name), withMarks(spec, text, undefined));
-    } else if (!hasQuarantineMarks(holder.unit.spec)) {
-      write(holder.layer, holder.path, withMarks(spec, holder.unit.text, holder.unit.spec));
+      write(
+        "environment",
+        documentPath("Inventory", name),
+        withQuarantineLabels(spec, text, undefined),
+      );
+    } else if (!hasQuarantineLabels(holder.unit.spec)) {
+      write(
+        holder.layer,
+        holder.path,
+        withQuarantineLabels(spec, holder.unit.text, holder.unit.spec),
+      );
     }
   }
   return toChange(live, writes);
 }
 
-/** Copies the marks of `from`. The new document's mode becomes the one that the release restores. */
-function withMarks(from: InventorySpec, text: string, spec: InventorySpec | undefined): Content {
-  const marks = Object.entries(from.labels ?? {}).filter(
+/** Copies the labels of `from`. The new document's mode becomes the one that the release restores. */
+function withQuarantineLabels(
+  from: InventorySpec,
+  text: string,
+  spec: InventorySpec | undefined,
+): Content {
+  const labels = Object.entries(from.labels ?? {}).filter(
     ([key]) => key === QUARANTINE_LABEL || key === FORENSICS_LABEL,
   );
-  const marked = editUnit(text, { labels: Object.fromEntries(marks) });
+  const labelled = editUnit(text, { labels: Object.fromEntries(labels) });
   const isQuarantined = from.labels?.[QUARANTINE_LABEL] !== undefined;
   const needsMode =
     spec?.mode === undefined ? isEnforcedUntilRelease(from) : spec.mode !== "enforced";
   return Content.ofText(
-    isQuarantined && needsMode ? editUnit(marked, enforceUntilRelease(spec)) : marked,
+    isQuarantined && needsMode ? editUnit(labelled, enforceUntilRelease(spec)) : labelled,
   );
 }
 

@@ -15,7 +15,9 @@ export async function commitEnforcing<Committed>(
   const weakened = new Set<string>();
   for (;;) {
     try {
-      return await commit(async (operator) => withoutMarks(await readFleet(operator), weakened));
+      return await commit(async (operator) =>
+        withoutQuarantineLabels(await readFleet(operator), weakened),
+      );
     } catch (error) {
       const added = unenforcedIn(error).filter((id) => !weakened.has(id));
       if (added.length === 0) throw error;
@@ -29,7 +31,7 @@ function unenforcedIn(error: unknown): readonly string[] {
   return Array.isArray(ids) ? ids : [];
 }
 
-function withoutMarks(fleet: FleetSnapshot, ids: ReadonlySet<string>): FleetSnapshot {
+function withoutQuarantineLabels(fleet: FleetSnapshot, ids: ReadonlySet<string>): FleetSnapshot {
   if (ids.size === 0) return fleet;
   const specs = fleet.workloads.map(({ workload }) =>
     ids.has(workload.id) ? { ...workload, enforced: false } : workload,

@@ -1,6 +1,6 @@
 import {
   editUnit,
-  hasQuarantineMarks,
+  hasQuarantineLabels,
   newUnit,
   QUARANTINE_UNIT_HEADER,
   type Quarantine,
@@ -84,7 +84,7 @@ async function editUnits(
 async function releasedCopies(operator: Operator, files: readonly LiveFile[]): Promise<Put[]> {
   return (await readTexts(operator, files)).flatMap(({ layer, path, text }) => {
     const { document } = readDocument(text, path);
-    if (document?.kind !== "Inventory" || !hasQuarantineMarks(document.spec)) return [];
+    if (document?.kind !== "Inventory" || !hasQuarantineLabels(document.spec)) return [];
     return [{ layer, path, bytes: bytesOf(editUnit(text, releaseEdit(document.spec))) }];
   });
 }

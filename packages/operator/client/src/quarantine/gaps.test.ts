@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { AgentState, WorkloadStatusSchema } from "@ringwall/wire";
 import { expect, it } from "vitest";
 import type { FleetSnapshot } from "../fleet.ts";
-import { findGaps } from "./gaps.ts";
+import { findQuarantineGaps } from "./gaps.ts";
 
 it("reports a synced agent as not reachable if the quarantine freezes it", () => {
   const ids = ["new-1", "old-1"];
@@ -18,6 +18,8 @@ it("reports a synced agent as not reachable if the quarantine freezes it", () =>
       state: AgentState.SYNCED,
     }),
   );
-  expect(findGaps(fleet, statuses, [], "current").notReachable).toEqual([]);
-  expect(findGaps(fleet, statuses, [], "current", ["old-1"]).notReachable).toEqual(["old-1"]);
+  expect(findQuarantineGaps(fleet, statuses, [], "current").notReachable).toEqual([]);
+  expect(findQuarantineGaps(fleet, statuses, [], "current", ["old-1"]).notReachable).toEqual([
+    "old-1",
+  ]);
 });

@@ -74,7 +74,7 @@ export interface QuarantineGaps {
  *
  * @param frozen Agents that the commit freezes, which their status does not show yet.
  */
-export function findGaps(
+export function findQuarantineGaps(
   { workloads, records }: FleetSnapshot,
   statuses: readonly WorkloadStatus[],
   quarantines: readonly Quarantine[],

@@ -6,13 +6,13 @@ import { HEADER } from "@ringwall/streams";
 import type { Bus } from "../connection/connect.ts";
 import { isDenied, isStreamNotFound } from "../errors.ts";
 import type { DeliveryInfo } from "./delivery-info.ts";
-import { GapTracker } from "./gap-tracker.ts";
 import { fromWire } from "./headers.ts";
 import { hasMessageFrom, isLocal, isReplicated, leaderInfo } from "./leader.ts";
 import { type ConsumerCheck, PushConsumer } from "./push-consumer.ts";
 import { toStreamState } from "./read.ts";
 import { RecordClock } from "./record-clock.ts";
 import { RollbackDetector } from "./rollback-detector.ts";
+import { SkippedRecordTracker } from "./skipped-record-tracker.ts";
 
 const RETRY_MIN_MS = 100;
 const RETRY_MAX_MS = 2000;
@@ -60,7 +60,7 @@ export class OrderedReader {
   /** The stream's state at the first successful check. */
   #origin: StreamState | undefined;
   readonly #rollbackDetector = new RollbackDetector();
-  readonly #gaps = new GapTracker();
+  readonly #gaps = new SkippedRecordTracker();
   /** The server of the current consumer. Messages can arrive before it is known. */
   #server: Promise<string> | undefined;
   #replicas = 1;

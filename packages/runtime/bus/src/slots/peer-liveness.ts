@@ -1,7 +1,7 @@
 /** Interval at which an instance renews its lease. */
 export const RENEW_MS = 2000;
 /** An instance loses its slots if it has not renewed its lease for this long. */
-export const LEASE_MS = 6000;
+export const SLOT_LEASE_MS = 6000;
 /** An instance is probed if it has not renewed its lease for this long. */
 const PROBE_AFTER_MS = RENEW_MS + 500;
 /** An instance is forgotten after this long without a renewal. */
@@ -25,13 +25,15 @@ export class PeerLiveness {
 
   /** Returns the instances whose leases have not expired. */
   live(now: number): string[] {
-    return [...this.#renewedMs].flatMap(([id, movedMs]) => (now - movedMs <= LEASE_MS ? [id] : []));
+    return [...this.#renewedMs].flatMap(([id, movedMs]) =>
+      now - movedMs <= SLOT_LEASE_MS ? [id] : [],
+    );
   }
 
   /** True if the instance's lease has not expired and no probe of it is outstanding. */
   isKnownAlive(instance: string, now: number): boolean {
     const movedMs = this.#renewedMs.get(instance) ?? Number.NEGATIVE_INFINITY;
-    return now - movedMs <= LEASE_MS && !this.#probing.has(instance);
+    return now - movedMs <= SLOT_LEASE_MS && !this.#probing.has(instance);
   }
 
   /** Records a lease renewal. */

@@ -8,7 +8,7 @@ import {
 import { append, HEADER, purgeHeaders, STATUS_FORMAT } from "@ringwall/streams";
 
 /** An instance gives up its slots if it has not renewed its lease for this long. */
-const OWN_LEASE_MS = 5000;
+const OWN_SLOT_LEASE_MS = 5000;
 /** TTL of an instance's key, which removes the keys of crashed instances. */
 const INSTANCE_TTL_MS = 60_000;
 const INSTANCE_TTL = `${INSTANCE_TTL_MS / 1000}s`;
@@ -40,7 +40,7 @@ export class SlotLease {
 
   /** True while the lease is recent enough for the other instances to consider this one alive. */
   isFresh({ monotonicMs: now }: Pick<StepClock, "monotonicMs">): boolean {
-    return now - this.#renewedMs <= OWN_LEASE_MS;
+    return now - this.#renewedMs <= OWN_SLOT_LEASE_MS;
   }
 
   /**
@@ -49,7 +49,7 @@ export class SlotLease {
    * the next stall.
    */
   hasLapsed({ monotonicMs: now }: StepClock, stalls: StallTracker): boolean {
-    return now - this.#renewedMs > Math.min(stalls.extend(OWN_LEASE_MS, now), INSTANCE_TTL_MS);
+    return now - this.#renewedMs > Math.min(stalls.extend(OWN_SLOT_LEASE_MS, now), INSTANCE_TTL_MS);
   }
 
   /** Makes the next renewal unfenced. */

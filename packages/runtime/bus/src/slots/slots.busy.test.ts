@@ -1,7 +1,7 @@
 import { Actor, type Clock, DONE, type DriverEffect, failure, type Outcome } from "@ringwall/actor";
 import { names } from "@ringwall/streams";
 import { describe, expect, it } from "vitest";
-import { LEASE_MS, Slots } from "../index.ts";
+import { SLOT_LEASE_MS, Slots } from "../index.ts";
 
 const NAMES = names();
 
@@ -96,14 +96,14 @@ describe("the slots of a busy instance", () => {
     const instance = new Instance();
     instance.queueWork(4000);
     instance.run(60_000);
-    expect(instance.longestGapMs).toBeLessThan(LEASE_MS / 2);
+    expect(instance.longestGapMs).toBeLessThan(SLOT_LEASE_MS / 2);
     expect(instance.slots.takeChanges().lost).toEqual([]);
   });
 
   it("are kept through steps that block for longer than the lease", () => {
     const instance = new Instance();
     for (let step = 0; step < 20; step += 1) {
-      instance.block(2 * LEASE_MS);
+      instance.block(2 * SLOT_LEASE_MS);
       instance.run(50);
     }
     expect(instance.slots.takeChanges().lost).toEqual([]);
@@ -113,7 +113,7 @@ describe("the slots of a busy instance", () => {
     const instance = new Instance();
     instance.isStoreUp = false;
     instance.queueWork(4000);
-    instance.run(LEASE_MS - 1000);
+    instance.run(SLOT_LEASE_MS - 1000);
     expect(instance.slots.owned.size).toBe(0);
   });
 
@@ -122,9 +122,9 @@ describe("the slots of a busy instance", () => {
     instance.addPeer();
     instance.queueWork(4000);
     instance.block(20_000);
-    instance.run(LEASE_MS / 2);
+    instance.run(SLOT_LEASE_MS / 2);
     expect(instance.slots.owned.size).toBe(1);
-    instance.run(LEASE_MS / 2 + 500);
+    instance.run(SLOT_LEASE_MS / 2 + 500);
     expect(instance.slots.owned.size).toBe(2);
   });
 
@@ -133,7 +133,7 @@ describe("the slots of a busy instance", () => {
     instance.addPeer();
     instance.queueWork(4000);
     instance.probeAnswer = failure("no-responders", "dead");
-    instance.run(LEASE_MS - 2000);
+    instance.run(SLOT_LEASE_MS - 2000);
     expect(instance.slots.owned.size).toBe(2);
   });
 });

@@ -14,7 +14,7 @@ import {
   urgent,
 } from "@ringwall/actor";
 import { append, HEADER, type Names } from "@ringwall/streams";
-import { LEASE_MS, PeerLiveness, RENEW_MS } from "./peer-liveness.ts";
+import { PeerLiveness, RENEW_MS, SLOT_LEASE_MS } from "./peer-liveness.ts";
 import { answerProbes, isDisconnected } from "./peer-probes.ts";
 import { SlotLease } from "./slot-lease.ts";
 import { planRebalance } from "./slot-rebalance.ts";
@@ -214,7 +214,7 @@ export class Slots {
         lost: () => this.#reset(),
         refused: (detail) => {
           this.#outbox.log("error", `OWNERS can't be followed: ${detail}`);
-          this.#stopReading(LEASE_MS);
+          this.#stopReading(SLOT_LEASE_MS);
         },
       },
     );

@@ -11,7 +11,7 @@ import { create } from "@bufbuild/protobuf";
 import type { Task } from "@ringwall/actor";
 import {
   type Configuration,
-  differOnlyInMarks,
+  differOnlyInQuarantineLabels,
   effectiveWorkloads,
   findQuarantines,
   hasStandardRulesets,
@@ -66,7 +66,7 @@ export function* guardQuarantines(
     !request.keepQuarantines &&
     request.ledgerSha256.length === 0 &&
     paths.every((path) => isQuarantineRuleset(path) || isInventoryPath(path)) &&
-    changesOnlyMarks(before, after, now, change);
+    changesOnlyQuarantineLabels(before, after, now, change);
   const weakened = new Set(request.weakens);
   const losesMode = (id: string) =>
     weakened.has(id) || (now.unenforced.has(id) && !then.unenforced.has(id));
@@ -119,7 +119,7 @@ function isWholeOrGone(id: string, { quarantines, labelOf }: QuarantineState): b
   return labelOf(id) === key && hasStandardRulesets(quarantine);
 }
 
-function changesOnlyMarks(
+function changesOnlyQuarantineLabels(
   before: Configuration,
   after: Configuration,
   { quarantines }: QuarantineState,
@@ -130,11 +130,11 @@ function changesOnlyMarks(
     new Map(inventory.map((unit) => [unit.name, unit]));
   const [then, now] = [byName(before), byName(after)];
   return [...new Set([...then.keys(), ...now.keys()])].every((name) => {
-    // Deleting a unit that has only marks may uncover a copy that was applied during the quarantine.
+    // Deleting a unit that has only quarantine labels may uncover a copy that was applied during the quarantine.
     const key = keyOf(Layer.ENVIRONMENT, pathOf({ kind: "Inventory", spec: { name } }));
-    if (deleted.has(key) && differOnlyInMarks(then.get(name), undefined)) return true;
+    if (deleted.has(key) && differOnlyInQuarantineLabels(then.get(name), undefined)) return true;
     const ignoreMode = quarantines.has(now.get(name)?.workload ?? "");
-    return differOnlyInMarks(then.get(name), now.get(name), { ignoreMode });
+    return differOnlyInQuarantineLabels(then.get(name), now.get(name), { ignoreMode });
   });
 }
 

@@ -7,12 +7,12 @@
 import { type Task, yieldToMailbox } from "@ringwall/actor";
 import {
   type Configuration,
-  differOnlyInMarks,
+  differOnlyInQuarantineLabels,
   effectiveWorkloads,
   enforceUntilRelease,
   FORENSICS_LABEL,
   findQuarantines,
-  hasQuarantineMarks,
+  hasQuarantineLabels,
   hasStandardRulesets,
   indexInventory,
   isEnforcedUntilRelease,
@@ -88,7 +88,7 @@ export function* planRollback(deps: QuarantineDeps, commit: CommitEntry): Task<R
   const present = yield* readHeadDocuments(deps);
   const rollback = { log, commit, later, present, members: yield* deps.fleet.members(), draft };
   leaveRewrittenQuarantines(rollback);
-  yield* restoreMarkedUnits(rollback);
+  yield* restoreLabelledUnits(rollback);
   const fit = yield* fitRollback(log, commit, draft, foreign);
   yield* updateLabels(rollback);
   const keptEnforced = yield* keepEnforced(rollback);
@@ -121,25 +121,26 @@ function leaveRewrittenQuarantines({ later, draft }: Rollback): void {
   }
 }
 
-/** Rolls back the units that later commits only marked or released. The next steps redo that. */
-function* restoreMarkedUnits({ log, commit, later, present, draft }: Rollback): Task<void> {
+/** Rolls back the units that later commits only labelled or released. The next steps redo that. */
+function* restoreLabelledUnits({ log, commit, later, present, draft }: Rollback): Task<void> {
   const left = new Set(draft.left);
   const restoredUnits = new Map<string | undefined, string>();
   for (const file of draft.change.puts.filter(({ path }) => isInventoryPath(path))) {
     restoredUnits.set((yield* draft.readUnit(file))?.workload, file.key);
     yield* yieldToMailbox();
   }
-  const marked = unitPathsOf(later);
+  const labelled = unitPathsOf(later);
   for (const spec of indexInventory(present).own.values()) {
     const path = pathOf({ kind: "Inventory", spec });
-    if (!hasQuarantineMarks(spec) && !marked.has(path)) continue;
+    if (!hasQuarantineLabels(spec) && !labelled.has(path)) continue;
     const key = keysOf(path).find((each) => log.tree.get(each));
     if (key === undefined) continue;
     // A unit that a quarantine created would hide or duplicate one that the rollback brings back.
     const isReplaced = (restoredUnits.get(spec.workload) ?? key) !== key;
     if (!left.has(key) && !isReplaced) continue;
     const written = yield* draft.readUnit(fileAt(log, key, commit.sequence));
-    if (differOnlyInMarks(written, spec)) draft.restore(key, fileAt(log, key, commit.sequence - 1));
+    if (differOnlyInQuarantineLabels(written, spec))
+      draft.restore(key, fileAt(log, key, commit.sequence - 1));
   }
 }
 

@@ -4,8 +4,8 @@ import {
   commitEnforcing,
   count,
   type FleetSnapshot,
-  findGaps,
   findImpact,
+  findQuarantineGaps,
   findSharedAddresses,
   formatIdList,
   planQuarantines,
@@ -125,7 +125,7 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
       confirmCount(target, quarantines, options);
       const alsoCut = findImpact(fleet, quarantines);
       if (!isAnnounced) {
-        const { keepConnections } = findGaps(fleet, statuses, quarantines, renderers);
+        const { keepConnections } = findQuarantineGaps(fleet, statuses, quarantines, renderers);
         session.out.lines(impactLines(alsoCut, keepConnections.length === 0));
       }
       isAnnounced = true;
@@ -136,7 +136,13 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
       const files = await quarantineFiles(operator, fleet, quarantines, []);
       const report = (outcome: Outcome): Report => {
         for (const line of lost) session.out.warn(line);
-        const notCut = findGaps(fleet, statuses, quarantines, renderers, outcome.modes.frozen);
+        const notCut = findQuarantineGaps(
+          fleet,
+          statuses,
+          quarantines,
+          renderers,
+          outcome.modes.frozen,
+        );
         const sharedAddresses = findSharedAddresses(fleet, quarantines);
         const servingPods = findServingPods(fleet, quarantines);
         const enforced = newlyEnforced(fleet, quarantines);

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import {
-  findGaps,
   findImpact,
+  findQuarantineGaps,
   planQuarantines,
   type RendererSupport,
   readFleet,
@@ -84,7 +84,7 @@ function gapsOf(
     }),
     ...changes[workload],
   }));
-  return findGaps(fleet, statuses, plan(id), renderers);
+  return findQuarantineGaps(fleet, statuses, plan(id), renderers);
 }
 
 it("lists what a host forwards for, and the services that only its guests serve", () => {
@@ -178,12 +178,12 @@ it("names a masqueraded guest, which its peers cannot deny", () => {
 });
 
 it("says if --allow covers the host's own guests", () => {
-  expect(findGaps(fleet, [], plan("hv", "10.8.0.0/16"), "current").hostsWithAllowedGuests).toEqual([
-    "hv",
-  ]);
-  expect(findGaps(fleet, [], plan("hv", "10.9.0.0/16"), "current").hostsWithAllowedGuests).toEqual(
-    [],
-  );
+  expect(
+    findQuarantineGaps(fleet, [], plan("hv", "10.8.0.0/16"), "current").hostsWithAllowedGuests,
+  ).toEqual(["hv"]);
+  expect(
+    findQuarantineGaps(fleet, [], plan("hv", "10.9.0.0/16"), "current").hostsWithAllowedGuests,
+  ).toEqual([]);
 });
 
 it.each(["vm", "hv"])("names an unfiltered guest in the quarantine of %s, in 80 columns", (id) => {

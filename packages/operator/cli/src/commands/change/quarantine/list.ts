@@ -1,7 +1,7 @@
 import {
   count,
   type FleetSnapshot,
-  findGaps,
+  findQuarantineGaps,
   findSharedAddresses,
   findUnenforced,
   readFleet,
@@ -62,7 +62,12 @@ export async function listQuarantines(session: Session): Promise<void> {
     return;
   }
   const statuses = (await tryListStatus(operator)) ?? [];
-  const notCut = findGaps(fleet, statuses, quarantines, await readRendererSupport(operator));
+  const notCut = findQuarantineGaps(
+    fleet,
+    statuses,
+    quarantines,
+    await readRendererSupport(operator),
+  );
   const unenforced = findUnenforced(fleet, statuses, quarantines);
   const sharedAddresses = findSharedAddresses(fleet, quarantines);
   const servingPods = findServingPods(fleet, quarantines);

@@ -3,7 +3,7 @@
  * silently skips a record whose checksum is wrong, so another replica may still have it. Once a
  * majority has skipped it, the record is lost, and the version-keepers decide what follows.
  */
-export class GapTracker {
+export class SkippedRecordTracker {
   /** The first missing sequence. */
   #sequence = 0;
   /** For each server that has skipped it, the next sequence that the server has. */

@@ -8,22 +8,22 @@ import {
 } from "@ringwall/policy";
 import type { CommitPosition } from "@ringwall/streams";
 import type { RendererContext } from "../context.ts";
-import { MARKS_PER_REQUEST, requestMarks } from "./enforcement-marks.ts";
+import { FLAGS_PER_REQUEST, requestFlags } from "./enforced-flags.ts";
 
-/** The longest time for which a render waits for early marks. */
+/** The longest time for which a render waits for early flags. */
 const MAX_WAIT_MS = 100;
 
 /**
- * Requests the `enforced` marks of new workloads before they are rendered. A mark that arrives after
+ * Requests the `enforced` flags of new workloads before they are rendered. A flag that arrives after
  * the render takes a second one, which would interrupt a rest. Nothing depends on these requests: a
- * partition's writer requests every mark that is still missing.
+ * partition's writer requests every flag that is still missing.
  */
-export class EarlyMarks {
+export class EarlyFlags {
   readonly #context: RendererContext;
   readonly #indexes = new WeakMap<Configuration["inventory"], InventoryIndex>();
   /** What the last render used, unless the configuration may have changed since. */
   #rendered: { readonly configuration: Configuration; readonly at: CommitPosition } | undefined;
-  /** The workloads whose marks the next render should wait for. */
+  /** The workloads whose flags the next render should wait for. */
   readonly #awaited = new Set<string>();
   /** The workloads for each partition's next request. A partition with an entry has a running task. */
   readonly #queues = new Map<number, string[]>();
@@ -38,13 +38,13 @@ export class EarlyMarks {
     this.#rendered = { configuration, at };
   }
 
-  /** Call when the configuration may have changed. A wrong mark would keep a workload enforced. */
+  /** Call when the configuration may have changed. A wrong flag would keep a workload enforced. */
   suspend(): void {
     this.#rendered = undefined;
     this.#awaited.clear();
   }
 
-  /** Leaves the awaited marks to the writers, because a render begins. */
+  /** Leaves the awaited flags to the writers, because a render begins. */
   reset(): void {
     this.#awaited.clear();
     this.#deadlineMs = undefined;
@@ -55,7 +55,7 @@ export class EarlyMarks {
     return this.#awaited.delete(id) && this.#awaited.size === 0;
   }
 
-  /** Requests the mark of a new workload, if it will be enforced. */
+  /** Requests the flag of a new workload, if it will be enforced. */
   request(partition: number, workload: WorkloadSpec, trace: string | undefined): void {
     if (workload.enforced || !this.#willBeEnforced(workload)) return;
     this.#awaited.add(workload.id);
@@ -85,11 +85,11 @@ export class EarlyMarks {
     // Records that have already arrived share the request.
     yield* yieldToMailbox();
     while (queue.length > 0 && this.#rendered !== undefined) {
-      const ids = new Set(queue.splice(0, MARKS_PER_REQUEST));
+      const ids = new Set(queue.splice(0, FLAGS_PER_REQUEST));
       const workloads = [...ids].filter((id) => this.#awaited.has(id));
       const request = { workloads, enforced: true, at: this.#rendered.at, trace };
       if (workloads.length > 0)
-        yield* attempt(requestMarks(this.#context.names, partition, request));
+        yield* attempt(requestFlags(this.#context.names, partition, request));
     }
     this.#queues.delete(partition);
   }

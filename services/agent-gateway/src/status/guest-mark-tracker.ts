@@ -16,11 +16,11 @@ const COMMITS_KEPT = 4;
 const OVERDUE_MS = 60_000;
 
 /** What a host's mark reports. */
-export interface MarkListener {
+export interface GuestMarkListener {
   /** Called when a guest's row has changed. */
   readonly touched: (workload: string) => void;
   /** Called when a guest with a ticket has acknowledged a version. */
-  readonly acked: (mark: HostMark, workload: string) => void;
+  readonly acked: (mark: GuestMarkTracker, workload: string) => void;
 }
 
 /** The fields of a mark that describe its guests. */
@@ -48,10 +48,10 @@ interface Lag {
  * calls `touch`, which ends the ticket. Tickets are never reused, and a mark lists those that it covers.
  * So a mark is true whichever rows a reader has, and nothing depends on the order of writes.
  */
-export class HostMark implements Listing {
+export class GuestMarkTracker implements Listing {
   readonly #link: Session;
   readonly #logs: Logs;
-  readonly #listener: MarkListener;
+  readonly #listener: GuestMarkListener;
   /** By workload, in the order of their tickets. */
   readonly #holders = new Map<string, Holder>();
   readonly #behind = new Map<Guest, Lag>();
@@ -61,7 +61,7 @@ export class HostMark implements Listing {
   /** What a mark for the last record lists, until that changes. */
   #current: Listed | undefined;
 
-  constructor(link: Session, logs: Logs, listener: MarkListener) {
+  constructor(link: Session, logs: Logs, listener: GuestMarkListener) {
     this.#link = link;
     this.#logs = logs;
     this.#listener = listener;
@@ -197,7 +197,7 @@ export class HostMark implements Listing {
     const groups = groupBy(covered, ({ sync }) =>
       sync.ackedUnixMs < oldest ? 0 : sync.ackedUnixMs,
     );
-    const wideSets = encodeFingerprints(covered.map(({ placement }) => placement.heldSets));
+    const wideSets = encodeFingerprints(covered.map(({ placement }) => placement.setsOnHost));
     return {
       ...(wideSets && { wideSets }),
       guests: Array.from(groups, ([unixMs, guests]) => ({

@@ -34,7 +34,7 @@ interface Progress {
 }
 
 /** A mark for a record that this gateway has read too. */
-interface TrustedMark {
+interface TrustedGuestMark {
   readonly mark: GuestMark;
   /** `GuestMark.wideSets`, in hex. */
   readonly wideSets: string;
@@ -43,7 +43,7 @@ interface TrustedMark {
 }
 
 /** What the marks show. */
-export interface MarkEvents {
+export interface GuestMarkEvents {
   /** Called when a mark has shown that a guest has acknowledged a version. */
   readonly onAck: (guest: string, epoch: bigint, version: number) => void;
   /** Called when a mark has shown that the guests of a host may have other wide sets. */
@@ -55,20 +55,20 @@ export interface MarkEvents {
  * heads. A mark covers a head if it lists the ticket of the guest's row, names a record that this gateway
  * has read, and the head was set at or before that record in the row's epoch.
  */
-export class MarkReader {
+export class GuestMarkReader {
   readonly #logs: Logs;
   readonly #view: StatusView;
-  readonly #events: MarkEvents;
+  readonly #events: GuestMarkEvents;
   readonly #progress = new Map<string, Progress>();
   /** The guests with later heads, by their host's session. */
   readonly #behind = new Map<AgentLink, Set<Progress>>();
   /** Marks for records that this gateway has yet to read. */
   readonly #early = new Map<AgentLink, GuestMark>();
-  #trusted = new WeakMap<AgentLink, TrustedMark>();
+  #trusted = new WeakMap<AgentLink, TrustedGuestMark>();
   /** While `resuming`, what the marks show is not news. */
   #phase: "suspended" | "resuming" | "active" = "suspended";
 
-  constructor(logs: Logs, view: StatusView, events: MarkEvents) {
+  constructor(logs: Logs, view: StatusView, events: GuestMarkEvents) {
     this.#logs = logs;
     this.#view = view;
     this.#events = events;
@@ -86,7 +86,7 @@ export class MarkReader {
   resume(): void {
     if (this.#phase === "active") return;
     this.#phase = "resuming";
-    for (const link of this.#view.links) this.onMark(link);
+    for (const link of this.#view.links) this.onGuestMark(link);
     for (const workload of this.#view.workloads) this.onRow(workload);
     this.#phase = "active";
   }
@@ -145,7 +145,7 @@ export class MarkReader {
   }
 
   /** Call when a session has a new mark. */
-  onMark(link: AgentLink): void {
+  onGuestMark(link: AgentLink): void {
     const { mark } = link;
     if (mark === undefined || this.#phase === "suspended") return;
     if (mark.sequence <= this.#logs.records.last.sequence) this.#trust(link, mark);
@@ -160,7 +160,7 @@ export class MarkReader {
       if (mark.sequence > this.#logs.records.last.sequence) continue;
       this.#early.delete(link);
       this.#trust(link, mark);
-      if (link.mark !== mark) this.onMark(link);
+      if (link.mark !== mark) this.onGuestMark(link);
     }
   }
 
@@ -202,7 +202,7 @@ export class MarkReader {
   }
 
   /** Moves a guest to the last of its heads that a mark covers. */
-  #cover(progress: Progress, trusted: TrustedMark): void {
+  #cover(progress: Progress, trusted: TrustedGuestMark): void {
     const { workload, row, later } = progress;
     const { mark } = trusted;
     const at = later.findLastIndex(({ sequence }) => sequence <= mark.sequence);
@@ -227,12 +227,12 @@ export class MarkReader {
   }
 }
 
-function ticketsOf(trusted: TrustedMark): MarkedTickets {
+function ticketsOf(trusted: TrustedGuestMark): MarkedTickets {
   trusted.tickets ??= new MarkedTickets(trusted.mark);
   return trusted.tickets;
 }
 
 /** Returns a text that changes with the guests that a mark lists, and with their wide sets. */
-function describeGuests(trusted: TrustedMark | undefined): string {
+function describeGuests(trusted: TrustedGuestMark | undefined): string {
   return `${trusted?.wideSets} ${trusted?.mark.guests.map(({ tickets }) => tickets.join()).join(" ")}`;
 }

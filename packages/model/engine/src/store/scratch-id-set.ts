@@ -3,7 +3,7 @@ import { Column } from "./column.ts";
 const LAST_ROUND = 0x7fff_ffff;
 
 /** A set of ids that is cleared in constant time, using a generation counter. */
-export class MarkSet {
+export class ScratchIdSet {
   #column = new Column();
   #round = 1;
 

@@ -4,22 +4,22 @@ import type { BodyCache } from "../content/body-cache.ts";
 import type { BodyObjects } from "../content/body-objects.ts";
 
 /** A body, or the wide sets that go with one. */
-export type Held = Pick<BodyObjects, "digest" | "digests" | "sets">;
+export type ObjectGroup = Pick<BodyObjects, "digest" | "digests" | "sets">;
 
 /**
  * The manifests and sets that a host holds for its guests. Only a body's first and last guest touch
  * its sets, so a change costs time in proportion to the distinct bodies.
  */
-export class HeldObjects {
+export class HostObjects {
   readonly #bodies: BodyCache;
   /** For each body: the number of guests that have it. */
   readonly #guests = new Map<string, number>();
-  /** For each manifest and set: the number of held bodies that refer to it. */
+  /** For each manifest and set: the number of the host's bodies that refer to it. */
   readonly #objects = new Map<string, number>();
-  /** For each rule and route split: how many held bodies have it, and the set that arrived last. */
+  /** For each rule and route split: how many of the host's bodies have it, and the set that arrived last. */
   readonly #latest = new Map<string, { bodies: number; set: ContentSet }>();
 
-  /** Each held body is pinned in `bodies`. */
+  /** Each of the host's bodies is pinned in `bodies`. */
   constructor(bodies: BodyCache) {
     this.#bodies = bodies;
   }
@@ -30,7 +30,7 @@ export class HeldObjects {
   }
 
   /** Records that one guest went from one body to another. */
-  replace(before: Held | undefined, after: Held | undefined): void {
+  replace(before: ObjectGroup | undefined, after: ObjectGroup | undefined): void {
     if (before === after) return;
     if (after !== undefined && addCount(this.#guests, after.digest, 1) === 1) this.#add(after);
     if (before !== undefined && addCount(this.#guests, before.digest, -1) === 0) {
@@ -39,15 +39,15 @@ export class HeldObjects {
   }
 
   /**
-   * Returns a held set from which a rule's new set can be sent as a step: the one in the guest's
+   * Returns a set on the host from which a rule's new set can be sent as a step: the one in the guest's
    * `own` body, or else the one that the same rule has for another guest.
    */
-  baseFor(key: string, own: Held | undefined): ContentSet | undefined {
+  baseFor(key: string, own: ObjectGroup | undefined): ContentSet | undefined {
     const set = own?.sets.get(key) ?? this.#latest.get(key)?.set;
     return set !== undefined && this.has(set.digest) ? set : undefined;
   }
 
-  #add({ digest: body, digests, sets }: Held): void {
+  #add({ digest: body, digests, sets }: ObjectGroup): void {
     this.#bodies.pin(body);
     for (const digest of digests) addCount(this.#objects, digest, 1);
     for (const [key, set] of sets) {
@@ -58,7 +58,7 @@ export class HeldObjects {
     }
   }
 
-  #remove({ digest: body, digests, sets }: Held): void {
+  #remove({ digest: body, digests, sets }: ObjectGroup): void {
     this.#bodies.unpin(body);
     for (const digest of digests) addCount(this.#objects, digest, -1);
     for (const key of sets.keys()) {

@@ -1,9 +1,9 @@
 import { isLaterCommit } from "@ringwall/streams";
 import type { CommitPlace, PartitionOwner, WorkloadRecord } from "@ringwall/wire";
-import type { EnforcedMark } from "../reports/report.ts";
+import type { EnforcedFlag } from "../reports/report.ts";
 import { inferKinds, mayBePod, type RemovedKind, removedKind } from "./removed-kinds.ts";
 
-/** Maximum marks per partition. Every removal rewrites them all, and few pods ever return. */
+/** Maximum flags per partition. Every removal rewrites them all, and few pods ever return. */
 const HOSTS_MAX = 512;
 const PODS_MAX = 16;
 
@@ -18,67 +18,67 @@ const SECTION_ENDS: ReadonlyMap<string, RemovedKind> = new Map([
   ["END-HOSTS", "host"],
 ]);
 
-type StoredMarks = Pick<PartitionOwner, "enforcedRemoved" | "enforcedRemovedAt">;
+type StoredFlags = Pick<PartitionOwner, "enforcedRemoved" | "enforcedRemovedAt">;
 
-interface Mark {
+interface Flag {
   readonly kind: RemovedKind;
   /** The commit at which the workload was last enforced. */
   readonly at: CommitPlace | undefined;
 }
 
-/** The enforced marks of one partition's removed workloads. Pods never displace other workloads. */
-export class RemovedMarks {
+/** The enforced flags of one partition's removed workloads. Pods never displace other workloads. */
+export class RemovedFlags {
   readonly #hasPods: (namespace: string) => boolean;
-  /** By id. The marks of each kind are ordered from oldest to newest. */
-  #marks = new Map<string, Mark>();
+  /** By id. The flags of each kind are ordered from oldest to newest. */
+  #flags = new Map<string, Flag>();
 
   /** `hasPods` tells whether any pod of a Kubernetes namespace is registered. */
   constructor(hasPods: (namespace: string) => boolean) {
     this.#hasPods = hasPods;
   }
 
-  get(id: string): EnforcedMark | undefined {
-    const mark = this.#marks.get(id);
-    return mark && { enforced: true, ...(mark.at && { enforcedAt: mark.at }) };
+  get(id: string): EnforcedFlag | undefined {
+    const flag = this.#flags.get(id);
+    return flag && { enforced: true, ...(flag.at && { enforcedAt: flag.at }) };
   }
 
-  /** Makes a workload's mark the newest. Returns true if the mark is new or has changed. */
+  /** Makes a workload's flag the newest. Returns true if the flag is new or has changed. */
   add(record: WorkloadRecord): boolean {
-    const known = this.#marks.get(record.id);
-    const mark = combine(known, { kind: removedKind(record), at: record.enforcedAt });
-    this.#marks.delete(record.id);
-    this.#marks.set(record.id, mark);
-    return known?.kind !== mark.kind || known.at !== mark.at;
+    const known = this.#flags.get(record.id);
+    const flag = combine(known, { kind: removedKind(record), at: record.enforcedAt });
+    this.#flags.delete(record.id);
+    this.#flags.set(record.id, flag);
+    return known?.kind !== flag.kind || known.at !== flag.at;
   }
 
   delete(id: string): void {
-    this.#marks.delete(id);
+    this.#flags.delete(id);
   }
 
-  /** Merges in stored marks. */
-  merge(stored: StoredMarks): void {
+  /** Merges in stored flags. */
+  merge(stored: StoredFlags): void {
     // A pod that only this instance knows was probably dropped since, so it counts as the oldest.
-    const merged = new Map([...this.#marks].filter(([, { kind }]) => kind !== "host"));
+    const merged = new Map([...this.#flags].filter(([, { kind }]) => kind !== "host"));
     const commits = new Map(Object.entries(stored.enforcedRemovedAt));
     for (const [id, kind] of this.#readSections(stored.enforcedRemoved)) {
       merged.delete(id);
-      merged.set(id, combine(this.#marks.get(id), { kind, at: commits.get(id) }));
+      merged.set(id, combine(this.#flags.get(id), { kind, at: commits.get(id) }));
     }
-    for (const [id, mark] of this.#marks) if (!merged.has(id)) merged.set(id, mark);
-    this.#marks = merged;
+    for (const [id, flag] of this.#flags) if (!merged.has(id)) merged.set(id, flag);
+    this.#flags = merged;
   }
 
-  /** Drops the oldest marks over the limits, and those of numbered pods only after other pods'. */
+  /** Drops the oldest flags over the limits, and those of numbered pods only after other pods'. */
   trim(): void {
-    // The newest pod always stays, because its removal waits until its mark is stored.
-    const [newest] = [...this.#marks].findLast(([, { kind }]) => kind !== "host") ?? [];
+    // The newest pod always stays, because its removal waits until its flag is stored.
+    const [newest] = [...this.#flags].findLast(([, { kind }]) => kind !== "host") ?? [];
     const pods = [...this.#ids("pod"), ...this.#ids("numbered-pod")].filter((id) => id !== newest);
     const excess = [...pods.slice(0, -(PODS_MAX - 1)), ...this.#ids("host").slice(0, -HOSTS_MAX)];
-    for (const id of excess) this.#marks.delete(id);
+    for (const id of excess) this.#flags.delete(id);
   }
 
   /** Returns the fields of the OWNER key. */
-  encode(): StoredMarks {
+  encode(): StoredFlags {
     return {
       enforcedRemoved: [...SECTION_ENDS].flatMap(([end, kind]) => {
         const ids = this.#ids(kind);
@@ -86,13 +86,13 @@ export class RemovedMarks {
         return needsEnd ? [...ids, end] : ids;
       }),
       enforcedRemovedAt: Object.fromEntries(
-        [...this.#marks].flatMap(([id, { at }]) => (at ? [[id, at]] : [])),
+        [...this.#flags].flatMap(([id, { at }]) => (at ? [[id, at]] : [])),
       ),
     };
   }
 
   #ids(kind: RemovedKind): string[] {
-    return [...this.#marks].filter(([, mark]) => mark.kind === kind).map(([id]) => id);
+    return [...this.#flags].filter(([, flag]) => flag.kind === kind).map(([id]) => id);
   }
 
   *#readSections(entries: readonly string[]): Iterable<[id: string, kind: RemovedKind]> {
@@ -106,8 +106,8 @@ export class RemovedMarks {
   }
 }
 
-/** The later commit wins. A host's mark stays one, even if a pod has used its id since. */
-function combine(known: Mark | undefined, next: Mark): Mark {
+/** The later commit wins. A host's flag stays one, even if a pod has used its id since. */
+function combine(known: Flag | undefined, next: Flag): Flag {
   if (known === undefined) return next;
   return {
     kind: known.kind === "host" ? "host" : next.kind,

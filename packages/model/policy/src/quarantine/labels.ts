@@ -1,20 +1,24 @@
 /**
- * A quarantine marks the inventory units that name its workloads: it adds labels, and it sets the
+ * A quarantine edits the inventory units that name its workloads: it adds labels, and it sets the
  * mode if nothing else keeps the workload enforced.
  */
 import type { UnitEdit } from "../inventory/edit-unit.ts";
 import type { InventorySpec, ModeName } from "../model.ts";
 
-/** Marks a quarantined workload. The value is its `quarantineKey`. */
+/** Labels a quarantined workload. The value is its `quarantineKey`. */
 export const QUARANTINE_LABEL = "ringwall/quarantine";
 
-/** Marks a workload that may connect to a quarantined one. The value is its own `quarantineKey`. */
+/** Labels a workload that may connect to a quarantined one. The value is its own `quarantineKey`. */
 export const FORENSICS_LABEL = "ringwall/forensics";
 
 /** Holds the mode that a release restores, or `inherited` if the workload's own unit set none. */
 const PREVIOUS_MODE_LABEL = "ringwall/mode-before-quarantine";
 
-const MARKS: readonly string[] = [QUARANTINE_LABEL, FORENSICS_LABEL, PREVIOUS_MODE_LABEL];
+const QUARANTINE_LABELS: readonly string[] = [
+  QUARANTINE_LABEL,
+  FORENSICS_LABEL,
+  PREVIOUS_MODE_LABEL,
+];
 
 /** Returns the edit of a workload's own unit that enforces the workload until its release. */
 export function enforceUntilRelease(own: InventorySpec | undefined): UnitEdit {
@@ -41,20 +45,20 @@ export function isEnforcedUntilRelease(own: InventorySpec): boolean {
 }
 
 /** True for the key of a label that a quarantine adds. */
-export function isQuarantineMark(key: string): boolean {
-  return MARKS.includes(key);
+export function isQuarantineLabel(key: string): boolean {
+  return QUARANTINE_LABELS.includes(key);
 }
 
-/** True if a quarantine has marked the unit. */
-export function hasQuarantineMarks({ labels = {} }: InventorySpec): boolean {
-  return MARKS.some((key) => key in labels);
+/** True if a quarantine has labelled the unit. */
+export function hasQuarantineLabels({ labels = {} }: InventorySpec): boolean {
+  return QUARANTINE_LABELS.some((key) => key in labels);
 }
 
 /**
- * True if two units are equal once their marks are undone. A unit that has nothing but marks equals
- * a missing one.
+ * True if two units are equal once their quarantine labels are undone. A unit that has nothing but
+ * those labels equals a missing one.
  */
-export function differOnlyInMarks(
+export function differOnlyInQuarantineLabels(
   a: InventorySpec | undefined,
   b: InventorySpec | undefined,
   { ignoreMode = false }: { readonly ignoreMode?: boolean } = {},
@@ -63,7 +67,9 @@ export function differOnlyInMarks(
     if (unit === undefined) return "";
     const { workload, selector, description, outbounds } = unit;
     const { mode = unit.mode, removeMode } = releaseEdit(unit);
-    const labels = Object.entries(unit.labels ?? {}).filter(([key]) => !MARKS.includes(key));
+    const labels = Object.entries(unit.labels ?? {}).filter(
+      ([key]) => !QUARANTINE_LABELS.includes(key),
+    );
     const ownMode = ignoreMode || removeMode === true ? undefined : mode;
     const fields = [selector, description, outbounds, ownMode, ...labels];
     return fields.every((field) => field === undefined) ? "" : JSON.stringify([workload, fields]);

@@ -7,8 +7,8 @@ import { namesWideSets } from "../guests/wide-delivery.ts";
 import { PAGE_SIZE } from "../limits.ts";
 import type { Logs } from "../logs/logs.ts";
 import type { Member, Session } from "../session/session.ts";
+import { type GuestMarkListener, GuestMarkTracker } from "./guest-mark-tracker.ts";
 import type { HeadLookup } from "./head-view.ts";
-import { HostMark, type MarkListener } from "./host-mark.ts";
 import { encodePage, statusOf } from "./rows.ts";
 
 /** A changed mark waits this long, to be written together with others. */
@@ -17,7 +17,7 @@ const ROUND_MS = 250;
 /** Number of pages that take turns. With one page a round, they last until the hosts' rows are refreshed. */
 const PAGES = 40;
 
-interface MarkWriterDeps {
+interface GuestMarkWriterDeps {
   readonly context: GatewayContext;
   readonly logs: Logs;
   readonly heads: HeadLookup;
@@ -31,15 +31,15 @@ interface MarkWriterDeps {
  * Keeps the marks of this gateway's hosts. A host's row has its mark. After an acknowledgement, the mark
  * is also written to a small page at once, so that a narrow change does not rewrite 256 hosts.
  */
-export class MarkWriter {
-  readonly #deps: MarkWriterDeps;
-  readonly #marks = new Map<Session, HostMark>();
-  readonly #changed = new Set<HostMark>();
-  readonly #listener: MarkListener;
+export class GuestMarkWriter {
+  readonly #deps: GuestMarkWriterDeps;
+  readonly #marks = new Map<Session, GuestMarkTracker>();
+  readonly #changed = new Set<GuestMarkTracker>();
+  readonly #listener: GuestMarkListener;
   #page = 0;
   #isRunning = false;
 
-  constructor(deps: MarkWriterDeps) {
+  constructor(deps: GuestMarkWriterDeps) {
     this.#deps = deps;
     this.#listener = {
       touched: deps.touched,
@@ -52,10 +52,10 @@ export class MarkWriter {
   }
 
   /** Returns the mark of a listed session. */
-  of(link: Session): HostMark {
+  of(link: Session): GuestMarkTracker {
     const known = this.#marks.get(link);
     if (known !== undefined) return known;
-    const mark = new HostMark(link, this.#deps.logs, this.#listener);
+    const mark = new GuestMarkTracker(link, this.#deps.logs, this.#listener);
     this.#marks.set(link, mark);
     return mark;
   }
@@ -89,7 +89,7 @@ export class MarkWriter {
       this.of(member.link).offerTicket(member, row.mode);
     }
     if (namesWideSets(member))
-      row.wideSets = encodeFingerprints([member.placement.heldSets]) ?? UNKNOWN_FINGERPRINT;
+      row.wideSets = encodeFingerprints([member.placement.setsOnHost]) ?? UNKNOWN_FINGERPRINT;
     row.ticket = member.status.ticket;
     // The row will outlast its version. Without its host's mark, it must not count as synced.
     if (row.ticket > 0) row.state = AgentState.PENDING;
@@ -109,7 +109,7 @@ export class MarkWriter {
   }
 
   /** A failed write is not repeated, because the hosts' rows bring the marks within ten seconds. */
-  *#write(changed: readonly HostMark[]): Task<void> {
+  *#write(changed: readonly GuestMarkTracker[]): Task<void> {
     const { context } = this.#deps;
     for (const mark of changed) this.#changed.delete(mark);
     const marks = changed.flatMap((mark) => mark.afterAck() ?? []);

@@ -11,7 +11,7 @@ import {
 import { describe, expect, it } from "vitest";
 import { MemoryStream } from "../testing/memory-stream.ts";
 import { instance, NAMES, type WriterInstance } from "../testing/writer-instance.ts";
-import { RemovedMarks } from "./removed-marks.ts";
+import { RemovedFlags } from "./removed-flags.ts";
 
 const { KUBERNETES, OPERATOR } = WorkloadSource;
 const at = create(CommitPlaceSchema, { generation: 1n, configSequence: 900n });
@@ -142,7 +142,7 @@ describe("the enforced marks of removed workloads", () => {
   });
 
   it("count VMs as hosts, of which the newest 512 stay", () => {
-    const marks = new RemovedMarks(() => true);
+    const marks = new RemovedFlags(() => true);
     const ids = Array.from({ length: 600 }, (_, index) => `vm-${index}`);
     for (const id of ids) marks.add(create(WorkloadRecordSchema, { id, host: "hypervisor" }));
     marks.trim();

@@ -60,8 +60,7 @@ export function FlowsScreen() {
       <p class="caption">
         Hosts count by UTC day, so a count covers each whole day on which the flow was seen in this
         window. A new flow appears within 3 minutes; counts and times can be an hour behind. The
-        verdict is that of the policy at the host's latest report, and "denied" means that the
-        workload is enforced now.
+        verdict is that of the current rules, and "denied" means that the workload is enforced now.
       </p>
     </div>
   );

@@ -2,10 +2,6 @@ kind: Service
 name: postgres
 ports: [5432]
 ---
-kind: Service
-name: http-api
-ports: [8080]
----
 kind: Ruleset
 name: to-db
 scope: role=db
@@ -18,9 +14,8 @@ kind: Ruleset
 name: to-api
 scope: role=api
 rules:
-  - name: web-calls
-    peers: [role=web]
-    services: [http-api]
+  - peers: [role=web]
+    ports: [8080]
 ---
 kind: Ruleset
 name: ssh

@@ -5,12 +5,6 @@ entries:
   - protocol: tcp
     ports: ["5432"]
 ---
-kind: Service
-name: http-api
-entries:
-  - protocol: tcp
-    ports: ["8080"]
----
 kind: Ruleset
 name: to-db
 scope: role=db
@@ -25,7 +19,7 @@ scope: role=api
 rules:
   - name: web-calls
     peers: [{ workloads: role=web }]
-    services: [http-api]
+    entries: [{ protocol: tcp, ports: ["8080"] }]
 ---
 kind: Ruleset
 name: ssh

@@ -7,15 +7,15 @@ const GENERATED = /(?<=<!-- generated from the catalogue of problems -->\n).*?(?
 export function withProblemIndex(runbook: string): string {
   if (!GENERATED.test(runbook)) throw new Error("the runbook has lost its generated index");
   const lines = [
-    "| problem | line in `status` | severity | fails | alert | remedy |",
-    "|---|---|---|---|---|---|",
+    "| problem | line in `status` | severity | fails | alert |",
+    "|---|---|---|---|---|",
     ...Object.values(PROBLEMS).map((type) => row(type, runbook)),
   ];
   return runbook.replace(GENERATED, () => `\n${lines.join("\n")}\n\n`);
 }
 
 function row(type: ProblemType, runbook: string): string {
-  const { title, topic, shownBy, severity, alert, remedy } = type;
+  const { title, topic, shownBy, severity, alert } = type;
   const heading = type.runbook ?? (alert && alertName(alert));
   if (heading !== undefined && !runbook.includes(`\n## ${heading}\n`))
     throw new Error(`the runbook has no heading ${heading}`);
@@ -26,7 +26,6 @@ function row(type: ProblemType, runbook: string): string {
     severity,
     fails.join(", "),
     alert === undefined ? "" : `\`${alert}\``,
-    remedy,
   ];
   return `| ${cells.join(" | ")} |`;
 }

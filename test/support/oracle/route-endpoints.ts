@@ -1,4 +1,4 @@
-/** Which endpoints a route uses, written straight from docs/policies/routes.md. */
+/** Which endpoints a route uses, written straight from docs/reference/routes.md. */
 import type { CheckSpec, PublishedPortSpec, RowSpec, WorkloadSpec } from "@ringwall/policy";
 import type { SplitPort } from "@ringwall/routes";
 import { byBytes } from "./inventory.ts";

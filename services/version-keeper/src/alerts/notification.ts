@@ -32,7 +32,7 @@ export interface NotificationBody extends Pick<Notification, "environment" | "ev
   readonly subjects: readonly { readonly id: string; readonly detail: string }[];
 }
 
-/** Returns a notification's id and the JSON body that docs/operations/alerts.md describes. */
+/** Returns a notification's id and the JSON body that docs/reference/alerts.md describes. */
 export function encodeNotification(notification: Notification): { id: string; body: string } {
   const { environment, event, status, startedMs, number, nowMs, subjects } = notification;
   const alertId = `${environment}-${event}-${startedMs.toString(36)}`;

@@ -31,7 +31,7 @@ const UNPROTECTED = {
 
 const poolOf = (number: number) => `10.${87 + number}.0.0/16`;
 
-/** Sets a host up as docs/setup/guests.md says for this machine's version of Docker. */
+/** Sets a host up as docs/setup/containers.md says for this machine's version of Docker. */
 async function startHost(fleet: RouteFleet, number: number): Promise<ContainerHost> {
   const pool = poolOf(number);
   const isNew = Number(/\d+/.exec(await runTool("dockerd", ["--version"]))) >= 28;

@@ -46,7 +46,7 @@ function checkOwnPrefix(prefix: string, bridges: readonly string[], read: ReadCo
     ? ["ip6", "ip6tables", 6]
     : ["ip", "iptables", 4];
   if (bridges.length === 0) {
-    const todo = `set the engine's "default-address-pools" to it (docs/setup/guests.md)`;
+    const todo = `set the engine's "default-address-pools" to it (docs/setup/containers.md)`;
     return warn(SUBJECT, `no network of this host is in ${prefix}`, todo);
   }
   const saved = read(`${iptables}-save`);

@@ -9,6 +9,7 @@ import { GuestHost } from "../../support/plane/guest-host.ts";
 
 const POLL = { timeout: 120_000, interval: 250 };
 const GUESTS = DEFAULT_OPTIONS.wideGuests;
+const IDS = Array.from({ length: GUESTS }, (_, at) => `db-${at + 1}`);
 const GUEST = "db-1";
 /** NATS picks a gateway at random for each call. */
 const CALLS_TO_REACH_ALL = 16;
@@ -41,13 +42,14 @@ function installedPeers(): readonly string[] | undefined {
   return typeof policy === "object" ? policy.inboundRules[0]?.peerCidrs : undefined;
 }
 
-/** Waits until every gateway shows the state for the guest. */
+/** Waits until every gateway shows the state for every guest. */
 async function allShow(state: "SYNCED" | "PENDING"): Promise<void> {
   const answers = async () => {
     const found = new Set<string | undefined>();
     for (let n = 0; n < CALLS_TO_REACH_ALL; n += 1) {
-      const { workloads } = await api(plane.bus).call("status.list", { ids: [GUEST] });
-      found.add(AgentStateSchema.value[workloads[0]?.state ?? 0]?.localName);
+      const { workloads } = await api(plane.bus).call("status.list", { ids: IDS });
+      expect(workloads).toHaveLength(GUESTS);
+      for (const each of workloads) found.add(AgentStateSchema.value[each.state]?.localName);
     }
     return [...found];
   };
@@ -78,8 +80,8 @@ beforeAll(async () => {
   await host.start();
   await plane.operator.report({ id: host.id, labels: {}, addresses: ["10.30.0.1"] });
   host.setAddress("10.30.0.1");
-  const guests = Array.from({ length: GUESTS }, (_, at) => ({
-    id: `db-${at + 1}`,
+  const guests = IDS.map((id, at) => ({
+    id,
     labels: { role: "db" },
     addresses: [`10.88.0.${at + 1}`],
     host: host.id,
@@ -90,7 +92,8 @@ beforeAll(async () => {
   await putWeb("web-1", "10.40.0.1");
   await plane.must(["apply", "-f", "-"], documents(["192.0.2.0/24"]));
   await plane.ready();
-  await vi.waitUntil(() => host.link?.policies().get(GUEST)?.inputs?.wideSets, POLL);
+  const isWide = (id: string) => host.link?.policies().get(id)?.inputs?.wideSets;
+  await vi.waitUntil(() => IDS.every(isWide), POLL);
   expect(installedPeers()).toEqual(["10.40.0.1/32", "192.0.2.0/24"]);
   await allShow("SYNCED");
 }, 300_000);

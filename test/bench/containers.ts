@@ -101,7 +101,7 @@ export async function bench(): Promise<void> {
   const format = "{{.NetworkSettings.Networks.shop.IPAddress}}";
   const db = (await engine.sh(`docker inspect -f '${format}' db`)).trim();
   const runJob = () => run("--rm", "job", `perl /job.pl ${db}`);
-  await host.agent?.crash();
+  await host.agent.crash();
   await host.sh(
     "nft list tables | grep ringwall | while read -r table; do nft delete $table; done",
   );

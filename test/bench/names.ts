@@ -20,7 +20,7 @@ const HANG_MS = 4000;
 
 export async function bench(): Promise<void> {
   reportMachine("names");
-  await using fleet = await NameFleet.open("nb", [], ARGS);
+  await using fleet = await NameFleet.open([], ARGS);
   const { lab } = fleet.network;
 
   /** Runs a mode of traffic.ts, and reports its lines. A mode without an end runs `during` some work. */
@@ -56,7 +56,7 @@ export async function bench(): Promise<void> {
   }
 
   function reportMemory(kind: string): void {
-    const rssMiB = Math.round(statusKiB(fleet.agent.pid ?? 0, "VmRSS") / 1024);
+    const rssMiB = Math.round(statusKiB(fleet.node.agent.pid ?? 0, "VmRSS") / 1024);
     report({ bench: "names", case: "memory", kind, rssMiB });
   }
 

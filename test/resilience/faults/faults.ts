@@ -29,11 +29,11 @@ const GOES_ON_MS = 10_000;
 
 /** All faults, in the order of the table. */
 export const FAULTS: readonly Fault[] = [
-  onHosts("agent", "killed", (host) => host.crash(), start),
-  onHosts("agent", "killed, and its host restarts", (host) => host.crash(), reboot),
-  onHosts("nft", "has no memory", (host) => host.nft.fail(NO_MEMORY), fix),
-  onHosts("nft", "refuses everything", (host) => host.nft.fail(STRANGE), fix),
-  onHosts("nft", "is not installed", (host) => host.nft.vanish(), fix),
+  onHosts("agent", "killed", (host) => host.stopAgent("crash"), start),
+  onHosts("agent", "killed, and its host restarts", (host) => host.stopAgent("crash"), reboot),
+  onHosts("nft", "has no memory", (host) => host.faultyNft.fail(NO_MEMORY), fix),
+  onHosts("nft", "refuses everything", (host) => host.faultyNft.fail(STRANGE), fix),
+  onHosts("nft", "is not installed", (host) => host.faultyNft.vanish(), fix),
   onHosts("nft", "has no memory for 3 s when the host restarts", restartWithoutMemory, fix),
   {
     ...onHosts("nft", "has no memory for over 15 s when the host restarts", outlastBootUnit, fix),
@@ -91,11 +91,11 @@ function onHosts(
 }
 
 async function start(host: GuardedHost): Promise<void> {
-  host.start();
+  host.startAgent();
 }
 
 async function fix(host: GuardedHost): Promise<void> {
-  await host.nft.fix();
+  await host.faultyNft.fix();
 }
 
 async function room(host: GuardedHost): Promise<void> {
@@ -105,7 +105,7 @@ async function room(host: GuardedHost): Promise<void> {
 
 async function reboot(host: GuardedHost, watch: PacketWatch): Promise<void> {
   await watch.without(() => host.reboot());
-  host.start();
+  host.startAgent();
 }
 
 /**
@@ -113,18 +113,18 @@ async function reboot(host: GuardedHost, watch: PacketWatch): Promise<void> {
  * is up.
  */
 async function restartWithoutMemory(host: GuardedHost, watch: PacketWatch): Promise<void> {
-  await host.nft.fail(NO_MEMORY);
-  setTimeout(() => void host.nft.fix(), 3000);
+  await host.faultyNft.fail(NO_MEMORY);
+  setTimeout(() => void host.faultyNft.fix(), 3000);
   await watch.without(() => host.reboot());
-  await host.nft.fail(NO_MEMORY);
-  host.start();
+  await host.faultyNft.fail(NO_MEMORY);
+  host.startAgent();
 }
 
 /** Reboots while nft fails for longer than the network waits for the boot unit. */
 async function outlastBootUnit(host: GuardedHost, watch: PacketWatch): Promise<void> {
-  await host.nft.fail(NO_MEMORY);
+  await host.faultyNft.fail(NO_MEMORY);
   await watch.without(() => host.reboot(BOOT_UNIT_TIMEOUT_MS).catch(() => undefined));
-  host.start();
+  host.startAgent();
 }
 
 /** Returns the folder of the control plane's streams, relative to the store. Throws if it is missing. */
@@ -173,8 +173,8 @@ function clock(what: string, byMs: number): Fault {
   const script = `const now = Date.now; Date.now = () => now() + ${byMs};`;
   const options = `--import=data:text/javascript,${encodeURIComponent(script)}`;
   const again = (environment: Readonly<Record<string, string>>) => async (host: GuardedHost) => {
-    await host.crash();
-    host.start(environment);
+    await host.stopAgent("crash");
+    host.startAgent({ environment });
   };
   return onHosts("clock", `${what} on the host`, again({ NODE_OPTIONS: options }), again({}));
 }

@@ -52,18 +52,18 @@ export async function endsDeniedConnections(estate: GuardedEstate): Promise<stri
       DEADLINE_MS,
     );
   await hear("listening");
-  host.agent?.signal("SIGSTOP");
+  host.agent.signal("SIGSTOP");
   try {
-    await host.run("nft", "flush", "ruleset");
+    await host.nft("flush", "ruleset");
     for (const [name, peer] of Object.entries(estate.callers))
-      run(peer.host, client(name, host.address));
+      run(peer.host, client(name, host.address()));
     await hear("friend", "stranger");
   } finally {
-    host.agent?.signal("SIGCONT");
+    host.agent.signal("SIGCONT");
   }
   await hearsOnlyFriend();
-  await host.crash();
-  const agent = host.start();
+  await host.stopAgent("crash");
+  const agent = host.startAgent();
   await eventually(
     "a session",
     async () => (await agent.status())?.phase === "open",

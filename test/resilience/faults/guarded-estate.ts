@@ -1,12 +1,12 @@
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { BUS_URLS, BusRelay, Netlab, Peer, runTool } from "@ringwall/devenv";
-import { eventually, type NatsServer, startNats } from "@ringwall/testkit";
+import type { Peer } from "@ringwall/devenv";
+import { eventually, type NatsServer } from "@ringwall/testkit";
 import { document } from "../../support/chaos/estate.ts";
-import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
+import { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
+import { attachGuest } from "../../support/lab/routed-guest.ts";
+import { DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
 import type { Document } from "../../support/plane/operator.ts";
-import { GuardedHost } from "./guarded-host.ts";
+import { GuardedHost, PORTS } from "./guarded-host.ts";
 
 /**
  * The four kinds of test host: never enforced, enforced, and tightened or loosened by the change.
@@ -48,30 +48,10 @@ export interface Probe {
  * A control plane of real processes, and one host of each kind on a real kernel. Before and after
  * the change, every enforced host allows "friend" and denies "stranger" on port 80.
  */
-export class GuardedEstate implements AsyncDisposable {
-  readonly nats: NatsServer;
-  readonly plane: ControlPlane;
-  readonly hosts: ReadonlyMap<HostState, GuardedHost>;
-  readonly #targets: readonly Target[];
-  readonly callers: Readonly<Record<Probe["from"], Peer>>;
-  readonly #rest: AsyncDisposableStack;
+export class GuardedEstate extends Lab {
+  readonly hosts = new Map<HostState, GuardedHost>();
+  #targets: readonly Target[] = [];
   #commits = 0;
-
-  private constructor(
-    nats: NatsServer,
-    plane: ControlPlane,
-    hosts: ReadonlyMap<HostState, GuardedHost>,
-    targets: readonly Target[],
-    callers: Readonly<Record<Probe["from"], Peer>>,
-    rest: AsyncDisposableStack,
-  ) {
-    this.nats = nats;
-    this.plane = plane;
-    this.hosts = hosts;
-    this.#targets = targets;
-    this.callers = callers;
-    this.#rest = rest;
-  }
 
   /**
    * Starts the control plane and the targets, and waits until the initial policy is in
@@ -81,45 +61,24 @@ export class GuardedEstate implements AsyncDisposable {
     targets: readonly Target[],
     prepare?: (host: GuardedHost) => void,
   ): Promise<GuardedEstate> {
-    await using made = new AsyncDisposableStack();
-    const directory = await mkdtemp(join(tmpdir(), "ringwall-faults-"));
-    made.defer(() => rm(directory, { recursive: true, force: true }));
-    const nats = await startNats();
-    made.defer(() => nats.stop());
-    const plane = await ControlPlane.start({ nats, separate: DELIVERY_SERVICES });
-    made.defer(() => plane.close());
-    const lab = made.use(await Netlab.open("f"));
-    made.use(await BusRelay.open(lab, directory, nats.port));
-    const caller = async (name: string, address: string) =>
-      made.use(await Peer.start(await lab.addHost(name, [`${address}/16`]), []));
-    const callers = {
-      friend: await caller("friend", "10.1.0.1"),
-      stranger: await caller("stranger", "10.1.0.2"),
-    };
-    const hosts = new Map<HostState, GuardedHost>();
-    for (const [index, state] of targets.filter((each) => each !== "guest").entries()) {
-      const nft = await mkdtemp(join(directory, "nft-"));
-      const address = `10.1.1.${index + 1}`;
-      const host = await GuardedHost.add(lab, state, address, nft, BUS_URLS.v4);
-      hosts.set(state, made.use(host));
-      prepare?.(host);
-    }
-    if (targets.includes("guest")) {
-      const host = hosts.get(GUEST.host);
-      if (host === undefined) throw new Error(`the guest needs the host "${GUEST.host}"`);
-      const guest = await lab.addHost("guest", []);
-      made.use(await host.addGuest(guest, GUEST.address, join(directory, "guests.yaml")));
-      for (const { netns } of [...lab.hosts.values()].filter(({ name }) => name in callers))
-        await runTool("ip", ["-n", netns, "route", "add", GUEST.address, "via", host.address]);
-    }
-    const estate = new GuardedEstate(nats, plane, hosts, targets, callers, made.move());
-    try {
+    const estate = await GuardedEstate.start({
+      plane: { separate: DELIVERY_SERVICES },
+      hosts: { friend: { addresses: ["10.1.0.1/16"] }, stranger: { addresses: ["10.1.0.2/16"] } },
+      ports: [],
+    });
+    return estate.setUp(async () => {
+      await estate.#addTargets(targets);
+      for (const host of estate.hosts.values()) prepare?.(host);
       await estate.#begin();
-      return estate;
-    } catch (error) {
-      await estate[Symbol.asyncDispose]();
-      throw error;
-    }
+    });
+  }
+
+  get nats(): NatsServer {
+    return this.plane.nats;
+  }
+
+  get callers(): Readonly<Record<Probe["from"], Peer>> {
+    return { friend: this.host("friend").peer, stranger: this.host("stranger").peer };
   }
 
   /**
@@ -165,8 +124,24 @@ export class GuardedEstate implements AsyncDisposable {
     );
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#rest.disposeAsync();
+  async #addTargets(targets: readonly Target[]): Promise<void> {
+    this.#targets = targets;
+    for (const [index, state] of targets.filter((each) => each !== "guest").entries()) {
+      const hasGuests = state === GUEST.host && targets.includes("guest");
+      const options = { address: `10.1.1.${index + 1}`, directory: this.file(state), hasGuests };
+      const host = this.use(await GuardedHost.add(this.net, state, options));
+      this.hosts.set(state, host);
+      if (hasGuests) await this.#addGuest(host);
+    }
+  }
+
+  async #addGuest(host: GuardedHost): Promise<void> {
+    const namespace = await this.net.addHost("guest", []);
+    await attachGuest(host.host, namespace, GUEST.address);
+    await host.listGuests({ guest: GUEST.address });
+    await this.use(new Host(namespace, this.file("guest"), { ports: PORTS })).startServer();
+    for (const name of ["friend", "stranger"])
+      await this.host(name).sh(`ip route add ${GUEST.address} via ${host.address()}`);
   }
 
   async #begin(): Promise<void> {
@@ -182,7 +157,7 @@ export class GuardedEstate implements AsyncDisposable {
       labels: { role: "stranger" },
       addresses: ["10.1.0.2"],
     });
-    for (const host of this.hosts.values()) host.start();
+    for (const host of this.hosts.values()) host.startAgent();
     await this.settled("before");
   }
 
@@ -190,7 +165,7 @@ export class GuardedEstate implements AsyncDisposable {
     if (state === "guest") return GUEST.address;
     const host = this.hosts.get(state);
     if (host === undefined) throw new Error(`this estate has no host "${state}"`);
-    return host.address;
+    return host.address();
   }
 }
 

@@ -1,106 +1,67 @@
-import { readFile, writeFile } from "node:fs/promises";
+import { mkdir, readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { inNetns, type LabHost, type Netlab, Peer, runTool } from "@ringwall/devenv";
+import type { LabHost, Netlab } from "@ringwall/devenv";
 import { SmallDisk } from "../../support/chaos/small-disk.ts";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { attachGuest } from "../../support/kernel/routed-guest.ts";
+import type { AgentOptions, AgentProcess } from "../../support/kernel/agent-process.ts";
+import { Host, type HostOptions } from "../../support/lab/host.ts";
 import { runBootUnit } from "./boot-unit.ts";
 import { FaultyNft } from "./faulty-nft.ts";
 
 const DISK_MEGABYTES = 4;
-const PORTS = [80, 81].map((port) => ({ protocol: "tcp", port }) as const);
+/** Where the servers of a host, and of its guest, listen. */
+export const PORTS = [80, 81].map((port) => ({ protocol: "tcp", port }) as const);
+
+/** Options of `GuardedHost.add`. */
+export interface GuardedOptions extends Pick<HostOptions, "hasGuests"> {
+  readonly address: string;
+  /** For the host's files, apart from the agent's state. */
+  readonly directory: string;
+}
 
 /** A host in a network namespace, with two servers, an agent, a `FaultyNft` and a small disk. */
-export class GuardedHost implements AsyncDisposable {
-  readonly host: LabHost;
-  readonly nft: FaultyNft;
+export class GuardedHost extends Host {
+  readonly faultyNft: FaultyNft;
   readonly disk: SmallDisk;
-  readonly stateDir: string;
-  readonly #peer: Peer;
-  readonly #natsUrl: string | undefined;
   /**
    * The nft that the agent runs. Only one that is named `nft` lets it use netlink, and only the system's
    * has an interactive mode. With either, it checks its tables at the default interval.
    */
   nftKind: "wrapper" | "wrapper on the path" | "system" = "wrapper";
-  #agent: AgentProcess | undefined;
-  #guestArgs: readonly string[] = [];
 
-  private constructor(
-    host: LabHost,
-    peer: Peer,
-    nft: FaultyNft,
-    disk: SmallDisk,
-    natsUrl: string | undefined,
-  ) {
-    this.host = host;
-    this.nft = nft;
+  private constructor(host: LabHost, options: GuardedOptions, nft: FaultyNft, disk: SmallDisk) {
+    const agent = { stateDir: join(disk.directory, "state") };
+    super(host, options.directory, { ...options, ports: PORTS, agent });
+    this.faultyNft = nft;
     this.disk = disk;
-    this.stateDir = join(disk.directory, "state");
-    this.#peer = peer;
-    this.#natsUrl = natsUrl;
   }
 
-  /**
-   * Creates a host in `lab` without starting its agent. The nft wrapper is written to `directory`.
-   */
-  static async add(
-    lab: Netlab,
-    name: string,
-    address: string,
-    directory: string,
-    natsUrl?: string,
-  ): Promise<GuardedHost> {
-    const host = await lab.addHost(name, [`${address}/16`]);
-    const peer = await Peer.start(host, PORTS);
+  /** Creates a host without starting its agent. */
+  static async add(net: Netlab, name: string, options: GuardedOptions): Promise<GuardedHost> {
+    const namespace = await net.addHost(name, [`${options.address}/16`]);
     const disk = await SmallDisk.mount(DISK_MEGABYTES);
     if (typeof disk === "string") throw new Error(disk);
-    return new GuardedHost(host, peer, await FaultyNft.make(directory), disk, natsUrl);
+    await mkdir(options.directory, { recursive: true });
+    const host = new GuardedHost(namespace, options, await FaultyNft.make(options.directory), disk);
+    await host.startServer();
+    return host;
   }
 
-  /** The host's address, without prefix length. */
-  get address(): string {
-    return this.host.addresses[0]?.split("/")[0] ?? "";
-  }
-
-  /** Gives the host one guest with the same servers, and lists it in `file` for the agent's next start. */
-  async addGuest(guest: LabHost, address: string, file: string): Promise<Peer> {
-    await attachGuest(this.host, guest, address);
-    await writeFile(file, `${guest.name}: ${address}\n`);
-    this.#guestArgs = ["--guests", file];
-    return Peer.start(guest, PORTS);
-  }
-
-  /** Starts the agent with extra environment variables. */
-  start(environment: Readonly<Record<string, string>> = {}): AgentProcess {
-    const wrapped = ["--nft", this.nft.path, "--drift-interval-ms", "3000"];
-    const path = { PATH: `${dirname(this.nft.path)}:${process.env.PATH}` };
-    this.#agent = new AgentProcess(this.host, {
-      stateDir: this.stateDir,
-      args: [...(this.nftKind === "wrapper" ? wrapped : []), ...this.#guestArgs],
+  override startAgent({ environment }: Partial<AgentOptions> = {}): AgentProcess {
+    const wrapped = ["--nft", this.faultyNft.path, "--drift-interval-ms", "3000"];
+    const path = { PATH: `${dirname(this.faultyNft.path)}:${process.env.PATH}` };
+    return super.startAgent({
+      args: this.nftKind === "wrapper" ? wrapped : [],
       environment: { ...(this.nftKind === "wrapper on the path" && path), ...environment },
-      ...(this.#natsUrl === undefined ? {} : { natsUrl: this.#natsUrl }),
     });
-    return this.#agent;
-  }
-
-  get agent(): AgentProcess | undefined {
-    return this.#agent;
   }
 
   /** Sends a signal to the agent's child processes, and returns their ids. */
   async signalHelpers(signal: NodeJS.Signals): Promise<number[]> {
-    const pid = this.#agent?.pid;
+    const pid = this.agent.pid;
     const listed = await readFile(`/proc/${pid}/task/${pid}/children`, "utf8").catch(() => "");
     const helpers = listed.split(" ").filter(Boolean).map(Number);
     for (const helper of helpers) signalIfRunning(helper, signal);
     return helpers;
-  }
-
-  /** Kills the agent with SIGKILL. */
-  async crash(): Promise<void> {
-    await this.#agent?.crash();
-    this.#agent = undefined;
   }
 
   /**
@@ -109,21 +70,14 @@ export class GuardedHost implements AsyncDisposable {
    * ruleset. Rejects if loading fails or times out.
    */
   async reboot(timeoutMs?: number): Promise<boolean> {
-    await this.crash();
-    await this.run("nft", "flush", "ruleset");
-    await this.run("conntrack", "-F");
-    return runBootUnit(this.host.netns, this.stateDir, { nft: this.nft.path, timeoutMs });
+    await this.stopAgent("crash");
+    await this.nft("flush", "ruleset");
+    await this.forgetFlows();
+    return runBootUnit(this.host.netns, this.stateDir, { nft: this.faultyNft.path, timeoutMs });
   }
 
-  /** Runs a command in the host's namespace. */
-  run(...command: readonly string[]): Promise<string> {
-    const [binary = "ip", ...args] = inNetns(this.host.netns, command);
-    return runTool(binary, args);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.crash();
-    await this.#peer[Symbol.asyncDispose]();
+  override async [Symbol.asyncDispose](): Promise<void> {
+    await super[Symbol.asyncDispose]();
     await this.disk.unmount();
   }
 }

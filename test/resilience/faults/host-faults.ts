@@ -20,7 +20,7 @@ const NEXT_CHECK_MS = 55_000;
 const nft = (name: string, script: string): HostFault => ({
   name,
   begin: async (host) => {
-    for (const command of script.split(";")) await host.run("nft", command).catch(() => undefined);
+    for (const command of script.split(";")) await host.nft(command).catch(() => undefined);
     return undefined;
   },
 });
@@ -29,8 +29,8 @@ const failing = (name: string, words: string): HostFault => ({
   name,
   needsWrapper: true,
   begin: async (host) => {
-    await host.nft.fail(words);
-    return () => host.nft.fix();
+    await host.faultyNft.fail(words);
+    return () => host.faultyNft.fix();
   },
 });
 
@@ -63,16 +63,16 @@ export const HINDERING = {
     name: "the agent is killed",
     hidesMs: SILENCE_MS,
     begin: async (host) => {
-      await host.crash();
-      return () => host.start();
+      await host.stopAgent("crash");
+      return () => host.startAgent();
     },
   },
   frozenAgent: {
     name: "the agent is frozen",
     hidesMs: SILENCE_MS,
     begin: async ({ agent }) => {
-      agent?.signal("SIGSTOP");
-      return () => agent?.signal("SIGCONT");
+      agent.signal("SIGSTOP");
+      return () => agent.signal("SIGCONT");
     },
   },
   killedHelpers: {

@@ -4,6 +4,9 @@ import { inNetns, type LabHost, runTool } from "@ringwall/devenv";
 import { testKeys } from "@ringwall/testkit";
 import { program } from "../programs.ts";
 
+/** An address at which nothing answers. */
+export const NO_BUS = "nats://10.1.255.254:4222";
+
 const MAIN = program("agent");
 const HTTP_PORT = 9464;
 const KEYS = join(await testKeys(), "everything");
@@ -30,7 +33,7 @@ export interface AgentOptions {
   readonly args?: readonly string[];
   /** Command that wraps the agent, such as one that drops privileges. */
   readonly wrapper?: readonly string[];
-  /** Default: an unreachable address. */
+  /** Default: `NO_BUS`. */
   readonly natsUrl?: string;
   /** Extra environment variables. */
   readonly environment?: Readonly<Record<string, string>>;
@@ -47,7 +50,7 @@ export class AgentProcess {
 
   constructor(host: LabHost, options: AgentOptions) {
     const { stateDir, keys = KEYS, args = [], wrapper = [] } = options;
-    const { natsUrl = "nats://10.1.255.254:4222" } = options;
+    const { natsUrl = NO_BUS } = options;
     const [binary = "ip", ...rest] = inNetns(host.netns, [
       ...wrapper,
       process.execPath,
@@ -86,6 +89,10 @@ export class AgentProcess {
 
   get pid(): number | undefined {
     return this.#child.pid;
+  }
+
+  get isRunning(): boolean {
+    return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
   signal(name: NodeJS.Signals): void {

@@ -2,10 +2,11 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type CounterReading, NftablesBackend, type NftablesBackendOptions } from "@ringwall/agent";
-import { inNetns, type LabHost, type Netlab, Peer, type PeerPort, runTool } from "@ringwall/devenv";
+import { inNetns, type LabHost, type Netlab, Peer, type PeerPort } from "@ringwall/devenv";
 import type { Canonical } from "@ringwall/rendered";
 import type { WorkloadPolicy } from "@ringwall/wire";
-import { attachGuest } from "./routed-guest.ts";
+import { Namespace } from "../lab/namespace.ts";
+import { attachGuest } from "../lab/routed-guest.ts";
 
 /** Options of `Machine.add`. */
 export interface MachineOptions {
@@ -16,16 +17,15 @@ export interface MachineOptions {
   readonly launcher?: readonly string[];
 }
 
-/** A network namespace with a test server, a test client and a real nftables backend. */
-export class Machine implements AsyncDisposable {
-  readonly host: LabHost;
+/** A machine whose rules the test writes itself, through a real nftables backend. It has no agent. */
+export class Machine extends Namespace implements AsyncDisposable {
   readonly peer: Peer;
   readonly backend: NftablesBackend;
   readonly directory: string;
   #installed: Canonical<WorkloadPolicy> | undefined;
 
   private constructor(host: LabHost, peer: Peer, backend: NftablesBackend, directory: string) {
-    this.host = host;
+    super(host);
     this.peer = peer;
     this.backend = backend;
     this.directory = directory;
@@ -59,23 +59,6 @@ export class Machine implements AsyncDisposable {
     return guest;
   }
 
-  /** Runs a shell script in the host's namespace, and stops at the first command that fails. */
-  sh(script: string): Promise<string> {
-    const [binary = "ip", ...rest] = inNetns(this.host.netns, ["sh", "-ec", script]);
-    return runTool(binary, rest);
-  }
-
-  /** Returns the machine's first address of a family, without prefix length. */
-  address(family: 4 | 6 = 4): string {
-    const found = this.host.addresses.find((each) => each.includes(":") === (family === 6));
-    return found?.split("/")[0] ?? "";
-  }
-
-  /** Returns the machine's first address of a family as a /32 or /128 prefix. */
-  cidr(family: 4 | 6 = 4): string {
-    return `${this.address(family)}/${family === 6 ? 128 : 32}`;
-  }
-
   /**
    * Checks, installs and saves a policy as an agent does, and returns the backend's detail message.
    * Throws with nft's error output if the policy is refused.
@@ -88,18 +71,6 @@ export class Machine implements AsyncDisposable {
     await this.backend.persist(policy);
     this.#installed = policy;
     return result.detail;
-  }
-
-  /** Flushes conntrack, so that a new flow from a reused port is not treated as established. */
-  async forgetFlows(): Promise<void> {
-    const [binary = "ip", ...rest] = inNetns(this.host.netns, ["conntrack", "-F"]);
-    await runTool(binary, rest);
-  }
-
-  /** Runs nft in the host's namespace. */
-  nft(...args: readonly string[]): Promise<string> {
-    const [binary = "ip", ...rest] = inNetns(this.host.netns, ["nft", ...args]);
-    return runTool(binary, rest);
   }
 
   /** Reads the counters of the installed ruleset. */

@@ -1,17 +1,17 @@
 /** Checks that the flows of a host with guests outlast an upgrade of its agent. */
 import { eventually } from "@ringwall/testkit";
+import type { Namespace } from "../lab/namespace.ts";
 import type { ControlPlane } from "../plane/control-plane.ts";
-import type { Machine } from "./machine.ts";
 
 const DEADLINE_MS = 120_000;
 
 /** Identifies the host's flow tables. One that is recreated gets a new name, and the flow data gets a gap. */
-export async function flowTables(host: Machine): Promise<string[]> {
+export async function flowTables(host: Namespace): Promise<string[]> {
   return (await host.nft("list", "chains")).match(/since_\w+/g)?.sort() ?? [];
 }
 
 /** Waits until all three flow tables are recording, and identifies them. */
-export function awaitRecording(host: Machine): Promise<string[]> {
+export function awaitRecording(host: Namespace): Promise<string[]> {
   const isRecording = (names: string[]) =>
     names.filter((name) => Number(name.split("_")[2]) + 1 < Date.now() / 1000).length === 3;
   return eventually("all flows are recorded", () => flowTables(host), isRecording, DEADLINE_MS);

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { eventually } from "@ringwall/testkit";
+import { DEADLINE_MS } from "../lab/lab.ts";
 import { type Call, type ClientKind, LANES, monotonicMs } from "./route-client-calls.ts";
-import { DEADLINE_MS } from "./route-fleet.ts";
 import type { RouteHost } from "./route-host.ts";
 
 const MAIN = join(import.meta.dirname, "route-client-main.ts");

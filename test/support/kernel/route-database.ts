@@ -6,7 +6,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { askedFiles } from "../docs/commands.ts";
-import { DEADLINE_MS, type RouteFleet } from "./route-fleet.ts";
+import { DEADLINE_MS } from "../lab/lab.ts";
+import type { RouteFleet } from "./route-fleet.ts";
 import type { RouteHost } from "./route-host.ts";
 
 export const DB = "shop/db";

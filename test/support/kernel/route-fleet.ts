@@ -1,12 +1,9 @@
-import { join } from "node:path";
 import { type FleetSnapshot, readFleet } from "@ringwall/client";
-import { type Attempt, BusRelay, type Counts, Netlab } from "@ringwall/devenv";
+import type { Attempt, Counts } from "@ringwall/devenv";
 import { assignVirtualAddresses } from "@ringwall/routes";
 import { eventually } from "@ringwall/testkit";
 import { MAIN, NODE } from "../cli/command.ts";
-import { runAsAdmin } from "../cli/run-as-admin.ts";
-import { ControlPlane, type PlaneOptions } from "../plane/control-plane.ts";
-import { ADMITTED } from "../plane/estate.ts";
+import { DEADLINE_MS, Lab } from "../lab/lab.ts";
 import { PatientOperator } from "../plane/patient-operator.ts";
 import { awaitConvergence } from "./convergence.ts";
 import { EDITION_TAG } from "./route-annotations.ts";
@@ -14,7 +11,6 @@ import { RouteGuest, type RouteGuestOptions } from "./route-guest.ts";
 import { RouteHost, type RouteHostOptions } from "./route-host.ts";
 
 export const API = "shop/api";
-export const DEADLINE_MS = 100_000;
 /** The CLI, for a script that runs on a host. */
 export const RINGWALL: string = `${NODE} ${MAIN}`;
 
@@ -80,65 +76,36 @@ export function deviations(counts: Counts, shares: Readonly<Record<string, numbe
   });
 }
 
-/** A real control plane, and hosts that serve and call through routes. */
-export class RouteFleet implements AsyncDisposable {
-  readonly plane: ControlPlane;
-  readonly lab: Netlab;
+/** A lab whose hosts serve and call through routes. */
+export class RouteFleet extends Lab {
   readonly hosts: RouteHost[] = [];
-  readonly #bus: BusRelay;
-
-  private constructor(plane: ControlPlane, lab: Netlab, bus: BusRelay) {
-    this.plane = plane;
-    this.lab = lab;
-    this.#bus = bus;
-  }
-
-  static async start(options: PlaneOptions = {}): Promise<RouteFleet> {
-    const plane = await ControlPlane.start(options);
-    const lab = await Netlab.open("rt");
-    const bus = await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port));
-    return new RouteFleet(plane, lab, bus);
-  }
 
   /** Admits and starts a host. The first has the addresses 10.1.0.1 and, if it asks, fd00:1::1. */
   async add(name: string, options: RouteHostOptions): Promise<RouteHost> {
     const number = this.hosts.length + 1;
     const addresses = [`10.1.0.${number}/16`, ...(options.hasV6 ? [`fd00:1::${number}/64`] : [])];
     const role = options.service?.split(/[/,]/)[1] ?? "hv";
-    const node = options.isNode ? ["--node"] : [];
-    await this.plane.must(["workload", "admit", name, ...node, ...ADMITTED, `role=${role}`]);
-    const host = await this.lab.addHost(name, addresses);
-    const started = await RouteHost.start(host, join(this.plane.directory, name), options);
-    this.hosts.push(started);
-    return started;
+    await this.admit(name, `${options.isNode ? "--node " : ""}role=${role}`);
+    const namespace = await this.net.addHost(name, addresses);
+    const host = this.use(new RouteHost(namespace, this.file(name), options));
+    await host.start();
+    this.hosts.push(host);
+    return host;
   }
 
   /** Admits and starts a guest. Its host needs `hasGuests` and `hasV6`. Add all hosts first. */
   async addGuest(host: RouteHost, name: string, options: RouteGuestOptions): Promise<RouteGuest> {
     const number = this.hosts.indexOf(host) + 1;
-    const placement = ["--host", host.name, "--namespace", "shop"];
-    await this.plane.must(["workload", "admit", name, ...placement, `role=${options.role}`]);
+    await this.admit(name, `role=${options.role}`, host.name);
     const subnet = 30 + number;
     for (const other of this.hosts.filter((each) => each !== host)) {
       await other.sh(`ip route replace 10.${subnet}.0.0/16 via 10.1.0.${number}
         ${other.options.hasV6 ? `ip route replace fd00:${subnet}::/32 via fe80::${number} dev eth0` : ""}`);
     }
     await host.sh(`ip address replace fe80::${number}/64 dev eth0 nodad`);
-    return RouteGuest.start(await this.lab.addHost(name, []), host, subnet, options);
-  }
-
-  /** Runs the CLI as an admin and returns its output. Throws unless it exits with 0. */
-  async ringwall(line: string, stdin?: string): Promise<string> {
-    if (stdin !== undefined) return this.plane.must(line.split(" "), stdin);
-    const { code, output } = await runAsAdmin(this.plane, line.split(" "));
-    if (code !== 0) throw new Error(`ringwall ${line} ended with ${code}:\n${output}`);
-    return output;
-  }
-
-  /** Waits until a command's output matches. */
-  shows(line: string, pattern: RegExp): Promise<string> {
-    const read = () => this.ringwall(line).catch(String);
-    return eventually(`${line}: ${pattern}`, read, (text) => pattern.test(text), DEADLINE_MS);
+    return this.use(
+      await RouteGuest.start(await this.net.addHost(name, []), host, subnet, options),
+    );
   }
 
   snapshot(): Promise<FleetSnapshot> {
@@ -147,7 +114,9 @@ export class RouteFleet implements AsyncDisposable {
 
   /** Waits until the registry has the annotations of every running agent, and each has its policy. */
   async settle(): Promise<void> {
-    const running = this.hosts.flatMap((host) => (host.agent ? [host, ...host.guests] : []));
+    const running = this.hosts.flatMap((host) =>
+      host.isAgentRunning ? [host, ...host.guests] : [],
+    );
     const unreported = async () => {
       const { records } = await this.snapshot();
       return running.flatMap(({ name, edition, options }) => {
@@ -170,10 +139,9 @@ export class RouteFleet implements AsyncDisposable {
    */
   async untilHealth(states: Readonly<Record<string, string>>, service?: string): Promise<void> {
     const differing = async () => {
-      // On a busy machine, one read can time out.
-      const text = await this.shows("get endpoints --json", /"endpoints"/);
-      const all: readonly Record<"workload" | "service" | "health", string>[] =
-        JSON.parse(text).endpoints;
+      const all: readonly Record<"workload" | "service" | "health", string>[] = (
+        await this.json("get endpoints")
+      ).endpoints;
       const rows = all.filter((row) => service === undefined || row.service === service);
       const found = new Map(rows.map(({ workload, health }) => [workload, health]));
       return Object.keys(states).flatMap((id) =>
@@ -194,13 +162,12 @@ export class RouteFleet implements AsyncDisposable {
     caller: RouteHost | RouteGuest,
     service: string,
   ): Promise<(call: Attempt) => Record<string, number>> {
-    const text = await this.ringwall(`explain route ${caller.name} ${service} --json`);
     const ports: readonly {
       virtualAddress: string;
       protocol: string;
       servicePort: number;
       endpoints: readonly { workload: string; share: number }[];
-    }[] = JSON.parse(text).ports;
+    }[] = (await this.json(`explain route ${caller.name} ${service}`)).ports;
     return (call) => {
       const dialled = ports.find(
         ({ virtualAddress, protocol, servicePort }) =>
@@ -213,16 +180,6 @@ export class RouteFleet implements AsyncDisposable {
         shares[workload] = (shares[workload] ?? 0) + share;
       return shares;
     };
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.hosts.flatMap((host) => [host.stopAgent("crash"), host.killServer()]));
-    await Promise.all(
-      this.hosts.flatMap(({ guests }) => guests.map((guest) => guest.killServer())),
-    );
-    this.#bus[Symbol.dispose]();
-    await this.lab[Symbol.asyncDispose]();
-    await this.plane[Symbol.asyncDispose]();
   }
 }
 

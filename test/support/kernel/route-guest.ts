@@ -1,4 +1,6 @@
-import { inNetns, type LabHost, Peer, type PeerPort, runTool } from "@ringwall/devenv";
+import { join } from "node:path";
+import type { LabHost, PeerPort } from "@ringwall/devenv";
+import { Host } from "../lab/host.ts";
 import { type Description, withEdition } from "./route-annotations.ts";
 import type { RouteHost } from "./route-host.ts";
 
@@ -14,28 +16,23 @@ export interface RouteGuestOptions {
 }
 
 /** A guest in its host's guests file, with a server that answers with the guest's name. */
-export class RouteGuest {
-  readonly machine: LabHost;
-  readonly host: RouteHost;
-  readonly options: RouteGuestOptions;
+export class RouteGuest extends Host<RouteGuestOptions> {
+  readonly hypervisor: RouteHost;
   /** IPv4 first. */
   readonly addresses: readonly [string, string];
-  #peer: Peer | undefined;
-  #annotations: Description;
+  #annotations: Description = this.options.annotations ?? {};
   #edition = 0;
   #hasV6 = true;
 
   private constructor(
     machine: LabHost,
-    host: RouteHost,
+    hypervisor: RouteHost,
     addresses: readonly [string, string],
     options: RouteGuestOptions,
   ) {
-    this.machine = machine;
-    this.host = host;
+    super(machine, join(hypervisor.directory, "guests", machine.name), options);
+    this.hypervisor = hypervisor;
     this.addresses = addresses;
-    this.options = options;
-    this.#annotations = options.annotations ?? {};
   }
 
   /** Attaches the guest to its host, in 10.SUBNET.0.0/16 and fd00:SUBNET::/32, and starts its server. */
@@ -68,10 +65,6 @@ export class RouteGuest {
     return guest;
   }
 
-  get name(): string {
-    return this.machine.name;
-  }
-
   get edition(): string {
     return String(this.#edition);
   }
@@ -85,31 +78,11 @@ export class RouteGuest {
     return { addresses, services: service.split(","), annotations };
   }
 
-  /** The server, which also makes this guest's calls. */
-  get peer(): Peer {
-    if (this.#peer === undefined) throw new Error(`the server of ${this.name} is not running`);
-    return this.#peer;
-  }
-
   /** Replaces the annotations, and lists the guest with or without its IPv6 address. */
   annotate(annotations: Description, hasV6 = true): Promise<void> {
     this.#annotations = annotations;
     this.#hasV6 = hasV6;
     this.#edition += 1;
-    return this.host.listGuests();
-  }
-
-  async startServer(): Promise<void> {
-    this.#peer ??= await Peer.start(this.machine, this.options.ports ?? []);
-  }
-
-  async killServer(): Promise<void> {
-    await this.#peer?.[Symbol.asyncDispose]();
-    this.#peer = undefined;
-  }
-
-  sh(script: string): Promise<string> {
-    const [binary = "ip", ...rest] = inNetns(this.machine.netns, ["sh", "-ec", script]);
-    return runTool(binary, rest);
+    return this.hypervisor.listGuests();
   }
 }

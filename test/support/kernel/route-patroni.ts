@@ -7,9 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inNetns } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
+import { DEADLINE_MS } from "../lab/lab.ts";
 import { monotonicMs } from "./route-client-calls.ts";
 import { AS_POSTGRES, DB, guideFile, postgresFolder, REPLICA } from "./route-database.ts";
-import { DEADLINE_MS, type RouteFleet } from "./route-fleet.ts";
+import type { RouteFleet } from "./route-fleet.ts";
 import type { RouteHost, RouteHostOptions } from "./route-host.ts";
 
 const ETCD = "10.1.0.200";
@@ -49,9 +50,9 @@ export class PatroniHost implements AsyncDisposable {
     cleanup: AsyncDisposableStack,
     more: RouteHostOptions = {},
   ): Promise<[primary: PatroniHost, standby: PatroniHost]> {
-    const { netns } = await fleet.lab.addHost("etcd", [`${ETCD}/16`]);
+    const { netns } = await fleet.net.addHost("etcd", [`${ETCD}/16`]);
     const url = `http://${ETCD}:2379`;
-    const data = join(fleet.plane.directory, "etcd");
+    const data = fleet.file("etcd");
     const urls = ["--listen-client-urls", url, "--advertise-client-urls", url];
     const [binary = "ip", ...args] = inNetns(netns, ["etcd", "--data-dir", data, ...urls]);
     // The lab ends it.

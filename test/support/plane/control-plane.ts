@@ -228,18 +228,23 @@ export class ControlPlane implements AsyncDisposable {
     return this.#checked(args, await runCommand(args, stdin, environment, started));
   }
 
-  /**
-   * Runs `ringwall` and returns its stdout. Throws unless it exits with 0. A busy machine can miss the
-   * CLI's timeout, so it repeats an idempotent command that got no answer.
-   */
+  /** Returns the stdout of `succeed`. */
   async must(args: readonly string[], stdin = ""): Promise<string> {
+    return (await this.succeed(args, stdin)).stdout;
+  }
+
+  /**
+   * Runs `ringwall`, and throws unless it exits with 0. A busy machine can miss the CLI's timeout, so
+   * it repeats an idempotent command that got no answer.
+   */
+  async succeed(args: readonly string[], stdin = ""): Promise<CommandOutcome> {
     const { code, stdout, stderr } = await eventually(
       `an answer to ringwall ${args.join(" ")}`,
       () => this.ringwall(args, stdin),
       ({ code }) => code !== EXIT_CODES.transport || !IDEMPOTENT.test(`${args.join(" ")} `),
       READY_MS,
     );
-    if (code === 0) return stdout;
+    if (code === 0) return { code, stdout, stderr };
     throw new Error(`ringwall ${args.join(" ")} ended with ${code}:\n${stdout}${stderr}`);
   }
 

@@ -28,7 +28,7 @@ kernelSuite("a host that restarts without its control plane", () => {
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), "ringwall-boot-"));
     lab = await Netlab.open("b");
-    server = await GuardedHost.add(lab, "server", "10.1.0.1", directory);
+    server = await GuardedHost.add(lab, "server", { address: "10.1.0.1", directory });
     friend = await Machine.add(lab, "friend", { addresses: ["10.1.0.2/16"] });
     stranger = await Machine.add(lab, "stranger", { addresses: ["10.1.0.3/16"] });
   });
@@ -43,9 +43,9 @@ kernelSuite("a host that restarts without its control plane", () => {
   beforeEach(() => storePolicy([friend.cidr()]));
 
   afterEach(async () => {
-    await server.nft.fix();
-    await server.crash();
-    await server.run("nft", "flush", "ruleset");
+    await server.faultyNft.fix();
+    await server.stopAgent("crash");
+    await server.nft("flush", "ruleset");
     await rm(server.stateDir, { recursive: true, force: true });
   });
 
@@ -57,7 +57,7 @@ kernelSuite("a host that restarts without its control plane", () => {
 
   /** Calls as the friend and as the stranger. Pass `ANSWER_MS` if the stranger must get through. */
   const reach = (strangerWaitMs = SILENCE_MS) => {
-    const target = { protocol: "tcp", address: server.address, port: 80 } as const;
+    const target = { protocol: "tcp", address: server.address(), port: 80 } as const;
     return Promise.all([
       friend.peer.try(target, ANSWER_MS),
       stranger.peer.try(target, strangerWaitMs),
@@ -72,8 +72,8 @@ kernelSuite("a host that restarts without its control plane", () => {
     ["refuses everything for a reason that nobody knows", "Error: Could not process rule: Strange"],
     ["is not there", undefined],
   ])("enforces its stored policy once nft works, if nft at first %s", async (_what, words) => {
-    await (words === undefined ? server.nft.vanish() : server.nft.fail(words));
-    const agent = server.start();
+    await (words === undefined ? server.faultyNft.vanish() : server.faultyNft.fail(words));
+    const agent = server.startAgent();
     const failed = await eventually(
       "the agent says that its policy is not in force",
       () => agent.status(),
@@ -83,13 +83,13 @@ kernelSuite("a host that restarts without its control plane", () => {
     expect(failed).toMatchObject({ version: "1", detail: expect.stringContaining("FAILED: ") });
     await new Promise((resolve) => setTimeout(resolve, FAULT_MS));
     expect(await reach(ANSWER_MS)).toEqual(["open", "open"]);
-    await server.nft.fix();
+    await server.faultyNft.fix();
     await closed();
     expect((await agent.status())?.refused).toEqual([]);
   });
 
   it("enforces at boot before the agent runs, but not after `agent down`", async () => {
-    server.start();
+    server.startAgent();
     await closed();
     expect(await server.reboot()).toBe(true);
     expect(await reach()).toEqual(["open", "silent"]);
@@ -103,7 +103,7 @@ kernelSuite("a host that restarts without its control plane", () => {
     "enforces its boot rules without the boot unit if the stored policy is %s",
     async (damage) => {
       const path = join(server.stateDir, "policy");
-      server.start();
+      server.startAgent();
       await closed();
       await eventually(
         "it has boot rules",
@@ -111,11 +111,11 @@ kernelSuite("a host that restarts without its control plane", () => {
         Boolean,
         STATUS_MS,
       );
-      await server.crash();
+      await server.stopAgent("crash");
       await rm(path);
       if (damage === "older") await storePolicy([friend.cidr(), stranger.cidr()]);
-      await server.run("nft", "flush", "ruleset");
-      const agent = server.start();
+      await server.nft("flush", "ruleset");
+      const agent = server.startAgent();
       await eventually("the agent has started", () => agent.status(), Boolean, STATUS_MS);
       expect(await reach()).toEqual(["open", "silent"]);
       expect(agent.log).toContain("older than the boot rules");
@@ -123,10 +123,10 @@ kernelSuite("a host that restarts without its control plane", () => {
   );
 
   it("delays the network at boot while nft fails briefly", async () => {
-    server.start();
+    server.startAgent();
     await closed();
-    await server.nft.fail("Cannot allocate memory");
-    setTimeout(() => void server.nft.fix(), FAULT_MS);
+    await server.faultyNft.fail("Cannot allocate memory");
+    setTimeout(() => void server.faultyNft.fix(), FAULT_MS);
     expect(await server.reboot()).toBe(true);
     expect(await reach()).toEqual(["open", "silent"]);
   });

@@ -1,17 +1,16 @@
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { BUS_URLS, BusRelay, inNetns, Netlab, runTool } from "@ringwall/devenv";
-import { AGENT_KEY, eventually } from "@ringwall/testkit";
+import { BUS_URLS } from "@ringwall/devenv";
+import { eventually } from "@ringwall/testkit";
 import { AgentState, StatusReason, type WorkloadStatus } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { runBootUnit } from "../../resilience/faults/boot-unit.ts";
 import { MAIN } from "../../support/cli/command.ts";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { Machine } from "../../support/kernel/machine.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -32,17 +31,13 @@ const admission = (mode: string) =>
 
 // A real agent and a real control plane. The test stands in for the follower.
 kernelSuite("an agent with a list of containers", () => {
+  let lab: Lab;
   let plane: ControlPlane;
-  let lab: Netlab;
-  let bus: BusRelay;
-  let directory: string;
-  let host: Machine;
-  let agent: AgentProcess;
-  const guests: Machine[] = [];
+  let host: Host;
 
-  const state = (name = "") => join(directory, "state", name);
-  const listPath = () => join(directory, "run", "containers.json");
-  const stopFollower = () => rm(join(directory, "run"), { recursive: true });
+  const state = (name = "") => join(host.stateDir, name);
+  const listPath = () => lab.file("run/containers.json");
+  const stopFollower = () => rm(lab.file("run"), { recursive: true });
 
   /** Lists db, web at one address, and a container without a name at the other. */
   async function list(web: "first" | "second"): Promise<void> {
@@ -53,7 +48,7 @@ kernelSuite("an agent with a list of containers", () => {
       return { title, run: `${title}-${service}`, name, addresses: [address] };
     });
     const networks = [{ title: "shop", bridge: "br-shop", subnets: ["10.30.0.0/24"] }];
-    await mkdir(join(directory, "run"), { recursive: true });
+    await mkdir(lab.file("run"), { recursive: true });
     await writeFile(`${listPath()}.tmp`, JSON.stringify({ containers, networks }));
     await rename(`${listPath()}.tmp`, listPath());
   }
@@ -61,13 +56,14 @@ kernelSuite("an agent with a list of containers", () => {
   function startAgent(natsUrl: string = BUS_URLS.v4): void {
     const args = ["--addresses", host.address()];
     const environment = { RINGWALL_CONTAINER_LIST: listPath() };
-    agent = new AgentProcess(host.host, { stateDir: state(), natsUrl, args, environment });
+    host.startAgent({ natsUrl, args, environment });
   }
 
   /** Returns how the calls of the first and the second caller to the database end. */
   function calls(): Promise<string[]> {
-    const call = ({ peer }: Machine) => peer.try({ ...SQL, address: ADDRESSES.db }, SILENCE_MS);
-    return Promise.all(guests.slice(1).map(call));
+    const call = (name: string) =>
+      lab.host(name).peer.try({ ...SQL, address: ADDRESSES.db }, SILENCE_MS);
+    return Promise.all(["first", "second"].map(call));
   }
 
   const awaitCalls = (...wanted: readonly string[]) =>
@@ -92,41 +88,29 @@ kernelSuite("an agent with a list of containers", () => {
   const awaitProblem = (text: string) =>
     eventually(
       `/status has "${text}"`,
-      async () => JSON.stringify((await agent.status())?.containers ?? null),
+      async () => JSON.stringify((await host.agent.status())?.containers ?? null),
       (found) => found.includes(text),
       DEADLINE_MS,
     );
 
   beforeAll(async () => {
-    directory = await mkdtemp(join(tmpdir(), "ringwall-containers-"));
-    plane = await ControlPlane.start();
-    lab = await Netlab.open("cl");
-    bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
-    host = await Machine.add(lab, "hv", { addresses: ["10.20.6.11/24"] });
+    lab = await Lab.start({ ports: [SQL], documents: RULESET });
+    plane = lab.plane;
+    host = await lab.addHost("hv", { addresses: ["10.20.6.11/24"], labels: "role=docker" });
     await host.sh(`ip link add br-shop up type bridge; ip address add 10.30.0.1/24 dev br-shop
       sysctl -qw net.bridge.bridge-nf-call-iptables=1`);
     for (const [name, address] of Object.entries(ADDRESSES)) {
-      const guest = await Machine.add(lab, name, { addresses: [], ports: [SQL] });
-      guests.push(guest);
+      const guest = await lab.addHost(name, { addresses: [] });
       await host.sh(
         `ip link add veth${name} up master br-shop type veth peer name eth0 netns ${guest.host.netns}`,
       );
       await guest.sh(`ip link set eth0 up; ip address add ${address}/24 dev eth0`);
     }
-    await plane.must(["workload", "admit", "hv", "--key", AGENT_KEY, "role=docker"]);
-    await plane.must(["apply", "-f", "-"], RULESET);
     startAgent();
     await awaitSynced("hv");
   }, DEADLINE_MS);
 
-  afterAll(async () => {
-    await agent?.stop();
-    for (const machine of [host, ...guests]) await machine?.[Symbol.asyncDispose]();
-    bus?.[Symbol.dispose]();
-    await lab?.[Symbol.asyncDispose]();
-    await plane?.[Symbol.asyncDispose]();
-    await rm(directory, { recursive: true, force: true });
-  });
+  afterAll(() => lab?.[Symbol.asyncDispose]());
 
   it("reports containers that are not admitted, and makes no table for them", async () => {
     await list("first");
@@ -142,22 +126,21 @@ kernelSuite("an agent with a list of containers", () => {
       "--state-dir",
       state(),
     ];
-    const [binary = "ip", ...args] = inNetns(host.host.netns, status);
-    expect(await runTool(binary, args)).toContain("not admitted: db, first, second");
+    expect(await host.run(...status)).toContain("not admitted: db, first, second");
     expect(await host.nft("list", "tables")).not.toContain("guests");
     expect(existsSync(state("guests"))).toBe(false);
   });
 
   it("has the containers' rules in force when `apply --wait` returns, and keeps connections", async () => {
     await list("first");
-    const web = guests[1]?.peer;
-    await web?.hold("before", { ...SQL, address: ADDRESSES.db });
+    const web = lab.host("first").peer;
+    await web.hold("before", { ...SQL, address: ADDRESSES.db });
     await plane.must(["apply", "-f", "-", "--wait"], admission("enforced"));
-    expect((await agent.status())?.guests).toMatchObject({
+    expect((await host.agent.status())?.guests).toMatchObject({
       addresses: { bound: 2, open: 1, closed: 0 },
     });
     await awaitCalls("open", "silent");
-    expect(await web?.echo("before", DEADLINE_MS)).toBe("open");
+    expect(await web.echo("before", DEADLINE_MS)).toBe("open");
     await list("second");
     await awaitCalls("silent", "open");
   });
@@ -177,14 +160,14 @@ kernelSuite("an agent with a list of containers", () => {
       ({ reason }) => reason === StatusReason.CONTAINERS_NOT_FOLLOWED,
     );
     await awaitStatus(DB, "names the fix", ({ detail }) => detail.includes("systemctl enable"));
-    await agent.crash();
+    await host.agent.crash();
     startAgent();
     await awaitProblem("there is no list");
     await awaitCalls("silent", "open");
   });
 
   it("closes the networks after a reboot, until a list applies the stored policies", async () => {
-    await agent.stop();
+    await host.agent.stop();
     await host.nft("flush", "ruleset");
     await runBootUnit(host.host.netns, state());
     expect(await calls()).toEqual(["silent", "silent"]);
@@ -196,7 +179,7 @@ kernelSuite("an agent with a list of containers", () => {
   });
 
   it("opens everything and cleans up once no project is admitted", async () => {
-    await agent.stop();
+    await host.agent.stop();
     await list("second");
     startAgent();
     await plane.must(["apply", "-f", "-", "--wait"], admission("visibility"));
@@ -209,7 +192,7 @@ kernelSuite("an agent with a list of containers", () => {
       DEADLINE_MS,
     );
     await awaitCalls("open", "open");
-    await agent.stop();
+    await host.agent.stop();
     startAgent();
     await awaitProblem("followed");
     expect(await tables()).not.toContain("guests");

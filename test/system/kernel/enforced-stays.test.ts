@@ -1,13 +1,10 @@
-import { cp, mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { AGENT_KEY, eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { awaitConvergence } from "../../support/kernel/convergence.ts";
-import { Machine } from "../../support/kernel/machine.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { Lab } from "../../support/lab/lab.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
@@ -38,50 +35,34 @@ rules:
 
 // One host of the shop example with a real agent and kernel, and a caller that no rule allows.
 kernelSuite("an enforced host", () => {
+  let lab: Lab;
   let plane: ControlPlane;
-  let lab: Netlab;
-  let bus: BusRelay;
-  let database: Machine;
-  let stranger: Machine;
-  let agent: AgentProcess;
-  let directory: string;
 
   beforeAll(async () => {
-    directory = await mkdtemp(join(tmpdir(), "ringwall-stays-"));
-    plane = await ControlPlane.start({
-      environment: { RINGWALL_ENVIRONMENT: "prod" },
-    });
-    lab = await Netlab.open("m");
-    bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
-    database = await Machine.add(lab, "db-1", {
-      addresses: ["10.20.5.11/24"],
+    lab = await Lab.start({
+      plane: { environment: { RINGWALL_ENVIRONMENT: "prod" } },
+      hosts: {
+        "db-1": { addresses: ["10.20.5.11/24"] },
+        stranger: { addresses: ["10.20.7.7/24"] },
+      },
       ports: [{ protocol: "tcp", port: 5432 }],
     });
-    stranger = await Machine.add(lab, "stranger", { addresses: ["10.20.7.7/24"] });
+    plane = lab.plane;
     await admit(ROLE);
     // After an apply from this Git checkout, `apply` would refuse the edited copy as out of date.
-    await cp(EXAMPLE, join(directory, "example"), { recursive: true });
+    await cp(EXAMPLE, lab.file("example"), { recursive: true });
     await applyExample();
-    const stateDir = join(directory, "db-1");
-    agent = new AgentProcess(database.host, { stateDir, natsUrl: BUS_URLS.v4 });
+    lab.host("db-1").startAgent();
     await untilClosed();
   }, DEADLINE_MS);
 
-  afterAll(async () => {
-    await agent?.stop();
-    for (const machine of [database, stranger]) await machine?.[Symbol.asyncDispose]();
-    bus?.[Symbol.dispose]();
-    await lab?.[Symbol.asyncDispose]();
-    await plane?.[Symbol.asyncDispose]();
-    await rm(directory, { recursive: true, force: true });
-  });
+  afterAll(() => lab?.[Symbol.asyncDispose]());
 
   const admit = (...labels: readonly string[]) =>
     plane.must(["workload", "admit", "db-1", "--replace", ...ADMITTED, ...labels]);
   const applyExample = () =>
-    plane.must(["apply", "--repo", join(directory, "example"), "--allow-destructive"]);
-  const reach = () =>
-    stranger.peer.try({ protocol: "tcp", address: database.address(), port: 5432 }, 700);
+    plane.must(["apply", "--repo", lab.file("example"), "--allow-destructive"]);
+  const reach = () => lab.probe("stranger", "db-1", 5432, 700);
   const line = async (): Promise<Line | undefined> => {
     const { code, stdout } = await plane.ringwall(["get", "workloads", "--json"]);
     // The CLI's documented JSON output.
@@ -131,7 +112,7 @@ kernelSuite("an enforced host", () => {
   it(
     "stays enforced when the unit that enforced it is deleted, and when it is deregistered",
     async () => {
-      const copy = join(directory, "shop");
+      const copy = lab.file("shop");
       await cp(EXAMPLE, copy, { recursive: true });
       await rm(join(copy, TIER_ONE), { recursive: true });
       // Deleting the unit does not change the host's policy, so add a rule to get a new version.
@@ -152,7 +133,7 @@ kernelSuite("an enforced host", () => {
     "is opened by a rollback only with --expect-unenforced",
     async () => {
       const [head] = await commits();
-      const copy = join(directory, "shop");
+      const copy = lab.file("shop");
       await plane.must(["apply", "--repo", copy, "--allow-destructive"]);
       const [without] = await commits();
       await plane.must(["rollback", "--to", `${head?.sequence}`, "--yes"]);
@@ -199,7 +180,7 @@ kernelSuite("an enforced host", () => {
   it(
     "stays enforced when a backup from before its enforcement is restored",
     async () => {
-      const backup = join(directory, "backup");
+      const backup = lab.file("backup");
       await plane.nats.kill();
       await cp(plane.nats.storeDir, backup, { recursive: true });
       await plane.nats.restart();

@@ -1,17 +1,16 @@
-import { mkdtemp, rm, stat, truncate, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { rm, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
-import { AGENT_KEY, eventually } from "@ringwall/testkit";
+import { eventually } from "@ringwall/testkit";
 import { StatusReason, type WorkloadStatus } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { runBootUnit } from "../../resilience/faults/boot-unit.ts";
 import { FaultyNft } from "../../resilience/faults/faulty-nft.ts";
 import { MAIN } from "../../support/cli/command.ts";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { Machine } from "../../support/kernel/machine.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { NO_BUS } from "../../support/kernel/agent-process.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -19,6 +18,8 @@ const DEADLINE_MS = 120_000;
 const SILENCE_MS = 500;
 const SQL = { protocol: "tcp", port: 5432 } as const;
 const ADDRESSES = { db: "10.30.0.2", first: "10.30.0.3", second: "10.30.0.4" };
+const HOST = "10.20.6.11";
+const ARGS = ["--addresses", HOST];
 const RULESET = `kind: Ruleset
 name: db
 scope: role=db
@@ -29,24 +30,13 @@ rules:
 
 // A real agent and a real control plane.
 kernelSuite("an agent with --guests", () => {
+  let lab: Lab;
   let plane: ControlPlane;
-  let lab: Netlab;
-  let bus: BusRelay;
-  let directory: string;
-  let host: Machine;
-  let agent: AgentProcess;
-  const guests: Machine[] = [];
+  let host: Host;
 
-  const file = () => join(directory, "guests.yaml");
-  const listWeb = (address: string) => writeFile(file(), `db: ${ADDRESSES.db}\nweb: ${address}\n`);
-
-  const state = (name = "") => join(directory, "state", name);
-  const agentArgs = () => ["--guests", file(), "--addresses", host.address()];
-
-  function startAgent(...more: string[]): void {
-    const args = [...agentArgs(), ...more];
-    agent = new AgentProcess(host.host, { stateDir: state(), natsUrl: BUS_URLS.v4, args });
-  }
+  const listWeb = (web: string) => host.listGuests({ db: ADDRESSES.db, web });
+  const state = (name = "") => join(host.stateDir, name);
+  const startAgent = (...more: string[]) => host.startAgent({ args: [...ARGS, ...more] });
 
   /** Runs the CLI in this process, which is much faster, and returns its output. */
   async function ringwall(...args: string[]): Promise<string> {
@@ -65,8 +55,9 @@ kernelSuite("an agent with --guests", () => {
 
   /** Returns how the calls of the first and the second caller to the database end. */
   function calls(): Promise<string[]> {
-    const call = ({ peer }: Machine) => peer.try({ ...SQL, address: ADDRESSES.db }, SILENCE_MS);
-    return Promise.all(guests.slice(1).map(call));
+    return Promise.all(
+      ["web", "second"].map((from) => lab.probe(from, "db", SQL.port, SILENCE_MS)),
+    );
   }
 
   /** Waits for a change that nothing has reported as applied. */
@@ -83,7 +74,7 @@ kernelSuite("an agent with --guests", () => {
     expect(await eventually("the calls", calls, isFinal, DEADLINE_MS)).toEqual(wanted);
   }
 
-  const guestStatus = async () => JSON.stringify((await agent.status())?.guests ?? null);
+  const guestStatus = async () => JSON.stringify((await host.agent.status())?.guests ?? null);
   const statusHas = (text: string) =>
     eventually(`/status has ${text}`, guestStatus, (found) => found.includes(text), DEADLINE_MS);
 
@@ -96,32 +87,21 @@ kernelSuite("an agent with --guests", () => {
     );
 
   beforeAll(async () => {
-    directory = await mkdtemp(join(tmpdir(), "ringwall-guests-"));
-    plane = await ControlPlane.start();
-    lab = await Netlab.open("gf");
-    bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
-    host = await Machine.add(lab, "hv", { addresses: ["10.20.6.11/24"] });
-    for (const [name, address] of Object.entries(ADDRESSES)) {
-      guests.push(await host.addGuest(lab, name, address, [SQL]));
-    }
-    await plane.must(["workload", "admit", "hv", "--key", AGENT_KEY, "role=hv"]);
-    for (const name of ["db", "web"]) {
-      await plane.must(["workload", "admit", name, "--host", "hv", `role=${name}`]);
-    }
-    await plane.must(["apply", "-f", "-"], RULESET);
-    await listWeb(ADDRESSES.first);
-    startAgent();
-    await allSynced();
-  }, DEADLINE_MS);
-
-  afterAll(async () => {
-    await agent?.stop();
-    for (const machine of [host, ...guests]) await machine?.[Symbol.asyncDispose]();
-    bus?.[Symbol.dispose]();
-    await lab?.[Symbol.asyncDispose]();
-    await plane?.[Symbol.asyncDispose]();
-    await rm(directory, { recursive: true, force: true });
+    lab = await Lab.start({
+      hosts: { hv: { addresses: [`${HOST}/24`], labels: "role=hv", agent: { args: ARGS } } },
+      guests: {
+        db: { host: "hv", address: ADDRESSES.db, labels: "role=db" },
+        web: { host: "hv", address: ADDRESSES.first, labels: "role=web" },
+        second: { host: "hv", address: ADDRESSES.second },
+      },
+      ports: [SQL],
+      documents: RULESET,
+    });
+    plane = lab.plane;
+    host = lab.host("hv");
   });
+
+  afterAll(() => lab?.[Symbol.asyncDispose]());
 
   it("enforces a label rule between guests, and follows the file", async () => {
     await expectCalls("open", "open");
@@ -138,9 +118,9 @@ kernelSuite("an agent with --guests", () => {
   });
 
   it("parks a policy with a peer that nft refuses, and keeps the previous one", async () => {
-    const nft = await FaultyNft.make(directory);
+    const nft = await FaultyNft.make(host.directory);
     await nft.refuse(host.address());
-    await agent.stop();
+    await host.agent.stop();
     // Frequent checks reinstall the previous policy, which must not hide the refusal.
     startAgent("--nft", nft.path, "--drift-interval-ms", "2000");
     await allSynced();
@@ -152,11 +132,11 @@ kernelSuite("an agent with --guests", () => {
   });
 
   it("keeps the rules when the file is invalid, also across a restart", async () => {
-    await writeFile(file(), "db: nowhere\n");
+    await writeFile(host.guestsFile, "db: nowhere\n");
     const doctor = () => ringwall("doctor");
     const namesReason = (text: string) => text.includes("is not an IP address");
     await eventually("doctor names the reason", doctor, namesReason, DEADLINE_MS);
-    await agent.crash();
+    await host.agent.crash();
     startAgent();
     await statusHas("is not an IP address");
     await expectCalls("silent", "open");
@@ -177,13 +157,13 @@ kernelSuite("an agent with --guests", () => {
     await ringwall("mode", "web", "visibility", "--wait");
     const { size } = await stat(state("guests/journal"));
     await ringwall("quarantine", "db", "--wait");
-    await agent.crash();
+    await host.agent.crash();
     await damage(size);
     if (event !== "a restart") await host.nft("flush", "ruleset");
     if (event === "a reboot") await runBootUnit(host.host.netns, state());
-    agent = new AgentProcess(host.host, { stateDir: state(), args: agentArgs() });
+    host.startAgent({ natsUrl: NO_BUS, args: ARGS });
     await statusHas('"source":"file"');
-    const call = () => guests[2]?.peer.try({ ...SQL, address: ADDRESSES.db }, SILENCE_MS);
+    const call = () => lab.probe("second", "db", SQL.port, SILENCE_MS);
     expect(await call()).toBe("silent");
     // A change to the table that the agent has found ends its wait for the lost policies.
     await host.nft("add", "chain", "inet", "ringwall_guests", "foreign");
@@ -196,11 +176,11 @@ kernelSuite("an agent with --guests", () => {
     expect(await call()).toBe("silent");
     const reason = "the last stored policy is missing or damaged for db";
     expect(await guestStatus()).toContain(reason);
-    expect(agent.log).toContain(`is incomplete or outdated: ${reason}`);
+    expect(host.agent.log).toContain(`is incomplete or outdated: ${reason}`);
     const status = `${process.execPath} ${MAIN} agent status --state-dir ${state()}`;
     expect(await host.sh(status)).toMatch(/^fault .*\bdb\b.*closed until/m);
 
-    await agent.crash();
+    await host.agent.crash();
     startAgent();
     await ringwall("quarantine", "db", "--release", "--wait");
     await allSynced();
@@ -208,7 +188,7 @@ kernelSuite("an agent with --guests", () => {
   });
 
   it("restores the rules after a reboot without the control plane", async () => {
-    expect(await agent.stop()).toBe(0);
+    expect(await host.agent.stop()).toBe(0);
     await plane.stop();
     await host.nft("flush", "ruleset");
     await expectCalls("open", "open");

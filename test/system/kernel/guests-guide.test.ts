@@ -1,17 +1,13 @@
 import { spawnSync } from "node:child_process";
-import { rename, writeFile } from "node:fs/promises";
-import { join } from "node:path";
-import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { NetworkReader } from "@ringwall/host-network";
-import { AGENT_KEY, eventually } from "@ringwall/testkit";
+import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { ownPoolChecks } from "../../../packages/operator/cli/src/doctor/routed-checks.ts";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { commandBlocks } from "../../support/docs/commands.ts";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { DockerEngine } from "../../support/kernel/docker-engine.ts";
-import { Machine } from "../../support/kernel/machine.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 100_000;
@@ -44,92 +40,64 @@ rules:
 
 // Two real agents, a real control plane and a real Docker engine. Each test continues the one before.
 kernelSuite("the guests guide", () => {
-  let plane: ControlPlane;
-  let lab: Netlab;
-  let bus: BusRelay;
-  let one: Machine;
-  let two: Machine;
-  let vm: Machine;
+  let lab: Lab;
+  let one: Host;
+  let two: Host;
   let docker: DockerEngine;
-  const agents = new Map<Machine, AgentProcess>();
 
-  const fileOf = (host: Machine) => join(host.directory, "guests.json");
   const block = (name: string) =>
     commandBlocks().find((each) => each.name === name)?.text ?? "false";
 
   /** Runs doctor's programs on a host. */
   const readOn =
-    ({ host }: Machine) =>
+    ({ host }: Host) =>
     (...command: string[]) => {
       const run = spawnSync("ip", ["netns", "exec", host.netns, ...command], { encoding: "utf8" });
       return run.status === 0 ? run.stdout : undefined;
     };
 
-  async function list(host: Machine, guests: object): Promise<void> {
-    await writeFile(`${fileOf(host)}.new`, JSON.stringify(guests));
-    await rename(`${fileOf(host)}.new`, fileOf(host));
-  }
-
-  function startAgent(host: Machine): void {
-    const args = [
-      "--guests",
-      fileOf(host),
-      "--addresses",
-      host.address(),
-      "--drift-interval-ms",
-      "3000",
-      ...(host === one ? ["--routed", POOL] : []),
-    ];
-    const stateDir = join(host.directory, "state");
-    agents.set(host, new AgentProcess(host.host, { stateDir, natsUrl: BUS_URLS.v4, args }));
-  }
-
   /** Runs the CLI in this process. The output ends with the exit code. */
   async function ringwall(line: string): Promise<string> {
-    const { code, output } = await runAsAdmin(plane, line.split(" "));
+    const { code, output } = await runAsAdmin(lab.plane, line.split(" "));
     return `${output}exit ${code}`;
   }
 
-  const succeed = (line: string) => plane.must(line.split(" "));
   const until = (read: () => Promise<string>, pattern: RegExp) =>
     eventually(String(pattern), read, (text) => pattern.test(text), DEADLINE_MS);
   const shows = (id: string, pattern: RegExp) =>
     until(() => ringwall(`get workloads ${id}`), pattern);
 
   /** Opens a TCP connection from a host, or from a container of the first host. */
-  function dial(from: Machine | string, address: string, port: number): Promise<string> {
+  function dial(from: Host | string, address: string, port: number): Promise<string> {
     const call = `busybox nc -w 2 ${address} ${port} -e /bin/busybox true 2>&1 && echo open || true`;
     return typeof from === "string" ? docker.sh(`docker exec ${from} ${call}`) : from.sh(call);
   }
 
   beforeAll(async () => {
-    plane = await ControlPlane.start();
-    lab = await Netlab.open("gd");
-    bus = await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port));
-    one = await Machine.add(lab, "hv-1", { addresses: ["10.20.8.11/24"] });
-    two = await Machine.add(lab, "hv-2", { addresses: ["10.20.8.12/24"], ports: [SQL] });
-    for (const host of [one, two]) {
-      await succeed(`workload admit ${host.host.name} --key ${AGENT_KEY} role=hv`);
-      await list(host, {});
-      startAgent(host);
-    }
-    docker = await DockerEngine.start(one);
-    await writeFile(join(plane.directory, "rules.yaml"), RULES);
-    await succeed(`apply -f ${join(plane.directory, "rules.yaml")}`);
-    for (const { host } of [one, two]) await shows(host.name, /SYNCED/);
-    await succeed("mode hv-2 enforced --wait=60");
+    const hypervisor = (address: string, ...args: string[]) => ({
+      addresses: [`${address}/24`],
+      labels: "role=hv",
+      hasGuests: true,
+      agent: { args: ["--addresses", address, "--drift-interval-ms", "3000", ...args] },
+    });
+    lab = await Lab.start({
+      hosts: {
+        "hv-1": hypervisor("10.20.8.11", "--routed", POOL),
+        "hv-2": hypervisor("10.20.8.12"),
+      },
+      ports: [SQL],
+      documents: RULES,
+    });
+    [one, two] = [lab.host("hv-1"), lab.host("hv-2")];
+    docker = lab.use(await DockerEngine.start(one));
+    await lab.ringwall("mode hv-2 enforced --wait=60");
   });
 
-  afterAll(async () => {
-    for (const agent of agents.values()) await agent.stop();
-    for (const part of [docker, one, two, vm]) await part?.[Symbol.asyncDispose]();
-    bus?.[Symbol.dispose]();
-    for (const part of [lab, plane]) await part?.[Symbol.asyncDispose]();
-  });
+  afterAll(() => lab?.[Symbol.asyncDispose]());
 
   it("names a container on Docker's default network, which passes an admin deny as its host", async () => {
-    await succeed("workload admit plain --host hv-1 role=lab");
-    await list(one, { plain: PLAIN });
+    await lab.ringwall("workload admit plain --host hv-1 role=lab");
+    await one.listGuests({ plain: PLAIN });
     await docker.sh("docker run -d --name plain busybox httpd -f");
     await shows("plain", /SYNCED.*masqueraded +172\.17\.0\.2/s);
     expect(await ringwall("doctor")).toMatch(/masqueraded guests.*plain/);
@@ -140,8 +108,8 @@ kernelSuite("the guests guide", () => {
   });
 
   it("filters containers by their own labels in a routed pool", async () => {
-    await succeed("workload admit web-1 --host hv-1 role=web");
-    await list(one, { plain: "10.88.1.11", "web-1": WEB });
+    await lab.ringwall("workload admit web-1 --host hv-1 role=web");
+    await one.listGuests({ plain: "10.88.1.11", "web-1": WEB });
     await docker.sh(`docker network create guests --subnet 10.88.1.0/24
       docker run -d --name web-1 --network guests --ip ${WEB} busybox httpd -f -p 8080`);
     const { routes } = await new NetworkReader({
@@ -159,7 +127,7 @@ kernelSuite("the guests guide", () => {
     // Both guests were listed before their network existed, so they are DEGRADED until the next check.
     await shows("plain", /^(?!.*masqueraded)(?=.*10\.88\.1\.11).*SYNCED/s);
     await shows("web-1", /^(?!.*masqueraded)(?=.*10\.88\.1\.10).*SYNCED/s);
-    await succeed("mode web-1 enforced --wait=60");
+    await lab.ringwall("mode web-1 enforced --wait=60");
     await until(() => dial("web-1", two.address(), SQL.port), /open/);
     await until(() => dial(two, WEB, 8080), /open/);
     expect(await dial("plain", two.address(), SQL.port)).toMatch(/timed out/);
@@ -201,7 +169,7 @@ kernelSuite("the guests guide", () => {
     expect(await ringwall("get workloads")).toMatch(/plain.* dropped \d+\+ packets/);
     expect(await ringwall("doctor")).toMatch(/forged sources +plain/);
     expect(await ringwall("explain plain web-1 8080/tcp")).toMatch(/for plain, hv-1 has dropped/);
-    expect(await agents.get(one)?.page("/metrics")).toMatch(
+    expect(await one.agent.page("/metrics")).toMatch(
       /source_drops_total{kind="forged-address".*} [1-9]/,
     );
     await docker.sh("docker restart -t 0 plain web-1");
@@ -220,30 +188,29 @@ kernelSuite("the guests guide", () => {
 
   it("reports and closes a VM that has moved, until it is admitted on its new host", async () => {
     const stopped = { plain: [], "web-1": [] };
-    await succeed("workload admit vm --host hv-1 role=hv");
-    await list(one, { ...stopped, vm: [] });
+    await lab.ringwall("workload admit vm --host hv-1 role=hv");
+    await one.listGuests({ ...stopped, vm: [] });
     await shows("vm", /SYNCED/);
-    await succeed("mode vm enforced --wait=60");
-    await list(one, stopped);
+    await lab.ringwall("mode vm enforced --wait=60");
+    await one.listGuests(stopped);
     await shows("vm", /DEGRADED.*hv-1 does not list this guest/);
-    expect(agents.get(one)?.log).toContain("the guests file does not list it");
+    expect(one.agent.log).toContain("the guests file does not list it");
 
-    vm = await two.addGuest(lab, "vm", VM, [SQL]);
-    await one.sh(`ip route add ${VM} via ${two.address()}`);
+    await lab.addRoutedGuest("vm", { host: "hv-2", address: VM });
     const call = () => dial(one, VM, SQL.port);
     await until(call, /open/);
-    await list(two, { vm: VM });
+    await two.listGuests({ vm: VM });
     const fix = "workload admit vm --host hv-2";
     await shows("vm", new RegExp(`DEGRADED.*${fix}`));
     for (const command of ["status", "doctor"]) expect(await ringwall(command)).toContain(fix);
     await until(call, /timed out/);
-    await agents.get(two)?.stop();
-    startAgent(two);
-    await until(async () => String((await agents.get(two)?.status())?.phase), /open/);
+    await two.stopAgent();
+    two.startAgent();
+    await until(async () => String((await two.agent.status())?.phase), /open/);
     await shows("vm", new RegExp(`DEGRADED.*${fix}`));
     expect(await call()).toMatch(/timed out/);
 
-    await succeed(fix);
+    await lab.ringwall(fix);
     await shows("vm", /SYNCED/);
     await until(call, /open/);
   });

@@ -27,7 +27,7 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
   }, DEADLINE_MS * 2);
 
   afterEach(async () => {
-    await host.nft.fix();
+    await host.faultyNft.fix();
     host.disk.protect(false);
     await host.disk.empty();
   });
@@ -60,12 +60,12 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
     ["refuses everything", "Error: Could not process rule: Invalid argument"],
     ["is not there", undefined],
   ])("applies it once nft recovers, if nft %s for a while", async (_what, words) => {
-    await (words === undefined ? host.nft.vanish() : host.nft.fail(words));
+    await (words === undefined ? host.faultyNft.vanish() : host.faultyNft.fail(words));
     await estate.declare("after");
     const failing = await degraded(words ?? "was not found on this host");
     expect(failing?.parkedDigests).toEqual([]);
     expect(await isOpen()).toBe(true);
-    await host.nft.fix();
+    await host.faultyNft.fix();
     await estate.settled("after");
     expect((await synced())?.parkedDigests).toEqual([]);
   });
@@ -83,17 +83,17 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
     await synced();
     expect(await host.reboot()).toBe(true);
     expect(await isOpen()).toBe(false);
-    host.start();
+    host.startAgent();
   });
 
   it("is DEGRADED while it cannot restore rules that another program has deleted", async () => {
     await estate.declare("after");
     await estate.settled("after");
-    await host.nft.fail("Error: Could not process rule: Invalid argument");
-    await host.run("nft", "delete table inet ringwall");
+    await host.faultyNft.fail("Error: Could not process rule: Invalid argument");
+    await host.nft("delete table inet ringwall");
     await degraded("Invalid argument");
     expect(await isOpen()).toBe(true);
-    await host.nft.fix();
+    await host.faultyNft.fix();
     await synced();
     expect(await isOpen()).toBe(false);
   });
@@ -101,15 +101,15 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
   it("keeps its current policy when nft refuses the ruleset, and retries after a restart", async () => {
     await estate.declare("after");
     await estate.settled("after");
-    await host.nft.refuse("10.1.0.2");
+    await host.faultyNft.refuse("10.1.0.2");
     await estate.declare("before");
     const parked = await status("it is parked", ({ reason }) => reason === StatusReason.PARKED);
     expect(parked?.cause).toContain("Error: refused");
     expect(parked?.parkedDigests).toHaveLength(1);
     expect(await isOpen()).toBe(false);
-    await host.nft.fix();
-    await host.crash();
-    host.start();
+    await host.faultyNft.fix();
+    await host.stopAgent("crash");
+    host.startAgent();
     await estate.settled("before");
     expect((await synced())?.parkedDigests).toEqual([]);
   });
@@ -121,6 +121,6 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
     await synced();
     expect(await host.reboot()).toBe(true);
     expect(await isOpen()).toBe(false);
-    host.start();
+    host.startAgent();
   });
 });

@@ -42,7 +42,7 @@ kernelSuite("an idle agent", () => {
     );
 
   async function killMonitor(kind: HostKind): Promise<void> {
-    const { pid } = hosts.agent(kind);
+    const { pid } = hosts.host(kind).agent;
     const children = (await readFile(`/proc/${pid}/task/${pid}/children`, "utf8")).match(/\d+/g);
     const monitors: number[] = [];
     for (const child of children ?? []) {
@@ -55,7 +55,7 @@ kernelSuite("an idle agent", () => {
 
   beforeAll(async () => {
     const args = ["--drift-interval-ms", `${CHECK_MS}`, "--flow-interval-ms", `${READING_MS}`];
-    hosts = await IdleHosts.start("ia", args);
+    hosts = await IdleHosts.open(args);
   }, DEADLINE_MS);
 
   afterAll(() => hosts?.[Symbol.asyncDispose]());
@@ -75,29 +75,31 @@ kernelSuite("an idle agent", () => {
   );
 
   it("reads the gauges of conntrack when it is scraped", async () => {
-    expect(await hosts.agent("plain").page("/metrics")).toMatch(/conntrack_entries_limit\S* \d/);
+    expect(await hosts.host("plain").agent.page("/metrics")).toMatch(
+      /conntrack_entries_limit\S* \d/,
+    );
   });
 
   it("reports a new address, also after its monitor was killed", async () => {
-    await hosts.sh("plain", "ip address add 10.20.7.1/24 dev eth0");
+    await hosts.host("plain").sh("ip address add 10.20.7.1/24 dev eth0");
     await shows("10.20.7.1", "get", "workloads", "plain", "--json");
     await killMonitor("plain");
-    await hosts.sh("plain", "ip address add 10.20.8.1/24 dev eth0");
+    await hosts.host("plain").sh("ip address add 10.20.8.1/24 dev eth0");
     await shows("10.20.8.1", "get", "workloads", "plain", "--json");
   });
 
   it("reports a node's new route through its tunnel, also after its monitor was killed", async () => {
-    await hosts.sh("pods", "ip route add 10.33.1.0/24 dev overlay");
+    await hosts.host("pods").sh("ip route add 10.33.1.0/24 dev overlay");
     await shows("10.33.0.0/23", "get", "workloads", "pods", "--json");
     await killMonitor("pods");
-    await hosts.sh("pods", "ip route add 10.33.2.0/24 dev overlay");
+    await hosts.host("pods").sh("ip route add 10.33.2.0/24 dev overlay");
     await shows("10.33.0.0/22", "get", "workloads", "pods", "--json");
   });
 
   it("reports that a guest is masqueraded, and follows the guests file", async () => {
-    await hosts.sh("guests", "nft add rule ip nat out masquerade");
+    await hosts.host("guests").sh("nft add rule ip nat out masquerade");
     await shows("masquerades it", "get", "workloads", "vm", "--json");
-    await writeFile(hosts.guestsFile, "vm: 10.30.0.9\n");
+    await writeFile(hosts.host("guests").guestsFile, "vm: 10.30.0.9\n");
     await shows("10.30.0.9", "get", "workloads", "vm", "--json");
   });
 });

@@ -1,13 +1,10 @@
-import { join } from "node:path";
-import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { assignVirtualAddresses } from "@ringwall/routes/virtual-addresses";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { awaitConvergence } from "../../support/kernel/convergence.ts";
-import { Machine } from "../../support/kernel/machine.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../support/plane/estate.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const SERVICE = "shop/database";
@@ -43,11 +40,11 @@ const UPLINK_BRIDGE = `ip link add br0 up type bridge mcast_snooping 0; ip link 
   ip route replace default dev br0`;
 
 kernelSuite("routes and floating addresses during a quarantine, with real packets", () => {
-  const resources = new AsyncDisposableStack();
+  let lab: Lab;
   let plane: ControlPlane;
-  let db1: Machine;
-  let db2: Machine;
-  let web: Machine;
+  let db1: Host;
+  let db2: Host;
+  let web: Host;
   const quarantined = new Set<string>();
 
   const ringwall = (line: string) => plane.must(line.split(" "));
@@ -101,27 +98,19 @@ kernelSuite("routes and floating addresses during a quarantine, with real packet
   }
 
   beforeAll(async () => {
-    plane = resources.use(await ControlPlane.start());
-    const lab = resources.use(await Netlab.open("e"));
-    resources.use(await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port)));
-    const add = async (name: string, number: number, args: readonly string[], script: string) => {
-      const addresses = [`10.1.0.${number}/16`, `fd00:1::${number}/64`];
-      const machine = resources.use(
-        await Machine.add(lab, name, { addresses, ports: [{ protocol: "tcp", port: PORT }] }),
-      );
-      await machine.sh(`${containerBridge("docker0", DOCKER)}\n${script}`);
-      await plane.must(["workload", "admit", name, ...ADMITTED, "role=host"]);
-      const stateDir = join(plane.directory, "agents", name);
-      const agent = new AgentProcess(machine.host, { stateDir, natsUrl: BUS_URLS.v4, args });
-      resources.defer(async () => void (await agent.stop()));
-      return machine;
+    lab = await Lab.start({ ports: [{ protocol: "tcp", port: PORT }], documents: DOCUMENTS });
+    plane = lab.plane;
+    const add = async (name: string, args: readonly string[], script: string) => {
+      const host = await lab.addHost(name, { labels: "role=host" });
+      await host.sh(`${containerBridge("docker0", DOCKER)}\n${script}`);
+      host.startAgent({ args });
+      return host;
     };
     const serves = ["--services", SERVICE];
-    db1 = await add("db1", 1, serves, `ip address add ${FLOATING}/32 dev eth0`);
-    db2 = await add("db2", 2, serves, `${UPLINK_BRIDGE}\n${containerBridge("vms", "10.88.0.1")}`);
-    web = await add("web", 3, ["--outbounds", SERVICE], "");
-    await plane.must(["apply", "-f", "-"], DOCUMENTS);
-    await plane.synced(3);
+    db1 = await add("db1", serves, `ip address add ${FLOATING}/32 dev eth0`);
+    db2 = await add("db2", serves, `${UPLINK_BRIDGE}\n${containerBridge("vms", "10.88.0.1")}`);
+    web = await add("web", ["--outbounds", SERVICE], "");
+    await lab.synced();
   }, 240_000);
 
   // Each case starts without a quarantine, and with the floating address on db1.
@@ -133,7 +122,7 @@ kernelSuite("routes and floating addresses during a quarantine, with real packet
     await expect.poll(floatingHolders, POLL).toEqual(["db1"]);
   });
 
-  afterAll(() => resources.disposeAsync());
+  afterAll(() => lab?.[Symbol.asyncDispose]());
 
   it("uses an uplink bridge's address as an endpoint, but no container bridge's", async () => {
     const route = () => expect.poll(() => ringwall(`explain route web ${SERVICE}`), POLL);

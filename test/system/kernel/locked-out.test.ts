@@ -1,14 +1,11 @@
 import { existsSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
-import { AGENT_KEY, eventually } from "@ringwall/testkit";
+import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { ANSWER_MS } from "../../support/kernel/calls.ts";
-import { Machine } from "../../support/kernel/machine.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -26,38 +23,24 @@ rules:
 
 // A real agent, a real kernel, and the operator's own machine.
 kernelSuite("an operator who is locked out by their own change", () => {
+  let lab: Lab;
   let plane: ControlPlane;
-  let lab: Netlab;
-  let bus: BusRelay;
-  let host: Machine;
-  let operator: Machine;
-  let agent: AgentProcess;
-  let directory: string;
+  let host: Host;
 
   beforeAll(async () => {
-    directory = await mkdtemp(join(tmpdir(), "ringwall-locked-"));
-    plane = await ControlPlane.start({ separate: true });
-    lab = await Netlab.open("m");
-    bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
-    host = await Machine.add(lab, "db-1", { addresses: ["10.20.5.11/24"], ports: [SSH] });
-    operator = await Machine.add(lab, "operator", { addresses: ["10.20.7.7/24"] });
-    await plane.must(["workload", "admit", "db-1", "--key", AGENT_KEY, "role=db"]);
-    await plane.must(["apply", "-f", "-"], RULES);
-    const stateDir = join(directory, "db-1");
-    agent = new AgentProcess(host.host, { stateDir, natsUrl: BUS_URLS.v4 });
-    await plane.synced(1);
-  }, DEADLINE_MS);
-
-  afterAll(async () => {
-    await agent?.stop();
-    for (const machine of [host, operator]) await machine?.[Symbol.asyncDispose]();
-    bus?.[Symbol.dispose]();
-    await lab?.[Symbol.asyncDispose]();
-    await plane?.[Symbol.asyncDispose]();
-    await rm(directory, { recursive: true, force: true });
+    lab = await Lab.start({
+      plane: { separate: true },
+      hosts: { "db-1": { labels: "role=db" }, operator: {} },
+      ports: [SSH],
+      documents: RULES,
+    });
+    plane = lab.plane;
+    host = lab.host("db-1");
   });
 
-  const reach = (waitMs = 500) => operator.peer.try({ ...SSH, address: host.address() }, waitMs);
+  afterAll(() => lab?.[Symbol.asyncDispose]());
+
+  const reach = (waitMs = 500) => lab.probe("operator", "db-1", SSH.port, waitMs);
   const becomes = (wanted: string) =>
     eventually(`the host is ${wanted}`, reach, (result) => result === wanted, DEADLINE_MS);
 
@@ -99,14 +82,13 @@ kernelSuite("an operator who is locked out by their own change", () => {
       );
       await plane.must(["mode", "db-1", "enforced", "--confirm-within", "8s"]);
       await becomes("silent");
-      await agent.crash();
-      const stateDir = join(directory, "db-1");
-      agent = new AgentProcess(host.host, { stateDir, natsUrl: BUS_URLS.v4 });
+      await host.stopAgent("crash");
+      const agent = host.startAgent();
       await becomes("open");
       await eventually(
         "the agent has a session and no rollback is pending",
         async () =>
-          (await agent.status())?.phase === "open" && !existsSync(join(stateDir, "rollback")),
+          (await agent.status())?.phase === "open" && !existsSync(join(host.stateDir, "rollback")),
         Boolean,
         DEADLINE_MS,
       );

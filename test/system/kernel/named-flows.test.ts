@@ -1,16 +1,12 @@
-import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
 import { createFlowSource, createGuestFlowSource } from "@ringwall/agent";
 import type { FlowRow } from "@ringwall/client";
-import { BUS_URLS, BusRelay, inNetns, Netlab } from "@ringwall/devenv";
+import { inNetns } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { expect, it, onTestFailed } from "vitest";
 import { DnsPeer } from "../../support/dns/dns-peer.ts";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { Machine } from "../../support/kernel/machine.ts";
 import { awaitRecording, flowTables } from "../../support/kernel/recorded-flows.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../support/plane/estate.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -26,24 +22,21 @@ const SERVERS = {
 };
 
 /** A host with a guest, and a machine that stands for the resolver and the internet. */
-async function openNetwork(started: AsyncDisposableStack) {
-  const lab = started.use(await Netlab.open("nf"));
-  const add = async (name: string, address: string) =>
-    started.use(await Machine.add(lab, name, { addresses: [`${address}/24`], ports: [] }));
-  const [host, outside] = [await add("hv", HOST), await add("outside", RESOLVER)];
-  const guest = started.use(await host.addGuest(lab, "job", GUEST, []));
+async function addMachines(lab: Lab) {
+  const host = await lab.addHost("hv", { addresses: [`${HOST}/24`], hasGuests: true });
+  const outside = await lab.addHost("outside", { addresses: [`${RESOLVER}/24`] });
+  const guest = await lab.addRoutedGuest("job", { host: "hv", address: GUEST });
   await host.sh(`ip route add 198.18.0.0/15 via ${RESOLVER}`);
-  await outside.sh(`ip route add ${GUEST} via ${HOST}; ip route add local 198.18.0.0/15 dev lo`);
-  return { lab, host, guest, outside };
+  await outside.sh("ip route add local 198.18.0.0/15 dev lo");
+  return { host, guest, outside };
 }
 
 kernelSuite("flows with names", () => {
   it("become rules that follow a name to its new address", { timeout: 400_000 }, async () => {
-    await using started = new AsyncDisposableStack();
-    const plane = started.use(await ControlPlane.start({ environment: { RINGWALL_GUARD: "7d" } }));
-    const { lab, host, guest, outside } = await openNetwork(started);
-    started.use(await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port)));
-    const peerOn = (machine: Machine) => started.use(new DnsPeer(machine.host.netns));
+    await using lab = await Lab.start({ plane: { environment: { RINGWALL_GUARD: "7d" } } });
+    const { plane } = lab;
+    const { host, guest, outside } = await addMachines(lab);
+    const peerOn = (machine: Host) => lab.use(new DnsPeer(machine.host.netns));
     const [server, onHost, onGuest] = [peerOn(outside), peerOn(host), peerOn(guest)];
     const serve = (address: string) =>
       server.call("setNames", {
@@ -54,23 +47,19 @@ kernelSuite("flows with names", () => {
     await serve(SERVERS.api);
     await server.call("serveDns", [RESOLVER]);
     await server.call("serveEcho", Object.values(SERVERS), PORT);
-    await plane.must(["workload", "admit", "hv", ...ADMITTED, "app=shop", "role=host"]);
-    await plane.must(["workload", "admit", "job", "--host", "hv", "app=shop", "role=job"]);
-    await plane.must(["apply", "-f", "-"], SIMULATED);
-    const guests = join(host.directory, "guests.yaml");
-    await writeFile(guests, `job: ${GUEST}\n`);
-    const agent = new AgentProcess(host.host, {
-      stateDir: join(host.directory, "agent"),
-      natsUrl: BUS_URLS.v4,
+    await lab.admit("hv", "app=shop role=host");
+    await lab.admit("job", "app=shop role=job", "hv");
+    await lab.apply(SIMULATED);
+    await host.listGuests({ job: GUEST });
+    const agent = host.startAgent({
       wrapper: ["nice", "-n", "-5"],
       args: [
-        ...["--guests", guests, "--addresses", HOST, "--flow-interval-ms", "1000"],
+        ...["--addresses", HOST, "--flow-interval-ms", "1000"],
         ...["--dns-observe", "yes", "--dns-resolvers", RESOLVER],
       ],
     });
-    started.defer(async () => void (await agent.stop()));
     onTestFailed(() => void process.stderr.write(agent.log));
-    await plane.synced(2);
+    await lab.synced();
     const tables = await awaitRecording(host);
 
     const api = { resolver: RESOLVER, name: "api.shop.test", port: PORT };
@@ -145,8 +134,8 @@ kernelSuite("flows with names", () => {
   it("get more room for single addresses once names are learned, without a gap", {
     timeout: 240_000,
   }, async () => {
-    await using started = new AsyncDisposableStack();
-    const { host, guest } = await openNetwork(started);
+    await using lab = await Lab.start();
+    const { host, guest } = await addMachines(lab);
     const names = { isActive: false, namesOf: async () => new Map() };
     const nowS = () => Math.floor(Date.now() / 1000);
     const startReader = async (hasGuests: boolean) => {

@@ -1,20 +1,20 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { BUS_URLS, BusRelay, inNetns, Netlab, runTool } from "@ringwall/devenv";
-import { AGENT_KEY, eventually } from "@ringwall/testkit";
+import { inNetns } from "@ringwall/devenv";
+import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { Machine } from "../../support/kernel/machine.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
 const FLOATING = "10.20.5.100";
 const WEB = { protocol: "tcp", port: 8080 } as const;
-const NAMES = ["lb-1", "lb-2"] as const;
+
+const ruleset = (rules: string) => `kind: Ruleset\nname: lb\nscope: role=lb\n${rules}`;
 
 /** Advertisements go to the VRRP multicast group, so that is what the outbound rule names. */
 const VRRP = `rules:
@@ -40,33 +40,17 @@ const keepalivedConfig = (priority: number) => `vrrp_instance lb {
 
 // Real agents and a real control plane.
 kernelSuite("two load balancers with outbound rules", () => {
+  let lab: Lab;
   let plane: ControlPlane;
-  let lab: Netlab;
-  let bus: BusRelay;
-  let directory: string;
-  let master: Machine;
-  let backup: Machine;
-  const agents = new Map<Machine, AgentProcess>();
+  let master: Host;
+  let backup: Host;
   const daemons: ChildProcess[] = [];
 
-  const stateDirOf = (machine: Machine) => join(directory, machine.host.name);
-  const applyRules = (rules: string) =>
-    plane.must(["apply", "-f", "-"], `kind: Ruleset\nname: lb\nscope: role=lb\n${rules}`);
-
-  function startAgent(machine: Machine): void {
-    const environment = { RINGWALL_ADDRESSES: machine.address() };
-    const options = { stateDir: stateDirOf(machine), natsUrl: BUS_URLS.v4, environment };
-    agents.set(machine, new AgentProcess(machine.host, options));
-  }
-
-  function runIn(machine: Machine, command: readonly string[]): Promise<string> {
-    const [ip = "ip", ...args] = inNetns(machine.host.netns, command);
-    return runTool(ip, args);
-  }
+  const applyRules = (rules: string) => lab.apply(ruleset(rules));
 
   /** Starts keepalived and returns a function that reads its log. */
-  async function startKeepalived(machine: Machine, priority: number): Promise<() => string> {
-    const path = (suffix: string) => join(directory, `${machine.host.name}.${suffix}`);
+  async function startKeepalived(machine: Host, priority: number): Promise<() => string> {
+    const path = (suffix: string) => join(machine.directory, `keepalived.${suffix}`);
     await writeFile(path("conf"), keepalivedConfig(priority));
     const files = ["-f", path("conf"), "-p", path("pid"), "-r", path("vrrp.pid")];
     const command = [
@@ -94,35 +78,30 @@ kernelSuite("two load balancers with outbound rules", () => {
     await Promise.all(ended);
   }
 
-  const holdsAddress = async (machine: Machine) =>
-    (await runIn(machine, ["ip", "-o", "address"])).includes(FLOATING);
-  const tableOf = (machine: Machine) => machine.nft("list", "table", "inet", "ringwall");
+  const holdsAddress = async (machine: Host) =>
+    (await machine.sh("ip -o address")).includes(FLOATING);
+  const tableOf = (machine: Host) => machine.nft("list", "table", "inet", "ringwall");
   const until = (what: string, read: () => Promise<boolean>) =>
     eventually(what, read, Boolean, DEADLINE_MS);
 
   beforeAll(async () => {
-    directory = await mkdtemp(join(tmpdir(), "ringwall-outbound-"));
-    plane = await ControlPlane.start();
-    lab = await Netlab.open("v");
-    bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
-    master = await Machine.add(lab, NAMES[0], { addresses: ["10.20.5.11/24"], ports: [WEB] });
-    backup = await Machine.add(lab, NAMES[1], { addresses: ["10.20.5.12/24"], ports: [WEB] });
-    for (const name of NAMES) {
-      await plane.must(["workload", "admit", name, "--key", AGENT_KEY, "role=lb"]);
-    }
-    await applyRules(VRRP);
-    for (const machine of [master, backup]) startAgent(machine);
-    await plane.synced(2);
-  }, DEADLINE_MS);
+    const balancer = (address: string) => ({
+      addresses: [`${address}/24`],
+      labels: "role=lb",
+      agent: { environment: { RINGWALL_ADDRESSES: address } },
+    });
+    lab = await Lab.start({
+      hosts: { "lb-1": balancer("10.20.5.11"), "lb-2": balancer("10.20.5.12") },
+      ports: [WEB],
+      documents: ruleset(VRRP),
+    });
+    plane = lab.plane;
+    [master, backup] = [lab.host("lb-1"), lab.host("lb-2")];
+  });
 
   afterAll(async () => {
     await stopKeepalived();
-    await Promise.all([...agents.values()].map((agent) => agent.stop()));
-    for (const machine of [master, backup]) await machine?.[Symbol.asyncDispose]();
-    bus?.[Symbol.dispose]();
     await lab?.[Symbol.asyncDispose]();
-    await plane?.[Symbol.asyncDispose]();
-    await rm(directory, { recursive: true, force: true });
   });
 
   it("keep exactly one keepalived master through enforcement", async () => {
@@ -157,19 +136,19 @@ kernelSuite("two load balancers with outbound rules", () => {
   it("reconnect after a reboot with `outbound: []`, and take the next policy", async () => {
     await plane.synced(2);
     for (const machine of [master, backup]) {
-      await agents.get(machine)?.crash();
+      await machine.stopAgent("crash");
       await machine.nft("flush ruleset");
       await machine.forgetFlows();
-      await lab.flushNeighbours(machine.host);
+      await lab.net.flushNeighbours(machine.host);
       // As with a dynamic user and a moved server, the boot script names another user and port.
-      const boot = await readFile(join(stateDirOf(machine), "boot.nft"), "utf8");
+      const boot = await readFile(join(machine.stateDir, "boot.nft"), "utf8");
       expect(boot).toMatch(/meta skuid \d+ tcp dport 4222 /);
       const otherUser = boot.replaceAll(/meta skuid \d+/g, "meta skuid 61234");
       await machine.nft(otherUser.replace("dport 4222", "dport 4223"));
     }
     // One host has lost its stored policy, so its agent leaves the boot rules in force.
-    for (const file of ["policy", "policy.before"]) await rm(join(stateDirOf(master), file));
-    for (const machine of [master, backup]) startAgent(machine);
+    for (const file of ["policy", "policy.before"]) await rm(join(master.stateDir, file));
+    for (const machine of [master, backup]) machine.startAgent();
     const web = { ...WEB, address: backup.address() };
     expect(await master.peer.try(web, 250)).toBe("silent");
     const rule =

@@ -1,14 +1,10 @@
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { createFlowSource } from "@ringwall/agent";
-import { BUS_URLS, BusRelay, inNetns, Netlab, runTool } from "@ringwall/devenv";
+import { inNetns } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { Machine } from "../../support/kernel/machine.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../support/plane/estate.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 import { sendRaw } from "./raw-packets.ts";
 
@@ -50,54 +46,32 @@ interface Row {
 }
 
 kernelSuite("outbound flows", () => {
-  let directory: string;
+  let lab: Lab;
   let plane: ControlPlane;
-  let lab: Netlab;
-  let bus: BusRelay;
-  let web: Machine;
-  let db: Machine;
-  let partner: Machine;
-  let agents: AgentProcess[] = [];
+  let web: Host;
+  let db: Host;
+  let partner: Host;
 
   beforeAll(async () => {
-    directory = await mkdtemp(join(tmpdir(), "ringwall-outbound-flows-"));
-    plane = await ControlPlane.start({ environment: { RINGWALL_GUARD: "7d" } });
-    lab = await Netlab.open("o");
-    bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
-    const add = (name: string, at: number) =>
-      Machine.add(lab, name, { addresses: [`10.1.0.${at}/16`, `fd00:1::${at}/64`], ports: PORTS });
-    [web, db, partner] = [await add("web-1", 1), await add("db-1", 2), await add("partner", 3)];
-  }, 120_000);
+    const environment = { RINGWALL_GUARD: "7d" };
+    lab = await Lab.start({ plane: { environment }, ports: PORTS, documents: DOCUMENTS });
+    plane = lab.plane;
+    web = await lab.addHost("web-1", { labels: "app=shop role=web" });
+    db = await lab.addHost("db-1", { labels: "app=shop role=db" });
+    partner = await lab.addHost("partner");
+  });
 
-  afterAll(async () => {
-    await Promise.all(agents.map((agent) => agent.stop()));
-    for (const machine of [web, db, partner]) await machine?.[Symbol.asyncDispose]();
-    bus?.[Symbol.dispose]();
-    await lab?.[Symbol.asyncDispose]();
-    await plane?.[Symbol.asyncDispose]();
-    await rm(directory, { recursive: true, force: true });
-  }, 60_000);
+  afterAll(() => lab?.[Symbol.asyncDispose]());
 
-  const startAgent = ({ host }: Machine) =>
-    new AgentProcess(host, { stateDir: join(directory, host.name), natsUrl: BUS_URLS.v4 });
-  const inHost = ({ host }: Machine, ...command: readonly string[]) => {
-    const [binary = "ip", ...args] = inNetns(host.netns, command);
-    return runTool(binary, args);
-  };
-  const tcp = (to: Machine, port: number, family: 4 | 6 = 4) =>
+  const tcp = (to: Host, port: number, family: 4 | 6 = 4) =>
     ({ protocol: "tcp", port, address: to.address(family) }) as const;
 
   it("become rules that the guard checks and the kernel enforces", {
     timeout: 240_000,
   }, async () => {
-    for (const role of ["web", "db"]) {
-      await plane.must(["workload", "admit", `${role}-1`, ...ADMITTED, "app=shop", `role=${role}`]);
-    }
-    await plane.must(["apply", "-f", "-"], DOCUMENTS);
     await web.peer.hold("older than the agent", tcp(partner, 443));
-    const first = startAgent(web);
-    agents = [first, startAgent(db)];
-    await plane.synced(2);
+    for (const host of [web, db]) host.startAgent();
+    await lab.synced();
     const isRecording = (chains: string) =>
       chains.split("table ").some((table) => /^inet ringwall_seen_out .*since_/s.test(table));
     await eventually("the kernel records", () => web.nft("list", "chains"), isRecording);
@@ -116,8 +90,8 @@ kernelSuite("outbound flows", () => {
       /\. 81 .*expires 1d59m([0-4]?\d|5[0-3])s/.test(set),
     );
     // An agent reads the kernel's flows at startup, instead of up to a minute later.
-    await first.stop();
-    agents[0] = startAgent(web);
+    await web.stopAgent();
+    web.startAgent();
     const listed = async () => {
       const json = await plane.must(["flows", "role=web", "--outbound", "--json"]);
       return (JSON.parse(json) as { flows: Row[] }).flows;
@@ -168,7 +142,7 @@ kernelSuite("outbound flows", () => {
   it("are recorded after DNAT, and lose precision instead of flows when sets fill", async () => {
     const { outbound } = await createFlowSource({
       workload: "partner",
-      stateDir: directory,
+      stateDir: partner.directory,
       alwaysAccept: [],
       nft: inNetns(partner.host.netns, ["nft"]),
       localAddresses: () => partner.host.addresses,
@@ -176,18 +150,18 @@ kernelSuite("outbound flows", () => {
     const read = async () =>
       (await outbound?.kernel.read(() => Math.floor(Date.now() / 1000)))?.reading;
     await read();
-    await inHost(partner, "ip", "route", "add", "198.18.0.0/15", "via", db.address());
+    await partner.run("ip", "route", "add", "198.18.0.0/15", "via", db.address());
     await partner.nft(
       `add table ip route; add chain ip route out { type nat hook output priority -100; }; add rule ip route out ip daddr 198.19.0.1 tcp dport 80 dnat to ${db.address()}:8080`,
     );
     expect(await partner.peer.try({ protocol: "tcp", port: 80, address: "198.19.0.1" })).toBe(
       "open",
     );
-    await inHost(db, "ip", "address", "add", "198.19.0.2/32", "dev", "lo");
+    await db.run("ip", "address", "add", "198.19.0.2/32", "dev", "lo");
     expect(await partner.peer.try({ protocol: "tcp", port: 443, address: "198.19.0.2" })).toBe(
       "open",
     );
-    await inHost(partner, process.execPath, "-e", CRAWLER);
+    await partner.run(process.execPath, "-e", CRAWLER);
 
     const reading = await read();
     expect([...(reading?.answered.keys() ?? [])]).toEqual([

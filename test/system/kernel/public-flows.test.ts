@@ -1,15 +1,11 @@
-import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
 import type { FlowRow } from "@ringwall/client";
-import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
+import { BUS_URLS } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { expect, it, onTestFailed } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { Machine } from "../../support/kernel/machine.ts";
 import { awaitRecording } from "../../support/kernel/recorded-flows.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../support/plane/estate.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -37,22 +33,11 @@ function linkAddresses(name: (typeof ON_LINK)[number]): readonly [string, string
 }
 
 /** Two hosts with a routed guest each, and two machines that stand for the internet. */
-async function openNetwork(started: AsyncDisposableStack) {
-  const lab = started.use(await Netlab.open("pf"));
-  const add = async (name: Name, addresses: readonly string[]) =>
-    started.use(await Machine.add(lab, name, { addresses, ports: [SQL] }));
-  const onLink = (name: (typeof ON_LINK)[number]) => {
+async function addMachines(lab: Lab): Promise<void> {
+  for (const name of ON_LINK) {
     const [v4, v6] = linkAddresses(name);
-    return add(name, [`${v4}/24`, `${v6}/64`]);
-  };
-  const machines = {
-    hv1: await onLink("hv1"),
-    hv2: await onLink("hv2"),
-    neighbour: await onLink("neighbour"),
-    stranger: await onLink("stranger"),
-    db: await add("db", []),
-    far: await add("far", []),
-  };
+    await lab.addHost(name, { addresses: [`${v4}/24`, `${v6}/64`], hasGuests: name in GUESTS });
+  }
   const routesVia = (via: (typeof ON_LINK)[number], to: Name) =>
     ADDRESSES[to].map((address, at) => `ip route add ${address} via ${linkAddresses(via)[at]}`);
   for (const name of ON_LINK) {
@@ -61,12 +46,12 @@ async function openNetwork(started: AsyncDisposableStack) {
     const guests = HOSTS.filter((each) => each !== name).flatMap((each) =>
       routesVia(each, GUESTS[each]),
     );
-    await machines[name].sh([...own, ...others, ...guests].join("\n"));
+    await lab.host(name).sh([...own, ...others, ...guests].join("\n"));
   }
   for (const name of HOSTS) {
-    const guest = machines[GUESTS[name]];
+    const guest = await lab.addHost(GUESTS[name], { addresses: [] });
     const [v4, v6] = ADDRESSES[GUESTS[name]];
-    await machines[name].sh(`
+    await lab.host(name).sh(`
       echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv6/conf/all/forwarding
       ip link add guest up type veth peer name eth0 netns ${guest.host.netns}
       ip address add 10.30.0.1/32 dev guest; ip address add fe80::1/64 dev guest nodad
@@ -75,11 +60,10 @@ async function openNetwork(started: AsyncDisposableStack) {
       ip address add ${v4}/32 dev eth0; ip address add ${v6}/128 dev eth0 nodad; ip link set eth0 up
       ip route add default via 10.30.0.1 dev eth0 onlink; ip route add default via fe80::1 dev eth0`);
   }
-  return { lab, machines };
 }
 
 /** Waits until all of a host's flow tables record the other host and its guest by address. */
-async function awaitNetworks(host: Machine, other: (typeof HOSTS)[number]): Promise<void> {
+async function awaitNetworks(host: Host, other: (typeof HOSTS)[number]): Promise<void> {
   const addresses = [...ADDRESSES[other], ...ADDRESSES[GUESTS[other]]];
   const lookups = TABLES.flatMap((table) =>
     addresses.map(
@@ -92,38 +76,26 @@ async function awaitNetworks(host: Machine, other: (typeof HOSTS)[number]): Prom
 
 kernelSuite("flows of workloads outside the private ranges", () => {
   it("are recorded by address, and the internet's by prefix", { timeout: 400_000 }, async () => {
-    await using started = new AsyncDisposableStack();
-    const plane = started.use(await ControlPlane.start());
-    const { lab, machines } = await openNetwork(started);
-    started.use(await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port)));
+    const documents = "kind: Inventory\nname: all\nselector: role=db\nmode: simulation\n";
+    await using lab = await Lab.start({ ports: [SQL], documents });
+    const { plane } = lab;
+    await addMachines(lab);
     const startAgent = (name: (typeof HOSTS)[number], natsUrl: string) => {
-      const { host, directory } = machines[name];
-      const agent = new AgentProcess(host, {
-        stateDir: join(directory, "agent"),
-        natsUrl,
-        args: [
-          ...["--guests", join(directory, "guests.yaml"), "--flow-interval-ms", "1000"],
-          ...["--addresses", ADDRESSES[name].join()],
-        ],
-      });
-      started.defer(async () => void (await agent.stop()));
+      const args = ["--flow-interval-ms", "1000", "--addresses", ADDRESSES[name].join()];
+      const agent = lab.host(name).startAgent({ natsUrl, args });
       onTestFailed(() => void process.stderr.write(agent.log));
-      return agent;
     };
     for (const name of HOSTS) {
       const guest = GUESTS[name];
-      await plane.must(["workload", "admit", name, ...ADMITTED, `role=${name}`]);
-      await plane.must(["workload", "admit", guest, "--host", name, `role=${guest}`]);
-      const file = join(machines[name].directory, "guests.yaml");
-      await writeFile(file, `${guest}: ${JSON.stringify(ADDRESSES[guest])}\n`);
+      await lab.admit(name, `role=${name}`);
+      await lab.admit(guest, `role=${guest}`, name);
+      await lab.host(name).listGuests({ [guest]: ADDRESSES[guest] });
+      startAgent(name, BUS_URLS.v4);
     }
-    const inventory = "kind: Inventory\nname: all\nselector: role=db\nmode: simulation\n";
-    await plane.must(["apply", "-f", "-"], inventory);
-    const [first] = HOSTS.map((name) => startAgent(name, BUS_URLS.v4));
-    await plane.synced(4);
-    for (const name of HOSTS) await awaitRecording(machines[name]);
-    await awaitNetworks(machines.hv1, "hv2");
-    await awaitNetworks(machines.hv2, "hv1");
+    await lab.synced();
+    for (const name of HOSTS) await awaitRecording(lab.host(name));
+    await awaitNetworks(lab.host("hv1"), "hv2");
+    await awaitNetworks(lab.host("hv2"), "hv1");
 
     const calls = [
       ["far", "db"],
@@ -136,7 +108,7 @@ kernelSuite("flows of workloads outside the private ranges", () => {
     for (const [from, to] of calls) {
       for (const at of [0, 1] as const) {
         const call = { ...SQL, address: ADDRESSES[to][at], source: ADDRESSES[from][at] };
-        const attempt = async () => machines[from].peer.try(call, 2000);
+        const attempt = async () => lab.host(from).peer.try(call, 2000);
         await eventually(`${from} reaches ${to}`, attempt, (got) => got === "open", DEADLINE_MS);
       }
     }
@@ -177,9 +149,9 @@ kernelSuite("flows of workloads outside the private ranges", () => {
     expect(stderr).toContain("--flow-exact");
 
     // As after a reboot during an outage of the control plane.
-    await first?.stop();
-    await machines.hv1.nft("flush", "ruleset");
+    await lab.host("hv1").stopAgent();
+    await lab.host("hv1").nft("flush", "ruleset");
     startAgent("hv1", "nats://127.0.0.1:4222");
-    await awaitNetworks(machines.hv1, "hv2");
+    await awaitNetworks(lab.host("hv1"), "hv2");
   });
 });

@@ -1,16 +1,15 @@
-import { join } from "node:path";
-import { BUS_URLS, BusRelay, inNetns, Netlab, Peer, runTool } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { awaitConvergence } from "../../support/kernel/convergence.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 /** `office` has no agent. `web` starts in visibility mode, and the others are enforced. */
-const MACHINES = { web: 1, db: 2, lab: 3, office: 4 };
 const HOSTS = ["web", "db", "lab"];
+const MACHINES = [...HOSTS, "office"];
 const PORT = 8080;
 const SILENT_MS = 700;
 const DEADLINE_MS = 60_000;
@@ -39,35 +38,25 @@ function largeRuleset(name: string, scope: string, length: number): string {
   return JSON.stringify({ kind: "Ruleset", name, scope, rules });
 }
 
-const addressesOf = (number: number) => [`10.1.0.${number}`, `fd00:1::${number}`] as const;
-const PAIRS = Object.keys(MACHINES).flatMap((from) =>
-  Object.entries(MACHINES).flatMap(([to, number]) => (from === to ? [] : [{ from, to, number }])),
+const PAIRS = MACHINES.flatMap((from) =>
+  MACHINES.flatMap((to) => (from === to ? [] : { from, to })),
 );
 
 kernelSuite("a quarantine, with real packets", () => {
+  let lab: Lab;
   let plane: ControlPlane;
-  let lab: Netlab;
-  let bus: BusRelay;
-  const peers = new Map<string, Peer>();
-  const agents = new Map<string, AgentProcess>();
-
-  function startAgent(name: string, args: readonly string[] = []): void {
-    const host = lab.hosts.get(name);
-    if (host === undefined) throw new Error(`there is no host ${name}`);
-    const stateDir = join(plane.directory, "agents", name);
-    agents.set(name, new AgentProcess(host, { stateDir, natsUrl: BUS_URLS.v4, args }));
-  }
+  let web: Host;
 
   /** Returns the pairs that cannot connect. A pair that differs by address family is marked. */
   async function blockedPairs(): Promise<string[]> {
     const found = await Promise.all(
-      PAIRS.map(async ({ from, to, number }) => {
-        const attempts = addressesOf(number).map((address) => ({
+      PAIRS.map(async ({ from, to }) => {
+        const attempts = ([4, 6] as const).map((family) => ({
           protocol: "tcp" as const,
-          address,
+          address: lab.host(to).address(family),
           port: PORT,
         }));
-        const results = (await peers.get(from)?.tryAll(attempts, SILENT_MS)) ?? [];
+        const results = await lab.host(from).peer.tryAll(attempts, SILENT_MS);
         const open = results.filter(({ outcome }) => outcome === "open").length;
         return open === attempts.length ? [] : [`${from}>${to}${open === 0 ? "" : " partly"}`];
       }),
@@ -90,41 +79,33 @@ kernelSuite("a quarantine, with real packets", () => {
   }
 
   beforeAll(async () => {
-    plane = await ControlPlane.start();
-    lab = await Netlab.open("q");
-    bus = await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port));
-    for (const [name, number] of Object.entries(MACHINES)) {
-      const [v4, v6] = addressesOf(number);
-      const host = await lab.addHost(name, [`${v4}/16`, `${v6}/64`]);
-      peers.set(name, await Peer.start(host, [{ protocol: "tcp", port: PORT }]));
-    }
-    await Promise.all(
-      HOSTS.map((id) => plane.must(["workload", "admit", id, ...ADMITTED, `role=${id}`])),
-    );
-    await plane.must(["apply", "-f", "-"], DOCUMENTS);
-    for (const name of HOSTS) startAgent(name);
-    await plane.synced(HOSTS.length);
-  }, 240_000);
-
-  afterAll(async () => {
-    await Promise.all(Array.from(agents.values(), (agent) => agent.stop()));
-    await Promise.all(Array.from(peers.values(), (peer) => peer[Symbol.asyncDispose]()));
-    bus?.[Symbol.dispose]();
-    await lab?.[Symbol.asyncDispose]();
-    await plane?.[Symbol.asyncDispose]();
+    const workloads = HOSTS.map((id) => [id, { labels: `role=${id}` }] as const);
+    lab = await Lab.start({
+      hosts: { ...Object.fromEntries(workloads), office: {} },
+      ports: [{ protocol: "tcp", port: PORT }],
+      documents: DOCUMENTS,
+    });
+    plane = lab.plane;
+    web = lab.host("web");
   });
+
+  afterAll(() => lab?.[Symbol.asyncDispose]());
 
   it("cuts the host off in both directions, except from the forensics host", async () => {
     await expectBlocked([]);
     const held = PAIRS.filter(({ from, to }) => from === "web" || to === "web");
-    for (const { from, to, number } of held) {
-      await peers
-        .get(from)
-        ?.hold(to, { protocol: "tcp", address: addressesOf(number)[0], port: PORT }, DEADLINE_MS);
+    for (const { from, to } of held) {
+      await lab
+        .host(from)
+        .peer.hold(
+          to,
+          { protocol: "tcp", address: lab.host(to).address(), port: PORT },
+          DEADLINE_MS,
+        );
     }
     await plane.must(["quarantine", "web", "--allow", "lab", "--wait=60"]);
     const echoes = held.map(({ from, to }) =>
-      peers.get(from)?.echo(to, from === "lab" ? DEADLINE_MS : SILENT_MS),
+      lab.host(from).peer.echo(to, from === "lab" ? DEADLINE_MS : SILENT_MS),
     );
     expect(await Promise.all(echoes)).toEqual(
       held.map(({ from }) => (from === "lab" ? "open" : "silent")),
@@ -133,19 +114,18 @@ kernelSuite("a quarantine, with real packets", () => {
   });
 
   it("holds at enforced peers when the host drops its rules, labels and addresses", async () => {
-    await agents.get("web")?.stop();
-    startAgent("web", ["--addresses", "10.1.0.99"]);
+    await web.stopAgent();
+    web.startAgent({ args: ["--addresses", "10.1.0.99"] });
     await plane.must(["workload", "admit", "web", ...ADMITTED, "--replace", "role=other"]);
     await untilReported("10.1.0.99");
     await awaitConvergence(plane, HOSTS);
-    await agents.get("web")?.stop();
-    const flush = inNetns(lab.hosts.get("web")?.netns ?? "", ["nft", "flush", "ruleset"]);
-    await runTool(flush[0] ?? "ip", flush.slice(1));
+    await web.stopAgent();
+    await web.nft("flush", "ruleset");
     await expectBlocked(["web>db", "web>lab", "db>web"]);
   });
 
   it("ends with --release", async () => {
-    startAgent("web");
+    web.startAgent();
     await plane.must(["quarantine", "web", "--release", "--wait=60"]);
     await expectBlocked([]);
   });

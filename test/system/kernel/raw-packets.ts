@@ -1,5 +1,5 @@
 import { inNetns, runTool } from "@ringwall/devenv";
-import type { Machine } from "../../support/kernel/machine.ts";
+import type { Namespace } from "../../support/lab/namespace.ts";
 
 /** Node has no raw sockets. Perl and its Socket module are part of every Debian system. */
 const SEND = `
@@ -11,8 +11,8 @@ const SEND = `
 
 /** Sends IPv4 packets of any IP protocol from one machine of a lab to another. */
 export async function sendRaw(
-  from: Machine,
-  to: Pick<Machine, "address">,
+  from: Namespace,
+  to: Pick<Namespace, "address">,
   protocol: number,
   count = 1,
 ): Promise<void> {

@@ -1,14 +1,11 @@
-import { rm, writeFile } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { expect, it, onTestFinished } from "vitest";
 import { unpackRelease } from "../../release/compatibility/released-agent/unpack-release.ts";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { Machine } from "../../support/kernel/machine.ts";
 import { awaitRecording, expectFlows, flowTables } from "../../support/kernel/recorded-flows.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../support/plane/estate.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -47,7 +44,7 @@ const LAYOUTS = {
 };
 
 interface Path {
-  readonly from: Machine;
+  readonly from: Host;
   readonly address: string;
   readonly isFiltered: boolean;
 }
@@ -100,39 +97,30 @@ kernelSuite("an agent of release 0ebe184 with guests", () => {
     async (layout, rulesets) => {
       const release = await unpackRelease("0ebe184");
       onTestFinished(() => rm(release, { recursive: true, force: true }));
-      await using plane = await ControlPlane.start();
-      await using lab = await Netlab.open("ra");
-      using _bus = await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port));
-      const add = (name: "hv" | "outside") =>
-        Machine.add(lab, name, { addresses: [`${ADDRESSES[name]}/24`], ports });
-      await using host = await add("hv");
-      await using outside = await add("outside");
-      await using db = await host.addGuest(lab, "db", ADDRESSES.db, ports);
-      await using web = await host.addGuest(lab, "web", ADDRESSES.web, ports);
-      await outside.sh(`ip route add 10.30.0.0/24 via ${ADDRESSES.hv}`);
+      const args = ["--addresses", ADDRESSES.hv];
+      const released = { args, main: join(release, "services/agent/src/main.ts") };
+      await using lab = await Lab.start({
+        hosts: {
+          hv: { addresses: [`${ADDRESSES.hv}/24`], labels: "app=a", agent: released },
+          outside: { addresses: [`${ADDRESSES.outside}/24`] },
+        },
+        guests: {
+          db: { host: "hv", address: ADDRESSES.db, labels: "app=a" },
+          web: { host: "hv", address: ADDRESSES.web, labels: "app=a" },
+        },
+        ports,
+        documents: [ENFORCED, ...rulesets].map((each) => JSON.stringify(each)).join("\n---\n"),
+      });
+      const { plane } = lab;
+      const [host, outside, web] = [lab.host("hv"), lab.host("outside"), lab.host("web")];
       const paths = [
         { from: outside, address: ADDRESSES.hv, isFiltered: true },
         { from: outside, address: ADDRESSES.web, isFiltered: true },
         { from: web, address: ADDRESSES.db, isFiltered: true },
         { from: host, address: ADDRESSES.outside, isFiltered: layout === "ordered" },
       ];
-      const machines = [host, outside, db, web];
+      const machines = [host, outside, lab.host("db"), web];
       for (const machine of machines) await machine.nft(LEAKS);
-
-      const documents = [ENFORCED, ...rulesets].map((each) => JSON.stringify(each));
-      await plane.must(["apply", "-f", "-"], documents.join("\n---\n"));
-      await plane.must(["workload", "admit", "hv", ...ADMITTED, "app=a"]);
-      for (const name of ["db", "web"]) {
-        await plane.must(["workload", "admit", name, "--host", "hv", "app=a"]);
-      }
-      const guests = join(host.directory, "guests.yaml");
-      await writeFile(guests, `db: ${ADDRESSES.db}\nweb: ${ADDRESSES.web}\n`);
-      const args = ["--guests", guests, "--addresses", ADDRESSES.hv];
-      const options = { stateDir: join(plane.directory, "hv"), natsUrl: BUS_URLS.v4, args };
-      const main = join(release, "services/agent/src/main.ts");
-      let agent = new AgentProcess(host.host, { ...options, main });
-      await using _agent = { [Symbol.asyncDispose]: () => agent.crash() };
-      await plane.synced(3);
       const before = await awaitRecording(host);
       for (const { from, address } of paths) {
         await from.peer.hold(address, { protocol: "tcp", address, port: ALLOWED }, 30_000);
@@ -140,10 +128,9 @@ kernelSuite("an agent of release 0ebe184 with guests", () => {
       }
 
       const wrong = await underTraffic(paths, async (loaded) => {
-        expect(await agent.stop()).toBe(0);
-        args.push("--drift-interval-ms", "1000");
-        agent = new AgentProcess(host.host, options);
-        const status = async () => JSON.stringify((await agent.status()) ?? {});
+        expect(await host.agent.stop()).toBe(0);
+        host.startAgent({ args: [...args, "--drift-interval-ms", "1000"] });
+        const status = async () => JSON.stringify((await host.agent.status()) ?? {});
         const isUp = (text: string) =>
           text.includes('"phase":"open"') && text.includes('"bound":2');
         await eventually("the new agent has its guests", status, isUp, DEADLINE_MS);
@@ -159,17 +146,17 @@ kernelSuite("an agent of release 0ebe184 with guests", () => {
       await expectFlows(plane, ["app=a"], ONCE, ["db 1", "hv 1", "web 1"]);
       await expectFlows(plane, ["app=a", "--outbound"], ONCE, [`${ADDRESSES.outside} 1`, "db 1"]);
       expect(await flowTables(host)).toEqual(before);
-      expect(await agent.status(), agent.log).toMatchObject({
+      expect(await host.agent.status(), host.agent.log).toMatchObject({
         driftCount: 0,
         flows: { driftCount: 0, problems: [] },
       });
-      expect(agent.log).not.toMatch(/repaired|recording failed/);
+      expect(host.agent.log).not.toMatch(/repaired|recording failed/);
 
       for (const suffix of ["", "_out", "_guests"])
         await host.nft(`flush table inet ringwall_seen${suffix}`);
       const isRepaired = (log: string) => log.match(/flow table repaired/g)?.length === 3;
-      await eventually("real drift is reported", () => agent.log, isRepaired, DEADLINE_MS);
-      expect(await agent.status()).toMatchObject({ flows: { driftCount: 3 } });
+      await eventually("real drift is reported", () => host.agent.log, isRepaired, DEADLINE_MS);
+      expect(await host.agent.status()).toMatchObject({ flows: { driftCount: 3 } });
     },
   );
 });

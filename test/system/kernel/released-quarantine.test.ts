@@ -1,14 +1,10 @@
-import { rm, writeFile } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { expect, it, onTestFinished } from "vitest";
 import { unpackRelease } from "../../release/compatibility/released-agent/unpack-release.ts";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { Machine } from "../../support/kernel/machine.ts";
 import { awaitRecording, expectFlows, flowTables } from "../../support/kernel/recorded-flows.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../support/plane/estate.ts";
+import { Lab } from "../../support/lab/lab.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -53,46 +49,38 @@ kernelSuite("a quarantined host with an agent of release 0ebe184", () => {
   it("is named as too old, and an upgrade isolates it and keeps its guests' flows", async () => {
     const release = await unpackRelease("0ebe184");
     onTestFinished(() => rm(release, { recursive: true, force: true }));
-    await using plane = await ControlPlane.start();
-    await using lab = await Netlab.open("rq");
-    using _bus = await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port));
-    const add = (name: Name) =>
-      Machine.add(lab, name, { addresses: [`${ADDRESSES[name]}/24`], ports });
-    await using hv = await add("hv");
-    await using outside = await add("outside");
-    await using db = await hv.addGuest(lab, "db", ADDRESSES.db, ports);
-    await using web = await hv.addGuest(lab, "web", ADDRESSES.web, ports);
-    await outside.sh(`ip route add 10.30.0.0/24 via ${ADDRESSES.hv}`);
-    const machines = { hv, outside, db, web };
+    const args = ["--addresses", ADDRESSES.hv];
+    const agent = { args, main: join(release, "services/agent/src/main.ts") };
+    await using lab = await Lab.start({
+      hosts: {
+        hv: { addresses: [`${ADDRESSES.hv}/24`], labels: "app=a", agent },
+        outside: { addresses: [`${ADDRESSES.outside}/24`] },
+      },
+      guests: {
+        db: { host: "hv", address: ADDRESSES.db, labels: "app=a" },
+        web: { host: "hv", address: ADDRESSES.web, labels: "app=a" },
+      },
+      ports,
+      documents: DOCUMENTS,
+    });
+    const { plane } = lab;
+    const hv = lab.host("hv");
     const expectPassing = async (kind: "new" | "open", wanted: readonly Path[]) => {
       const passing = [];
       for (const path of ALL) {
         const [from, to] = path;
-        const { peer } = machines[from];
+        const { peer } = lab.host(from);
         const timeoutMs = wanted.includes(path) ? DEADLINE_MS : SILENCE_MS;
         const call = kind === "new" ? peer.try(attempt(to), timeoutMs) : peer.echo(to, timeoutMs);
         if ((await call) === "open") passing.push(path);
       }
       expect(passing, `${kind} connections`).toEqual(wanted);
     };
-    const json = async (...args: string[]) => JSON.parse(await plane.must([...args, "--json"]));
 
-    await plane.must(["apply", "-f", "-"], DOCUMENTS);
-    await plane.must(["workload", "admit", "hv", ...ADMITTED, "app=a"]);
-    for (const name of ["db", "web"])
-      await plane.must(["workload", "admit", name, "--host", "hv", "app=a"]);
-    const guests = join(hv.directory, "guests.yaml");
-    await writeFile(guests, `db: ${ADDRESSES.db}\nweb: ${ADDRESSES.web}\n`);
-    const args = ["--guests", guests, "--addresses", ADDRESSES.hv];
-    const options = { stateDir: join(plane.directory, "hv"), natsUrl: BUS_URLS.v4, args };
-    const main = join(release, "services/agent/src/main.ts");
-    let agent = new AgentProcess(hv.host, { ...options, main });
-    await using _agent = { [Symbol.asyncDispose]: () => agent.crash() };
-    await plane.synced(3);
     const tablesBefore = await awaitRecording(hv);
-    for (const [from, to] of ALL) await machines[from].peer.hold(to, attempt(to), DEADLINE_MS);
+    for (const [from, to] of ALL) await lab.host(from).peer.hold(to, attempt(to), DEADLINE_MS);
     for (const [from, to] of FORWARDED) {
-      expect(await machines[from].peer.try(attempt(to, ONCE), DEADLINE_MS)).toBe("open");
+      expect(await lab.host(from).peer.try(attempt(to, ONCE), DEADLINE_MS)).toBe("open");
     }
 
     const output = await plane.must(["quarantine", "hv", "--wait=120"]);
@@ -101,11 +89,11 @@ kernelSuite("a quarantined host with an agent of release 0ebe184", () => {
     await expectPassing("new", FORWARDED);
     await expectPassing("open", ALL);
 
-    expect(await agent.stop()).toBe(0);
-    agent = new AgentProcess(hv.host, options);
+    expect(await hv.agent.stop()).toBe(0);
+    hv.startAgent({ args });
     const { notCut } = await eventually(
       "the command promises the cut",
-      () => json("quarantine", "--list"),
+      () => lab.json("quarantine --list"),
       (list) => list.notCut.keepConnections.length === 0,
       DEADLINE_MS,
     );
@@ -119,6 +107,6 @@ kernelSuite("a quarantined host with an agent of release 0ebe184", () => {
     await plane.must(["quarantine", "hv", "--release", "--wait=120"]);
     await expectPassing("new", ALL);
     expect(await hv.nft("list", "chains")).not.toContain("quarantine");
-    expect(agent.log).not.toMatch(/repaired|recording failed/);
+    expect(hv.agent.log).not.toMatch(/repaired|recording failed/);
   }, 400_000);
 });

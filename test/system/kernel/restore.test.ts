@@ -1,13 +1,9 @@
-import { join } from "node:path";
-import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
 import { createTestPerson, eventually } from "@ringwall/testkit";
 import { AgentState } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { awaitConvergence } from "../../support/kernel/convergence.ts";
-import { Machine } from "../../support/kernel/machine.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../support/plane/estate.ts";
+import { Lab } from "../../support/lab/lab.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { restoreStore } from "../../support/plane/restore.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
@@ -18,27 +14,17 @@ const SILENT_MS = 700;
 const ruleset = (name: string, peer: string, match: string) =>
   `kind: Ruleset\nname: ${name}\nscope: role=db\nrules:\n  - peers: [{ ${peer} }]\n    ${match}\n`;
 const port = (number: number) => `entries: [{ protocol: tcp, ports: ["${number}"] }]`;
+const DB_RULES = ruleset("db", "cidr: 10.20.0.0/16", port(ALLOWED));
 
 // `web` has no agent, so only the rules of `db` stop it.
 kernelSuite("restores and rollbacks, with real packets", () => {
+  let lab: Lab;
   let plane: ControlPlane;
-  let lab: Netlab;
-  let bus: BusRelay;
-  let db: Machine;
-  let web: Machine;
-  let agent: AgentProcess;
   let archive: string;
 
-  function startAgent(): void {
-    const stateDir = join(plane.directory, "db");
-    agent = new AgentProcess(db.host, { stateDir, natsUrl: BUS_URLS.v4 });
-  }
-
-  const reach = (port: number, waitMs = SILENT_MS) =>
-    web.peer.try({ protocol: "tcp", port, address: db.address() }, waitMs);
-  const json = async (...args: string[]) => JSON.parse(await plane.must([...args, "--json"]));
+  const reach = (port: number) => lab.probe("web", "db", port, SILENT_MS);
   const messages = async (): Promise<string[]> =>
-    (await json("history")).commits.map(({ message }: { message: string }) => message);
+    (await lab.json("history")).commits.map(({ message }: { message: string }) => message);
   const untilState = (state: AgentState) =>
     eventually(
       "the state of db",
@@ -48,11 +34,7 @@ kernelSuite("restores and rollbacks, with real packets", () => {
     );
 
   /** Waits until `db` has the latest commit, by applying a file that is already there. */
-  const converge = () =>
-    plane.must(
-      ["apply", "-f", "-", "--wait=60"],
-      ruleset("db", "cidr: 10.20.0.0/16", port(ALLOWED)),
-    );
+  const converge = () => lab.apply(DB_RULES, "--wait=60");
 
   async function enforce(): Promise<void> {
     await plane.must(["mode", "db", "enforced"]);
@@ -62,34 +44,27 @@ kernelSuite("restores and rollbacks, with real packets", () => {
   }
 
   beforeAll(async () => {
-    plane = await ControlPlane.start();
-    archive = join(plane.directory, "archive");
-    lab = await Netlab.open("v");
-    bus = await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port));
-    const ports = [ALLOWED, DENIED].map((port) => ({ protocol: "tcp" as const, port }));
-    db = await Machine.add(lab, "db", { addresses: ["10.20.5.11/24"], ports });
-    web = await Machine.add(lab, "web", { addresses: ["10.20.7.7/24"] });
-    await plane.must(["workload", "admit", "db", ...ADMITTED, "role=db"]);
+    lab = await Lab.start({
+      hosts: {
+        db: { addresses: ["10.20.5.11/24"], labels: "role=db" },
+        web: { addresses: ["10.20.7.7/24"] },
+      },
+      ports: [ALLOWED, DENIED].map((port) => ({ protocol: "tcp", port })),
+      documents: DB_RULES,
+    });
+    plane = lab.plane;
+    archive = lab.file("archive");
     await plane.operator.report({ id: "web", labels: { role: "web" }, addresses: ["10.20.7.7"] });
-    startAgent();
-    await plane.must(["apply", "-f", "-"], ruleset("db", "cidr: 10.20.0.0/16", port(ALLOWED)));
-    await untilState(AgentState.SYNCED);
   });
 
-  afterAll(async () => {
-    await agent?.stop();
-    for (const machine of [db, web]) await machine?.[Symbol.asyncDispose]();
-    bus?.[Symbol.dispose]();
-    await lab?.[Symbol.asyncDispose]();
-    await plane?.[Symbol.asyncDispose]();
-  });
+  afterAll(() => lab?.[Symbol.asyncDispose]());
 
   it("does not roll back a commit that was confirmed after the backup", async () => {
     // On a slow machine the rollback can come before the confirmation. Then allow more time.
     for (let seconds = 10; ; seconds *= 2) {
       await plane.must(["mode", "db", "enforced", `--confirm-within=${seconds}s`]);
       const { stderr } = await plane.ringwall(["backup", archive]);
-      const deadline = (await json("status")).waiting?.confirmBy;
+      const deadline = (await lab.json("status")).waiting?.confirmBy;
       if ((await plane.ringwall(["confirm"])).code !== 0) continue;
       expect(stderr).toMatch(/commit \d+ awaits confirmation/);
       await expect.poll(() => Date.now(), POLL).toBeGreaterThan(Date.parse(deadline));
@@ -107,10 +82,10 @@ kernelSuite("restores and rollbacks, with real packets", () => {
       expect((await messages())[0]).toContain(newMachine ? "may have been" : "was confirmed");
       expect(printed).toMatch(/awaits confirmation.*waits for `ringwall confirm`/);
       expect(await plane.must(["status"])).toContain("restored from a backup");
-      expect((await json("status")).waiting).toMatchObject({ suspended: true });
+      expect((await lab.json("status")).waiting).toMatchObject({ suspended: true });
     }
     await plane.must(["confirm"]);
-    expect((await json("status")).waiting).toBeNull();
+    expect((await lab.json("status")).waiting).toBeNull();
   }, 480_000);
 
   it("keeps a quarantine that was made after the backup, or names it", async () => {
@@ -148,7 +123,7 @@ kernelSuite("restores and rollbacks, with real packets", () => {
   it("delivers a quarantine to a host that lacks a commit whose rollback an author obstructs", async () => {
     await enforce();
     const author = ["--context", await createTestPerson(plane.nats.url, "ann", "author")];
-    await agent.stop();
+    await lab.host("db").stopAgent();
     const service = `kind: Service\nname: ssh\n${port(DENIED)}\n`;
     const opens = ruleset("opens", "cidr: 10.20.0.0/16", "services: [ssh]");
     const obstacle = ruleset("obstacle", "cidr: 192.0.2.0/24", "services: [ssh]");
@@ -157,10 +132,10 @@ kernelSuite("restores and rollbacks, with real packets", () => {
       await plane.must(["apply", "-f", "-", ...flags], `${service}---\n${opens}`);
       if ((await plane.ringwall(["apply", "-f", "-", ...author], obstacle)).code === 0) break;
     }
-    const isOver = async () => (await json("status")).waiting?.problem !== "";
+    const isOver = async () => (await lab.json("status")).waiting?.problem !== "";
     await expect.poll(isOver, POLL).toBe(true);
     await plane.must(["quarantine", "web"]);
-    startAgent();
+    lab.host("db").startAgent();
     await expect.poll(() => reach(ALLOWED), POLL).toBe("silent");
     await untilState(AgentState.SYNCED);
 

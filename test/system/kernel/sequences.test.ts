@@ -1,14 +1,11 @@
-import { BusRelay } from "@ringwall/devenv";
 import { expect, it, onTestFailed } from "vitest";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { PatientOperator } from "../../support/plane/patient-operator.ts";
 import { SEED } from "../../support/seed.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 import { Checker } from "./sequences/checker.ts";
 import { drawSequence } from "./sequences/draw.ts";
 import { SHORT_SEEDS } from "./sequences/draw-recoveries.ts";
-import { Fleet } from "./sequences/fleet.ts";
-import { Network } from "./sequences/network.ts";
+import { SequenceFleet } from "./sequences/fleet.ts";
 
 /** Set RINGWALL_SEED to run other seeds, separated by commas. */
 const CHOSEN_SEEDS = process.env.RINGWALL_SEED?.split(",").map(Number);
@@ -23,14 +20,8 @@ kernelSuite("random sequences of changes on a real fleet", () => {
 
   async function run(seed: number): Promise<void> {
     onTestFailed(() => void process.stdout.write(`sequences: RINGWALL_SEED=${seed}\n`));
-    await using plane = await ControlPlane.start();
-    await using network = await Network.open();
-    const { url } = plane.nats;
-    using _bus = await BusRelay.open(network.lab, plane.directory, Number(new URL(url).port));
-    await using fleet = new Fleet(plane, network);
-    const operator = new PatientOperator(plane.bus);
-    const checker = new Checker(fleet, operator);
-    await fleet.start();
+    await using fleet = await SequenceFleet.open();
+    const checker = new Checker(fleet, new PatientOperator(fleet.plane.bus));
     const done = [];
     for (const step of drawSequence(seed)) {
       done.push(JSON.stringify({ ...step, documents: undefined }));

@@ -1,11 +1,8 @@
-import { join } from "node:path";
-import { BUS_URLS, BusRelay, Netlab } from "@ringwall/devenv";
+import { BUS_URLS } from "@ringwall/devenv";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { Machine } from "../../support/kernel/machine.ts";
 import { runIn } from "../../support/kernel/packet-probes.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../support/plane/estate.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const PORT = 8080;
@@ -48,43 +45,29 @@ const FAMILIES = [
 ] as const;
 
 kernelSuite("an agent whose addresses change", () => {
-  const resources = new AsyncDisposableStack();
-  let plane: ControlPlane;
-  let lab: Netlab;
-  let server: Machine;
+  let lab: Lab;
+  let server: Host;
 
   async function addHost(name: string, role: string, addresses: string[], natsUrl: string) {
-    const ports = [{ protocol: "tcp", port: PORT }] as const;
-    const machine = resources.use(await Machine.add(lab, name, { addresses, ports }));
-    await plane.must(["workload", "admit", name, ...ADMITTED, `role=${role}`]);
-    const agent = new AgentProcess(machine.host, {
-      stateDir: join(machine.directory, "state"),
-      natsUrl,
-      environment: { NODE_OPTIONS: `--import=${NO_TIMEOUTS}` },
-    });
-    resources.defer(() => agent.crash());
-    return { machine, agent };
+    const host = await lab.addHost(name, { addresses, labels: `role=${role}` });
+    host.startAgent({ natsUrl, environment: { NODE_OPTIONS: `--import=${NO_TIMEOUTS}` } });
+    return host;
   }
 
   const serverTable = () =>
     expect.poll(() => server.nft("list", "table", "inet", "ringwall"), DEADLINE);
 
   beforeAll(async () => {
-    plane = resources.use(await ControlPlane.start());
-    lab = resources.use(await Netlab.open("sa"));
-    resources.use(await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port)));
+    lab = await Lab.start({ ports: [{ protocol: "tcp", port: PORT }], documents: DOCUMENTS });
     // As behind a router, NATS cannot answer the link-local source that stands in for a tentative address.
-    await runIn(lab.switchNetns, ["nft", "-f", "-"], NO_LINK_LOCAL);
-    await plane.must(["apply", "-f", "-"], DOCUMENTS);
-    server = (await addHost("server", "server", ["10.1.0.1/16", "fd00:1::1/64"], BUS_URLS.v4))
-      .machine;
+    await runIn(lab.net.switchNetns, ["nft", "-f", "-"], NO_LINK_LOCAL);
+    server = await addHost("server", "server", ["10.1.0.1/16", "fd00:1::1/64"], BUS_URLS.v4);
   }, 240_000);
 
-  afterAll(() => resources.disposeAsync());
+  afterAll(() => lab?.[Symbol.asyncDispose]());
 
   describe.each(FAMILIES)("over IPv$family", ({ family, natsUrl, network, length, unrelated }) => {
-    let machine: Machine;
-    let agent: AgentProcess;
+    let machine: Host;
     let number = 10;
     const cidr = () => `${network}${number}/${length}`;
     const route = `ip -${family} route replace default dev eth0`;
@@ -107,11 +90,11 @@ kernelSuite("an agent whose addresses change", () => {
       const attempt = { protocol: "tcp", address: server.address(family), port: PORT } as const;
       const [result] = await machine.peer.tryAll([attempt], SILENT_MS);
       expect(result?.outcome).not.toBe("open");
-      expect(agent.log).not.toContain("another live agent");
+      expect(machine.agent.log).not.toContain("another live agent");
     }
 
     beforeAll(async () => {
-      ({ machine, agent } = await addHost(`caller${family}`, "denied", [cidr()], natsUrl));
+      machine = await addHost(`caller${family}`, "denied", [cidr()], natsUrl);
     }, 240_000);
 
     beforeEach(expectDenied, 240_000);

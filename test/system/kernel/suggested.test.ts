@@ -1,13 +1,9 @@
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { type Attempt, BUS_URLS, BusRelay, inNetns, Netlab, Peer, runTool } from "@ringwall/devenv";
+import type { Attempt } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { ANSWER_MS } from "../../support/kernel/calls.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../support/plane/estate.ts";
+import { Lab } from "../../support/lab/lab.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 /** The role of each workload. OFFICE is a caller that is not a workload. */
@@ -65,67 +61,34 @@ interface Seen {
 }
 
 kernelSuite("the rules that `ringwall suggest` writes", () => {
-  let directory: string;
+  let lab: Lab;
   let plane: ControlPlane;
-  let lab: Netlab;
-  let bus: BusRelay;
-  let agents: readonly AgentProcess[] = [];
-  const peers = new Map<string, Peer>();
 
   beforeAll(async () => {
-    directory = await mkdtemp(join(tmpdir(), "ringwall-suggested-"));
-    plane = await ControlPlane.start();
-    lab = await Netlab.open("s");
-    bus = await BusRelay.open(lab, directory, Number(new URL(plane.nats.url).port));
-    for (const [at, name] of HOSTS.entries()) {
-      const host = await lab.addHost(name, [`10.1.0.${at + 1}/16`, `fd00:1::${at + 1}/64`]);
-      peers.set(name, await Peer.start(host, PORTS));
-    }
-    for (const [id, role] of Object.entries(ROLES)) {
-      await plane.must(["workload", "admit", id, ...ADMITTED, "app=shop", `role=${role}`]);
-    }
-    await plane.must(["apply", "-f", "-"], SIMULATED);
-    startAgents();
-    await plane.synced(agents.length);
-  }, 240_000);
+    const agent = { args: ["--flow-interval-ms", "1000"] };
+    const workloads = Object.entries(ROLES).map(
+      ([id, role]) => [id, { labels: `app=shop role=${role}`, agent }] as const,
+    );
+    const hosts = { ...Object.fromEntries(workloads), [OFFICE]: {} };
+    lab = await Lab.start({ hosts, ports: PORTS, documents: SIMULATED });
+    plane = lab.plane;
+  });
 
-  afterAll(async () => {
-    await Promise.all(agents.map((agent) => agent.stop()));
-    await Promise.all([...peers.values()].map((peer) => peer[Symbol.asyncDispose]()));
-    bus?.[Symbol.dispose]();
-    await lab?.[Symbol.asyncDispose]();
-    await plane?.[Symbol.asyncDispose]();
-    await rm(directory, { recursive: true, force: true });
-  }, 60_000);
+  afterAll(() => lab?.[Symbol.asyncDispose]());
 
-  const startAgents = () => {
-    agents = Object.keys(ROLES).flatMap((id) => {
-      const host = lab.hosts.get(id);
-      const options = {
-        stateDir: join(directory, id),
-        natsUrl: BUS_URLS.v4,
-        args: ["--flow-interval-ms", "1000"],
-      };
-      return host === undefined ? [] : [new AgentProcess(host, options)];
-    });
-  };
-  const inHost = (name: string, ...command: readonly string[]) => {
-    const [binary = "ip", ...args] = inNetns(lab.hosts.get(name)?.netns ?? "", command);
-    return runTool(binary, args);
-  };
   const attempt = (to: string, target: string, family: Family, source?: string): Attempt => {
     const [port = "", protocol = port] = target.split("/");
     return {
       protocol: protocol as Attempt["protocol"], // Targets use the `ringwall flows` format.
       port: Number(port) || 0,
-      address: addressOf(lab, to, family),
+      address: lab.host(to).address(family),
       ...(source === undefined ? {} : { source }),
     };
   };
   const outcomes = (calls: readonly Call[], waitMs?: number) =>
     Promise.all(
       calls.map(([from, to, target, family]) =>
-        peers.get(from)?.try(attempt(to, target, family), waitMs),
+        lab.host(from).peer.try(attempt(to, target, family), waitMs),
       ),
     );
   const recorded = async () => {
@@ -133,14 +96,25 @@ kernelSuite("the rules that `ringwall suggest` writes", () => {
     return flows.filter(({ answer }) => answer !== "UNANSWERED");
   };
   const enforce = async (...more: readonly string[]) => {
-    const mode = ["mode", "app=shop", "enforced", "--expect", `${agents.length}`, "--json"];
+    const mode = [
+      "mode",
+      "app=shop",
+      "enforced",
+      "--expect",
+      `${Object.keys(ROLES).length}`,
+      "--json",
+    ];
     return (JSON.parse(await plane.must([...mode, ...more])) as { seen: Seen }).seen;
   };
 
   it("admit every recorded flow, and deny unrelated ones", { timeout: 240_000 }, async () => {
     const table = ["nft", "list", "table", "inet", "ringwall_seen"];
     for (const id of Object.keys(ROLES)) {
-      const isCounting = () => inHost(id, ...table).then(Boolean, () => false);
+      const isCounting = () =>
+        lab
+          .host(id)
+          .run(...table)
+          .then(Boolean, () => false);
       await eventually(`the kernel of ${id} counts`, isCounting);
     }
     expect(new Set(await outcomes(CALLS, ANSWER_MS))).toEqual(new Set(["open"]));
@@ -166,13 +140,13 @@ kernelSuite("the rules that `ringwall suggest` writes", () => {
     // The verdict is unknown because the agents have run for less than the week that is checked.
     expect(seen).toMatchObject({ verdict: "unknown", broken: [], brokenCount: 0 });
 
-    for (const id of Object.keys(ROLES)) await inHost(id, "conntrack", "-F");
+    for (const id of Object.keys(ROLES)) await lab.host(id).forgetFlows();
     for (const { from, to, target, addresses } of rows) {
       const caller = HOSTS.find((name) => isFrom(lab, { from, addresses }, name)) ?? "";
       for (const cidr of addresses) {
         const [source = ""] = cidr.split("/");
         const again = attempt(to, target, source.includes(":") ? 6 : 4, source);
-        expect(await peers.get(caller)?.try(again, ANSWER_MS), `${from} → ${to} ${target}`).toBe(
+        expect(await lab.host(caller).peer.try(again, ANSWER_MS), `${from} → ${to} ${target}`).toBe(
           "open",
         );
       }
@@ -181,17 +155,11 @@ kernelSuite("the rules that `ringwall suggest` writes", () => {
   });
 });
 
-/** Returns a host's address in the given family. */
-function addressOf(lab: Netlab, name: string, family: Family): string {
-  const addresses = lab.hosts.get(name)?.addresses ?? [];
-  return addresses.find((each) => each.includes(":") === (family === 6))?.split("/")[0] ?? "";
-}
-
 /**
  * True if the host is the source of a row. Rows identify workloads by id and other callers by
  * address.
  */
-function isFrom(lab: Netlab, { from, addresses }: Pick<Row, "from" | "addresses">, name: string) {
-  const own = ([4, 6] as const).map((family) => addressOf(lab, name, family));
+function isFrom(lab: Lab, { from, addresses }: Pick<Row, "from" | "addresses">, name: string) {
+  const own = ([4, 6] as const).map((family) => lab.host(name).address(family));
   return from === name || addresses.some((cidr) => own.includes(cidr.split("/")[0] ?? ""));
 }

@@ -1,16 +1,16 @@
 /** A host that lets packets through against its policy must not look protected. */
-import { type ChildProcess, spawn } from "node:child_process";
+
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { stateName } from "@ringwall/client";
-import { BUS_URLS, BusRelay, inNetns, Netlab, runTool } from "@ringwall/devenv";
+import { BUS_URLS, inNetns, runTool } from "@ringwall/devenv";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { cleanEnvironment, MAIN } from "../../support/cli/command.ts";
-import { AgentProcess } from "../../support/kernel/agent-process.ts";
-import { Machine } from "../../support/kernel/machine.ts";
-import { ControlPlane } from "../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../support/plane/estate.ts";
+import type { Host } from "../../support/lab/host.ts";
+import { Lab } from "../../support/lab/lab.ts";
+import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const PORT = 8080;
@@ -31,42 +31,24 @@ printf '%s\\n' "$script" | nft "$@"
 `;
 
 kernelSuite("hosts that are not protected", () => {
+  let lab: Lab;
   let plane: ControlPlane;
-  let lab: Netlab;
-  let bus: BusRelay;
-  let web: Machine;
-  let office: Machine;
-  const guests: Machine[] = [];
-  let plainAgent: ChildProcess | undefined;
-  let agent: AgentProcess | undefined;
+  let web: Host;
+  let office: Host;
 
-  const stateDirOf = ({ host }: Machine) => join(plane.directory, "agents", host.name);
-  const json = async (...args: string[]) => JSON.parse(await plane.must([...args, "--json"]));
-  const cliOn = (machine: Machine, ...args: string[]) => {
-    const [binary = "ip", ...rest] = inNetns(machine.host.netns, [
-      "env",
-      `RINGWALL_STATE_DIR=${stateDirOf(machine)}`,
-      process.execPath,
-      MAIN,
-      ...args,
-    ]);
-    return [binary, rest] as const;
+  const cliOn = ({ host, stateDir }: Host, ...args: string[]) => {
+    const command = ["env", `RINGWALL_STATE_DIR=${stateDir}`, process.execPath, MAIN, ...args];
+    return ["ip", inNetns(host.netns, command).slice(1)] as const;
   };
-  const call = (from: Machine, address: string, timeoutMs: number) =>
+  const call = (from: Host, address: string, timeoutMs: number) =>
     from.peer.try({ protocol: "tcp", address, port: PORT }, timeoutMs);
 
-  function startAgent(machine: Machine, args: readonly string[] = []): AgentProcess {
-    const stateDir = stateDirOf(machine);
-    return new AgentProcess(machine.host, { stateDir, natsUrl: BUS_URLS.v4, args });
-  }
-
   /** Gives `web` a bridge with two guests, whose frames skip its `inet` tables. Returns the caller. */
-  async function addBridgedGuests(): Promise<Machine> {
+  async function addBridgedGuests(): Promise<Host> {
     await web.sh(`ip link add br0 up type bridge
       for file in /proc/sys/net/bridge/bridge-nf-call-*; do [ ! -e $file ] || echo 0 > $file; done`);
     const add = async (name: string, address: string) => {
-      const guest = await Machine.add(lab, name, { addresses: [], ports: PORTS });
-      guests.push(guest);
+      const guest = await lab.addHost(name, { addresses: [] });
       await web.sh(
         `ip link add ${name} up master br0 type veth peer name eth0 netns ${guest.host.netns}`,
       );
@@ -78,29 +60,19 @@ kernelSuite("hosts that are not protected", () => {
   }
 
   beforeAll(async () => {
-    plane = await ControlPlane.start();
-    lab = await Netlab.open("u");
-    bus = await BusRelay.open(lab, plane.directory, Number(new URL(plane.nats.url).port));
-    web = await Machine.add(lab, "web", { addresses: ["10.1.0.1/16"], ports: PORTS });
-    office = await Machine.add(lab, "office", { addresses: ["10.1.0.2/16"] });
-    await plane.must(["workload", "admit", "web", ...ADMITTED, "role=web"]);
+    lab = await Lab.start({ ports: PORTS });
+    plane = lab.plane;
+    web = await lab.addHost("web", { addresses: ["10.1.0.1/16"], labels: "role=web" });
+    office = await lab.addHost("office", { addresses: ["10.1.0.2/16"] });
     await plane.must(["mode", "web", "simulation"]);
-  }, 240_000);
-
-  afterAll(async () => {
-    plainAgent?.kill();
-    await agent?.stop();
-    for (const machine of [web, office, ...guests]) await machine?.[Symbol.asyncDispose]();
-    bus?.[Symbol.dispose]();
-    await lab?.[Symbol.asyncDispose]();
-    await plane?.[Symbol.asyncDispose]();
   });
+
+  afterAll(() => lab?.[Symbol.asyncDispose]());
 
   it("a host with the default backend is `not enforcing` until its port is closed", async () => {
     const env = { ...cleanEnvironment(), RINGWALL_KEYS: plane.nats.keysOf("everything") };
     const args = ["agent", "run", "--nats-url", BUS_URLS.v4, "--workload", "web"];
     const plain = spawn(...cliOn(web, ...args), { stdio: ["ignore", "pipe", "ignore"], env });
-    plainAgent = plain;
     let log = "";
     plain.stdout.on("data", (part) => {
       log += part;
@@ -130,26 +102,26 @@ kernelSuite("hosts that are not protected", () => {
     const outputs = { log, mode: mode.stderr, ...(await readOutputs()) };
     expect(saying(outputs)).toEqual(Object.keys(outputs));
     expect(outputs.doctor).toMatch(/^! not enforcing +web: .*\n.*--backend nftables/m);
-    expect((await json("status")).notEnforcing).toEqual([{ id: "web", cause: "file-backend" }]);
-    expect((await json("get", "workloads")).workloads).toMatchObject([
+    expect((await lab.json("status")).notEnforcing).toEqual([{ id: "web", cause: "file-backend" }]);
+    expect((await lab.json("get workloads")).workloads).toMatchObject([
       { mode: "enforced", state: "SYNCED", notEnforcing: "file-backend" },
     ]);
 
     plain.kill();
     await once(plain, "exit");
-    agent = startAgent(web);
-    await expect.poll(async () => (await json("status")).notEnforcing, WAIT).toBeUndefined();
+    const agent = web.startAgent();
+    await expect.poll(async () => (await lab.json("status")).notEnforcing, WAIT).toBeUndefined();
     expect(await call(office, web.address(), SILENT_MS)).toBe("silent");
     expect(saying({ log: agent.log, ...(await readOutputs()) })).toEqual([]);
   }, 240_000);
 
   it("a quarantine whose bridge table does not load is DEGRADED until it does", async () => {
-    const nft = join(plane.directory, "nft");
+    const nft = lab.file("nft");
     const refuse = () => writeFile(`${nft}.refuses`, "");
     await writeFile(nft, NFT_WITHOUT_BRIDGES, { mode: 0o755 });
     await refuse();
-    await agent?.stop();
-    agent = startAgent(web, ["--nft", nft, "--drift-interval-ms", "300"]);
+    await web.stopAgent();
+    web.startAgent({ args: ["--nft", nft, "--drift-interval-ms", "300"] });
     const state = async () => {
       const [status] = await plane.operator.statuses(30_000);
       return `${status && stateName(status.state)} ${status?.detail}`.trim();
@@ -175,7 +147,7 @@ kernelSuite("hosts that are not protected", () => {
     expect(await runTool(...cliOn(web, "agent", "status"))).toMatch(
       /^in force +the stored policy\nbridges +not cut/m,
     );
-    const bootScript = () => readFile(join(stateDirOf(web), "boot.nft"), "utf8");
+    const bootScript = () => readFile(join(web.stateDir, "boot.nft"), "utf8");
     expect(await bootScript()).toContain("quarantine");
     expect(await bootScript()).not.toContain("table bridge");
 
@@ -183,7 +155,7 @@ kernelSuite("hosts that are not protected", () => {
     await plane.must(["quarantine", "web", "--wait=60"]);
     expect(await call(guest, OTHER_GUEST, SILENT_MS)).toBe("silent");
     expect(await state()).toBe("SYNCED");
-    expect((await json("quarantine", "--list")).notCut.openBridges).toBeUndefined();
+    expect((await lab.json("quarantine --list")).notCut.openBridges).toBeUndefined();
     expect(await bootScript()).toContain("table bridge");
 
     // A table that another program has deleted, and that cannot be repaired, counts too.
@@ -196,14 +168,14 @@ kernelSuite("hosts that are not protected", () => {
   }, 240_000);
 
   it("a host that cannot report its addresses is DEGRADED until it can", async () => {
-    const file = join(plane.directory, "annotations");
+    const file = lab.file("annotations");
     await writeFile(file, "");
-    await agent?.stop();
-    agent = startAgent(web, ["--annotations", file]);
+    await web.stopAgent();
+    web.startAgent({ args: ["--annotations", file] });
     await plane.synced(1);
     await rm(file);
     await web.sh("ip address add 10.1.0.77/16 dev eth0");
-    const read = async () => (await json("get", "workloads")).workloads[0];
+    const read = async () => (await lab.json("get workloads")).workloads[0];
     await expect.poll(read, WAIT).toMatchObject({
       state: "DEGRADED",
       detail: expect.stringMatching(/^addresses not reported: .*annotations can't be read/),

@@ -12,7 +12,7 @@ import {
   TARGETS,
   targetText,
 } from "./verdicts/draw.ts";
-import { Fleet, type Probe } from "./verdicts/fleet.ts";
+import { type Probe, VerdictFleet } from "./verdicts/fleet.ts";
 import { checkOrderedPolicy } from "./verdicts/ordered.ts";
 import {
   byExplain,
@@ -43,10 +43,10 @@ interface Measurement {
 }
 
 kernelSuite("verdicts on random fleets, policies and host settings", () => {
-  let fleet: Fleet;
+  let fleet: VerdictFleet;
 
   beforeAll(async () => {
-    fleet = await Fleet.start();
+    fleet = await VerdictFleet.open();
     // Agents get no policy before the first commit.
     const first = drawPolicy(new SeededRandom(FIRST_SEED));
     await fleet.read("apply", ...(await fleet.writeRepo("policy", first)));
@@ -113,7 +113,7 @@ kernelSuite("verdicts on random fleets, policies and host settings", () => {
       );
       const [first, second] = [drawPolicy(chance), drawPolicy(chance)];
 
-      await fleet.apply(first);
+      await fleet.applyPolicy(first);
       const before = await measure(first, settings, paths);
       const repo = await fleet.writeRepo("policy", second);
       const plan = await fleet.read<{ connections: PlannedConnections }>(
@@ -121,7 +121,7 @@ kernelSuite("verdicts on random fleets, policies and host settings", () => {
         ...repo,
         "--flows",
       );
-      await fleet.apply(second);
+      await fleet.applyPolicy(second);
       const after = await measure(second, settings, paths);
       const { connections } = plan;
       compare(

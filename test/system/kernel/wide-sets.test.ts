@@ -56,12 +56,14 @@ kernelSuite("a peer of every pod", () => {
     for (const name of ["pay", "ops"]) server.put({ kind: "Namespace", metadata: { name } });
     server.put({ kind: "Node", metadata: { name: "node-1" } });
     const settings = { registrar: { environment } };
-    await using fleet = await RouteFleet.start({ root, separate: UPGRADE_ORDER, settings });
+    await using fleet = await RouteFleet.start({
+      plane: { root, separate: UPGRADE_ORDER, settings },
+    });
     const { plane } = fleet;
     const node = await fleet.add("node-1", { isNode: true, agent: released });
     await fleet.ringwall("apply -f -", DOCUMENTS);
     const attach = async (name: string) =>
-      RouteGuest.start(await fleet.lab.addHost(name, []), node, 31, {
+      RouteGuest.start(await fleet.net.addHost(name, []), node, 31, {
         role: name,
         ports: [{ protocol: "tcp", port: PORT }],
       });
@@ -79,7 +81,7 @@ kernelSuite("a peer of every pod", () => {
     createPod("pay", db);
     for (const each of [monitor, stranger]) createPod("ops", each);
     let deleteSpare = createPod("ops", spare);
-    const idle = await fleet.lab.addHost("idle", []);
+    const idle = await fleet.net.addHost("idle", []);
     const numbers = Array.from({ length: IDLE_PODS }, (_, at) => at + 1);
     const batch = (lines: (at: number) => string) =>
       `-batch - <<END\n${numbers.map(lines).join("\n")}\nEND`;

@@ -10,7 +10,8 @@ import { askedFiles, commandBlocks } from "../../../support/docs/commands.ts";
 import { matchesOutput, parseExamples } from "../../../support/docs/examples.ts";
 import { ContainerHost } from "../../../support/kernel/container-host.ts";
 import { DockerEngine } from "../../../support/kernel/docker-engine.ts";
-import { DEADLINE_MS, RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const PAGE = "docs/setup/containers.md";
@@ -26,7 +27,7 @@ kernelSuite("the containers guide", () => {
   it("takes a running stack to an enforced one, and through a route", async () => {
     await using fleet = await RouteFleet.start();
     await using host = await ContainerHost.start(fleet, 1, DockerEngine);
-    const visitor = await fleet.lab.addHost("visitor", ["10.1.0.99/16"]);
+    const visitor = await fleet.net.addHost("visitor", ["10.1.0.99/16"]);
     const folder = join(host.directory, "shop");
     await mkdir(folder);
     await writeFile(join(folder, "compose.yaml"), COMPOSE);

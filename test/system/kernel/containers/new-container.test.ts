@@ -2,7 +2,8 @@ import { eventually } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 import { ContainerHost } from "../../../support/kernel/container-host.ts";
 import { DockerEngine } from "../../../support/kernel/docker-engine.ts";
-import { DEADLINE_MS, RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 import { Probes } from "./probes.ts";
 

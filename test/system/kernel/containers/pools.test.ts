@@ -2,7 +2,8 @@ import { eventually } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 import { ContainerHost } from "../../../support/kernel/container-host.ts";
 import { DockerEngine } from "../../../support/kernel/docker-engine.ts";
-import { DEADLINE_MS, RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const SHOP = "kind: Containers\nname: shop\nproject: shop\nhosts: role=docker\n";
@@ -43,7 +44,7 @@ kernelSuite("a Docker host's networks", () => {
     expect(first).not.toContain("cidr");
 
     await engine.sh(`docker rm -f job; docker network rm jobs; ${LAN}`);
-    await host.agent?.crash();
+    await host.agent.crash();
     await host.startFollower();
     host.startAgent();
     await engine.sh(

@@ -6,7 +6,7 @@ import { bytesOfIp, isIpv6, parseIp } from "@ringwall/addresses";
 import { eventually } from "@ringwall/testkit";
 import { imageScript } from "../../../support/kernel/container-engine.ts";
 import type { ContainerHost } from "../../../support/kernel/container-host.ts";
-import { DEADLINE_MS } from "../../../support/kernel/route-fleet.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 
 export const PROBE: string = join(import.meta.dirname, "probe.pl");
 

@@ -4,7 +4,8 @@ import { eventually } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 import { ContainerHost } from "../../../support/kernel/container-host.ts";
 import { DockerEngine, NEWEST_DOCKER } from "../../../support/kernel/docker-engine.ts";
-import { DEADLINE_MS, RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const VISITOR = { 4: "10.1.0.99", 6: "fd00:1::99" } as const;
@@ -23,7 +24,7 @@ kernelSuite("calls through docker-proxy", () => {
     async (_, engine) => {
       await using fleet = await RouteFleet.start();
       await using host = await ContainerHost.start(fleet, 1, engine);
-      const visitor = await fleet.lab.addHost("visitor", [`${VISITOR[4]}/16`, `${VISITOR[6]}/64`]);
+      const visitor = await fleet.net.addHost("visitor", [`${VISITOR[4]}/16`, `${VISITOR[6]}/64`]);
       await host.engine.sh(`docker network create front; docker network create back
         run() { name=$1; shift; docker run -d --name $name --label ringwall.io/guest=$name "$@" busybox httpd -f; }
         run web --network front -p 8080:80; run app --network front; run job --network back; run vault`);

@@ -2,7 +2,8 @@ import { assignVirtualAddresses } from "@ringwall/routes";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { EngineType } from "../../../support/kernel/container-host.ts";
-import { DEADLINE_MS, RINGWALL } from "../../../support/kernel/route-fleet.ts";
+import { RINGWALL } from "../../../support/kernel/route-fleet.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { Stack } from "./stack.ts";
 
 const STEP_MS = 400_000;
@@ -174,7 +175,7 @@ export function stackSteps(kind: "Docker" | "Podman", type: EngineType): void {
     for (const { agent } of stack.hosts) {
       await until(
         "the agent is connected",
-        async () => (await agent?.status())?.phase,
+        async () => (await agent.status())?.phase,
         (phase) => phase === "open",
       );
     }

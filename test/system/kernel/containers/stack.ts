@@ -5,7 +5,8 @@ import { inNetns, type LabHost, runTool } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
 import { expect } from "vitest";
 import { ContainerHost, type EngineType } from "../../../support/kernel/container-host.ts";
-import { DEADLINE_MS, RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { type Arrival, makeProbeFolder, now, PROBE, Probes, target } from "./probes.ts";
 
 const PUBLISHED = ["10.1.0.11", "10.1.0.12", "fd00:1::11", "fd00:1::12"].map((address) =>
@@ -119,7 +120,7 @@ export class Stack implements AsyncDisposable {
 
   /** Returns the page that a machine gets from a URL, or `nothing`. */
   fetch(machine: string, url: string, seconds: number): Promise<string> {
-    const { netns = "" } = this.fleet.lab.hosts.get(machine) ?? {};
+    const { netns = "" } = this.fleet.net.hosts.get(machine) ?? {};
     const curl = ["curl", "--noproxy", "*", "-sgm", `${seconds}`, url];
     const page = runTool("ip", inNetns(netns, curl).slice(1));
     return page.then((text) => text.trim()).catch(() => "nothing");
@@ -190,7 +191,7 @@ export class Stack implements AsyncDisposable {
       };
       await eventually("all are SYNCED", unsynced, ({ length }) => length === 0, DEADLINE_MS);
     } catch (cause) {
-      const logs = this.hosts.map(({ agent }) => agent?.log.slice(-3_000));
+      const logs = this.hosts.map(({ agent }) => agent.log.slice(-3_000));
       throw new Error([await this.fleet.ringwall("get workloads"), ...logs].join("\n"), { cause });
     }
     await this.expectNoLeak();
@@ -216,7 +217,7 @@ export class Stack implements AsyncDisposable {
     await fleet.ringwall("apply -f - --wait=90", DOCUMENTS);
     await this.#probeFrom(client.host, PUBLISHED);
     // The stranger also routes the engines' first pools to hv-1, and calls the containers directly.
-    const stranger = await fleet.lab.addHost("stranger", ["10.1.0.99/16", "fd00:1::99/64"]);
+    const stranger = await fleet.net.addHost("stranger", ["10.1.0.99/16", "fd00:1::99/64"]);
     const pools = ["172.18.0", "10.89.0"];
     for (const pool of pools) {
       await runTool("ip", [
@@ -234,7 +235,7 @@ export class Stack implements AsyncDisposable {
   }
 
   async #probeFrom({ name, netns }: LabHost, targets: readonly string[]): Promise<void> {
-    const folder = join(this.fleet.plane.directory, `${name}-probe`);
+    const folder = this.fleet.file(`${name}-probe`);
     await makeProbeFolder(folder, name);
     const command = inNetns(netns, ["perl", PROBE, folder, name, ...targets]);
     this.#outsiders.push(spawn("ip", command.slice(1), { stdio: "inherit" }));

@@ -6,7 +6,8 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ContainerHost } from "../../../support/kernel/container-host.ts";
 import { NEWEST_DOCKER } from "../../../support/kernel/docker-engine.ts";
 import { NEWEST_PODMAN } from "../../../support/kernel/podman-engine.ts";
-import { DEADLINE_MS, RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const [DB, HOST, HOST6] = ["10.77.0.100", "10.1.0.11", "[fd00:1::11]"];
@@ -67,7 +68,7 @@ kernelSuite("the ways in which a container starts", () => {
     beforeAll(async () => {
       fleet = await RouteFleet.start();
       host = await ContainerHost.start(fleet, 1, type);
-      client = await fleet.lab.addHost("client", ["10.1.0.99/16", "fd00:1::99/64"]);
+      client = await fleet.net.addHost("client", ["10.1.0.99/16", "fd00:1::99/64"]);
       await host.startFollower();
       await mkdir(`${host.directory}/shop`);
       await writeFile(`${host.directory}/shop/compose.yaml`, COMPOSE);
@@ -88,12 +89,12 @@ kernelSuite("the ways in which a container starts", () => {
 
     it("gives its service the flows of a job that the agent never saw running", async () => {
       await fleet.shows("flows compose/project=shop", /complete|FROM|no flows/);
-      host.agent?.signal("SIGSTOP");
+      host.agent.signal("SIGSTOP");
       try {
         const job = `busybox sh -c '${fetch(DB)}; busybox sleep 1'`;
         await sh(`docker run --rm --network net ${labels("backup")} busybox ${job}`);
       } finally {
-        host.agent?.signal("SIGCONT");
+        host.agent.signal("SIGCONT");
       }
       await fleet.shows("flows compose/service=db", /shop_backup_hv-1 +shop_db_hv-1 +80\/tcp/);
       await fleet.shows("suggest compose/service=db", /compose\/service=backup/);
@@ -139,7 +140,7 @@ kernelSuite("the ways in which a container starts", () => {
         expect(await reaches("early-hook")).toBe(true);
       }
       await serve("heir", "--network net", "built");
-      const status = async () => JSON.stringify(await host.agent?.status());
+      const status = async () => JSON.stringify(await host.agent.status());
       await eventually(
         "a note",
         status,

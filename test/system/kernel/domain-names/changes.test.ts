@@ -27,7 +27,7 @@ kernelSuite("rules by domain name while policies change", () => {
   const expectFirstPackets = () => expectCase(network, network.paths(), newAddressCase);
 
   beforeAll(async () => {
-    fleet = await NameFleet.open("nc", []);
+    fleet = await NameFleet.open([]);
     network = fleet.network;
   });
 
@@ -78,12 +78,15 @@ kernelSuite("rules by domain name while policies change", () => {
 
   it("lets an admin deny override a learned address", async () => {
     const [denied = "", ...others] = await network.expectAnswers();
-    await fleet.apply(`kind: Ruleset
+    await fleet.apply(
+      `kind: Ruleset
 name: guardrail
 tier: admin
 scope: names=yes
 outbound: [{ action: deny, peers: [{ cidr: ${denied}/32 }], entries: [{ protocol: any }] }]
-`);
+`,
+      "--wait=90",
+    );
     await network.expectClosed([denied]);
     await network.expectOpen(others);
   });
@@ -110,7 +113,7 @@ outbound: [{ action: deny, peers: [{ cidr: ${denied}/32 }], entries: [{ protocol
         peers: domains.map((domain) => ({ domain })),
         entries: [{ protocol: "any" }],
       }));
-      return fleet.apply(JSON.stringify({ kind: "Ruleset", name, scope, outbound }));
+      return fleet.apply(JSON.stringify({ kind: "Ruleset", name, scope, outbound }), "--wait=90");
     };
     // With the fleet's own pattern, these make 1,024.
     const filling = Array.from({ length: 31 }, (_, rule) =>

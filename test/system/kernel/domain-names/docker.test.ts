@@ -28,7 +28,7 @@ kernelSuite("rules by domain name in Docker containers", () => {
   const paths: Path[] = [];
 
   beforeAll(async () => {
-    fleet = await NameFleet.open("nd", undefined, ["--dns-resolvers", `auto,${STUB}`]);
+    fleet = await NameFleet.open(undefined, ["--dns-resolvers", `auto,${STUB}`]);
     const { lab } = fleet.network;
     await fleet.network.peer("node").call("serveDns", [STUB]);
     docker = await DockerEngine.start(

@@ -26,7 +26,7 @@ kernelSuite("rules by domain name under faults", () => {
   const flush = () => network.lab.nft("node", `flush ruleset\n${OTHER_SOFTWARE}`);
 
   beforeAll(async () => {
-    fleet = await NameFleet.open("nf");
+    fleet = await NameFleet.open();
     network = fleet.network;
   });
 

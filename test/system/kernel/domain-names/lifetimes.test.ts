@@ -41,7 +41,7 @@ kernelSuite("the lifetime and the bounds of learned addresses", () => {
       ?.join() ?? "";
 
   beforeAll(async () => {
-    fleet = await NameFleet.open("nl");
+    fleet = await NameFleet.open();
     network = fleet.network;
   });
 

@@ -19,7 +19,7 @@ kernelSuite("rules by domain name on every path to a resolver", () => {
   let network: NameNetwork;
 
   beforeAll(async () => {
-    fleet = await NameFleet.open("np");
+    fleet = await NameFleet.open();
     network = fleet.network;
   });
 

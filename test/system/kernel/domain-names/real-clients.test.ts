@@ -78,10 +78,10 @@ kernelSuite("rules by domain name with real programs in a guest", () => {
       ...["nginx", "haproxy", "liblua5.3-0", "libopentracing-c-wrapper0", "libopentracing1"],
       ...["unbound", "libevent-2.1-7", "libprotobuf-c1", "libpython3.11", "libnghttp2-14"],
     );
-    fleet = await NameFleet.open("nx", undefined, ARGS);
+    fleet = await NameFleet.open(undefined, ARGS);
     network = fleet.network;
     await network.peer("far").call("serveHttp", ADDRESSES.far, 80);
-    await fleet.apply(WEB_RULE);
+    await fleet.apply(WEB_RULE, "--wait=90");
   }, FETCH_MS);
 
   afterAll(() => fleet?.[Symbol.asyncDispose]());

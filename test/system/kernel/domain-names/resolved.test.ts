@@ -58,7 +58,7 @@ kernelSuite("rules by domain name behind systemd-resolved, without --dns-resolve
       "dbus-daemon",
       "libdbus-1-3",
     );
-    fleet = await NameFleet.open("nr");
+    fleet = await NameFleet.open();
     for (const name of ["run/systemd", "run/dbus", "systemd"])
       await mkdir(fleet.file(name), { recursive: true });
     const etc = await fleet.withEtc("host", {

@@ -1,14 +1,9 @@
 import { spawn } from "node:child_process";
 import { inNetns } from "@ringwall/devenv";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import {
-  API,
-  apiCall,
-  DEADLINE_MS,
-  RINGWALL,
-  RouteFleet,
-} from "../../../support/kernel/route-fleet.ts";
+import { API, apiCall, RINGWALL, RouteFleet } from "../../../support/kernel/route-fleet.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const WAIT = { timeout: DEADLINE_MS, interval: 250 };

@@ -17,8 +17,9 @@ import {
   hasServers,
   REPLICA,
 } from "../../../support/kernel/route-database.ts";
-import { API, DEADLINE_MS, RINGWALL, RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { API, RINGWALL, RouteFleet } from "../../../support/kernel/route-fleet.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const REFUSED = "ECONNREFUSED";
@@ -163,12 +164,12 @@ kernelSuite("a database beside a web server", () => {
       const writer = await startClient("writer", primary.name);
       const expectNginxUndisturbed = await watchNginx();
       // The route is held back until the pool has reconnected to the demoted host. Only a reset moves it then.
-      web.agent?.signal("SIGSTOP");
+      web.agent.signal("SIGSTOP");
       try {
         await primary.demote();
         await writer.until(READ_ONLY);
       } finally {
-        web.agent?.signal("SIGCONT");
+        web.agent.signal("SIGCONT");
       }
       await fleet.untilHealth({ "db-1": "failing", "db-2": "failing" }, DB);
       const followedMs = monotonicMs();

@@ -3,14 +3,9 @@ import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { eventually, freePort } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import {
-  API,
-  apiCall,
-  BASE_DOCUMENTS,
-  DEADLINE_MS,
-  RouteFleet,
-} from "../../../support/kernel/route-fleet.ts";
+import { API, apiCall, BASE_DOCUMENTS, RouteFleet } from "../../../support/kernel/route-fleet.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const ports = [{ protocol: "tcp", port: 8080 }] as const;
@@ -45,7 +40,7 @@ kernelSuite("a route with a fallback and refuseFailing", () => {
     await once(receiver.listen(port, "127.0.0.1"), "listening");
     const sink = `127.0.0.1:${port}`;
     const environment = { RINGWALL_ALERT_HOSTS: sink, RINGWALL_ALERT_DELAY_MS: "500" };
-    fleet = await RouteFleet.start({ settings: { "control-plane": { environment } } });
+    fleet = await RouteFleet.start({ plane: { settings: { "control-plane": { environment } } } });
     const add = (zone: string) => {
       const annotations = {
         "endpoint.aether.io/port": "8080",
@@ -69,7 +64,7 @@ kernelSuite("a route with a fallback and refuseFailing", () => {
 
   const answers = async () => Object.keys(await web.peer.spread(apiCall(8080), 40, 8, 20_000));
   const explain = (flags = "") => fleet.ringwall(`explain route web ${API}${flags}`);
-  const status = async () => JSON.parse(await fleet.ringwall("status --json"));
+  const status = () => fleet.json("status");
   const alerted = (pattern: RegExp) =>
     eventually(
       String(pattern),
@@ -105,7 +100,7 @@ kernelSuite("a route with a fallback and refuseFailing", () => {
   it("uses no failing endpoint when all fail, and reports that", async () => {
     await second.killServer();
     await fleet.untilHealth({ "api-b": "failing" });
-    const { policy } = JSON.parse(await fleet.ringwall("get policy web --json"));
+    const { policy } = await fleet.json("get policy web");
     expect(JSON.stringify(policy.outboundRoutes)).not.toContain("@8080");
     expect(await answers()).toEqual(["refused"]);
     await fleet.shows("status", /routes +no healthy endpoint, calls refused: shop\/api/);

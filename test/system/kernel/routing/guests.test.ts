@@ -6,12 +6,12 @@ import {
   BASE_DOCUMENTS,
   callsDuring,
   canaryRoute,
-  DEADLINE_MS,
   deviations,
   RouteFleet,
 } from "../../../support/kernel/route-fleet.ts";
 import type { RouteGuest } from "../../../support/kernel/route-guest.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const PORTS = [
@@ -156,7 +156,7 @@ ${list}: [{ action: deny, peers: [{ workloads: ${peer} }], entries: [tcp/8080] }
       hv.startAgent();
       await eventually(
         "the session",
-        () => hv.agent?.status(),
+        () => hv.agent.status(),
         (status) => status?.phase === "open",
         DEADLINE_MS,
       );

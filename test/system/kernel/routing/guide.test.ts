@@ -1,7 +1,6 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
 import { promisify } from "node:util";
 import { inNetns } from "@ringwall/devenv";
 import { expect, it, onTestFinished } from "vitest";
@@ -59,7 +58,7 @@ kernelSuite("the routes guide", () => {
     const fleet = await RouteFleet.start();
     onTestFinished(() => fleet[Symbol.asyncDispose]());
     const files = askedFiles(PAGE);
-    for (const { name, text } of files) await writeFile(join(fleet.plane.directory, name), text);
+    for (const { name, text } of files) await writeFile(fleet.file(name), text);
     const web = await fleet.add("web-1", { service: "shop/web" });
     const servers = new Map<string, ApiServer>();
     for (const [name, [version, port]] of Object.entries(HOSTS)) {

@@ -9,11 +9,11 @@ import {
   BASE_DOCUMENTS,
   callsDuring,
   canaryRoute,
-  DEADLINE_MS,
   RINGWALL,
   RouteFleet,
 } from "../../../support/kernel/route-fleet.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const CALL = apiCall(8080);
@@ -51,7 +51,7 @@ kernelSuite("calls avoid what is dead", () => {
       RINGWALL_ALERT_HOSTS: sink,
       RINGWALL_ALERT_DELAY_MS: "500",
     };
-    fleet = await RouteFleet.start({ settings: { "control-plane": { environment } } });
+    fleet = await RouteFleet.start({ plane: { settings: { "control-plane": { environment } } } });
     web = await fleet.add("web", { service: "shop/web", ports });
     one = await add("api-1", "v1", { "endpoint.ringwall.io/check": "tcp" });
     two = await add("api-2", "v1", { "endpoint.ringwall.io/check": "tcp" });
@@ -87,7 +87,7 @@ kernelSuite("calls avoid what is dead", () => {
   it("leaves out a crashed backend, says why, and changes no firewall rule", async () => {
     await route({ v1: 1 });
     const firewall = async () => {
-      const { policy } = JSON.parse(await fleet.ringwall("get policy web --json"));
+      const { policy } = await fleet.json("get policy web");
       return JSON.stringify({ ...policy, outboundRoutes: undefined, version: undefined });
     };
     const before = await firewall();

@@ -37,10 +37,12 @@ kernelSuite("a route for all pods", () => {
     for (const name of ["pay", "shop"]) server.put({ kind: "Namespace", metadata: { name } });
     server.put({ kind: "Node", metadata: { name: "node-1" } });
     const environment = { ...cluster.environment, RINGWALL_GATEWAY_ROUTES: "on" };
-    await using fleet = await RouteFleet.start({ settings: { "control-plane": { environment } } });
+    await using fleet = await RouteFleet.start({
+      plane: { settings: { "control-plane": { environment } } },
+    });
     const node = await fleet.add("node-1", { isNode: true, agent: released });
     const start = async (namespace: string, name: string) => {
-      const machine = await fleet.lab.addHost(name, []);
+      const machine = await fleet.net.addHost(name, []);
       const guest = await RouteGuest.start(machine, node, 31, { role: name, ports });
       server.put(pod(namespace, name, guest.addresses[0]));
       return guest;
@@ -60,7 +62,7 @@ kernelSuite("a route for all pods", () => {
       expect
         .poll(async () => Object.keys(await web.peer.spread(CALL, 40, 4, 20_000)).sort(), POLL)
         .toEqual(names);
-    const webPolicy = async () => JSON.parse(await fleet.ringwall("get policy shop/web --json"));
+    const webPolicy = () => fleet.json("get policy shop/web");
     const switchAgent = async (agent: { main?: string; args: string[] }, holder?: string) => {
       await node.stopAgent();
       node.startAgent(agent);

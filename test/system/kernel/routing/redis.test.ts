@@ -9,8 +9,9 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "v
 import { RouteClient } from "../../../support/kernel/route-client.ts";
 import { monotonicMs, REDIS_PASSWORD } from "../../../support/kernel/route-client-calls.ts";
 import { DATABASE_RULES, DB, guideFile } from "../../../support/kernel/route-database.ts";
-import { DEADLINE_MS, RouteFleet } from "../../../support/kernel/route-fleet.ts";
+import { RouteFleet } from "../../../support/kernel/route-fleet.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const CACHE = "shop/cache";
@@ -117,7 +118,7 @@ kernelSuite("a route to the master of Redis", () => {
     it("does not wait for an agent whose host shuts down", async () => {
       // Only the agent's own mount namespace gets the file that systemd writes at a shutdown.
       const shutdown = "mount -t tmpfs shutdown /run && touch /run/nologin";
-      await runTool("nsenter", ["-t", String(master.agent?.pid), "-m", "sh", "-c", shutdown]);
+      await runTool("nsenter", ["-t", String(master.agent.pid), "-m", "sh", "-c", shutdown]);
       await master.stopAgent();
       // After a mere restart, this would take longer than the deadline.
       await fleet.untilHealth({ [master.name]: "silent" });
@@ -183,7 +184,7 @@ kernelSuite("a route to the master of Redis", () => {
           `${annotations}#[shop/api]\nendpoint.aether.io/port="8080"\n`,
         );
         await fleet.shows("status", /repeats\s+endpoint.aether.io\/port/);
-        expect(master.agent?.log).toContain("repeats endpoint.aether.io/port");
+        expect(master.agent.log).toContain("repeats endpoint.aether.io/port");
         await master.annotate(
           `${annotations}endpoint.ringwall.io/check-sent="${CHECK_PASSWORD}"\n`,
         );

@@ -6,7 +6,6 @@ import { ANSWER_MS } from "../../../support/kernel/calls.ts";
 import type { Annotations } from "../../../support/kernel/route-annotations.ts";
 import {
   BASE_DOCUMENTS,
-  DEADLINE_MS,
   deviations,
   RINGWALL,
   RouteFleet,
@@ -14,6 +13,7 @@ import {
 } from "../../../support/kernel/route-fleet.ts";
 import type { RouteGuest } from "../../../support/kernel/route-guest.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
+import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { SEED } from "../../../support/seed.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 import {
@@ -143,7 +143,7 @@ kernelSuite("random services, routes, weights, ports, families and failures", ()
     }
     await (guest ? guest.annotate(described, hasV6) : host.annotate(described));
     if (drains.delete(name)) await host.sh(`${drain} --undo`);
-    host.startAgent();
+    if (!host.isAgentRunning) host.startAgent();
   }
 
   async function cause(event: Event): Promise<void> {

@@ -15,7 +15,7 @@ import { AgentState, type WorkloadStatus } from "@ringwall/wire";
 import { findOutdated } from "../../../support/kernel/convergence.ts";
 import { PacketOracle } from "../../../support/oracle/packets.ts";
 import { ClosedWatch, mayOpen } from "./closed-watch.ts";
-import { DEADLINE_MS, type Fleet } from "./fleet.ts";
+import { DEADLINE_MS, type SequenceFleet } from "./fleet.ts";
 import { addressesOf, arrivalOf, HOSTS, type Member, WORKLOADS } from "./network.ts";
 import {
   allProbes,
@@ -54,7 +54,7 @@ export class Checker {
   /** The situations that restores and reboots have met. */
   readonly reached = new Set<"held host" | "closed guest at boot">();
   readonly sites: SiteChecker;
-  readonly #fleet: Fleet;
+  readonly #fleet: SequenceFleet;
   readonly #operator: Operator;
   /** The probes that have an open connection, by name. */
   #open = new Map<string, Probe>();
@@ -64,7 +64,7 @@ export class Checker {
     wasOnTrial: false,
   };
 
-  constructor(fleet: Fleet, operator: Operator) {
+  constructor(fleet: SequenceFleet, operator: Operator) {
     this.#fleet = fleet;
     this.sites = new SiteChecker(fleet);
     this.#operator = operator;

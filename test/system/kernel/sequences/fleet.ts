@@ -1,11 +1,9 @@
-/** Runs Ringwall on a network, and performs steps as an operator would. */
-import { rename, rm, writeFile } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { BUS_URLS } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
-import { AgentProcess } from "../../../support/kernel/agent-process.ts";
-import type { ControlPlane } from "../../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../../support/plane/estate.ts";
+import type { AgentProcess } from "../../../support/kernel/agent-process.ts";
+import { Lab } from "../../../support/lab/lab.ts";
 import { Backups } from "./backups.ts";
 import type { ClosedWatch } from "./closed-watch.ts";
 import {
@@ -15,7 +13,7 @@ import {
   HYPERVISORS,
   type Member,
   type Name,
-  type Network,
+  Network,
   serviceOf,
 } from "./network.ts";
 import type { Probe } from "./probes.ts";
@@ -34,10 +32,9 @@ interface BackedUp {
   readonly registeredHosts: ReadonlyMap<Member, Member>;
 }
 
-export class Fleet implements AsyncDisposable {
-  readonly plane: ControlPlane;
-  readonly network: Network;
-  readonly sites: Sites;
+/** Runs Ringwall on a `Network`, and performs steps as an operator would. */
+export class SequenceFleet extends Lab {
+  readonly network: Network = new Network(this);
   /** The quarantined members, with the addresses that `--allow` admits. */
   readonly quarantines = new Map<Member, readonly string[]>();
   /** Guests that have moved, and are still registered with their former host. */
@@ -46,27 +43,29 @@ export class Fleet implements AsyncDisposable {
   readonly reached = new Set<"lost quarantine" | "lost release">();
   /** From a restore until its state is accepted: the time of the restore, in Unix milliseconds. */
   restoredAtMs: number | undefined;
-  readonly #agents = new Map<Name, AgentProcess>();
-  readonly #backups: Backups;
+  readonly #backups = new Backups(this.plane);
   #registeredHosts = new Map<Member, Member>();
   #backedUp: BackedUp = { quarantines: new Map(), registeredHosts: new Map() };
+  #sites: Sites | undefined;
   #isOnTrial = false;
   #lastStep: Step | undefined;
 
-  constructor(plane: ControlPlane, network: Network) {
-    this.plane = plane;
-    this.network = network;
-    this.sites = new Sites(network);
-    this.#backups = new Backups(plane);
+  /** Builds the network, and starts the agents. Nothing is committed yet. */
+  static async open(): Promise<SequenceFleet> {
+    const fleet = await SequenceFleet.start();
+    return fleet.setUp(async () => {
+      await fleet.network.build();
+      await fleet.sites.serve();
+      for (const names of [HOSTS, GUESTS])
+        await Promise.all(names.map((name) => fleet.#admit(fleet.network.get(name))));
+      await fleet.#listGuests();
+      for (const name of HOSTS) fleet.#startAgent(name);
+    });
   }
 
-  async start(): Promise<void> {
-    await this.sites.serve();
-    for (const names of [HOSTS, GUESTS]) {
-      await Promise.all(names.map((name) => this.#admit(this.network.get(name))));
-    }
-    await this.#listGuests();
-    for (const name of HOSTS) this.#startAgent(name);
+  get sites(): Sites {
+    this.#sites ??= this.use(new Sites(this.network));
+    return this.#sites;
   }
 
   /** Performs a step. Returns true if `--wait` has promised that it is in force everywhere. */
@@ -163,13 +162,8 @@ export class Fleet implements AsyncDisposable {
 
   /** Returns the warnings and errors of the running agents. */
   warnings(): string[] {
-    const lines = [...this.#agents.values()].flatMap(({ log }) => log.split("\n"));
+    const lines = HOSTS.flatMap((name) => this.host(name).agent.log.split("\n"));
     return lines.filter((line) => /"level":(?:"warn"|"error"|[456]0)/.test(line));
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(Array.from(this.#agents.values(), (agent) => agent.crash()));
-    this.sites[Symbol.dispose]();
   }
 
   /** Leaves out the modes of quarantined workloads if the commit is refused because of them. */
@@ -217,20 +211,11 @@ export class Fleet implements AsyncDisposable {
   async #admit(member: Member): Promise<void> {
     const { name, host } = member;
     if (host) this.#registeredHosts.set(member, host);
-    const flags = host ? ["--host", host.name, "--namespace", "shop"] : ADMITTED;
-    await this.plane.must(["workload", "admit", name, ...flags, `name=${name}`]);
-  }
-
-  #guestsFile(host: Name): string {
-    return join(this.plane.directory, `${host}.json`);
-  }
-
-  #stateDirectory(host: Name): string {
-    return join(this.plane.directory, "agents", host);
+    await this.admit(name, `name=${name}`, host?.name);
   }
 
   #runtimeDirectory(host: Name): string {
-    return join(this.plane.directory, "run", host);
+    return join(this.host(host).directory, "run");
   }
 
   async #listGuests(): Promise<void> {
@@ -240,24 +225,16 @@ export class Fleet implements AsyncDisposable {
         guest.name,
         { addresses: addressesOf(guest), services: [serviceOf(guest.name)] },
       ]);
-      const file = this.#guestsFile(name);
-      await writeFile(`${file}.next`, JSON.stringify(Object.fromEntries(entries)));
-      await rename(`${file}.next`, file);
+      await this.host(name).listGuests(Object.fromEntries(entries));
     }
   }
 
   #startAgent(name: Name): AgentProcess {
-    const agent = new AgentProcess(this.network.get(name).machine.host, {
-      stateDir: this.#stateDirectory(name),
+    return this.host(name).startAgent({
       environment: { RUNTIME_DIRECTORY: this.#runtimeDirectory(name) },
       natsUrl: name === "hv2" ? BUS_URLS.v6 : BUS_URLS.v4,
-      args: [
-        `--dns-resolvers=${this.sites.resolvers}`,
-        ...(name === "web" ? [] : ["--guests", this.#guestsFile(name)]),
-      ],
+      args: [`--dns-resolvers=${this.sites.resolvers}`],
     });
-    this.#agents.set(name, agent);
-    return agent;
   }
 
   /** Deletes a host's policy and DNS tables, and waits until its agent has restored the policies. */
@@ -271,7 +248,7 @@ export class Fleet implements AsyncDisposable {
     how: "stop" | "crash" | "flush",
     watch: ClosedWatch,
   ): Promise<void> {
-    await this.#agents.get(host.name)?.[how === "stop" ? "stop" : "crash"]();
+    await host.machine.stopAgent(how === "stop" ? "stop" : "crash");
     const start = () => this.#startSession(host.name);
     await (how === "flush"
       ? watch.without(() => this.#loseTables(host, "ringwall", start))
@@ -294,11 +271,11 @@ export class Fleet implements AsyncDisposable {
   /** Loses what a reboot loses, loads the boot rules, and tries the closed connections before the agent starts. */
   async #reboot(host: Member, watch: ClosedWatch): Promise<void> {
     const { name, machine } = host;
-    await this.#agents.get(name)?.crash();
+    await machine.stopAgent("crash");
     await watch.without(async () => {
       await rm(this.#runtimeDirectory(name), { recursive: true, force: true });
       await machine.sh(`nft flush ruleset; conntrack -F; conntrack -F -f ipv6
-        for file in ${this.#stateDirectory(name)}/boot*.nft; do nft -f "$file"; done`);
+        for file in ${machine.stateDir}/boot*.nft; do nft -f "$file"; done`);
       await this.network.startGuests(host);
       await watch.tryAll();
     });

@@ -1,8 +1,9 @@
 /** The machines of a sequence and their wiring. Nothing here knows about policies. */
 
-import { Netlab, type PeerPort } from "@ringwall/devenv";
+import type { PeerPort } from "@ringwall/devenv";
 import { VIRTUAL_V4_CIDR, VIRTUAL_V6_CIDR } from "@ringwall/routes";
-import { Machine } from "../../../support/kernel/machine.ts";
+import type { Host } from "../../../support/lab/host.ts";
+import type { Lab } from "../../../support/lab/lab.ts";
 
 export const HYPERVISORS = ["hv1", "hv2"] as const;
 export const HOSTS = [...HYPERVISORS, "web"] as const;
@@ -25,7 +26,7 @@ export type Family = (typeof FAMILIES)[number];
 /** One machine, and where it is now. */
 export interface Member {
   readonly name: Name;
-  readonly machine: Machine;
+  readonly machine: Host;
   /** How a guest is attached. `nat` is a private bridge that its host masquerades. */
   readonly link: "routed" | "bridged" | "nat" | undefined;
   host: Member | undefined;
@@ -90,25 +91,18 @@ export function hasPath(from: Member, to: Member): boolean {
 }
 
 /** Two hypervisors with one guest of each kind, a plain host and two outsiders on one LAN, and a laptop. */
-export class Network implements AsyncDisposable {
-  readonly lab: Netlab;
+export class Network {
   readonly members: Member[] = [];
+  readonly #lab: Lab;
   #nextNumber = 10;
 
-  private constructor(lab: Netlab) {
-    this.lab = lab;
+  constructor(lab: Lab) {
+    this.#lab = lab;
   }
 
-  static async open(): Promise<Network> {
-    const network = new Network(await Netlab.open("sq"));
-    try {
-      for (const name of NAMES) await network.#add(name);
-      for (const name of HOSTS) await network.replaceTunnel(network.get(name), "wg0");
-      return network;
-    } catch (error) {
-      await network[Symbol.asyncDispose]();
-      throw error;
-    }
+  async build(): Promise<void> {
+    for (const name of NAMES) await this.#add(name);
+    for (const name of HOSTS) await this.replaceTunnel(this.get(name), "wg0");
   }
 
   get(name: string): Member {
@@ -160,17 +154,13 @@ export class Network implements AsyncDisposable {
     await this.#routeLaptop();
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.members.map(({ machine }) => machine[Symbol.asyncDispose]()));
-    await this.lab[Symbol.asyncDispose]();
-  }
-
   async #add(name: Name): Promise<void> {
     const link = (["routed", "bridged", "nat"] as const).find((kind) => name.startsWith(kind));
     const host = link && this.get(`hv${name.at(-1)}`);
     const number = this.#nextNumber++;
     const addresses = host || name === "laptop" ? [] : [`10.${LAN}.0.${number}/24`];
-    const machine = await Machine.add(this.lab, name, { addresses, ports: PORTS });
+    const hasGuests = name.startsWith("hv");
+    const machine = await this.#lab.addHost(name, { addresses, ports: PORTS, hasGuests });
     const member = { name, machine, link, host, number };
     this.members.push(member);
     await machine.sh("echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad");
@@ -179,7 +169,7 @@ export class Network implements AsyncDisposable {
         `ip link add v-${name} type veth peer eth0 netns ${machine.host.netns}`,
       );
       await this.#plug(member, host);
-    } else if (name.startsWith("hv")) await addBridges(member);
+    } else if (hasGuests) await addBridges(member);
     else if (name === "laptop")
       await machine.sh("ip link add eth0 address 02:00:00:00:04:01 type bridge");
     else if (name === "provider")

@@ -3,7 +3,7 @@ import { connectionVerdict, type FleetModel } from "@ringwall/analysis";
 import type { Configuration } from "@ringwall/policy";
 import { Protocol } from "@ringwall/wire";
 import { PacketOracle } from "../../../support/oracle/packets.ts";
-import type { Fleet } from "./fleet.ts";
+import type { SequenceFleet } from "./fleet.ts";
 import { type Member, WORKLOADS } from "./network.ts";
 import { type Outcome, type Probe, packetOf, passes, siteProbes } from "./probes.ts";
 import type { Site } from "./sites.ts";
@@ -26,11 +26,11 @@ export interface SiteReport {
 export class SiteChecker {
   /** Connections that depend on a name: to new addresses, to former ones, and to untrusted ones. */
   readonly counts = { hostsByName: 0, guestsByName: 0, remembered: 0, untrusted: 0 };
-  readonly #fleet: Fleet;
+  readonly #fleet: SequenceFleet;
   /** The probes that passed by name after the previous step. */
   #learned = new Set<string>();
 
-  constructor(fleet: Fleet) {
+  constructor(fleet: SequenceFleet) {
     this.#fleet = fleet;
   }
 

@@ -1,15 +1,9 @@
-// The hosts of verdicts.test.ts: network namespaces with real agents and a real control plane.
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { BUS_URLS, BusRelay, inNetns, Netlab, Peer, runTool } from "@ringwall/devenv";
 import { DOCUMENT_TYPES, folderOf } from "@ringwall/policy";
 import { eventually } from "@ringwall/testkit";
-import { runAsAdmin } from "../../../support/cli/run-as-admin.ts";
-import { AgentProcess } from "../../../support/kernel/agent-process.ts";
-import { awaitConvergence } from "../../../support/kernel/convergence.ts";
-import { ControlPlane } from "../../../support/plane/control-plane.ts";
-import { ADMITTED } from "../../../support/plane/estate.ts";
+import { DEADLINE_MS, Lab } from "../../../support/lab/lab.ts";
 import {
   baseAddresses,
   CONTAINER,
@@ -36,46 +30,30 @@ interface WorkloadJson {
   readonly facts: Readonly<Record<string, string>>;
 }
 
-const READY_MS = 120_000;
 const POLL_MS = 300;
 const KINDS = ["Inventory", "Ruleset", "Service", "AddressGroup", "ConnectionTests"] as const;
 
 /** Three workloads, an outsider and a container on one link. */
-export class Fleet implements AsyncDisposable {
-  readonly #plane: ControlPlane;
-  readonly #peers = new Map<string, Peer>();
-  #lab: Netlab | undefined;
-  #bus: BusRelay | undefined;
-  #agents: readonly AgentProcess[] = [];
+export class VerdictFleet extends Lab {
   #settings: ReadonlyMap<string, HostSettings> = new Map();
 
-  private constructor(plane: ControlPlane) {
-    this.#plane = plane;
-  }
-
   /** Starts everything but the agents, which `configure` starts. */
-  static async start(): Promise<Fleet> {
-    const fleet = new Fleet(await ControlPlane.start());
-    try {
-      await fleet.#addMachines();
-      return fleet;
-    } catch (error) {
-      await fleet[Symbol.asyncDispose]();
-      throw error;
-    }
+  static async open(): Promise<VerdictFleet> {
+    const fleet = await VerdictFleet.start({ ports: PORTS });
+    return fleet.setUp(() => fleet.#addMachines());
   }
 
-  /** Runs the CLI in this process, because there are hundreds of calls. Exit code 1 is a result. */
+  /** Runs the CLI with `--json`. Exit code 1 is a result. */
   readonly read: ReadJson = async (...args) => {
-    const { code, stdout, output } = await runAsAdmin(this.#plane, [...args, "--json"]);
+    const { code, stdout, stderr } = await this.plane.ringwall([...args, "--json"]);
     const document = JSON.parse(stdout);
     if (code <= 1 && document.error === undefined) return document;
-    throw new Error(`${args.join(" ")} exited with ${code}: ${output}`);
+    throw new Error(`${args.join(" ")} exited with ${code}: ${stdout}${stderr}`);
   };
 
   /** Writes a declared repo and returns the options that name it. */
   async writeRepo(name: string, documents: readonly Document[]): Promise<string[]> {
-    const repo = join(this.#plane.directory, name);
+    const repo = this.file(name);
     const write = async (path: string, content: object) => {
       await mkdir(dirname(join(repo, path)), { recursive: true });
       // JSON is YAML.
@@ -93,28 +71,22 @@ export class Fleet implements AsyncDisposable {
 
   /** Applies host settings, restarts the agents and waits until they have reported the settings. */
   async configure(settings: ReadonlyMap<string, HostSettings>): Promise<void> {
-    await Promise.all(this.#agents.map((agent) => agent.stop()));
+    await Promise.all(HOSTS.map((name) => this.host(name).stopAgent()));
     for (const [name, { extraAddresses, translations }] of settings) {
-      for (const { address, device } of this.#settings.get(name)?.extraAddresses ?? []) {
-        await this.#exec(name, "ip", "addr", "del", `${address}/32`, "dev", device);
-      }
-      for (const { address, device } of extraAddresses) {
-        await this.#exec(name, "ip", "addr", "add", `${address}/32`, "dev", device);
-      }
-      await this.#exec(name, "nft", natScript(translations));
+      const host = this.host(name);
+      for (const { address, device } of this.#settings.get(name)?.extraAddresses ?? [])
+        await host.sh(`ip address del ${address}/32 dev ${device}`);
+      for (const { address, device } of extraAddresses)
+        await host.sh(`ip address add ${address}/32 dev ${device}`);
+      await host.nft(natScript(translations));
     }
     this.#settings = settings;
     const portsOf = (name: string) =>
       (settings.get(name)?.alwaysAccept ?? [])
         .map((each) => `${each.protocol}/${each.port}`)
         .join();
-    this.#agents = [...(this.#lab?.hosts.values() ?? [])]
-      .filter(({ name }) => settings.has(name))
-      .map((host) => {
-        const stateDir = join(this.#plane.directory, "agents", host.name);
-        const environment = { RINGWALL_ALWAYS_ACCEPT: portsOf(host.name) };
-        return new AgentProcess(host, { stateDir, natsUrl: BUS_URLS.v4, environment });
-      });
+    for (const name of settings.keys())
+      this.host(name).startAgent({ environment: { RINGWALL_ALWAYS_ACCEPT: portsOf(name) } });
     const isReported = ({ id, state, addresses, facts }: WorkloadJson) =>
       state === "SYNCED" &&
       facts.always_accept === portsOf(id) &&
@@ -123,7 +95,7 @@ export class Fleet implements AsyncDisposable {
   }
 
   /** Commits a policy and waits until every agent has it and the registry shows its modes. */
-  async apply(policy: readonly Document[]): Promise<void> {
+  async applyPolicy(policy: readonly Document[]): Promise<void> {
     const repo = await this.writeRepo("policy", policy);
     const planned = await this.read<{ modes: { closed: string[] } }>("plan", ...repo);
     await this.read(
@@ -137,12 +109,12 @@ export class Fleet implements AsyncDisposable {
       "the policy's modes",
       ({ id, mode, state }) => state === "SYNCED" && mode === modes.get(id),
     );
-    await awaitConvergence(this.#plane, HOSTS);
+    await this.synced();
   }
 
   /** The network namespace of each machine. */
   get namespaces(): ReadonlyMap<string, string> {
-    return new Map(Array.from(this.#lab?.hosts ?? [], ([name, { netns }]) => [name, netns]));
+    return new Map(Array.from(this.net.hosts, ([name, { netns }]) => [name, netns]));
   }
 
   /** Every address that a machine has now. */
@@ -156,24 +128,16 @@ export class Fleet implements AsyncDisposable {
     for (const host of HOSTS) await this.#forgetDatagrams(host);
     const outcomes = new Map<Probe, string>();
     await Promise.all(
-      Array.from(this.#peers, async ([name, peer]) => {
+      MACHINES.map(async (name) => {
         const own = probes.filter(({ path }) => path.from === name);
         const attempts = own.map(({ path: { source, to }, target }) => {
           return { ...target, source, address: baseAddresses(to)[source.includes(":") ? 1 : 0] };
         });
-        const results = await peer.tryAll(attempts, timeoutMs);
+        const results = await this.host(name).peer.tryAll(attempts, timeoutMs);
         for (const [at, probe] of own.entries()) outcomes.set(probe, results[at]?.outcome ?? "");
       }),
     );
     return outcomes;
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.#agents.map((agent) => agent.stop()));
-    await Promise.all(Array.from(this.#peers.values(), (peer) => peer[Symbol.asyncDispose]()));
-    this.#bus?.[Symbol.dispose]();
-    await this.#lab?.[Symbol.asyncDispose]();
-    await this.#plane[Symbol.asyncDispose]();
   }
 
   async #untilAll(what: string, holds: (workload: WorkloadJson) => boolean): Promise<void> {
@@ -184,22 +148,17 @@ export class Fleet implements AsyncDisposable {
       if (waiting.length > 0) await setTimeout(POLL_MS);
       return waiting.map((each) => JSON.stringify(each)).join("\n");
     };
-    await eventually(what, outdated, (text) => text === "", READY_MS);
+    await eventually(what, outdated, (text) => text === "", DEADLINE_MS);
   }
 
   async #addMachines(): Promise<void> {
-    const { directory, nats } = this.#plane;
-    this.#lab = await Netlab.open("v");
-    this.#bus = await BusRelay.open(this.#lab, directory, Number(new URL(nats.url).port));
     for (const name of MACHINES) {
       const [v4, v6] = baseAddresses(name);
-      const host = await this.#lab.addHost(name, [`${v4}/16`, `${v6}/64`]);
-      this.#peers.set(name, await Peer.start(host, PORTS));
+      await this.addHost(name, { addresses: [`${v4}/16`, `${v6}/64`] });
     }
     for (const name of HOSTS) {
-      const forwarding = ["net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1"];
-      await this.#exec(name, "sysctl", "-qw", ...forwarding);
-      await this.read("workload", "admit", name, ...ADMITTED, "app=fleet");
+      await this.host(name).sh("sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1");
+      await this.admit(name, "app=fleet");
     }
   }
 
@@ -211,16 +170,13 @@ export class Fleet implements AsyncDisposable {
       ["ipv4", "icmp"],
       ["ipv6", "icmpv6"],
     ] as const) {
-      await this.#exec(host, "conntrack", "-D", "-f", family, "-p", protocol).catch((error) => {
-        // conntrack exits with 1 if it had nothing to delete.
-        if (!String(error).includes(" 0 flow entries")) throw error;
-      });
+      await this.host(host)
+        .run("conntrack", "-D", "-f", family, "-p", protocol)
+        .catch((error) => {
+          // conntrack exits with 1 if it had nothing to delete.
+          if (!String(error).includes(" 0 flow entries")) throw error;
+        });
     }
-  }
-
-  #exec(machine: string, ...command: readonly string[]): Promise<string> {
-    const [binary = "ip", ...args] = inNetns(this.#lab?.hosts.get(machine)?.netns ?? "", command);
-    return runTool(binary, args);
   }
 }
 

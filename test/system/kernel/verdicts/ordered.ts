@@ -13,7 +13,7 @@ import { findUnexpected } from "../../../support/kernel/packet-probes.ts";
 import { PacketOracle } from "../../../support/oracle/packets.ts";
 import { nameOfNumber } from "../../../support/oracle/protocols.ts";
 import { type Document, HOSTS, type HostSettings, OUTSIDER } from "./draw.ts";
-import type { Fleet } from "./fleet.ts";
+import type { VerdictFleet } from "./fleet.ts";
 
 /** Number of probes per policy that `explain` is asked about. Each is a call of the CLI. */
 const EXPLAINED = 16;
@@ -24,13 +24,13 @@ const EXPLAINED = 16;
  * NAT rules of their own.
  */
 export async function checkOrderedPolicy(
-  fleet: Fleet,
+  fleet: VerdictFleet,
   settings: ReadonlyMap<string, HostSettings>,
   chance: SeededRandom,
 ): Promise<string[]> {
   const { configuration, workloads: drawn } = drawFleet(chance);
   const { inventory, rulesets, services, addressGroups } = configuration;
-  await fleet.apply([
+  await fleet.applyPolicy([
     ...inventory.map((unit): Document => ({ kind: "Inventory", ...unit })),
     ...services.map((service): Document => ({ kind: "Service", ...service })),
     ...addressGroups.map((group): Document => ({ kind: "AddressGroup", ...group })),

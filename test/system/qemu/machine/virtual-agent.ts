@@ -20,9 +20,10 @@ export async function packAgent(nftReleases: readonly string[]): Promise<string>
   await copy(dirname(program("agent")), "programs");
   await copy(join(await testKeys(), "everything"), "keys");
   await bundleProgram(join(import.meta.dirname, "piped-peer.ts"), join(folder, "peer.mjs"));
-  await using fleet = await NameFleet.open("nq");
+  await using fleet = await NameFleet.open();
   await fleet.signal("SIGTERM");
-  for (const name of ["state", "guests.yaml"]) await copy(fleet.file(name), name);
+  await copy(fleet.node.stateDir, "state");
+  await copy(fleet.node.guestsFile, "guests.yaml");
   return folder;
 }
 

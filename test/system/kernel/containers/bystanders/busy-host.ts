@@ -5,7 +5,8 @@ import { runTool } from "@ringwall/devenv";
 import { ANSWER_MS } from "../../../../support/kernel/calls.ts";
 import { imageScript } from "../../../../support/kernel/container-engine.ts";
 import { ContainerHost } from "../../../../support/kernel/container-host.ts";
-import { DEADLINE_MS, RouteFleet } from "../../../../support/kernel/route-fleet.ts";
+import { RouteFleet } from "../../../../support/kernel/route-fleet.ts";
+import { DEADLINE_MS } from "../../../../support/lab/lab.ts";
 import { type Call, type Case, LINK_LOCAL, type Script } from "./cases.ts";
 import { engineScript, LAN, placesOf, type Variant, WAN } from "./layout.ts";
 
@@ -35,7 +36,7 @@ export class BusyHost implements AsyncDisposable {
     await using undo = new AsyncDisposableStack();
     const fleet = undo.use(await RouteFleet.start());
     const host = undo.use(await ContainerHost.start(fleet, 1, variant.type));
-    await host.agent?.crash();
+    await host.agent.crash();
     const busy = new BusyHost(fleet, host);
     await busy.#addMachines();
     await busy.#addContainers(variant);
@@ -102,7 +103,7 @@ export class BusyHost implements AsyncDisposable {
   }
 
   #namespace(name: string): Promise<string> {
-    const machine = name === "host" ? this.host.host : this.fleet.lab.hosts.get(name);
+    const machine = name === "host" ? this.host.host : this.fleet.net.hosts.get(name);
     if (machine !== undefined) return Promise.resolve(`/run/netns/${machine.netns}`);
     const path = this.#namespaces.get(name) ?? this.host.engine.networkNamespace(name);
     this.#namespaces.set(name, path);
@@ -117,7 +118,7 @@ export class BusyHost implements AsyncDisposable {
 
   /** Adds a machine at the other end of a new link of `router`. */
   async #addBehind(router: string, link: string, name: string, subnet: string): Promise<void> {
-    const { netns } = await this.fleet.lab.addHost(name, []);
+    const { netns } = await this.fleet.net.addHost(name, []);
     await this.#sh(
       router,
       `ip link add ${link} up type veth peer name eth0 netns ${netns}
@@ -131,7 +132,7 @@ export class BusyHost implements AsyncDisposable {
   }
 
   async #addMachines(): Promise<void> {
-    await this.fleet.lab.addHost("neighbour", [`${LAN.neighbour}/16`, "fd00:1::99/64"]);
+    await this.fleet.net.addHost("neighbour", [`${LAN.neighbour}/16`, "fd00:1::99/64"]);
     await this.#addBehind("host", "wan0", "outside", "192.0.2");
     await this.#sh(
       "outside",

@@ -1,8 +1,8 @@
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { awaitConvergence } from "../../../../support/kernel/convergence.ts";
-import { DEADLINE_MS } from "../../../../support/kernel/route-fleet.ts";
 import { withUfw } from "../../../../support/kernel/ufw.ts";
+import { DEADLINE_MS } from "../../../../support/lab/lab.ts";
 import { BusyHost, type Results } from "./busy-host.ts";
 import { build, type Case, casesOf } from "./cases.ts";
 import { DOCUMENTS, type Variant } from "./layout.ts";
@@ -93,7 +93,7 @@ export function bystanderSteps(variant: Variant): void {
   });
 
   step("the same holds after a restart of the follower and the agent", async () => {
-    await busy.host.agent?.stop();
+    await busy.host.agent.stop();
     await busy.host.stopFollower();
     await busy.host.startFollower();
     busy.host.startAgent();

@@ -46,10 +46,8 @@ export function projectOptions({ include, exclude = [], ...others }: SuiteOption
     server: { deps: { external: [LOADED_BY_NODE] } },
     ...others,
     include: files.filter((file) => LISTED === undefined || file in LISTED),
-    ...(LISTED && {
-      runner: "test/support/vitest/listed-runner.ts",
-      provide: { ...others.provide, listedTests: LISTED },
-    }),
+    runner: "test/support/vitest/runner.ts",
+    ...(LISTED && { provide: { ...others.provide, listedTests: LISTED } }),
   };
 }
 

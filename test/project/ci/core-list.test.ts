@@ -17,34 +17,61 @@ const TESTS = `import { beforeAll, describe, it } from "vitest";
     it("opens port 22 (tcp)", () => {});
   });`;
 
-/** Runs Vitest on two copies of TESTS, with a list that names these titles of the first. */
-function runListed(titles) {
+const CHAINS = `import { describe, it } from "vitest";
+  import { chained } from "${ROOT}/test/support/vitest/chained.ts";
+  it("alone", () => { throw new Error("a test outside the chain ran"); });
+  describe("a chain", () => {
+    chained();
+    let steps = 0;
+    describe("its start", () => it("first", () => { steps += 1; }));
+    it.skip("lacks a tool", () => { throw new Error("a skipped test ran"); });
+    it("second", () => { if (steps !== 1) throw new Error("the first did not run"); });
+    it("third", () => { throw new Error("a later test ran"); });
+  });`;
+
+/** Runs Vitest on two copies of `tests`. If there are `titles`, a list names these tests of the first. */
+function runVitest(tests, { titles = [], args = [] }) {
   const folder = mkdtempSync(join(tmpdir(), "list-"));
   const write = (name, text) => {
     writeFileSync(join(folder, name), text);
     return join(folder, name);
   };
   symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"));
-  const include = ["a.test.ts", "b.test.ts"].map((name) => relative(ROOT, write(name, TESTS)));
+  const include = ["a.test.ts", "b.test.ts"].map((name) => relative(ROOT, write(name, tests)));
   const config = write(
     "vitest.config.mts",
     `import { defineSuite } from "${ROOT}/test/support/suite-config.ts";
-     export default defineSuite(${JSON.stringify({ include })});`,
+     export default defineSuite(${JSON.stringify({ include, isolate: false, maxWorkers: 1 })});`,
   );
+  const list = ["[suite]", include[0], ...titles.map((title) => `  ${title}`)].join("\n");
   const env = {
     ...process.env,
     NO_COLOR: "1",
-    RINGWALL_TEST_LIST: write(
-      "list",
-      ["[suite]", include[0], titles.map((t) => `  ${t}`)].flat().join("\n"),
-    ),
+    RINGWALL_TEST_LIST: titles.length > 0 ? write("list", list) : "",
     RINGWALL_TEST_REPORT: write("report", ""),
   };
-  const vitest = [join(ROOT, "node_modules/vitest/vitest.mjs"), "run", "--config", config];
+  const vitest = [join(ROOT, "node_modules/vitest/vitest.mjs"), "run", "--config", config, ...args];
   const { status, stdout, stderr } = spawnSync(process.execPath, vitest, { env, encoding: "utf8" });
   const report = readFileSync(env.RINGWALL_TEST_REPORT, "utf8").trim().split("\n");
   return { status, output: stdout + stderr, passed: report.map((line) => JSON.parse(line).passed) };
 }
+
+const runListed = (titles) => runVitest(TESTS, { titles });
+
+describe("a test that -t chooses", () => {
+  it("runs after those before it in its chain, and with no others", () => {
+    const { status, output } = runVitest(CHAINS, { args: ["-t", "second"] });
+    expect(output).toMatch(/Tests {2}4 passed \| 6 skipped \(10\)/);
+    expect(status).toBe(0);
+  });
+
+  it("follows a chain that is the whole file", () => {
+    const whole = CHAINS.replace(/it\("alone".*/, 'chained(); it("first of all", () => {});');
+    const { status, output } = runVitest(whole, { args: ["-t", "its start"] });
+    expect(output).toMatch(/Tests {2}4 passed \| 6 skipped \(10\)/);
+    expect(status).toBe(0);
+  });
+});
 
 describe("the list of the core's tests", () => {
   it("leaves out each file, test and hook that it does not name, without a skip", () => {

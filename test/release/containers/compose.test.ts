@@ -1,9 +1,11 @@
-// Follows the README, docs/setup/compose.md and docs/operations/tracing.md. Each part builds on the one before.
+// Follows the README, docs/setup/compose.md and docs/operations/tracing.md.
+
 import assert from "node:assert/strict";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { describe, it } from "vitest";
+import { chained } from "../../support/vitest/chained.ts";
 import { type Connection, expectConnection } from "./connection.ts";
 import { readBlocks } from "./documented.ts";
 import { FAILURES, tryFailure } from "./failures.ts";
@@ -13,6 +15,9 @@ import type { Terminal } from "./terminal.ts";
 import { defineTourTests, listenInDatabase, SYNCED_MS, untilSynced } from "./tour.ts";
 import { commitWithTrace, expectDocumentedTrace, FILES_WITH_RECEIVER } from "./tracing.ts";
 import { CLI, CONSOLE_URL, IMAGE } from "./workstation.ts";
+
+chained();
+
 
 const AGENTS = 5;
 const [UP_COMMAND = "", ...LIST_COMMANDS] = readBlocks("start").split("\n");

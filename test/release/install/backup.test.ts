@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { chained } from "../../support/vitest/chained.ts";
 import type { Machine } from "./machine.ts";
 import { missingPrerequisites } from "./prerequisites.ts";
 import { DENIED_PORT, documented, HOST, Site, TAR_COPY } from "./site.ts";
@@ -52,10 +53,11 @@ async function expectRestore(restore: () => Promise<void>): Promise<void> {
   await site.expectEnforced();
 }
 
-// Each test continues from the state that the one before it left.
 describe.skipIf(missingPrerequisites().length > 0)(
   "docs/operations/backup.md and restore.md, pasted into a shell",
   () => {
+    chained();
+
     beforeAll(async () => {
       site = await Site.start();
       server = site.server;

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { chained } from "../../support/vitest/chained.ts";
 import { Machine } from "./machine.ts";
 import { missingPrerequisites } from "./prerequisites.ts";
 import { documented, releaseFile } from "./site.ts";
@@ -29,10 +30,11 @@ let host: Machine;
 const pidOf = (unit: string) => host.run(`systemctl show --value -p MainPID ${unit}`);
 const untilCurrent = () => host.waitFor(`test -s ${LIST}; ! grep problem ${LIST}`);
 
-// Each test continues from the state that the one before it left.
 describe.skipIf(missingPrerequisites({ "docker.io": "dockerd" }).length > 0)(
   "the follower's unit",
   () => {
+    chained();
+
     beforeAll(async () => {
       host = await Machine.start("hv-1");
       host.upload(releaseFile("*.deb"));

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { chained } from "../../support/vitest/chained.ts";
 import { whileChecking } from "../../support/while-checking.ts";
 import { addServer, createLan, startInstalled, startSsh } from "./lan.ts";
 import type { Machine } from "./machine.ts";
@@ -47,10 +48,11 @@ async function commitPort(port: number): Promise<void> {
   await site.host.waitFor(`nft list table inet ringwall | grep 'dport.* ${port}'`);
 }
 
-// Each test continues from the state that the one before it left.
 describe.skipIf(missingPrerequisites(LAN_PROGRAMS).length > 0)(
   "growing from one server to three",
   () => {
+    chained();
+
     beforeAll(async () => {
       site = stack.use(await Site.start());
       server = site.server;

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { OLDEST_SUPPORTED } from "../../../packages/operator/cli/src/doctor/host-versions.ts";
 import { readPage } from "../../support/docs/pages.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { testDomainNames } from "./domain-names.ts";
 import { testGuests } from "./guests.ts";
 import type { Machine } from "./machine.ts";
@@ -30,8 +31,9 @@ it("docs/setup/install.md states the versions that doctor checks", () => {
   }
 });
 
-// Each test continues from the state that the one before it left.
 describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd", () => {
+  chained();
+
   beforeAll(async () => {
     site = await Site.start();
     ({ server, host } = site);

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { askedFiles, commandBlocks } from "../../support/docs/commands.ts";
 import { matchesOutput, parseExamples } from "../../support/docs/examples.ts";
 import { imageScript } from "../../support/kernel/container-engine.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { Machine } from "./machine.ts";
 import { missingPrerequisites } from "./prerequisites.ts";
 import { documented, releaseFile } from "./site.ts";
@@ -34,10 +35,11 @@ const call = (from, url, seconds) =>
 const WORK = `ip netns exec visitor ${get("http://10.1.0.11:8080")}; ${call("web", "http://api")}; ${call("api", "http://db:5432")}`;
 const SERVED = "served\n".repeat(3);
 
-// Each test continues from the state that the one before it left.
 describe.skipIf(missingPrerequisites(PROGRAMS).length > 0)(
   "docs/setup/containers.md on one server",
   () => {
+    chained();
+
     let server: Machine;
     const typed: string[] = [];
     const files = askedFiles("docs/setup/containers.md");

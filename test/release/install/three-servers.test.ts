@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { readPage } from "../../support/docs/pages.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { addServer, createLan, startInstalled } from "./lan.ts";
 import type { Machine } from "./machine.ts";
 import { LAN_PROGRAMS, missingPrerequisites } from "./prerequisites.ts";
@@ -13,10 +14,12 @@ const stack = new AsyncDisposableStack();
 const servers: Machine[] = [];
 let admin: Machine;
 
-// The first two servers are also the hosts of docs/setup/import.md. Each test continues from the last.
+// The first two servers are also the hosts of docs/setup/import.md.
 describe.skipIf(missingPrerequisites(LAN_PROGRAMS).length > 0)(
   "three servers, managed over SSH",
   () => {
+    chained();
+
     beforeAll(async () => {
       admin = await startInstalled(stack, "admin");
       await createLan(admin, "10.0.0.9");

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { chained } from "../../support/vitest/chained.ts";
 import type { Machine } from "./machine.ts";
 import { missingPrerequisites } from "./prerequisites.ts";
 import { documented, SERVER, Site } from "./site.ts";
@@ -44,8 +45,9 @@ async function doctor(): Promise<{ code: number | null; output: string }> {
   return { code, output: output.replaceAll(/\s+/g, " ") };
 }
 
-// Each test continues from the state that the one before it left.
 describe.skipIf(missingPrerequisites().length > 0)("the packaged units", () => {
+  chained();
+
   beforeAll(async () => {
     site = await Site.start();
     ({ server, host } = site);

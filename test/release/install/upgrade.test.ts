@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { chained } from "../../support/vitest/chained.ts";
 import { Machine } from "./machine.ts";
 import { missingPrerequisites } from "./prerequisites.ts";
 import { buildPreviousPackage, releaseFile } from "./site.ts";
@@ -14,10 +15,11 @@ const FORMATS = [
   { format: "rpm", install: "rpm --upgrade --force --nodeps", remove: "rpm --erase --nodeps" },
 ] as const;
 
-// Each test continues from the state that the one before it left.
 describe.skipIf(missingPrerequisites().length > 0).each(FORMATS)(
   "upgrading and removing the .$format",
   ({ format, ...commands }) => {
+    chained();
+
     let host: Machine;
     const install = (file = `ringwall-agent*.${format}`) => host.run(`${commands.install} ${file}`);
     const remove = () => host.run(`${commands.remove} ringwall-agent`);

@@ -18,6 +18,7 @@ import { ConsoleProcess } from "../../support/browser/console-process.ts";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { GuestHost } from "../../support/plane/guest-host.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { expectToFit } from "./expect-to-fit.ts";
 
 const HOST = "hv-1";
@@ -86,8 +87,9 @@ function selectorOf(name: string): string {
   return `compose/project=${project}${service && ` compose/service=${service}`}`;
 }
 
-// Each test continues from the state that the one before it left.
 describe.skipIf(NO_BROWSER !== "")("a host with several Compose projects", () => {
+  chained();
+
   const started = new AsyncDisposableStack();
   let plane: ControlPlane;
   let host: GuestHost;

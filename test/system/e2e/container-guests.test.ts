@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { GuestHost } from "../../support/plane/guest-host.ts";
+import { chained } from "../../support/vitest/chained.ts";
 
 const DEADLINE_MS = 90_000;
 const [WEB, DB] = ["10.88.1.2", "10.88.1.3"];
@@ -114,8 +115,9 @@ function until(address: string, wanted: string): Promise<unknown> {
   return eventually(`${address}: ${wanted}`, async () => rulesAt(address), isWanted, DEADLINE_MS);
 }
 
-// Each test continues from the state that the one before it left.
 describe("container guests", { timeout: 240_000 }, () => {
+  chained();
+
   it("are registered only for an admitted project on a selected host", async () => {
     const annotations = { "config.aether.io/upstreams": "bank/vault" };
     await run(one, "shop/db", DB, { services: ["shop/db"], annotations });

@@ -10,6 +10,7 @@ import { cleanEnvironment, MAIN, NODE } from "../../support/cli/command.ts";
 import { DevProcess } from "../../support/cli/dev-process.ts";
 import { HeldProxy } from "../../support/cli/held-proxy.ts";
 import { ROOT } from "../../support/plane/paths.ts";
+import { chained } from "../../support/vitest/chained.ts";
 
 interface PlanDocument {
   readonly live: string;
@@ -37,8 +38,9 @@ interface ErrorDocument {
 const SERVICE = "gateways/shop/resources/policy/service/ssh/service.yaml";
 const CART = "gateways/shop/resources/policy/inventory/cart-1/inventory.yaml";
 
-/** The tests share one control plane and one repo, and depend on their order. */
 describe("a declared repo", { timeout: 600_000 }, () => {
+  chained();
+
   let root: string;
   let repo: string;
   let port: number;

@@ -10,6 +10,7 @@ import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { rules } from "../../support/plane/estate.ts";
 import { GuestHost } from "../../support/plane/guest-host.ts";
+import { chained } from "../../support/vitest/chained.ts";
 
 const DEADLINE_MS = 60_000;
 const [WEB, DB, MOVED_WEB] = ["10.88.1.2", "10.88.2.2", "10.88.2.3"];
@@ -103,8 +104,9 @@ async function loseRemovedMarks(id: string): Promise<void> {
 
 const allSynced = () => stateIs("SYNCED", "host-1", "host-2", "web", "db");
 
-// Each test continues from the state that the one before it left.
 describe("guests on two hosts", { timeout: 180_000 }, () => {
+  chained();
+
   it("get their policies through their hosts, which report their addresses", async () => {
     await Promise.all([one.setGuest("web", WEB), two.setGuest("db", DB)]);
     await Promise.all([admit("web", one), admit("db", two)]);

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { connectOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
 import { MockApiServer } from "../../../packages/operator/cli/src/kubernetes/testing/mock-api-server.ts";
 import { ConnectProxy } from "../../support/connect-proxy.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { ServerShell } from "./server-shell.ts";
 
 const POD_SECURITY = "pod-security.kubernetes.io/enforce";
@@ -37,8 +38,9 @@ afterAll(async () => {
   await shell[Symbol.asyncDispose]();
 });
 
-// Each test continues where the one before it ended.
 describe("ringwall kubernetes", { timeout: 120_000 }, () => {
+  chained();
+
   it("setup gives a working control plane even if it stops after every Secret", async () => {
     while (api.secrets.size < SECRET_FOLDERS.length - 1) {
       api.quota = 1;

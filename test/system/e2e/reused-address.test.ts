@@ -4,6 +4,7 @@ import { ContainerNameSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { GuestHost } from "../../support/plane/guest-host.ts";
+import { chained } from "../../support/vitest/chained.ts";
 
 const DEADLINE_MS = 90_000;
 const [DB, FIRST, SECOND] = ["10.88.1.2", "10.88.1.3", "10.88.1.4"];
@@ -64,8 +65,9 @@ afterAll(async () => {
   for (const part of [host, plane]) await part?.[Symbol.asyncDispose]();
 });
 
-// Each test continues from the state that the one before it left.
 describe("an address that a container guest has given up", { timeout: 240_000 }, () => {
+  chained();
+
   it("stays with it on its host while the renderer is frozen", async () => {
     plane.process("renderer").freeze();
     await run("backup", SECOND);

@@ -4,13 +4,15 @@ import { FileStore } from "@ringwall/agent";
 import { connectBus, joinHost, pushAccounts } from "@ringwall/bus";
 import { type Keys, keysIn, parseJoinToken, readRoot } from "@ringwall/keys";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { chained } from "../../support/vitest/chained.ts";
 import { LoopbackCluster } from "./loopback-cluster.ts";
 
 const WAIT = { timeout: 100_000, interval: 250 };
 const KEYS = "ringwall-cluster/keys";
 
-// The tests share one cluster and run in order.
 describe("revocations on three servers", { timeout: 400_000 }, () => {
+  chained();
+
   const cluster = new LoopbackCluster();
   const { shell, directory, hosts } = cluster;
   const { A, B, C } = hosts;

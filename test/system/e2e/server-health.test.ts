@@ -10,6 +10,7 @@ import { keysIn } from "@ringwall/keys";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { Readers } from "../../../packages/runtime/bus/src/driver/readers.ts";
 import { SmallDisk } from "../../support/chaos/small-disk.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { LoopbackCluster } from "./loopback-cluster.ts";
 
 const WAIT = { timeout: 100_000, interval: 1000 };
@@ -17,8 +18,9 @@ const READERS = 12;
 const LAST_MARKER = "the-last-commit";
 const MARKER = "a-commit-that-gets-damaged";
 
-// The tests share one cluster and run in order.
 describe("the health of three servers", { timeout: 400_000 }, () => {
+  chained();
+
   const cluster = new LoopbackCluster();
   const { A, B, C } = cluster.hosts;
   const alerts: string[] = [];

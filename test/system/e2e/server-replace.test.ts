@@ -3,10 +3,12 @@ import { join } from "node:path";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ROOT } from "../../support/plane/paths.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { LoopbackCluster } from "./loopback-cluster.ts";
 
-// The tests share one cluster and run in order.
 describe("ringwall server replace", { timeout: 400_000 }, () => {
+  chained();
+
   const cluster = new LoopbackCluster();
   const { A, B, C, D } = cluster.hosts;
   const read = (path: string) => readFileSync(join(cluster.directory, path), "utf8");

@@ -5,12 +5,15 @@ import { WorkloadSource } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { BusOperator } from "../../../packages/operator/cli/src/connection/bus-operator.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
+import { chained } from "../../support/vitest/chained.ts";
 
 const WAIT = { timeout: 100_000, interval: 250 };
 const BOTH = ["shop/api", "shop/db"];
 
-// The tests share one host and run in order. No agent runs, so nothing is ever reported twice.
+// No agent runs, so nothing is ever reported twice.
 describe("the list of a host's services", { timeout: 240_000 }, () => {
+  chained();
+
   let plane: ControlPlane;
   let token: string;
   let speaker: string;

@@ -5,6 +5,7 @@ import { basename, join } from "node:path";
 import { eventually, freePort } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { DevProcess, type DevWorkload, SEPARATE } from "../../support/cli/dev-process.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { WatchProcess } from "./watch-process.ts";
 import { answerWithoutKeys } from "./without-keys.ts";
 
@@ -78,8 +79,9 @@ function expectVersionsKept(before: Record<string, number>, after: Record<string
 vi.setConfig({ testTimeout: 180_000, hookTimeout: 180_000 });
 const DEADLINE_MS = 60_000;
 
-/** The tests share one control plane and depend on their order. */
 describe("the shop example", () => {
+  chained();
+
   let stateDir: string;
   let port: number;
   let dev: DevProcess;

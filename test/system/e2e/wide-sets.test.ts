@@ -1,11 +1,14 @@
 // A change of a wide set gives no guest a version, so nothing that reports on it may rely on versions alone.
-// Each test continues from the state that the one before it left.
+
 import { api } from "@ringwall/bus";
 import { DEFAULT_OPTIONS } from "@ringwall/renderer";
 import { AgentStateSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { ControlPlane, DELIVERY_SERVICES } from "../../support/plane/control-plane.ts";
 import { GuestHost } from "../../support/plane/guest-host.ts";
+import { chained } from "../../support/vitest/chained.ts";
+
+chained();
 
 const POLL = { timeout: 120_000, interval: 250 };
 const GUESTS = DEFAULT_OPTIONS.wideGuests;

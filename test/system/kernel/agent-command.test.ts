@@ -11,11 +11,13 @@ import { cleanEnvironment, MAIN } from "../../support/cli/command.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { EVERYBODY, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { enforced } from "../../support/kernel/policies.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 import { sendRaw } from "./raw-packets.ts";
 
-/** The tests share one host and depend on their order. */
 kernelSuite("ringwall agent", () => {
+  chained();
+
   let lab: Netlab;
   let server: Machine;
   let caller: Machine;

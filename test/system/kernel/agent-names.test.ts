@@ -11,14 +11,17 @@ import { AgentProcess } from "../../support/kernel/agent-process.ts";
 import { Machine } from "../../support/kernel/machine.ts";
 import { withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { enforced } from "../../support/kernel/policies.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const RESOLVER = "127.0.0.53";
 const NAME = "api.example.test";
 const WAIT = { timeout: 90_000, interval: 500 };
 
-/** The tests share one host, which never reaches NATS, and depend on their order. */
+// The host never reaches NATS.
 kernelSuite("what an agent shows of domain names", () => {
+  chained();
+
   const stack = new AsyncDisposableStack();
   let host: Machine;
   let peer: DnsPeer;

@@ -11,6 +11,7 @@ import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import type { Host } from "../../support/lab/host.ts";
 import { Lab } from "../../support/lab/lab.ts";
 import type { ControlPlane } from "../../support/plane/control-plane.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -31,6 +32,8 @@ const admission = (mode: string) =>
 
 // A real agent and a real control plane. The test stands in for the follower.
 kernelSuite("an agent with a list of containers", () => {
+  chained();
+
   let lab: Lab;
   let plane: ControlPlane;
   let host: Host;

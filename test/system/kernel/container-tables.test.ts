@@ -1,4 +1,5 @@
 /** The guests' tables beside a real Docker engine. The test plays the agent, so it decides what is listed. */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
@@ -27,6 +28,7 @@ import { Machine } from "../../support/kernel/machine.ts";
 import { EVERYBODY, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { admitting, enforced, policyOf } from "../../support/kernel/policies.ts";
 import { denying, quarantined } from "../../support/kernel/quarantine-policies.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const [SUBNET, GATEWAY, WEB, OTHER] = ["10.88.1.0/24", "10.88.1.1", "10.88.1.10", "10.88.1.11"];
@@ -39,8 +41,9 @@ const PUBLIC = enforced([{ to: "tcp 80", from: EVERYBODY }]);
 type Caller = Machine | string;
 type Call = readonly [from: Caller, to: string];
 
-// Each test continues the one before.
 kernelSuite("the tables of a host with containers", () => {
+  chained();
+
   let lab: Netlab;
   let host: Machine;
   let friend: Machine;

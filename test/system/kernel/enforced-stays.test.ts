@@ -6,6 +6,7 @@ import { awaitConvergence } from "../../support/kernel/convergence.ts";
 import { Lab } from "../../support/lab/lab.ts";
 import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ROOT } from "../../support/plane/paths.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const EXAMPLE = join(ROOT, "examples", "shop");
@@ -35,6 +36,8 @@ rules:
 
 // One host of the shop example with a real agent and kernel, and a caller that no rule allows.
 kernelSuite("an enforced host", () => {
+  chained();
+
   let lab: Lab;
   let plane: ControlPlane;
 

@@ -11,6 +11,7 @@ import { NO_BUS } from "../../support/kernel/agent-process.ts";
 import type { Host } from "../../support/lab/host.ts";
 import { Lab } from "../../support/lab/lab.ts";
 import type { ControlPlane } from "../../support/plane/control-plane.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -30,6 +31,8 @@ rules:
 
 // A real agent and a real control plane.
 kernelSuite("an agent with --guests", () => {
+  chained();
+
   let lab: Lab;
   let plane: ControlPlane;
   let host: Host;

@@ -8,6 +8,7 @@ import { commandBlocks } from "../../support/docs/commands.ts";
 import { DockerEngine } from "../../support/kernel/docker-engine.ts";
 import type { Host } from "../../support/lab/host.ts";
 import { Lab } from "../../support/lab/lab.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 100_000;
@@ -38,8 +39,10 @@ rules:
     entries: [{ protocol: any }]
 `;
 
-// Two real agents, a real control plane and a real Docker engine. Each test continues the one before.
+// Two real agents, a real control plane and a real Docker engine.
 kernelSuite("the guests guide", () => {
+  chained();
+
   let lab: Lab;
   let one: Host;
   let two: Host;

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Host } from "../../support/lab/host.ts";
 import { Lab } from "../../support/lab/lab.ts";
 import type { ControlPlane } from "../../support/plane/control-plane.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const DEADLINE_MS = 120_000;
@@ -40,6 +41,8 @@ const keepalivedConfig = (priority: number) => `vrrp_instance lb {
 
 // Real agents and a real control plane.
 kernelSuite("two load balancers with outbound rules", () => {
+  chained();
+
   let lab: Lab;
   let plane: ControlPlane;
   let master: Host;

@@ -23,6 +23,7 @@ import {
   VIRTUAL,
 } from "../../support/kernel/own-endpoint-cases.ts";
 import { enforced } from "../../support/kernel/policies.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const ALL_PORTS = Object.values(PORTS);
@@ -45,8 +46,9 @@ kernelSuite("routed calls that pick the caller's own host", () => {
 
   describe("with tables", () => ownEndpointTests(() => lab));
 
-  // Each test continues the one before.
   describe("with backends", () => {
+    chained();
+
     let host: NftablesBackend;
     let guests: NftablesGuestBackend;
     let own: readonly string[] = [];

@@ -5,6 +5,7 @@ import type { Host } from "../../support/lab/host.ts";
 import { Lab } from "../../support/lab/lab.ts";
 import type { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 /** `office` has no agent. `web` starts in visibility mode, and the others are enforced. */
@@ -43,6 +44,8 @@ const PAIRS = MACHINES.flatMap((from) =>
 );
 
 kernelSuite("a quarantine, with real packets", () => {
+  chained();
+
   let lab: Lab;
   let plane: ControlPlane;
   let web: Host;

@@ -11,6 +11,7 @@ import { cleanEnvironment, MAIN } from "../../support/cli/command.ts";
 import type { Host } from "../../support/lab/host.ts";
 import { Lab } from "../../support/lab/lab.ts";
 import type { ControlPlane } from "../../support/plane/control-plane.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const PORT = 8080;
@@ -31,6 +32,8 @@ printf '%s\\n' "$script" | nft "$@"
 `;
 
 kernelSuite("hosts that are not protected", () => {
+  chained();
+
   let lab: Lab;
   let plane: ControlPlane;
   let web: Host;

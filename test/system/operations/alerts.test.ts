@@ -13,6 +13,7 @@ import { eventually, freePort, natsServerBinary } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { AlertsJson } from "../../../packages/operator/cli/src/output/alerts.ts";
 import { program } from "../../support/programs.ts";
+import { chained } from "../../support/vitest/chained.ts";
 
 const DAY_MS = 86_400_000;
 const CERTIFICATE_MS = 825 * DAY_MS;
@@ -179,8 +180,9 @@ afterAll(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-// The tests share one control plane and run in order.
 describe("alerts", () => {
+  chained();
+
   it("alerts test reports whether a notification arrives", async () => {
     const { id } = JSON.parse(await until(/delivered/, "alerts", "test", "chat", "--json"));
     expect(await arrival("test", "firing")).toMatchObject({ id });

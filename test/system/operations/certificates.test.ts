@@ -16,6 +16,7 @@ import {
 import { eventually, freePort, natsServerBinary } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { program } from "../../support/programs.ts";
+import { chained } from "../../support/vitest/chained.ts";
 
 const DAY_MS = 86_400_000;
 const CERTIFICATE_MS = 825 * DAY_MS;
@@ -152,8 +153,9 @@ afterAll(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-// The tests share one control plane and run in order.
 describe("certificates and credentials", () => {
+  chained();
+
   it("doctor and the gauge announce the expiry of the server certificate", async () => {
     expect(await admin("doctor")).toMatch(
       /! server certificate +10 days left.*\n.*keys rotate tls/,

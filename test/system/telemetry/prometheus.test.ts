@@ -1,4 +1,5 @@
 /** The shipped alert rules and dashboard queries, on a real Prometheus. */
+
 import { execFile } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -8,6 +9,7 @@ import { runAsAdmin } from "../../support/cli/run-as-admin.ts";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../support/plane/estate.ts";
 import { GuestHost } from "../../support/plane/guest-host.ts";
+import { chained } from "../../support/vitest/chained.ts";
 import { HAS_PROMETHEUS, PANELS, Prometheus, RULES_FILE } from "./prometheus.ts";
 
 const WAIT = { timeout: 90_000, interval: 250 };
@@ -20,8 +22,9 @@ const HEALTHY = {
   "Unfiltered guests": 0,
 };
 
-// The tests share one fleet and run in order.
 describe.skipIf(!HAS_PROMETHEUS)("Prometheus with two gateways", { timeout: 360_000 }, () => {
+  chained();
+
   let plane: ControlPlane;
   let host: GuestHost;
   let prometheus: Prometheus;

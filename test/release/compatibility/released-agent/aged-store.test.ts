@@ -11,6 +11,7 @@ import { GuestHost } from "../../../support/plane/guest-host.ts";
 import { ROOT } from "../../../support/plane/paths.ts";
 import type { ServiceProcess } from "../../../support/plane/service-process.ts";
 import { cpuMs, statusKiB } from "../../../support/process-figures.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { reportState, type StateReport } from "../stored-state/fixture.ts";
 import {
   awaitCheckpoints,
@@ -77,8 +78,9 @@ beforeAll(async () => {
 
 afterAll(() => cleanup.disposeAsync());
 
-// Each test continues from the state that the one before it left.
 describe("a store of 0.3.2 with 1,500,000 tombstones", { timeout: 600_000 }, () => {
+  chained();
+
   it("opens with the default profile's heap, and serves its workloads unchanged", async () => {
     expect(agedBytes).toBeGreaterThan(2 * TOMBSTONES * deletedPod(0).id.length);
     // No periodic checkpoint may be what shrinks the store.

@@ -1,5 +1,6 @@
 // The agent of 0.6.2 cannot read a policy with a TCPRoute, and a tenant's route must not hold up
-// its pods' firewall. Each test continues from the state that the one before it left.
+// its pods' firewall.
+
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { FileStore, GuestFileStore } from "@ringwall/agent";
@@ -12,7 +13,11 @@ import { type Cluster, startCluster } from "../../../support/plane/cluster.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { ADMITTED } from "../../../support/plane/estate.ts";
 import { ServiceProcess } from "../../../support/plane/service-process.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { unpackRelease } from "./unpack-release.ts";
+
+chained();
+
 
 const POLL = { timeout: 120_000, interval: 500 };
 const TOO_OLD = /agent too old for the cluster's routes: ([\w-]+(?:, [\w-]+)*)/;

@@ -11,6 +11,7 @@ import { cleanEnvironment } from "../../../support/cli/command.ts";
 import { ControlPlane, DELIVERY_SERVICES } from "../../../support/plane/control-plane.ts";
 import { rules } from "../../../support/plane/estate.ts";
 import { GuestHost } from "../../../support/plane/guest-host.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import {
   awaitCheckpoints,
   checkpointedIds,
@@ -116,8 +117,10 @@ beforeAll(async () => {
 
 afterAll(() => cleanup.disposeAsync());
 
-// Each test continues from the state that the one before it left. Both nodes run the old agent.
+// Both nodes run the old agent.
 describe("a store of 0.3.2 whose deleted pods are forgotten", { timeout: 300_000 }, () => {
+  chained();
+
   it("gives a returning pod a higher version, and lists only real workloads", async () => {
     const ids = [STRANDED, ...forgotten.map(({ id }) => id)];
     const stored = async () =>

@@ -1,5 +1,6 @@
 // Whichever release's gateway answers, a guest must not count as having a policy that its host has not
-// installed. Each test continues from the state that the one before it left.
+// installed.
+
 import { rm } from "node:fs/promises";
 import { api } from "@ringwall/bus";
 import { readStatusPage } from "@ringwall/streams";
@@ -8,7 +9,11 @@ import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { ControlPlane, DELIVERY_SERVICES } from "../../../support/plane/control-plane.ts";
 import { rules } from "../../../support/plane/estate.ts";
 import { GuestHost } from "../../../support/plane/guest-host.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { loadReleased, PREVIOUS_COMMIT, unpackRelease } from "./unpack-release.ts";
+
+chained();
+
 
 const POLL = { timeout: 120_000, interval: 250 };
 const CALL = { timeoutMs: 30_000 };

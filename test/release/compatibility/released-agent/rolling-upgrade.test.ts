@@ -16,6 +16,7 @@ import type { Cluster } from "../../../support/plane/cluster.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { rules } from "../../../support/plane/estate.ts";
 import { GuestHost } from "../../../support/plane/guest-host.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { startFixtureCluster } from "../stored-state/fixture-cluster.ts";
 import { loadReleased, PREVIOUS_COMMIT, unpackRelease } from "./unpack-release.ts";
 
@@ -221,9 +222,10 @@ beforeAll(startOldRelease, 300_000);
 // Closing the control plane fails if NATS has refused a service anything.
 afterAll(() => cleanup.disposeAsync());
 
-// Each test continues from the state that the one before it left. The gateway goes first, because
-// the documented order would never put an old version-keeper beside it.
+// The gateway goes first, because the documented order would never put an old version-keeper beside it.
 describe("a rolling upgrade from the previous release", { timeout: 300_000 }, () => {
+  chained();
+
   it("old and new gateways report each other's guests", async () => {
     await churn();
     await addNew("agent-gateway");

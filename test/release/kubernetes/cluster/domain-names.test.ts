@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { chained } from "../../../support/vitest/chained.ts";
 import { adminPolicy, serveAdminPolicies } from "./harness/admin-policies.ts";
 import {
   agentOf,
@@ -71,8 +72,9 @@ async function reach(pod: string, targets: readonly string[], how = PATIENT): Pr
   );
 }
 
-// Each test continues from the state that the one before it left.
 describe.skipIf(!CONTROLS_MACHINES)("an admin policy's domainNames behind CoreDNS", () => {
+  chained();
+
   let node: string;
   let otherNode: string;
   let zone: OutsideNames;

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { askedFiles } from "../../../support/docs/commands.ts";
 import { deviations } from "../../../support/kernel/route-fleet.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { Caller } from "./harness/caller.ts";
 import { removeGatewayApi, serveGatewayApi, stopFollowing } from "./harness/gateway-api.ts";
 import { apply, kubectl, list, namespace, remove, removeNamespaces } from "./harness/kubectl.ts";
@@ -76,8 +77,9 @@ function untilConditions(kind: string, from: string, reasons: Record<string, str
 const RESOLVED = { Accepted: "Accepted", ResolvedRefs: "ResolvedRefs" };
 const WORKING = { ...RESOLVED, [REACHABLE]: "BackendsReachable" };
 
-// Each test continues where the one before it ended.
 describe("TCPRoutes and UDPRoutes", { timeout: 600_000 }, () => {
+  chained();
+
   let payments: Payments;
   let checkout: Caller;
 

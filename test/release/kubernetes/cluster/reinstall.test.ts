@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
+import { chained } from "../../../support/vitest/chained.ts";
 import { runWithSuiteValues } from "./harness/installation.ts";
 import { kubectl } from "./harness/kubectl.ts";
 import { leftoversOn } from "./harness/leftovers.ts";
@@ -21,11 +22,12 @@ async function lastStore(): Promise<string> {
 
 afterEach(() => void vi.unstubAllEnvs());
 
-// Each test continues where the one before it ended.
 describe.runIf(CONTROLS_MACHINES)(
   "after an uninstall (own cluster only)",
   { timeout: 600_000 },
   () => {
+    chained();
+
     it("a reinstall keeps the keys and the modes, and needs no root keys", async () => {
       await shell("helm uninstall ringwall -n ringwall --ignore-not-found");
       await runDocumented("root");

@@ -1,13 +1,15 @@
 import { readRoot, writeKeys } from "@ringwall/keys";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NO_BROWSER } from "../../../support/browser/browser.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { Places } from "./places.ts";
 
 const DAY_MS = 86_400_000;
 const CERTIFICATE_MS = 825 * DAY_MS;
 
-// The tests share one control plane and run in order.
 describe.skipIf(NO_BROWSER !== "")("the problems of certificates", () => {
+  chained();
+
   let places: Places;
 
   beforeAll(async () => {

@@ -2,10 +2,12 @@ import type { NatsServer } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NO_BROWSER } from "../../../support/browser/browser.ts";
 import { allCurrent, leaderOf, NatsCluster } from "../../../support/chaos/nats-cluster.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { Places, WAIT } from "./places.ts";
 
-// The tests share one cluster and run in order.
 describe.skipIf(NO_BROWSER !== "")("the problems of a cluster without replicas", () => {
+  chained();
+
   const started = new AsyncDisposableStack();
   let cluster: NatsCluster;
   let places: Places;

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, it } from "vitest";
 import { issueToken } from "../../../../packages/runtime/keys/src/token.ts";
 import { NO_BROWSER } from "../../../support/browser/browser.ts";
 import { allCurrent, NatsCluster } from "../../../support/chaos/nats-cluster.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { Places } from "./places.ts";
 
 /** Issues the accounts as a release did that could not ask the servers about their replicas. */
@@ -22,8 +23,9 @@ async function writeOldAccounts(keys: string): Promise<void> {
   await writeFile(file, old);
 }
 
-// The tests share one cluster and run in order.
 describe.skipIf(NO_BROWSER !== "")("the problems of three servers", { timeout: 300_000 }, () => {
+  chained();
+
   const started = new AsyncDisposableStack();
   let cluster: NatsCluster;
   let places: Places;

@@ -6,6 +6,7 @@ import { freePort, startNats } from "@ringwall/testkit";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NO_BROWSER } from "../../../support/browser/browser.ts";
 import { ADMITTED } from "../../../support/plane/estate.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { Places } from "./places.ts";
 
 const LIMIT_MIB = 32;
@@ -16,8 +17,9 @@ const FILLER_BYTES = 256 * 1024;
 /** A blob part number that no real file in these tests has. */
 const FILLER_PART = 99;
 
-// The tests share one control plane and run in order.
 describe.skipIf(NO_BROWSER !== "")("the problems of the store", () => {
+  chained();
+
   const started = new AsyncDisposableStack();
   let places: Places;
   let monitorUrl: string;

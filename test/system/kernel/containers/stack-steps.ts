@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import type { EngineType } from "../../../support/kernel/container-host.ts";
 import { RINGWALL } from "../../../support/kernel/route-fleet.ts";
 import { DEADLINE_MS } from "../../../support/lab/lab.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { Stack } from "./stack.ts";
 
 const STEP_MS = 400_000;
@@ -12,8 +13,9 @@ const LAST_PODMAN_ADDRESS = 30;
 
 const virtualAddress = (name: string) => assignVirtualAddresses([name]).get(name)?.v4;
 
-/** Defines the tests of a stack on two hosts. Each continues the one before. */
+/** Defines the tests of a stack on two hosts. */
 export function stackSteps(kind: "Docker" | "Podman", type: EngineType): void {
+  chained();
   const isDocker = kind === "Docker";
   let stack: Stack;
   const step = (title: string, body: () => Promise<void>) => it(title, body, STEP_MS);

@@ -1,4 +1,5 @@
-/** An admitted container has its rules however it starts. Each test builds on the one before. */
+/** An admitted container has its rules however it starts. */
+
 import { mkdir, writeFile } from "node:fs/promises";
 import { inNetns, type LabHost, runTool } from "@ringwall/devenv";
 import { eventually } from "@ringwall/testkit";
@@ -8,7 +9,10 @@ import { NEWEST_DOCKER } from "../../../support/kernel/docker-engine.ts";
 import { NEWEST_PODMAN } from "../../../support/kernel/podman-engine.ts";
 import { RouteFleet } from "../../../support/kernel/route-fleet.ts";
 import { DEADLINE_MS } from "../../../support/lab/lab.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { kernelSuite } from "../kernel-suite.ts";
+
+chained();
 
 const [DB, HOST, HOST6] = ["10.77.0.100", "10.1.0.11", "[fd00:1::11]"];
 const SERVER = "image: busybox, command: [httpd, -f], restart: always";

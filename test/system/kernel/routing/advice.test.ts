@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { API, apiCall, RINGWALL, RouteFleet } from "../../../support/kernel/route-fleet.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
 import { DEADLINE_MS } from "../../../support/lab/lab.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const WAIT = { timeout: DEADLINE_MS, interval: 250 };
@@ -32,8 +33,9 @@ const ECHO = `net.createServer((each) => each.on("error", () => {}).pipe(each)).
 
 vi.setConfig({ testTimeout: 240_000 });
 
-// The tests share two hosts and run in order.
 kernelSuite("what the CLI advises is true", () => {
+  chained();
+
   let fleet: RouteFleet;
   let web: RouteHost;
   let api: RouteHost;

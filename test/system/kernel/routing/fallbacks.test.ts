@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { API, apiCall, BASE_DOCUMENTS, RouteFleet } from "../../../support/kernel/route-fleet.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
 import { DEADLINE_MS } from "../../../support/lab/lab.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const ports = [{ protocol: "tcp", port: 8080 }] as const;
@@ -22,8 +23,10 @@ split:
 
 vi.setConfig({ testTimeout: 240_000 });
 
-// The tests depend on their order: first `api-a` fails, then `api-b`, and then both return.
+// First `api-a` fails, then `api-b`, and then both return.
 kernelSuite("a route with a fallback and refuseFailing", () => {
+  chained();
+
   let fleet: RouteFleet;
   let web: RouteHost;
   let first: RouteHost;

@@ -12,6 +12,7 @@ import {
 import type { RouteGuest } from "../../../support/kernel/route-guest.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
 import { DEADLINE_MS } from "../../../support/lab/lab.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const PORTS = [
@@ -50,8 +51,9 @@ function route(name: string, source: object, version: string): string {
   });
 }
 
-// The tests share one fleet and depend on their order.
 kernelSuite("guests as callers and endpoints", () => {
+  chained();
+
   let fleet: RouteFleet;
   let hv: RouteHost;
   let far: RouteHost;

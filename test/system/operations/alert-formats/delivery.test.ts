@@ -11,6 +11,7 @@ import { formatBody } from "../../../../services/version-keeper/src/alerts/forma
 import { encodeNotification } from "../../../../services/version-keeper/src/alerts/notification.ts";
 import { document } from "../../../support/chaos/estate.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
+import { chained } from "../../../support/vitest/chained.ts";
 import { Alertmanager } from "./alertmanager.ts";
 
 const POLL = { timeout: 90_000, interval: 200 };
@@ -70,8 +71,9 @@ beforeAll(async () => {
 
 afterAll(() => cleanup.disposeAsync());
 
-// The tests share one alert and run in order.
 describe("alerts in a receiver's format", () => {
+  chained();
+
   it("Alertmanager refuses the default body, and gets the alert once the format is set", async () => {
     const status = async () => (await plane.ringwall(["status"])).stdout;
     await expect.poll(status, POLL).toContain("HTTP status 400");

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { ROOT } from "../../../../support/plane/paths.ts";
+import { chained } from "../../../../support/vitest/chained.ts";
 import { runWithSuiteValues } from "../harness/installation.ts";
 import { kubectl } from "../harness/kubectl.ts";
 import { addNode } from "../harness/machines.ts";
@@ -14,8 +15,9 @@ const checkLog = (pod) => kubectl("logs", "-n", "ringwall", pod, "-c", "check-st
 
 afterEach(() => void vi.unstubAllEnvs());
 
-// Each test continues where the one before it ended.
 describe("after a mistake", { timeout: 600_000 }, () => {
+  chained();
+
   it("manifests of the profile ha, as Argo CD applies them, leave the small store alone", async () => {
     // Each of the three servers needs its own node.
     await addNode(3);

@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it, vi } from "vitest";
+import { chained } from "../../../../support/vitest/chained.ts";
 import { whileChecking } from "../../../../support/while-checking.ts";
 import { runWithSuiteValues } from "../harness/installation.ts";
 import { apply, kubectl, networkPolicy } from "../harness/kubectl.ts";
@@ -51,8 +52,9 @@ async function acceptState(history: string): Promise<void> {
   await acceptHeldState();
 }
 
-// Each test continues where the one before it ended.
 describe("from small to ha", { timeout: 600_000 }, () => {
+  chained();
+
   let history = "";
 
   beforeAll(async () => {

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { awaitConvergence } from "../../../../support/kernel/convergence.ts";
 import { withUfw } from "../../../../support/kernel/ufw.ts";
 import { DEADLINE_MS } from "../../../../support/lab/lab.ts";
+import { chained } from "../../../../support/vitest/chained.ts";
 import { BusyHost, type Results } from "./busy-host.ts";
 import { build, type Case, casesOf } from "./cases.ts";
 import { DOCUMENTS, type Variant } from "./layout.ts";
@@ -10,8 +11,9 @@ import { DOCUMENTS, type Variant } from "./layout.ts";
 const STEP_MS = 400_000;
 const WORKLOADS = ["hv-1", ...["web", "db", "cache", "edge"].map((name) => `shop_${name}_hv-1`)];
 
-/** Defines the differential test for one engine. Each step continues the one before. */
+/** Defines the differential test for one engine. */
 export function bystanderSteps(variant: Variant): void {
+  chained();
   const cases = casesOf(variant);
   /** The cases that need no engine command, and so are quick. */
   const calls = Object.fromEntries(Object.entries(cases).filter(([, each]) => "from" in each));

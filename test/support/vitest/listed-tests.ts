@@ -1,34 +1,10 @@
-import { inject, type RunnerTask, type RunnerTestFile, TestRunner } from "vitest";
-
-declare module "vitest" {
-  export interface ProvidedContext {
-    /** The titles of the tests to run, by file. */
-    listedTests: Record<string, readonly string[]>;
-  }
-}
+import type { RunnerTask, RunnerTestFile } from "vitest";
 
 /**
- * Runs only the listed tests of each file. It removes the others, because Vitest's own filters report
- * them as skipped, and a skip must always mean that the machine lacks something.
+ * Removes the tests that no title matches, and fails the file if a title matches no test. Vitest's own
+ * filters would report them as skipped, and in the core a skip must mean that the machine lacks something.
  */
-export default class ListedRunner extends TestRunner {
-  declare onCollected: (files: RunnerTestFile[]) => unknown;
-  #isHooked = false;
-
-  // Vitest replaces `onCollected` with a function that reports the tests before it calls a subclass.
-  onBeforeCollect(): void {
-    if (this.#isHooked) return;
-    this.#isHooked = true;
-    const report = this.onCollected;
-    this.onCollected = (files) => {
-      for (const file of files) keepListed(file, inject("listedTests")[file.name] ?? []);
-      return report(files);
-    };
-  }
-}
-
-/** Removes the tests that no title matches, and fails the file if a title matches no test. */
-function keepListed(file: RunnerTestFile, titles: readonly string[]): void {
+export function keepListed(file: RunnerTestFile, titles: readonly string[]): void {
   const patterns = titles.map((title) => ({ title, pattern: titlePattern(title) }));
   const unmatched = new Set(titles);
   const keep = (task: RunnerTask, parents: string): boolean => {

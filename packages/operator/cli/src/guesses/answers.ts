@@ -1,5 +1,5 @@
 /** Commands that people know from other tools. Each is answered with the command that does its job here. */
-import { OperatorError } from "@ringwall/basics";
+import { OperatorError } from "@ringwall/basics/operator-error";
 import { quoteShellWord } from "@ringwall/text-formats/shell-words";
 import type { Command } from "commander";
 import { commandPath } from "../command-tree.ts";

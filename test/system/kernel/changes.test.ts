@@ -128,10 +128,12 @@ kernelSuite("a policy change", () => {
       Number(/packets (\d+)/.exec(await other.nft("list", "table", "ip", "refusing"))?.[1]);
     const before = await refused();
     await eventually("it refuses one more", refused, (count) => count > before, 60_000);
+    // The echo arrives only once, so the client must listen by then. It takes requests in order.
+    const repeated = other.peer.echo("refuser", 60_000);
+    await other.peer.tryAll([]);
     await other.nft("delete", "table", "ip", "refusing");
-    const echo = () => other.peer.echo("refuser");
-    await eventually("the repeated echo", echo, (result) => result === "open", 60_000);
-    expect(await echo()).toBe("silent");
+    expect(await repeated).toBe("open");
+    expect(await other.peer.echo("refuser")).toBe("silent");
   });
 
   it.each([

@@ -7,12 +7,11 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ContainerHost } from "../../../support/kernel/container-host.ts";
 import { NEWEST_DOCKER } from "../../../support/kernel/docker-engine.ts";
 import { NEWEST_PODMAN } from "../../../support/kernel/podman-engine.ts";
+import { awaitRecording } from "../../../support/kernel/recorded-flows.ts";
 import { RouteFleet } from "../../../support/kernel/route-fleet.ts";
 import { DEADLINE_MS } from "../../../support/lab/lab.ts";
 import { chained } from "../../../support/vitest/chained.ts";
 import { kernelSuite } from "../kernel-suite.ts";
-
-chained();
 
 const [DB, HOST, HOST6] = ["10.77.0.100", "10.1.0.11", "[fd00:1::11]"];
 const SERVER = "image: busybox, command: [httpd, -f], restart: always";
@@ -46,6 +45,8 @@ kernelSuite("the ways in which a container starts", () => {
     ["Docker", NEWEST_DOCKER],
     ["Podman", NEWEST_PODMAN],
   ] as const)("%s", (kind, type) => {
+    chained();
+
     let fleet: RouteFleet;
     let host: ContainerHost;
     let client: LabHost;
@@ -92,7 +93,7 @@ kernelSuite("the ways in which a container starts", () => {
     });
 
     it("gives its service the flows of a job that the agent never saw running", async () => {
-      await fleet.shows("flows compose/project=shop", /complete|FROM|no flows/);
+      await awaitRecording(host);
       host.agent.signal("SIGSTOP");
       try {
         const job = `busybox sh -c '${fetch(DB)}; busybox sleep 1'`;

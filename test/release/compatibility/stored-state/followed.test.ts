@@ -41,7 +41,12 @@ describe("the state of a followed TCPRoute", { timeout: 600_000 }, () => {
     const { endpoints, callers, followedRoutes } = report;
     await using release = await openFixture(stateDir, report);
     const read = () => reportRoutes(release);
-    await expect.poll(read, { timeout: 120_000 }).toMatchObject({ endpoints, callers });
+    // The pod gets one version when its route moves to the node's policy.
+    const pod = callers?.shop_queue as { version: string };
+    const moved = { ...pod, version: `${Number(pod.version) + 1}` };
+    await expect
+      .poll(read, { timeout: 120_000 })
+      .toMatchObject({ endpoints, callers: { ...callers, shop_queue: moved } });
     expect(endpoints).toContainEqual(expect.objectContaining({ addresses: ["198.51.100.7"] }));
     expect(followedRoutes).toHaveLength(1);
     expect(await readFollowedRoutes(release)).toMatchObject(followedRoutes ?? []);

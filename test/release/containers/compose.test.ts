@@ -18,7 +18,6 @@ import { CLI, CONSOLE_URL, IMAGE } from "./workstation.ts";
 
 chained();
 
-
 const AGENTS = 5;
 const [UP_COMMAND = "", ...LIST_COMMANDS] = readBlocks("start").split("\n");
 const WITH_RECEIVER = `export COMPOSE_FILE=${FILES_WITH_RECEIVER}`;

@@ -18,7 +18,6 @@ import { unpackRelease } from "./unpack-release.ts";
 
 chained();
 
-
 const POLL = { timeout: 120_000, interval: 500 };
 const TOO_OLD = /agent too old for the cluster's routes: ([\w-]+(?:, [\w-]+)*)/;
 const OFFICE = "10.99.0.0/16";

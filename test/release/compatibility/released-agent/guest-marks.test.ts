@@ -14,7 +14,6 @@ import { loadReleased, PREVIOUS_COMMIT, unpackRelease } from "./unpack-release.t
 
 chained();
 
-
 const POLL = { timeout: 120_000, interval: 250 };
 const CALL = { timeoutMs: 30_000 };
 const GUEST = "db-0";

@@ -5,7 +5,7 @@ import { messageOf, OperatorError } from "@ringwall/basics";
 import { count } from "@ringwall/client";
 import { setDefaultKeys, userDirectory } from "@ringwall/installation";
 import { readRoot, SECRET_FOLDERS, writeSecretFolder } from "@ringwall/keys";
-import { withdrawStatuses } from "@ringwall/kubernetes/routes";
+import { type RouteAccess, withdrawStatuses } from "@ringwall/kubernetes/routes";
 import type { ModeName } from "@ringwall/policy";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { formatClusterUrl } from "../connection/cluster-url.ts";
@@ -124,12 +124,11 @@ export async function cleanNodes(
     ]);
     return;
   }
-  await withdrawStatuses(routeAccess(release.config)).catch((error: unknown) =>
-    out.warn(`routes may still have Ringwall's status: ${messageOf(error)}`),
-  );
+  const routeFailure = await withdrawRouteStatuses(release.config, out);
   const { cleaned, unreached } = result;
   const summary = `removed Ringwall's rules from ${count(cleaned.length, "node")}`;
   if (unreached.length > 0) {
+    if (routeFailure !== undefined) out.warn(routeFailure);
     // Helm 4 prints a hook's line breaks as escapes, so the nodes share one line.
     const nodes = unreached.map(({ node, reason }) => `${node} (${reason})`).join(", ");
     throw new OperatorError("not-converged", `${summary}, but not from ${nodes}`, {
@@ -137,5 +136,28 @@ export async function cleanNodes(
       data: { cleaned, unreached },
     });
   }
+  if (routeFailure !== undefined) {
+    throw new OperatorError("not-converged", `${summary}, but ${routeFailure}`, {
+      hint: "a rollout tool would take those routes for accepted; repeat the cleanup as in docs/kubernetes/install.md",
+      data: { cleaned, unreached },
+    });
+  }
   out.result({ cleaned, unreached }, () => [summary]);
+}
+
+/** Returns what went wrong, if anything. The role of 0.7.0's hook may list no routes, which only warns. */
+async function withdrawRouteStatuses(
+  config: KubeConfig,
+  out: Session["out"],
+): Promise<string | undefined> {
+  const describe = (error: unknown): string =>
+    `routes may still have Ringwall's status: ${messageOf(error)}`;
+  const access = routeAccess(config);
+  const list: RouteAccess["list"] = (kind) =>
+    access.list(kind).catch((error: unknown) => {
+      if (!(error instanceof OperatorError) || error.code !== "denied") throw error;
+      out.warn(describe(error));
+      return [];
+    });
+  return withdrawStatuses({ ...access, list }).then(() => undefined, describe);
 }

@@ -59,7 +59,7 @@ export function kubernetesCommand(context: CommandContext): Command {
     .summary("remove the nodes' rules (the chart runs this)")
     .description(
       "Runs a pod on each node whose agent has stopped, deletes the setup's join token, and withdraws the status of Gateway API routes. Changes " +
-        "nothing while the agents' DaemonSet exists. Exits with 7 and names the nodes that it could not clean.",
+        "nothing while the agents' DaemonSet exists. Exits with 7 if it could not clean a node or a route.",
     )
     .requiredOption("--pod <json>", "Pod that cleans one node", readPod)
     .option("--timeout <seconds>", "how long to wait for the nodes", readPositive, 120);

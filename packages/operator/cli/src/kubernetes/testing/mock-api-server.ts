@@ -14,6 +14,8 @@ const NATS_POD = {
 export class MockApiServer implements Disposable {
   readonly secrets: Map<string, V1Secret> = new Map();
   readonly labels: Record<string, string> = {};
+  /** The status and body for other requests, by a key such as `GET /api/v1/nodes`. */
+  readonly answers: Map<string, [number, object]> = new Map();
   /** How many more Secrets can be created. */
   quota: number = Number.POSITIVE_INFINITY;
   mayForward = true;
@@ -54,6 +56,8 @@ export class MockApiServer implements Disposable {
     this.lastAuthorization = request.headers.authorization;
     const path = request.url?.split("?")[0]?.replace("/api/v1/namespaces/ringwall", "") ?? "";
     const body = JSON.parse((await text(request)) || "{}");
+    const answer = this.answers.get(`${request.method} ${path}`);
+    if (answer !== undefined) return answer;
     if (path === "")
       return [200, { metadata: { labels: Object.assign(this.labels, body.metadata?.labels) } }];
     if (path === "/pods") return [200, { items: [NATS_POD] }];

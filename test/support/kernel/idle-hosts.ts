@@ -18,7 +18,7 @@ export interface Activity {
 const LIST_INTERVAL_MS = 25_000;
 const PROBE = new URL("./activity-probe.ts", import.meta.url).href;
 const GUESTS = { guests: "10.30.0.2", pods: "10.31.0.2", containers: "10.32.0.2" } as const;
-const WORKLOAD_COUNT = HOST_KINDS.length + Object.keys(GUESTS).length;
+const WORKLOADS = [...HOST_KINDS, "vm", "shop/db", "shop_db_containers"];
 const ADMISSION =
   "kind: Containers\nname: shop\nproject: shop\nhosts: role=containers\nmode: enforced\n";
 const POD = {
@@ -75,10 +75,10 @@ export class IdleHosts extends Lab {
     await this.ringwall("import kubernetes -f -", JSON.stringify({ items: [POD] }));
     await this.apply(ADMISSION);
     for (const kind of HOST_KINDS) this.#startAgent(kind, args);
-    await this.plane.synced(WORKLOAD_COUNT);
+    await this.synced(WORKLOADS);
     for (const guest of ["vm", "shop/db"])
       await this.ringwall(`mode ${guest} enforced --expect-closed 1`);
-    await this.plane.synced(WORKLOAD_COUNT);
+    await this.synced(WORKLOADS);
   }
 
   #startAgent(kind: HostKind, args: readonly string[]): void {

@@ -1,14 +1,17 @@
+import { execFileSync } from "node:child_process";
 import { rm } from "node:fs/promises";
-import { SHOP_EXAMPLE } from "@ringwall/installation";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { unpackRelease } from "../../release/compatibility/released-agent/unpack-release.ts";
 import { startRelease } from "../../release/compatibility/stored-state/release.ts";
 import { readExamples } from "../../release/containers/documented.ts";
 import { commandBlocks } from "../../support/docs/commands.ts";
+import { ROOT } from "../../support/plane/paths.ts";
 import { ScratchCheckout } from "./scratch-checkout.ts";
 
 const COMPOSE_CLI = "docker compose run --rm ringwall";
 const QUICKSTART = "docs/quickstart.md";
+const OLD_SHOP = join(ROOT, "test/release/compatibility/released-agent/e813421-shop.tar.gz");
 
 /** The README's tour without its probes and calls, which need a kernel. */
 const TOUR = readExamples("tour")
@@ -26,7 +29,9 @@ describe.each([
     await using cleanup = new AsyncDisposableStack();
     const root = await unpackRelease("e813421");
     cleanup.defer(() => rm(root, { recursive: true, force: true }));
-    const release = cleanup.use(await startRelease(root, stateDir, {}, SHOP_EXAMPLE));
+    execFileSync("tar", ["-xzf", OLD_SHOP, "-C", root]);
+    const shop = join(root, "examples/shop");
+    const release = cleanup.use(await startRelease(root, stateDir, {}, shop));
     oldHistory = await release.read("history");
   }
 

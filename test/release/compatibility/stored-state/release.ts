@@ -49,7 +49,9 @@ export async function startRelease(
   const steps: string[] = [];
   let synced = false;
   createInterface({ input: child.stdout }).on("line", (line) => {
-    const event: { text?: string; synced?: boolean } = JSON.parse(line);
+    // A failure is one document over several lines.
+    const isEvent = line.startsWith("{") && line.endsWith("}");
+    const event: { text?: string; synced?: boolean } = isEvent ? JSON.parse(line) : { text: line };
     if (event.text !== undefined) steps.push(event.text);
     synced ||= event.synced === true;
   });

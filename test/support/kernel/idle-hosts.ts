@@ -18,7 +18,7 @@ export interface Activity {
 const LIST_INTERVAL_MS = 25_000;
 const PROBE = new URL("./activity-probe.ts", import.meta.url).href;
 const GUESTS = { guests: "10.30.0.2", pods: "10.31.0.2", containers: "10.32.0.2" } as const;
-const WORKLOADS = [...HOST_KINDS, "vm", "shop/db", "shop_db_containers"];
+const WORKLOADS = [...HOST_KINDS, "vm", "shop_db", "shop_db_containers"];
 const ADMISSION =
   "kind: Containers\nname: shop\nproject: shop\nhosts: role=containers\nmode: enforced\n";
 const POD = {

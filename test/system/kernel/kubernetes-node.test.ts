@@ -1,4 +1,6 @@
 /** NodeLocal DNS, and the part of IPVS mode that needs no IPVS. test/system/qemu has the rest. */
+import { NftablesBackend } from "@ringwall/agent";
+import { inNetns } from "@ringwall/devenv";
 import { fullScript } from "@ringwall/nftables";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { compileRuleset } from "../../../packages/host/host-table/src/table/compile.ts";
@@ -21,6 +23,24 @@ kernelSuite("a Kubernetes node", () => {
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
   describe("with NodeLocal DNS", () => nodeLocalDnsCases(() => lab));
+
+  it("remembers the clients of untracked DNS when it loads its whole table", async () => {
+    const policy = allowingOnly(["in", 53, peersOf("routed1")]);
+    const restart = async () => {
+      const host = new NftablesBackend({
+        directory: lab.directory,
+        nft: inNetns(lab.netns("node"), ["nft"]),
+        compile: { hasGuests: true },
+      });
+      onTestFinished(() => host.close());
+      expect(await host.install(policy)).toEqual({ ok: true, detail: "loaded whole" });
+    };
+    const client = `${ADDRESSES.routed1[0]} . 169.254.20.10`;
+    await restart();
+    await lab.nft("node", `add element inet ringwall dns_clients4 { ${client} }`);
+    await restart();
+    expect(await lab.nft("node", "list set inet ringwall dns_clients4")).toContain(client);
+  });
 
   it("lets calls to Services reach IPVS once kube-proxy uses it, and still guards its listeners", async () => {
     const entries = (addresses: readonly string[]) => addresses.map((address) => ({ address }));

@@ -10,6 +10,7 @@ import {
   type TableDriverOptions,
   type TableUpdate,
 } from "@ringwall/nftables";
+import { DNS_CLIENT_SETS } from "../table/dns-clients.ts";
 import { NO_DEMAND, type PolicyTable } from "../table/name-demand.ts";
 import { byAddress, fillScript, type ListedSets, readNameElements } from "./name-elements.ts";
 
@@ -69,12 +70,15 @@ export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> 
   /** Keeps the table if it can. A damaged one is deleted, and its addresses are copied. */
   async #loadWhole(table: Model): Promise<LoadResult> {
     const { patterns } = table.names;
+    // Without its clients, the table would drop the answers to untracked queries that are under way.
+    const clientSets = table.dynamicSets.filter((set) => DNS_CLIENT_SETS.includes(set));
+    const kept = new Set([...nameSets(patterns), ...clientSets].map(({ name }) => name));
     // Deleting this table would also drop the answers that are held for another.
-    const holdsAnswers = patterns.length > 0 || this.#learner?.isActive;
+    const mustStay = kept.size > 0 || this.#learner?.isActive;
     // A table that cannot be listed must still be replaced.
-    const live = holdsAnswers ? await this.lister.listTerse().catch(() => undefined) : undefined;
+    const live = mustStay ? await this.lister.listTerse().catch(() => undefined) : undefined;
     if (live === undefined) return this.#loadFilled(table, planFullLoad(table), patterns);
-    const reload = planReload(table, live, new Set(nameSets(patterns).map(({ name }) => name)));
+    const reload = planReload(table, live, kept);
     const missing = patterns.filter((pattern) =>
       nameSets([pattern]).some(({ name }) => !live.members.has(name)),
     );

@@ -21,8 +21,6 @@ const KNOWN = ["198.18.255.1", "fd18::1"] as const;
 const UNKNOWN = "198.18.255.2";
 const SILENCE_MS = 100;
 const MAX_ROUNDS = 200;
-const MAX_LOADS = 10;
-const LOST_MS = 2000;
 
 const allowing = (...domains: string[]) =>
   withOrdered(enforced([]), [
@@ -60,42 +58,15 @@ kernelSuite("name sets in loads", () => {
     }
   }
 
-  /** Looks up a new name, and sends one packet to its new address. */
-  async function callNewName(client: DnsPeer, waitMs?: number) {
+  /** Looks up a new name, and expects the first packet to its new address to pass. */
+  async function learn(client: DnsPeer): Promise<string> {
     count += 1;
     const [name, address] = [`n${count}.example.test`, `198.18.${count >> 8}.${count & 255}`];
     await far.call("serveEcho", [address], PORT);
     await far.call("setNames", { [name]: { addresses: [address] } });
-    const outcome = await client.call("lookUp", { resolver: RESOLVER, name, port: PORT, waitMs });
-    return { address, outcome };
-  }
-
-  /** Expects the first packet to a new name's address to pass. */
-  async function learn(client: DnsPeer): Promise<void> {
-    const { address, outcome } = await callNewName(client);
+    const outcome = await client.call("lookUp", { resolver: RESOLVER, name, port: PORT });
     expect(outcome).toEqual({ answers: 1, addresses: [address], reached: [address] });
-  }
-
-  /** Calls new names during `load`, and expects their addresses to stay. Returns the calls that failed. */
-  async function learnDuring(load: () => Promise<unknown>): Promise<string[]> {
-    const learned: string[] = [...KNOWN];
-    const failed: string[] = [];
-    let isLoading = true;
-    const keepLearning = async (client: DnsPeer) => {
-      for (let round = 0; isLoading && round < MAX_ROUNDS; round += 1) {
-        const { address, outcome } = await callNewName(client, LOST_MS);
-        learned.push(...outcome.addresses);
-        if (!outcome.reached.includes(address)) failed.push(address);
-      }
-    };
-    await Promise.all([
-      load().finally(() => {
-        isLoading = false;
-      }),
-      ...clients.map(keepLearning),
-    ]);
-    await expectReach(learned);
-    return failed;
+    return address;
   }
 
   /** A table that is deleted and created again gets a new handle. */
@@ -170,13 +141,19 @@ kernelSuite("name sets in loads", () => {
 
   it.each(Object.entries(FULL_LOADS))("keeps the tables and learns during %s", async (_, load) => {
     const handles = await tableHandles();
-    let failed = await learnDuring(load);
-    // A full load refuses new connections for an instant (load-guard.ts), which a call can hit by chance.
-    for (let loads = 1; failed.length > 0 && loads < MAX_LOADS; loads += 1) {
-      expect(await perform("restart")).toBe("loaded whole");
-      failed = await learnDuring(load);
-    }
-    expect(failed).toEqual([]);
+    const learned: string[] = [...KNOWN];
+    let isLoading = true;
+    const keepLearning = async (client: DnsPeer) => {
+      for (let round = 0; isLoading && round < MAX_ROUNDS; round += 1)
+        learned.push(await learn(client));
+    };
+    await Promise.all([
+      load().finally(() => {
+        isLoading = false;
+      }),
+      ...clients.map(keepLearning),
+    ]);
+    await expectReach(learned);
     expect(await tableHandles()).toBe(handles);
   });
 

@@ -89,7 +89,7 @@ export { checkPort, inexpressible } from "./rules/inexpressible.ts";
 export { AFTER_IPVS, deferServiceCalls, FORWARDED_BY_IPVS } from "./rules/ipvs.ts";
 export { L4, PORT_L4 } from "./rules/l4-protocol.ts";
 export { type PeerCover, peerCover } from "./rules/peer-cover.ts";
-export { comparedPortMatches } from "./rules/port-cover.ts";
+export { comparedPortMatches, isListWithRange } from "./rules/port-cover.ts";
 export {
   dialledProtocolMatches,
   FAMILIES,

@@ -31,9 +31,6 @@ export const NO_SHARED_RULES: SharedRules = {
 /** A rule that fewer bodies have stays in their chains, which saves new connections a jump. */
 const MIN_BODIES = 4;
 
-/** Matches a list with a range. It is briefly empty after its rule is written (load-guard.ts). */
-const INTERVAL_LIST = /\{[^}]*\d-\d/;
-
 /**
  * Returns the chains for `rules`, which are those of all bodies. A rule keeps its chain while any
  * body has it, so that a body that comes and goes does not change the others. With `mayRewrite`, the
@@ -63,8 +60,7 @@ export function assignSharedRules(
   let { nextNumber } = before;
   let rewritesChains = false;
   for (const { key, identity, lines, bodies } of changed) {
-    const isRewritable = mayRewrite && !lines.some((line) => INTERVAL_LIST.test(line));
-    const reused = isRewritable ? unused.get(identity) : undefined;
+    const reused = mayRewrite ? unused.get(identity) : undefined;
     if (reused === undefined && bodies < MIN_BODIES) continue;
     unused.delete(identity);
     rewritesChains ||= reused !== undefined;

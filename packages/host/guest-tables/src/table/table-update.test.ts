@@ -253,11 +253,11 @@ describe("an allow rule that many bodies have", () => {
     expect(rewrites(steps)).toBe(false);
   });
 
-  it("gets a new chain if it has a list of port ranges", () => {
+  it("changes a list of port ranges in place, without a set that would be briefly empty", () => {
     const table = (ports: number[]) => guests(bodies(4, [ALLOW, ports, [A]]));
     const steps = transactions(table([80, 100]), table([80, 200]));
-    expect(steps[0]).toContain("chain rules_shared_1 {");
-    expect(rewrites(steps)).toBe(false);
+    expect(steps.join()).toContain("flush chain rules_shared_0\n");
+    expect(steps.join()).toContain("th dport 80-209 th dport != 90-199 counter accept");
   });
 
   it("keeps its chain when most of its bodies leave", () => {

@@ -5,6 +5,7 @@ import {
   FAMILIES,
   type Family,
   inexpressible,
+  isListWithRange,
   joinRule,
   protocolMatch,
   serverMatches,
@@ -74,9 +75,8 @@ const toPolicyRule = memoize((rule: BodyRule): PolicyRule => {
     isLocal ? [] : dialledProtocolMatches(traffic, family, id);
   const withPorts = portProtocolName(protocol);
   const matches = (family: Family) => {
-    // A list of port ranges is an interval set, which is briefly empty after its rule is written:
-    // see load-guard.ts. Only an allow rule may miss for that moment.
-    if (withPorts !== undefined && action !== RuleAction.ALLOW) {
+    // A list with a range would be an interval set, which is briefly empty after its rule is written.
+    if (withPorts !== undefined && (action !== RuleAction.ALLOW || isListWithRange(ports, id))) {
       return comparedPortMatches(withPorts, "th dport", ports, id);
     }
     const match = protocolMatch(traffic, family, id);

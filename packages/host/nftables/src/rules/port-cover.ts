@@ -9,7 +9,7 @@ import { PORT_L4 } from "./l4-protocol.ts";
 const RANGES_PER_MATCH = 32;
 
 /**
- * Returns the nft match for a rule's ports, such as `tcp dport { 80, 8000-8010 }`. Overlapping and
+ * Returns the nft match for a rule's ports, such as `tcp dport { 80, 443 }`. Overlapping and
  * adjacent ranges are merged, and a rule for all ports matches on the protocol alone. Throws
  * AgentError `policy-not-expressible` for a port above 65535 or an inverted range.
  */
@@ -25,6 +25,12 @@ export function portMatch(
   }
   const texts = ranges.map(({ start, end }) => formatPortRange(start, end));
   return `${protocol} dport ${texts.length === 1 ? texts[0] : `{ ${texts.join(", ")} }`}`;
+}
+
+/** True if `portMatch` would match these ports with an interval set. */
+export function isListWithRange(ports: ProtocolPorts["ports"], ruleId: string): boolean {
+  const ranges = mergePortRanges(ports, ruleId);
+  return ranges.length > 1 && ranges.some(({ start, end }) => start < end);
 }
 
 /**

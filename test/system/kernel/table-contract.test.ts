@@ -3,7 +3,14 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inNetns, Netlab } from "@ringwall/devenv";
-import { planReload, planUpdate, regularChain, type Table, TableDriver } from "@ringwall/nftables";
+import {
+  planReload,
+  planUpdate,
+  regularChain,
+  setNames,
+  type Table,
+  TableDriver,
+} from "@ringwall/nftables";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { runIn } from "../../support/kernel/packet-probes.ts";
@@ -80,6 +87,20 @@ kernelSuite("the table contract", () => {
       expect(await driver.load(next, reload)).toMatchObject({ ok: true, errorText: "" });
       expect(await driver.repair(next)).toEqual(NO_DRIFT);
       if (dynamic) expect(await driver.lister.listElements(dynamic[0])).toHaveLength(1);
+    });
+
+    it("reloads after a reload that stopped at any of its transactions", async () => {
+      const plan = async () => planReload(next, await driver.lister.listTerse(), new Set());
+      for (let done = 1; done <= 3; done += 1) {
+        const { transactions, staging: { before = [], after = [] } = {} } = await plan();
+        for (const script of [...before, ...transactions, ...after].slice(0, done))
+          await nft(script);
+        expect(await driver.load(next, await plan())).toMatchObject({ ok: true, errorText: "" });
+        expect(await driver.repair(next)).toEqual(NO_DRIFT);
+        expect([...(await driver.lister.listTerse()).members.keys()].sort()).toEqual(
+          setNames(next).sort(),
+        );
+      }
     });
 
     it("keeps the previous table if nft refuses the next", async () => {

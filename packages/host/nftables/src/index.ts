@@ -27,6 +27,7 @@ export { forgetListings, listCached } from "./network/listing-cache.ts";
 export { watchNetwork } from "./network/network-monitor.ts";
 export * from "./planner/plan-reload.ts";
 export * from "./planner/plan-update.ts";
+export { needsStandIns } from "./planner/stand-ins.ts";
 export { ADDRESSED_CHAIN, ADDRESSED_NAT_CHAIN, LABEL_BEFORE_NAT } from "./rules/addressed.ts";
 export {
   type AlwaysAccept,

@@ -4,6 +4,7 @@ import {
   type DriftFindings,
   type DriftReport,
   type LoadResult,
+  needsStandIns,
   planFullLoad,
   planReload,
   TableDriver,
@@ -74,7 +75,7 @@ export class PolicyDriver<Model extends PolicyTable> extends TableDriver<Model> 
     const clientSets = table.dynamicSets.filter((set) => DNS_CLIENT_SETS.includes(set));
     const kept = new Set([...nameSets(patterns), ...clientSets].map(({ name }) => name));
     // Deleting this table would also drop the answers that are held for another.
-    const mustStay = kept.size > 0 || this.#learner?.isActive;
+    const mustStay = kept.size > 0 || this.#learner?.isActive || needsStandIns(table);
     // A table that cannot be listed must still be replaced.
     const live = mustStay ? await this.lister.listTerse().catch(() => undefined) : undefined;
     if (live === undefined) return this.#loadFilled(table, planFullLoad(table), patterns);

@@ -34,7 +34,7 @@ export function planIncrementalUpdate(
   if (isSameStructure(from, alike)) {
     const update = planUpdate(from, alike);
     if (update !== undefined && !isMostOf(update, alike)) return { ...update, ruleset: alike };
-    // With deny or pass rules, a full load denies new connections for a moment (load-guard.ts).
+    // With deny or pass rules, a full load can deny new connections for a moment (load-guard.ts).
     if (!alike.hasDenyOrPass) return undefined;
   }
   // When rules change, a set whose elements also change gets a new name. A packet still traversing

@@ -3,7 +3,8 @@
  * interval sets at the end of a commit, in the order of their declaration, after the new rules are
  * already in force (`nft_set_commit_update` in net/netfilter/nf_tables_api.c). Until then a deny or
  * pass rule for a prefix matches no packet. The guard denies new connections until its own sets,
- * which are declared last and contain every address, have been published.
+ * which are declared last and contain every address, have been published. A reload avoids that
+ * with stand-ins (stand-ins.ts in @ringwall/nftables), so the guard acts when a table is created.
  */
 import type { AddressSet } from "@ringwall/nftables";
 import { SetElements } from "@ringwall/nftables";

@@ -152,7 +152,7 @@ export class TableDriver<Model extends Table = Table> {
   }
 
   async #load(table: Model, update: TableUpdate): Promise<LoadResult> {
-    const { scope, transactions, size } = update;
+    const { scope, transactions, size, staging } = update;
     const before = this.#loaded;
     if (scope !== "elements" || before === undefined) this.#schedule.reset();
     // The next drift check finds external changes made during the pause.
@@ -165,12 +165,14 @@ export class TableDriver<Model extends Table = Table> {
     const tracker = this.#monitor?.tracker;
     if (scope === "table") this.kernel.forgetAddresses();
     const refill = scope === "table" ? (this.#options.refill?.() ?? "") : "";
+    const filled = transactions.map((script) => script + refill);
+    const scripts = staging ? [...staging.before, ...filled, ...staging.after] : filled;
     // If nft does not answer or stops halfway, the next load must be a full one.
     this.#loaded = undefined;
     paused?.pause();
     try {
-      for (const [index, script] of transactions.entries()) {
-        const answer = await this.#run(script + refill, {
+      for (const [index, script] of scripts.entries()) {
+        const answer = await this.#run(script, {
           from: scope === "table" ? table : before?.table,
           to: table,
           waitsForPackets: index > 0 || scope === "rules",

@@ -25,6 +25,13 @@ export interface TableUpdate {
   readonly elements: number;
   /** `elements`, plus the number of rules written. */
   readonly size: number;
+  readonly staging?: Staging;
+}
+
+/** The transactions around a full load that create and remove its stand-ins (stand-ins.ts). */
+export interface Staging {
+  readonly before: readonly string[];
+  readonly after: readonly string[];
 }
 
 /** A change of up to this many elements is made in place, however small the sets are. */

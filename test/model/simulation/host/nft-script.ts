@@ -27,6 +27,9 @@ export function afterScript(before: Table | undefined, script: string): Table | 
       table ??= EMPTY;
     } else if (line === `delete table ${NAME}`) {
       table = undefined;
+    } else if (line === `flush table ${NAME}`) {
+      const { sets, chains } = table ?? missing(line);
+      table = { sets, chains: new Map([...chains.keys()].map((name) => [name, []])) };
     } else if (line === `table ${NAME} {`) {
       const end = lines.indexOf("}", at);
       table = declared(table ?? EMPTY, lines.slice(at + 1, end));

@@ -84,7 +84,7 @@ kernelSuite("a followed route", () => {
       await lab.sh(
         name,
         "nft delete table inet observer",
-        "echo 0 | tee /proc/sys/net/ipv4/icmp_ratemask /proc/sys/net/ipv6/icmp/ratelimit",
+        "echo 0 | tee /proc/sys/net/ipv4/icmp_ratemask; echo | tee /proc/sys/net/ipv6/icmp/ratemask",
       );
       if (name === "node") continue;
       const ports = PROTOCOLS.map((protocol) => ({ protocol, port: TARGET }));

@@ -2,6 +2,7 @@
 import { deferred } from "@ringwall/basics";
 import { inNetns, Netlab } from "@ringwall/devenv";
 import { NO_DRIFT, planUpdate, type Table, TableDriver } from "@ringwall/nftables";
+import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import {
   encodeBatch,
@@ -105,6 +106,23 @@ kernelSuite("netlink batches", () => {
       relay.child.stdin.write(part);
       expect(await answer.promise).toBe(0);
     }
+    expect(await driver.lister.listElements("hosts6")).toEqual(["::1"]);
+  });
+
+  it("a relay for packets sends a batch apart from the messages that it reads with it", async () => {
+    const table = addressTable(TABLE, []);
+    const driver = await start(table);
+    const batch = encodeBatch(`add element ${TABLE} hosts6 { ::1 }\n`, TABLE, table.addressSets);
+    const none = Buffer.alloc(0);
+    const answers: number[] = [];
+    const relay = startRelay(command(), { onSilence: none, onExit: none }, (message) =>
+      answers.push(message.readInt32LE(HEADER_BYTES)),
+    );
+    if (!batch || !relay) throw new Error("the batch cannot be sent");
+    onTestFinished(() => void relay.child.stdin.end());
+    relay.child.stdin.write(Buffer.concat([encodeNoop(), batch, encodeNoop()]));
+    await eventually("all three are answered", () => answers.length >= 3);
+    expect(answers).toEqual([0, 0, 0]);
     expect(await driver.lister.listElements("hosts6")).toEqual(["::1"]);
   });
 

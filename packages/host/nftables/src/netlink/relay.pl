@@ -65,6 +65,8 @@ sub protect_queued_packets {
 
 # Returns how many bytes of $unsent are whole messages outside an unfinished batch. A batch must go
 # out in one send: the kernel would abort a part of one, and still acknowledge its commands.
+# It must also go out alone: the kernel refuses a batch that follows another message, and ignores
+# what follows a batch.
 # Requests go out one by one, because a socket refuses a dump while another one is running.
 sub sendable_bytes {
   my ($offset, $sendable, $is_in_batch) = (0, 0, 0);
@@ -72,11 +74,12 @@ sub sendable_bytes {
     my ($length, $type) = unpack("LS", substr($unsent, $offset, 6));
     $offset += $length;
     last if $length == 0 or $offset > length $unsent;
+    last if $type == $BATCH_BEGIN and $sendable > 0;
     $is_in_batch = 1 if $type == $BATCH_BEGIN;
     $is_in_batch = 0 if $type == $BATCH_END;
     next if $is_in_batch;
     $sendable = $offset;
-    last if $purpose eq "requests";
+    last if $purpose eq "requests" or $type == $BATCH_END;
   }
   return $sendable;
 }

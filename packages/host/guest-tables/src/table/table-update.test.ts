@@ -258,6 +258,7 @@ describe("an allow rule that many bodies have", () => {
     const steps = transactions(table([80, 100]), table([80, 200]));
     expect(steps.join()).toContain("flush chain rules_shared_0\n");
     expect(steps.join()).toContain("th dport 80-209 th dport != 90-199 counter accept");
+    expect(rewrites(steps)).toBe(false);
   });
 
   it("keeps its chain when most of its bodies leave", () => {

@@ -1,4 +1,4 @@
-/** A full load under a stream of new connections, to the host `node` and to its guest `routed1`. */
+/** A full load under a stream of new connections, to and from the host `node` and its guest `routed1`. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { NftablesBackend } from "@ringwall/agent";
@@ -6,7 +6,7 @@ import { inNetns } from "@ringwall/devenv";
 import { canonical } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { ADDRESSES, GuestLab, tableOf } from "../../support/kernel/guest-lab.ts";
+import { ADDRESSES, GuestLab, type Name, tableOf } from "../../support/kernel/guest-lab.ts";
 import { EVERYBODY, withOrdered } from "../../support/kernel/ordered-policies.ts";
 import { enforced } from "../../support/kernel/policies.ts";
 import { kernelSuite } from "./kernel-suite.ts";
@@ -17,6 +17,7 @@ const TABLES = ["inet ringwall", "inet ringwall_guests"];
 const TARGETS = [...ADDRESSES.node, ...ADDRESSES.routed1];
 const NEAR = ["10.1.0.0/24", "fd01::/64"];
 const ELSEWHERE = ["10.2.0.0/24", "fd02::/64"];
+const VIRTUAL = ["240.0.0.7", "fd5e:956f:5b7e::7"];
 
 /** Sends datagrams to both ports of each address, for at most a minute. */
 const SEND = `
@@ -30,6 +31,7 @@ const SEND = `
 
 /** Drops each datagram after the rules, so that conntrack takes the next one for a new connection. */
 const PASSED = `udp dport ${ALLOWED} counter name passed drop; udp dport ${DENIED} counter name leaked drop;`;
+const SENT = `udp dport ${ALLOWED} counter name sent;`;
 const COUNTERS = `
   table inet counted
   delete table inet counted
@@ -37,9 +39,13 @@ const COUNTERS = `
     counter sent { }
     counter passed { }
     counter leaked { }
-    chain before { type filter hook prerouting priority -1000; udp dport ${ALLOWED} counter name sent; }
+    chain before { type filter hook prerouting priority -1000; ${SENT} }
+    chain own { type filter hook output priority -1000; ${SENT} }
     chain host { type filter hook input priority 1000; ${PASSED} }
-    chain guest { type filter hook postrouting priority 1000; ${PASSED} }
+    chain leaving {
+      type filter hook postrouting priority 1000;
+      ip daddr ${VIRTUAL[0]} drop; ip6 daddr ${VIRTUAL[1]} drop; ${PASSED}
+    }
   }`;
 
 function withPorts(policy, ports) {
@@ -109,9 +115,9 @@ kernelSuite("a full load", () => {
   }
 
   /** Returns how many allowed datagrams were lost during `work`, and how many denied ones passed. */
-  async function underTraffic(work: () => Promise<void>) {
+  async function underTraffic(work: () => Promise<void>, from: Name = "far", targets = TARGETS) {
     await lab.nft("node", COUNTERS);
-    const [ip, ...args] = inNetns(lab.netns("far"), ["perl", "-e", SEND, ...TARGETS]);
+    const [ip, ...args] = inNetns(lab.netns(from), ["perl", "-e", SEND, ...targets]);
     const sender = spawn(ip, args, { stdio: "ignore" });
     onTestFinished(() => void sender.kill());
     await eventually("datagrams pass", async () => (await count("passed")) > 0);
@@ -128,6 +134,24 @@ kernelSuite("a full load", () => {
     });
     expect(outcome).toEqual({ lost: 0, leaked: 0 });
     expect(await lab.nft("node", "list ruleset")).not.toContain("stand_in");
+  });
+
+  it.each(["node", "routed1"] as const)("routes every datagram of %s", async (caller) => {
+    const [v4, v6] = VIRTUAL;
+    const hosts = [ADDRESSES.far[0], `[${ADDRESSES.far[1]}]`];
+    const endpoints = hosts.map((host) => `udp/${host}:${ALLOWED}@${ALLOWED}`);
+    const splits = ["a", "b"].map((key) => ({ key, weight: 1, endpoints }));
+    const route = { outbound: "shop/api", v4, v6, splits };
+    const policy = withOrdered(enforced([], [route]), [...DENIES, ALLOWS]);
+    await lab.sh(
+      "node",
+      ...VIRTUAL.map((to, at) => `ip route replace ${to} via ${ADDRESSES.far[at]}`),
+    );
+    await restart(policy);
+    const reload = async () => {
+      for (let load = 0; load < LOADS; load += 1) await restart(policy);
+    };
+    expect(await underTraffic(reload, caller, VIRTUAL)).toEqual({ lost: 0, leaked: 0 });
   });
 
   it("opens nothing if an interrupted load has left stand-ins, and removes them", async () => {

@@ -49,17 +49,9 @@ interface Path {
   readonly isFiltered: boolean;
 }
 
-/**
- * Makes allowed and denied calls on every path while `work` runs. Returns the wrong outcomes. A full
- * load refuses new connections for an instant (load-guard.ts), so each path may lose one datagram
- * until `work` calls `loaded`.
- */
-async function underTraffic(
-  paths: readonly Path[],
-  work: (loaded: () => void) => Promise<void>,
-): Promise<string[]> {
+/** Makes allowed and denied calls on every path while `work` runs. Returns the wrong outcomes. */
+async function underTraffic(paths: readonly Path[], work: () => Promise<void>): Promise<string[]> {
   const wrong = new Set<string>();
-  const mayLoseOne = new Set(paths.map(({ address }) => address));
   let isDone = false;
   const call = async ({ from, address, isFiltered }: Path) => {
     const check = (what: string, outcome: string, isAllowed: boolean) => {
@@ -69,16 +61,13 @@ async function underTraffic(
       check("open connection", await from.peer.echo(address, 30_000), true);
       for (const protocol of PROTOCOLS) {
         const attempt = { protocol, address, port: ALLOWED };
-        const mayBeLost = protocol === "udp" && mayLoseOne.has(address);
-        const outcome = await from.peer.try(attempt, mayBeLost ? 10_000 : 30_000);
-        if (mayBeLost && outcome !== "open") mayLoseOne.delete(address);
-        else check(`allowed ${protocol}`, outcome, true);
+        check(`allowed ${protocol}`, await from.peer.try(attempt, 30_000), true);
         if (!isFiltered) continue;
         check(`denied ${protocol}`, await from.peer.try({ ...attempt, port: DENIED }, 5), false);
       }
     } while (!isDone);
   };
-  const working = work(() => mayLoseOne.clear()).finally(() => {
+  const working = work().finally(() => {
     isDone = true;
   });
   await Promise.all([working, ...paths.map(call)]);
@@ -127,14 +116,13 @@ kernelSuite("an agent of release 0ebe184 with guests", () => {
         expect(await from.peer.try({ protocol: "tcp", address, port: ONCE }, 30_000)).toBe("open");
       }
 
-      const wrong = await underTraffic(paths, async (loaded) => {
+      const wrong = await underTraffic(paths, async () => {
         expect(await host.agent.stop()).toBe(0);
         host.startAgent({ args: [...args, "--drift-interval-ms", "1000"] });
         const status = async () => JSON.stringify((await host.agent.status()) ?? {});
         const isUp = (text: string) =>
           text.includes('"phase":"open"') && text.includes('"bound":2');
         await eventually("the new agent has its guests", status, isUp, DEADLINE_MS);
-        loaded();
         const change = ruleset("later", { rules: [rule("allow", 9000)] });
         await plane.must(["apply", "-f", "-", "--wait=120"], JSON.stringify(change));
       });

@@ -46,8 +46,8 @@ describe("a simulated agent", () => {
     world.commit(0, [webLetsIn("tcp")]);
     await until(world, () => actor.life === 2);
     await world.run(5000);
-    // The new process reloads its stored policy, which takes several transactions.
-    expect(new Set(loads)).toEqual(new Set([second]));
+    // The new process reloads its stored policy once: four transactions, with an empty one between each two.
+    expect(loads).toEqual(Array(7).fill(second));
   });
 });
 

@@ -18,6 +18,24 @@ it("backdates a holder by five minutes, but not into the previous holder's perio
   expect(holders).toEqual([[], ["a"], ["a"], ["b"], ["b"], ["c"]]);
 });
 
+it("backdates a job that comes and goes within a second, also if the next one does the same", () => {
+  const history = new AddressHistory();
+  for (const id of ["job", "next"]) {
+    history.record(id, at(1), 1000);
+    history.record(id, undefined, 1000);
+    expect(history.holders(ROUTE, 998, 998)).toEqual({ ids: ["job"], isSure: true });
+  }
+});
+
+it("does not backdate a job that comes and goes before the previous holder's end is stored", () => {
+  const history = new AddressHistory();
+  history.record("a", at(1), 1000);
+  history.record("job", at(1), 2000);
+  history.record("job", undefined, 2000);
+  history.record("a", undefined, 2000);
+  expect(history.holders(ROUTE, 1998, 1998).ids).toEqual(["a"]);
+});
+
 it("forgets an address that is never reused, and keeps a current holder of any age", () => {
   const history = new AddressHistory();
   history.record("host", at(2), 1000);

@@ -147,16 +147,17 @@ export class AddressHistory {
   }
 
   #end(route: string, id: string, nowS: number): void {
-    for (const holding of this.#assignments.get(route) ?? []) {
-      // The next holder's record can precede this one within the same second.
-      if (holding.sinceS >= nowS) holding.earliestS = Math.max(holding.earliestS, nowS);
-      if (holding.endS !== Infinity || holding.id !== id) continue;
-      holding.endS = nowS;
-      if (this.#lastEnded === undefined) this.#firstEnded = holding;
-      else this.#lastEnded.nextEnded = holding;
-      this.#lastEnded = holding;
-      this.#endedCount += 1;
-    }
+    const holdings = this.#assignments.get(route) ?? [];
+    const ended = holdings.find((each) => each.id === id && each.endS === Infinity);
+    if (ended === undefined) return;
+    // The next holder's record can precede this one within the same second.
+    for (const next of holdings.slice(holdings.indexOf(ended) + 1))
+      if (next.sinceS >= nowS) next.earliestS = Math.max(next.earliestS, nowS);
+    ended.endS = nowS;
+    if (this.#lastEnded === undefined) this.#firstEnded = ended;
+    else this.#lastEnded.nextEnded = ended;
+    this.#lastEnded = ended;
+    this.#endedCount += 1;
   }
 
   /** Removes the head of the queue. */

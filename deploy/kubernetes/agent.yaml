@@ -51,7 +51,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
-          image: "ringwall:0.8.0"
+          image: "ringwall:0.9.0"
           imagePullPolicy: IfNotPresent
           args: ["agent"]
           env:

@@ -12,5 +12,5 @@ resources:
   - disruption.yaml
   - agent.yaml
 images:
-  - { name: ringwall, newName: ringwall, newTag: "0.8.0" }
+  - { name: ringwall, newName: ringwall, newTag: "0.9.0" }
   - { name: nats, newName: nats, newTag: "2.15.1" }

@@ -161,7 +161,7 @@ spec:
                 matchLabels: { app.kubernetes.io/name: nats }
       initContainers:
         - name: check-store
-          image: "ringwall:0.8.0"
+          image: "ringwall:0.9.0"
           imagePullPolicy: IfNotPresent
           resources:
             requests: { cpu: 20m, memory: 128Mi }

@@ -37,7 +37,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: registrar }
       containers:
         - name: registrar
-          image: "ringwall:0.8.0"
+          image: "ringwall:0.9.0"
           imagePullPolicy: IfNotPresent
           args: ["registrar"]
           env:
@@ -122,7 +122,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: renderer }
       containers:
         - name: renderer
-          image: "ringwall:0.8.0"
+          image: "ringwall:0.9.0"
           imagePullPolicy: IfNotPresent
           args: ["renderer"]
           env:
@@ -204,7 +204,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: version-keeper }
       containers:
         - name: version-keeper
-          image: "ringwall:0.8.0"
+          image: "ringwall:0.9.0"
           imagePullPolicy: IfNotPresent
           args: ["version-keeper"]
           env:
@@ -288,7 +288,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: agent-gateway }
       containers:
         - name: agent-gateway
-          image: "ringwall:0.8.0"
+          image: "ringwall:0.9.0"
           imagePullPolicy: IfNotPresent
           args: ["agent-gateway"]
           env:
@@ -368,7 +368,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: flow-keeper }
       containers:
         - name: flow-keeper
-          image: "ringwall:0.8.0"
+          image: "ringwall:0.9.0"
           imagePullPolicy: IfNotPresent
           args: ["flow-keeper"]
           env:

@@ -1,6 +1,6 @@
 /**
- * `npm run generate` generates docs/reference, the table of a downgrade and the runbook's index. With
- * `--check` it only reports whether they are up to date, and prints `N passed, M failed` last.
+ * `npm run generate` generates docs/reference and the runbook's index. With `--check` it only reports
+ * whether they are up to date, and prints `N passed, M failed` last.
  */
 import { execFileSync } from "node:child_process";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
@@ -9,7 +9,6 @@ import { ROOT } from "../../test/support/plane/paths.ts";
 import { cliPage } from "./cli-page.ts";
 import { configurationPage } from "./configuration-page.ts";
 import { documentsPage } from "./documents-page.ts";
-import { withDowngradeTable } from "./downgrade-table.ts";
 import { limitsPage } from "./limits-page.ts";
 import { metricsPage } from "./metrics-page.ts";
 import { withProblemIndex } from "./runbook-index.ts";
@@ -24,7 +23,6 @@ const PAGES: Readonly<Record<string, (before: string) => string | Promise<string
   "limits.md": limitsPage,
   "metrics.md": metricsPage,
   "schema.json": () => json(documentSchema()),
-  "../operations/upgrade.md": withDowngradeTable,
   "../runbook.md": withProblemIndex,
   // The CLI bundles this copy for `ringwall init`.
   "../../packages/operator/cli/src/declared/schema.json": () => json(documentSchema()),

@@ -2,7 +2,6 @@
 // Usage: make-golden.ts FILE. Never rewrite a golden file; add one for each new format.
 import { globSync, readFileSync, statSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { systemClock } from "@ringwall/actor";
 import { GuestFlowRecorder } from "@ringwall/agent";
@@ -17,8 +16,7 @@ import { sinceName } from "../../../../packages/host/flow-recorder/src/tables/re
 import { startCluster } from "../../../support/plane/cluster.ts";
 import { ControlPlane } from "../../../support/plane/control-plane.ts";
 import { GuestHost } from "../../../support/plane/guest-host.ts";
-import { ROOT } from "../../../support/plane/paths.ts";
-import type { Golden } from "./golden-file.ts";
+import { encodeBytes, type Golden } from "./golden-file.ts";
 
 const DEADLINE_MS = 120_000;
 const [POD, VM] = ["10.4.0.1", "10.88.0.2"];
@@ -86,13 +84,6 @@ function recordFlows(host: GuestHost, directory: string): GuestFlowRecorder {
   });
 }
 
-function encode(bytes: Uint8Array): string {
-  const buffer = Buffer.from(bytes);
-  const local = [ROOT, `${tmpdir()}/`, `${homedir()}/`].find((path) => buffer.includes(path));
-  if (local !== undefined) throw new Error(`the state contains the local path ${local}`);
-  return buffer.toString("base64");
-}
-
 async function writeState(): Promise<Golden> {
   await using cluster = await startCluster();
   cluster.server.forbidden.clear();
@@ -126,9 +117,9 @@ async function writeState(): Promise<Golden> {
   const files = globSync(["policy*", "guests/**", "flows-guests"], { cwd: directory })
     .filter((name) => statSync(join(directory, name)).isFile())
     .sort()
-    .map((name) => [name, encode(readFileSync(join(directory, name)))]);
+    .map((name) => [name, encodeBytes(readFileSync(join(directory, name)))]);
   const encodeAll = (records: typeof flows) =>
-    records.map((record) => ({ ...record, payload: encode(record.payload) }));
+    records.map((record) => ({ ...record, payload: encodeBytes(record.payload) }));
   return {
     files: Object.fromEntries(files),
     registry: encodeAll(registry.filter(({ subject }) => !subject.endsWith(".OWNER"))),

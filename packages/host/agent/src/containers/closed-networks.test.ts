@@ -16,7 +16,7 @@ type Users = Partial<Record<Bridge, string[]>>;
 type Running = readonly [string, string, Bridge, string?];
 
 const USERS = { default: [""], shop: ["shop"], blog: ["blog"], proxy: [""] };
-const OLDER_FOLLOWER = { default: [], shop: [], blog: [], proxy: [] };
+const NO_USERS = { default: [], shop: [], blog: [], proxy: [] };
 const WEB: Running = ["shop", "web", "shop"];
 
 function admitted(isEnforced: boolean): AdmittedProjects {
@@ -100,16 +100,16 @@ describe("the default network", () => {
   });
 });
 
-describe("an upgrade opens no network", () => {
-  it("while the older follower still runs", () => {
-    expect(closedAfter([listOf([], OLDER_FOLLOWER)])).toBe("shop blog proxy");
-    expect(closedAfter([listOf([WEB], OLDER_FOLLOWER)])).toBe("shop blog proxy");
-    const vault = listOf([["vault", "", "proxy"]], OLDER_FOLLOWER);
+describe("missing information opens no network", () => {
+  it("while the list names no network's users", () => {
+    expect(closedAfter([listOf([], NO_USERS)])).toBe("shop blog proxy");
+    expect(closedAfter([listOf([WEB], NO_USERS)])).toBe("shop blog proxy");
+    const vault = listOf([["vault", "", "proxy"]], NO_USERS);
     expect(closedAfter([vault])).toBe(BRIDGES.join(" "));
-    expect(closedAfter([listOf([WEB], OLDER_FOLLOWER), listOf([WEB])])).toBe("shop");
+    expect(closedAfter([listOf([WEB], NO_USERS), listOf([WEB])])).toBe("shop");
   });
 
-  it("that a guest in the older agent's memory may have used", async () => {
+  it("that a guest which was stored without its networks may have used", async () => {
     const folder = await mkdtemp(join(tmpdir(), "ringwall-networks-"));
     onTestFinished(() => rm(folder, { recursive: true }));
     const guest = { project: "shop", service: "web", usedDefaultNetwork: false, registered: [] };

@@ -14,8 +14,8 @@ const MAX_USED_NETWORKS = 32;
 export interface UsedNetworks {
   /** True if one was on an engine's default network, and the guest has not moved away since. */
   readonly usedDefaultNetwork: boolean;
-  /** The titles of the other networks, oldest first. Absent if an agent before 0.8 saw the guest last. */
-  readonly networks?: readonly string[];
+  /** The titles of the other networks, oldest first. `unknown` if its stored record lacks them. */
+  readonly networks: readonly string[] | "unknown";
 }
 
 /** A guest that has had containers on this host. */
@@ -43,7 +43,8 @@ export function useNetworks(
   isReplaced: boolean,
 ): UsedNetworks {
   const titles = current.filter(({ isDefault }) => !isDefault).map(({ title }) => title);
-  const former = (before?.networks ?? []).filter((title) => !titles.includes(title));
+  const recorded = before === undefined || before.networks === "unknown" ? [] : before.networks;
+  const former = recorded.filter((title) => !titles.includes(title));
   const staysOnDefault = before?.usedDefaultNetwork === true && !isReplaced;
   return {
     usedDefaultNetwork: staysOnDefault || current.some(({ isDefault }) => isDefault),
@@ -95,8 +96,8 @@ export function findNatsNetworks(
 
 function hasUsed(guest: NetworkUser, { title, isDefault, projects }: ContainerNetwork): boolean {
   if (isDefault && guest.usedDefaultNetwork) return true;
-  // With an earlier release's record or list, keep closed what it did. `docker run` joins the default network.
-  if (guest.networks === undefined || projects.length === 0)
+  // If either side is unknown, the guest may have used any network, but only `docker run` joins the default one.
+  if (guest.networks === "unknown" || projects.length === 0)
     return !isDefault || guest.service === "";
   return guest.networks.includes(title);
 }

@@ -7,6 +7,7 @@ import { bootId, frame, removeFile, replaceFile, unframe } from "@ringwall/files
 import { type FoundTable, holderOf } from "@ringwall/guest-tables";
 import type { AdmittedProject, AdmittedProjects } from "@ringwall/rendered";
 import { type ContainerList, ContainerListSchema } from "@ringwall/wire";
+import { readKnownGuest, type StoredKnownGuest } from "../store/old-formats/known-guests.ts";
 import { parseContainerList } from "./container-list.ts";
 import { holderOfContainer, type KnownGuest } from "./container-plan.ts";
 
@@ -30,7 +31,7 @@ interface StoredMemory extends Pick<ContainerMemory, "policyVersion" | "natsNetw
   readonly list: string;
   /** The kernel's boot id. */
   readonly boot: string;
-  readonly known: [string, KnownGuest][];
+  readonly known: [string, StoredKnownGuest][];
 }
 
 export const NO_CONTAINERS: ContainerMemory = {
@@ -64,7 +65,7 @@ export class ContainerMemoryFile {
       projects: new Map(stored.projects),
       policyVersion: stored.policyVersion,
       list: stored.boot === (await bootId()) ? list : { ...list, containers: [] },
-      known: new Map(stored.known),
+      known: new Map(stored.known.map(([id, guest]) => [id, readKnownGuest(guest)])),
       natsNetworks: stored.natsNetworks,
     };
   }

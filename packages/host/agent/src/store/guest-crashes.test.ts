@@ -1,16 +1,15 @@
 import { bodyDigest } from "@ringwall/rendered";
 import { describe, expect, it, vi } from "vitest";
-import { type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
+import { type GuestState, hasStandIn, NO_GUESTS } from "../guests/guest-record.ts";
 import { body, stateWith } from "../guests/testing/pushes.ts";
 import { GuestFileStore } from "./guest-file-store.ts";
-import { GuestSnapshot } from "./guest-snapshot.ts";
 import type { StoredGuests } from "./guest-store.ts";
 import { type DiskImage, disk, MEMORY } from "./testing/crash-disk.ts";
+import { snapshotIn } from "./testing/golden-snapshot.ts";
 
 vi.mock("node:fs/promises", async () => (await import("./testing/crash-disk.ts")).disk.fs);
 
 const JOURNAL = "/state/guests/journal";
-const WATERMARK = "/state/guests.watermark";
 const open = () => new GuestFileStore("node-1", "/state", MEMORY);
 const FIRST = stateWith(1n, { a: body(80, ["10.0.0.0/8"]), b: body(443, ["10.9.0.0/16"]) });
 const version = (n: number) =>
@@ -47,19 +46,22 @@ interface Crash {
   readonly oldestSaved: number;
 }
 
-/** The history starts on an empty disk, or from version 2 in the snapshot of an older agent. */
-const STARTS = [0, 2];
-
-async function resetDisk(start: number): Promise<void> {
-  disk.reset();
-  if (start > 0) await new GuestSnapshot("node-1", "/state/guests").save(version(start));
-  disk.reset(disk.afterKill());
+/** The files that a history starts from, the version in them, and the version that a power cut leaves. */
+interface Start {
+  readonly image: DiskImage;
+  readonly version: number;
+  readonly durable: number;
 }
 
+const EMPTY: Start = { image: new Map(), version: 0, durable: 0 };
+const SNAPSHOT: Start = { image: snapshotIn("/state"), version: 2, durable: 2 };
+const SPARE_SNAPSHOT: Start = { image: snapshotIn(MEMORY), version: 2, durable: 0 };
+const STARTS = [EMPTY, SNAPSHOT, SPARE_SNAPSHOT];
+
 /** Runs the history, and returns what a crash at each point leaves. */
-async function collectCrashes(start: number, withTornWrites: boolean): Promise<Crash[]> {
+async function collectCrashes(start: Start, withTornWrites: boolean): Promise<Crash[]> {
   const crashes: Crash[] = [];
-  let [kernel, acknowledged, newest] = [start, start, start];
+  let [kernel, acknowledged, newest] = [start.version, start.durable, start.version];
   let store = open();
   for (const [index, step] of HISTORY.entries()) {
     const add = (image: DiskImage, kind: string, oldest: number) => {
@@ -119,10 +121,6 @@ async function checkCrashes(crashes: readonly Crash[], seen: Set<string>): Promi
     if (seen.has(key)) continue;
     seen.add(key);
 
-    const readable = new Map([...image].filter(([path]) => path !== WATERMARK));
-    const older = await load(image.has(JOURNAL) ? readable.set(JOURNAL, Buffer.of()) : readable);
-    expect(older.isLost || versionOf(older.latest) >= oldest, `older agent, ${title}`).toBe(true);
-
     disk.reset(image);
     const store = open();
     const { saved, latest, isLost, faults } = await store.load();
@@ -142,7 +140,7 @@ describe("the stored guests", { timeout: 300_000 }, () => {
   it("survive a crash after every file operation and every written byte", async () => {
     const seen = new Set<string>();
     for (const start of STARTS) {
-      await resetDisk(start);
+      disk.reset(start.image);
       await checkCrashes(await collectCrashes(start, true), seen);
     }
     expect(seen.size).toBeGreaterThan(1_000);
@@ -153,11 +151,11 @@ describe("the stored guests", { timeout: 300_000 }, () => {
     async (failures) => {
       const seen = new Set<string>();
       for (const start of STARTS) {
-        await resetDisk(start);
+        disk.reset(start.image);
         await collectCrashes(start, false);
         const { operations } = disk.counts;
         for (let first = 1; first <= operations; first += 1) {
-          await resetDisk(start);
+          disk.reset(start.image);
           disk.fails = (operation) => operation >= first && operation < first + failures;
           await checkCrashes(await collectCrashes(start, false), seen);
         }
@@ -179,11 +177,38 @@ describe("the stored guests", { timeout: 300_000 }, () => {
     expect([...outcomes]).toEqual(["lost", 4]);
   });
 
+  it("are lost, never those on the disk, if the spare directory's journal is damaged", async () => {
+    disk.reset();
+    const store = open();
+    await store.save(version(2));
+    disk.fails = () => true;
+    await expect(store.save(version(3))).rejects.toMatchObject({ code: "store-unwritable" });
+    const image = new Map(disk.afterKill()).set(`${MEMORY}/guests/journal`, Buffer.of());
+    const { saved, latest, faults } = await load(image);
+    for (const { guests } of [saved, latest])
+      expect([...guests.values()].map(hasStandIn)).toEqual([true, true]);
+    expect(faults[0]).toContain(`${MEMORY}/guests/journal can't be used`);
+    image.delete("/state/guests.watermark");
+    expect(await load(image)).toMatchObject({ latest: NO_GUESTS, isLost: true });
+  });
+
+  it("do not return to a spare directory that was removed", async () => {
+    disk.reset();
+    const store = open();
+    disk.fails = () => true;
+    await expect(store.save(version(2))).rejects.toMatchObject({ code: "store-unwritable" });
+    disk.fails = undefined;
+    await store.save(NO_GUESTS);
+    disk.fails = () => true;
+    await expect(store.prepare(version(3))).rejects.toMatchObject({ code: "store-unwritable" });
+    const { saved, latest } = await load(disk.afterKill());
+    expect([versionOf(saved), versionOf(latest)]).toEqual([0, 3]);
+  });
+
   it.each([true, false])("need no write after a restart (snapshot: %s)", async (isSnapshot) => {
     disk.reset();
     await open().save(version(2));
-    if (isSnapshot) await new GuestSnapshot("node-1", "/state/guests").save(version(2));
-    disk.reset(disk.afterKill());
+    disk.reset(new Map([...disk.afterKill(), ...(isSnapshot ? SNAPSHOT.image : [])]));
     const store = open();
     await store.save((await store.load()).latest);
     await store.save(version(2));

@@ -1,10 +1,20 @@
+import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf, systemCode } from "@ringwall/basics";
 import { syncDirectory } from "@ringwall/files";
 import { type GuestState, hasStandIn } from "../guests/guest-record.ts";
 import { isStoredAlike } from "./guest-change.ts";
+import { describeLostBody } from "./guest-heads-file.ts";
 import { GuestJournal, type ReplayedGuests, replayJournal } from "./guest-journal.ts";
-import { type DirectoryContent, describeLostBody, GuestSnapshot } from "./guest-snapshot.ts";
+import { deleteSnapshot, readSnapshot } from "./old-formats/guest-snapshot.ts";
+
+/** The usable content of a directory. */
+export interface DirectoryContent extends ReplayedGuests {
+  /** True if the directory has files, or can't be listed. */
+  readonly wasUsed: boolean;
+  /** True if it has a list of guests that can't be used. */
+  readonly isDamaged: boolean;
+}
 
 type Files =
   /** The files hold the saved guests and nothing newer. They stay as they are until a change. */
@@ -15,8 +25,11 @@ type Files =
 
 const JOURNAL = "journal";
 
+const NOTHING: ReplayedGuests = { saved: undefined, prepared: undefined, isSynced: false };
+
 /**
- * A host's guests on disk, as a journal. The snapshot that an older agent left stays until the first change.
+ * A host's guests in a directory, as a journal. Files of an old format stay until the first change, so
+ * that a start needs no free space.
  *
  * The guests count as lost if the journal is damaged, because the records before the damage may
  * allow what a later one revoked.
@@ -24,19 +37,17 @@ const JOURNAL = "journal";
 export class GuestDirectory {
   readonly #host: string;
   readonly #path: string;
-  readonly #snapshot: GuestSnapshot;
   #files: Files = { kind: "unsettled" };
   #saved: GuestState | undefined;
 
   constructor(host: string, path: string) {
     this.#host = host;
     this.#path = path;
-    this.#snapshot = new GuestSnapshot(host, path);
   }
 
   /** Reads the directory and changes nothing in it. Damage is added to `faults`. */
   async load(faults: string[]): Promise<DirectoryContent> {
-    const found = await readGuests(this.#snapshot, faults);
+    const found = await readDirectory(this.#host, this.#path, faults);
     this.#saved = found.saved;
     this.#files =
       found.isSynced && this.#isSaved(found.prepared) && faults.length === 0
@@ -58,6 +69,14 @@ export class GuestDirectory {
     return this.#write(state, true);
   }
 
+  /** Deletes the directory. The next write starts from no guests. */
+  async remove(): Promise<void> {
+    this.#files = { kind: "unsettled" };
+    this.#saved = undefined;
+    await deleteSnapshot(this.#path);
+    await rm(this.#path, { recursive: true, force: true });
+  }
+
   #isSaved(state: GuestState | undefined): boolean {
     return state !== undefined && isStoredAlike(this.#saved, state);
   }
@@ -69,7 +88,7 @@ export class GuestDirectory {
     this.#files = { kind: "unsettled" };
     const path = join(this.#path, JOURNAL);
     const journal = await GuestJournal.create(this.#host, path, this.#saved, state);
-    await this.#snapshot.clear();
+    await deleteSnapshot(this.#path);
     this.#files = { kind: "appending", journal };
   }
 
@@ -85,25 +104,43 @@ export class GuestDirectory {
   }
 }
 
-/**
- * Reads a directory in either format. A journal beside a snapshot is ignored: it counts only once the
- * snapshot is deleted, and an older agent may have written the snapshot after it.
- */
-export async function readGuests(
-  snapshot: GuestSnapshot,
+async function readDirectory(
+  host: string,
+  path: string,
   faults: string[],
-): Promise<DirectoryContent & ReplayedGuests> {
-  const { mayHaveHeads, ...content } = await snapshot.load(faults);
-  if (mayHaveHeads) return { ...content, isSynced: true };
-  const journal = join(snapshot.path, JOURNAL);
+): Promise<DirectoryContent> {
+  let names: string[];
   try {
-    const found = await replayJournal(snapshot.host, journal);
+    names = await readdir(path);
+  } catch (thrown) {
+    const isMissing = systemCode(thrown) === "ENOENT";
+    if (!isMissing) faults.push(`${path} can't be read: ${String(thrown)}`);
+    return { ...NOTHING, wasUsed: !isMissing, isDamaged: false };
+  }
+  const found =
+    (await readSnapshot(host, path, names, faults)) ??
+    (await readJournal(host, join(path, JOURNAL), faults));
+  return {
+    ...(found ?? NOTHING),
+    wasUsed: names.some((name) => !name.endsWith(".tmp")),
+    isDamaged: found !== undefined && (found.saved ?? found.prepared) === undefined,
+  };
+}
+
+/** Returns undefined if there is no journal, and no guests if it is damaged. */
+async function readJournal(
+  host: string,
+  path: string,
+  faults: string[],
+): Promise<ReplayedGuests | undefined> {
+  try {
+    const found = await replayJournal(host, path);
     const lost = [...(found.prepared?.guests.values() ?? [])].find(hasStandIn);
     if (lost) faults.push(describeLostBody(lost.workload, `body ${lost.digest} is missing`));
-    return { ...content, ...found };
+    return found;
   } catch (thrown) {
-    if (systemCode(thrown) !== "ENOENT")
-      faults.push(`${journal} can't be used: ${messageOf(thrown)}`);
-    return { ...content, isSynced: false };
+    if (systemCode(thrown) === "ENOENT") return undefined;
+    faults.push(`${path} can't be used: ${messageOf(thrown)}`);
+    return NOTHING;
   }
 }

@@ -6,9 +6,8 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { type GuestState, hasStandIn } from "../guests/guest-record.ts";
 import { body, stateWith } from "../guests/testing/pushes.ts";
 import { FileStore } from "./file-store.ts";
-import { GuestDirectory } from "./guest-directory.ts";
 import { GuestFileStore } from "./guest-file-store.ts";
-import { GuestSnapshot } from "./guest-snapshot.ts";
+import { SNAPSHOT_GUESTS, snapshotIn } from "./testing/golden-snapshot.ts";
 
 const WIDE = body(80, ["10.0.0.0/8"]);
 const NARROW = body(80, ["10.0.0.1/32"]);
@@ -22,21 +21,16 @@ beforeEach(async () => {
 
 const open = (host = "node-1") => new GuestFileStore(host, join(root, "state"), join(root, "run"));
 const path = (name = "") => join(root, "state", "guests", name);
-const openSnapshot = () => new GuestSnapshot("node-1", path());
 const packs = async () => (await readdir(path())).filter((name) => name.includes(".pack"));
 const policies = ({ guests }: GuestState) =>
   Object.fromEntries([...guests].map(([id, guest]) => [id, guest.body.policy]));
 
-/** Stores guest `a` with a wide policy and then with a narrow one, and leaves a snapshot as 0.7.0 did. */
-async function storeHistory(): Promise<GuestState> {
-  const store = open();
-  const first = stateWith(1n, { a: WIDE });
-  await store.save(first);
-  const second = stateWith(2n, { a: NARROW }, first);
-  await store.save(second);
-  await openSnapshot().save(second);
+/** Stores the guests of the golden snapshot, and then replaces the journal with that snapshot. */
+async function storeSnapshot(): Promise<GuestState> {
+  await open().save(SNAPSHOT_GUESTS);
+  for (const [file, bytes] of snapshotIn(join(root, "state"))) await writeFile(file, bytes);
   await rm(path("journal"));
-  return second;
+  return SNAPSHOT_GUESTS;
 }
 
 /** Makes both an append to the journal and its replacement fail. */
@@ -61,7 +55,7 @@ describe("GuestFileStore", () => {
   });
 
   it("leaves the state directory usable for an agent without guests", async () => {
-    await storeHistory();
+    await open().save(stateWith(1n, { a: WIDE }));
     expect(await readdir(join(root, "state"))).toEqual(["guests", "guests.watermark"]);
     const stored = await new FileStore("node-1", join(root, "state")).load();
     expect(stored).toEqual({ record: undefined, faults: [] });
@@ -85,25 +79,6 @@ describe("GuestFileStore", () => {
     expect(await stat(path("journal"), { bigint: true })).toEqual(before);
   });
 
-  it("deletes a snapshot's unused objects, also those that share a pack with used ones", async () => {
-    const large = (n: number) =>
-      body(
-        80,
-        Array.from({ length: 250 }, (_, at) => `10.${n}.0.${at}/32`),
-      );
-    let state = stateWith(1n, { small: OTHER, large: large(0) });
-    await openSnapshot().save(state);
-    await writeFile(path(`${"0".repeat(32)}.pack.tmp`), "left by a killed process");
-    const store = openSnapshot();
-    await store.load([]);
-    for (let n = 1; n <= 5; n += 1) {
-      state = stateWith(BigInt(n + 1), { large: large(n) }, state);
-      await store.save(state);
-    }
-    expect(await packs()).toHaveLength(1);
-    expect(policies((await open().load()).latest)).toEqual({ small: OTHER, large: large(5) });
-  });
-
   it("returns a policy that a killed process had only prepared as the latest", async () => {
     const store = open();
     const first = stateWith(1n, { a: WIDE });
@@ -111,17 +86,6 @@ describe("GuestFileStore", () => {
     await store.prepare(stateWith(2n, { a: NARROW }, first));
     const { saved, latest } = await open().load();
     expect([policies(saved), policies(latest)]).toEqual([{ a: WIDE }, { a: NARROW }]);
-  });
-
-  it("keeps a snapshot's saved objects and deletes the others while no install succeeds", async () => {
-    const store = openSnapshot();
-    const first = stateWith(1n, { a: WIDE });
-    await store.save(first);
-    for (let n = 2; n <= 7; n += 1) {
-      await store.prepare(stateWith(BigInt(n), { a: body(n, [`10.0.0.${n}/32`]) }, first));
-    }
-    expect(await packs()).toHaveLength(2);
-    expect(policies((await open().load()).saved)).toEqual({ a: WIDE });
   });
 
   it("saves the guests that were installed, if others were prepared", async () => {
@@ -159,26 +123,32 @@ describe("GuestFileStore", () => {
     expect(policies((await open().load()).saved)).toEqual({ a: NARROW });
   });
 
-  it("reads a journal in the spare directory too, and removes it once the disk has caught up", async () => {
-    const first = stateWith(1n, { a: WIDE });
-    await open().save(first);
-    const spare = new GuestDirectory("node-1", join(root, "run", "guests"));
-    await spare.save(stateWith(2n, { a: NARROW }, first));
-    const store = open();
-    const { latest } = await store.load();
-    expect(policies(latest)).toEqual({ a: NARROW });
-    await store.save(latest);
-    expect(await readdir(join(root, "run"))).toEqual([]);
+  it("replaces a snapshot in the spare directory with a journal, while the disk still fails", async () => {
+    const spare = join(root, "run", "guests");
+    await open().save(stateWith(1n, { a: WIDE }));
+    await breakDisk();
+    await mkdir(spare, { recursive: true });
+    for (const [file, bytes] of snapshotIn(join(root, "run"))) await writeFile(file, bytes);
+    let state = SNAPSHOT_GUESTS;
+    for (let restart = 1; restart <= 10; restart += 1) {
+      const store = open();
+      const { saved, faults } = await store.load();
+      expect([policies(saved), faults]).toEqual([policies(state), []]);
+      state = stateWith(BigInt(restart + 2), { a: body(restart, ["10.0.0.1/32"]) }, state);
+      await expect(store.save(state)).rejects.toMatchObject({ code: "store-unwritable" });
+      expect(await readdir(spare)).toEqual(["journal"]);
+    }
   });
 
-  it("replaces an older agent's snapshot with a journal at the first change", async () => {
-    const state = await storeHistory();
+  it("replaces a snapshot with a journal at the first change", async () => {
+    const state = await storeSnapshot();
+    await writeFile(path(`${"0".repeat(32)}.pack.tmp`), "left by a killed process");
     const store = open();
     await store.save((await store.load()).latest);
     expect(await readdir(path())).not.toContain("journal");
     await store.save(stateWith(3n, { a: OTHER }, state));
     expect(await readdir(path())).toEqual(["journal"]);
-    expect(policies((await open().load()).saved)).toEqual({ a: OTHER });
+    expect(policies((await open().load()).saved)).toEqual({ ...policies(state), a: OTHER });
   });
 
   it("says so if the spare directory fails too", async () => {
@@ -199,22 +169,25 @@ describe("GuestFileStore", () => {
     empty: (file: string) => writeFile(file, ""),
     corrupt: async (file: string) => writeFile(file, (await readFile(file)).fill(7, 50, 54)),
   };
-  describe.each(Object.entries(damages))("with a file that is %s", (_title, damage) => {
+  describe.each(Object.entries(damages))("with a snapshot's file that is %s", (_title, damage) => {
     it.each(["heads", "heads.next"])("recovers the latest policies without %s", async (name) => {
-      await storeHistory();
+      await storeSnapshot();
       await damage(path(name));
       const { saved, latest, isLost } = await open().load();
       expect([policies(saved), policies(latest), isLost]).toEqual([
-        { a: NARROW },
-        { a: NARROW },
+        policies(SNAPSHOT_GUESTS),
+        policies(SNAPSHOT_GUESTS),
         false,
       ]);
     });
 
     it("closes its guests without both files of heads, and loses them without a watermark", async () => {
-      await storeHistory();
+      await storeSnapshot();
       for (const name of ["heads", "heads.next"]) await damage(path(name));
-      expect([...(await open().load()).latest.guests.values()].map(hasStandIn)).toEqual([true]);
+      expect([...(await open().load()).latest.guests.values()].map(hasStandIn)).toEqual([
+        true,
+        true,
+      ]);
       await rm(join(root, "state", "guests.watermark"));
       const { latest, isLost, faults } = await open().load();
       expect([latest.guests.size, isLost]).toEqual([0, true]);
@@ -222,12 +195,12 @@ describe("GuestFileStore", () => {
     });
 
     it("closes a guest whose body is lost, until the body is saved again", async () => {
-      const state = await storeHistory();
+      const state = await storeSnapshot();
       for (const name of await packs()) await damage(path(name));
       const store = open();
       const { latest, faults } = await store.load();
-      expect(faults.at(-1)).toContain('the stored policy of guest "a" is damaged');
-      expect([...latest.guests.values()].map(hasStandIn)).toEqual([true]);
+      expect(faults.at(-2)).toContain('the stored policy of guest "a" is damaged');
+      expect([...latest.guests.values()].map(hasStandIn)).toEqual([true, true]);
       expect(policies(latest).a).toMatchObject({
         mode: EnforcementMode.ENFORCED,
         inboundRules: [],
@@ -237,12 +210,12 @@ describe("GuestFileStore", () => {
       expect((await open().load()).latest).toEqual(latest);
       await store.save(state);
       const repaired = await open().load();
-      expect([policies(repaired.latest), repaired.faults]).toEqual([{ a: NARROW }, []]);
+      expect([policies(repaired.latest), repaired.faults]).toEqual([policies(state), []]);
     });
   });
 
   it.each(["snapshot", "journal"])("never restores another host's %s", async (form) => {
-    const state = await storeHistory();
+    const state = await storeSnapshot();
     if (form === "journal") await open().save(state);
     const { latest, isLost, faults } = await open("node-2").load();
     expect([latest.guests.size, isLost]).toEqual([0, true]);

@@ -4,8 +4,7 @@ import { unwritableError } from "@ringwall/files";
 import { type GuestRecord, type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { describeLostPolicies } from "../guests/lost-policies.ts";
 import { staleGuestReason } from "../policy-position.ts";
-import { GuestDirectory, readGuests } from "./guest-directory.ts";
-import { GuestSnapshot } from "./guest-snapshot.ts";
+import { GuestDirectory } from "./guest-directory.ts";
 import type { GuestStore, StoredGuests } from "./guest-store.ts";
 import { findLostGuests, GuestWatermark, reaches } from "./guest-watermark.ts";
 
@@ -22,11 +21,7 @@ export class GuestFileStore implements GuestStore {
   readonly #directory: string;
   readonly #disk: GuestDirectory;
   readonly #watermark: GuestWatermark;
-  /**
-   * Written as a snapshot: 0.7.0 would ignore a journal there, and trust the outdated guests on the disk.
-   * A journal is read too, so that the next release can write one and drop the snapshot's writer.
-   */
-  readonly #spare: GuestSnapshot | undefined;
+  readonly #spare: GuestDirectory | undefined;
   #isSpareUsed = false;
 
   constructor(workload: string, directory: string, spare?: string) {
@@ -34,7 +29,7 @@ export class GuestFileStore implements GuestStore {
     this.#disk = new GuestDirectory(workload, join(directory, SUBDIRECTORY));
     this.#watermark = new GuestWatermark(workload, join(directory, WATERMARK));
     this.#spare =
-      spare === undefined ? undefined : new GuestSnapshot(workload, join(spare, SUBDIRECTORY));
+      spare === undefined ? undefined : new GuestDirectory(workload, join(spare, SUBDIRECTORY));
   }
 
   async load(): Promise<StoredGuests> {
@@ -42,13 +37,17 @@ export class GuestFileStore implements GuestStore {
     // Read first, because a running agent raises it last.
     const watermarkFaults: string[] = [];
     const watermark = await this.#watermark.load(watermarkFaults);
-    const { saved, prepared, wasUsed } = await this.#disk.load(faults);
-    const spare = this.#spare && (await readGuests(this.#spare, []));
+    const disk = await this.#disk.load(faults);
+    const spareFaults: string[] = [];
+    const spare = await this.#spare?.load(spareFaults);
+    // The spare directory has what the disk failed to store, so the disk's policies may be revoked.
+    if (spare?.isDamaged) faults.push(...spareFaults);
+    const { saved, prepared, wasUsed } = spare?.isDamaged ? spare : disk;
     this.#isSpareUsed = spare?.wasUsed ?? false;
     faults.push(...watermarkFaults);
     const installed = merge(saved, spare?.saved);
     const found = merge(merge(merge(saved, prepared), spare?.saved), spare?.prepared);
-    const lost = findLostGuests(watermark, installed, found);
+    const lost = findLostGuests(watermark, found);
     const isLost = found === undefined && wasUsed && lost.length === 0;
     if (isLost) faults.push("no list of stored guests can be used; waiting for a gateway");
     if (lost.length > 0) {
@@ -95,7 +94,7 @@ export class GuestFileStore implements GuestStore {
 
   async #write(
     toDisk: () => Promise<void>,
-    toSpare: (spare: GuestSnapshot) => Promise<void>,
+    toSpare: (spare: GuestDirectory) => Promise<void>,
   ): Promise<void> {
     const failure = await toDisk().then(
       () => undefined,

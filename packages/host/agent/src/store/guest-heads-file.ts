@@ -46,6 +46,14 @@ export function restoreHead(
   return { ...head, body: body ?? createStandIn(mode), addresses: [], isDeparted: false };
 }
 
+/** Returns the fault for a guest that is restored with a stand-in. */
+export function describeLostBody(workload: string, reason: string): string {
+  return (
+    `the stored policy of guest "${workload}" is damaged (${reason}); ` +
+    "enforced guests with that policy are closed until a gateway sends it again"
+  );
+}
+
 /**
  * Encodes a file of heads. Its frame holds the host's id, a GuestPush with heads, inputs and
  * networks, and one byte with the mode of each head; each part follows its length as a varint.

@@ -13,7 +13,6 @@ import { beforeEach, describe, expect, it, vi } from "vitest";
 import { type GuestState, NO_GUESTS } from "../guests/guest-record.ts";
 import { body, stateWith } from "../guests/testing/pushes.ts";
 import { GuestFileStore } from "./guest-file-store.ts";
-import { GuestSnapshot } from "./guest-snapshot.ts";
 import { restoreGuests } from "./guest-store.ts";
 import { disk } from "./testing/crash-disk.ts";
 
@@ -94,7 +93,7 @@ describe("the guests' journal", { timeout: 120_000 }, () => {
     expect(latest.guests.get("a")?.version).toBe(BigInt(rounds));
   });
 
-  it("replays to the guests in memory, and to those of a full snapshot", async () => {
+  it("replays to the guests in memory", async () => {
     const id = fc.constantFrom("a", "b", "c");
     const sets = fc.array(fc.subarray(peers(5), { minLength: 3 }), { maxLength: 3 });
     const endpoints = fc.subarray(["10.0.0.1:80", "10.0.0.2:80", "10.0.0.3:80"]);
@@ -122,8 +121,6 @@ describe("the guests' journal", { timeout: 120_000 }, () => {
         const next = open();
         const loaded = await next.load();
         expect(loaded).toEqual(restoreGuests(state));
-        await new GuestSnapshot("node-1", `/${at}/guests`).save(state);
-        expect(loaded).toEqual(await new GuestFileStore("node-1", `/${at}`).load());
         if (end === "restarted") [store, state] = [next, loaded.latest];
       }
     });

@@ -13,8 +13,8 @@ import { beforeEach, describe, expect, it, vi } from "vitest";
 import { type GuestState, hasStandIn, isEnforced } from "../guests/guest-record.ts";
 import { body, stateWith } from "../guests/testing/pushes.ts";
 import { GuestFileStore } from "./guest-file-store.ts";
-import { GuestSnapshot } from "./guest-snapshot.ts";
 import { type DiskImage, disk } from "./testing/crash-disk.ts";
+import { snapshotIn } from "./testing/golden-snapshot.ts";
 
 vi.mock("node:fs/promises", async () => (await import("./testing/crash-disk.ts")).disk.fs);
 beforeEach(() => disk.reset());
@@ -50,18 +50,12 @@ const ISOLATED = stateWith(4n, { a: QUARANTINED }, NARROWED);
 const HISTORY = [FIRST, ENFORCED, NARROWED, ISOLATED];
 
 /** Stores the history up to `last`, and returns the files after each step. */
-async function storeUpTo(last: GuestState, asSnapshot = false): Promise<DiskImage[]> {
-  let store = open();
+async function storeUpTo(last: GuestState): Promise<DiskImage[]> {
+  const store = open();
   const images: DiskImage[] = [];
   for (const state of HISTORY.slice(0, HISTORY.indexOf(last) + 1)) {
     await store.prepare(state);
     await store.save(state);
-    if (asSnapshot) {
-      await new GuestSnapshot("node-1", "/state/guests").save(state);
-      await disk.fs.rm(JOURNAL);
-      store = open();
-      await store.load();
-    }
     images.push(disk.afterKill());
   }
   return images;
@@ -100,23 +94,21 @@ describe.each([
     expect([...outcomes]).toEqual(["closed", "last"]);
   });
 
-  it.each([false, true])(
-    "is closed by any older folder, or none (snapshot: %s)",
-    async (asSnapshot) => {
-      const images = await storeUpTo(last, asSnapshot);
-      const outside = filter(disk.afterKill(), (path) => !isInFolder(path));
-      for (const older of [new Map(), ...images.slice(0, -1)]) {
-        const image = new Map([...outside, ...filter(older, isInFolder)]);
-        expect(await outcomeOf(image, last)).toBe("closed");
-      }
-    },
-  );
+  it("is closed by any older folder, or none", async () => {
+    const images = await storeUpTo(last);
+    const outside = filter(disk.afterKill(), (path) => !isInFolder(path));
+    for (const older of [new Map(), ...images.slice(0, -1)]) {
+      const image = new Map([...outside, ...filter(older, isInFolder)]);
+      expect(await outcomeOf(image, last)).toBe("closed");
+    }
+  });
 
-  it("is closed by an older snapshot beside its journal", async () => {
-    const [snapshot = new Map()] = await storeUpTo(FIRST, true);
-    disk.reset();
+  it("is closed by an outdated snapshot, alone or beside its journal", async () => {
     await storeUpTo(last);
-    expect(await outcomeOf(new Map([...snapshot, ...disk.afterKill()]), last)).toBe("closed");
+    const image = new Map([...snapshotIn("/state"), ...disk.afterKill()]);
+    expect(await outcomeOf(image, last)).toBe("closed");
+    image.delete(JOURNAL);
+    expect(await outcomeOf(image, last)).toBe("closed");
   });
 });
 
@@ -146,6 +138,16 @@ describe("the guests' watermark", () => {
     await store.save(ISOLATED);
     expect((await open().load()).faults).toEqual([]);
     expect(await outcomeOf(disk.afterKill(), ISOLATED)).toBe("last");
+  });
+
+  it("closes a guest that the folder lacks, even if the folder is ahead for another", async () => {
+    const both = stateWith(3n, { b: body(443, ["10.0.0.1/32"]) }, ENFORCED);
+    await open().save(both);
+    const outside = filter(disk.afterKill(), (path) => !isInFolder(path));
+    disk.reset();
+    await open().save(stateWith(4n, { b: body(443, ["10.0.0.2/32"]) }));
+    const image = new Map([...outside, ...filter(disk.afterKill(), isInFolder)]);
+    expect(await outcomeOf(image, both)).toBe("closed");
   });
 
   it("reports no loss after any crash while an enforced guest leaves", async () => {

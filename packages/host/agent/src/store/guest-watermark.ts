@@ -90,22 +90,11 @@ export class GuestWatermark {
   }
 }
 
-/** Returns the guests of a watermark whose policies `saved` and `latest` have lost. */
-export function findLostGuests(
-  watermark: Guests,
-  saved: GuestState | undefined,
-  latest: GuestState | undefined,
-): GuestRecord[] {
-  const recorded = [...watermark.values()];
-  // An earlier release does not keep the watermark. If it has run since, missing guests have left.
-  const isAhead = recorded.some((guest) => {
-    const stored = saved?.guests.get(guest.workload);
-    return stored !== undefined && reaches(stored, guest) && !reaches(guest, stored);
-  });
-  return recorded.filter((guest) => {
-    const stored = latest?.guests.get(guest.workload);
-    return stored === undefined ? !isAhead : !reaches(stored, guest);
-  });
+/** Returns the guests of a watermark whose policies `latest` has lost. */
+export function findLostGuests(watermark: Guests, latest: GuestState | undefined): GuestRecord[] {
+  return [...watermark.values()].filter(
+    (guest) => !reaches(latest?.guests.get(guest.workload), guest),
+  );
 }
 
 /** True if `guest` has the policy of `floor`, or a later one. */

@@ -20,7 +20,7 @@ export class GuestsFileCopy {
 
   /**
    * Returns the guests in the copy. Undefined if there is none, or if it would open an address that
-   * the kernel filters: a full disk or an agent of an earlier release leaves an outdated copy.
+   * the kernel filters: a full disk leaves an outdated copy.
    */
   async load(): Promise<readonly LocalGuest[] | undefined> {
     try {

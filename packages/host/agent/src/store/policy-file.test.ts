@@ -1,4 +1,5 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
+import { unwrap } from "@ringwall/basics";
 import { unframe } from "@ringwall/files";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import {
@@ -11,7 +12,6 @@ import {
   WorkloadPolicySchema,
 } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
-import { digestToHex } from "../digest.ts";
 import { decodePolicyFile, encodePolicyFile } from "./policy-file.ts";
 
 const match = (ruleId: string, peer: string) => ({
@@ -65,25 +65,8 @@ describe("a stored policy with ordered rules", () => {
     expect(decodePolicyFile(encodePolicyFile(record))).toEqual({ ok: true, record });
   });
 
-  it("is a valid policy that allows nothing for a reader of schema level 1", () => {
-    const framed = unframe("RWPOLIC1", encodePolicyFile(record));
-    const { body, digest } = fromBinary(DownSchema, framed.ok ? framed.value : new Uint8Array());
-    const closed = canonical(create(WorkloadPolicySchema, { mode: EnforcementMode.ENFORCED }));
-    expect(body.value).toEqual(closed);
-    expect(digestToHex(digest)).toBe(bodyDigest(closed));
+  it("is the file's own message, with no other copy", () => {
+    const message = fromBinary(DownSchema, unwrap(unframe("RWPOLIC1", encodePolicyFile(record))));
+    expect([message.body.value, message.$unknown]).toEqual([FULL, undefined]);
   });
-});
-
-it("stores a node's routes for its pods only once", () => {
-  const splits = [{ key: "a", weight: 1, port: "tcp/80", endpoints: ["tcp/10.4.0.1:80@80"] }];
-  const outboundRoutes = [{ outbound: "node:pay/api", route: "pay/service:api", splits }];
-  const policy = canonical(create(WorkloadPolicySchema, { version: 1n, outboundRoutes }));
-  const record = { workload: "node", epoch: 1n, policy, digest: bodyDigest(policy) };
-  const file = encodePolicyFile(record);
-  expect(
-    Buffer.from(file)
-      .toString("latin1")
-      .match(/10\.4\.0\.1/g),
-  ).toHaveLength(1);
-  expect(decodePolicyFile(file)).toMatchObject({ ok: true, record });
 });

@@ -41,8 +41,8 @@ export function decodeRollbackFile(bytes: Uint8Array, uptimeMs: number): ReadRol
 }
 
 /**
- * False if the file is a leftover: the host has moved on to a later policy, for example under an
- * older agent that does not know the file. Only the policy that came with a deadline may be undone.
+ * False if the file is a leftover: the host has moved on to a later policy, and the file could not
+ * be deleted. Only the policy that came with a deadline may be undone.
  */
 export function appliesTo({ to, from }: PendingRollback, latest: PolicyRecord): boolean {
   const isCovered =

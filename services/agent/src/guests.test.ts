@@ -7,7 +7,12 @@ import { AgentError } from "@ringwall/basics";
 import { serviceOptions } from "@ringwall/bus";
 import { bodyDigest, canonical } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
-import { BodyManifestSchema, EnforcementMode, WorkloadPolicySchema } from "@ringwall/wire";
+import {
+  BodyManifestSchema,
+  EnforcementMode,
+  GuestGapKind,
+  WorkloadPolicySchema,
+} from "@ringwall/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { readGuestOptions } from "./guest-options.ts";
 import { Guests } from "./guests.ts";
@@ -30,6 +35,7 @@ let guests: Guests;
 let started: Guests[];
 let beforeInstall: () => Promise<void>;
 let learningBridges: string[];
+let linkGaps: Awaited<ReturnType<NonNullable<TableEnforcerOptions["backend"]["findGaps"]>>>;
 let found: TableEnforcerOptions["found"];
 /** The addresses and networks that the boot rules close. */
 let closedAtBoot: string[];
@@ -40,6 +46,7 @@ beforeEach(async () => {
   started = [];
   beforeInstall = async () => {};
   learningBridges = [];
+  linkGaps = new Map();
   found = undefined;
   closedAtBoot = [];
 });
@@ -72,6 +79,7 @@ async function start(...args: string[]): Promise<void> {
     },
     current: async () => undefined,
     findBypass: async () => "",
+    findGaps: async () => linkGaps,
     get learningBridges() {
       return learningBridges;
     },
@@ -318,6 +326,17 @@ describe("a node", () => {
     expect([isProtected(), isProtected(false)]).toEqual([true, false]);
     beforeInstall = () => Promise.reject(new Error("no kernel"));
     await expect(push(["shop_web"])).rejects.toThrow();
+    expect(isProtected()).toBe(false);
+  });
+
+  it("does not protect new pods while the packets of one pod skip the table", async () => {
+    runtime.parts = [{ pods: [sandbox("a", 2)] }];
+    await connect();
+    await push(["shop_a"]);
+    expect(isProtected()).toBe(true);
+    linkGaps = new Map([["10.244.1.2", { kind: GuestGapKind.BYPASS, detail: "macvlan" }]]);
+    await guests.enforcer.check();
+    expect(guests.view()).toMatchObject({ problem: "", gaps: [{ detail: "macvlan" }] });
     expect(isProtected()).toBe(false);
   });
 

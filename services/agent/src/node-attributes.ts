@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import type { SessionStatus } from "@ringwall/agent";
-import { NODE_ATTRIBUTE } from "@ringwall/wire";
+import { isLinkGap, NODE_ATTRIBUTE } from "@ringwall/wire";
 import type { Guests } from "./guests.ts";
 
 /** Returns the id that the kubelet publishes as `status.nodeInfo.bootID`, or "" if it is unreadable. */
@@ -32,8 +32,8 @@ function whyUnprotected(guests: Guests, status: NodeState["status"]): string | u
   if (!status?.installed || status.version === 0n || status.detail !== "") {
     return "its agent has not installed the node's policy";
   }
-  const { problem } = guests.enforcer.status();
-  if (guests.enforcer.table === undefined || problem !== "") {
+  const { problem, gaps } = guests.enforcer.status();
+  if (guests.enforcer.table === undefined || problem !== "" || gaps?.some(isLinkGap)) {
     return "its pods' rules are not in force; see its agent's log";
   }
   const startsOpen = guests.source === "registry" && guests.closedNetworks.length === 0;

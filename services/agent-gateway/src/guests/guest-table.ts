@@ -190,10 +190,7 @@ export class GuestTable {
   }
 
   #create(link: Session, workload: string, claim: Hello, instance: string): Guest {
-    // An older agent claims the digest of the body with the members, as its successor has stored it.
-    const isJoined = claim.inputs?.wideSets !== undefined && !link.agent.profile.takesWideSets;
-    const known = isJoined ? { ...claim, digest: NO_CLAIM.digest } : claim;
-    const sync = initialSyncState(known, NO_REFUSALS, false);
+    const sync = initialSyncState(claim, NO_REFUSALS, false);
     const claimed = sync.has.digest;
     return {
       link,

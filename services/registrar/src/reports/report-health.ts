@@ -54,12 +54,12 @@ export function applyDrains(rows: EndpointRow[], drained: readonly string[]): En
   });
 }
 
-/** Gives each row its service's result, and sums them up for readers that know only one check. */
+/** Gives each row its service's result. */
 function readRowChecks(
   { describedServices }: ReportWorkloadRequest,
   unchecked: readonly EndpointRow[],
   context: CheckContext,
-): Pick<WorkloadRecord, "rows" | "check" | "hasRowChecks"> {
+): Pick<WorkloadRecord, "rows" | "hasRowChecks"> {
   const results = new Map(
     describedServices
       .filter(({ annotations, check }) => check || Object.hasOwn(annotations, CHECK_ANNOTATION))
@@ -69,17 +69,7 @@ function readRowChecks(
     const check = results.get(row.service);
     return check ? { ...row, check } : row;
   });
-  const checks = rows.flatMap(({ check, drainedWeight }) =>
-    check && drainedWeight === undefined ? check : [],
-  );
-  if (checks.length === 0) return { rows, hasRowChecks: true };
-  const check = create(CheckResultSchema, {
-    passing: context.addresses.filter((each) =>
-      checks.every(({ passing }) => passing.includes(each)),
-    ),
-    failure: checks.find(({ failure }) => failure !== "")?.failure ?? "",
-  });
-  return { rows, check, hasRowChecks: true };
+  return { rows, hasRowChecks: true };
 }
 
 function readCheck(

@@ -43,12 +43,7 @@ function states(record: WorkloadRecord): string[] {
   return spec.rows.map((row) => `${row.service}:${row.port} ${endpointState(spec, row, ADDRESS)}`);
 }
 
-/** Drops the fields that the previous release does not know. */
-function asOlderReader({ hasRowChecks: _, ...record }: WorkloadRecord): WorkloadRecord {
-  return { ...record, rows: record.rows.map(({ check, drainedWeight, ...row }) => row) };
-}
-
-it("gives each service its own port and health, and older readers the worst", () => {
+it("gives each service its own port and health", () => {
   const record = store({ describedServices: [db, api, service("log", "514")] });
   expect(states(record)).toEqual([
     "shop/api:80 healthy",
@@ -56,7 +51,7 @@ it("gives each service its own port and health, and older readers the worst", ()
     "shop/log:514 healthy",
   ]);
   expect(record.endpointProblem).toBeUndefined();
-  expect(states(asOlderReader(record))).toContain("shop/db:5432 failing");
+  expect(record.check).toBeUndefined();
 });
 
 it("does not count a check without a result as passing", () => {
@@ -81,13 +76,9 @@ it("reads the outbounds and the misspelt keys in a service's annotations", () =>
   expect(record.endpointProblem).toMatch(/^shop\/api: unknown annotation/);
 });
 
-it("drains one service, also for older readers", () => {
+it("drains one service", () => {
   const record = store({ describedServices: [db, api], ...drainOfDb });
   expect(states(record)).toEqual(["shop/api:80 healthy", "shop/db:5432 draining"]);
-  expect(states(asOlderReader(record))).toEqual([
-    "shop/api:80 healthy",
-    "shop/db:5432 weight-zero",
-  ]);
 });
 
 it.each([WorkloadSource.AGENT, WorkloadSource.OPERATOR])(

@@ -1,5 +1,4 @@
 import { fromBinary } from "@bufbuild/protobuf";
-import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { type BodyDigest, type Down, DownSchema } from "@ringwall/wire";
 import { Disk } from "./disk.ts";
 import type { GuestMachine } from "./guest-machine.ts";
@@ -30,13 +29,8 @@ const BOOT_FILE = "boot.nft";
 /** Length of the header that precedes the protobuf message in a state file. */
 const FRAME_BYTES = 44;
 
-/** In a file with ordered rules, this field of a placeholder for older agents holds the policy. */
-const WRAPPED_FIELD = 1000;
-
 function decodePolicy(file: Uint8Array): Down {
-  const down = fromBinary(DownSchema, file.subarray(FRAME_BYTES));
-  const wrapped = down.$unknown?.find(({ no }) => no === WRAPPED_FIELD);
-  return wrapped ? fromBinary(DownSchema, new BinaryReader(wrapped.data).bytes()) : down;
+  return fromBinary(DownSchema, file.subarray(FRAME_BYTES));
 }
 
 /** A simulated machine. Its disk survives reboots, and its kernel survives agent restarts. */

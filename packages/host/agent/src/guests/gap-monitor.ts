@@ -1,13 +1,7 @@
 import { messageOf } from "@ringwall/basics";
 import type { GuestBackend, GuestBinding, GuestTable } from "@ringwall/guest-tables";
 import { type AddressGaps, toGuestGaps } from "@ringwall/guest-tables";
-import {
-  createGuestGap,
-  type GuestGap,
-  GuestGapKind,
-  isFilterGap,
-  isLinkGap,
-} from "@ringwall/wire";
+import { createGuestGap, type GuestGap, GuestGapKind, isFilterGap } from "@ringwall/wire";
 import type { AgentLog } from "../runtime/agent-log.ts";
 import { type ContainerPlan, isEnforced } from "./bindings.ts";
 import { type CountDrops, DropReport } from "./drop-report.ts";
@@ -129,11 +123,7 @@ export class GuestGapMonitor {
       ...toGuestGaps(this.#masquerades, bindings),
     ];
     this.#logChanges(problem, gaps);
-    if (gaps.length === 0) return { unbound, problem };
-    const first = problem === "" ? gaps.find(isLinkGap) : undefined;
-    return first === undefined
-      ? { unbound, problem, gaps }
-      : { unbound, problem: `${first.workload}: ${first.detail}`, problemIsSummary: true, gaps };
+    return gaps.length === 0 ? { unbound, problem } : { unbound, problem, gaps };
   }
 
   /** Runs in the background, because another program's large ruleset must not delay a policy. */

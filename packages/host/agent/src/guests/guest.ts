@@ -50,8 +50,6 @@ export interface GuestStatus {
   readonly unbound: readonly string[];
   /** Why the host cannot filter its guests' packets. Empty if it can. */
   readonly problem: string;
-  /** True if `problem` only repeats one of `gaps`, so that other guests are not affected. */
-  readonly problemIsSummary?: boolean;
   /** What affects single guests. Absent if nothing does. */
   readonly gaps?: readonly GuestGap[];
   /** What the source checks have dropped lately. Absent if nothing. */

@@ -83,7 +83,7 @@ export function encodeGuestAck(
   status: GuestStatus,
   stepsRejected = false,
 ): Uint8Array {
-  const { unbound, problem, problemIsSummary = false, gaps = [], drops = [] } = status;
+  const { unbound, problem, gaps = [], drops = [] } = status;
   const exceptions = rejections.map(({ head, status, detail: full }, index) => {
     const { workload, epoch, version, digest } = head;
     const detail =
@@ -96,7 +96,6 @@ export function encodeGuestAck(
     stepsRejected,
     unbound: [...unbound],
     problem: truncateDetail(problem),
-    problemIsSummary,
     gaps: guestGapSize(gaps) > MAX_GAP_BYTES ? shortenGuestGaps(gaps) : [...gaps],
     sourceDrops: [...drops],
     wantsFleetAddresses: status.wantsFleetAddresses === true,

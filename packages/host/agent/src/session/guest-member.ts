@@ -70,9 +70,8 @@ export class GuestMember implements ApplyTarget {
   /** A check that hangs keeps the enforcer from updating its own status. */
   get #status(): GuestStatus {
     if (this.#unverified === undefined) return this.#enforcerStatus;
-    const { problem, problemIsSummary, ...rest } = this.#enforcerStatus;
-    const own = problemIsSummary ? "" : problem;
-    return { ...rest, problem: own || `rules not verified: ${this.#unverified}` };
+    const problem = this.#enforcerStatus.problem || `rules not verified: ${this.#unverified}`;
+    return { ...this.#enforcerStatus, problem };
   }
 
   /** Returns the claims for a Hello that is about to be sent. */

@@ -7,7 +7,7 @@ it("one guest's bypass leaves no gap in the flows of the others", () => {
     createGuestGap({ workload: "a", kind: GuestGapKind.BYPASS, detail: "macvlan" }),
     createGuestGap({ workload: "b", kind: GuestGapKind.MASQUERADED, detail: "NAT" }),
   ];
-  const status = { problem: "a: macvlan", problemIsSummary: true, gaps };
+  const status = { problem: "", gaps };
   expect(["a", "b", "c"].map((guest) => bypassOf(status, guest))).toEqual(["macvlan", "", ""]);
   expect(bypassOf({ problem: "nft is missing", gaps }, "c")).toBe("nft is missing");
 });

@@ -58,7 +58,7 @@ export type CheckResult = Message<"ringwall.v1.CheckResult"> & {
 
   /**
    * Only in reports: the addresses at which a new check has not yet reached either count. Each keeps
-   * its stored result. An older registrar reads them as failing.
+   * its stored result.
    *
    * @generated from field: repeated string undecided = 5;
    */
@@ -366,8 +366,7 @@ export type WorkloadRecord = Message<"ringwall.v1.WorkloadRecord"> & {
   allowedServices?: ServiceList | undefined;
 
   /**
-   * If true, only a row's own check applies to it. `check` is then for older readers, and passes where
-   * the checks of all rows that are not drained pass.
+   * If true, only a row's own check applies to it. Readers must then ignore `check`.
    *
    * @generated from field: optional bool has_row_checks = 39;
    */
@@ -573,8 +572,7 @@ export type EndpointRow = Message<"ringwall.v1.EndpointRow"> & {
   check?: CheckResult | undefined;
 
   /**
-   * Set while only this service is drained, and holds its weight. `weight` is then 0, so that an older
-   * renderer leaves the row out too.
+   * Set while only this service is drained, and holds its weight. `weight` is then 0.
    *
    * @generated from field: optional uint32 drained_weight = 10;
    */

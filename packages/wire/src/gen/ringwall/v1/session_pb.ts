@@ -652,14 +652,14 @@ export type InventoryReport = Message<"ringwall.v1.InventoryReport"> & {
 
   /**
    * Used instead of `services`, `annotations` and `check` if each service has its own annotations. Those
-   * fields are then empty, so that an older gateway or registrar stores no row rather than a wrong one.
+   * fields are then empty.
    *
    * @generated from field: repeated ringwall.v1.DescribedService described_services = 14;
    */
   describedServices: DescribedService[];
 
   /**
-   * If there are any, `draining` applies only to these services. An older reader drains the whole host.
+   * If there are any, `draining` applies only to these services.
    *
    * @generated from field: repeated string drained_services = 15;
    */
@@ -1864,7 +1864,7 @@ export type GuestAck = Message<"ringwall.v1.GuestAck"> & {
   gaps: GuestGap[];
 
   /**
-   * True if `problem` only repeats one of `gaps`, for gateways that are older than that field.
+   * True if `problem` only repeats one of `gaps`. A gateway then ignores `problem`.
    *
    * @generated from field: bool problem_is_summary = 6;
    */

@@ -86,7 +86,7 @@ export function runBootGate(
   return { gate, stopped: run() };
 }
 
-/** Turns off the gate of an earlier agent. Never rejects: the policies must still be installed. */
+/** Turns off the gate of an earlier process. Never rejects: the policies must still be installed. */
 export async function retireBootGate(stateDir: string, log: AgentLog): Promise<void> {
   try {
     if (await turnOffBootGate(stateDir)) log("info", "turned off the boot gate", {});

@@ -15,7 +15,7 @@ export function usedNamesFile(directory: string): UsedNameStore {
       try {
         saved = readFileSync(path, "utf8");
       } catch {
-        // No earlier agent has saved any.
+        // No earlier process has saved any.
       }
       const lines = [...saved.matchAll(/^(\S+) (\S+) (\S*)$/gm)];
       return lines.map(([, name = "", address = "", resolver]) => ({ name, address, resolver }));

@@ -46,7 +46,7 @@ export function inventoryReport(parts: HostInventory): InventoryReport {
     ...servingFields(parts),
     outbounds: [...(parts.outbounds ?? [])],
     attributes: { ...parts.attributes },
-    // An older control plane then drains the whole host.
+    // With `drainedServices`, this applies only to them.
     draining: parts.draining === true || drainedServices.length > 0,
     drainedServices,
     ...(parts.confirmId !== undefined && { confirmId: BigInt(parts.confirmId) }),

@@ -4,7 +4,7 @@ import { messageOf, systemCode } from "@ringwall/basics";
 import type { Labels } from "./engine-api.ts";
 import { comparedLabels } from "./labels.ts";
 
-/** A release that compares more labels needs another file, or it would take inherited ones for own. */
+/** Change the name when more labels are compared, or inherited ones would be taken for own. */
 const FILE = "image-labels-1.json";
 const MAX_IMAGES = 4096;
 

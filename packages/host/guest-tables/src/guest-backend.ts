@@ -47,7 +47,7 @@ export interface EngineLayout {
   readonly isOutdated?: true;
 }
 
-/** The rules in the kernel, which a previous agent may have left. */
+/** The rules in the kernel, which a previous process may have left. */
 export interface FoundTable {
   /** True if the rules deny any traffic. */
   readonly isEnforcing: boolean;

@@ -131,7 +131,7 @@ it.each([
   [6, {}, undefined],
   [5, null, undefined],
 ])(
-  "a report says whether a host's agent is old: level %i, guests %j",
+  "a report says whether a host's agent lacks schema level 6: level %i, guests %j",
   (schemaLevel, guests, isOld) => {
     const scene = new GuestScene();
     scene.hello(guests, HOST, { schemaLevel });

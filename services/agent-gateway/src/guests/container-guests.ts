@@ -221,7 +221,7 @@ export class ContainerGuests {
     for (const id of ids) context.tasks.start(this.#remove(id, session.agent.workload));
   }
 
-  /** A gateway may not deregister workloads. An older registrar refuses this report, which has no source. */
+  /** A gateway may not deregister workloads, so it reports that the guest is withdrawn. */
   *#remove(id: string, host: string): Task<void> {
     const { names } = this.#deps.context;
     const request = { id, host, isWithdrawn: true };

@@ -36,7 +36,7 @@ describe("flows of guests", () => {
     ]);
   });
 
-  it("forwards a deleted guest's last page in a field that an older flow-keeper ignores", () => {
+  it("forwards a deleted guest's last page as a guest's page, not as its host's", () => {
     const scene = twoHosts();
     scene.deregister("pod-0");
     expect(sendPage(scene, HOST)).toEqual([]);

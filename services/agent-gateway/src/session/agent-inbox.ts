@@ -113,7 +113,7 @@ export class AgentInbox {
       former.agent.nonce !== hello.nonce &&
       BigInt(former.agent.session) !== lastSession
     ) {
-      // The former agent raised no objection: it is gone, outranked, or too old to answer probes.
+      // The former agent raised no objection: it is gone, outranked, or does not support probes.
       context.outbox.count("ringwall_superseded_sessions_total");
       downs.requestReconnect(
         former.agent,

@@ -118,7 +118,7 @@ describe("a host that serves", () => {
     [false, 10],
     [true, 3],
   ])(
-    "gets a pulse for each heartbeat only if its agent is older (%#)",
+    "gets a pulse for each heartbeat only if its agent does not follow the pulse interval (%#)",
     (followsPulseInterval, least) => {
       const bench = Bench.ready();
       const session = bench.hello("web-1", { ...SERVING, followsPulseInterval });

@@ -10,7 +10,7 @@ export class Presence {
   isOpen = true;
   /** True if the agent's Hello names services, or guests that serve, and it therefore sends heartbeats more often. */
   readonly isServing: boolean;
-  /** True if it also expects a pulse for each of those heartbeats, as an agent before 0.5.0 does. */
+  /** True if it also expects a pulse for each of those heartbeats, as the protocol promises without `followsPulseInterval`. */
   readonly needsPulses: boolean;
   /** Monotonic time of the last pulse, or of the session's start. */
   pulsedMs: number;

@@ -12,7 +12,7 @@ import { FACTS_LIMIT, QUARANTINES_LIMIT } from "../limits.ts";
 export interface Profile {
   readonly schemaLevel: number;
   /** True if the agent takes guests, but the cluster's routes would freeze their policies. */
-  readonly isOldHost?: true;
+  readonly lacksClusterRoutes?: true;
   /** `GuestClaims.takesNodeRoutes`. */
   readonly takesNodeRoutes?: true;
   /** `GuestClaims.takesWideSets`. */
@@ -43,14 +43,14 @@ export function profileOf(hello: Hello): Profile {
     .map(({ $typeName, ruleId, prefix }) => ({ $typeName, ruleId, prefix }));
   const facts = JSON.stringify(said).length > FACTS_LIMIT ? withoutListFacts(said) : said;
   const rejoins = inventory?.attributes[NODE_ATTRIBUTE.rejoins] === "true";
-  const isOldHost = hello.guests !== undefined && schemaLevel < FOLLOWED_ROUTES_LEVEL;
+  const lacksClusterRoutes = hello.guests !== undefined && schemaLevel < FOLLOWED_ROUTES_LEVEL;
   const profile = {
     schemaLevel,
     version: agentVersion.slice(0, 64),
     rejoins,
     facts,
     quarantines,
-    ...(isOldHost && { isOldHost }),
+    ...(lacksClusterRoutes && { lacksClusterRoutes }),
     ...(hello.guests?.takesNodeRoutes && { takesNodeRoutes: true as const }),
     ...(hello.guests?.takesWideSets && { takesWideSets: true as const }),
   };

@@ -236,7 +236,7 @@ export class Reconciler {
   }
 
   /**
-   * Returns the push, unless a safety check, an agent that is too old for it, an unloaded body, a
+   * Returns the push, unless a safety check, an agent that does not support it, an unloaded body, a
    * backoff or a full window prevents it.
    */
   #checkPush(
@@ -265,7 +265,7 @@ export class Reconciler {
     return undefined;
   }
 
-  /** False, with the reason in STATUS, if the body would weaken the workload or is too new. */
+  /** False, with the reason in STATUS, if the body would weaken the workload, or the agent does not support it. */
   #mayReceive(member: Member, body: Body): boolean {
     if (this.#wouldWeaken(member, body)) {
       this.#deps.enforcementReporter.report(member, this.#enforcedAt(member));

@@ -173,7 +173,7 @@ export class ReportForwarder {
       existingOnly: registered === undefined,
       ...(namespace !== undefined && { container: inventory.container, namespace }),
       host: member.link?.agent.workload ?? "",
-      ...(profile?.isOldHost && { hasOldAgent: true }),
+      ...(profile?.lacksClusterRoutes && { hasOldAgent: true }),
       ...(profile?.takesNodeRoutes && { takesNodeRoutes: true }),
       ...(profile?.takesWideSets && { takesWideSets: true }),
     };

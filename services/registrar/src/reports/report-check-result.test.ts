@@ -108,7 +108,7 @@ describe.each(["shared", "own"])("a service's %s check", (form) => {
     expect(report(PASSING, 5)).toEqual({ health: "healthy", beganMs: 4, endedMs: 2 });
   });
 
-  it("fails if an older agent has ignored the text that it expects", () => {
+  it("fails if the agent has ignored the text that it expects", () => {
     start(PASSING);
     expect(report(PASSING, 2, { [CHECK_EXPECT_ANNOTATION]: "role:master" }).health).toBe("failing");
     expect(record?.endpointProblem).toContain("upgrade this host's agent");

@@ -17,7 +17,10 @@ const MAX_PROBLEM_LENGTH = 300;
 const NOT_CHECKED = `${CHECK_ANNOTATION} has no effect`;
 
 const NO_RESULT = create(CheckResultSchema, { failure: "the agent reported no result" });
-/** An older agent only connects, and so passes a replica too. Newer ones report no option of a check. */
+/**
+ * An agent that supports a check's options keeps them on its host. One that reports them only connects,
+ * and so passes a replica too.
+ */
 const NOT_COMPARED = create(CheckResultSchema, {
   failure: `this agent is too old for ${CHECK_EXPECT_ANNOTATION}`,
 });
@@ -102,7 +105,7 @@ function findProblem(
     return undefined;
   if (source === WorkloadSource.KUBERNETES) return `${NOT_CHECKED}: give the pod a readiness probe`;
   return source === WorkloadSource.AGENT
-    ? `${NOT_CHECKED}: upgrade this host's agent and the agent-gateways`
+    ? `${NOT_CHECKED}: upgrade this host's agent`
     : `${NOT_CHECKED}: only an agent checks, and only the services that it reports itself`;
 }
 

@@ -272,7 +272,7 @@ describe("sameRecord", () => {
   });
 });
 
-it("remembers that a host has an old agent until a newer one reports", () => {
+it("remembers what a host's agent supports until an agent reports again", () => {
   const fromAgent = { source: WorkloadSource.AGENT, addresses: ["10.0.0.1"] };
   for (const source of [WorkloadSource.AGENT, WorkloadSource.OPERATOR]) {
     const host = existing({ source, addresses: ["10.0.0.1"] });

@@ -218,7 +218,7 @@ export class BootGate {
 }
 
 /**
- * Turns off a gate that an earlier agent installed, without access to the CNI directories. The plugin
+ * Turns off a gate that an earlier process installed, without access to the CNI directories. The plugin
  * then holds no pod, and removes itself at its next call. Returns true if the gate was on.
  */
 export async function turnOffBootGate(stateDirectory: string): Promise<boolean> {

@@ -86,7 +86,7 @@ describe("a doubtful annotations file", () => {
     ["a=v1 # old", "v1 # old", "a comment"],
     ["a=v1\t; old", "v1\t; old", "a comment"],
     ["a= # none", "# none", "a comment"],
-  ])("is read as 0.7.0 read it, with a warning: %j", (text, a, problem) => {
+  ])("is read with a warning: %j", (text, a, problem) => {
     expect(read(text)).toEqual({
       annotations: { a },
       annotationProblem: expect.stringContaining(problem),
@@ -143,7 +143,7 @@ describe("an inventory report", () => {
     }
   });
 
-  it("names the services that lack an entry or a listing, and gives older readers no service", () => {
+  it("names the services that lack an entry or a listing, and leaves the shared list empty", () => {
     const parsed = parseAnnotations(`${LINES}[shop/empty]`);
     const report = inventoryReport({ services: ["shop/db", "shop/new", "shop/empty"], ...parsed });
     expect(report.describedServices).toMatchObject([
@@ -155,7 +155,7 @@ describe("an inventory report", () => {
     expect(report.services).toEqual([]);
   });
 
-  it("makes older readers drain the whole host for one drained service", () => {
+  it("sets draining for one drained service, and lists none for a drained host", () => {
     const drainedServices = ["shop/db"];
     expect(inventoryReport({ drainedServices })).toMatchObject({ draining: true, drainedServices });
     expect(inventoryReport({ drainedServices, draining: true }).drainedServices).toEqual([]);

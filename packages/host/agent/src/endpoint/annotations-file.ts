@@ -21,7 +21,7 @@ type Warn = (warning: AnnotationsWarning) => void;
 
 /**
  * Returns a function that parses successive versions of one annotations file. An edit that repeats a key is
- * refused. If the first version does, its last value counts, because earlier releases served that.
+ * refused. If the first version does, its last value counts, because there is no former version to keep.
  */
 export function createAnnotationsReader(): (bytes: Buffer) => GivenAnnotations {
   let hasServices = false;

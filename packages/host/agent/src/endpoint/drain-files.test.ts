@@ -23,7 +23,7 @@ it("keeps the drains that several commands request at once, and answers each", a
   expect(await readPendingDrains(directory)).toEqual(requests.slice(0, 1));
 });
 
-it("keeps the file that an older agent reads until the last drain ends", async () => {
+it("keeps the file `draining` until the last drain ends", async () => {
   for (const service of ["shop/a", "shop/b"]) await requestDrain(directory, true, service);
   await requestDrain(directory, false, "shop/a");
   expect(await readDrainState(directory)).toEqual({ isDraining: false, services: ["shop/b"] });
@@ -42,7 +42,7 @@ it("never narrows the drain of the whole host to a service", async () => {
   expect(await readDrainState(directory)).toEqual({ isDraining: false, services: [] });
 });
 
-it("drains the whole host for an older command, which writes only its request", async () => {
+it("drains the whole host if its request is later than the list of services", async () => {
   const { id } = await requestDrain(directory, true, "shop/a");
   await writeFile(join(directory, "drain.request"), `${id + 1}\n`);
   expect(await readDrainState(directory)).toEqual(WHOLE);

@@ -15,7 +15,7 @@ import {
 
 /**
  * Something is drained while this file exists, so a drain outlasts a reboot. If only some services are, it
- * has the id of the request that wrote it, and then their keys. An older agent drains the whole host for it.
+ * has the id of the request that wrote it, and then their keys.
  */
 const DRAINING = "draining";
 /** The id of the last request. Each service has its own file, so that several commands can wait at once. */
@@ -84,7 +84,7 @@ export async function readDrainState(stateDir: string): Promise<DrainState> {
   if (text === undefined) return { isDraining: await exists(marker), services: [] };
   const [id, ...services] = text.slice(0, -1).split("\n");
   const isIntact = text.endsWith("\n") && services.length > 0 && services.every(isServiceKey);
-  // An older command drains the host without changing a file that exists.
+  // A later request for the whole host outranks the list of services.
   return isIntact && Number(id) > hostRequestId
     ? { isDraining: false, services }
     : { isDraining: true, services: [] };

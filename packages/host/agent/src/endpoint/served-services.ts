@@ -30,7 +30,7 @@ export class ServedServicesFile {
 
 /**
  * Returns the services of the running agent, or of the last one if none runs. Returns undefined if that
- * agent has listed none, as an older one doesn't.
+ * agent has listed none.
  */
 export async function readServedServices(stateDir: string): Promise<readonly string[] | undefined> {
   const text = await readIfPresent(join(stateDir, SERVICES));

@@ -281,7 +281,7 @@ function hasMoved(guest: LocalGuest, { list, found, restored }: BindingInputs): 
   const listed = list.guests.get(guest.workload);
   if (listed !== undefined && restored.has(listed)) {
     if (found === undefined || guest.startedMs !== undefined) return true;
-    // The previous agent may have left the guest open for this very reason.
+    // The previous process may have left the guest open for this very reason.
     const { holders } = found;
     return (
       holders !== undefined &&

@@ -59,7 +59,7 @@ export class NodeRoutes {
     return this.#installed.routes !== this.#wanted;
   }
 
-  /** True if they stay older, because their install has failed or an earlier agent's table is kept. */
+  /** True if they stay older, because their install has failed or an earlier process's table is kept. */
   get isOutdated(): boolean {
     return this.isBehind && (this.#hasFailed || this.#installed.table === undefined);
   }

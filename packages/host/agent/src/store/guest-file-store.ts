@@ -102,7 +102,7 @@ export class GuestFileStore implements GuestStore {
     );
     this.#isSpareUsed ||= failure !== undefined;
     try {
-      // Kept current for as long as it exists, because it may be all that the next agent can read.
+      // Kept current for as long as it exists, because it may be all that the next process can read.
       if (this.#isSpareUsed && this.#spare) await toSpare(this.#spare);
     } catch (thrown) {
       // If the disk has the change, an outdated spare copy is harmless: the newer policy counts.

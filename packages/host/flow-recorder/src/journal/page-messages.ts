@@ -70,8 +70,6 @@ export function encodePageParts(
 ): readonly FlowPage[] {
   let last = new PagePart();
   const parts = [last];
-  // Outbound flows come first. An older flow-keeper stores the first part's unknown fields, and
-  // readers recognise such a record by outbound flows that have no parties.
   for (const direction of ["outbound", "inbound"] as const) {
     for (const [at, flow] of [...(report[direction]?.flows.values() ?? [])].entries()) {
       if (last.bytes > PART_BYTES) {

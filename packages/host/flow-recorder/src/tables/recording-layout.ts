@@ -74,7 +74,7 @@ export interface RecordingLayout {
   readonly hash: string;
   /** Replaces the empty chain of the same name, if the kernel supports its rules. */
   readonly optional?: Chain;
-  /** Released layouts whose sets this one declares unchanged, with their numbers of rules and base chains. */
+  /** Layouts that a kernel may still have, and whose sets this one declares unchanged, with their numbers of rules and base chains. */
   readonly upgradesFrom?: readonly { hash: string; rules: number; hooks: number }[];
   /** The chains that all those layouts have, and that an upgrade deletes. Default: none. */
   readonly retiredChains?: readonly string[];
@@ -89,7 +89,7 @@ export function recordingLayout(
   sets: readonly LayoutSet[],
   chains: readonly Chain[],
 ): RecordingLayout {
-  // Earlier releases left hashes of this text in the kernel, so its format must stay.
+  // Tables in the kernel carry hashes of this text, so its format must stay.
   const text = [
     ...sets.map(({ declaration }) => `  ${declaration}`),
     ...chains.map(
@@ -160,13 +160,13 @@ export function hashOf(live: LiveTable): string | undefined {
   return markersOf(live).at(-1)?.split("_")[1];
 }
 
-/** True for an intact table of a released layout, whose rules can be replaced in place. */
+/** True for an intact table of a layout in `upgradesFrom`, whose rules can be replaced in place. */
 export function isUpgradable({ upgradesFrom = [] }: RecordingLayout, live: LiveTable): boolean {
-  const released = upgradesFrom.find(
+  const known = upgradesFrom.find(
     ({ hash, rules }) => hash === hashOf(live) && rules === live.rules.length,
   );
   const hooks = [...live.chains.values()].filter(Boolean).length;
-  return !live.isDormant && released?.hooks === hooks;
+  return !live.isDormant && known?.hooks === hooks;
 }
 
 export function dynamicSet(name: string, body: string): LayoutSet {

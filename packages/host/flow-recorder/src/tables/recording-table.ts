@@ -195,7 +195,7 @@ export abstract class RecordingTable<Reading = FlowTableReading, Open = OpenFlow
   }
 
   /**
-   * Rewrites the rules of the table that an earlier agent left. The listing from before becomes the
+   * Rewrites the rules of the table that an earlier process left. The listing from before becomes the
    * reference, so a rule that was modified while no agent ran shows as a difference.
    */
   async #takeOver(nowS: () => number): Promise<boolean> {

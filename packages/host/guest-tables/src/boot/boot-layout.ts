@@ -1,6 +1,6 @@
 /**
- * The guests' two tables as they are at boot. They have the names of the agent's own, so every release
- * of the agent replaces each in one transaction, and keeps the bridge ports that the kernel has learned.
+ * The guests' two tables as they are at boot. They have the names of the agent's own, so the agent
+ * replaces each in one transaction, and keeps the bridge ports that the kernel has learned.
  */
 
 import {

@@ -26,7 +26,7 @@ export interface Listener extends Omit<ProxiedPort, "address"> {
   readonly isRoot: boolean;
   /** True if it serves no IPv4. */
   readonly isIpv6Only: boolean;
-  /** Undefined if the kernel or `ss` is too old to tell. */
+  /** Undefined if the kernel or `ss` does not support this. */
   readonly cgroup: string | undefined;
 }
 

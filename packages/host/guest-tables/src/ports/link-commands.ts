@@ -30,7 +30,7 @@ export function solicitCommands(entry: string): string {
   return `neigh replace ${entry} nud none\nneigh replace ${entry} nud none use\n`;
 }
 
-/** Keeps a bridge from learning MAC addresses from link-local frames. Rejects if `ip` is too old for that. */
+/** Keeps a bridge from learning MAC addresses from link-local frames. Rejects if `ip` does not support that. */
 export async function ignoreLinkLocal(ip: readonly string[], bridge: string): Promise<void> {
   await runIp(ip, `link set dev ${bridge} type bridge no_linklocal_learn 1`);
 }

@@ -63,7 +63,7 @@ const MODE_NAMES = new Map<EnforcementMode, string>([
   [EnforcementMode.VISIBILITY, "visibility"],
 ]);
 
-/** The base chain whose rules have comments only in an enforcing table. Every release tells them apart by that. */
+/** The base chain whose rules have comments only in an enforcing table. A starting agent tells the tables apart by that. */
 export const SOURCES_CHAIN = "sources";
 
 /** Returns the name of the chain that handles a denied packet. Throws for an unknown mode. */

@@ -84,7 +84,7 @@ export class NftablesGuestBackend implements GuestBackend {
   readonly #masquerades: MasqueradeFinder;
   readonly #containers: ContainerSurvey;
   readonly #classifier = new RefusalClassifier(() => this.#check([]));
-  /** Undefined until the first install has read the table that an earlier agent left. */
+  /** Undefined until the first install has read the table that an earlier process left. */
   #connections: FormerConnections | undefined;
   /** True while a guest may have been listed before its link exists. */
   #awaitsLink = false;

@@ -56,7 +56,7 @@ export interface RouteResetterOptions extends ResetterOptions {
 
 /**
  * Resets the open TCP connections to endpoints that routes with `resetConnections` no longer list. It finds
- * them in conntrack, so it also finds those of an earlier agent. Calls must not overlap.
+ * them in conntrack, so it also finds those of an earlier process. Calls must not overlap.
  */
 export class RouteResetter {
   readonly #options: RouteResetterOptions;

@@ -89,7 +89,7 @@ export const INBOUND_FLOW_SETS: readonly DynamicSet[] = [
 
 /**
  * Returns the fixed inbound chains. Only the rule for denied packets depends on the mode. It is the
- * last rule of the input chain, where every release looks for it.
+ * last rule of the input chain, where a starting agent looks for it.
  */
 export function inputChains(
   mode: EnforcementMode,

@@ -24,7 +24,7 @@ export const PATHS = {
 
 /** True for a chain that holds policy rules, whose comments are rule ids. */
 export function holdsPolicyRules(chain: string): boolean {
-  // Until its agent restarts, a table of an earlier release has them in chains named `allow…`.
+  // A table that is still in the kernel from before an upgrade may have them in chains named `allow…`.
   return chain.startsWith("rules_") || chain.startsWith("allow");
 }
 

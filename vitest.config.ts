@@ -1,9 +1,9 @@
 import { globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { defineConfig, type TestProjectConfiguration } from "vitest/config";
+import type { TestProjectConfiguration } from "vitest/config";
 import { PACKAGE_FOLDERS } from "./scripts/workspace.ts";
-import { projectOptions, runOptions } from "./test/support/suite-config.ts";
+import { defineRun, projectOptions } from "./test/support/suite-config.ts";
 import { ShortReporter } from "./test/support/vitest/short-reporter.ts";
 import { slowestFirst } from "./test/support/vitest/slowest-first.ts";
 
@@ -22,12 +22,12 @@ const ON_SERVER = [
 /** The suite `integration`, which the core runs whole. */
 const INTEGRATION = [`${PACKAGE_FOLDERS}/src/**/*.integration.test.ts`];
 
-/** The suite `slow`. The core runs only those of its tests that test/core.txt names. */
+/** The suite `slow`. The core runs only those of its tests that have the tag `core`. */
 const SLOW = [
   "test/{model,resilience,release/compatibility}/**/*.test.ts",
   // `npm test` must work without micromamba.
   "test/project/ci/actionlint.test.ts",
-  "test/project/ci/{core-list,run-suites}.test.ts",
+  "test/project/ci/{selection,run-suites}.test.ts",
   "test/release/{kubernetes,packages}/*.test.ts",
   "test/system/e2e/!(shop).test.ts",
   "services/*/src/**/*.{sim,simulation,process}.test.ts",
@@ -91,21 +91,17 @@ function projects(
   }));
 }
 
-export default defineConfig({
-  test: {
-    reporters: [new ShortReporter()],
-    // The logs of `.ci/run` list every file.
-    ...runOptions(),
-    // One more than the cores, because integration tests often wait.
-    maxWorkers: Math.min(availableParallelism() + 1, 8),
-    sequence: {
-      sequencer: slowestFirst(["e2e/shop", "nats-driver.integration", "kubernetes.integration"]),
-    },
-    projects: [
-      ...projects("quick", UNIT, [...INTEGRATION, ...SLOW], { RINGWALL_TEST_IS_UNIT: "1" }),
-      ...projects("quick-server", ON_SERVER, []),
-      ...projects("integration", INTEGRATION, [...ON_SERVER, ...SLOW]),
-      ...projects("slow", SLOW, []),
-    ],
+export default defineRun({
+  reporters: [new ShortReporter()],
+  // One more than the cores, because integration tests often wait.
+  maxWorkers: Math.min(availableParallelism() + 1, 8),
+  sequence: {
+    sequencer: slowestFirst(["e2e/shop", "nats-driver.integration", "kubernetes.integration"]),
   },
+  projects: [
+    ...projects("quick", UNIT, [...INTEGRATION, ...SLOW], { RINGWALL_TEST_IS_UNIT: "1" }),
+    ...projects("quick-server", ON_SERVER, []),
+    ...projects("integration", INTEGRATION, [...ON_SERVER, ...SLOW]),
+    ...projects("slow", SLOW, []),
+  ],
 });

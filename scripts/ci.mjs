@@ -1,11 +1,9 @@
 // `.ci/run [NAME…]` runs all suites or the named ones. Plain JavaScript that runs on Node 20.
 import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { cpus } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { parseCoreList } from "./ci/core-list.mjs";
 import { addCounts, formatCounts } from "./ci/counts.mjs";
 import { lockMachine } from "./ci/machine-lock.mjs";
 import { ResultFolder } from "./ci/result-folder.mjs";
@@ -22,8 +20,6 @@ const CORE_SEED = 1;
 const DRAWN_SEEDS = [1000, 1_000_000];
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const list = join(root, "test/core.txt");
-const core = parseCoreList(readFileSync(list, "utf8"));
 
 const describe = (isShown) =>
   SUITES.filter(isShown)
@@ -33,7 +29,7 @@ const describe = (isShown) =>
 const USAGE = `Usage: .ci/run [--full | --resume | --pending] [--except] [NAME...]
        .ci/run NAME -- [ARGUMENT...]
 
-Runs the tests that test/core.txt names: in all suites, in the named ones, or
+Runs the core: in all suites, in the named ones, or
 with --except in all others. With CI=true, a skip is a failure.
 The second form runs one suite with your own arguments and no time limit.
 
@@ -41,9 +37,9 @@ The second form runs one suite with your own arguments and no time limit.
   --resume        run what has not passed the full tier on this commit
   --pending       list that, and exit with 1 if there is any
 
-${describe(({ name }) => core.has(name))}
+${describe(({ core }) => core !== undefined)}
 Only with --full, or by name:
-${describe(({ name, onlyByName }) => !core.has(name) && !onlyByName)}
+${describe(({ core, onlyByName }) => core === undefined && !onlyByName)}
 Only by name:
 ${describe(({ onlyByName }) => onlyByName)}`;
 
@@ -51,7 +47,7 @@ const write = (text) => process.stdout.write(text);
 const print = (lines) => write(`${lines.join("\n")}\n`);
 
 async function main(args) {
-  const selection = selectSuites(SUITES, core, args);
+  const selection = selectSuites(SUITES, args);
   switch (selection.kind) {
     case "help":
       write(USAGE);
@@ -80,7 +76,7 @@ async function run({ suites, tier, resume, ownArguments }) {
   if (ownArguments === undefined && suites.some(({ background }) => !background))
     await lockMachine("ringwall-ci", () => print(["Waiting for another .ci/run on this machine."]));
   const began = { ms: Date.now(), cpuMs: machineCpuMs() };
-  if (!setUp(suites)) {
+  if (!setUp(suites, tier === "full" || ownArguments !== undefined)) {
     print(["FAILED to install what the suites need", "0 passed, 1 failed"]);
     return 1;
   }
@@ -97,7 +93,7 @@ async function run({ suites, tier, resume, ownArguments }) {
   folder.create();
   const required = !["", "0", "false"].includes(process.env.CI ?? "");
   const timeoutMs = RUN_TIMEOUT_MINUTES[tier] * 60_000;
-  const options = { root, folder, list, seed, resume, required, timeoutMs, write };
+  const options = { root, folder, seed, resume, required, timeoutMs, write };
   const results = await runSuites(suites, options);
   const times = { tookMs: Date.now() - began.ms, machineCpuMs: machineCpuMs() - began.cpuMs };
   const fullTier = SUITES.filter(({ onlyByName }) => !onlyByName);
@@ -121,10 +117,9 @@ function chooseSeed(tier) {
   return tier === "full" ? randomInt(...DRAWN_SEEDS) : CORE_SEED;
 }
 
-function setUp(suites) {
+function setUp(suites, isWhole) {
   if (!installSystemPackages(suites.flatMap(({ packages = [] }) => packages))) return false;
-  if (!installServers(suites.flatMap(({ servers = [], isListed }) => (isListed ? [] : servers))))
-    return false;
+  if (isWhole && !installServers(suites.flatMap(({ servers = [] }) => servers))) return false;
   const options = { cwd: root, stdio: "inherit" };
   return spawnSync(process.execPath, ["scripts/bootstrap.mjs", "setup"], options).status === 0;
 }

@@ -6,21 +6,21 @@
  */
 
 const FAILURE_LINE = /^\s*(?:FAIL\b|FAILED\b|× |✗ |failed\b|\w*Error: )|: FAILED$/;
-const SKIP_LINE = /^\s*↓ |\bskipped:/;
+const SKIP_LINE = /\bskipped:/;
 const MAX_QUOTED_LINES = 20;
 const MAX_QUOTED_CHARACTERS = 240;
 
 /**
- * Adds up vitest's summaries and lines of the form `N passed, M failed[, K skipped]`.
+ * Adds up the lines of the form `N passed, M failed[, K skipped]`.
  * @param {string} output
- * @returns {Counts | undefined} undefined if the output has neither
+ * @returns {Counts | undefined} undefined if the output has none
  */
 export function readCounts(output) {
-  const lines = output.match(/^\d+ passed, \d+ failed.*$|^\s*Tests {2}.*$/gm);
+  const lines = output.match(/^\d+ passed, \d+ failed.*$/gm);
   if (lines === null) return undefined;
   const sum = (word) =>
     lines.reduce((total, line) => total + Number(line.match(`(\\d+) ${word}`)?.[1] ?? 0), 0);
-  return { passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped") + sum("todo") };
+  return { passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped") };
 }
 
 /**

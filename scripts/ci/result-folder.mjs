@@ -1,8 +1,8 @@
 // Keeps the logs and results of one tier on one commit. Plain JavaScript that runs on Node 20.
 //
 // Each suite has a log, NAME.log, and a record, NAME.jsonl, and each run appends to both. The record has
-// a line for the start and the end of a run. Between them, test/support/vitest/file-reporter.ts adds
-// lines for the test files, so a run that is killed still leaves the files that have passed.
+// a line for the start and the end of a run. Between them, test/support/vitest/result-reporter.ts adds
+// the time of each test file.
 import { spawnSync } from "node:child_process";
 import {
   appendFileSync,
@@ -22,7 +22,6 @@ const KEPT_FOLDERS_PER_TIER = 5;
  * @typedef {object} Progress
  * @property {boolean} passed The whole suite has passed, with no skip.
  * @property {number} [seed] The seed of the suite's last run.
- * @property {Map<string, boolean>} files Whether each test file has passed. Empty for a script.
  * @property {{ file: string, tookMs: number }[]} times The files of the last run.
  */
 
@@ -61,9 +60,9 @@ export class ResultFolder {
     return join(this.#root, this.path, `${suite}.${extension}`);
   }
 
-  /** Records the start of a run. Unless it resumes an earlier one, that one no longer counts. */
-  recordStart(suite, { seed, isResumed }) {
-    this.#append(suite, { event: "start", seed, isResumed });
+  /** Records the start of a run. An earlier run no longer counts. */
+  recordStart(suite, seed) {
+    this.#append(suite, { event: "start", seed });
   }
 
   /** Records the end of a run. If the checkout has changed since its start, nothing of it counts. */
@@ -74,12 +73,10 @@ export class ResultFolder {
 
   /** @returns {Progress} */
   progress(suite) {
-    const progress = { passed: false, seed: undefined, files: new Map(), times: [] };
-    for (const { event, file, passed, tookMs, seed, isResumed } of this.#read(suite)) {
+    const progress = { passed: false, seed: undefined, times: [] };
+    for (const { event, file, passed, tookMs, seed } of this.#read(suite)) {
       if (event === "start") Object.assign(progress, { passed: false, seed, times: [] });
-      if (event === "changed" || (event === "start" && !isResumed)) progress.files.clear();
       if (event === "end") progress.passed = passed;
-      if (file !== undefined) progress.files.set(file, passed);
       if (tookMs !== undefined) progress.times.push({ file, tookMs });
     }
     return progress;
@@ -101,16 +98,6 @@ export class ResultFolder {
       }
     });
   }
-}
-
-/**
- * Returns the files that a suite has left, or none if it must run whole.
- * @param {Progress} progress
- * @returns {string[]}
- */
-export function remainingFiles({ files }) {
-  const remaining = [...files].filter(([, passed]) => !passed).map(([file]) => file);
-  return remaining.length < files.size ? remaining : [];
 }
 
 function cleanCommit(root) {

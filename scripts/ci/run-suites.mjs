@@ -1,15 +1,13 @@
 // Schedules suites and records their results. Plain JavaScript that runs on Node 20.
 import { appendFileSync } from "node:fs";
 import { evaluate } from "./counts.mjs";
-import { remainingFiles } from "./result-folder.mjs";
 import { runSuiteProcess } from "./suite-process.mjs";
 
 /**
- * @typedef {import("./select-suites.mjs").SelectedSuite} SelectedSuite
+ * @typedef {import("./suites.mjs").Suite} Suite
  * @typedef {object} Options
  * @property {string} root
  * @property {import("./result-folder.mjs").ResultFolder} folder
- * @property {string} list The path of the list of the core's tests.
  * @property {number} seed
  * @property {boolean} resume Runs only what has not passed, with the seed of its earlier run.
  * @property {boolean} required A skip is a failure.
@@ -22,7 +20,7 @@ import { runSuiteProcess } from "./suite-process.mjs";
  * Foreground suites run one after the other, each together with those that name it in `beside`.
  * Background suites run one after the other at the lowest priority, so they use the CPU time that the
  * foreground spends waiting. One suite at a time prints as it runs, and the others after that one.
- * @param {readonly SelectedSuite[]} selected
+ * @param {readonly Suite[]} selected
  * @param {Options} options
  * @returns {Promise<import("./summary.mjs").SuiteResult[]>}
  */
@@ -58,23 +56,19 @@ export async function runSuites(selected, options) {
 }
 
 async function runSuite(suite, options, deadlineMs, isLive) {
-  const { root, folder, list, resume, required, write } = options;
-  const { name } = suite;
-  const earlier = resume ? folder.progress(name) : undefined;
-  const files = earlier === undefined ? [] : remainingFiles(earlier);
+  const { root, folder, resume, required, write } = options;
+  const { name, command } = suite;
   // With a new seed, a resumed run could pass without a fix for what the old one found.
-  const seed = earlier?.seed ?? options.seed;
-  const command = [suite.command, ...files].join(" ");
+  const seed = (resume ? folder.progress(name).seed : undefined) ?? options.seed;
   const log = (text) => appendFileSync(folder.file(name, "log"), text);
   const beganMs = Date.now();
-  folder.recordStart(name, { seed, isResumed: files.length > 0 });
+  folder.recordStart(name, seed);
   log(`=== ${new Date(beganMs).toISOString()} RINGWALL_TEST_SEED=${seed} ${command}\n`);
   const finished = await runSuiteProcess(command, {
     root,
     environment: {
       RINGWALL_TEST_SEED: String(seed),
-      RINGWALL_TEST_LIST: suite.isListed ? list : "",
-      RINGWALL_TEST_REPORT: suite.isVitest ? folder.file(name, "jsonl") : "",
+      RINGWALL_TEST_REPORT: folder.file(name, "jsonl"),
     },
     cleanup: suite.cleanup,
     timeoutMs: Math.min((suite.timeoutMinutes ?? Infinity) * 60_000, deadlineMs - beganMs),

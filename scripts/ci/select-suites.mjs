@@ -2,10 +2,9 @@
 
 /**
  * @typedef {import("./suites.mjs").Suite} Suite
- * @typedef {Suite & { isListed?: boolean }} SelectedSuite With `isListed`, only the listed tests run.
  * @typedef {object} Run
  * @property {"run"} kind
- * @property {SelectedSuite[]} suites
+ * @property {Suite[]} suites
  * @property {"core" | "full"} tier
  * @property {boolean} resume Leave out what has passed on this commit.
  * @property {string[]} [ownArguments]
@@ -16,11 +15,10 @@ const FLAGS = ["--full", "--except", "--resume", "--pending"];
 /**
  * Returns the suites to run. Their commands have the tier's arguments, unless the user gave others.
  * @param {readonly Suite[]} all
- * @param {ReadonlyMap<string, import("./core-list.d.mts").CoreSuite>} core
  * @param {readonly string[]} argv
  * @returns {Run | { kind: "pending", suites: Suite[] } | { kind: "help" } | { kind: "error", message: string }}
  */
-export function selectSuites(all, core, argv) {
+export function selectSuites(all, argv) {
   const end = argv.includes("--") ? argv.indexOf("--") : argv.length;
   const args = argv.slice(0, end);
   if (args.includes("--help") || args.includes("-h")) return { kind: "help" };
@@ -28,9 +26,9 @@ export function selectSuites(all, core, argv) {
   const isFull = resume || args.includes("--full") || args.includes("--pending");
   const tier = isFull ? "full" : "core";
   const names = args.filter((arg) => !FLAGS.includes(arg));
-  const unknown = [...names, ...core.keys()].filter((name) => !all.some((s) => s.name === name));
+  const unknown = names.filter((name) => !all.some((s) => s.name === name));
   if (unknown.length > 0) return { kind: "error", message: `Unknown suite: ${unknown.join(", ")}` };
-  const isInTier = ({ name, onlyByName }) => (isFull ? !onlyByName : core.has(name));
+  const isInTier = ({ core, onlyByName }) => (isFull ? !onlyByName : core !== undefined);
   const suites =
     names.length === 0 || args.includes("--except")
       ? all.filter((suite) => isInTier(suite) && !names.includes(suite.name))
@@ -42,9 +40,8 @@ export function selectSuites(all, core, argv) {
     return { kind: "run", suites, tier, resume, ownArguments: argv.slice(end + 1) };
   }
   const sized = (suite) => {
-    const listed = isFull ? undefined : core.get(suite.name);
-    const command = `${suite.command} ${(listed ?? suite).arguments ?? ""}`.trim();
-    return { ...suite, command, isListed: listed !== undefined && listed.files.size > 0 };
+    const own = (isFull ? undefined : suite.core) ?? suite.arguments ?? "";
+    return { ...suite, command: `${suite.command} ${own}`.trim() };
   };
   return { kind: "run", suites: suites.map(sized), tier, resume };
 }

@@ -1,5 +1,4 @@
-// The suites that `.ci/run` runs, in order. test/core.txt says which of them, and which of their tests,
-// are in the core. Plain JavaScript that runs on Node 20.
+// The suites that `.ci/run` runs, in order. Plain JavaScript that runs on Node 20.
 import { existsSync } from "node:fs";
 
 /**
@@ -7,9 +6,9 @@ import { existsSync } from "node:fs";
  * @property {string} name
  * @property {string} description One line for `.ci/run --help`.
  * @property {string} command Run by `sh` in the checkout, with node_modules/.bin on PATH.
- * @property {string} [arguments] Arguments of `command` for the whole suite. The core's are in test/core.txt.
+ * @property {string} [arguments] Arguments of `command` for the whole suite.
+ * @property {string} [core] Arguments of `command` in the core. Without them, the suite is not in the core.
  * @property {boolean} [onlyByName] Leaves the suite out of the full tier too.
- * @property {boolean} [isVitest] The command runs Vitest, and takes test files as further arguments.
  * @property {string} [beside] Runs at the same time as this suite. One of the two should mostly wait.
  * @property {string} [cleanup] Run after `command`, also if that timed out or was interrupted.
  * @property {string[]} [packages] Debian packages that the suite needs.
@@ -37,13 +36,14 @@ const COMPOSE_AND_PODMAN = [
 ];
 const NETWORK_TOOLS = ["nftables", "iproute2", "conntrack", "iputils-ping"];
 
+const TAGGED = "--tags-filter=core";
 const WITH_DOCKER = "bash scripts/ci/with-docker.sh";
 const TURBO = "TURBO_TELEMETRY_DISABLED=1 turbo run --continue --output-logs=errors-only";
 
 /** Runs the Vitest configuration in `folder`. `prefix` holds variables and wrappers. */
 function vitest(folder, prefix = "") {
   const command = `${prefix} vitest run --config ${folder}/vitest.config.ts`.trim();
-  return { command, isVitest: true };
+  return { command };
 }
 
 const onCluster = (folder, variables = "") => ({
@@ -60,6 +60,7 @@ const onCluster = (folder, variables = "") => ({
 export const SUITES = [
   {
     name: "lint",
+    core: "",
     description: "Biome on all code, and the import rules",
     command: "biome ci --colors=off --error-on-warnings . && node scripts/check-imports.ts",
     singleCheck: true,
@@ -67,6 +68,7 @@ export const SUITES = [
   },
   {
     name: "types",
+    core: "",
     description: "tsc on the sources of each package",
     command: `${TURBO} types`,
     singleCheck: true,
@@ -74,6 +76,7 @@ export const SUITES = [
   },
   {
     name: "build",
+    core: "",
     description: "each package and service builds",
     command: `${TURBO} build`,
     singleCheck: true,
@@ -81,6 +84,7 @@ export const SUITES = [
   },
   {
     name: "proto",
+    core: "",
     description: "proto/ is compatible, and its generated code is current",
     command:
       "buf lint && buf breaking --against proto/baseline.binpb && sh scripts/check-generated.sh",
@@ -89,43 +93,44 @@ export const SUITES = [
   },
   {
     name: "reference",
+    core: "",
     description: "docs/reference is current",
     command: "node scripts/docs/reference.ts --check",
     background: true,
   },
   {
     name: "test",
+    core: "",
     description: "npm test: unit tests, a few on NATS, and one end-to-end run",
     command: "npm test --silent --",
-    isVitest: true,
     packages: ["nftables"],
     timeoutMinutes: 15,
   },
   {
     name: "integration",
+    core: "",
     description: "the packages' other tests on a real nats-server",
     command: "npm test --silent -- --project 'integration*'",
-    isVitest: true,
     packages: ["nftables"],
     timeoutMinutes: 15,
   },
   {
     name: "slow",
+    core: TAGGED,
     description: "the tests that are too slow for npm test",
     command: "npm test --silent -- --project 'slow*'",
-    isVitest: true,
     timeoutMinutes: 90,
   },
   {
     name: "separate",
     description: "end-to-end tests with one process for each service",
     command: "RINGWALL_E2E_SEPARATE=1 vitest run",
-    isVitest: true,
     arguments: "test/system/e2e/shop.test.ts test/system/e2e/declared.test.ts",
     timeoutMinutes: 15,
   },
   {
     name: "kernel",
+    core: TAGGED,
     description: "real nftables and packets in network namespaces (root)",
     ...vitest("test/system/kernel"),
     packages: [
@@ -152,6 +157,7 @@ export const SUITES = [
   },
   {
     name: "operations",
+    core: TAGGED,
     description: "restores, rotations, documented commands and telemetry",
     ...vitest("test/system/operations"),
     packages: ["ansible-core", "fish", "jq", "prometheus", "zsh"],
@@ -159,6 +165,7 @@ export const SUITES = [
   },
   {
     name: "chaos",
+    core: "--size ci --only older-store",
     description: "real processes under faults",
     command: "node test/resilience/chaos/run.ts",
     beside: "containers",
@@ -167,6 +174,7 @@ export const SUITES = [
   },
   {
     name: "fuzz",
+    core: "--seconds 12",
     description: "malformed input for every reader and service",
     command: "node test/resilience/fuzz/run.ts",
     beside: "console",
@@ -175,6 +183,7 @@ export const SUITES = [
   },
   {
     name: "console",
+    core: TAGGED,
     description: "the console in Chromium",
     ...vitest("test/system/console"),
     // Ubuntu's package installs a snap. GitHub's runners have a Chromium that is not from a package.
@@ -183,6 +192,7 @@ export const SUITES = [
   },
   {
     name: "kubernetes",
+    core: TAGGED,
     description: "the Helm chart and the Kubernetes manifests",
     ...vitest("test/release/kubernetes"),
     beside: "install",
@@ -190,6 +200,7 @@ export const SUITES = [
   },
   {
     name: "packages",
+    core: TAGGED,
     description: "the npm packages, installed outside the checkout",
     ...vitest("test/release/packages"),
     packages: [...NETWORK_TOOLS, "rpm"],
@@ -197,6 +208,7 @@ export const SUITES = [
   },
   {
     name: "install",
+    core: TAGGED,
     description: "host packages, installation and backup under systemd (root)",
     ...vitest("test/release/install"),
     packages: [
@@ -213,12 +225,14 @@ export const SUITES = [
   },
   {
     name: "containers",
+    core: TAGGED,
     description: "the image and docker compose up",
     ...vitest("test/release/containers", WITH_DOCKER),
     timeoutMinutes: 20,
   },
   {
     name: "cluster",
+    core: TAGGED,
     description: "the chart and pods' packets on a real Kubernetes (root)",
     ...onCluster("cluster"),
   },
@@ -281,6 +295,7 @@ export const SUITES = [
   },
   {
     name: "simulation",
+    core: "--corpus --sample 32",
     description: "the simulator's corpus of seeds",
     command: "node test/model/simulation/main.ts",
     arguments: "--corpus",
@@ -296,6 +311,7 @@ export const SUITES = [
   },
   {
     name: "differential",
+    core: "--histories 75 --seed 100000",
     description: "the engine against the oracle on random histories",
     command: "node test/model/differential/run.ts",
     arguments: "--histories 1500",
@@ -303,6 +319,7 @@ export const SUITES = [
   },
   {
     name: "declared",
+    core: "--trees 200",
     description: "pull, plan and apply on random trees",
     command: "node test/model/declared/long.ts",
     arguments: "--trees 4000",

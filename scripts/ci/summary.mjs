@@ -1,11 +1,9 @@
 // Formats the end of a run's output. Plain JavaScript that runs on Node 20.
 import { formatCounts } from "./counts.mjs";
-import { remainingFiles } from "./result-folder.mjs";
 
 const SLOWEST_FILES = 10;
 /** The core should take 30 minutes on two cores. A time never fails a run. */
 const CORE_WARNING_MINUTES = 35;
-const MAX_NAMED_FILES = 5;
 
 /**
  * @typedef {import("./counts.mjs").Result & { name: string, tookMs: number, cpuMs?: number, times: { file: string, tookMs: number }[] }} SuiteResult
@@ -37,7 +35,7 @@ export function summarize(results, { tier, tookMs, machineCpuMs, logs }) {
     ...(tier === "core" && tookMs > CORE_WARNING_MINUTES * 60_000
       ? [
           `WARNING: the core took more than ${CORE_WARNING_MINUTES} minutes. Make its slowest tests faster, or`,
-          "move repeats to the full tier by removing them from test/core.txt.",
+          "move repeats to the full tier by removing their tag `core`.",
         ]
       : []),
   ];
@@ -56,15 +54,11 @@ export function describePending(suites, folder) {
   const pending = suites.filter(({ name }) => !folder.progress(name).passed);
   const passed = `${suites.length - pending.length} of ${suites.length} suites have passed the full tier on ${commit}.`;
   if (pending.length === 0) return [passed];
-  const describe = ({ name }) => {
-    const progress = folder.progress(name);
-    const files = remainingFiles(progress);
-    if (files.length === 0) return [`  ${name}`];
-    const named = files.length <= MAX_NAMED_FILES ? files : [];
-    const count = `  ${name}: ${files.length} of ${progress.files.size} files`;
-    return [count, ...named.map((file) => `    ${file}`)];
-  };
-  return [passed, "These have not. `.ci/run --resume` runs them:", ...pending.flatMap(describe)];
+  return [
+    passed,
+    "These have not. `.ci/run --resume` runs them:",
+    ...pending.map(({ name }) => `  ${name}`),
+  ];
 }
 
 function seconds(ms) {

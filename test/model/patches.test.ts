@@ -13,7 +13,7 @@ import {
 } from "./simulation/patches.ts";
 
 // The mutations run only in the full tier, so this is how a change learns that it outdated one.
-it("every patch of the sources finds its text exactly once", () => {
+it("every patch of the sources finds its text exactly once", { tags: "core" }, () => {
   const sources = globSync(`${PACKAGE_FOLDERS}/src/**/*.ts`, { cwd: ROOT });
   const settings = [partitionsPatch(4), READ_ONCE, SHORT_MARKERS, ...shortTombstones(4)];
   const all = [{ name: "settings", patches: settings }, ...MUTATIONS, ...RULE_MUTATIONS];

@@ -1,14 +1,15 @@
-// The Vitest settings that all suites share. `.ci/run` sets two variables: RINGWALL_TEST_LIST names
-// the list of the tests to run, and RINGWALL_TEST_REPORT the file for their results.
-import { existsSync, globSync, readFileSync } from "node:fs";
+// The Vitest settings that all suites share. `.ci/run` names a file for the results in RINGWALL_TEST_REPORT.
+import { globSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { TestUserConfig, ViteUserConfig } from "vitest/config";
-import { parseCoreList } from "../../scripts/ci/core-list.mjs";
-import { FileReporter } from "./vitest/file-reporter.ts";
+import { chainPlugin } from "./vitest/chain-plugin.ts";
+import { ResultReporter } from "./vitest/result-reporter.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
-const { RINGWALL_TEST_LIST: LIST, RINGWALL_TEST_REPORT: REPORT } = process.env;
-const LISTED = LIST ? readListedTests(resolve(ROOT, LIST)) : undefined;
+const { RINGWALL_TEST_REPORT: REPORT } = process.env;
+
+const IS_CORE = process.argv.includes("--tags-filter=core");
+const USES_CORE_TAG = /\btags:[^}]*"core"/;
 
 /**
  * Node loads the sources itself, and Vitest transforms only the tests. That saves the transformation,
@@ -25,37 +26,39 @@ export interface SuiteOptions extends TestUserConfig {
 
 /** Returns the Vitest configuration of a suite. */
 export function defineSuite(options: SuiteOptions): ViteUserConfig {
-  return { test: { ...projectOptions(options), ...runOptions(options) } };
+  return defineRun({ ...projectOptions(options), globalSetup: options.globalSetup ?? [] });
 }
 
-/** Returns the options that a run has once, however many projects it has. */
-export function runOptions({ globalSetup = [] }: TestUserConfig = {}): TestUserConfig {
+/** Adds the settings that a run has once, however many projects it has. */
+export function defineRun({ globalSetup = [], ...others }: TestUserConfig): ViteUserConfig {
   return {
-    root: ROOT,
-    globalSetup: ["test/support/vitest/set-up-run.ts", globalSetup].flat(),
-    ...(REPORT && { reporters: ["default", new FileReporter(REPORT)] }),
+    plugins: [chainPlugin()],
+    test: {
+      ...others,
+      root: ROOT,
+      globalSetup: ["test/support/vitest/set-up-run.ts", globalSetup].flat(),
+      ...(REPORT && {
+        reporters: ["default", new ResultReporter(REPORT, IS_CORE)],
+        hideSkippedTests: true,
+      }),
+    },
   };
 }
 
-/** Returns the options of one project, which runs only the listed tests if there is a list. */
+/** Returns the options of one project. */
 export function projectOptions({ include, exclude = [], ...others }: SuiteOptions): TestUserConfig {
   const files = globSync(include, { cwd: ROOT, exclude: [...exclude, "**/node_modules"] });
   return {
     environment: "node",
     setupFiles: ["test/support/vitest/set-up-file.ts"],
     server: { deps: { external: [LOADED_BY_NODE] } },
+    tags: [{ name: "core", description: "A system test that `.ci/run` runs without --full." }],
     ...others,
-    include: files.filter((file) => LISTED === undefined || file in LISTED),
-    runner: "test/support/vitest/runner.ts",
-    ...(LISTED && { provide: { ...others.provide, listedTests: LISTED } }),
+    include: IS_CORE ? files.filter(usesCoreTag) : files,
   };
 }
 
-function readListedTests(path: string): Record<string, readonly string[]> {
-  const suites = [...parseCoreList(readFileSync(path, "utf8")).values()];
-  const entries = suites.flatMap(({ files }) => [...files]);
-  for (const [file] of entries)
-    if (!existsSync(resolve(ROOT, file)))
-      throw new Error(`${path} names ${file}, which is missing`);
-  return Object.fromEntries(entries);
+/** Vitest would import each file to read its tags, which takes longer than many of the tests. */
+function usesCoreTag(file: string): boolean {
+  return USES_CORE_TAG.test(readFileSync(resolve(ROOT, file), "utf8"));
 }

@@ -244,12 +244,16 @@ const MESSAGES: Partial<Faults> = {
 const SEEDS = Array.from({ length: 6 }, (_unused, index) => index + 1);
 
 describe("gateways and agents under faults", () => {
-  it.each([
+  for (const [name, faults, crash] of [
     ["nothing goes wrong", {}, false],
     ["messages are lost, doubled, late and out of order", MESSAGES, false],
     ["gateways and agents crash", { crash: 0.002, restartMs: 4000 }, true],
     ["everything at once", { ...MESSAGES, crash: 0.001, restartMs: 4000 }, true],
-  ])("every agent reaches its head and all invariants hold when %s", (_name, faults, crash) => {
-    for (const seed of SEEDS) expect(run(seed, faults, crash)).toEqual([]);
-  });
+  ] as const) {
+    it(`every agent reaches its head and all invariants hold when ${name}`, {
+      tags: name === "everything at once" ? "core" : [],
+    }, () => {
+      for (const seed of SEEDS) expect(run(seed, faults, crash)).toEqual([]);
+    });
+  }
 });

@@ -29,7 +29,9 @@ function ids(count: number): string[] {
 }
 
 describe("registrars in simulation", { timeout: 180_000 }, () => {
-  it("expire no workload when all 1,000 lose the network, until the freeze is lifted", () => {
+  it("expire no workload when all 1,000 lose the network, until the freeze is lifted", {
+    tags: "core",
+  }, () => {
     const fleet = new SimulatedFleet(1, 2);
     fleet.register(ids(1_000));
     fleet.bus.run(MINUTE);
@@ -100,11 +102,11 @@ describe("registrars in simulation", { timeout: 180_000 }, () => {
     expect(fleet.bus.stream("REGISTRY").lastSequence).toBeLessThan(200 + 20 * 3 * 64);
   });
 
-  it("keep acknowledged writes despite lost or late messages and crashes", () => {
+  it("keep acknowledged writes despite lost or late messages and crashes", { tags: "core" }, () => {
     for (let seed = 100; seed < 115; seed += 1) keepsAcknowledged(seed);
   });
 
-  it("start from scratch and log it when REGISTRY is wiped", () => {
+  it("start from scratch and log it when REGISTRY is wiped", { tags: "core" }, () => {
     const fleet = new SimulatedFleet(5, 2);
     fleet.register(ids(20));
     fleet.bus.wipe(["REGISTRY"]);
@@ -118,7 +120,7 @@ describe("registrars in simulation", { timeout: 180_000 }, () => {
     expect(again.workloads.map((record) => record.id)).toEqual(ids(3));
   });
 
-  it("answer a read at a revision only after reaching that revision", () => {
+  it("answer a read at a revision only after reaching that revision", { tags: "core" }, () => {
     const fleet = new SimulatedFleet(6, 3, { delay: 0.5, delayMs: 400 });
     for (let round = 0; round < 30; round += 1) {
       const request = { id: "a", source: WorkloadSource.OPERATOR, labels: { v: `${round}` } };

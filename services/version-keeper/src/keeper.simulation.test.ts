@@ -242,21 +242,23 @@ describe("a query whether the control plane is held", () => {
 });
 
 describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
-  it.each(seedsOf(4))(
-    "keeps every log correct despite lost, late and duplicated messages and crashes, seed %i",
-    (seed) => {
+  for (const seed of seedsOf(4)) {
+    it(`keeps every log correct despite lost, late and duplicated messages and crashes, seed ${seed}`, {
+      tags: seed === 1 ? "core" : [],
+    }, () => {
       const world = new World(seed, 3);
       world.bus.runUntil("the first versions", () => world.agrees());
       world.bus.setFaults(FAULTS);
       world.bus.run(12_000);
       world.settle();
       expect(world.bus.stream("VERSIONS").lastSequence).toBeGreaterThan(90);
-    },
-  );
+    });
+  }
 
-  it.each(seedsOf(2))(
-    "takes over a frozen keeper's partitions and stays correct when it resumes, seed %i",
-    (seed) => {
+  for (const seed of seedsOf(2)) {
+    it(`takes over a frozen keeper's partitions and stays correct when it resumes, seed ${seed}`, {
+      tags: seed === 1 ? "core" : [],
+    }, () => {
       const world = new World(seed, 2);
       world.bus.runUntil("the first versions", () => world.agrees());
       const [first] = world.keepers;
@@ -265,27 +267,31 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
       first?.thaw();
       world.bus.run(2_000);
       world.settle();
-    },
-  );
+    });
+  }
 
-  it.each(seedsOf(2))("loses no head version when VERSIONS is wiped, seed %i", (seed) => {
-    const world = new World(seed, 2);
-    world.bus.run(5_000);
-    const before = new Map(
-      [...world.checker.logs].map(([subject, log]) => [subject, new Map(log.heads)]),
-    );
-    world.wipeVersions();
-    world.bus.run(5_000);
-    world.settle();
-    for (const [subject, heads] of before) {
-      for (const [workload, { version }] of heads) {
-        const after = world.checker.logs.get(subject)?.heads.get(workload)?.version ?? 0;
-        expect(after, `${subject} ${workload}`).toBeGreaterThanOrEqual(version);
+  for (const seed of seedsOf(2)) {
+    it(`loses no head version when VERSIONS is wiped, seed ${seed}`, {
+      tags: seed === 1 ? "core" : [],
+    }, () => {
+      const world = new World(seed, 2);
+      world.bus.run(5_000);
+      const before = new Map(
+        [...world.checker.logs].map(([subject, log]) => [subject, new Map(log.heads)]),
+      );
+      world.wipeVersions();
+      world.bus.run(5_000);
+      world.settle();
+      for (const [subject, heads] of before) {
+        for (const [workload, { version }] of heads) {
+          const after = world.checker.logs.get(subject)?.heads.get(workload)?.version ?? 0;
+          expect(after, `${subject} ${workload}`).toBeGreaterThanOrEqual(version);
+        }
       }
-    }
-  });
+    });
+  }
 
-  it("is not ready until it has read the partition takeovers in REGISTRY", () => {
+  it("is not ready until it has read the partition takeovers in REGISTRY", { tags: "core" }, () => {
     const world = new World(1, 1);
     world.bus.runUntil("the first versions", () => world.agrees());
     const create = () => deafTo("REGISTRY", world.keeper("deaf"));
@@ -296,9 +302,10 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
     expect(deaf.readiness.reason).toContain("still reading its streams");
   });
 
-  it.each(seedsOf(4))(
-    "reverts an unconfirmed commit exactly once despite clock jumps and crashes, seed %i",
-    (seed) => {
+  for (const seed of seedsOf(4)) {
+    it(`reverts an unconfirmed commit exactly once despite clock jumps and crashes, seed ${seed}`, {
+      tags: seed === 1 ? "core" : [],
+    }, () => {
       const world = new World(seed, 2);
       world.change({ confirmWithinMs: 10_000n });
       const [first, second] = world.keepers;
@@ -320,8 +327,8 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
       world.bus.runUntil("it is taken back", () => world.takenBack() > 0);
       world.bus.run(5_000);
       expect(world.takenBack()).toBe(1);
-    },
-  );
+    });
+  }
 
   it("gives a commit its time although a keeper's clock is ahead of the server's", () => {
     const world = new World(1, 2);
@@ -334,7 +341,9 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
     expect(world.takenBack()).toBe(1);
   });
 
-  it("shows an unconfirmed commit as waiting while the control plane is held, then reverts it", () => {
+  it("shows an unconfirmed commit as waiting while the control plane is held, then reverts it", {
+    tags: "core",
+  }, () => {
     const world = new World(1, 2);
     world.bus.run(3_000);
     world.change({ confirmWithinMs: 10_000n });
@@ -367,7 +376,7 @@ describe("the version-keeper in simulation", { timeout: 120_000 }, () => {
     expect(sender.metric("ringwall_api_failures_total", labels)).toBe(1);
   });
 
-  it("is held and writes nothing when CONFIG is wiped", () => {
+  it("is held and writes nothing when CONFIG is wiped", { tags: "core" }, () => {
     const world = new World(1, 2);
     world.bus.run(3_000);
     world.bus.wipe(["CONFIG"]);

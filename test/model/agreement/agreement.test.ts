@@ -8,14 +8,16 @@ import { findDisagreements } from "./check-agreement.ts";
 const SEEDS = Array.from({ length: 32 }, (_, at) => at + 1);
 
 describe("random ordered policies", { timeout: 180_000 }, () => {
-  it("pass admission", () => {
+  it("pass admission", { tags: "core" }, () => {
     const findings = SEEDS.map((seed) =>
       admit(drawNamedFleet(new SeededRandom(seed)).configuration),
     );
     expect(findings.filter(hasErrors)).toEqual([]);
   });
 
-  it("get the same verdicts from the oracle, the engine, explain and the matrix", () => {
+  it("get the same verdicts from the oracle, the engine, explain and the matrix", {
+    tags: "core",
+  }, () => {
     for (const seed of SEEDS) expect(findDisagreements(seed).slice(0, 5)).toEqual([]);
   });
 

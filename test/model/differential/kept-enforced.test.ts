@@ -4,7 +4,9 @@ import { type Configuration, effectiveWorkloads, type WorkloadSpec } from "@ring
 import { HistoryGenerator } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 
-it("the engine's list of workloads that stay enforced equals a full scan after every change", () => {
+it("the engine's list of workloads that stay enforced equals a full scan after every change", {
+  tags: "core",
+}, () => {
   let kept = 0;
   for (let seed = 1; seed <= 20; seed += 1) {
     const history = new HistoryGenerator(seed, {

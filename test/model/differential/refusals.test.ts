@@ -83,7 +83,9 @@ const v4 = (index: number) => `10.${index >> 16}.${(index >> 8) & 255}.${index &
 const v6 = (index: number) => `2001:db8:aaaa:bbbb:cccc:dddd:${index >> 16}:${index & 0xffff}/128`;
 
 describe("the engine's policy limits", { timeout: 180_000 }, () => {
-  it("refuse a rule with one peer too many, and accept it again below the limit", () => {
+  it("refuse a rule with one peer too many, and accept it again below the limit", {
+    tags: "core",
+  }, () => {
     const checked = new Checked();
     const first = prefixes(65_000, v4);
     const more = (count: number) => prefixes(count, (index) => v4(100_000 + index));
@@ -143,19 +145,26 @@ describe("the engine's policy limits", { timeout: 180_000 }, () => {
   it.each([
     ["rules", 8_192, 1],
     ["peers", 40, 50_000],
-  ])("do not count a quarantine, in a policy with as many %s as it may have", (_, rules, peers) => {
-    const full = configuration(rules, [prefixes(peers, v4)]);
-    assert(full.kind === "configuration");
-    const quarantine = quarantineRulesets({
-      ...{ workload: "guarded", addresses: ["192.0.2.1/32"] },
-      ...{ allowedPrefixes: ["192.0.2.2/32"], allowedWorkloads: ["lab"] },
-    });
-    const rulesets = [...full.configuration.rulesets, ...quarantine];
-    const labels = { "ringwall/quarantine": "guarded" };
-    const inventory = [{ name: "guarded", workload: "guarded", labels }];
-    const quarantined = { ...full, configuration: { ...full.configuration, rulesets, inventory } };
-    expect(new Checked().flush([guarded, quarantined])).toMatch(/^[0-9a-f]{64}$/);
-  });
+  ])(
+    "do not count a quarantine, in a policy with as many %s as it may have",
+    { tags: "core" },
+    (_, rules, peers) => {
+      const full = configuration(rules, [prefixes(peers, v4)]);
+      assert(full.kind === "configuration");
+      const quarantine = quarantineRulesets({
+        ...{ workload: "guarded", addresses: ["192.0.2.1/32"] },
+        ...{ allowedPrefixes: ["192.0.2.2/32"], allowedWorkloads: ["lab"] },
+      });
+      const rulesets = [...full.configuration.rulesets, ...quarantine];
+      const labels = { "ringwall/quarantine": "guarded" };
+      const inventory = [{ name: "guarded", workload: "guarded", labels }];
+      const quarantined = {
+        ...full,
+        configuration: { ...full.configuration, rulesets, inventory },
+      };
+      expect(new Checked().flush([guarded, quarantined])).toMatch(/^[0-9a-f]{64}$/);
+    },
+  );
 
   it("count ordered rules, and each closing rule once", () => {
     const plain = configuration(4_094, [["10.0.0.0/8"]]);

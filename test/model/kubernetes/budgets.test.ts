@@ -65,16 +65,24 @@ describe("a namespace's budget", () => {
     ["ports", 1500],
     ["portRanges", 800],
     ["selectorsOf1000Pods", 6],
-  ] as const)("closes a policy with too many %s until it shrinks", (shape, count) => {
-    const tenant = tenantObjects("tenant", SHAPES[shape](count, 0), "node");
-    const { first, change } = follow(SMALL, [...SHOP, ...tenant]);
-    expect(named(first)).toEqual(["tenant/list0"]);
-    expect(first.problems[0]?.message).toMatch(/need \d+ MiB on \w+, but the budget is 6 MiB/);
-    expect(first.rulesets.map(({ rules }) => rules?.length)).toEqual([2, 0]);
-    expect(named(change("put", tenantPolicies("tenant", SHAPES[shape](count / 2, 0))))).toEqual([]);
-  });
+  ] as const)(
+    "closes a policy with too many %s until it shrinks",
+    { tags: "core" },
+    (shape, count) => {
+      const tenant = tenantObjects("tenant", SHAPES[shape](count, 0), "node");
+      const { first, change } = follow(SMALL, [...SHOP, ...tenant]);
+      expect(named(first)).toEqual(["tenant/list0"]);
+      expect(first.problems[0]?.message).toMatch(/need \d+ MiB on \w+, but the budget is 6 MiB/);
+      expect(first.rulesets.map(({ rules }) => rules?.length)).toEqual([2, 0]);
+      expect(named(change("put", tenantPolicies("tenant", SHAPES[shape](count / 2, 0))))).toEqual(
+        [],
+      );
+    },
+  );
 
-  it("counts rules once for each distinct body on a node, and not for replicas", () => {
+  it("counts rules once for each distinct body on a node, and not for replicas", {
+    tags: "core",
+  }, () => {
     const { policies, change } = follow(
       DEFAULT_BUDGETS,
       tenantPolicies("tenant", SHAPES.bodiesOf200Rules(80, 0)),
@@ -88,21 +96,26 @@ describe("a namespace's budget", () => {
     expect(named(change("delete", together))).toEqual([]);
   });
 
-  it("limits the prefixes of policies that select no pod, which still load the renderer", () => {
+  it("limits the prefixes of policies that select no pod, which still load the renderer", {
+    tags: "core",
+  }, () => {
     const tenant = tenantPolicies("tenant", SHAPES.exceptions(110, 0));
     const { first } = follow(SMALL, [...SHOP, ...tenant]);
     expect(named(first)).toEqual(["tenant/list0"]);
     expect(first.rulesets.map(({ rules }) => rules?.length)).toEqual([2, 0, 1]);
   });
 
-  it("admits five lists of 10,000 prefixes by default, and closes the sixth", () => {
+  it("admits five lists of 10,000 prefixes by default, and closes the sixth", {
+    tags: "core",
+    timeout: 60_000,
+  }, () => {
     const tenant = tenantObjects("tenant", SHAPES.prefixes4(60_000, 0), "node");
     expect(named(follow(DEFAULT_BUDGETS, tenant).first)).toEqual(["tenant/list5"]);
-  }, 60_000);
+  });
 });
 
 describe("a node's budget", () => {
-  it("closes the largest of the namespaces while they meet on one node", () => {
+  it("closes the largest of the namespaces while they meet on one node", { tags: "core" }, () => {
     const { first, change } = follow(SMALL, [
       ...SHOP,
       ...tenantObjects("large", SHAPES.prefixes4(1200, 0), "other"),
@@ -115,7 +128,9 @@ describe("a node's budget", () => {
     expect(change("delete", [pod("large", "visitor", "node")]).rulesets).toEqual(first.rulesets);
   });
 
-  it("admits 110 namespaces with ten rules each, which all allow the same 5,000 pods", () => {
+  it("admits 110 namespaces with ten rules each, which all allow the same 5,000 pods", {
+    tags: "core",
+  }, () => {
     const ingress = times(10, (at) => ({
       ports: [{ port: 80 + at }],
       from: [
@@ -132,14 +147,18 @@ describe("a node's budget", () => {
 });
 
 describe("cluster-wide policies", () => {
-  it("stay in force, with small namespaces, if they alone exceed the node's budget", () => {
+  it("stay in force, with small namespaces, if they alone exceed the node's budget", {
+    tags: "core",
+  }, () => {
     const to = [{ networks: times(3000, (at) => `${address4(at)}/31`) }];
     const { first } = follow(SMALL, [...SHOP, admin("list", { egress: [{ action: "Deny", to }] })]);
     expect(first.problems).toMatchObject([{ object: "AdminNetworkPolicy list" }]);
     expect(first.rulesets).toMatchObject([{ outbound: [{ action: "deny" }] }, { rules: [{}, {}] }]);
   });
 
-  it("are charged to the namespace whose policies repeat them in many bodies", () => {
+  it("are charged to the namespace whose policies repeat them in many bodies", {
+    tags: "core",
+  }, () => {
     const tenant = tenantObjects("tenant", SHAPES.bodies(10, 0), "node");
     const { first, change } = follow(SMALL, [...SHOP, ...tenant]);
     expect(named(first)).toEqual([]);
@@ -148,7 +167,9 @@ describe("cluster-wide policies", () => {
     expect(after.rulesets[0]?.rules).toHaveLength(15);
   });
 
-  it("deny everything for only the namespace whose port names multiply them", () => {
+  it("deny everything for only the namespace whose port names multiply them", {
+    tags: "core",
+  }, () => {
     const ingress = [...denials(15), { ...denials(1)[0], ports: [{ namedPort: "sql" }] }];
     const pods = times(12, (at) => ({
       ns: at < 2 ? "shop" : "tenant",
@@ -172,7 +193,9 @@ describe("cluster-wide policies", () => {
   });
 });
 
-it("counts the prefixes that exceptions leave towards the size of a cluster's policies", () => {
+it("counts the prefixes that exceptions leave towards the size of a cluster's policies", {
+  tags: "core",
+}, () => {
   const { first } = follow(DEFAULT_BUDGETS, [
     ...SHOP,
     ...tenantPolicies("tenant", SHAPES.exceptions(9000, 0)),

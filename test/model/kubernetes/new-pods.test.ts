@@ -161,43 +161,41 @@ const authored = fc.record({
 });
 
 describe("the decision for new pods", () => {
-  it(
-    "opens no namespace in which a new pod's rendered policy drops anything",
-    () => {
-      const seen = new Set<string>();
-      fc.assert(
-        fc.property(
-          clusters,
-          authored,
-          fc.subarray(NAMESPACES),
-          fc.nat(9),
-          (drawn, documents, marked, at) => {
-            const cluster = { ...drawn, policies: drawn.policies.slice(at, at + 2) };
-            const before = merged(documents, { ...cluster, pods: cluster.pods.slice(3) });
-            const { openNamespaces } = decideNewPods(before, NAMESPACES, new Set(marked));
-            const workloads = kubernetesReports(kubectlList(cluster)).reports.map(
-              ({ id, labels, addresses, namespace }) =>
-                workload(id, labels, { addresses, enforced: marked.includes(namespace) }),
-            );
-            const policies = renderPolicies(merged(documents, cluster), workloads);
-            for (const { ns, name } of cluster.pods.filter(({ hostNetwork }) => !hostNetwork)) {
-              const policy = policies.get(podWorkloadId(ns, name));
-              if (openNamespaces.has(ns))
-                expect(dropsAnything(policy), `${ns}/${name}`).toBe(false);
-              if (dropsAnything(policy)) seen.add("restricted");
-              else if (openNamespaces.has(ns) && policy?.mode === EnforcementMode.ENFORCED)
-                seen.add("open");
-            }
-          },
-        ),
-        { numRuns: RUNS },
-      );
-      expect(seen).toEqual(new Set(["open", "restricted"]));
-    },
-    60_000 + RUNS * 100,
-  );
+  it("opens no namespace in which a new pod's rendered policy drops anything", {
+    tags: "core",
+    timeout: 60_000 + RUNS * 100,
+  }, () => {
+    const seen = new Set<string>();
+    fc.assert(
+      fc.property(
+        clusters,
+        authored,
+        fc.subarray(NAMESPACES),
+        fc.nat(9),
+        (drawn, documents, marked, at) => {
+          const cluster = { ...drawn, policies: drawn.policies.slice(at, at + 2) };
+          const before = merged(documents, { ...cluster, pods: cluster.pods.slice(3) });
+          const { openNamespaces } = decideNewPods(before, NAMESPACES, new Set(marked));
+          const workloads = kubernetesReports(kubectlList(cluster)).reports.map(
+            ({ id, labels, addresses, namespace }) =>
+              workload(id, labels, { addresses, enforced: marked.includes(namespace) }),
+          );
+          const policies = renderPolicies(merged(documents, cluster), workloads);
+          for (const { ns, name } of cluster.pods.filter(({ hostNetwork }) => !hostNetwork)) {
+            const policy = policies.get(podWorkloadId(ns, name));
+            if (openNamespaces.has(ns)) expect(dropsAnything(policy), `${ns}/${name}`).toBe(false);
+            if (dropsAnything(policy)) seen.add("restricted");
+            else if (openNamespaces.has(ns) && policy?.mode === EnforcementMode.ENFORCED)
+              seen.add("open");
+          }
+        },
+      ),
+      { numRuns: RUNS },
+    );
+    expect(seen).toEqual(new Set(["open", "restricted"]));
+  });
 
-  it("equals that of a fresh start after any changes", () => {
+  it("equals that of a fresh start after any changes", { tags: "core" }, () => {
     const step = fc.tuple(
       fc.nat(5),
       fc.constantFrom(0, 0, 0, 1),
@@ -233,26 +231,30 @@ describe("the decision for new pods", () => {
     );
   });
 
-  it.each([20, 200])("reads only the rulesets of the changed one of %i namespaces", (length) => {
-    const namespaces = Array.from({ length }, (_, at) => `n${at}`);
-    const read = new Set<string>();
-    const watched = (name: string): RulesetSpec => ({
-      name,
-      rules: [],
-      get scope() {
-        read.add(name);
-        return inNamespace(name);
-      },
-    });
-    const configuration = { ...FOLLOWED, rulesets: namespaces.map(watched) };
-    const decider = new NewPodDecider();
-    decider.decide(configuration, namespaces, new Set());
-    read.clear();
-    decider.decide(configuration, namespaces, new Set(["n3"]));
-    const rulesets = configuration.rulesets.with(7, watched("n7"));
-    decider.decide({ ...configuration, rulesets }, [...namespaces], new Set(["n3"]));
-    expect([...read]).toEqual(["n3", "n7"]);
-  });
+  it.each([20, 200])(
+    "reads only the rulesets of the changed one of %i namespaces",
+    { tags: "core" },
+    (length) => {
+      const namespaces = Array.from({ length }, (_, at) => `n${at}`);
+      const read = new Set<string>();
+      const watched = (name: string): RulesetSpec => ({
+        name,
+        rules: [],
+        get scope() {
+          read.add(name);
+          return inNamespace(name);
+        },
+      });
+      const configuration = { ...FOLLOWED, rulesets: namespaces.map(watched) };
+      const decider = new NewPodDecider();
+      decider.decide(configuration, namespaces, new Set());
+      read.clear();
+      decider.decide(configuration, namespaces, new Set(["n3"]));
+      const rulesets = configuration.rulesets.with(7, watched("n7"));
+      decider.decide({ ...configuration, rulesets }, [...namespaces], new Set(["n3"]));
+      expect([...read]).toEqual(["n3", "n7"]);
+    },
+  );
 
   const isolating = (scope: SelectorSpec): { rulesets: RulesetSpec[] } => ({
     rulesets: [{ name: "r", scope, rules: [] }],
@@ -319,13 +321,13 @@ describe("the decision for new pods", () => {
       "",
       withClusterPolicies(FOLLOWED, { index: undefined, rulesets: new Map() }),
     ],
-  ])("with %s opens %j", (_name, open, configuration) => {
+  ])("with %s opens %j", { tags: "core" }, (_name, open, configuration) => {
     expect([...decideNewPods(configuration, NAMESPACES, new Set()).openNamespaces]).toEqual([
       ...open,
     ]);
   });
 
-  it("finds the inventory unit of a pod whose id is truncated", () => {
+  it("finds the inventory unit of a pod whose id is truncated", { tags: "core" }, () => {
     const long = "n".repeat(63);
     const inventory = [
       { name: "u", workload: podWorkloadId(long, "web"), mode: "enforced" as const },
@@ -336,14 +338,16 @@ describe("the decision for new pods", () => {
     );
   });
 
-  it("does not take a mode for hosts as a reason to close pods", () => {
+  it("does not take a mode for hosts as a reason to close pods", { tags: "core" }, () => {
     const enforces = (scope: SelectorSpec) =>
       decideNewPods(merged({ inventory: [{ ...ENFORCE, selector: scope }] }), [], new Set())
         .enforcesPods;
     expect([PODS, NODES, { role: ["db"] }].map(enforces)).toEqual([true, false, false]);
   });
 
-  it("reaches only nodes, and changes neither their rules nor their schema level", () => {
+  it("reaches only nodes, and changes neither their rules nor their schema level", {
+    tags: "core",
+  }, () => {
     const decision = { enforcesPods: true, openNamespaces: new Set(["a", "a-b"]) };
     const fleet = [
       workload("node", { [NODE_LABEL]: "true", app: "b" }),

@@ -18,6 +18,7 @@ describe("translated network policies", { timeout: 60_000 + RUNS * 500 }, () => 
     ["import", RUNS / 4],
   ] as const)(
     "decide every connection as the API describes, on the same side (%s)",
+    { tags: "core" },
     (way, runs) => {
       const verdicts = new Set<string | undefined>();
       fc.assert(
@@ -36,7 +37,7 @@ describe("translated network policies", { timeout: 60_000 + RUNS * 500 }, () => 
     },
   );
 
-  it("do not depend on the order of the objects", () => {
+  it("do not depend on the order of the objects", { tags: "core" }, () => {
     fc.assert(
       fc.property(clusters, (cluster) => {
         const list = kubectlList(cluster);

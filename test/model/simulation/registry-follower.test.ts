@@ -50,7 +50,9 @@ function follow(keys = ["w.a", "w.b", "k.INDEX", "w.last"]) {
 }
 
 describe("RegistryFollower", () => {
-  it("does not read again after a short disconnect, even with a gap after a quiet week", () => {
+  it("does not read again after a short disconnect, even with a gap after a quiet week", {
+    tags: "core",
+  }, () => {
     const { bus, actor, put, remove, resume } = follow();
     bus.run(7 * MARKER_TTL_MS);
     actor.disconnect();
@@ -80,14 +82,14 @@ describe("RegistryFollower", () => {
     expect(resume()).toEqual(["-k.INDEX", "-w.b", "+w.new", "full read"]);
   });
 
-  it("notices an expired marker that no record follows", () => {
+  it("notices an expired marker that no record follows", { tags: "core" }, () => {
     const { actor, removeAndExpire, resume } = follow();
     actor.disconnect();
     removeAndExpire("w.a");
     expect(resume()).toEqual(["-w.a", "full read"]);
   });
 
-  it("does not take a key that is replaced during a re-read for removed", () => {
+  it("does not take a key that is replaced during a re-read for removed", { tags: "core" }, () => {
     const keys = Array.from({ length: 200 }, (_, index) => `w.${index}`);
     const { bus, actor, follower, events, put, removeAndExpire, resume } = follow(keys);
     actor.disconnect();
@@ -103,7 +105,9 @@ describe("RegistryFollower", () => {
     expect(resume()).toEqual(["-w.0", "+w.new", "+w.190", "full read"]);
   });
 
-  it("starts over if the stream was rolled back before its reader notices", () => {
+  it("starts over if the stream was rolled back before its reader notices", {
+    tags: "core",
+  }, () => {
     const { bus, actor, put, resume } = follow(["w.a"]);
     const copy = bus.stream("REGISTRY").copy();
     actor.disconnect();

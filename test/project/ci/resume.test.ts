@@ -5,8 +5,6 @@ import { describePending } from "../../../scripts/ci/summary.mjs";
 import { COMMIT, newCheckout, runInCheckout } from "./run-in-checkout.mjs";
 
 const PASSES = { command: "echo '1 passed, 0 failed'" };
-const report = (file, passed) =>
-  `echo '${JSON.stringify({ file, passed })}' >>"$RINGWALL_TEST_REPORT"`;
 
 function pending(root, count = 1) {
   const suites = Array.from({ length: count }, (_, index) => ({ name: `suite-${index}` }));
@@ -14,24 +12,15 @@ function pending(root, count = 1) {
 }
 
 describe("the full tier on one commit", () => {
-  it("resumes with the files that a killed suite has left, and with that run's seed", async () => {
+  it("resumes with what has not passed, and repeats the seed of a killed run", async () => {
     const root = newCheckout();
-    const killed = [report("a", false), report("b", false), report("a", true), "kill -9 0"];
-    await runInCheckout([PASSES, { command: killed.join(";"), isVitest: true }], { root, seed: 7 });
-    expect(pending(root, 3)).toMatch(
-      /^1 of 3 .*\n.*\n {2}suite-1: 1 of 2 files\n {4}b\n {2}suite-2$/,
-    );
+    await runInCheckout([PASSES, { command: "kill -9 0" }], { root, seed: 7 });
+    expect(pending(root, 3)).toMatch(/^1 of 3 .*\n.*\n {2}suite-1\n {2}suite-2$/);
 
     const echoes = { command: `${PASSES.command}; echo "seed $RINGWALL_TEST_SEED runs"` };
     const resumed = await runInCheckout([echoes, echoes, echoes], { root, seed: 8, resume: true });
-    expect(resumed.output.match(/^seed.*/gm)).toEqual(["seed 7 runs b", "seed 8 runs"]);
+    expect(resumed.output.match(/^seed.*/gm)).toEqual(["seed 7 runs", "seed 8 runs"]);
     expect(pending(root, 3)).toMatch(/^3 of 3 suites have passed the full tier on \w+\.$/);
-  });
-
-  it("runs a suite whole if it failed although all its files passed", async () => {
-    const root = newCheckout();
-    await runInCheckout([{ command: `${report("a", true)}; false`, isVitest: true }], { root });
-    expect(pending(root)).toMatch(/\n {2}suite-0$/);
   });
 
   it.each([

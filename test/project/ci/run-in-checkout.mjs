@@ -27,7 +27,6 @@ export async function runInCheckout(suites, { root = newCheckout(), ...options }
     {
       root,
       folder,
-      list: "",
       seed: 1,
       resume: false,
       required: true,

@@ -10,7 +10,9 @@ const prints = (text) => ({ command: `printf '%s\\n' '${text}'` });
 describe("the CI runner", () => {
   it("adds up the counts of vitest, of plain suites and of single checks", async () => {
     const suites = [
-      prints(" Test Files  2 passed (2)\n      Tests  7 passed (7)"),
+      prints(
+        " Test Files  2 passed (2)\n      Tests  7 passed | 2 skipped (9)\n7 passed, 0 failed",
+      ),
       prints("2 passed, 0 failed\n3 passed, 0 failed"),
       { command: "true", singleCheck: true },
     ];
@@ -19,8 +21,7 @@ describe("the CI runner", () => {
 
   it.each([
     ["a whole suite", "skipped: no engine\n0 passed, 0 failed, 1 skipped", "0 passed", 1],
-    ["all vitest tests", "      Tests  4 skipped (4)", "0 passed", 4],
-    ["one vitest test", "      Tests  3 passed | 1 skipped (4)", "3 passed", 1],
+    ["one test", "3 passed, 0 failed, 1 skipped", "3 passed", 1],
   ])("reports a skip of %s, and fails on it in CI", async (_, text, passed, skipped) => {
     expect(await run([prints(text)], { required: false })).toMatchObject({
       passed: true,

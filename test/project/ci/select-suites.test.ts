@@ -1,17 +1,14 @@
 import { describe, expect, it } from "vitest";
-import { parseCoreList } from "../../../scripts/ci/core-list.mjs";
 import { selectSuites } from "../../../scripts/ci/select-suites.mjs";
 
 const SUITES = [
-  { name: "lint", command: "lint" },
-  { name: "fuzz", command: "fuzz", arguments: "--seconds 9" },
+  { name: "lint", command: "lint", core: "" },
+  { name: "fuzz", command: "fuzz", arguments: "--seconds 9", core: "--seconds 1" },
   { name: "faults", command: "faults" },
   { name: "soak", command: "soak", onlyByName: true },
 ];
 
-const CORE = parseCoreList("[lint]\n[fuzz] --seconds 1");
-
-const select = (line) => selectSuites(SUITES, CORE, line.split(" ").filter(Boolean));
+const select = (line) => selectSuites(SUITES, line.split(" ").filter(Boolean));
 
 describe("the command line of .ci/run", () => {
   it.each([
@@ -24,17 +21,6 @@ describe("the command line of .ci/run", () => {
     ["fuzz --full", ["fuzz --seconds 9"]],
   ])("%j runs %j", (line, commands) => {
     expect(select(line).suites.map(({ command }) => command)).toEqual(commands);
-  });
-
-  it("applies the list only in the core, and only to a suite whose files it names", () => {
-    const core = parseCoreList("[lint]\n[faults]\na.test.ts\n  passes");
-    const listed = (args) => selectSuites(SUITES, core, args).suites.map((suite) => suite.isListed);
-    expect(listed(["lint", "faults"])).toEqual([false, true]);
-    expect(listed(["--full", "lint", "faults"])).toEqual([false, false]);
-  });
-
-  it("refuses a list that names an unknown suite", () => {
-    expect(selectSuites(SUITES, parseCoreList("[lnit]"), []).message).toContain("lnit");
   });
 
   it("replaces a suite's arguments with those after --", () => {

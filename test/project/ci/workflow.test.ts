@@ -2,18 +2,16 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { parseCoreList } from "../../../scripts/ci/core-list.mjs";
 import { selectSuites } from "../../../scripts/ci/select-suites.mjs";
 import { SUITES } from "../../../scripts/ci/suites.mjs";
 import { ROOT } from "../../support/plane/paths.ts";
 
 const WORKFLOW = join(ROOT, ".github/workflows/ci.yml");
-const CORE = parseCoreList(readFileSync(join(ROOT, "test/core.txt"), "utf8"));
 const jobs: { suites: string }[] = parse(readFileSync(WORKFLOW, "utf8")).jobs.ci.strategy.matrix
   .include;
 
 function select(args: readonly string[]) {
-  const selection = selectSuites(SUITES, CORE, args);
+  const selection = selectSuites(SUITES, args);
   if (selection.kind !== "run") throw new Error(`.ci/run refuses ${args.join(" ")}`);
   return selection.suites;
 }

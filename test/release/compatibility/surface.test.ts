@@ -4,13 +4,16 @@ import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { lostEntries, readSnapshot } from "./surface/snapshot.ts";
 
-it("nothing in the snapshot of the public surface has disappeared", async () => {
+it("nothing in the snapshot of the public surface has disappeared", {
+  tags: "core",
+  timeout: 600_000,
+}, async () => {
   const main = join(import.meta.dirname, "surface/main.ts");
   const { stdout } = await promisify(execFile)(process.execPath, [main, "--print"], {
     maxBuffer: 16 * 1024 * 1024,
   });
   expect(lostEntries(readSnapshot(), stdout.split("\n"))).toEqual([]);
-}, 600_000);
+});
 
 it("a removed entry is reported and an added one is not", () => {
   const snapshot = ["command ringwall get", "flag ringwall --json"];

@@ -38,7 +38,7 @@ const { plane, workstation } = await useCompose();
 let up: Terminal;
 
 describe("the first start", () => {
-  it("the README's command builds the image and starts everything", async () => {
+  it("the README's command builds the image and starts everything", { tags: "core" }, async () => {
     // `up` builds only a missing image, and an existing one may be from other sources.
     await workstation.run(
       `! docker image inspect ${IMAGE} || docker image rm --force --no-prune ${IMAGE}`,
@@ -51,7 +51,7 @@ describe("the first start", () => {
   it("the first start logs no warning and no line per partition", async () =>
     assertQuiet(up.output));
 
-  it("the README's command lists the workloads", async () => {
+  it("the README's command lists the workloads", { tags: "core" }, async () => {
     await untilSynced(workstation, LIST_COMMANDS.join("\n"));
   });
 

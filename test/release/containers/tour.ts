@@ -25,7 +25,7 @@ const CONNECTIONS: readonly Connection[] = [
 
 /** Defines the tests of the example's rules and routes, and of the documented commands with their output. */
 export function defineTourTests({ plane, workstation }: Compose): void {
-  it("packets pass or are dropped as the example's rules say", async () => {
+  it("packets pass or are dropped as the example's rules say", { tags: "core" }, async () => {
     await listenInDatabase(plane);
     await Promise.all(CONNECTIONS.map((each) => expectConnection(plane, each)));
   });
@@ -47,7 +47,7 @@ export function defineTourTests({ plane, workstation }: Compose): void {
     ["tour", "the README's tour"],
     ["look", "the Compose guide"],
   ] as const) {
-    describe(title, () => {
+    describe(title, { tags: block === "tour" ? "core" : [] }, () => {
       for (const [index, { command, output }] of readExamples(block).entries()) {
         it(`step ${index + 1}: ${command}`, async () => {
           if (block === "tour" && index === 0) await untilBothServe(workstation);

@@ -37,7 +37,9 @@ export function testDomainNames(site: () => Site): void {
 
   afterAll(() => stack.dispose());
 
-  it("a host without a resolver is DEGRADED, but confirms its policy and a quarantine", async () => {
+  it("a host without a resolver is DEGRADED, but confirms its policy and a quarantine", {
+    tags: "core",
+  }, async () => {
     await server.run(`echo '${RULESET}' | ringwall apply -f - --wait`);
     await server.waitFor(`${STATE} | grep 'names not learned: no resolver'`);
     expect(await doctor()).toMatch(/✗ domain names +not learned: no resolver/);
@@ -50,7 +52,9 @@ export function testDomainNames(site: () => Site): void {
     await server.waitFor(`${STATE} | grep 'names not learned: no resolver'`);
   });
 
-  it("the sandboxed agent trusts a resolver that appears later, and first packets pass", async () => {
+  it("the sandboxed agent trusts a resolver that appears later, and first packets pass", {
+    tags: "core",
+  }, async () => {
     // Answers pass unseen if a busy machine keeps the agent waiting for a second.
     await host.run(`renice -n -20 $(cat /sys/fs/cgroup/system.slice/ringwall-agent.service/cgroup.threads) || true
       echo nameserver ${SERVER} >/etc/resolv.new; mv /etc/resolv.new /etc/resolv.conf`);
@@ -100,7 +104,7 @@ export function testDomainNames(site: () => Site): void {
     await host.run(send(SECOND));
   });
 
-  it("deleting the rule takes the agent out of the DNS path", async () => {
+  it("deleting the rule takes the agent out of the DNS path", { tags: "core" }, async () => {
     await host.waitFor("nft list table inet ringwall_dns");
     await server.run("ringwall delete ruleset names --wait");
     await host.waitFor("! nft list table inet ringwall_dns");

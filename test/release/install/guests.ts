@@ -118,7 +118,9 @@ export function testGuests(site: () => Site): void {
     await host.run("ip link delete gw40");
   });
 
-  it("enforced and quarantined guests are closed before the agent and br_netfilter are up", async () => {
+  it("enforced and quarantined guests are closed before the agent and br_netfilter are up", {
+    tags: "core",
+  }, async () => {
     await server.run("systemctl stop ringwall-control-plane ringwall-nats");
     await host.run(`systemctl disable ringwall-agent; echo 'other: 10.40.0.300' >>${FILE}`);
     await filterBridges(false);
@@ -129,7 +131,9 @@ export function testGuests(site: () => Site): void {
     await expectCalls([], [...ALLOWED, ...DENIED]);
   });
 
-  it("the agent loads their policies without a control plane, despite an invalid guests file", async () => {
+  it("the agent loads their policies without a control plane, despite an invalid guests file", {
+    tags: "core",
+  }, async () => {
     await Promise.all([
       expectCalls(ALLOWED, DENIED),
       host.run("systemctl enable --now ringwall-agent"),

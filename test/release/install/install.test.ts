@@ -25,7 +25,7 @@ async function expectAgentConnected(): Promise<void> {
   await site.expectEnforced();
 }
 
-it("docs/setup/install.md states the versions that doctor checks", () => {
+it("docs/setup/install.md states the versions that doctor checks", { tags: "core" }, () => {
   for (const [component, version] of Object.entries(OLDEST_SUPPORTED)) {
     expect(readPage("docs/setup/install.md")).toContain(`| ${component} | ${version} |`);
   }
@@ -41,7 +41,9 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
 
   afterAll(() => site?.[Symbol.asyncDispose]());
 
-  it("docs/setup/install.md: the control plane starts and issues a join token", async () => {
+  it("docs/setup/install.md: the control plane starts and issues a join token", {
+    tags: "core",
+  }, async () => {
     await site.install();
     await site.handOverToken();
     expect(await server.waitFor("ringwall doctor")).toMatch(/systemd +systemd \d+/);
@@ -55,7 +57,9 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
       .toContain(" 0 with warnings, 0 failed");
   });
 
-  it("docs/setup/install.md: a host joins, enforces and drops a real packet", async () => {
+  it("docs/setup/install.md: a host joins, enforces and drops a real packet", {
+    tags: "core",
+  }, async () => {
     await host.run(documented("install=join"));
     await site.expectOpen(DENIED_PORT);
     await server.run(documented("install=policy"));
@@ -66,7 +70,9 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     expect(await host.run("ringwall agent status")).toContain("in force  the stored policy");
   });
 
-  it("the agent runs unprivileged under its system call filter, and no unit has crashed", async () => {
+  it("the agent runs unprivileged under its system call filter, and no unit has crashed", {
+    tags: "core",
+  }, async () => {
     const status = await host.run(`cat /proc/$(${AGENT_PID})/status`);
     expect(status).toMatch(/^Uid:\t[1-9]/m);
     expect(status).toMatch(/^CapEff:\t0+1000$/m);
@@ -134,7 +140,9 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     expect(await host.run("find /var/lib/ringwall/ -user root")).toBe("");
   });
 
-  it("both machines come back after a power cut, and the boot unit loads the policy", async () => {
+  it("both machines come back after a power cut, and the boot unit loads the policy", {
+    tags: "core",
+  }, async () => {
     await server.reboot();
     await host.reboot();
     await host.run("systemctl is-active ringwall-rules");
@@ -158,7 +166,9 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     await host.run("systemctl start ringwall-agent");
   });
 
-  it("installing the .deb again restarts the agent and keeps the configuration", async () => {
+  it("installing the .deb again restarts the agent and keeps the configuration", {
+    tags: "core",
+  }, async () => {
     const before = await host.run(AGENT_PID);
     await host.run("dpkg --install ringwall-agent_*.deb");
     expect(await host.run(AGENT_PID)).not.toBe(before);
@@ -168,7 +178,7 @@ describe.skipIf(missingPrerequisites().length > 0)("host packages under systemd"
     await site.expectEnforced();
   });
 
-  it("the policy stays in force after `apt remove` and a reboot", async () => {
+  it("the policy stays in force after `apt remove` and a reboot", { tags: "core" }, async () => {
     await host.run(`apt remove ringwall-agent; test ! -e ${NODE}`);
     expect(await host.run("cat /etc/hosts")).not.toContain("ringwall");
     await site.expectEnforced();

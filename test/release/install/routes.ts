@@ -16,7 +16,7 @@ export function testRoutes(site: () => Site): void {
       mode: enforced, outbounds: [${outbounds}] }' | ringwall apply --layer environment -f - --wait`);
   const curl = `${AS_USER} curl -sS http://api.shop.ringwall.internal`;
 
-  it("curl reaches a service by name once the outbound is declared", async () => {
+  it("curl reaches a service by name once the outbound is declared", { tags: "core" }, async () => {
     const { server, host } = site();
     await server.run("ringwall workload admit web-1 --namespace shop");
     await host.run(`ip route replace default via ${SERVER}

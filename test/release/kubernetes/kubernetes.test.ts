@@ -12,11 +12,11 @@ const deployment = {
 };
 
 describe("the manifest check", () => {
-  it("accepts an object that matches its type", () => {
+  it("accepts an object that matches its type", { tags: "core" }, () => {
     expect(checkObject(deployment)).toEqual([]);
   });
 
-  it("names unknown, missing and mistyped fields with their paths", () => {
+  it("names unknown, missing and mistyped fields with their paths", { tags: "core" }, () => {
     const broken = {
       ...deployment,
       spec: { replicas: "two", template: { spec: { containers: [{ imege: "x" }] } } },
@@ -29,12 +29,12 @@ describe("the manifest check", () => {
     ]);
   });
 
-  it("rejects an unknown kind", () => {
+  it("rejects an unknown kind", { tags: "core" }, () => {
     expect(checkObject({ apiVersion: "v2", kind: "Pod" })).toEqual(["v2 Pod is not known here"]);
   });
 });
 
-it("the agent's DaemonSet shares /run/ringwall with the node", () => {
+it("the agent's DaemonSet shares /run/ringwall with the node", { tags: "core" }, () => {
   const folder = fileURLToPath(new URL("../../../deploy/kubernetes", import.meta.url));
   const agent = readKustomization(folder).find(({ kind }) => kind === "DaemonSet");
   const pod = at(agent?.object, "spec", "template", "spec");

@@ -28,13 +28,13 @@ describe("a cached build", () => {
     ["echo 2 >dist/out/source", true],
     ["rm -r dist/out", true],
     ["touch source; mkdir test; touch test/new", false],
-  ])("after `%s` runs again: %s", (change, runsAgain) => {
+  ])("after `%s` runs again: %s", { tags: "core" }, (change, runsAgain) => {
     const { sh, build } = builtCheckout();
     sh(change);
     expect([build(), build()]).toEqual([runsAgain, false]);
   });
 
-  it("is not reused if it failed, or if a source changed while it ran", () => {
+  it("is not reused if it failed, or if a source changed while it ran", { tags: "core" }, () => {
     const { sh, build } = builtCheckout();
     sh("echo 2 >source");
     expect(() => build(`${COPY}; false`)).toThrow();
@@ -43,7 +43,7 @@ describe("a cached build", () => {
     expect(build()).toBe(true);
   });
 
-  it("is never reused outside a Git repository", () => {
+  it("is never reused outside a Git repository", { tags: "core" }, () => {
     const { sh, build } = builtCheckout();
     sh("rm -rf .git");
     expect([build(), build()]).toEqual([true, true]);

@@ -26,7 +26,9 @@ const TOO_NEW = [
   "await import('node:sqlite');",
 ];
 
-test("the workspace and its Node types name the same oldest Node as the CLI", () => {
+test("the workspace and its Node types name the same oldest Node as the CLI", {
+  tags: "core",
+}, () => {
   expect(root.engines).toEqual(cli.engines);
   expect(root.devDependencies["@types/node"].replace(/\.\d+$/, "")).toBe(OLDEST);
 });
@@ -49,7 +51,7 @@ test("the type check of the shipped sources rejects APIs that the oldest Node la
 });
 
 // TypeScript declares these globals together with `using`, so the type check can't reject them.
-test("shipped sources do not use the disposal classes that Node 20 lacks", () => {
+test("shipped sources do not use the disposal classes that Node 20 lacks", { tags: "core" }, () => {
   const sources = globSync(`${PACKAGE_FOLDERS}/src/**/*.ts`, { cwd: ROOT }).filter(
     (file) => !/\.test\.ts$|\/(testing|testkit|test-server)\//.test(file),
   );

@@ -22,12 +22,14 @@ const TABLES = tablesIn(sources.map(readPage).join("\n"), '"');
 const README = readPage("deploy/debian/README.md");
 
 describe("removing a host package", () => {
-  it("the README lists every table", () => {
+  it("the README lists every table", { tags: "core" }, () => {
     expect(TABLES).toContain("inet ringwall_seen_guests");
     expect(tablesIn(README, "`")).toEqual(TABLES);
   });
 
-  it("a purge deletes the tables that the README says, and prints commands for all others", () => {
+  it("a purge deletes the tables that the README says, and prints commands for all others", {
+    tags: "core",
+  }, () => {
     // PATH holds only these stubs, so the script changes nothing on this machine.
     const bin = mkdtempSync(join(tmpdir(), "ringwall-purge-"));
     onTestFinished(() => rmSync(bin, { recursive: true }));

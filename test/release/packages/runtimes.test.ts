@@ -5,11 +5,11 @@ import { describeRuntimes, unpinnedWarnings } from "../../../scripts/release/run
 import { billOfMaterials } from "../../../scripts/release/sbom.ts";
 
 describe("a release build", () => {
-  it("has no warning with the pinned nats-server and Node", () => {
+  it("has no warning with the pinned nats-server and Node", { tags: "core" }, () => {
     expect(unpinnedWarnings(describeRuntimes(NATS_SERVER_VERSION, NODE_VERSION))).toEqual([]);
   });
 
-  it("warns of other versions, and lists those in the bill of materials", () => {
+  it("warns of other versions, and lists those in the bill of materials", { tags: "core" }, () => {
     const runtimes = describeRuntimes("2.14.6", "24.3.0");
     expect(unpinnedWarnings(runtimes)).toEqual([
       expect.stringContaining(`nats-server 2.14.6, not the pinned ${NATS_SERVER_VERSION}`),

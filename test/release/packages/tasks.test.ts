@@ -6,7 +6,9 @@ const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const readJson = (path: string) => JSON.parse(readFileSync(ROOT + path, "utf8"));
 
 describe("the Turborepo tasks", () => {
-  it("the system tests depend on the sources of every package they use, except the CLI", () => {
+  it("the system tests depend on the sources of every package they use, except the CLI", {
+    tags: "core",
+  }, () => {
     const names = Object.keys(readJson("test/package.json").dependencies).filter(
       (name) => name.startsWith("@ringwall/") && name !== "@ringwall/cli",
     );

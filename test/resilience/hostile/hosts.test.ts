@@ -118,12 +118,14 @@ describe("a host that has joined", () => {
         for (let index = 0; index < FLOOD; index += 1) host.nc.publish(ask, "");
       },
     ],
-  ])("cannot %s", async (_what, service, metric, attempt) => {
+  ])("cannot %s", { tags: "core" }, async (_what, service, metric, attempt) => {
     await refusal(service, metric, attempt);
     expect(await recordOf("victim")).toEqual(before);
   });
 
-  it("is ignored once it is revoked, while other hosts can still report", async () => {
+  it("is ignored once it is revoked, while other hosts can still report", {
+    tags: "core",
+  }, async () => {
     await plane.must(["agent", "revoke", "mine"]);
     const report = () => hello(host, "mine", { addresses: ["10.9.1.2"], services: [] });
     await refusal("agent-gateway", "ringwall_foreign_keys_total", report);

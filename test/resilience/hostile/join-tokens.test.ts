@@ -137,12 +137,14 @@ describe("the holder of a join token", () => {
       "invalid",
       async () => ask(await token("--ids", "*"), { workloads: [], renews: true }),
     ],
-  ])("cannot %s", async (_what, code, attempt) => {
+  ])("cannot %s", { tags: "core" }, async (_what, code, attempt) => {
     expect(await attempt()).toBe(code);
     expect(await victim()).toEqual(before);
   });
 
-  it("gets its own credentials when several hosts join with the token at once", async () => {
+  it("gets its own credentials when several hosts join with the token at once", {
+    tags: "core",
+  }, async () => {
     const text = await token("--ids", "many-*", "--uses", "2");
     const joins = [1, 2, 3, 4].map((each) => joinHost({ text, workloads: [`many-${each}`] }));
     const outcomes = await Promise.allSettled(joins);
@@ -153,7 +155,7 @@ describe("the holder of a join token", () => {
     }
   });
 
-  it("is rejected by NATS once the token has expired", async () => {
+  it("is rejected by NATS once the token has expired", { tags: "core" }, async () => {
     const text = await token("--ids", "mine-*", "--expires", "1m");
     const key = KeyPair.create("user");
     const signers = readSigners(plane.nats.keysOf("registrar"));
@@ -164,7 +166,9 @@ describe("the holder of a join token", () => {
     });
   });
 
-  it("leaves an AUDIT record for every attempt that reaches a service", async () => {
+  it("leaves an AUDIT record for every attempt that reaches a service", {
+    tags: "core",
+  }, async () => {
     const read = async () =>
       JSON.parse(await plane.must(["audit", "--json", "--verb", "agent.join"])).records;
     type Line = { readonly who: string; readonly outcome: string };

@@ -25,7 +25,7 @@ afterAll(async () => {
 });
 
 describe("a host that exceeds its NATS limits", () => {
-  it("is refused subscriptions beyond the agent role's limit", async () => {
+  it("is refused subscriptions beyond the agent role's limit", { tags: "core" }, async () => {
     const { subs } = roles("rw").agent.limits;
     const errors = Promise.withResolvers<string>();
     void (async () => {
@@ -39,7 +39,7 @@ describe("a host that exceeds its NATS limits", () => {
     expect(await errors.promise).toContain("maximum subscriptions exceeded");
   });
 
-  it("cannot publish a message above the agent role's payload limit", () => {
+  it("cannot publish a message above the agent role's payload limit", { tags: "core" }, () => {
     const { payload } = roles("rw").agent.limits;
     expect(host.nc.info?.max_payload).toBe(payload);
     const publish = () => host.nc.publish(`rw.agent.${key}.w-1.hello`, new Uint8Array(payload + 1));

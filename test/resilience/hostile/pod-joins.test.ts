@@ -77,7 +77,9 @@ async function joinNode(stateDir: string, podToken: string): Promise<string> {
 }
 
 describe("the pod of a node's agent", () => {
-  it("joins as its node, and joins again after the node is reinstalled", async () => {
+  it("joins as its node, and joins again after the node is reinstalled", {
+    tags: "core",
+  }, async () => {
     const token = cluster.tokens.issue(AGENT);
     expect(await joinNode("first", token)).toContain("this host has joined");
     expect(await joinNode("second", token)).toContain("this host has joined");
@@ -85,7 +87,9 @@ describe("the pod of a node's agent", () => {
     expect(workloads.map(({ id }: { id: string }) => id)).toContain("node__a");
   });
 
-  it("cannot rejoin after its agent was revoked, until an admin issues a token for it", async () => {
+  it("cannot rejoin after its agent was revoked, until an admin issues a token for it", {
+    tags: "core",
+  }, async () => {
     const podToken = cluster.tokens.issue(AGENT);
     const workloads = ["node__a"];
     await joinHost({ text, workloads, podToken });
@@ -148,13 +152,13 @@ describe("the holder of the nodes' join token", () => {
       "runs on node node.a: it joins as node__a",
       () => cluster.tokens.issue(AGENT),
     ],
-  ])("cannot join %s", async (_how, workload, words, podToken) => {
+  ])("cannot join %s", { tags: "core" }, async (_how, workload, words, podToken) => {
     const token = podToken();
     const shown = token === undefined ? {} : { podToken: token };
     await expect(joinHost({ text, workloads: [workload], ...shown })).rejects.toThrow(words);
   });
 
-  it("cannot join while the Kubernetes API is unreachable", async () => {
+  it("cannot join while the Kubernetes API is unreachable", { tags: "core" }, async () => {
     const podToken = cluster.tokens.issue({ ...AGENT, pod: "agent-b" });
     const ask = () => joinHost({ text, workloads: ["node-b"], podToken, timeoutMs: 10_000 });
     await cluster.stop();

@@ -69,7 +69,7 @@ async function deletions(attempt: () => Promise<void>): Promise<number> {
 }
 
 describe("a message whose reply subject deletes a stream", () => {
-  it("deletes nothing, whichever operation it is sent to", async () => {
+  it("deletes nothing, whichever operation it is sent to", { tags: "core" }, async () => {
     // Three operations for each of the 64 partitions, and about 20 others.
     const served = await eventually("the operations", operations, ({ length }) => length > 3 * 64);
     const asked = [...DISCOVERY, ...INTERNAL, ...served];
@@ -82,7 +82,9 @@ describe("a message whose reply subject deletes a stream", () => {
     expect(reached).toBe(0);
   });
 
-  it("deletes nothing when it reaches a stream reader as a flow-control request", async () => {
+  it("deletes nothing when it reaches a stream reader as a flow-control request", {
+    tags: "core",
+  }, async () => {
     const inboxes: string[] = [];
     for await (const { config } of bus.jsm.consumers.list("rw-VERSIONS")) {
       inboxes.push(config.deliver_subject ?? "");

@@ -133,7 +133,9 @@ function allowed(table: Readonly<Record<string, readonly RoleName[]>>, role: Rol
 }
 
 describe.each(NAMES)("a user with the role %s", (role) => {
-  it("can publish and subscribe to exactly the expected subjects", async () => {
+  it("can publish and subscribe to exactly the expected subjects", {
+    tags: role !== "scoped-author" ? "core" : [],
+  }, async () => {
     const everybody = await connectBus({
       ...(await accessTo(nats.url, TABLE[role].account)),
       name: "everybody",

@@ -83,7 +83,7 @@ async function served(): Promise<string[]> {
 }
 
 describe("the services", () => {
-  it("serve no operation that is missing from the role table", async () => {
+  it("serve no operation that is missing from the role table", { tags: "core" }, async () => {
     const all = await eventually("the operations", served, (found) =>
       // Only the owners of slots serve these.
       ["lease.lift", "config.test-alert"].every((name) => found.includes(name)),
@@ -94,6 +94,7 @@ describe("the services", () => {
 
   it.each(PERSON_ROLES)(
     "allow the role %s exactly the signed operations that the role table grants",
+    { tags: "core" },
     async (role) => {
       const who = person(role);
       for (const operation of SIGNED) {
@@ -104,7 +105,7 @@ describe("the services", () => {
     },
   );
 
-  it("let an operator, but not an author, change labels and modes", async () => {
+  it("let an operator, but not an author, change labels and modes", { tags: "core" }, async () => {
     const commit = (change: MessageInitShape<typeof CommitRequestSchema>) =>
       toBinary(
         CommitRequestSchema,
@@ -190,12 +191,14 @@ describe("a mutating request", () => {
         return `${token} ${now} ${Buffer.from(key.sign(nonce)).toString("base64url")}`;
       },
     ],
-  ])("is refused with %s", async (_what, code, auth) => {
+  ])("is refused with %s", { tags: "core" }, async (_what, code, auth) => {
     expect(await ask(revoke, payload, auth(person("admin")))).toContain(code);
     expect(await ask(revoke, payload, signed(revoke, person("admin"), payload))).toBe("");
   });
 
-  it("is refused within seconds of its signer's revocation, even over another connection", async () => {
+  it("is refused within seconds of its signer's revocation, even over another connection", {
+    tags: "core",
+  }, async () => {
     const thief = person("admin");
     expect(await ask(revoke, payload, signed(revoke, thief, payload))).toBe("");
     // nats-server keeps the newer of two account tokens, and compares their times in whole seconds.
@@ -215,7 +218,9 @@ describe("a mutating request", () => {
     expect(refused).toContain("the credentials of some-admin were revoked");
   });
 
-  it("cannot outlive a revocation made with a slow clock, because that revocation fails", async () => {
+  it("cannot outlive a revocation made with a slow clock, because that revocation fails", {
+    tags: "core",
+  }, async () => {
     const { publicKey } = person("admin").key;
     const nowMs = Date.now() - 3_600_000;
     const pushed = pushAccounts(
@@ -235,7 +240,9 @@ describe("the sender of a change", () => {
       create(AdmitWorkloadRequestSchema, { id: "web-9", labels: { ...labels } }),
     );
 
-  it("cannot evade the audit: requests without a reply subject or with a reused one are ignored", async () => {
+  it("cannot evade the audit: requests without a reply subject or with a reused one are ignored", {
+    tags: "core",
+  }, async () => {
     const who = person("operator");
     const inbox = `${bus.inboxPrefix}.once`;
     const send = (payload: Uint8Array, reply?: string) => {
@@ -265,7 +272,7 @@ describe("the sender of a change", () => {
     expect(list.workloads).toMatchObject([{ id: "web-9", labels: [{ key: "told" }] }]);
   });
 
-  it("is listed by `ringwall audit`, even if the change was denied", async () => {
+  it("is listed by `ringwall audit`, even if the change was denied", { tags: "core" }, async () => {
     const listed = async (...options: string[]) =>
       JSON.parse(await plane.must(["audit", "--json", ...options])).records;
     const [admitted] = await listed("--who", "some-operator", "--verb", "workload.", "-n", "1");

@@ -42,16 +42,20 @@ async function folder(signer: Root, trusted: Root, endsMs: number): Promise<stri
 }
 
 describe("the CLI with credentials that the server rejects", () => {
-  it.each([
+  for (const [what, make] of [
     ["have ended", () => folder(own, own, Date.now() - HOUR_MS)],
     ["another root signed", () => folder(foreign, own, Date.now() + HOUR_MS)],
     ["are for another NATS", () => folder(foreign, foreign, Date.now() + HOUR_MS)],
-  ])("exits with 5 instead of retrying for credentials that %s", async (_what, make) => {
-    const { code, stderr } = await runCommand(["--context", await make(), "status"]);
-    expect(stderr).toMatch(/refuses the credentials|has an untrusted certificate/);
-    expect(stderr).toContain("ringwall operator add");
-    expect(code).toBe(5);
-  });
+  ] as const) {
+    it(`exits with 5 instead of retrying for credentials that ${what}`, {
+      tags: what === "another root signed" ? "core" : [],
+    }, async () => {
+      const { code, stderr } = await runCommand(["--context", await make(), "status"]);
+      expect(stderr).toMatch(/refuses the credentials|has an untrusted certificate/);
+      expect(stderr).toContain("ringwall operator add");
+      expect(code).toBe(5);
+    });
+  }
 });
 
 describe("a connection whose credentials expire", () => {

@@ -197,7 +197,9 @@ beforeAll(async () => {
 afterAll(() => source?.close());
 
 describe.each([1, 3])("a restore into %i NATS server(s)", { timeout: 480_000 }, (servers) => {
-  it("has the history, labels and policies of a backup under load, and keeps later revocations", async () => {
+  it("has the history, labels and policies of a backup under load, and keeps later revocations", {
+    tags: servers === 1 ? "core" : [],
+  }, async () => {
     await using target = await startTarget(servers);
     const { stdout } = await ringwall(target.nats, "restore", archives.loaded, "--json");
     expect(JSON.parse(stdout), stdout).toMatchObject({
@@ -295,7 +297,7 @@ it("restores into a new installation only while its services are stopped or wait
   await expect.poll(() => plane.operator.state("db-1"), POLL).toBe(AgentState.SYNCED);
 }, 480_000);
 
-it("stops services that reconnect to a half-restored store", async () => {
+it("stops services that reconnect to a half-restored store", { tags: "core" }, async () => {
   await using plane = await ControlPlane.start(await copyJournal());
   const services = plane.process("control-plane");
   services.freeze();
@@ -307,7 +309,7 @@ it("stops services that reconnect to a half-restored store", async () => {
   await expect.poll(() => services.problem(), POLL).toContain("a restore is unfinished");
 });
 
-it("refuses a truncated or altered archive, and creates no stream", async () => {
+it("refuses a truncated or altered archive, and creates no stream", { tags: "core" }, async () => {
   await using target = await startTarget(1);
   const bytes = await readFile(archives.loaded);
   const middle = bytes.length >> 1;
@@ -320,7 +322,7 @@ it("refuses a truncated or altered archive, and creates no stream", async () => 
   expect(await target.bus.jsm.streams.names().next()).toEqual([]);
 });
 
-it("lets neither an operator nor a service back up or restore", async () => {
+it("lets neither an operator nor a service back up or restore", { tags: "core" }, async () => {
   await using target = await startTarget(1);
   const { nats } = target;
   expect(await ringwall(nats, "restore", archives.final)).toMatchObject({ code: 0 });
@@ -342,7 +344,7 @@ it("refuses to back up another environment than --env names", async () => {
   ).toMatchObject({ code: 6 });
 });
 
-it("writes no private key or join line into an archive", async () => {
+it("writes no private key or join line into an archive", { tags: "core" }, async () => {
   await using archive = await Archive.open(archives.loaded, JOB);
   let text = JSON.stringify(archive.summary);
   for (const cut of archive.summary.manifest.streams) {

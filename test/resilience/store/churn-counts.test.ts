@@ -78,7 +78,7 @@ describe.each([2_000, 8_000])("while the renderer rests from a set of %i peers",
     expect(plane.peersOf("db")).toHaveLength(peers + 1);
   });
 
-  it("a revocation does not wait", () => {
+  it("a revocation does not wait", { tags: peers === 2_000 ? "core" : [] }, () => {
     const plane = resting();
     expect(
       plane.call("agent.revoke", { id: "crowd-0" }, partitionOf("crowd-0")).error,
@@ -227,7 +227,9 @@ it.each([30, 120])("every stream stays bounded while %i bodies share a changing 
   for (const { peak } of sizes) expect(peak).toBeLessThan(2 * limit);
 });
 
-it("a revocation reaches a policy that exceeds a limit after its content was deleted", () => {
+it("a revocation reaches a policy that exceeds a limit after its content was deleted", {
+  tags: "core",
+}, () => {
   const plane = start(0, 0);
   const peers = (app: string) => [{ workloads: { app: [app] } }];
   const rules = ["web", "pod"].map((name) => ({

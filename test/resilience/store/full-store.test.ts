@@ -238,9 +238,12 @@ describe("a tightening change while the store is full", () => {
 });
 
 describe("quarantines and revocations while the store is full", () => {
-  it("use the ballast's room, whatever has filled the server", async () => {
+  it("use the ballast's room, whatever has filled the server", {
+    tags: "core",
+    timeout: 300_000,
+  }, async () => {
     await respondWithBallast(await build({ jetstream: "max_file_store: 16MB" }, {}));
-  }, 300_000);
+  });
 
   it("are refused once that room is used up, until the ballast is stored again", async () => {
     const ground = await build({ jetstream: "max_file_store: 16MB" });

@@ -14,8 +14,7 @@ export default function setUp(): () => Promise<void> {
   process.env.TMPDIR = folder;
   // For the tests that start a package's sources as a process.
   process.env.NODE_COMPILE_CACHE = join(folder, "compiled");
-  // These apply to this run, and not to a Vitest that a test starts.
-  delete process.env.RINGWALL_TEST_LIST;
+  // This applies to this run, and not to a Vitest that a test starts.
   delete process.env.RINGWALL_TEST_REPORT;
   // A worker that is still exiting can write to the compile cache.
   return () => rm(folder, { recursive: true, force: true, maxRetries: 5 });

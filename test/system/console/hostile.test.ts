@@ -73,7 +73,9 @@ describe.skipIf(NO_BROWSER !== "")("under attack, the console", () => {
     expect(await page.locator("main b, main img").count()).toBe(0);
   });
 
-  it("refuses requests and WebSockets from another origin, although the browser sends the cookie", async () => {
+  it("refuses requests and WebSockets from another origin, although the browser sends the cookie", {
+    tags: "core",
+  }, async () => {
     const { port } = stranger.address() as AddressInfo; // A TCP server never returns a path.
     const foreign = await context.newPage();
     await foreign.goto(`http://127.0.0.1:${port}/`);

@@ -51,7 +51,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
   const textOf = (selector: string) => page.locator(selector).first().textContent();
 
   describe("agrees with the CLI", () => {
-    it("on the Overview screen", async () => {
+    it("on the Overview screen", { tags: "core" }, async () => {
       await openScreen(page, "now");
       const { agents, head } = await dev.read<{
         readonly agents: Record<string, number>;
@@ -91,7 +91,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
       }
     });
 
-    it("on the details of a workload", async () => {
+    it("on the details of a workload", { tags: "core" }, async () => {
       await openScreen(page, "workload");
       const { evaluationOrder } = await dev.read<{
         readonly evaluationOrder: Record<"inbound" | "outbound", readonly ShownRule[]>;
@@ -118,7 +118,9 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
       );
     });
 
-    it("on every matrix cell, which also matches explain for each pair", async () => {
+    it("on every matrix cell, which also matches explain for each pair", {
+      tags: "core",
+    }, async () => {
       const keys = ["role", "env", "id"];
       const explained = explainedCells(await readExample("examples/shop", "prod"), keys);
       for (const by of keys) {
@@ -159,7 +161,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
       expect(await textOf(`.cell-rules.${end}`)).toMatch(new RegExp(`^${ruleset}.*deny`));
     });
 
-    it("on the commit history", async () => {
+    it("on the commit history", { tags: "core" }, async () => {
       await openScreen(page, "changes");
       const { commits } = await dev.read<{
         readonly commits: readonly { readonly sequence: number; readonly message: string }[];
@@ -187,7 +189,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
       }
     });
 
-    it("on the answer to an explain query", async () => {
+    it("on the answer to an explain query", { tags: "core" }, async () => {
       await openScreen(page, "ask");
       const asked = ["batch-1", "payments-1", "8444/tcp"] as const;
       const { allowed, nearest } = await dev.read<{
@@ -250,7 +252,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
     await page.emulateMedia({ reducedMotion: "no-preference" });
   });
 
-  it("shows a label and a mode set with the CLI without a reload", async () => {
+  it("shows a label and a mode set with the CLI without a reload", { tags: "core" }, async () => {
     await openScreen(page, "workloads");
     await page.getByLabel("Filter").fill("web-1");
     const row = page.locator("tr[data-index]", {
@@ -269,7 +271,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
     }
   });
 
-  it("escapes HTML in a commit message", async () => {
+  it("escapes HTML in a commit message", { tags: "core" }, async () => {
     const reason = '<img src=x onerror="document.title=1"><b>bold</b>';
     await dev.run("label", "web-2", "shelf=lower", "--wait", "--message", reason);
     await openScreen(page, "changes");
@@ -278,7 +280,7 @@ describe.skipIf(NO_BROWSER !== "")("the console", () => {
     expect(await page.title()).toBe("Ringwall");
   });
 
-  it("logs no browser errors", () => {
+  it("logs no browser errors", { tags: "core" }, () => {
     expect(shop.complaints).toEqual([]);
   });
 });

@@ -103,7 +103,9 @@ describe.skipIf(NO_BROWSER !== "")("the shared console", () => {
     await consoles?.[Symbol.asyncDispose]();
   });
 
-  it("signs a user in, returns to the linked view, and signs out of every tab", async () => {
+  it("signs a user in, returns to the linked view, and signs out of every tab", {
+    tags: "core",
+  }, async () => {
     const { installed } = consoles;
     const page = await openAs("observer", `${installed}/?view=changes`);
     expect(page.url()).toBe(`${installed}/?view=changes`);
@@ -130,7 +132,7 @@ describe.skipIf(NO_BROWSER !== "")("the shared console", () => {
     await expectNoData(installed, cookie);
   });
 
-  it("sends no data without a session", async () => {
+  it("sends no data without a session", { tags: "core" }, async () => {
     for (const origin of [consoles.installed, consoles.proxied]) {
       await expectNoData(origin, "");
       await expectNoData(origin, `__Host-ringwall-session-${new URL(origin).port}=guessed`);
@@ -180,9 +182,10 @@ describe.skipIf(NO_BROWSER !== "")("the shared console", () => {
     expect(page.url()).toBe(`${proxied}/?view=changes`);
   });
 
-  it.each(["viewer", "observer"])(
-    "limits every call of the %s role, although it has an admin's keys",
-    async (role) => {
+  for (const role of ["viewer", "observer"]) {
+    it(`limits every call of the ${role} role, although it has an admin's keys`, {
+      tags: role === "viewer" ? "core" : [],
+    }, async () => {
       const page = await openAs(role, consoles.proxied);
       const verbs = Object.keys(CALLS);
       const forwarded = findOperations(({ flags }) => flags.includes("console"));
@@ -200,10 +203,10 @@ describe.skipIf(NO_BROWSER !== "")("the shared console", () => {
         expect(await outcomes(page, verbs, kind)).toEqual(expected(requests));
       }
       expect(await outcomes(page, verbs, PageCallKind.FOLLOW)).toEqual(expected(streams));
-    },
-  );
+    });
+  }
 
-  it("refuses another Host or Origin, even with a session", async () => {
+  it("refuses another Host or Origin, even with a session", { tags: "core" }, async () => {
     const origin = consoles.proxied;
     const cookie = await cookieOf(await openAs("viewer", origin));
     const status = async (path: string, headers: Record<string, string>, method?: string) =>
@@ -237,7 +240,9 @@ describe.skipIf(NO_BROWSER !== "")("the shared console", () => {
     expect(opened).toBeLessThanOrEqual(32);
   });
 
-  it("accepts only the callback of a sign-in that this browser started", async () => {
+  it("accepts only the callback of a sign-in that this browser started", {
+    tags: "core",
+  }, async () => {
     const { installed } = consoles;
     const { headers } = await send(`${installed}/auth/sign-in`);
     const sent = new URL(headers.location ?? "");

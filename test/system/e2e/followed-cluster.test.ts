@@ -132,7 +132,9 @@ afterAll(async () => {
 }, 60_000);
 
 describe("a followed cluster", { timeout: 240_000 }, () => {
-  it("has no effect until the document is applied, and then only in its scope", async () => {
+  it("has no effect until the document is applied, and then only in its scope", {
+    tags: "core",
+  }, async () => {
     const first = await apply("kind: Service\nname: sql\nentries: [tcp/5432]\n");
     expect(first.code, first.stderr).toBe(0);
     await reaches("shop_db", WEB, 5432, false);
@@ -145,7 +147,9 @@ describe("a followed cluster", { timeout: 240_000 }, () => {
     await until(/kubernetes +following 2 network policies/, "status");
   });
 
-  it("names the deciding policy in explain, and shows it in the matrix", async () => {
+  it("names the deciding policy in explain, and shows it in the matrix", {
+    tags: "core",
+  }, async () => {
     const explain = async (from: string) =>
       (await ringwall("explain", from, "shop_db", "5432/tcp")).text;
     expect(await explain("shop_web")).toMatch(/^ALLOWED.*NetworkPolicy shop\/db/s);
@@ -193,7 +197,9 @@ describe("a followed cluster", { timeout: 240_000 }, () => {
     await until(/default\/kubernetes/, "explain", "shop_web", "10.96.0.1", "443/tcp");
   });
 
-  it("lets a baseline ruleset precede Kubernetes' default, and runs tests on the merge", async () => {
+  it("lets a baseline ruleset precede Kubernetes' default, and runs tests on the merge", {
+    tags: "core",
+  }, async () => {
     const baseline = `kind: Ruleset
 name: no-telnet
 tier: baseline
@@ -340,9 +346,12 @@ tests: [{ from: shop_web, to: shop_db, allowed: [5432/tcp] }]
     "REGISTRY wiped": () => replaceRegistry(false),
   };
 
-  it.each([...CLUSTER_LOSSES].map(([loss, outcome], at) => [loss, outcome, 6000 + at] as const))(
-    "opens no pod after the loss %s: %s",
-    async (loss, outcome, port) => {
+  for (const [loss, outcome, port] of [...CLUSTER_LOSSES].map(
+    ([loss, outcome], at) => [loss, outcome, 6000 + at] as const,
+  )) {
+    it(`opens no pod after the loss ${loss}: ${outcome}`, {
+      tags: ["RBAC revoked", "index damaged", "REGISTRY older"].includes(loss) ? "core" : [],
+    }, async () => {
       const before = await latest("shop_db");
       refused.clear();
       const remedy = await causes[loss]();
@@ -361,6 +370,6 @@ tests: [{ from: shop_web, to: shop_db, allowed: [5432/tcp] }]
         const { stdout } = await ringwall("get", "policy", "shop_db", "--version", `${version}`);
         expect(stdout).toContain("cluster:k8s.shop.db");
       }
-    },
-  );
+    });
+  }
 });

@@ -50,25 +50,29 @@ async function addAuthor(name, ...scope) {
 }
 
 describe("a rollback", () => {
-  it.each([
+  for (const [command, flags, undo] of [
     ["rollback", [], ["rollback", "--yes"]],
     ["confirm --reject", ["--confirm-within", "10m"], ["confirm", "--reject"]],
-  ])("by %s outlasts the next pipeline run", async (_, flags, undo) => {
-    merge(DB, rulesetText("db", 22));
-    await ok("apply", ...flags);
-    await plane.must(undo);
-    merge(WEB, rulesetText("web", 8443));
-    expect(await run("apply")).toMatchObject(says(refused, "ringwall pull --drift"));
-    merge(
-      DB,
-      `# Still wanted.\n${rulesetText("db", 22)}  - peers: [{cidr: 10.9.0.0/16}]\n    entries: [tcp/80]\n`,
-    );
-    expect(await run("apply")).toMatchObject(says(refused, "ruleset db"));
-    expect(await live(DB)).toContain("5432");
-    merge(DB, rulesetText("db", 5433));
-    await ok("apply");
-    await ok("plan", "--check");
-  });
+  ] as const) {
+    it(`by ${command} outlasts the next pipeline run`, {
+      tags: command === "rollback" ? "core" : [],
+    }, async () => {
+      merge(DB, rulesetText("db", 22));
+      await ok("apply", ...flags);
+      await plane.must(undo);
+      merge(WEB, rulesetText("web", 8443));
+      expect(await run("apply")).toMatchObject(says(refused, "ringwall pull --drift"));
+      merge(
+        DB,
+        `# Still wanted.\n${rulesetText("db", 22)}  - peers: [{cidr: 10.9.0.0/16}]\n    entries: [tcp/80]\n`,
+      );
+      expect(await run("apply")).toMatchObject(says(refused, "ruleset db"));
+      expect(await live(DB)).toContain("5432");
+      merge(DB, rulesetText("db", 5433));
+      await ok("apply");
+      await ok("plan", "--check");
+    });
+  }
 
   it("of a deletion is repeated only with a flag", async () => {
     merge(WEB, undefined);
@@ -89,7 +93,7 @@ describe("a rule that was made by hand", () => {
     await ok("apply");
   });
 
-  it("fails the check after other merges, until --prune deletes it", async () => {
+  it("fails the check after other merges, until --prune deletes it", { tags: "core" }, async () => {
     expect(await run("plan", "--check")).toMatchObject({ code: 1 });
     expect(await run("verify")).toMatchObject(says(refused, "ruleset open is live"));
     expect(await ok("apply", "--allow-destructive", "--allow-drift", "x")).toContain(
@@ -487,7 +491,7 @@ describe("a second repo", () => {
     expect([...search.layer("prod").keys()]).toEqual([documentPath("inventory", "find-1")]);
   });
 
-  it("cannot claim another team's documents or its name", async () => {
+  it("cannot claim another team's documents or its name", { tags: "core" }, async () => {
     search.put(DB, rulesetText("db", 5432));
     expect(await team("apply")).toMatchObject(says(denied, "has the scope team=search"));
     rmSync(search.root, { recursive: true });

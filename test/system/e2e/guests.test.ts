@@ -107,7 +107,9 @@ const allSynced = () => stateIs("SYNCED", "host-1", "host-2", "web", "db");
 describe("guests on two hosts", { timeout: 180_000 }, () => {
   chained();
 
-  it("get their policies through their hosts, which report their addresses", async () => {
+  it("get their policies through their hosts, which report their addresses", {
+    tags: "core",
+  }, async () => {
     await Promise.all([one.setGuest("web", WEB), two.setGuest("db", DB)]);
     await Promise.all([admit("web", one), admit("db", two)]);
     await apply(5432);
@@ -119,12 +121,12 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
     expect(status).toMatch(/^workloads +4 SYNCED$/m);
   });
 
-  it("have a new policy when `apply --wait` returns", async () => {
+  it("have a new policy when `apply --wait` returns", { tags: "core" }, async () => {
     expect(await apply(5433)).toMatch(/^converged: \d+ workloads? after/m);
     expect(databaseAllows()).toBe(`${WEB}/32 on 5433`);
   });
 
-  it("are DEGRADED while their host cannot filter their packets", async () => {
+  it("are DEGRADED while their host cannot filter their packets", { tags: "core" }, async () => {
     const { backend, enforcer } = two.guests;
     backend.bypass = "bridged packets skip netfilter";
     await enforcer.check();
@@ -134,7 +136,9 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
     await stateIs("SYNCED", "db");
   });
 
-  it("keep their rules when a host restarts while the gateway is down", async () => {
+  it("keep their rules when a host restarts while the gateway is down", {
+    tags: "core",
+  }, async () => {
     await plane.stop(["agent-gateway"]);
     await two.start();
     expect(databaseAllows()).toBe(`${WEB}/32 on 5433`);
@@ -149,7 +153,9 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
     expect(databaseAllows()).toBe(`${WEB}/32 on 5434`);
   });
 
-  it("move to another host, and the old one keeps the rules until the guest stops", async () => {
+  it("move to another host, and the old one keeps the rules until the guest stops", {
+    tags: "core",
+  }, async () => {
     await two.setGuest("web", MOVED_WEB);
     await admit("web", two);
     await until(databaseAllows, `${MOVED_WEB}/32 on 5434`);
@@ -160,34 +166,40 @@ describe("guests on two hosts", { timeout: 180_000 }, () => {
     await allSynced();
   });
 
-  it.each([
+  for (const [outcome, id, mode] of [
     ["stay enforced if they kept running", "kept", EnforcementMode.ENFORCED],
     ["start in visibility if they were replaced", "replaced", EnforcementMode.VISIBILITY],
-  ])("that are admitted again after the registry lost their mode %s", async (_, id, mode) => {
-    const address = "10.88.1.7";
-    await one.setGuest(id, address);
-    await admit(id, one);
-    await stateIs("SYNCED", id);
-    expect(one.rulesOf(address)).toMatchObject({ mode: EnforcementMode.ENFORCED });
-    using installs = vi.spyOn(one.guests.enforcer, "apply");
-    await ringwall(["workload", "deregister", id]);
-    await expect
-      .poll(() => installs.mock.lastCall?.[0].guests.get(id), { timeout: DEADLINE_MS })
-      .toMatchObject({ isDeparted: true });
-    await loseRemovedMarks(id);
-    if (id === "replaced") {
-      await one.setGuest(id);
-      await until(() => one.held, []);
+  ] as const) {
+    it(`that are admitted again after the registry lost their mode ${outcome}`, {
+      tags: mode === EnforcementMode.ENFORCED ? "core" : [],
+    }, async () => {
+      const address = "10.88.1.7";
       await one.setGuest(id, address);
-    }
-    await ringwall(["workload", "admit", id, "app=other", "--host", one.id]);
-    await stateIs("SYNCED", id);
-    expect(one.rulesOf(address)).toMatchObject({ mode });
-    await one.setGuest(id);
-    await ringwall(["workload", "deregister", id]);
-  });
+      await admit(id, one);
+      await stateIs("SYNCED", id);
+      expect(one.rulesOf(address)).toMatchObject({ mode: EnforcementMode.ENFORCED });
+      using installs = vi.spyOn(one.guests.enforcer, "apply");
+      await ringwall(["workload", "deregister", id]);
+      await expect
+        .poll(() => installs.mock.lastCall?.[0].guests.get(id), { timeout: DEADLINE_MS })
+        .toMatchObject({ isDeparted: true });
+      await loseRemovedMarks(id);
+      if (id === "replaced") {
+        await one.setGuest(id);
+        await until(() => one.held, []);
+        await one.setGuest(id, address);
+      }
+      await ringwall(["workload", "admit", id, "app=other", "--host", one.id]);
+      await stateIs("SYNCED", id);
+      expect(one.rulesOf(address)).toMatchObject({ mode });
+      await one.setGuest(id);
+      await ringwall(["workload", "deregister", id]);
+    });
+  }
 
-  it("get no more policies once their host is revoked, and keep their rules", async () => {
+  it("get no more policies once their host is revoked, and keep their rules", {
+    tags: "core",
+  }, async () => {
     await ringwall(["agent", "revoke", two.id]);
     // The row that the stopped gateway left behind must not come back.
     expect((await stateIs("OFFLINE", "db"))?.detail).toContain("its host host-2");

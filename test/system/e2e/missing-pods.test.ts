@@ -12,7 +12,10 @@ function pod(number: number): object {
   };
 }
 
-it("status and doctor report missing pods until the suggested command removes them", async () => {
+it("status and doctor report missing pods until the suggested command removes them", {
+  tags: "core",
+  timeout: 180_000,
+}, async () => {
   await using cluster = await startCluster();
   const { server, environment } = cluster;
   for (let number = 1; number <= 7; number += 1) server.put(pod(number));
@@ -38,4 +41,4 @@ it("status and doctor report missing pods until the suggested command removes th
   await plane.must(remedy.split(" "), JSON.stringify({ kind: "List", items: [pod(8)] }));
   await until(/^(?!.*missing pods)/s, "status");
   expect((await until(/shop_p8/, "get", "workloads")).match(/^shop_p\d/gm)).toEqual(["shop_p8"]);
-}, 180_000);
+});

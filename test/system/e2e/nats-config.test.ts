@@ -21,12 +21,12 @@ const STANDALONE_USAGE = `# One NATS server for a Ringwall control plane. In the
 #   ringwall serve --keys keys
 # \`ringwall server init\` writes all of this, with systemd units: docs/setup/install.md.`;
 
-it("deploy/nats/nats.conf is the generated configuration", async () => {
+it("deploy/nats/nats.conf is the generated configuration", { tags: "core" }, async () => {
   const text = `${STANDALONE_USAGE}\n${GENERATED}\n${formatServerConfig(STANDALONE)}`;
   await expect(text).toMatchFileSnapshot(join(ROOT, "deploy/nats/nats.conf"));
 });
 
-it("deploy/nats/compose.conf is the generated configuration", async () => {
+it("deploy/nats/compose.conf is the generated configuration", { tags: "core" }, async () => {
   const config = formatServerConfig({
     ...STANDALONE,
     name: "nats-1",
@@ -53,25 +53,32 @@ const ROUTES = {
 it.each([
   { profile: "small", more: {} },
   { profile: "ha", more: { cluster: ROUTES } },
-])("the chart's nats-$profile.conf is the generated configuration", async ({ profile, more }) => {
-  const config = formatServerConfig({
-    name: "$NATS_NAME",
-    listen: "0.0.0.0:4222",
-    monitor: "0.0.0.0:8222",
-    storeDir: "/data",
-    keysDir: "/etc/nats/keys",
-    includeDir: "keys",
-    ...more,
-  });
-  // nats-server expands only variables that are not quoted.
-  const text = `# The NATS configuration of the ${profile} profile. The StatefulSet sets the variables.
+])(
+  "the chart's nats-$profile.conf is the generated configuration",
+  { tags: "core" },
+  async ({ profile, more }) => {
+    const config = formatServerConfig({
+      name: "$NATS_NAME",
+      listen: "0.0.0.0:4222",
+      monitor: "0.0.0.0:8222",
+      storeDir: "/data",
+      keysDir: "/etc/nats/keys",
+      includeDir: "keys",
+      ...more,
+    });
+    // nats-server expands only variables that are not quoted.
+    const text = `# The NATS configuration of the ${profile} profile. The StatefulSet sets the variables.
 ${GENERATED}
 ${config.replace(/"(\$\w+)"/g, "$1")}${profile === "ha" ? LAME_DUCK : ""}`;
-  const file = join(ROOT, `deploy/helm/ringwall/files/nats-${profile}.conf`);
-  await expect(text).toMatchFileSnapshot(file);
-});
+    const file = join(ROOT, `deploy/helm/ringwall/files/nats-${profile}.conf`);
+    await expect(text).toMatchFileSnapshot(file);
+  },
+);
 
-it("nats-server accepts deploy/nats/nats.conf unedited", { timeout: 60_000 }, async () => {
+it("nats-server accepts deploy/nats/nats.conf unedited", {
+  tags: "core",
+  timeout: 60_000,
+}, async () => {
   await using shell = new ServerShell();
   const { code, stderr } = await shell.run(`
     cp ${join(ROOT, "deploy/nats/nats.conf")} .

@@ -151,7 +151,7 @@ beforeAll(async () => {
 afterAll(() => plane?.[Symbol.asyncDispose](), 60_000);
 
 describe("explain", () => {
-  it("follows a ClusterIP to the Service's pods and target port", async () => {
+  it("follows a ClusterIP to the Service's pods and target port", { tags: "core" }, async () => {
     expect(await json("explain", "shop/api", "10.96.0.10", "80/tcp")).toMatchObject({
       by: "rule",
       service: "shop/db",
@@ -168,7 +168,7 @@ describe("explain", () => {
     expect(stderr).toContain("shop/db");
   });
 
-  it("follows a route's virtual address to its endpoints", async () => {
+  it("follows a route's virtual address to its endpoints", { tags: "core" }, async () => {
     const address = assignVirtualAddresses(["shop/exporter"]).get("shop/exporter")?.v4 ?? "";
     expect(await json("explain", "web-1", address, "9100/tcp")).toMatchObject({
       allowed: true,
@@ -202,7 +202,10 @@ describe("a pod on its node's network", () => {
   });
 });
 
-it("explain, test and matrix agree on every pair of hosts and pods", async () => {
+it("explain, test and matrix agree on every pair of hosts and pods", {
+  tags: "core",
+  timeout: 120_000,
+}, async () => {
   const ids = ["node-1", "web-1", "shop_api", "shop_db", "shop_exporter"];
   const nodeOf = (id: string) => (id === "shop_exporter" ? "node-1" : id);
   const questions = ids.flatMap((from) =>
@@ -224,10 +227,10 @@ it("explain, test and matrix agree on every pair of hosts and pods", async () =>
       `${from} to ${to} on ${port}`,
     ).toEqual({ test: by === "rule" || by === "own-host", matrix: by === "rule" });
   }
-}, 120_000);
+});
 
 describe("flows --not-allowed", { timeout: 90_000 }, () => {
-  it("evaluates a deleted caller by the labels that it had", async () => {
+  it("evaluates a deleted caller by the labels that it had", { tags: "core" }, async () => {
     await record(FlowVerdict.NOT_ALLOWED, [ADDRESSES.shop_job, 7000], [ADDRESSES.shop_job, 7001]);
     await must("workload", "deregister", "shop_job");
     await expect.poll(notAllowed, POLL).toEqual(["shop_job 7001/tcp"]);
@@ -242,7 +245,9 @@ describe("flows --not-allowed", { timeout: 90_000 }, () => {
     expect(await must("flows", "--not-allowed")).toMatch(/shop_job .*may be shop_stranger/);
   });
 
-  it("agrees with explain after a commit, without a new report from the host", async () => {
+  it("agrees with explain after a commit, without a new report from the host", {
+    tags: "core",
+  }, async () => {
     await record(FlowVerdict.NOT_ALLOWED, [ADDRESSES.shop_db, 7002]);
     await expect.poll(notAllowed, POLL).toContain("shop_db 7002/tcp");
     await must("explain", "shop/db", "node-1", "7002/tcp", "--expect-verdict", "denied");

@@ -11,7 +11,10 @@ import { rules } from "../../support/plane/estate.ts";
 const NODE = "node-1";
 const POD = "db-0";
 
-it("gives each instance of a recreated pod its own policy", { timeout: 180_000 }, async () => {
+it("gives each instance of a recreated pod its own policy", {
+  tags: "core",
+  timeout: 180_000,
+}, async () => {
   const plane = await ControlPlane.start();
   onTestFinished(() => plane[Symbol.asyncDispose]());
   await plane.must(["workload", "admit", NODE, "role=node", "--node", "--key", AGENT_KEY]);

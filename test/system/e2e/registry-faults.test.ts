@@ -68,7 +68,10 @@ it("a renderer that was cut off drops a peer whose removal marker has expired", 
   expect(await policyWith("10.7.0.50")).not.toContain("10.7.0.30");
 }, 180_000);
 
-it("a workload with an unreadable record is never allowed, and stays denied", async () => {
+it("a workload with an unreadable record is never allowed, and stays denied", {
+  tags: "core",
+  timeout: 180_000,
+}, async () => {
   await report("broken", "api", "10.7.0.60");
   await commit("allow", 54323);
   await policyWith("10.7.0.60");
@@ -86,4 +89,4 @@ it("a workload with an unreadable record is never allowed, and stays denied", as
   await report("broken", "api", "10.7.0.60");
   await commit("allow", 54325);
   expect(await policyWith("54325")).toContain("10.7.0.60");
-}, 180_000);
+});

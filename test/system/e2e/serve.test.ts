@@ -63,7 +63,9 @@ function isReady() {
   return eventually("every service is ready", read, (status) => status === 200, 60_000);
 }
 
-it("`ringwall serve` is healthy before the first commit, and says what to do next", async () => {
+it("`ringwall serve` is healthy before the first commit, and says what to do next", {
+  tags: "core",
+}, async () => {
   await isReady();
   const [status, doctor] = await Promise.all([ringwall("status"), ringwall("doctor")]);
   expect(status.stdout).toContain("no commit yet");
@@ -75,7 +77,9 @@ it("`ringwall serve` is healthy before the first commit, and says what to do nex
   expect(metrics).not.toMatch(/^ringwall_held\b.* 1$/m);
 });
 
-it("a host joins before the first commit and gets its first policy only after it", async () => {
+it("a host joins before the first commit and gets its first policy only after it", {
+  tags: "core",
+}, async () => {
   const token = await ringwall("token", "create", "--id", "host-1");
   const host = ["--workload", "host-1", "--state-dir", stateDir];
   const joined = await runCommand(["agent", "join", ...host], token.stdout);
@@ -97,7 +101,7 @@ it("a host joins before the first commit and gets its first policy only after it
   await isReady();
 });
 
-it("`ringwall serve` exits with 0 on SIGTERM", async () => {
+it("`ringwall serve` exits with 0 on SIGTERM", { tags: "core" }, async () => {
   const ended = once(serving, "close");
   serving.kill("SIGTERM");
   expect(await ended).toEqual([0, null]);

@@ -38,7 +38,7 @@ describe("a single server without systemd", { timeout: 180_000 }, () => {
   const folder = join(shell.home, "ringwall-server");
   afterAll(() => shell[Symbol.asyncDispose]());
 
-  it("admits a host after the three documented steps", async () => {
+  it("admits a host after the three documented steps", { tags: "core" }, async () => {
     expect(await succeed(shell, installBlock("plain-init"))).toContain("ringwall token create");
     shell.start(installBlock("plain-start"));
     await succeed(shell, installBlock("token"));
@@ -93,7 +93,7 @@ describe("a cluster", { timeout: 300_000 }, () => {
   beforeAll(() => succeed(shell, `${installBlock("cluster-init").trim()} --no-systemd`), 60_000);
   afterAll(() => shell[Symbol.asyncDispose]());
 
-  it("gives no server a root key or the admin's credentials", () => {
+  it("gives no server a root key or the admin's credentials", { tags: "core" }, () => {
     const { root, admin } = {
       root: readFileSync(join(cluster, "keys/root/keys.json"), "utf8"),
       admin: readFileSync(join(cluster, "keys/admin/control.creds"), "utf8"),

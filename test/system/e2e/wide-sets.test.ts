@@ -103,7 +103,9 @@ beforeAll(async () => {
 
 afterAll(() => cleanup.disposeAsync());
 
-it("shows a guest as PENDING until its host has a peer's new address, under the same version", async () => {
+it("shows a guest as PENDING until its host has a peer's new address, under the same version", {
+  tags: "core",
+}, async () => {
   const { version } = (await shownPolicy()).policy;
   const peers = ["10.40.0.2/32", "192.0.2.0/24"];
   await whileHostStalls(async () => {

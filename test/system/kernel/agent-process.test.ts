@@ -86,7 +86,9 @@ kernelSuite("the agent process", () => {
       60_000,
     );
 
-  it("installs the last good policy before its first connection attempt", async () => {
+  it("installs the last good policy before its first connection attempt", {
+    tags: "core",
+  }, async () => {
     await store(policy());
     // Slow nft down enough to observe the order.
     const slow = await script("slow-nft", 'sleep 1\nexec nft "$@"');
@@ -112,7 +114,7 @@ kernelSuite("the agent process", () => {
     await isEnforced();
   });
 
-  it("leaves the rules in force when it is killed or stopped", async () => {
+  it("leaves the rules in force when it is killed or stopped", { tags: "core" }, async () => {
     await store(policy());
     const first = start();
     await booted();
@@ -164,7 +166,9 @@ kernelSuite("the agent process", () => {
     await isEnforced();
   });
 
-  it("falls back to the previous policy when the latest file is corrupt", async () => {
+  it("falls back to the previous policy when the latest file is corrupt", {
+    tags: "core",
+  }, async () => {
     const newer = enforced([{ to: "tcp 80", from: [stranger.cidr()] }]);
     await store(policy(), newer);
     const bytes = await readFile(join(stateDir, "policy"));
@@ -227,7 +231,7 @@ kernelSuite("the agent process", () => {
     expect(await inForce()).toBe("nothing");
   });
 
-  it("needs CAP_NET_ADMIN and nothing else", async () => {
+  it("needs CAP_NET_ADMIN and nothing else", { tags: "core" }, async () => {
     await store(policy());
     await giveAway(directory, stateDir);
     const keys = join(directory, "keys");

@@ -11,7 +11,9 @@ const RELEASED_TABLES = fileURLToPath(new URL("released/tables.nft", import.meta
 const RELEASED_SINCE = `since_72830455_${Math.floor(Date.now() / 1000)}_1`;
 
 kernelSuite("an agent that finds the tables of an earlier release", () => {
-  it("keeps enforcing, keeps open connections, and keeps the recorded flows", async () => {
+  it("keeps enforcing, keeps open connections, and keeps the recorded flows", {
+    tags: "core",
+  }, async () => {
     await using lab = await Netlab.open("u");
     await using server = await Machine.add(lab, "server", {
       addresses: ["10.1.0.1/16"],

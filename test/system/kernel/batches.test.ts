@@ -82,7 +82,7 @@ kernelSuite("netlink batches", () => {
     expect((await driver.lister.listElements("hosts6")).toSorted()).toEqual(["::", "::1"]);
   });
 
-  it("nft explains a refused batch, and no part of it takes effect", async () => {
+  it("nft explains a refused batch, and no part of it takes effect", { tags: "core" }, async () => {
     const driver = await start();
     const missing = `delete element ${TABLE} hosts4 { 10.0.0.9 }\n`;
     const answer = await driver.run(`${missing}${missing}add element ${TABLE} hosts6 { ::9 }\n`);
@@ -139,7 +139,7 @@ kernelSuite("netlink batches", () => {
     expect(await update(driver, addressTable(TABLE, ["::2"]))).toBe("netlink");
   });
 
-  it("a host without Perl uses nft, and looks for Perl only once", async () => {
+  it("a host without Perl uses nft, and looks for Perl only once", { tags: "core" }, async () => {
     const driver = await start(undefined, command(...WITHOUT_PERL));
     const before = children.relays("requests").length;
     for (const address of ["10.0.0.1", "::1", "::2"])

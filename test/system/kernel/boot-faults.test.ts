@@ -66,29 +66,35 @@ kernelSuite("a host that restarts without its control plane", () => {
   const closed = () =>
     eventually("the host lets its friend in and nobody else", reach, isClosed, STATUS_MS);
 
-  it.each([
+  for (const [what, words] of [
     ["has no memory for it", "netlink: Error: Could not process rule: Cannot allocate memory"],
     ["is busy", "Error: Could not process rule: Device or resource busy"],
     ["refuses everything for a reason that nobody knows", "Error: Could not process rule: Strange"],
     ["is not there", undefined],
-  ])("enforces its stored policy once nft works, if nft at first %s", async (_what, words) => {
-    await (words === undefined ? server.faultyNft.vanish() : server.faultyNft.fail(words));
-    const agent = server.startAgent();
-    const failed = await eventually(
-      "the agent says that its policy is not in force",
-      () => agent.status(),
-      (status) => status?.installed === false,
-      STATUS_MS,
-    );
-    expect(failed).toMatchObject({ version: "1", detail: expect.stringContaining("FAILED: ") });
-    await new Promise((resolve) => setTimeout(resolve, FAULT_MS));
-    expect(await reach(ANSWER_MS)).toEqual(["open", "open"]);
-    await server.faultyNft.fix();
-    await closed();
-    expect((await agent.status())?.refused).toEqual([]);
-  });
+  ] as const) {
+    it(`enforces its stored policy once nft works, if nft at first ${what}`, {
+      tags: what === "has no memory for it" ? "core" : [],
+    }, async () => {
+      await (words === undefined ? server.faultyNft.vanish() : server.faultyNft.fail(words));
+      const agent = server.startAgent();
+      const failed = await eventually(
+        "the agent says that its policy is not in force",
+        () => agent.status(),
+        (status) => status?.installed === false,
+        STATUS_MS,
+      );
+      expect(failed).toMatchObject({ version: "1", detail: expect.stringContaining("FAILED: ") });
+      await new Promise((resolve) => setTimeout(resolve, FAULT_MS));
+      expect(await reach(ANSWER_MS)).toEqual(["open", "open"]);
+      await server.faultyNft.fix();
+      await closed();
+      expect((await agent.status())?.refused).toEqual([]);
+    });
+  }
 
-  it("enforces at boot before the agent runs, but not after `agent down`", async () => {
+  it("enforces at boot before the agent runs, but not after `agent down`", {
+    tags: "core",
+  }, async () => {
     server.startAgent();
     await closed();
     expect(await server.reboot()).toBe(true);
@@ -99,9 +105,10 @@ kernelSuite("a host that restarts without its control plane", () => {
     expect(await reach(ANSWER_MS)).toEqual(["open", "open"]);
   });
 
-  it.each(["older", "missing"])(
-    "enforces its boot rules without the boot unit if the stored policy is %s",
-    async (damage) => {
+  for (const damage of ["older", "missing"]) {
+    it(`enforces its boot rules without the boot unit if the stored policy is ${damage}`, {
+      tags: damage === "older" ? "core" : [],
+    }, async () => {
       const path = join(server.stateDir, "policy");
       server.startAgent();
       await closed();
@@ -119,8 +126,8 @@ kernelSuite("a host that restarts without its control plane", () => {
       await eventually("the agent has started", () => agent.status(), Boolean, STATUS_MS);
       expect(await reach()).toEqual(["open", "silent"]);
       expect(agent.log).toContain("older than the boot rules");
-    },
-  );
+    });
+  }
 
   it("delays the network at boot while nft fails briefly", async () => {
     server.startAgent();

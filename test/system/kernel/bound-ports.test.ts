@@ -152,7 +152,9 @@ kernelSuite("bridge ports that are bound to their guests", () => {
     ["a pod", true],
     ["a listed guest", false],
   ])("%s", (_, isPod) => {
-    it("sends from further addresses, but from no other workload's", async () => {
+    it("sends from further addresses, but from no other workload's", {
+      tags: isPod ? "core" : [],
+    }, async () => {
       const all = { ...FORGED, ...HONEST };
       expect(await arriving(all)).toEqual(Object.keys(all));
       await install(GUESTS, isPod);

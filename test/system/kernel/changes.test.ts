@@ -73,7 +73,7 @@ kernelSuite("a policy change", () => {
   const to = (machine: Machine, port: number, family: 4 | 6 = 4) =>
     ({ protocol: "tcp", address: machine.address(family), port }) as const;
 
-  it("leaves established connections open when it forbids them", async () => {
+  it("leaves established connections open when it forbids them", { tags: "core" }, async () => {
     await server.enforce(enforced([{ to: "tcp 80", from: [friend.cidr()] }]));
     await friend.peer.hold("old", to(server, 80));
     await server.enforce(enforced([]));
@@ -81,9 +81,10 @@ kernelSuite("a policy change", () => {
     expect(await friend.peer.try(to(server, 80))).toBe("silent");
   });
 
-  it.each([4, 6] as const)(
-    "cuts only the forbidden established IPv%i flows with cutEstablished",
-    async (family) => {
+  for (const family of [4, 6] as const) {
+    it(`cuts only the forbidden established IPv${family} flows with cutEstablished`, {
+      tags: family === 4 ? "core" : [],
+    }, async () => {
       const from = [friend.cidr(family), other.cidr(family)];
       await cutter.enforce(enforced([{ to: "tcp 80", from }]));
       await friend.peer.hold(`kept${family}`, to(cutter, 80, family));
@@ -96,10 +97,12 @@ kernelSuite("a policy change", () => {
       expect(await cutter.packets("cut off")).toBeGreaterThan(0);
       await cutter.enforce(enforced([{ to: "tcp 80", from }]));
       expect(await other.peer.try(to(cutter, 80, family), ANSWER_MS)).toBe("open");
-    },
-  );
+    });
+  }
 
-  it("is repaired so that forbidden connections made while the table was missing are dropped", async () => {
+  it("is repaired so that forbidden connections made while the table was missing are dropped", {
+    tags: "core",
+  }, async () => {
     const closed = enforced([{ to: "tcp 80", from: [friend.cidr()] }]);
     await server.enforce(policyOf(EnforcementMode.VISIBILITY, []));
     await other.peer.hold("before", to(server, 80));
@@ -174,7 +177,7 @@ kernelSuite("a policy change", () => {
     }
   });
 
-  it("keeps the old ruleset and the old file when it is refused", async () => {
+  it("keeps the old ruleset and the old file when it is refused", { tags: "core" }, async () => {
     const directory = await mkdtemp(join(tmpdir(), "ringwall-refused-"));
     const store = new FileStore("server", directory);
     const good = record(enforced([{ to: "tcp 80", from: [friend.cidr()] }]));

@@ -151,7 +151,9 @@ kernelSuite("the tables of a host with containers", () => {
     for (const part of [docker, host, friend, stranger, lab]) await part?.[Symbol.asyncDispose]();
   });
 
-  it("keeps docker-proxy from carrying callers to a guest from a file, also at an always-accept port", async () => {
+  it("keeps docker-proxy from carrying callers to a guest from a file, also at an always-accept port", {
+    tags: "core",
+  }, async () => {
     await host.enforce(enforced([{ to: "tcp 8080", from: EVERYBODY }]));
     const proxied: Call[] = [
       [stranger, `${HOST6}:8080`],

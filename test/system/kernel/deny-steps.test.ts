@@ -81,9 +81,11 @@ kernelSuite("a change between policies that deny a sender", () => {
   const counted = async (chain: string) =>
     Number(/packets (\d+)/.exec(await server.nft("list", "chain", "ip", "witness", chain))?.[1]);
 
-  it.each(STEPS)(
-    "lets none of its packets through in %i steps",
-    async (steps) => {
+  for (const steps of STEPS) {
+    it(`lets none of its packets through in ${steps} steps`, {
+      tags: steps === 60 ? "core" : [],
+      timeout: DEADLINE_MS,
+    }, async () => {
       const policies = fc
         .sample(denyingPeers, { seed: SEED, numRuns: steps })
         .map(({ pass, deny, allow }) =>
@@ -115,7 +117,6 @@ kernelSuite("a change between policies that deny a sender", () => {
       }
       expect(await counted("passed"), `seed ${SEED}`).toBe(0);
       expect([...kinds].sort()).toEqual(["changed peers", "changed rules", "loaded whole"]);
-    },
-    DEADLINE_MS,
-  );
+    });
+  }
 });

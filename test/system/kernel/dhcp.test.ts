@@ -58,7 +58,9 @@ kernelSuite("unicast to a DHCP server", () => {
 
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
-  it("passes a guest's renewals and their answers, but no other data on those ports", async () => {
+  it("passes a guest's renewals and their answers, but no other data on those ports", {
+    tags: "core",
+  }, async () => {
     await check(renewals("routed1"));
     await check(answers("routed1"));
     await check([], otherData("routed1"));

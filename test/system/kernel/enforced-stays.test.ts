@@ -99,18 +99,17 @@ kernelSuite("an enforced host", () => {
     expect(await reach()).toBe("silent");
   };
 
-  it(
-    "stays enforced when it is reported without the label that enforced it",
-    async () => {
-      await stays(() => admit());
-      const cause = "enforced, although its labels now select visibility";
-      const remedy = "run `ringwall mode db-1";
-      expect(await plane.must(["get", "workloads"])).toContain(`db-1 is ${cause}: ${remedy}`);
-      expect(await plane.must(["status"])).toContain(`db-1: ${cause}\n               → ${remedy}`);
-      await stays(() => admit(ROLE));
-    },
-    DEADLINE_MS,
-  );
+  it("stays enforced when it is reported without the label that enforced it", {
+    tags: "core",
+    timeout: DEADLINE_MS,
+  }, async () => {
+    await stays(() => admit());
+    const cause = "enforced, although its labels now select visibility";
+    const remedy = "run `ringwall mode db-1";
+    expect(await plane.must(["get", "workloads"])).toContain(`db-1 is ${cause}: ${remedy}`);
+    expect(await plane.must(["status"])).toContain(`db-1: ${cause}\n               → ${remedy}`);
+    await stays(() => admit(ROLE));
+  });
 
   it(
     "stays enforced when the unit that enforced it is deleted, and when it is deregistered",
@@ -160,25 +159,24 @@ kernelSuite("an enforced host", () => {
     DEADLINE_MS,
   );
 
-  it(
-    "stays enforced when the store is wiped and only rules are applied afterwards",
-    async () => {
-      await plane.nats.kill();
-      await rm(plane.nats.storeDir, { recursive: true });
-      await plane.nats.restart();
-      await plane.answering();
-      await eventually("it is held", line, (now) => now?.state === "HELD", DEADLINE_MS);
-      await plane.must(["accept-state", "--expect-commits", "0"]);
-      await stays(async () => {
-        await admit();
-        await plane.must(["apply", "-f", "-"], RULES(2));
-      });
-      const said = await plane.must(["mode", "db-1", "visibility"]);
-      expect(said).toContain("1 workload no longer enforced: db-1");
-      await eventually("the port is open", reach, (result) => result === "open", DEADLINE_MS);
-    },
-    DEADLINE_MS,
-  );
+  it("stays enforced when the store is wiped and only rules are applied afterwards", {
+    tags: "core",
+    timeout: DEADLINE_MS,
+  }, async () => {
+    await plane.nats.kill();
+    await rm(plane.nats.storeDir, { recursive: true });
+    await plane.nats.restart();
+    await plane.answering();
+    await eventually("it is held", line, (now) => now?.state === "HELD", DEADLINE_MS);
+    await plane.must(["accept-state", "--expect-commits", "0"]);
+    await stays(async () => {
+      await admit();
+      await plane.must(["apply", "-f", "-"], RULES(2));
+    });
+    const said = await plane.must(["mode", "db-1", "visibility"]);
+    expect(said).toContain("1 workload no longer enforced: db-1");
+    await eventually("the port is open", reach, (result) => result === "open", DEADLINE_MS);
+  });
 
   it(
     "stays enforced when a backup from before its enforcement is restored",

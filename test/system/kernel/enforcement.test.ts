@@ -45,7 +45,9 @@ kernelSuite("enforcement", () => {
   ): Call => ({ from, protocol, address: server.address(family), port });
 
   describe.each([4, 6] as const)("on IPv%i", (family) => {
-    it("admits only what a rule allows, and counts allowed and denied packets", async () => {
+    it("admits only what a rule allows, and counts allowed and denied packets", {
+      tags: "core",
+    }, async () => {
       await server.enforce(enforced([{ to: "tcp 80", from: [friend.cidr(family)] }]));
       await expectOpen(call(friend, "tcp", 80, family));
       await expectSilent(
@@ -86,7 +88,7 @@ kernelSuite("enforcement", () => {
       await expectSilent(call(friend, "tcp", 8011, family));
     });
 
-    it("keeps an always-accept port open", async () => {
+    it("keeps an always-accept port open", { tags: family === 4 ? "core" : [] }, async () => {
       await server.enforce(enforced([]));
       await expectOpen(call(stranger, "tcp", 22, family));
     });
@@ -105,7 +107,7 @@ kernelSuite("enforcement", () => {
     });
   });
 
-  it("never opens the other family with 0.0.0.0/0 or ::/0", async () => {
+  it("never opens the other family with 0.0.0.0/0 or ::/0", { tags: "core" }, async () => {
     await server.enforce(enforced([{ to: "tcp 80", from: ["0.0.0.0/0"] }]));
     await expectOpen(call(friend, "tcp", 80, 4));
     await expectSilent(call(friend, "tcp", 80, 6));
@@ -121,7 +123,9 @@ kernelSuite("enforcement", () => {
     expect(await runTool(ip, args)).toBe("");
   });
 
-  it("admits and counts in simulation mode what enforced mode would drop", async () => {
+  it("admits and counts in simulation mode what enforced mode would drop", {
+    tags: "core",
+  }, async () => {
     await server.enforce(
       policyOf(EnforcementMode.SIMULATION, [{ to: "tcp 443", from: [friend.cidr()] }]),
     );
@@ -135,7 +139,7 @@ kernelSuite("enforcement", () => {
     expect(await server.packets("would be denied")).toBe(2);
   });
 
-  it("counts packets and denies nothing in visibility mode", async () => {
+  it("counts packets and denies nothing in visibility mode", { tags: "core" }, async () => {
     const rules = [{ to: "tcp 80", from: [friend.cidr()] }];
     await server.enforce(policyOf(EnforcementMode.VISIBILITY, rules));
     await expectOpen(call(friend, "tcp", 80));

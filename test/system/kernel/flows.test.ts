@@ -99,43 +99,47 @@ kernelSuite("recorded flows", () => {
     address: server.address(family),
   });
 
-  it.each([4, 6] as const)("are listed with their counts on IPv%i", async (family) => {
-    const [known, foreign] = [friend.cidr(family), stranger.cidr(family)];
-    for (const port of [80, 80, 80, 81]) await friend.peer.try(to("tcp", port, family));
-    for (const protocol of ["udp", "icmp"] as const) {
-      await friend.peer.try(to(protocol, protocol === "udp" ? 53 : 0, family));
-    }
-    await stranger.peer.try(to("tcp", 80, family), 500);
-    await stranger.peer.try(to("tcp", 22, family));
-    const allowed = { open: 0, verdict: "ALLOWED", answer: "UNSPECIFIED" };
-    const icmp = family === 4 ? 1 : 58;
-    const isThird = ({ count, answer }: SeenText) => count >= 3 && answer === "ANSWERED";
-    expect(await witness.told(`${known} 6 80`, isThird)).toEqual({
-      ...allowed,
-      count: 3,
-      answer: "ANSWERED",
+  for (const family of [4, 6] as const) {
+    it(`are listed with their counts on IPv${family}`, {
+      tags: family === 4 ? "core" : [],
+    }, async () => {
+      const [known, foreign] = [friend.cidr(family), stranger.cidr(family)];
+      for (const port of [80, 80, 80, 81]) await friend.peer.try(to("tcp", port, family));
+      for (const protocol of ["udp", "icmp"] as const) {
+        await friend.peer.try(to(protocol, protocol === "udp" ? 53 : 0, family));
+      }
+      await stranger.peer.try(to("tcp", 80, family), 500);
+      await stranger.peer.try(to("tcp", 22, family));
+      const allowed = { open: 0, verdict: "ALLOWED", answer: "UNSPECIFIED" };
+      const icmp = family === 4 ? 1 : 58;
+      const isThird = ({ count, answer }: SeenText) => count >= 3 && answer === "ANSWERED";
+      expect(await witness.told(`${known} 6 80`, isThird)).toEqual({
+        ...allowed,
+        count: 3,
+        answer: "ANSWERED",
+      });
+      expect(await witness.told(`${known} 17 53`)).toEqual({
+        ...allowed,
+        count: 1,
+        answer: "ANSWERED",
+      });
+      expect(await witness.told(`${known} ${icmp} 0`)).toEqual({ ...allowed, count: 1 });
+      const isUnanswered = ({ answer }: SeenText) => answer === "UNANSWERED";
+      expect(await witness.told(`${known} 6 81`, isUnanswered)).toMatchObject({ count: 1 });
+      expect(await witness.told(`${foreign} 6 80`, isUnanswered)).toMatchObject({
+        count: 1,
+        verdict: "NOT_ALLOWED",
+      });
+      expect(await witness.told(`${foreign} 6 22`)).toMatchObject({ verdict: "ALWAYS_ACCEPTED" });
+      expect(await witness.told(`${known} 6 443`)).toEqual({
+        ...allowed,
+        count: 0,
+        open: 1,
+        answer: "ANSWERED",
+      });
+      expect(witness.gaps).toEqual([]);
     });
-    expect(await witness.told(`${known} 17 53`)).toEqual({
-      ...allowed,
-      count: 1,
-      answer: "ANSWERED",
-    });
-    expect(await witness.told(`${known} ${icmp} 0`)).toEqual({ ...allowed, count: 1 });
-    const isUnanswered = ({ answer }: SeenText) => answer === "UNANSWERED";
-    expect(await witness.told(`${known} 6 81`, isUnanswered)).toMatchObject({ count: 1 });
-    expect(await witness.told(`${foreign} 6 80`, isUnanswered)).toMatchObject({
-      count: 1,
-      verdict: "NOT_ALLOWED",
-    });
-    expect(await witness.told(`${foreign} 6 22`)).toMatchObject({ verdict: "ALWAYS_ACCEPTED" });
-    expect(await witness.told(`${known} 6 443`)).toEqual({
-      ...allowed,
-      count: 0,
-      open: 1,
-      answer: "ANSWERED",
-    });
-    expect(witness.gaps).toEqual([]);
-  });
+  }
 
   it("report distant sources by prefix", async () => {
     const attempt = { ...to("tcp", 80), source: "203.0.113.7" };
@@ -210,7 +214,7 @@ kernelSuite("recorded flows", () => {
     });
   });
 
-  it("report a gap when another process flushes their set", async () => {
+  it("report a gap when another process flushes their set", { tags: "core" }, async () => {
     await server.nft("flush", "set", "inet", "ringwall_seen", "near4_ports");
     await eventually(
       "the gap is told of",

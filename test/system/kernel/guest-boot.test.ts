@@ -95,9 +95,10 @@ kernelSuite("guests from boot until the agent runs", () => {
   });
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
-  it.each([true, false])(
-    "closes enforced guests and unlisted addresses, but not DHCP (br_netfilter: %s)",
-    async (isFiltered) => {
+  for (const isFiltered of [true, false]) {
+    it(`closes enforced guests and unlisted addresses, but not DHCP (br_netfilter: ${isFiltered})`, {
+      tags: isFiltered ? "core" : [],
+    }, async () => {
       await filterBridges(isFiltered);
       await reboot();
       const dhcp = (from: Name, to: Name, sourcePort: number, port: number): Probe => {
@@ -123,10 +124,10 @@ kernelSuite("guests from boot until the agent runs", () => {
       const source = [ADDRESSES.bridged2[0], ""];
       const broadcast: Probe = { from: "bridged2", to: "bridged1", source, dial: BROADCAST };
       await check(UNAFFECTED, [broadcast]);
-    },
-  );
+    });
+  }
 
-  it("lets no denied packet through while the agent takes over", async () => {
+  it("lets no denied packet through while the agent takes over", { tags: "core" }, async () => {
     await reboot();
     let isStarted = false;
     const starting = startAgent().finally(() => {

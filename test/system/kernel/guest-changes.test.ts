@@ -127,9 +127,11 @@ kernelSuite("changes to the table of guests", () => {
   const handle = async () =>
     /handle (\d+)/.exec(await lab.sh("node", `nft -a list table ${TABLE}`))?.[1];
 
-  it.each(STEPS.map((steps) => Math.ceil(steps / 10)))(
-    "gives the verdicts of decide for random policies in %i rounds, without a reload",
-    async (rounds) => {
+  for (const rounds of STEPS.map((steps) => Math.ceil(steps / 10))) {
+    it(`gives the verdicts of decide for random policies in ${rounds} rounds, without a reload`, {
+      tags: rounds === 3 ? "core" : [],
+      timeout: DEADLINE_MS,
+    }, async () => {
       restart();
       await backend.install(tableOf({}));
       const loaded = await handle();
@@ -151,13 +153,14 @@ kernelSuite("changes to the table of guests", () => {
       }
       expect(await backend.repairDrift()).toEqual({ repaired: 0, detail: "" });
       expect(await handle()).toBe(loaded);
-    },
-    DEADLINE_MS,
-  );
+    });
+  }
 
-  it.each(STEPS)(
-    "lets no packet of a denied sender through in %i updates",
-    async (steps) => {
+  for (const steps of STEPS) {
+    it(`lets no packet of a denied sender through in ${steps} updates`, {
+      tags: steps === 25 ? "core" : [],
+      timeout: DEADLINE_MS,
+    }, async () => {
       const probe = { from: "far", to: "routed1", port: 9 } as const;
       const drawn = drawPolicies(steps * 6, seed);
       const denying = drawn.filter(
@@ -200,9 +203,8 @@ kernelSuite("changes to the table of guests", () => {
         await ended;
       }
       expect(await counted("passed"), `seed ${seed}`).toBe(0);
-    },
-    DEADLINE_MS,
-  );
+    });
+  }
 
   it("changes a rule that all guests share without switching their chains", async () => {
     const install = (traffic: string, peer: Name) => {
@@ -325,7 +327,7 @@ kernelSuite("changes to the table of guests", () => {
     }
   });
 
-  it("refuses a body that cannot be expressed and keeps the rules", async () => {
+  it("refuses a body that cannot be expressed and keeps the rules", { tags: "core" }, async () => {
     await backend.install(tableOf({ routed1: "closed", routed2: "open" }));
     const bad = enforced([{ to: "tcp 80", from: ["::ffff:10.0.0.0/104"] }]);
     const refused = await backend.install(tableOf({ routed1: "open", routed2: bad }));

@@ -52,7 +52,9 @@ kernelSuite("a quarantined guest's open connections", () => {
     expect(await links.unexpected([], cut)).toEqual([]);
   });
 
-  it("degrade the guest if a release cannot end them, and end at the next check", async () => {
+  it("degrade the guest if a release cannot end them, and end at the next check", {
+    tags: "core",
+  }, async () => {
     const broken = join(lab.directory, "broken");
     const wrapper = ["sh", "-c", `test ! -e ${broken} && exec conntrack "$@"`, "sh"];
     const backend = lab.backend({ conntrack: inNetns(lab.netns("node"), wrapper) });

@@ -159,7 +159,9 @@ kernelSuite("established TCP connections of guests", () => {
     expect(await links.unexpected([], open, ["from"])).toEqual([]);
   });
 
-  it("leave no way for a SYN to skip the rules of a remote address's next holder", async () => {
+  it("leave no way for a SYN to skip the rules of a remote address's next holder", {
+    tags: "core",
+  }, async () => {
     const [caller, callee] = [ADDRESSES.routed1[0], ADDRESSES.far[0]];
     const [backend, table] = [lab.backend(), allGuests()];
     await backend.install(table);

@@ -184,7 +184,9 @@ kernelSuite("flows of guests", () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  it("records both ends of allowed and denied connections, without NAT", async () => {
+  it("records both ends of allowed and denied connections, without NAT", {
+    tags: "core",
+  }, async () => {
     await call("web", SERVICE, 80);
     await call("web", "fd30::3");
     await call("web", "10.30.0.1");

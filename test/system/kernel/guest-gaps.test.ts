@@ -101,7 +101,7 @@ kernelSuite("the gaps of guests", () => {
     for (const part of [host, far, a, b, lab]) await part?.[Symbol.asyncDispose]();
   });
 
-  it.each([
+  for (const [where, setUp, kind] of [
     ["an interface without an address", "true", BYPASS],
     ["a second interface", "ip address add 10.71.0.1/24 dev lan", UNKNOWN_LINK],
     [
@@ -114,17 +114,21 @@ kernelSuite("the gaps of guests", () => {
       "ip link del lan; ip link add lan up type bridge; ip address add 10.71.0.1/24 dev lan",
       UNKNOWN_LINK,
     ],
-  ])("reports macvlan on %s, and not the routed guest beside it", async (_, setUp, kind) => {
-    await host.sh(`ip link add lan up type veth peer name wire; ip link set wire up; ${setUp}`);
-    onTestFinished(async () => void (await host.sh("ip link del lan")));
-    for (const [at, guest] of [a, b].entries()) {
-      await host.sh(`ip link add mv link lan netns ${guest.host.netns} type macvlan mode bridge`);
-      await guest.sh(`ip address add 10.71.0.1${at}/24 dev mv; ip link set mv up`);
-    }
-    const backend = await bind([GUEST, "10.71.0.11"], { rules: "closed" });
-    expect(await a.peer.try({ ...SQL, address: "10.71.0.11" }, 10_000)).toBe("open");
-    expect([...(await backend.findGaps())]).toMatchObject([["10.71.0.11", { kind }]]);
-  });
+  ] as const) {
+    it(`reports macvlan on ${where}, and not the routed guest beside it`, {
+      tags: where === "an interface that the host shares" ? "core" : [],
+    }, async () => {
+      await host.sh(`ip link add lan up type veth peer name wire; ip link set wire up; ${setUp}`);
+      onTestFinished(async () => void (await host.sh("ip link del lan")));
+      for (const [at, guest] of [a, b].entries()) {
+        await host.sh(`ip link add mv link lan netns ${guest.host.netns} type macvlan mode bridge`);
+        await guest.sh(`ip address add 10.71.0.1${at}/24 dev mv; ip link set mv up`);
+      }
+      const backend = await bind([GUEST, "10.71.0.11"], { rules: "closed" });
+      expect(await a.peer.try({ ...SQL, address: "10.71.0.11" }, 10_000)).toBe("open");
+      expect([...(await backend.findGaps())]).toMatchObject([["10.71.0.11", { kind }]]);
+    });
+  }
 
   for (const program of ["iptables-nft", "iptables-legacy"]) {
     it(`finds an address local in ${program} only while nothing is exempt from masquerading`, async () => {
@@ -151,7 +155,9 @@ kernelSuite("the gaps of guests", () => {
     });
   }
 
-  it("follows nftables rules for each family as they change, and leaves out pods", async () => {
+  it("follows nftables rules for each family as they change, and leaves out pods", {
+    tags: "core",
+  }, async () => {
     const backend = await bind([GUEST, GUEST6], { rules: "open" });
     await host.nft(`table inet zones {
       chain public { ct status dnat masquerade; meta nfproto ipv4 oifname != "lo" masquerade; }

@@ -80,15 +80,19 @@ kernelSuite("the table of guests", () => {
     ["an enforced policy without allow rules", everyGuest(ISOLATED), false],
     ["closed bindings", everyGuest("closed"), false],
     ["unbound addresses in a closed network", {}, true],
-  ])("lets only the node's own traffic through for %s", async (_, guests, closesUnbound) => {
-    await install(guests, closesUnbound);
-    // The node's packets arrive only if neighbour discovery passes.
-    await lab.sh("node", "ip -6 neigh flush dev cni0", "ip -6 neigh flush dev routed1");
-    await check([...FROM_NODE, { from: "node", to: "bridged1", source: BRIDGE }], PATHS);
-    const bound = [...tableOf(guests).bindings];
-    const holders = new Map(bound.map(([address, { workload }]) => [address, workload]));
-    expect(await backend.current()).toEqual({ isEnforcing: true, holders });
-  });
+  ])(
+    "lets only the node's own traffic through for %s",
+    { tags: "core" },
+    async (_, guests, closesUnbound) => {
+      await install(guests, closesUnbound);
+      // The node's packets arrive only if neighbour discovery passes.
+      await lab.sh("node", "ip -6 neigh flush dev cni0", "ip -6 neigh flush dev routed1");
+      await check([...FROM_NODE, { from: "node", to: "bridged1", source: BRIDGE }], PATHS);
+      const bound = [...tableOf(guests).bindings];
+      const holders = new Map(bound.map(([address, { workload }]) => [address, workload]));
+      expect(await backend.current()).toEqual({ isEnforcing: true, holders });
+    },
+  );
 
   it("lets everything through for open bindings in a closed network", async () => {
     await install(everyGuest("open"));
@@ -109,7 +113,7 @@ kernelSuite("the table of guests", () => {
     expect(await backend.current()).toMatchObject({ isEnforcing: false });
   });
 
-  it("evaluates a connection through a Service by its real ends", async () => {
+  it("evaluates a connection through a Service by its real ends", { tags: "core" }, async () => {
     const through = (from: Probe["from"], to: keyof typeof SERVICES): Probe => ({
       from,
       to,
@@ -135,7 +139,7 @@ kernelSuite("the table of guests", () => {
     await check(passing, dropped);
   });
 
-  it("drops forged sources, also from a guest that has no binding", async () => {
+  it("drops forged sources, also from a guest that has no binding", { tags: "core" }, async () => {
     const foreign = ["192.0.2.1", "fd99::1"];
     const forged: Probe[] = [
       ...[ADDRESSES.routed2, ADDRESSES.far, foreign].flatMap((source): Probe[] => [
@@ -156,7 +160,9 @@ kernelSuite("the table of guests", () => {
     }
   });
 
-  it("gives a guest no way around its rules by link-local or broadcast addresses", async () => {
+  it("gives a guest no way around its rules by link-local or broadcast addresses", {
+    tags: "core",
+  }, async () => {
     const linkLocal = async (name: Probe["from"], address: string) => {
       const index = await lab.sh(name, "cat /sys/class/net/eth0/ifindex");
       return ["", `${address}%${index.trim()}`];
@@ -189,7 +195,9 @@ kernelSuite("the table of guests", () => {
     await check([{ from: "bridged1", to: "far" }], probes);
   });
 
-  it("keeps connections across changes and restarts, but not for an address's next holder", async () => {
+  it("keeps connections across changes and restarts, but not for an address's next holder", {
+    tags: "core",
+  }, async () => {
     const request = { from: "far", to: "routed1", sourcePort: 5000, port: 80 } as const;
     const reply = { from: "routed1", to: "far", sourcePort: 80, port: 5000 } as const;
     const connect = async () => {
@@ -225,7 +233,9 @@ kernelSuite("the table of guests", () => {
     backend = lab.backend();
   });
 
-  it("reports a bridge that skips netfilter, and guests that are not attached", async () => {
+  it("reports a bridge that skips netfilter, and guests that are not attached", {
+    tags: "core",
+  }, async () => {
     await install(everyGuest(ISOLATED));
     const gaps = async () =>
       [...(await backend.findGaps()).values()].map(({ detail }) => detail).join();

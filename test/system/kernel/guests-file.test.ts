@@ -106,7 +106,7 @@ kernelSuite("an agent with --guests", () => {
 
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
-  it("enforces a label rule between guests, and follows the file", async () => {
+  it("enforces a label rule between guests, and follows the file", { tags: "core" }, async () => {
     await expectCalls("open", "open");
     await ringwall("mode", "db", "enforced");
     await awaitCalls("open", "silent");
@@ -134,7 +134,9 @@ kernelSuite("an agent with --guests", () => {
     await allSynced();
   });
 
-  it("keeps the rules when the file is invalid, also across a restart", async () => {
+  it("keeps the rules when the file is invalid, also across a restart", {
+    tags: "core",
+  }, async () => {
     await writeFile(host.guestsFile, "db: nowhere\n");
     const doctor = () => ringwall("doctor");
     const namesReason = (text: string) => text.includes("is not an IP address");
@@ -150,47 +152,51 @@ kernelSuite("an agent with --guests", () => {
   const shortenJournal = async (size: number) => truncate(state("guests/journal"), size + 60);
   const removeFolder = () => rm(state("guests"), { recursive: true });
 
-  it.each([
+  for (const [what, event, damage] of [
     ["a shortened journal", "a reboot", shortenJournal],
     ["a shortened journal", "a restart", shortenJournal],
     ["a missing folder", "a reboot without the boot unit", removeFolder],
-  ])("keeps a quarantine despite %s after %s, and says why", async (_, event, damage) => {
-    // The first change after a start rewrites the journal, so the quarantine must be the second.
-    await ringwall("mode", "web", "simulation", "--wait");
-    await ringwall("mode", "web", "visibility", "--wait");
-    const { size } = await stat(state("guests/journal"));
-    await ringwall("quarantine", "db", "--wait");
-    await host.agent.crash();
-    await damage(size);
-    if (event !== "a restart") await host.nft("flush", "ruleset");
-    if (event === "a reboot") await runBootUnit(host.host.netns, state());
-    host.startAgent({ natsUrl: NO_BUS, args: ARGS });
-    await statusHas('"source":"file"');
-    const call = () => lab.probe("second", "db", SQL.port, SILENCE_MS);
-    expect(await call()).toBe("silent");
-    // A change to the table that the agent has found ends its wait for the lost policies.
-    await host.nft("add", "chain", "inet", "ringwall_guests", "foreign");
-    await eventually(
-      "the agent has its own table",
-      guestStatus,
-      (text) => /"bound":[12]/.test(text),
-      DEADLINE_MS,
-    );
-    expect(await call()).toBe("silent");
-    const reason = "the last stored policy is missing or damaged for db";
-    expect(await guestStatus()).toContain(reason);
-    expect(host.agent.log).toContain(`is incomplete or outdated: ${reason}`);
-    const status = `${process.execPath} ${MAIN} agent status --state-dir ${state()}`;
-    expect(await host.sh(status)).toMatch(/^fault .*\bdb\b.*closed until/m);
+  ] as const) {
+    it(`keeps a quarantine despite ${what} after ${event}, and says why`, {
+      tags: what === "a shortened journal" && event === "a reboot" ? "core" : [],
+    }, async () => {
+      // The first change after a start rewrites the journal, so the quarantine must be the second.
+      await ringwall("mode", "web", "simulation", "--wait");
+      await ringwall("mode", "web", "visibility", "--wait");
+      const { size } = await stat(state("guests/journal"));
+      await ringwall("quarantine", "db", "--wait");
+      await host.agent.crash();
+      await damage(size);
+      if (event !== "a restart") await host.nft("flush", "ruleset");
+      if (event === "a reboot") await runBootUnit(host.host.netns, state());
+      host.startAgent({ natsUrl: NO_BUS, args: ARGS });
+      await statusHas('"source":"file"');
+      const call = () => lab.probe("second", "db", SQL.port, SILENCE_MS);
+      expect(await call()).toBe("silent");
+      // A change to the table that the agent has found ends its wait for the lost policies.
+      await host.nft("add", "chain", "inet", "ringwall_guests", "foreign");
+      await eventually(
+        "the agent has its own table",
+        guestStatus,
+        (text) => /"bound":[12]/.test(text),
+        DEADLINE_MS,
+      );
+      expect(await call()).toBe("silent");
+      const reason = "the last stored policy is missing or damaged for db";
+      expect(await guestStatus()).toContain(reason);
+      expect(host.agent.log).toContain(`is incomplete or outdated: ${reason}`);
+      const status = `${process.execPath} ${MAIN} agent status --state-dir ${state()}`;
+      expect(await host.sh(status)).toMatch(/^fault .*\bdb\b.*closed until/m);
 
-    await host.agent.crash();
-    startAgent();
-    await ringwall("quarantine", "db", "--release", "--wait");
-    await allSynced();
-    await expectCalls("silent", "open");
-  });
+      await host.agent.crash();
+      startAgent();
+      await ringwall("quarantine", "db", "--release", "--wait");
+      await allSynced();
+      await expectCalls("silent", "open");
+    });
+  }
 
-  it("restores the rules after a reboot without the control plane", async () => {
+  it("restores the rules after a reboot without the control plane", { tags: "core" }, async () => {
     expect(await host.agent.stop()).toBe(0);
     await plane.stop();
     await host.nft("flush", "ruleset");

@@ -54,39 +54,49 @@ kernelSuite("a host that gets a tighter policy during a fault", () => {
     );
   const synced = () => status("it is SYNCED", ({ state }) => state === AgentState.SYNCED);
 
-  it.each([
+  for (const [what, words] of [
     ["has no memory", "netlink: Error: Could not process rule: Cannot allocate memory"],
     ["has no buffers", "Error: Could not process rule: No buffer space available"],
     ["refuses everything", "Error: Could not process rule: Invalid argument"],
     ["is not there", undefined],
-  ])("applies it once nft recovers, if nft %s for a while", async (_what, words) => {
-    await (words === undefined ? host.faultyNft.vanish() : host.faultyNft.fail(words));
-    await estate.declare("after");
-    const failing = await degraded(words ?? "was not found on this host");
-    expect(failing?.parkedDigests).toEqual([]);
-    expect(await isOpen()).toBe(true);
-    await host.faultyNft.fix();
-    await estate.settled("after");
-    expect((await synced())?.parkedDigests).toEqual([]);
-  });
+  ] as const) {
+    it(`applies it once nft recovers, if nft ${what} for a while`, {
+      tags: what === "has no memory" ? "core" : [],
+    }, async () => {
+      await (words === undefined ? host.faultyNft.vanish() : host.faultyNft.fail(words));
+      await estate.declare("after");
+      const failing = await degraded(words ?? "was not found on this host");
+      expect(failing?.parkedDigests).toEqual([]);
+      expect(await isOpen()).toBe(true);
+      await host.faultyNft.fix();
+      await estate.settled("after");
+      expect((await synced())?.parkedDigests).toEqual([]);
+    });
+  }
 
-  it.each([
+  for (const [what, fail] of [
     ["is full", (disk: GuardedHost["disk"]) => disk.fill()],
     ["is read-only", async (disk: GuardedHost["disk"]) => disk.protect(true)],
-  ])("applies it although its disk %s, reports that, and stores it later", async (_what, fail) => {
-    await fail(host.disk);
-    await estate.declare("after");
-    await estate.settled("after");
-    await degraded("in force, but not stored");
-    host.disk.protect(false);
-    await host.disk.empty();
-    await synced();
-    expect(await host.reboot()).toBe(true);
-    expect(await isOpen()).toBe(false);
-    host.startAgent();
-  });
+  ] as const) {
+    it(`applies it although its disk ${what}, reports that, and stores it later`, {
+      tags: what === "is full" ? "core" : [],
+    }, async () => {
+      await fail(host.disk);
+      await estate.declare("after");
+      await estate.settled("after");
+      await degraded("in force, but not stored");
+      host.disk.protect(false);
+      await host.disk.empty();
+      await synced();
+      expect(await host.reboot()).toBe(true);
+      expect(await isOpen()).toBe(false);
+      host.startAgent();
+    });
+  }
 
-  it("is DEGRADED while it cannot restore rules that another program has deleted", async () => {
+  it("is DEGRADED while it cannot restore rules that another program has deleted", {
+    tags: "core",
+  }, async () => {
     await estate.declare("after");
     await estate.settled("after");
     await host.faultyNft.fail("Error: Could not process rule: Invalid argument");

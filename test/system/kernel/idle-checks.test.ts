@@ -90,7 +90,9 @@ kernelSuite("drift checks on an idle host", () => {
     expect(await costOf(50)).toEqual({ bytes: few.bytes, started: 0 });
   });
 
-  it("repairs each harmful edit at the very next check, in any order", async () => {
+  it("repairs each harmful edit at the very next check, in any order", {
+    tags: "core",
+  }, async () => {
     const backend = await start(2);
     const edits = [...HARMLESS, ...HARMFUL];
     const orders = fc.shuffledSubarray(edits, { minLength: edits.length });

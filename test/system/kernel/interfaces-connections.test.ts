@@ -147,9 +147,10 @@ kernelSuite("open connections that need an interface", () => {
     await lab?.[Symbol.asyncDispose]();
   });
 
-  it.each([false, true])(
-    "stop in both directions without the tunnel, and resume with a new one: cutting %s",
-    async (cutEstablished) => {
+  for (const cutEstablished of [false, true]) {
+    it(`stop in both directions without the tunnel, and resume with a new one: cutting ${cutEstablished}`, {
+      tags: !cutEstablished ? "core" : [],
+    }, async () => {
       startAgent(cutEstablished);
       await enforce(
         policy(...allow("80", ["wg0"]), ...allow("8080-8081", ["wg*"]), ...allow("123")),
@@ -161,8 +162,8 @@ kernelSuite("open connections that need an interface", () => {
       expect((await host.chainPackets()).get("not on its interface")).toBeGreaterThan(0n);
       await addTunnel();
       expect(await links.unexpected([...bound, ...others])).toEqual([]);
-    },
-  );
+    });
+  }
 
   it("stop if the rule names the port to which they are redirected", async () => {
     await enforce(policy(...allow("4222", ["wg0"]), ...allow("8082")));

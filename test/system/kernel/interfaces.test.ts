@@ -102,7 +102,9 @@ kernelSuite("rules with interfaces", () => {
   afterEach(() => host.remove());
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
-  it("admits a late or recreated tunnel, but not its addresses on the uplink", async () => {
+  it("admits a late or recreated tunnel, but not its addresses on the uplink", {
+    tags: "core",
+  }, async () => {
     const spoofed = { ...toNode("far"), source: TUNNEL.far };
     const tunnelled = { ...spoofed, dial: TUNNEL.node };
     await enforce(policy(through([])));

@@ -42,7 +42,9 @@ kernelSuite("a Kubernetes node", () => {
     expect(await lab.nft("node", "list set inet ringwall dns_clients4")).toContain(client);
   });
 
-  it("lets calls to Services reach IPVS once kube-proxy uses it, and still guards its listeners", async () => {
+  it("lets calls to Services reach IPVS once kube-proxy uses it, and still guards its listeners", {
+    tags: "core",
+  }, async () => {
     const entries = (addresses: readonly string[]) => addresses.map((address) => ({ address }));
     const backend = lab.backend({
       listInterfaces: () => ({ eth0: entries(ADDRESSES.node), "kube-ipvs0": entries(SERVICE) }),

@@ -71,34 +71,33 @@ kernelSuite("an operator who is locked out by their own change", () => {
     DEADLINE_MS,
   );
 
-  it(
-    "regains access when the policy cut the agent off from NATS, even after an agent crash",
-    async () => {
-      // Like the outer packets of an overlay, untracked replies match no established connection.
-      await host.nft(
-        "add table ip overlay; " +
-          "add chain ip overlay in { type filter hook prerouting priority raw; }; " +
-          "add rule ip overlay in tcp sport 4222 notrack",
-      );
-      await plane.must(["mode", "db-1", "enforced", "--confirm-within", "8s"]);
-      await becomes("silent");
-      await host.stopAgent("crash");
-      const agent = host.startAgent();
-      await becomes("open");
-      await eventually(
-        "the agent has a session and no rollback is pending",
-        async () =>
-          (await agent.status())?.phase === "open" && !existsSync(join(host.stateDir, "rollback")),
-        Boolean,
-        DEADLINE_MS,
-      );
-      await plane.synced(1);
-      expect(await plane.must(["status"])).not.toContain("confirmation");
-      expect(await reach(ANSWER_MS)).toBe("open");
-      await host.nft("delete table ip overlay");
-    },
-    DEADLINE_MS,
-  );
+  it("regains access when the policy cut the agent off from NATS, even after an agent crash", {
+    tags: "core",
+    timeout: DEADLINE_MS,
+  }, async () => {
+    // Like the outer packets of an overlay, untracked replies match no established connection.
+    await host.nft(
+      "add table ip overlay; " +
+        "add chain ip overlay in { type filter hook prerouting priority raw; }; " +
+        "add rule ip overlay in tcp sport 4222 notrack",
+    );
+    await plane.must(["mode", "db-1", "enforced", "--confirm-within", "8s"]);
+    await becomes("silent");
+    await host.stopAgent("crash");
+    const agent = host.startAgent();
+    await becomes("open");
+    await eventually(
+      "the agent has a session and no rollback is pending",
+      async () =>
+        (await agent.status())?.phase === "open" && !existsSync(join(host.stateDir, "rollback")),
+      Boolean,
+      DEADLINE_MS,
+    );
+    await plane.synced(1);
+    expect(await plane.must(["status"])).not.toContain("confirmation");
+    expect(await reach(ANSWER_MS)).toBe("open");
+    await host.nft("delete table ip overlay");
+  });
 
   it(
     "stays locked out by a change that was confirmed",

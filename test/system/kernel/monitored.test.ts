@@ -128,7 +128,9 @@ function monitored(launcher: readonly string[]): void {
 
   afterEach(() => unwatch());
 
-  it("finds no drift in the agent's own changes", async () => {
+  it("finds no drift in the agent's own changes", {
+    tags: launcher !== APART ? "core" : [],
+  }, async () => {
     expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
     expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
   });
@@ -225,11 +227,15 @@ function monitored(launcher: readonly string[]): void {
     expect(await server.backend.repairDrift(policy)).toEqual(NO_DRIFT);
   });
 
-  it.each(["SIGSTOP", "SIGKILL"] as const)("does not trust the monitor after %s", async (name) => {
-    await signal("monitor", name);
-    await tamper();
-    await expectRepair();
-  });
+  for (const name of ["SIGSTOP", "SIGKILL"] as const) {
+    it(`does not trust the monitor after ${name}`, {
+      tags: launcher !== APART && name === "SIGKILL" ? "core" : [],
+    }, async () => {
+      await signal("monitor", name);
+      await tamper();
+      await expectRepair();
+    });
+  }
 
   it("reports a change that a killed monitor has missed, also the tenth time", async () => {
     for (let round = 0; round < 10; round += 1) {

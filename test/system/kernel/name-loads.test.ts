@@ -186,14 +186,16 @@ kernelSuite("name sets in loads", () => {
     }
   });
 
-  it("boots with empty sets", async () => {
+  it("boots with empty sets", { tags: "core" }, async () => {
     await lab.sh("node", "nft delete table inet ringwall", `nft -f ${lab.directory}/boot.nft`);
     expect(await clients[0]?.call("reach", KNOWN, PORT, SILENCE_MS)).toEqual([]);
     expect(await perform("repair")).toEqual([0, 0]);
     await expectReach(KNOWN);
   });
 
-  it("closes a removed pattern for new connections, and fills it when it returns", async () => {
+  it("closes a removed pattern for new connections, and fills it when it returns", {
+    tags: "core",
+  }, async () => {
     const talk = () => Promise.all(clients.map((client) => client.call("talk", KNOWN[0], PORT)));
     expect(await talk()).toEqual([true, true]);
     expect(await perform("update", allowing("*.other.test"))).toBe("changed rules");

@@ -165,7 +165,9 @@ kernelSuite("the hooks of a Kubernetes node", () => {
     expect(members).toMatchObject(ADDRESSES.far.map((source) => ({ source, port: 22 })));
   });
 
-  it("stop an unanswered flow to a published port that is older than the tables", async () => {
+  it("stop an unanswered flow to a published port that is older than the tables", {
+    tags: "core",
+  }, async () => {
     // An entry has room for labels only if some rule used them when it began.
     await lab.nft("node", `${publishing(-100)}\ntable inet spy { chain c { ct label set 1; }; }`);
     const flow = { ...DENIED, sourcePort: 19_000 };

@@ -206,9 +206,10 @@ kernelSuite("ordered rules", () => {
     await server.nft("delete table ip ports");
   });
 
-  it.each([4, 6] as const)(
-    "filters outbound IPv%i, except replies and always-send",
-    async (family) => {
+  for (const family of [4, 6] as const) {
+    it(`filters outbound IPv${family}, except replies and always-send`, {
+      tags: family === 4 ? "core" : [],
+    }, async () => {
       await server.enforce(
         withOrdered(enforced([{ to: "tcp 80", from: EVERYBODY }]), [
           ["out", "admin", "deny", "tcp/81", EVERYBODY],
@@ -228,8 +229,8 @@ kernelSuite("ordered rules", () => {
       expect((await server.counters()).outboundWouldDrops).toContainEqual(
         expect.objectContaining({ source: other.address(family), port: 80 }),
       );
-    },
-  );
+    });
+  }
 
   it("evaluates a route's endpoint, not its virtual address", async () => {
     const route = (outbound: string, v4: string, to: Machine) => ({
@@ -248,7 +249,9 @@ kernelSuite("ordered rules", () => {
     await expectReach(server, [virtual(1), virtual(2)], [virtual(3)]);
   });
 
-  it("opens the agent's ports to its user only, and follows a change of ports", async () => {
+  it("opens the agent's ports to its user only, and follows a change of ports", {
+    tags: "core",
+  }, async () => {
     const policy = withOrdered(enforced([]), [CLOSED_OUT]);
     const uid = process.geteuid?.() ?? 0;
     await server.enforce(policy);

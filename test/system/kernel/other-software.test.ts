@@ -81,7 +81,9 @@ kernelSuite("a host with rules from other software", () => {
       expect((await server.counters()).rulePackets.get("rule-0/tcp")).toBeGreaterThanOrEqual(2n);
     });
 
-    it("opens neither the delivered port itself nor intercepted traffic to another host", async () => {
+    it("opens neither the delivered port itself nor intercepted traffic to another host", {
+      tags: "core",
+    }, async () => {
       await server.enforce(enforced([{ to: "tcp 80,443", from: [friend.cidr()] }]));
       const route = ["ip", "route", "add", ELSEWHERE, "via", server.address()];
       const [ip = "ip", ...args] = inNetns(friend.host.netns, route);

@@ -69,7 +69,9 @@ kernelSuite("rules that name the host's own addresses", () => {
     },
   );
 
-  it("filters published ports in both families, and leaves routed traffic alone", async () => {
+  it("filters published ports in both families, and leaves routed traffic alone", {
+    tags: "core",
+  }, async () => {
     using server = new DnsPeer(lab.netns("routed1"));
     using far = new DnsPeer(lab.netns("far"));
     for (const name of ["node", "far", "routed1"])

@@ -10,6 +10,7 @@ const POLICIES = 20;
 
 kernelSuite("compiled ordered rules", () => {
   it("decide packets of every protocol as the oracle does", {
+    tags: "core",
     timeout: 300_000,
   }, async () => {
     await using lab = await PacketLab.open();
@@ -18,19 +19,18 @@ kernelSuite("compiled ordered rules", () => {
     }
   });
 
-  it.each([
+  for (const [first, last] of [
     [1, 5],
     [6, POLICIES],
-  ])(
-    "treat guests, host-network pods and services as the oracle, explain and tests do, in policies %i to %i",
-    {
+  ] as const) {
+    it(`treat guests, host-network pods and services as the oracle, explain and tests do, in policies ${first} to ${last}`, {
+      tags: first === 1 ? "core" : [],
       timeout: 300_000,
-    },
-    async (first, last) => {
+    }, async () => {
       await using lab = await ClusterLab.open();
       for (let seed = FIRST_SEED + first - 1; seed < FIRST_SEED + last; seed++) {
         expect((await lab.findDisagreements(seed)).slice(0, 10), `seed ${seed}`).toEqual([]);
       }
-    },
-  );
+    });
+  }
 });

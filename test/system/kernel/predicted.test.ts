@@ -40,7 +40,9 @@ kernelSuite("flows that were recorded in simulation", () => {
     await lab?.[Symbol.asyncDispose]();
   });
 
-  it("are dropped in enforced mode exactly if they were recorded as not allowed", async () => {
+  it("are dropped in enforced mode exactly if they were recorded as not allowed", {
+    tags: "core",
+  }, async () => {
     const [friend, stranger] = callers;
     const rules = [
       { to: "tcp 80,443", from: [friend?.cidr(4) ?? "", "fd00:1::/64"] },

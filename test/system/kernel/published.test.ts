@@ -72,9 +72,10 @@ kernelSuite("ports that a host publishes for a container", () => {
     address: server.address(family),
   });
 
-  it.each([4, 6] as const)(
-    "admit only the callers that a rule allows, on IPv%i",
-    async (family) => {
+  for (const family of [4, 6] as const) {
+    it(`admit only the callers that a rule allows, on IPv${family}`, {
+      tags: family === 4 ? "core" : [],
+    }, async () => {
       const from = [friend.cidr(family)];
       await server.enforce(
         enforced([
@@ -90,8 +91,8 @@ kernelSuite("ports that a host publishes for a container", () => {
         expect(await stranger.peer.try(to(port, family, protocol))).toBe("silent");
       }
       expect(await stranger.peer.try(to(2222, family), ANSWER_MS)).toBe("open");
-    },
-  );
+    });
+  }
 
   it("are matched by the dialled port, not the container's port", async () => {
     await server.enforce(enforced([{ to: "tcp 80", from: [friend.cidr()] }]));

@@ -146,7 +146,9 @@ kernelSuite("open connections under a quarantine", () => {
     ["the quarantined host", (policy: WorkloadPolicy) => quarantined(policy, "node")],
     ["an enforced peer", (policy: WorkloadPolicy) => denying(policy, "far")],
   ])("%s", (_, isolate) => {
-    it("cuts both directions, also through NAT, except on always-accept and always-send ports", async () => {
+    it("cuts both directions, also through NAT, except on always-accept and always-send ports", {
+      tags: "core",
+    }, async () => {
       await enforce(OPEN);
       const cut = await links.open(
         ...bothWays("node", "far"),
@@ -234,9 +236,10 @@ kernelSuite("open connections under a quarantine", () => {
     expect(await links.unexpected(kept, cut)).toEqual([]);
   });
 
-  it.each([1, 0])(
-    "a quarantined host forwards nothing, with bridge-nf-call-iptables=%i",
-    async (value) => {
+  for (const value of [1, 0]) {
+    it(`a quarantined host forwards nothing, with bridge-nf-call-iptables=${value}`, {
+      tags: value === 0 ? "core" : [],
+    }, async () => {
       await setBridgeFilter(value);
       await enforce(OPEN);
       const cut = await links.open(
@@ -253,8 +256,8 @@ kernelSuite("open connections under a quarantine", () => {
       await links.open({ from: "bridged2", to: "bridged1" });
       await enforce(OPEN);
       expect(await ping("bridged1", "far", 30)).toBe(true);
-    },
-  );
+    });
+  }
 
   it("keeps connections from an allowed caller, but not those to it", async () => {
     await enforce(OPEN);
@@ -269,7 +272,9 @@ kernelSuite("open connections under a quarantine", () => {
     expect(await links.unexpected([], kept)).toEqual([]);
   });
 
-  it("holds after a drift repair, a boot and a restart, and leaves nothing behind", async () => {
+  it("holds after a drift repair, a boot and a restart, and leaves nothing behind", {
+    tags: "core",
+  }, async () => {
     await setBridgeFilter(0);
     await enforce(OPEN);
     const open = () => links.open(...bothWays("node", "far"), ...bothWays("bridged1", "bridged2"));
@@ -324,7 +329,9 @@ kernelSuite("open connections under a quarantine", () => {
   });
 
   describe.each(["routed1", "bridged1"] as const)("the quarantined guest %s", (guest) => {
-    it("keeps only the connections from its host and from an allowed caller", async () => {
+    it("keeps only the connections from its host and from an allowed caller", {
+      tags: guest === "bridged1" ? "core" : [],
+    }, async () => {
       startAgent({ compile: { ...COMPILE, hasGuests: true } });
       await enforce(OPEN);
       await enforceGuests({ [guest]: OPEN, routed2: OPEN });

@@ -94,7 +94,9 @@ kernelSuite("a quarantine, with real packets", () => {
 
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
-  it("cuts the host off in both directions, except from the forensics host", async () => {
+  it("cuts the host off in both directions, except from the forensics host", {
+    tags: "core",
+  }, async () => {
     await expectBlocked([]);
     const held = PAIRS.filter(({ from, to }) => from === "web" || to === "web");
     for (const { from, to } of held) {
@@ -116,7 +118,9 @@ kernelSuite("a quarantine, with real packets", () => {
     await expectBlocked(["web>db", "web>lab", "web>office", "db>web", "office>web"]);
   });
 
-  it("holds at enforced peers when the host drops its rules, labels and addresses", async () => {
+  it("holds at enforced peers when the host drops its rules, labels and addresses", {
+    tags: "core",
+  }, async () => {
     await web.stopAgent();
     web.startAgent({ args: ["--addresses", "10.1.0.99"] });
     await plane.must(["workload", "admit", "web", ...ADMITTED, "--replace", "role=other"]);
@@ -127,7 +131,7 @@ kernelSuite("a quarantine, with real packets", () => {
     await expectBlocked(["web>db", "web>lab", "db>web"]);
   });
 
-  it("ends with --release", async () => {
+  it("ends with --release", { tags: "core" }, async () => {
     web.startAgent();
     await plane.must(["quarantine", "web", "--release", "--wait=60"]);
     await expectBlocked([]);

@@ -316,7 +316,9 @@ kernelSuite("resets", () => {
       expect(warnings).toEqual([]);
     });
 
-    it("let no data through while the server cannot be told, and answer no new connection", async () => {
+    it("let no data through while the server cannot be told, and answer no new connection", {
+      tags: "core",
+    }, async () => {
       const [id = ""] = await openInbound(TO_ROUTED);
       await silence("routed1", "tcp flags & syn == syn");
       await enforce(allowing());

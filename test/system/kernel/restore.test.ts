@@ -88,7 +88,10 @@ kernelSuite("restores and rollbacks, with real packets", () => {
     expect((await lab.json("status")).waiting).toBeNull();
   }, 480_000);
 
-  it("keeps a quarantine that was made after the backup, or names it", async () => {
+  it("keeps a quarantine that was made after the backup, or names it", {
+    tags: "core",
+    timeout: 480_000,
+  }, async () => {
     await enforce();
     await plane.must(["backup", archive]);
     const accept = ["accept-state", "--expect-commits", `${(await messages()).length}`];
@@ -118,7 +121,7 @@ kernelSuite("restores and rollbacks, with real packets", () => {
 
     await plane.must(["quarantine", "web", "--release"]);
     await expect.poll(() => reach(ALLOWED), POLL).toBe("open");
-  }, 480_000);
+  });
 
   it("delivers a quarantine to a host that lacks a commit whose rollback an author obstructs", async () => {
     await enforce();

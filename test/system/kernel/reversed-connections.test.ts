@@ -161,7 +161,9 @@ kernelSuite("connections that conntrack has reversed", () => {
       await expectStreams(kept, denied);
     });
 
-    it("admits neither a denied caller's old connection nor a bare ACK", async () => {
+    it("admits neither a denied caller's old connection nor a bare ACK", {
+      tags: "core",
+    }, async () => {
       const cut = await open(tcp("far", "node"), { ...tcp("far", "node"), sourcePort: 443 });
       expect(await passesAck("far", "node")).toBe(true);
       await enforce(policy());

@@ -82,7 +82,9 @@ kernelSuite("outbound routing", () => {
     }
   });
 
-  it("sends no new connection to a removed endpoint, and keeps existing ones", async () => {
+  it("sends no new connection to a removed endpoint, and keeps existing ones", {
+    tags: "core",
+  }, async () => {
     await enforce(canary([1, 2]));
     const keys = Array.from({ length: 20 }, (_, index) => `held${index}`);
     const names = await Promise.all(keys.map((key) => caller.peer.hold(key, tcp)));
@@ -123,7 +125,7 @@ kernelSuite("outbound routing", () => {
     expect(await caller.peer.spread({ ...tcp, address: V6 }, 50)).toEqual({ s2: 50 });
   });
 
-  it("rejects connections that have no endpoint immediately", async () => {
+  it("rejects connections that have no endpoint immediately", { tags: "core" }, async () => {
     await enforce(route({ key: "", weight: 100, endpoints: [] }));
     for (const address of [V4, V6]) {
       expect(await caller.peer.try({ protocol: "tcp", address, port: 5432 })).toBe("refused");

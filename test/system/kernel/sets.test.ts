@@ -69,7 +69,7 @@ kernelSuite("updating peer sets", () => {
     await noDrift(...from);
   });
 
-  it("widens and narrows a prefix in place, back and forth", async () => {
+  it("widens and narrows a prefix in place, back and forth", { tags: "core" }, async () => {
     const rest = ["172.16.0.0/12", "192.168.0.0/24"];
     await peers("10.9.9.0/24", ...rest);
     await expectSilent(call());
@@ -199,7 +199,7 @@ kernelSuite("updating peer sets", () => {
     await server.nft("delete", "table", "arp", "theirs");
   });
 
-  it("falls back to a full load when the live set has drifted", async () => {
+  it("falls back to a full load when the live set has drifted", { tags: "core" }, async () => {
     await peers("10.2.3.4/32", "10.2.3.5/32");
     const [set = ""] = /r\d+_hosts4/.exec(await server.nft("list", "sets")) ?? [];
     await server.nft("delete", "element", "inet", "ringwall", set, "{ 10.2.3.5 }");

@@ -150,7 +150,7 @@ kernelSuite("a guest on a shared bridge", () => {
     ],
     ["without a policy", { bridged1: "closed" }, 0],
     ["listed by its IPv6 address", { bridged1: ISOLATED }, 1],
-  ])("is closed at all its addresses if it is %s", async (_, guests, family) => {
+  ])("is closed at all its addresses if it is %s", { tags: "core" }, async (_, guests, family) => {
     await install(guests, family);
     // An unlisted IPv4 address is closed from its next ARP message on.
     if (family === 1)

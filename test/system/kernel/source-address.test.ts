@@ -108,7 +108,9 @@ kernelSuite("an agent whose addresses change", () => {
       expect(await sockets("established")).toBe(before);
     });
 
-    it("reconnects and is denied again when its only address is replaced", async () => {
+    it("reconnects and is denied again when its only address is replaced", {
+      tags: family === 4 ? "core" : [],
+    }, async () => {
       await machine.sh(`${removeAddress()}; ${addNextAddress()}; ${route}`);
       await expectDenied();
     });

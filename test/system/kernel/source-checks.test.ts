@@ -52,7 +52,9 @@ kernelSuite("source checks", () => {
       );
     });
 
-    it("no guest reaches the tunnel of any node, and its own tunnel still works", async () => {
+    it("no guest reaches the tunnel of any node, and its own tunnel still works", {
+      tags: "core",
+    }, async () => {
       const backend = lab.backend();
       backend.followFleet({ all: [], nodes: [`${SECOND[0]}/32`, `${SECOND[1]}/128`] });
       const attacks = ["routed1", "bridged1", "bridged2"].flatMap((from) => [

@@ -103,7 +103,7 @@ kernelSuite("the table contract", () => {
       }
     });
 
-    it("keeps the previous table if nft refuses the next", async () => {
+    it("keeps the previous table if nft refuses the next", { tags: "core" }, async () => {
       const broken = withRule("jump nowhere");
       expect(await driver.check(next)).toMatchObject({ ok: true });
       expect(await driver.check(broken)).toMatchObject({ ok: false });

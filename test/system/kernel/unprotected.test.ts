@@ -72,7 +72,10 @@ kernelSuite("hosts that are not protected", () => {
 
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
-  it("a host with the default backend is `not enforcing` until its port is closed", async () => {
+  it("a host with the default backend is `not enforcing` until its port is closed", {
+    tags: "core",
+    timeout: 240_000,
+  }, async () => {
     const env = { ...cleanEnvironment(), RINGWALL_KEYS: plane.nats.keysOf("everything") };
     const args = ["agent", "run", "--nats-url", BUS_URLS.v4, "--workload", "web"];
     const plain = spawn(...cliOn(web, ...args), { stdio: ["ignore", "pipe", "ignore"], env });
@@ -116,9 +119,12 @@ kernelSuite("hosts that are not protected", () => {
     await expect.poll(async () => (await lab.json("status")).notEnforcing, WAIT).toBeUndefined();
     expect(await call(office, web.address(), SILENT_MS)).toBe("silent");
     expect(saying({ log: agent.log, ...(await readOutputs()) })).toEqual([]);
-  }, 240_000);
+  });
 
-  it("a quarantine whose bridge table does not load is DEGRADED until it does", async () => {
+  it("a quarantine whose bridge table does not load is DEGRADED until it does", {
+    tags: "core",
+    timeout: 240_000,
+  }, async () => {
     const nft = lab.file("nft");
     const refuse = () => writeFile(`${nft}.refuses`, "");
     await writeFile(nft, NFT_WITHOUT_BRIDGES, { mode: 0o755 });
@@ -168,7 +174,7 @@ kernelSuite("hosts that are not protected", () => {
     expect(await call(guest, OTHER_GUEST, DEADLINE_MS)).toBe("open");
     await plane.must(["quarantine", "web", "--release", "--wait=60"]);
     expect(await state()).toBe("SYNCED");
-  }, 240_000);
+  });
 
   it("a host that cannot report its addresses is DEGRADED until it can", async () => {
     const file = lab.file("annotations");

@@ -183,7 +183,7 @@ afterAll(async () => {
 describe("alerts", () => {
   chained();
 
-  it("alerts test reports whether a notification arrives", async () => {
+  it("alerts test reports whether a notification arrives", { tags: "core" }, async () => {
     const { id } = JSON.parse(await until(/delivered/, "alerts", "test", "chat", "--json"));
     expect(await arrival("test", "firing")).toMatchObject({ id });
     for (const [sink, problem] of [
@@ -206,7 +206,7 @@ describe("alerts", () => {
     expect(outcome.stdout + outcome.stderr).toContain(message);
   });
 
-  it("a certificate that expires soon fires", async () => {
+  it("a certificate that expires soon fires", { tags: "core" }, async () => {
     await arrival(
       "certificate-expiring",
       "firing",
@@ -214,7 +214,7 @@ describe("alerts", () => {
     );
   });
 
-  it("a host that cannot install its policy fires as degraded", async () => {
+  it("a host that cannot install its policy fires as degraded", { tags: "core" }, async () => {
     const script = await scriptOf("b-1");
     await rm(script);
     await mkdir(script);
@@ -222,7 +222,7 @@ describe("alerts", () => {
     await arrival("host-degraded", "firing", /b-1/);
   });
 
-  it("a rollback fires, and status shows the sinks that fail", async () => {
+  it("a rollback fires, and status shows the sinks that fail", { tags: "core" }, async () => {
     const service = { kind: "Service", name: "s", entries: [{ protocol: "tcp", ports: [1] }] };
     await apply([service], "--confirm-within", "5s");
     await kill("b-1");
@@ -236,12 +236,12 @@ describe("alerts", () => {
     ]);
   });
 
-  it("a silent host fires as offline, and is no longer degraded", async () => {
+  it("a silent host fires as offline, and is no longer degraded", { tags: "core" }, async () => {
     await arrival("host-offline", "firing", /b-1/);
     await arrival("host-degraded", "resolved");
   });
 
-  it("an enforced host with the file backend fires as degraded", async () => {
+  it("an enforced host with the file backend fires as degraded", { tags: "core" }, async () => {
     await until(/./, "mode", "m-1", "enforced", "--expect-closed=1");
     expect(await arrival("host-degraded", "firing", /m-1/)).toMatchObject({
       subjects: [{ id: "m-1", detail: expect.stringMatching(/only writes its rules to a file/) }],
@@ -290,7 +290,9 @@ describe("alerts", () => {
     expect(renewed?.alertId).toBe(certificate?.alertId);
   });
 
-  it("sinks got only their own events, and the secret URL was never printed", () => {
+  it("sinks got only their own events, and the secret URL was never printed", {
+    tags: "core",
+  }, () => {
     const others = received.filter(({ path }) => path !== SECRET_PATH);
     expect(new Set(others.map(({ path, body }) => `${path} ${body.event}`))).toEqual(
       new Set(["/pager test", "/pager commit-rolled-back"]),

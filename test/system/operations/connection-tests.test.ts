@@ -49,7 +49,9 @@ describe("connection tests", () => {
     return stderr;
   };
 
-  it("block apply, rollback, label, delete and plan when the change breaks them", async () => {
+  it("block apply, rollback, label, delete and plan when the change breaks them", {
+    tags: "core",
+  }, async () => {
     expect(await refused(["apply", "-f", "-"], ruleset(5433))).toContain(
       "5432/tcp does not pass from web-1 to db-1: no rule allows it; nearest is",
     );
@@ -72,7 +74,9 @@ describe("connection tests", () => {
     expect(tested.stdout).toContain("22/tcp passes from web-1 to db-1: allowed by ruleset");
   });
 
-  it("are checked even if no host is enforced, and an override is recorded in the history", async () => {
+  it("are checked even if no host is enforced, and an override is recorded in the history", {
+    tags: "core",
+  }, async () => {
     expect(await plane.must(["test"])).toContain("2 tests: all passed");
     const expects = (verdict: string) =>
       plane.ringwall(["explain", "web-1", "db-1", "22/tcp", "--expect-verdict", verdict]);

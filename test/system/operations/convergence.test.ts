@@ -40,7 +40,7 @@ const apply = (port: number, ...more: string[]) =>
   plane.ringwall(["apply", "-f", "-", "--wait=10", ...more], rules(port));
 
 describe("--wait", () => {
-  it("exits with 0 once the only affected host has the change", async () => {
+  it("exits with 0 once the only affected host has the change", { tags: "core" }, async () => {
     const { code, stdout } = await apply(5433, "--wait=60");
     expect({ code, stdout }).toMatchObject({
       code: 0,
@@ -48,7 +48,9 @@ describe("--wait", () => {
     });
   });
 
-  it("exits with 7 and names the host that refused the policy, also on a retry", async () => {
+  it("exits with 7 and names the host that refused the policy, also on a retry", {
+    tags: "core",
+  }, async () => {
     for (const _try of [1, 2]) {
       const { code, stdout, stderr } = await apply(REFUSED_PORT);
       expect(code).toBe(7);
@@ -58,7 +60,7 @@ describe("--wait", () => {
     }
   });
 
-  it("agrees with status and trace about a refusal", async () => {
+  it("agrees with status and trace about a refusal", { tags: "core" }, async () => {
     const status = JSON.parse(await plane.must(["status", "--json"]));
     expect(status.convergence).toMatchObject({ converged: false, agents: 3, acked: 2 });
     expect(await plane.must(["trace"])).toMatch(/acked +0\/1/);

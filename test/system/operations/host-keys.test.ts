@@ -70,7 +70,9 @@ function counted(name: string): Promise<number> {
 }
 
 describe("the keys of a host", { timeout: 120_000 }, () => {
-  it("are renewed when they are old, and a copy of the old ones is detected", async () => {
+  it("are renewed when they are old, and a copy of the old ones is detected", {
+    tags: "core",
+  }, async () => {
     const [home, copy] = [join(plane.directory, "host"), join(plane.directory, "copy")];
     await joinWith(home);
     await age(home);
@@ -95,7 +97,9 @@ describe("the keys of a host", { timeout: 120_000 }, () => {
     await host.stop();
   });
 
-  it("stop working once they are revoked, and the host can join again", async () => {
+  it("stop working once they are revoked, and the host can join again", {
+    tags: "core",
+  }, async () => {
     const home = join(plane.directory, "again");
     await joinWith(home);
     const revoked = run(home);

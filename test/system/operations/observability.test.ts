@@ -76,17 +76,18 @@ function findAdvice(alert: string): string | undefined {
 }
 
 describe("the alert rules", () => {
-  it.each(rules.map((rule) => [rule.alert, rule] as const))(
-    "%s queries only existing metrics and has a runbook section",
-    (alert, { expr, labels, annotations }) => {
+  for (const { alert, expr, labels, annotations } of rules) {
+    it(`${alert} queries only existing metrics and has a runbook section`, {
+      tags: /^Ringwall(ServerUnhealthy|Quorum)/.test(alert) ? [] : "core",
+    }, () => {
       expect(strangers(expr)).toEqual([]);
       expect(["critical", "warning", "info"]).toContain(labels.severity);
       expect(annotations.runbook).toBe(`docs/runbook.md#${alert.toLowerCase()}`);
       expect(findAdvice(alert)).toMatch(ADVICE);
-    },
-  );
+    });
+  }
 
-  it("cover an outage of each required service, and certificate expiry", () => {
+  it("cover an outage of each required service, and certificate expiry", { tags: "core" }, () => {
     const exprOf = (name: string) => rules.find(({ alert }) => alert === name)?.expr;
     for (const name of ["version-keeper", "registrar", "renderer", "agent-gateway"]) {
       expect(exprOf("RingwallServiceDown")).toContain(
@@ -96,7 +97,7 @@ describe("the alert rules", () => {
     expect(exprOf("RingwallCertificateExpiring")).toContain("ringwall_expiry_timestamp_seconds");
   });
 
-  it("match the runbook's sections one to one", () => {
+  it("match the runbook's sections one to one", { tags: "core" }, () => {
     const parts = [...read("docs/runbook.md").matchAll(/^## (?!Index$)(\w+)$/gm)].map(
       ([, name]) => name,
     );
@@ -110,12 +111,12 @@ it.each(BUILT_IN_ALERTS)("the built-in alert %s has a runbook section", (alert) 
 });
 
 describe("the dashboard", () => {
-  it("queries only existing metrics and labels", () => {
+  it("queries only existing metrics and labels", { tags: "core" }, () => {
     expect(queries.length).toBeGreaterThan(20);
     expect(queries.flatMap(strangers)).toEqual([]);
   });
 
-  it("has a panel for each key alert metric", () => {
+  it("has a panel for each key alert metric", { tags: "core" }, () => {
     for (const name of [
       "ringwall_held",
       "ringwall_convergence_seconds",

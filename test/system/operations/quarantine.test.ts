@@ -94,7 +94,9 @@ describe("ringwall quarantine", () => {
     expect(await documents()).toEqual(original);
   });
 
-  it("denies the host before an allow rule of priority 0, and reports what stays open", async () => {
+  it("denies the host before an allow rule of priority 0, and reports what stays open", {
+    tags: "core",
+  }, async () => {
     expect(await json("quarantine web-1 --allow lab-1 --wait=60")).toMatchObject({
       quarantines: [
         { workload: "web-1", addresses: ["10.30.0.1/32"], allowedWorkloads: ["lab-1"] },
@@ -117,7 +119,7 @@ describe("ringwall quarantine", () => {
     expect((await cli("quarantine web-1 --allow lab-1")).text).toContain("nothing changed");
   });
 
-  it("reaches a workload that joins later without labels", async () => {
+  it("reaches a workload that joins later without labels", { tags: "core" }, async () => {
     await json("workload admit late-1");
     const policy = async () => (await cli("get policy late-1")).text;
     const isDenying = (text: string) => /deny-from[\s\S]*deny-to/.test(text);
@@ -125,7 +127,7 @@ describe("ringwall quarantine", () => {
     await json("workload deregister late-1");
   });
 
-  it("refuses other commits that would lift the quarantine", async () => {
+  it("refuses other commits that would lift the quarantine", { tags: "core" }, async () => {
     const refused = "would lift or change the quarantine of web-1";
     const applied = await plane.ringwall(["apply", "-f", "-"], WEB_UNIT);
     expect(applied).toMatchObject({ code: 6, stderr: expect.stringContaining(refused) });
@@ -138,7 +140,7 @@ describe("ringwall quarantine", () => {
     }
   });
 
-  it("only warns if a connection test fails", async () => {
+  it("only warns if a connection test fails", { tags: "core" }, async () => {
     const test = "{ from: web-2, to: db-1, allowed: [5432/tcp] }";
     await plane.must(["apply", "-f", "-"], `kind: ConnectionTests\nname: sql\ntests: [${test}]`);
     const line = "quarantine web-2 --allow lab-1";
@@ -149,7 +151,9 @@ describe("ringwall quarantine", () => {
     expect(await listed()).toEqual(["web-1", "web-2"]);
   });
 
-  it("releases quarantines one by one, and restores the documents and modes", async () => {
+  it("releases quarantines one by one, and restores the documents and modes", {
+    tags: "core",
+  }, async () => {
     expect(await json("quarantine web-1 --release --wait=60")).toMatchObject({
       modes: { weakened: ["web-1"] },
     });
@@ -181,7 +185,7 @@ describe("ringwall quarantine", () => {
     await json("quarantine late-8 --release");
   });
 
-  it.each<[string, string, () => Promise<unknown>]>([
+  for (const [by, id, enforce] of [
     ["id", "late-2", () => json("mode late-2 enforced")],
     ["selector", "late-3", () => json("mode role=late-3 enforced --expect 1")],
     [
@@ -207,9 +211,10 @@ describe("ringwall quarantine", () => {
           "name: late-5\nworkload: late-5\nlabels: { ringwall/quarantine: late-5 }\nmode: enforced",
         ),
     ],
-  ])(
-    "keeps a workload enforced that was enforced by %s during its quarantine",
-    async (_, id, enforce) => {
+  ] as const) {
+    it(`keeps a workload enforced that was enforced by ${by} during its quarantine`, {
+      tags: by === "id" ? "core" : [],
+    }, async () => {
       await json(`workload admit ${id} role=${id}`);
       await json(`quarantine ${id}`);
       await enforce();
@@ -218,8 +223,8 @@ describe("ringwall quarantine", () => {
         modes: { weakened: [], kept: [] },
       });
       expect(await json(`quarantine ${id} --dry-run`)).toMatchObject({ enforced: [] });
-    },
-  );
+    });
+  }
 
   it("keeps an operator's empty unit that hides one in the core layer", async () => {
     const unit = "name: web-2\nworkload: web-2\n";

@@ -24,7 +24,10 @@ afterAll(async () => {
 }, 60_000);
 
 describe("the quickstart", () => {
-  it("makes and reverts a change on its four hosts with the documented commands", async () => {
+  it("makes and reverts a change on its four hosts with the documented commands", {
+    tags: "core",
+    timeout: 120_000,
+  }, async () => {
     const [asked] = askedFiles("docs/quickstart.md");
     const file = join(plane.directory, asked?.name ?? "");
     await writeFile(file, asked?.text ?? "");
@@ -46,5 +49,5 @@ describe("the quickstart", () => {
     expect(rolledBack).toContain("commit 3");
     const denied = await plane.ringwall(["explain", "bastion-1", "db-1", "5432/tcp"]);
     expect(denied.stdout).toMatch(/^DENIED/);
-  }, 120_000);
+  });
 });

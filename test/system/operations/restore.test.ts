@@ -56,7 +56,10 @@ async function backUp(): Promise<string> {
 
 // test/release/install runs the commands of docs/operations/restore.md, which also restart the services.
 describe("a store that changes while the services keep running", () => {
-  it("holds hosts that are ahead of a restored backup, and continues after accept-state", async () => {
+  it("holds hosts that are ahead of a restored backup, and continues after accept-state", {
+    tags: "core",
+    timeout: 240_000,
+  }, async () => {
     const copy = await backUp();
     await plane.must(["apply", "-f", "-", "--wait=60"], rules(5433));
     const before = await db();
@@ -74,9 +77,12 @@ describe("a store that changes while the services keep running", () => {
     await plane.synced(WORKLOADS.length);
     expect(await enforced()).toBe("5434");
     expect((await db())?.acked).toBeGreaterThan(before?.acked ?? Number.POSITIVE_INFINITY);
-  }, 240_000);
+  });
 
-  it("keeps every host's policy when the store is lost, and rebuilds the store from the tree", async () => {
+  it("keeps every host's policy when the store is lost, and rebuilds the store from the tree", {
+    tags: "core",
+    timeout: 240_000,
+  }, async () => {
     await plane.nats.kill();
     await rm(plane.nats.storeDir, { recursive: true });
     await mkdir(plane.nats.storeDir);
@@ -96,7 +102,7 @@ describe("a store that changes while the services keep running", () => {
     await plane.must(["doctor"]);
     await plane.synced(WORKLOADS.length);
     expect(await enforced()).toBe("5435");
-  }, 240_000);
+  });
 
   it("recovers from lost blobs when the same files are applied again", async () => {
     const bus = await connectBus({ ...plane.nats.access, name: "drill", prefix: "rw" });
@@ -133,7 +139,7 @@ describe("a restore after a revocation", { timeout: 240_000 }, () => {
     return ["accept-state", "--json", "--expect-commits", `${commits.length}`];
   }
 
-  it("revokes hosts and join tokens again, and needs no consent", async () => {
+  it("revokes hosts and join tokens again, and needs no consent", { tags: "core" }, async () => {
     const text = parseJoinToken(await plane.must(["token", "create", "--id", "new-1"]));
     const accept = await revokeAndRestore("web-2", WEB_2, () =>
       plane.must(["token", "revoke", text.login.key.publicKey]),
@@ -149,7 +155,9 @@ describe("a restore after a revocation", { timeout: 240_000 }, () => {
     expect(workloads).toMatchObject([{ keys: [], revokedKeys: [expect.any(String)] }]);
   });
 
-  it("lists hosts that may regain access and needs consent if the journal is lost too", async () => {
+  it("lists hosts that may regain access and needs consent if the journal is lost too", {
+    tags: "core",
+  }, async () => {
     const accept = await revokeAndRestore("web-1", WEB_1, () => rm(journal, { recursive: true }));
     const refused = await plane.ringwall(accept);
     expect(refused.code, refused.stdout + refused.stderr).toBe(6);
@@ -162,12 +170,15 @@ describe("a restore after a revocation", { timeout: 240_000 }, () => {
 });
 
 describe("a join that is repeated with the same key", () => {
-  it("needs no second use of the token, and does not undo a revocation", async () => {
+  it("needs no second use of the token, and does not undo a revocation", {
+    tags: "core",
+    timeout: 240_000,
+  }, async () => {
     const text = parseJoinToken(await plane.must(["token", "create", "--id", "new-2"]));
     const request = { text, workloads: ["new-2"], key: KeyPair.create("user") };
     await joinHost(request);
     await joinHost(request);
     await plane.must(["agent", "revoke", "new-2"]);
     await expect(joinHost(request)).rejects.toThrow("key-revoked");
-  }, 240_000);
+  });
 });

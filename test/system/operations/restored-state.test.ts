@@ -47,7 +47,7 @@ async function joinAs(id: string, role?: string): Promise<string> {
 }
 
 describe("a restore does not bring back", { timeout: 480_000 }, () => {
-  it("a used token, a replaced key or a removed workload", async () => {
+  it("a used token, a replaced key or a removed workload", { tags: "core" }, async () => {
     const text = await createToken("new-1");
     for (const id of ["rebuilt", "demoted", "removed"]) await joinAs(id);
     await plane.operator.report({
@@ -79,7 +79,7 @@ describe("a restore does not bring back", { timeout: 480_000 }, () => {
     for (const id of ["rebuilt", "demoted"]) await plane.must(["workload", "deregister", id]);
   });
 
-  it("a commit that was rolled back", async () => {
+  it("a commit that was rolled back", { tags: "core" }, async () => {
     await plane.must(["apply", "-f", "-", "--wait=60", "--confirm-within=1h"], rules(5433));
     await plane.must(["backup", archive]);
     expect(await plane.must(["confirm", "--reject"])).toMatch(/commit \d+ rolled back in/);
@@ -103,7 +103,10 @@ it("keeps the deadline of a commit that is known to be unconfirmed, as when grow
   await expect.poll(script, POLL).toContain("5432");
 }, 240_000);
 
-it("repeats a quarantine in the first commit after the store is lost", async () => {
+it("repeats a quarantine in the first commit after the store is lost", {
+  tags: "core",
+  timeout: 480_000,
+}, async () => {
   await plane.must(["quarantine", "web-2", "--allow", "web-1", "--wait=60"]);
   const { quarantines } = await json("quarantine", "--list");
   await restoreStore(plane, undefined);
@@ -125,7 +128,7 @@ it("repeats a quarantine in the first commit after the store is lost", async () 
   await plane.startAll();
   await plane.ready();
   expect((await json("quarantine", "--list")).quarantines).toEqual([]);
-}, 480_000);
+});
 
 it("does not make a workload live again that expired after the backup", async () => {
   await using own = await ControlPlane.start();

@@ -90,7 +90,7 @@ afterAll(async () => {
 }, 60_000);
 
 describe("a control plane with --guard 7d", () => {
-  it("refuses to enforce until flow data covers the whole window", async () => {
+  it("refuses to enforce until flow data covers the whole window", { tags: "core" }, async () => {
     const early = await plane.ringwall(["mode", "db-1", "enforced"]);
     expect(early).toMatchObject({ code: 3 });
     expect(early.stderr).toContain(
@@ -109,7 +109,9 @@ describe("a control plane with --guard 7d", () => {
     expect(safe).toContain("safe: the change denies no flow seen in 7 days");
   });
 
-  it("shows how often the connections that a plan closes were seen, also from a file", async () => {
+  it("shows how often the connections that a plan closes were seen, also from a file", {
+    tags: "core",
+  }, async () => {
     const at = ["--repo", join(directory, "live"), "--gateway", "site", "--env", "prod"];
     await plane.must(["pull", ...at]);
     const repo = join(directory, "changed");
@@ -201,14 +203,18 @@ describe("a control plane with --guard 7d", () => {
     }
   });
 
-  it("refuses a commit that denies a recorded flow, unless it is overridden", async () => {
+  it("refuses a commit that denies a recorded flow, unless it is overridden", {
+    tags: "core",
+  }, async () => {
     const refused = await plane.ringwall(["apply", "-f", "-"], ruleset(5433));
     expect(refused.stderr).toMatch(/web-1 called db-1 at port 5432 1204 times/);
     await plane.must(["apply", "-f", "-", "--override", "the port moves"], ruleset(5433));
     expect(await plane.must(["history"])).toContain("(override: the port moves)");
   });
 
-  it("accepts only commits that close nothing while no flow keeper runs", async () => {
+  it("accepts only commits that close nothing while no flow keeper runs", {
+    tags: "core",
+  }, async () => {
     await plane.stop(["flow-keeper"]);
     const closing = await plane.ringwall(["apply", "-f", "-"], ruleset(5434));
     expect(closing.stderr).toContain("no flow-keeper responded");

@@ -83,7 +83,9 @@ async function head(): Promise<number> {
 }
 
 describe("a stale checkout", () => {
-  it("cannot undo a colleague's commit without --undo, and the error names that commit", async () => {
+  it("cannot undo a colleague's commit without --undo, and the error names that commit", {
+    tags: "core",
+  }, async () => {
     await edit("anna", "one", "10.2.0.0");
     await commit("anna", "wider");
     expect(await apply("anna", "-m", "wider")).toMatchObject({ code: 0 });

@@ -77,7 +77,10 @@ it("--wait claims no rollout time if the command commits nothing", async () => {
   expect(stdout).toMatch(/^converged: the documents are in force \(waited [\d.]+ s\)$/m);
 });
 
-it("agent revoke names the hosts that still allow the workload, and --wait waits for them", async () => {
+it("agent revoke names the hosts that still allow the workload, and --wait waits for them", {
+  tags: "core",
+  timeout: 240_000,
+}, async () => {
   const revoke = (...flags: string[]) => plane.ringwall(["agent", "revoke", "web-1", ...flags]);
   plane.process("agent").freeze();
   try {
@@ -98,9 +101,11 @@ it("agent revoke names the hosts that still allow the workload, and --wait waits
     code: 0,
     stdout: expect.stringContaining("no host lists web-1 as a peer"),
   });
-}, 240_000);
+});
 
-it("--wait fails without waiting for a revoked host, until it is deregistered", async () => {
+it("--wait fails without waiting for a revoked host, until it is deregistered", {
+  tags: "core",
+}, async () => {
   expect(await ringwall("agent revoke web-1 --wait=60")).toMatchObject({ code: 0 });
   const { code, stderr } = await ringwall("mode role=web visibility --expect=2 --wait=86400");
   expect(stderr).toContain("1 of 2 affected workloads acknowledged it");

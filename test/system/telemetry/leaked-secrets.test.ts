@@ -5,7 +5,9 @@ import { KeyPair } from "@ringwall/keys";
 import { expect, it } from "vitest";
 import { leakedSecrets } from "../../support/plane/leaked-secrets.ts";
 
-it("leakedSecrets finds a seed in a log and in a world-readable file, but not in private credentials", async () => {
+it("leakedSecrets finds a seed in a log and in a world-readable file, but not in private credentials", {
+  tags: "core",
+}, async () => {
   const directory = await mkdtemp(join(tmpdir(), "ringwall-secrets-"));
   const { seed } = KeyPair.create("user");
   await writeFile(join(directory, "agent.log"), `{"msg":"key ${seed}"}`, { mode: 0o600 });

@@ -4,7 +4,9 @@ import { startNats } from "@ringwall/testkit";
 import { expect, it } from "vitest";
 import { refusedServices } from "../../support/plane/refused-services.ts";
 
-it("refusedServices lists permission violations only for the given services", async () => {
+it("refusedServices lists permission violations only for the given services", {
+  tags: "core",
+}, async () => {
   const nats = await startNats();
   for (const name of ["renderer", "monitor"]) {
     const bus = await connectBus({ url: nats.url, keys: keysIn(nats.keysOf(name)), name });

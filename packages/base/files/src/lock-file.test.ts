@@ -21,7 +21,7 @@ const BOOT = readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
 const lockFile = () => join(directory, "lock");
 
 describe("a lock file", () => {
-  it("has one holder at a time and leaves no files behind", async () => {
+  it("has one holder at a time and leaves no files behind", { tags: "core" }, async () => {
     const unlock = await acquireLock(lockFile());
     await expect(acquireLock(lockFile())).rejects.toMatchObject({ holder: process.pid });
     expect(await readdir(directory)).toEqual(["lock"]);
@@ -30,12 +30,14 @@ describe("a lock file", () => {
     await (await acquireLock(lockFile()))();
   });
 
-  it("names the process that holds it", async () => {
+  it("names the process that holds it", { tags: "core" }, async () => {
     await writeFile(lockFile(), await processIdentity(process.ppid));
     await expect(acquireLock(lockFile())).rejects.toThrow(`is held by process ${process.ppid}`);
   });
 
-  it("counts as held if it contains only the PID of a running process", async () => {
+  it("counts as held if it contains only the PID of a running process", {
+    tags: "core",
+  }, async () => {
     await writeFile(lockFile(), `${process.ppid}\n`);
     await expect(acquireLock(lockFile())).rejects.toMatchObject({ holder: process.ppid });
   });
@@ -45,7 +47,7 @@ describe("a lock file", () => {
     ["a process that is gone", "4194304 1 x"],
     ["a process whose id was given again", `${process.ppid} 1 ${BOOT}`],
     ["nothing, written by half", ""],
-  ])("is taken over from %s", async (_, holder) => {
+  ])("is taken over from %s", { tags: "core" }, async (_, holder) => {
     await writeFile(lockFile(), holder);
     const unlock = await acquireLock(lockFile());
     expect(await readFile(lockFile(), "utf8")).toMatch(new RegExp(`^${process.pid} `));
@@ -67,7 +69,9 @@ describe("a lock file", () => {
     }
   });
 
-  it("is taken over even if another process died while taking it over", async () => {
+  it("is taken over even if another process died while taking it over", {
+    tags: "core",
+  }, async () => {
     const gone = "4194304 1 x";
     await writeFile(lockFile(), gone);
     const name = createHash("sha256").update(gone).digest("hex").slice(0, 16);
@@ -77,7 +81,7 @@ describe("a lock file", () => {
     await unlock();
   });
 
-  it("fails with ENOENT if its directory is missing", async () => {
+  it("fails with ENOENT if its directory is missing", { tags: "core" }, async () => {
     await expect(acquireLock(join(directory, "none", "lock"))).rejects.toMatchObject({
       code: "ENOENT",
     });
@@ -85,7 +89,7 @@ describe("a lock file", () => {
 });
 
 describe("isRunning", () => {
-  it("is true only for the name of a running process", async () => {
+  it("is true only for the name of a running process", { tags: "core" }, async () => {
     expect(await isRunning(await processIdentity(process.pid))).toBe(true);
     expect(await isRunning("0 1 x")).toBe(false);
     expect(await isRunning("")).toBe(false);

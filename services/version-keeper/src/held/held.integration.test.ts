@@ -74,7 +74,7 @@ describe("the version keeper's held state", () => {
     });
   }
 
-  it("writes no version when the keeper starts on a wiped store", async () => {
+  it("writes no version when the keeper starts on a wiped store", { tags: "core" }, async () => {
     const { keeper } = await running();
     await rig.end(keeper);
     await nats.kill();
@@ -95,7 +95,7 @@ describe("the version keeper's held state", () => {
     expect(rig.lines.filter((line) => line.includes("the control plane is"))).toEqual([]);
   });
 
-  it("begins when the store is wiped under a running keeper", async () => {
+  it("begins when the store is wiped under a running keeper", { tags: "core" }, async () => {
     const { keeper } = await running();
     await nats.kill();
     await nats.wipe();
@@ -105,7 +105,9 @@ describe("the version keeper's held state", () => {
     expect(refused.result).toMatchObject({ case: "error", value: { code: "held" } });
   });
 
-  it("begins when CONFIG loses a commit that VERSIONS references, and needs accept-state to end", async () => {
+  it("begins when CONFIG loses a commit that VERSIONS references, and needs accept-state to end", {
+    tags: "core",
+  }, async () => {
     const { keeper, inputs } = await running();
     await rig.end(keeper);
     await rig.bus.jsm.streams.delete("rw-CONFIG");
@@ -124,7 +126,7 @@ describe("the version keeper's held state", () => {
     await rig.hasSteps(A, "0>1", "1>2");
   });
 
-  it("ends when CONFIG is restored", async () => {
+  it("ends when CONFIG is restored", { tags: "core" }, async () => {
     const { keeper } = await running();
     await rig.end(keeper);
     await nats.kill();
@@ -140,7 +142,9 @@ describe("the version keeper's held state", () => {
     await rig.hasSteps(A, "0>1");
   });
 
-  it("begins when REGISTRY ends below a revision that VERSIONS references", async () => {
+  it("begins when REGISTRY ends below a revision that VERSIONS references", {
+    tags: "core",
+  }, async () => {
     const { keeper, inputs } = await running();
     await rig.end(keeper);
     await rig.bus.jsm.streams.delete("KV_rw-REGISTRY");
@@ -151,7 +155,9 @@ describe("the version keeper's held state", () => {
     await rig.says(again, "");
   });
 
-  it("persists when a recreated REGISTRY grows past the referenced revision", async () => {
+  it("persists when a recreated REGISTRY grows past the referenced revision", {
+    tags: "core",
+  }, async () => {
     const { keeper } = await running();
     await hasCheckpoints("version");
     await hasCheckpoints("config");
@@ -163,7 +169,9 @@ describe("the version keeper's held state", () => {
     await rig.says(again, /REGISTRY was recreated since/);
   });
 
-  it("begins when the head commit's blob is lost, and ends with a later commit", async () => {
+  it("begins when the head commit's blob is lost, and ends with a later commit", {
+    tags: "core",
+  }, async () => {
     const { keeper } = await running();
     await rig.end(keeper);
     await rig.bus.jsm.streams.purge("rw-BLOBS");
@@ -175,7 +183,9 @@ describe("the version keeper's held state", () => {
     await rig.says(again, "");
   });
 
-  it("is evaluated per request, from the caller's inputs and those in RENDERED", async () => {
+  it("is evaluated per request, from the caller's inputs and those in RENDERED", {
+    tags: "core",
+  }, async () => {
     const { inputs } = await running();
     const read = inputsAt(inputs, 10);
     const lost = { ...read, configSequence: 9n };
@@ -187,7 +197,9 @@ describe("the version keeper's held state", () => {
     expect(await ask({ read })).toBe("");
   });
 
-  it("is not triggered by a new REGISTRY revision after a query for a higher one", async () => {
+  it("is not triggered by a new REGISTRY revision after a query for a higher one", {
+    tags: "core",
+  }, async () => {
     const { keeper, inputs } = await running({ ...FAST, "held-check-ms": "600000" });
     expect(await ask({ read: inputsAt(inputs, 1_000) })).toContain("REGISTRY ends at 20");
     await rig.registryTo(30);
@@ -204,14 +216,18 @@ describe("the version keeper's held state", () => {
     await rig.says(keeper, "");
   });
 
-  it("lets accept-state release an agent that STATUS does not list yet", async () => {
+  it("lets accept-state release an agent that STATUS does not list yet", {
+    tags: "core",
+  }, async () => {
     const { inputs } = await running();
     expect((await accept(1, [inputs])).error?.message).toContain("nothing to accept");
     const ahead = { ...inputs, registryRevision: inputs.registryRevision + 1000n };
     expect((await accept(1, [ahead])).inputs?.generation).toBeGreaterThan(inputs.generation);
   });
 
-  it("lets accept-state overrule commits known only to agents, even if one claims the maximum generation", async () => {
+  it("lets accept-state overrule commits known only to agents, even if one claims the maximum generation", {
+    tags: "core",
+  }, async () => {
     const { keeper, inputs } = await running();
     expect((await accept(1)).error?.code).toBe("refused");
     const lost: Inputs = create(InputsSchema, {

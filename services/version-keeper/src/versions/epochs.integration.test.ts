@@ -41,12 +41,13 @@ describe("the metric of the alert RingwallEpochBegun", { timeout: 120_000 }, () 
     await nats.stop();
   });
 
-  it("stays 0 in a new installation", async () => {
+  it("stays 0 in a new installation", { tags: "core" }, async () => {
     expect(await countEpochs()).toBe(0);
   });
 
   it.each(["delete", "purge"] as const)(
     "counts each partition after a %s of VERSIONS that no keeper saw",
+    { tags: "core" },
     async (verb) => {
       await restartAfter(() => rig.bus.jsm.streams[verb]("rw-VERSIONS"));
       await expect.poll(countEpochs, WAIT).toBe(PARTITIONS);
@@ -54,7 +55,9 @@ describe("the metric of the alert RingwallEpochBegun", { timeout: 120_000 }, () 
     },
   );
 
-  it("counts each partition when the loss of the whole store is accepted", async () => {
+  it("counts each partition when the loss of the whole store is accepted", {
+    tags: "core",
+  }, async () => {
     const held = [await rig.headInputs()];
     await restartAfter(async () => {
       const { streams } = rig.bus.jsm;

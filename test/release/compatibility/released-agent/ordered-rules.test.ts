@@ -110,7 +110,7 @@ it("the released agent installs each kind of push that has no ordered rules", ()
 });
 
 describe.each(KINDS)("a policy with %s", (_kind, rulesets) => {
-  it("is not installed by the released agent, however it is sent", () => {
+  it("is not installed by the released agent, however it is sent", { tags: "core" }, () => {
     const head = render(rulesets, 2n, "10.0.0.3");
     // From this base the delta changes only peers, with messages that the release knows.
     const peerChange = pushesOf(head, render(rulesets, 1n));

@@ -19,9 +19,10 @@ describe("guests that the previous release stored and this release changed", () 
     return () => rm(root, { recursive: true, force: true });
   }, 120_000);
 
-  it.each(["a clean stop", "a kill"])(
-    "open whole in both, if that release ended in %s",
-    async (end) => {
+  for (const end of ["a clean stop", "a kill"]) {
+    it(`open whole in both, if that release ended in ${end}`, {
+      tags: end === "a kill" ? "core" : [],
+    }, async () => {
       const directory = await mkdtemp(join(tmpdir(), "ringwall-downgrade-"));
       onTestFinished(() => rm(directory, { recursive: true, force: true }));
       const released = new ReleasedStore("node-1", directory);
@@ -31,8 +32,8 @@ describe("guests that the previous release stored and this release changed", () 
       expect(await store.load()).toEqual(restoreGuests(WIDE));
       await store.save(NARROW);
       expect(await new ReleasedStore("node-1", directory).load()).toEqual(restoreGuests(NARROW));
-    },
-  );
+    });
+  }
 
   it("open from the spare directory in that release, after the disk has failed", async () => {
     const root = await mkdtemp(join(tmpdir(), "ringwall-downgrade-"));

@@ -39,9 +39,11 @@ const ARCHIVES = [
   ["format-2-marks", join(FIXTURES, "format-2-marks", BACKUP_FILE)],
 ] as const;
 
-it.each(ARCHIVES)(
-  "restores the archive of %s with its history, labels and versions",
-  async (fixture, archive) => {
+for (const [fixture, archive] of ARCHIVES) {
+  it(`restores the archive of ${fixture} with its history, labels and versions`, {
+    tags: ["format-2-0.7.0", "format-2-routes"].includes(fixture) ? "core" : [],
+    timeout: 600_000,
+  }, async () => {
     const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));
     const { commits, workloads, rulesets, quarantines, endpoints, callers, followedRoutes } =
       await unpackFixture(fixture, stateDir);
@@ -70,16 +72,17 @@ it.each(ARCHIVES)(
     if (fixture !== TAKEOVERS_FIXTURE) return;
     // The command offers this step only if the record still has the revoked key.
     expect(await plane.must(["agent", "revoke", REVOKED_HOST.id])).toContain("--keys KEYS");
-  },
-  600_000,
-);
+  });
+}
 
-it.each([
+for (const [release, fixture] of [
   ["0.6.2", ROUTES_FIXTURE],
   ["0.7.0", PREVIOUS_FIXTURE],
-])(
-  "the journals of %s bring back the quarantines that its early archive lacks",
-  async (_, fixture) => {
+] as const) {
+  it(`the journals of ${release} bring back the quarantines that its early archive lacks`, {
+    tags: release === "0.6.2" ? "core" : [],
+    timeout: 600_000,
+  }, async () => {
     const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));
     await unpackFixture(fixture, stateDir);
     const journals = join(stateDir, "journals");
@@ -100,9 +103,8 @@ it.each([
       quarantines: ["batch-1", "cache-1", "vm-1"].map((workload) => ({ workload })),
     });
     expect(await plane.operator.head()).toMatchObject({ author: "ringwall" });
-  },
-  600_000,
-);
+  });
+}
 
 it("backs up with the keys that an earlier release issued", async () => {
   const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));

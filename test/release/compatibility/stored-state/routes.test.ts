@@ -35,7 +35,9 @@ function readPolicies(): Promise<Buffer[]> {
 }
 
 describe("the state of 0.6.2", { timeout: 600_000 }, () => {
-  it("has the routes of a host, a VM and a pod in its agents' files", async () => {
+  it("has the routes of a host, a VM and a pod in its agents' files", {
+    tags: "core",
+  }, async () => {
     const host = await new FileStore("api-1", join(stateDir, "agents", "api-1")).load();
     expect(splitsOf(host.record?.policy)).toMatchObject(DATABASE);
     const { saved } = await new GuestFileStore("node-1", join(stateDir, "agents", "node-1")).load();
@@ -56,7 +58,9 @@ describe("the state of 0.6.2", { timeout: 600_000 }, () => {
     ]);
   });
 
-  it("opens with its routes, health and version floors, and changes no host's policy", async () => {
+  it("opens with its routes, health and version floors, and changes no host's policy", {
+    tags: "core",
+  }, async () => {
     const { endpoints, callers, forgotten = {} } = report;
     const policies = await readPolicies();
     await using release = await openFixture(stateDir, report);

@@ -31,6 +31,9 @@ import { openFixture } from "./open-fixture.ts";
 
 const SETTLED = listFixtures().filter((name) => name !== UNCONFIRMED_FIXTURE);
 
+/** The fixtures that the core opens. */
+const IN_CORE = [ROUTES_FIXTURE, PREVIOUS_FIXTURE];
+
 /** The Kubernetes node of the fixtures with guests. */
 const NODE = "node-1";
 
@@ -89,23 +92,27 @@ function afterUpgrade(
   return { ...workload, version, versions: [{ version, changes }, ...workload.versions] };
 }
 
-it("has a fixture for each released format", () => {
+it("has a fixture for each released format", { tags: "core" }, () => {
   expect(listFixtures()).toEqual(
     expect.arrayContaining(["format-1", "format-2", "format-2-guests", ...WITH_NAMES]),
   );
 });
 
-it.each(["format-2-guests", ...WITH_NAMES])("opens the guests' policies in %s", async (fixture) => {
-  await unpackFixture(fixture, stateDir);
-  const store = new GuestFileStore("node-1", join(stateDir, "agents", "node-1"));
-  const { saved, isLost, faults } = await store.load();
-  expect({ isLost, faults }).toEqual({ isLost: false, faults: [] });
-  const body = { policy: { mode: EnforcementMode.ENFORCED } };
-  expect(Object.fromEntries(saved.guests)).toMatchObject({
-    shop_queue: { instance: "uid-1", body },
-    "vm-1": { body },
+for (const fixture of ["format-2-guests", ...WITH_NAMES]) {
+  it(`opens the guests' policies in ${fixture}`, {
+    tags: IN_CORE.includes(fixture) ? "core" : [],
+  }, async () => {
+    await unpackFixture(fixture, stateDir);
+    const store = new GuestFileStore("node-1", join(stateDir, "agents", "node-1"));
+    const { saved, isLost, faults } = await store.load();
+    expect({ isLost, faults }).toEqual({ isLost: false, faults: [] });
+    const body = { policy: { mode: EnforcementMode.ENFORCED } };
+    expect(Object.fromEntries(saved.guests)).toMatchObject({
+      shop_queue: { instance: "uid-1", body },
+      "vm-1": { body },
+    });
   });
-});
+}
 
 it("gives higher versions to returning pods that an earlier release deleted", async () => {
   const report = await unpackFixture(DELETED_FIXTURE, stateDir);
@@ -117,7 +124,9 @@ it("gives higher versions to returning pods that an earlier release deleted", as
 }, 600_000);
 
 describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
-  it("opens with its history, versions and modes, and accepts new changes", async () => {
+  it("opens with its history, versions and modes, and accepts new changes", {
+    tags: ["format-1", ...IN_CORE].includes(fixture) ? "core" : [],
+  }, async () => {
     const report = await unpackFixture(fixture, stateDir);
     const { commits, rulesets, quarantines } = report;
     const hasQuarantines = (quarantines ?? []).length > 0;
@@ -150,7 +159,9 @@ describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
     );
   });
 
-  it("lets the agent enforce its stored policy without a control plane", async () => {
+  it("lets the agent enforce its stored policy without a control plane", {
+    tags: IN_CORE.includes(fixture) ? "core" : [],
+  }, async () => {
     await unpackFixture(fixture, stateDir);
     const directory = join(stateDir, "agents", "db-1");
     const policy = await readFile(join(directory, "policy"));

@@ -54,15 +54,15 @@ for (const tls of ["console.tls.termination=console", "console.tls.termination=p
   describe(tls, () => {
     const manifests = parseManifests("chart", renderChart("--set", `${CONSOLE},${tls}`));
 
-    it("every object matches its API type", () => {
+    it("every object matches its API type", { tags: "core" }, () => {
       expect(manifests.flatMap(({ object }) => checkObject(object))).toEqual([]);
     });
 
-    it("the objects are consistent with each other", () => {
+    it("the objects are consistent with each other", { tags: "core" }, () => {
       expect(checkRelations(manifests)).toEqual([]);
     });
 
-    it("ringwall console accepts the variables that the chart gives it", () => {
+    it("ringwall console accepts the variables that the chart gives it", { tags: "core" }, () => {
       const pod = at(find(manifests, "Deployment console"), "spec", "template", "spec");
       const [container] = records(at(pod, "containers"));
       const variables = new Map(
@@ -84,18 +84,18 @@ describe("the chart refuses", () => {
     "agent.httpPort=0",
     "alerts.hosts={*}",
     "agent.cni.binDirectory=bin",
-  ])("%s", (values) => {
+  ])("%s", { tags: "core" }, (values) => {
     expect(() => renderChart("--set", values)).toThrow("schema");
   });
 
-  it("nats.storage=10GB", () => {
+  it("nats.storage=10GB", { tags: "core" }, () => {
     expect(() => renderChart("--set", "nats.storage=10GB")).toThrow("such as 10Gi");
   });
 
   it.each([
     ["console.oidc.issuer=", "set console.oidc.issuer"],
     ["console.tls.termination=proxy,console.serviceType=NodePort", "must be ClusterIP"],
-  ])("%s", (values, reason) => {
+  ])("%s", { tags: "core" }, (values, reason) => {
     expect(() => renderChart("--set", `${CONSOLE},${values}`)).toThrow(reason);
   });
 });
@@ -105,13 +105,13 @@ describe("deploy/kubernetes", () => {
   defineInstallationTests(plain);
 
   for (const [file, text] of plainManifests()) {
-    it(`${file} equals the chart's output`, () => {
+    it(`${file} equals the chart's output`, { tags: "core" }, () => {
       const hint = "run `npm run generate manifests`";
       expect(readFileSync(join(PLAIN_FOLDER, file), "utf8"), hint).toBe(text);
     });
   }
 
-  it.each(RELEASED)("%s keeps its name and its immutable selector", (title) => {
+  it.each(RELEASED)("%s keeps its name and its immutable selector", { tags: "core" }, (title) => {
     expect(at(find(plain, title), "spec", "selector", "matchLabels")).toEqual({
       "app.kubernetes.io/name": title.split(" ")[1],
     });
@@ -120,16 +120,16 @@ describe("deploy/kubernetes", () => {
 
 function defineInstallationTests(manifests: readonly Manifest[]): void {
   for (const { kind, name, object } of manifests) {
-    it(`${kind} ${name} matches its API type`, () => {
+    it(`${kind} ${name} matches its API type`, { tags: "core" }, () => {
       expect(checkObject(object)).toEqual([]);
     });
   }
 
-  it("the objects are consistent with each other", () => {
+  it("the objects are consistent with each other", { tags: "core" }, () => {
     expect(checkRelations(manifests)).toEqual([]);
   });
 
-  it("nats-server accepts its configuration", async () => {
+  it("nats-server accepts its configuration", { tags: "core" }, async () => {
     const config = at(find(manifests, "ConfigMap nats-config"), "data", "nats.conf");
     const servers = at(find(manifests, "StatefulSet nats"), "spec", "replicas");
     expect(await checkNatsConf(String(config), Number(servers))).toEqual([]);

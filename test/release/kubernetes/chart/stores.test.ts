@@ -34,16 +34,20 @@ describe.each(PROFILES)("the profile %s", (profile) => {
   it.each([
     ["its own", profile],
     ["an empty", "nobody"],
-  ])("opens %s store", (_, owner) => {
+  ])("opens %s store", { tags: "core" }, (_, owner) => {
     const { status, stdout } = checkStore(owner);
     expect(status, stdout).toBe(0);
   });
 
-  it.each(PROFILES.filter((owner) => owner !== profile))("refuses the store of %s", (owner) => {
-    const { status, stdout } = checkStore(owner);
-    expect(status, stdout).toBe(1);
-    expect(stdout).toContain(`profile ${owner}.`);
-  });
+  it.each(PROFILES.filter((owner) => owner !== profile))(
+    "refuses the store of %s",
+    { tags: "core" },
+    (owner) => {
+      const { status, stdout } = checkStore(owner);
+      expect(status, stdout).toBe(1);
+      expect(stdout).toContain(`profile ${owner}.`);
+    },
+  );
 });
 
 async function writeStore(folder: string, isClustered: boolean): Promise<void> {

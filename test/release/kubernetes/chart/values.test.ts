@@ -95,7 +95,7 @@ describe("an upgrade with --reuse-values", () => {
 
 function defineValueTests(folder: string): void {
   for (const [values, present, absent = []] of CASES) {
-    it(`${values} renders ${present[0] ?? `no ${absent[0]}`}`, () => {
+    it(`${values} renders ${present[0] ?? `no ${absent[0]}`}`, { tags: "core" }, () => {
       const chart = renderChartIn(folder, ["--set", values]);
       expect(
         present.filter((text) => !chart.includes(text)),

@@ -19,6 +19,7 @@ beforeAll(() => {
 
 it.each(["small", "ha"])(
   "a new version changes only images and the names of Jobs in the profile %s",
+  { tags: "core" },
   (profile) => {
     const options = ["--set", `profile=${profile},setup.enabled=true`];
     const before = new Set(renderChartIn(earlier, options).split("\n"));

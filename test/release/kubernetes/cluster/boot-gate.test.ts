@@ -72,7 +72,9 @@ describe.runIf(CONTROLS_MACHINES)("the boot gate (own cluster only)", { timeout:
 
   afterAll(() => removeNamespaces(NAMESPACE));
 
-  it("no packet of an isolated pod leaves after a power cut, and every pod starts again", async () => {
+  it("no packet of an isolated pod leaves after a power cut, and every pod starts again", {
+    tags: "core",
+  }, async () => {
     const command = senderCommand(witness.addresses.map((address) => ({ address, port: 8080 })));
     await startPods([{ namespace: NAMESPACE, name: "isolated", node, container: { command } }]);
     await expectDoctor(GATED);

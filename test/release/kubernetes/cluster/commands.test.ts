@@ -28,7 +28,7 @@ beforeAll(async () => {
   await converge();
 });
 
-it("explain names the NetworkPolicy that decides between two pods", async () => {
+it("explain names the NetworkPolicy that decides between two pods", { tags: "core" }, async () => {
   const allowed = await ringwall("explain", "shop_api", "shop_db", "5432/tcp");
   expect(allowed).toMatch(/^ALLOWED/);
   expect(allowed).toContain("NetworkPolicy shop/db ingress[0]");
@@ -104,7 +104,7 @@ it("plan --flows shows that a change would close a connection that pods use", as
   expect(plan).toMatch(/shop_api .*shop_db .*5432/);
 });
 
-it("apply --wait returns once a ruleset is in force on pods", async () => {
+it("apply --wait returns once a ruleset is in force on pods", { tags: "core" }, async () => {
   const output = await applyDocuments(`kind: Service
 name: admin
 entries: [{ protocol: tcp, ports: ["8081"] }]

@@ -17,6 +17,7 @@ function scaleControlPlane(replicas: number): Promise<string> {
 
 it.runIf(CONTROLS_MACHINES)(
   "pods that are deleted while the control plane is down lose their access (own cluster only)",
+  { tags: "core" },
   async () => {
     const { web, api, db } = await readShop();
     const { node } = api;

@@ -47,7 +47,9 @@ it("the kubelet's probes reach a pod that denies everything", async () => {
   await assertProbes(web, tcp(closed.addresses, 8080, false));
 });
 
-it("a pod gains nothing by forging the address of an allowed pod or of a node", async () => {
+it("a pod gains nothing by forging the address of an allowed pod or of a node", {
+  tags: "core",
+}, async () => {
   const { api, db } = await readShop();
   const container = {
     command: IDLE_COMMAND,

@@ -119,12 +119,17 @@ async function expectOnlyAllowedTraffic(senders: readonly Pod[]): Promise<void> 
   for (const pod of [open, onNode, guarded]) expect(await received(pod), pod.name).toEqual([]);
 }
 
-it.each(BATCHES)("new pods get nothing through that is denied (batch %i)", async (batch) => {
-  await expectOnlyAllowedTraffic(await startSenders(`fresh-${batch}`));
-});
+it.each(BATCHES)(
+  "new pods get nothing through that is denied (batch %i)",
+  { tags: "core" },
+  async (batch) => {
+    await expectOnlyAllowedTraffic(await startSenders(`fresh-${batch}`));
+  },
+);
 
 it.runIf(CONTROLS_MACHINES).each(BATCHES)(
   "a reused address does not keep its former holder's rules (batch %i, own cluster only)",
+  { tags: "core" },
   async (batch) => {
     const reuseAddresses = await saveAddressPosition(node);
     const former = await startBatch(`former-${batch}`, "unrestricted", IDLE_COMMAND);
@@ -140,6 +145,7 @@ it.runIf(CONTROLS_MACHINES).each(BATCHES)(
 
 it.runIf(CONTROLS_MACHINES).each(BATCHES)(
   "pods that start while the agent is down stay closed until it is back (batch %i, own cluster only)",
+  { tags: "core" },
   async (batch) => {
     const agent = await agentOf(node);
     const id =

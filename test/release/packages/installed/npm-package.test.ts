@@ -19,7 +19,7 @@ beforeAll(() => {
 });
 
 for (const [age, node] of Object.entries(inject("nodes"))) {
-  it(`the packed command runs on the ${age} Node`, () => {
+  it(`the packed command runs on the ${age} Node`, { tags: "core" }, () => {
     const version = run(node, ["--version"], project).trim();
     const npx = ["--yes", "--package", COMMAND, "ringwall", "version"];
     const path = `${dirname(node)}:${process.env.PATH}`;
@@ -33,7 +33,7 @@ for (const [age, node] of Object.entries(inject("nodes"))) {
   });
 }
 
-it("the command prints one line on a Node that is too old", () => {
+it("the command prints one line on a Node that is too old", { tags: "core" }, () => {
   const old = 'Object.defineProperty(process.versions, "node", { value: "16.20.2" });';
   const start = ["--eval", `${old} require("./package/command.cjs")`, "--input-type=commonjs"];
   const { status, stderr } = spawnSync(process.execPath, start, {
@@ -46,7 +46,7 @@ it("the command prints one line on a Node that is too old", () => {
   );
 });
 
-it("the console's page comes with the command", () => {
+it("the console's page comes with the command", { tags: "core" }, () => {
   const missing = FILES.filter((name) => !existsSync(join(project, "package", "console", name)));
   assert.deepEqual(missing, []);
 });

@@ -20,7 +20,10 @@ rules: [{ peers: [{ workloads: compose/service=web }], entries: [udp/7000] }]
 `;
 
 kernelSuite("a Docker host", () => {
-  it("a new container of an enforced project is closed until its rules are loaded", async () => {
+  it("a new container of an enforced project is closed until its rules are loaded", {
+    tags: "core",
+    timeout: 300_000,
+  }, async () => {
     await using fleet = await RouteFleet.start();
     await using host = await ContainerHost.start(fleet, 1, DockerEngine);
     const [probes] = await Promise.all([Probes.install(host), host.startFollower()]);
@@ -60,5 +63,5 @@ kernelSuite("a Docker host", () => {
     await untilCalls(allowed);
     await probes.awaitRounds();
     expect(await calls()).toEqual(allowed);
-  }, 300_000);
+  });
 });

@@ -35,7 +35,9 @@ kernelSuite("rules by domain name under faults", () => {
   outageCases(() => fleet);
 
   // A fast agent could pass the other tests by winning a race against the client.
-  it("holds the answers on every path until the agent has seen them", async () => {
+  it("holds the answers on every path until the agent has seen them", {
+    tags: "core",
+  }, async () => {
     let unproven = network.paths(RESOLVERS);
     const pauseAndAsk = async () => {
       await network.awaitLearning([]);

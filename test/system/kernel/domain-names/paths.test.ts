@@ -33,17 +33,27 @@ kernelSuite("rules by domain name on every path to a resolver", () => {
       await network.lab.sh("node", ...["eth0", ...GUESTS].map(set), `ethtool -K cni0 tx ${state}`);
     });
 
-    it.each(Object.entries(ALL_ANSWERS))("%s", (_, write) =>
-      expectCase(network, network.paths(RESOLVERS), write),
-    );
+    for (const [title, write] of Object.entries(ALL_ANSWERS)) {
+      const isCore =
+        state === "on" && /first packet to a new address$|fallback to TCP$/.test(title);
+      it(title, { tags: isCore ? "core" : [] }, () =>
+        expectCase(network, network.paths(RESOLVERS), write),
+      );
+    }
 
-    it.each([10, 150])("passes %i first packets in a row", async (rounds) => {
-      const paths = Array.from({ length: rounds }, () => network.paths(RESOLVERS)).flat();
-      await expectCase(network, paths, newAddressCase);
-    });
+    for (const rounds of [10, 150]) {
+      it(`passes ${rounds} first packets in a row`, {
+        tags: state === "on" && rounds === 10 ? "core" : [],
+      }, async () => {
+        const paths = Array.from({ length: rounds }, () => network.paths(RESOLVERS)).flat();
+        await expectCase(network, paths, newAddressCase);
+      });
+    }
   });
 
-  it("opens all addresses of a large answer for the host and its guests, on the rule's port only", async () => {
+  it("opens all addresses of a large answer for the host and its guests, on the rule's port only", {
+    tags: "core",
+  }, async () => {
     const [name, addresses] = [newName(), Array.from({ length: 200 }, () => newAddress())];
     await network.setNames({ [name]: { addresses } });
     await network.expectClosed(addresses.slice(0, 5));
@@ -52,14 +62,16 @@ kernelSuite("rules by domain name on every path to a resolver", () => {
     expect(await network.reached(addresses.slice(0, 5), CLIENTS, PORTS.other)).toEqual([]);
   });
 
-  it("opens nothing for the domain of a wildcard itself", async () => {
+  it("opens nothing for the domain of a wildcard itself", { tags: "core" }, async () => {
     await network.expectClosed(
       await network.expectAnswers(network.paths(), { name: "allowed.test" }),
     );
   });
 
   describe.each(["udp", "tcp"] as const)("over %s", (transport) => {
-    it("delivers an untrusted resolver's answers, and opens nothing", async () => {
+    it("delivers an untrusted resolver's answers, and opens nothing", {
+      tags: "core",
+    }, async () => {
       const paths = network.paths({ untrusted: UNTRUSTED });
       await network.expectClosed(await network.expectAnswers(paths, { transport }));
     });
@@ -72,7 +84,9 @@ kernelSuite("rules by domain name on every path to a resolver", () => {
       expect(seen).toEqual([...ADDRESSES.routed1, ...ADDRESSES.bridged1]);
     });
 
-    it("gives no DNS to a guest whose policy has no rule for it", async () => {
+    it("gives no DNS to a guest whose policy has no rule for it", {
+      tags: transport === "udp" ? "core" : [],
+    }, async () => {
       const asking = network.paths(RESOLVERS, ["routed2"]).map(async (path) => {
         const { answers } = await network.lookUpNew(path, { transport, waitMs: SILENCE_MS });
         expect(answers, path.title).toBe(0);

@@ -146,9 +146,10 @@ describe("the stored guests", { timeout: 300_000 }, () => {
     expect(seen.size).toBeGreaterThan(1_000);
   });
 
-  it.each([1, 2, 8, 1_000])(
-    "survive any crash after %i operations in a row have failed, at any point",
-    async (failures) => {
+  for (const failures of [1, 2, 8, 1_000]) {
+    it(`survive any crash after ${failures} operations in a row have failed, at any point`, {
+      tags: failures === 1 ? "core" : [],
+    }, async () => {
       const seen = new Set<string>();
       for (const start of STARTS) {
         disk.reset(start.image);
@@ -160,10 +161,12 @@ describe("the stored guests", { timeout: 300_000 }, () => {
           await checkCrashes(await collectCrashes(start, false), seen);
         }
       }
-    },
-  );
+    });
+  }
 
-  it("are the latest or lost, never older, whichever byte of the journal is damaged", async () => {
+  it("are the latest or lost, never older, whichever byte of the journal is damaged", {
+    tags: "core",
+  }, async () => {
     disk.reset();
     const store = open();
     for (const n of [2, 3, 4]) await store.save(version(n));
@@ -205,13 +208,17 @@ describe("the stored guests", { timeout: 300_000 }, () => {
     expect([versionOf(saved), versionOf(latest)]).toEqual([0, 3]);
   });
 
-  it.each([true, false])("need no write after a restart (snapshot: %s)", async (isSnapshot) => {
-    disk.reset();
-    await open().save(version(2));
-    disk.reset(new Map([...disk.afterKill(), ...(isSnapshot ? SNAPSHOT.image : [])]));
-    const store = open();
-    await store.save((await store.load()).latest);
-    await store.save(version(2));
-    expect(disk.counts.bytes).toBe(0);
-  });
+  it.each([true, false])(
+    "need no write after a restart (snapshot: %s)",
+    { tags: "core" },
+    async (isSnapshot) => {
+      disk.reset();
+      await open().save(version(2));
+      disk.reset(new Map([...disk.afterKill(), ...(isSnapshot ? SNAPSHOT.image : [])]));
+      const store = open();
+      await store.save((await store.load()).latest);
+      await store.save(version(2));
+      expect(disk.counts.bytes).toBe(0);
+    },
+  );
 });

@@ -171,7 +171,9 @@ const tree = (mode: "enforced" | "visibility", cidr?: string): Configuration => 
 });
 
 describe("connectionChanges", () => {
-  it("reports a host as opened when the change takes it out of enforced mode", () => {
+  it("reports a host as opened when the change takes it out of enforced mode", {
+    tags: "core",
+  }, () => {
     const { opens, closes } = connectionChanges(tree("enforced"), tree("visibility"), ESTATE);
     expect(closes).toEqual([]);
     expect(opens).toMatchObject([
@@ -189,7 +191,9 @@ describe("connectionChanges", () => {
     ]);
   });
 
-  it("excludes workloads that were already allowed from what a new prefix opens", () => {
+  it("excludes workloads that were already allowed from what a new prefix opens", {
+    tags: "core",
+  }, () => {
     const after = tree("enforced", "10.0.0.0/8");
     expect(connectionChanges(tree("enforced"), after, ESTATE).opens).toMatchObject([
       {
@@ -208,7 +212,9 @@ describe("connectionChanges", () => {
     ]);
   });
 
-  it("refuses a comparison that is too large, and reports the size and the limit", () => {
+  it("refuses a comparison that is too large, and reports the size and the limit", {
+    tags: "core",
+  }, () => {
     const size = 1 + Math.ceil(Math.sqrt(LIMITS.comparedClasses / 2));
     const prefixes = Array.from(
       { length: size },

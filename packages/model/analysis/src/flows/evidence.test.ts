@@ -26,18 +26,20 @@ const kinds = (gaps: ReturnType<typeof missingEvidence>) => gaps.map(({ kind }) 
 const span = { sinceS: NOON_S - DAY_S, untilS: NOON_S };
 
 describe("flow evidence", () => {
-  it("is complete when pages are contiguous and the host's latest page has arrived", () => {
+  it("is complete when pages are contiguous and the host's latest page has arrived", {
+    tags: "core",
+  }, () => {
     const known = days(dayRecord("db", TODAY - 1, []), today(7n, NOON_S - 3_000));
     expect(missingEvidence(known, word(7), span)).toEqual([]);
   });
 
-  it("is incomplete while the host's latest page has not arrived", () => {
+  it("is incomplete while the host's latest page has not arrived", { tags: "core" }, () => {
     const known = days(dayRecord("db", TODAY - 1, []), today(7n, NOON_S - 3_000));
     const gaps = missingEvidence(known, word(8), span);
     expect(gaps).toMatchObject([{ fromUnixS: BigInt(NOON_S - 3_000), toUnixS: BigInt(NOON_S) }]);
   });
 
-  it("ends where an offline host last reported its coverage", () => {
+  it("ends where an offline host last reported its coverage", { tags: "core" }, () => {
     const known = days(dayRecord("db", TODAY - 1, []), today(7n, NOON_S - 3_000));
     const away = { ...word(7, NOON_S - 2_000), isOnline: false, heardS: NOON_S - 1_990 };
     expect(missingEvidence(known, away, span)).toMatchObject([
@@ -46,7 +48,9 @@ describe("flow evidence", () => {
     expect(kinds(missingEvidence(known, undefined, span))).toEqual([FlowGapKind.OFFLINE]);
   });
 
-  it("ends at the last contact with an offline host, even if its clock was ahead", () => {
+  it("ends at the last contact with an offline host, even if its clock was ahead", {
+    tags: "core",
+  }, () => {
     const goneS = NOON_S - 2_000;
     const away = { ...word(7, goneS + 3_600), isOnline: false, heardS: goneS };
     const known = days(dayRecord("db", TODAY - 1, []), today(7n, goneS + 3_600));
@@ -55,14 +59,16 @@ describe("flow evidence", () => {
     ]);
   });
 
-  it("is incomplete while a page from a host whose clock is ahead has not arrived", () => {
+  it("is incomplete while a page from a host whose clock is ahead has not arrived", {
+    tags: "core",
+  }, () => {
     const known = days(today(6n, (TODAY + 1) * DAY_S), dayRecord("db", TODAY + 1, [], { id: 7n }));
     const recent = { ...span, sinceS: TODAY * DAY_S };
     expect(missingEvidence(known, word(7), recent)).toEqual([]);
     expect(kinds(missingEvidence(known, word(8), recent))).toEqual([FlowGapKind.ON_ITS_WAY]);
   });
 
-  it("has one merged gap for consecutive days without a page", () => {
+  it("has one merged gap for consecutive days without a page", { tags: "core" }, () => {
     const gaps = missingEvidence(days(today(7n, NOON_S)), word(7), {
       sinceS: NOON_S - 7 * DAY_S,
       untilS: NOON_S,
@@ -76,11 +82,13 @@ describe("flow evidence", () => {
     ]);
   });
 
-  it("is missing entirely for a host that never sent a page", () => {
+  it("is missing entirely for a host that never sent a page", { tags: "core" }, () => {
     expect(kinds(missingEvidence([], word(0, 0), span))).toEqual([FlowGapKind.NO_PAGE]);
   });
 
-  it("has gaps exactly where neither a page nor the host's latest report covers the time", () => {
+  it("has gaps exactly where neither a page nor the host's latest report covers the time", {
+    tags: "core",
+  }, () => {
     const minute = fc.integer({ min: 0, max: 3 * 1440 }).map((n) => (TODAY - 2) * DAY_S + n * 60);
     const page = fc.record({
       day: fc.integer({ min: TODAY - 2, max: TODAY }),

@@ -107,7 +107,9 @@ describe("slots", () => {
     await checkCounters();
   });
 
-  it("are taken from a frozen instance, which corrupts nothing when it resumes", async () => {
+  it("are taken from a frozen instance, which corrupts nothing when it resumes", {
+    tags: "core",
+  }, async () => {
     const [one, two] = [startWriter("one"), startWriter("two")];
     await shareEvenly(one, two);
     one.child.kill("SIGSTOP");

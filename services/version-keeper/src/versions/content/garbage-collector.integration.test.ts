@@ -25,7 +25,9 @@ describe("content garbage collection", () => {
     return new Set(Object.keys(state.subjects ?? {}).map((subject) => subject.split(".")[2] ?? ""));
   }
 
-  it("deletes old content, but keeps heads, the last 8 versions and their sets", async () => {
+  it("deletes old content, but keeps heads, the last 8 versions and their sets", {
+    tags: "core",
+  }, async () => {
     const keeper = await rig.keeper({
       "collect-ms": "200",
       "collect-after-ms": "1",
@@ -70,7 +72,7 @@ describe("content garbage collection", () => {
     expect((await stored()).size).toBe(16);
   });
 
-  it("deletes nothing while the body of a head is missing", async () => {
+  it("deletes nothing while the body of a head is missing", { tags: "core" }, async () => {
     const keeper = await rig.keeper({
       "collect-ms": "200",
       "collect-after-ms": "1",

@@ -21,7 +21,7 @@ function row(type: ProblemType, runbook: string): string {
     throw new Error(`the runbook has no heading ${heading}`);
   const fails = [type.failsCheck && "`--check`", type.failsDoctor && "`doctor`"].filter(Boolean);
   const cells = [
-    heading === undefined ? title : `[${title}](#${heading.toLowerCase()})`,
+    heading === undefined ? title : `[${title}](#${heading.toLowerCase().replaceAll(" ", "-")})`,
     shownBy === undefined ? `\`${topic}\`` : `${shownBy} only`,
     severity,
     fails.join(", "),

@@ -4,7 +4,7 @@ import { EnforcementMode } from "./gen/ringwall/v1/policy_pb.ts";
 /** Why an agent filters no packets: it has the file backend, and may belong to `ringwall dev`. */
 export type NotEnforcingCause = "file-backend" | "example";
 
-/** The facts that decide whether an agent is enforcing. Every release reports `backend`. */
+/** The facts that decide whether an agent is enforcing. */
 export interface EnforcementFacts {
   readonly backend?: string;
   readonly example?: string;
@@ -61,13 +61,13 @@ export interface HostFacts {
   readonly anySource: string;
   /** For display: the bridges on which a guest can draw a neighbour's frames. */
   readonly learningBridges: string;
-  /** False for an agent that is too old for containers. */
+  /** False for an agent that does not support containers. */
   readonly knowsContainers: boolean;
 }
 
 type ReceivedFacts = { readonly [Key in keyof ReportedFacts]?: string };
 
-/** Reads the facts of an agent of any release. Without facts, nothing is known. */
+/** Reads the facts of any agent. Without facts, nothing is known. */
 export function readHostFacts(facts: ReceivedFacts = {}): HostFacts {
   const guestSource = GUEST_SOURCES.find((source) => source === facts.guests);
   const networks = facts.guest_networks;
@@ -95,6 +95,7 @@ function readList(text: string | undefined): string[] | undefined {
 
 /** The facts whose value is one word. */
 const WORDS: readonly (keyof ReportedFacts)[] = [
+  "kernel",
   "backend",
   "example",
   "quarantine",

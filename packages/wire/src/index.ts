@@ -141,4 +141,5 @@ export {
   type Subjects,
   subjects,
 } from "./subjects.ts";
+export { isUnsupportedAgent, unsupportedServiceText } from "./supported-releases.ts";
 export { field, varint } from "./varint.ts";

@@ -53,6 +53,7 @@ class Gateway implements ServiceReducer {
   readonly #others: OtherGateways;
   readonly #index: StatusIndex;
   readonly #events: VersionEvents;
+  readonly #failureDetector: GatewayFailureDetector;
   readonly #hellos: HelloListener;
   readonly #operations: Operations;
   /** Components that are started with the service. */
@@ -109,6 +110,7 @@ class Gateway implements ServiceReducer {
     });
     const events = new VersionEvents(context, content);
     const watch = new GatewayFailureDetector(instance);
+    this.#failureDetector = watch;
     const others: OtherGateways = new OtherGateways(context, logs, {
       onPage: (gateway, listed) => {
         watch.monitor(gateway);
@@ -206,7 +208,11 @@ class Gateway implements ServiceReducer {
   status() {
     const reached = this.#logs.partitions.map((partition) => partition.reached);
     const lowest = reached.reduce((low, inputs) => (isBelow(inputs, low) ? inputs : low));
-    return { inputs: lowest, heldQuarantines: heldQuarantines(this.#sessions.table.sessions) };
+    return {
+      peers: this.#failureDetector.peers,
+      inputs: lowest,
+      heldQuarantines: heldQuarantines(this.#sessions.table.sessions),
+    };
   }
 
   #handleMessage(message: Message): void {

@@ -94,8 +94,8 @@ class FlowKeeper implements ServiceReducer {
     return outbox.takeEffects();
   }
 
-  status(): { slots: string[] } {
-    return { slots: [...this.#slots.owned] };
+  status(): { slots: string[]; peers: string[] } {
+    return { slots: [...this.#slots.owned], peers: this.#slots.peers };
   }
 
   #handleMessage(message: Message): void {

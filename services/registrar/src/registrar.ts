@@ -178,6 +178,7 @@ export class Registrar implements Reducer {
   /** Returns this instance's fields for `service.status`. */
   status(): {
     readonly slots: readonly string[];
+    readonly peers: string[];
     readonly inputs: Inputs;
     readonly missingPods: MissingPodsStatus | undefined;
     readonly followedRoutes: FollowedRoutes | undefined;
@@ -185,6 +186,7 @@ export class Registrar implements Reducer {
   } {
     return {
       slots: [...this.#slots.owned].sort(),
+      peers: this.#slots.peers,
       inputs: create(InputsSchema, { registryRevision: BigInt(this.#registry.revision) }),
       missingPods: this.#missingPods(),
       followedRoutes: this.#slots.owned.has(LEASE_SLOT)

@@ -47,12 +47,14 @@ class Renderer implements ServiceReducer {
   /** Returns this instance's data for `service.status`. */
   status(): {
     readonly slots: readonly string[];
+    readonly peers: string[];
     readonly inputs: Inputs | undefined;
     readonly marksQuarantines: true;
     readonly renderSummary: RenderSummary | undefined;
   } {
     return {
       slots: [...this.#slots.owned].sort(),
+      peers: this.#slots.peers,
       inputs: this.#run.inputs,
       marksQuarantines: true,
       renderSummary: this.#run.summary,

@@ -229,7 +229,8 @@ class Keeper implements ServiceReducer {
     const alerts = this.#alerts?.status();
     const lostQuarantines = this.#recovery.lostQuarantines.map(({ workload }) => workload);
     const journalProblem = this.#recovery.problem ?? "";
-    return { slots: [...this.#slots.owned], inputs, alerts, lostQuarantines, journalProblem };
+    const { owned, peers } = this.#slots;
+    return { slots: [...owned], peers, inputs, alerts, lostQuarantines, journalProblem };
   }
 
   #handleMessage(message: Message): void {

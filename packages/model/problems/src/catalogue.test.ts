@@ -15,7 +15,7 @@ import type { Facts } from "./facts.ts";
 import { NEEDED_SERVICES } from "./table/services.ts";
 
 const services = NEEDED_SERVICES.map((service) =>
-  create(ServiceStatusResponseSchema, { service, ready: true }),
+  create(ServiceStatusResponseSchema, { release: "0.9.0", service, ready: true }),
 );
 
 const issues = (facts: Facts) =>
@@ -111,6 +111,7 @@ describe("what releases promise", () => {
       "service-down",
       "service-unresponsive",
       "service-unready",
+      "unsupported-service",
       "environments",
       "pods-held",
       "routes-held",
@@ -129,6 +130,7 @@ describe("what releases promise", () => {
       "service-unresponsive",
       "service-unready",
       "instance-unready",
+      "unsupported-service",
       "behind",
       "silent",
       "copied",

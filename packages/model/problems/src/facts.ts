@@ -33,6 +33,10 @@ export interface Facts {
   readonly missingAgents?: readonly HostFinding[] | undefined;
   /** The hosts whose agent only writes its rules to a file, except those of the example. */
   readonly fileBackends?: readonly Omit<HostFinding, "detail">[] | undefined;
+  /** The hosts whose agent is Ringwall's own, and of an unsupported release. */
+  readonly unsupportedAgents?:
+    | readonly { readonly id: string; readonly release: string }[]
+    | undefined;
   /** The connected hosts that may be enforced, and for which a gateway says why they are behind. */
   readonly delayed?: readonly Omit<HostFinding, "isEnforced">[] | undefined;
   /** The workloads that are offline, and have not acknowledged their latest policy. */

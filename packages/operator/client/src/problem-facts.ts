@@ -5,6 +5,7 @@ import {
   AgentState,
   EnforcementMode,
   failsToEnforce,
+  isUnsupportedAgent,
   notEnforcingCause,
   type RenderSummary,
   type ServiceStatusResponse,
@@ -37,6 +38,11 @@ export function workloadFacts(statuses: readonly WorkloadStatus[]): Facts {
       return { id: status.workload, isEnforced, detail: status.detail };
     }),
     delayed: statuses.filter(isDelayed).map(({ workload, detail }) => ({ id: workload, detail })),
+    unsupportedAgents: statuses
+      // A host without a key cannot connect, so there is nothing to upgrade.
+      .filter((status) => isUnsupportedAgent(status) && status.absence !== Absence.EXPECTED)
+      .filter(({ state }) => state !== AgentState.REMOVED)
+      .map(({ workload, agentVersion }) => ({ id: workload, release: agentVersion })),
     fileBackends: statuses
       .filter(
         ({ facts, absence }) =>

@@ -38,7 +38,12 @@ export async function listStatus(
 /** Fetches pages of the statuses that match a filter, until it has all or `most` of them. */
 export async function listStatusPages(
   operator: Operator,
-  filter: Partial<Pick<ListStatusRequest, "ids" | "states" | "notEnforcing" | "missingAgents">>,
+  filter: Partial<
+    Pick<
+      ListStatusRequest,
+      "ids" | "states" | "notEnforcing" | "missingAgents" | "unsupportedAgents"
+    >
+  >,
   most = Number.POSITIVE_INFINITY,
 ): Promise<WorkloadStatus[]> {
   const workloads: WorkloadStatus[] = [];

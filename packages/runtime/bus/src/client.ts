@@ -21,6 +21,7 @@ export { BALLAST_PART_BYTES, fetchBallast } from "./reserve/ballast.ts";
 export { readReserveState } from "./reserve/reserve-state.ts";
 export { MAX_CLOCK_SKEW_MS } from "./servers/clocks.ts";
 export { type Inspection, inspectServers } from "./servers/inspect.ts";
+export { listInstances } from "./servers/list-instances.ts";
 export { fetchMonitorPage, field } from "./servers/monitor-page.ts";
 export { readPeers, removePeer } from "./servers/peers.ts";
 export { type AccountPush, pushAccounts } from "./servers/push-accounts.ts";

@@ -23,6 +23,11 @@ export class GatewayFailureDetector {
     this.#gateway = gateway;
   }
 
+  /** The other gateways that have not been detected as dead. */
+  get peers(): string[] {
+    return [...this.#missed.keys()];
+  }
+
   /** Starts monitoring a gateway that has sessions, according to STATUS or to its announcement. */
   monitor(gateway: string): void {
     if (gateway !== this.#gateway && !this.#missed.has(gateway) && !this.#gone.has(gateway)) {

@@ -5,6 +5,7 @@ import {
   decodeReason,
   encodeReason,
   failsToEnforce,
+  isUnsupportedAgent,
   notEnforcingCause,
   StatusReason,
   type WorkloadStatus,
@@ -126,6 +127,14 @@ export class DeliveryStates {
     const member = this.#session(workload);
     if (member === undefined) return this.#entry(workload)?.isNotEnforcing === true;
     return member.link === undefined && notEnforcingCause(member.agent.profile.facts) !== undefined;
+  }
+
+  /** True if the workload's own agent is of an unsupported release. */
+  hasUnsupportedAgent(workload: string): boolean {
+    const member = this.#session(workload);
+    if (member === undefined) return this.#entry(workload)?.hasUnsupportedAgent === true;
+    const { version: agentVersion, facts } = member.agent.profile;
+    return member.link === undefined && isUnsupportedAgent({ agentVersion, facts });
   }
 
   /** True if a host is in enforced mode, and its agent filters no packets. */

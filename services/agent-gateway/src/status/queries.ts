@@ -58,6 +58,7 @@ export class StatusQueries {
       .map(([, group]) => group);
     if (request.notEnforcing) chosen = [index.notEnforcing];
     else if (request.missingAgents) chosen = [index.missingAgents];
+    else if (request.unsupportedAgents) chosen = [index.unsupportedAgents];
     const ids = chosen.flatMap((group) => group.after(request.after, limit + 1)).sort();
     const statuses = ids.slice(0, limit).map((id) => states.status(id));
     for (const status of statuses) {

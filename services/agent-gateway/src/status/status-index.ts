@@ -32,6 +32,7 @@ export class StatusIndex {
   readonly #alwaysAffected = new Set<string>();
   #notEnforcing = new SortedIds();
   #missingAgents = new SortedIds();
+  #unsupportedAgents = new SortedIds();
   /** By commit sequence, least recently queried first. */
   readonly #commits = new Map<bigint, { readonly rollout: Rollout; readonly askedMs: number }>();
   #heads: Rollout;
@@ -118,6 +119,12 @@ export class StatusIndex {
     return this.#missingAgents;
   }
 
+  /** The listed hosts whose agent is of an unsupported release. */
+  get unsupportedAgents(): SortedIds {
+    this.#update();
+    return this.#unsupportedAgents;
+  }
+
   /** The totals as of the last update. Undefined while the index waits to be rebuilt. */
   get counts(): FleetCounts | undefined {
     return this.#changed === "all" ? undefined : this.#counts;
@@ -188,6 +195,7 @@ export class StatusIndex {
       this.#acked.clear();
       this.#notEnforcing = new SortedIds();
       this.#missingAgents = new SortedIds();
+      this.#unsupportedAgents = new SortedIds();
       this.#counts = new FleetCounts(this.#context, this.#states);
       this.#heads = new Rollout(this.#logs, this.#states, 0n);
       this.#changed = this.#states.all();
@@ -230,6 +238,9 @@ export class StatusIndex {
     else this.#notEnforcing.delete(workload);
     if (isListed && this.#states.missesAgent(workload, state)) this.#missingAgents.add(workload);
     else this.#missingAgents.delete(workload);
+    if (isListed && this.#states.hasUnsupportedAgent(workload))
+      this.#unsupportedAgents.add(workload);
+    else this.#unsupportedAgents.delete(workload);
     if (this.#states.isAlwaysAffected(workload, state)) this.#alwaysAffected.add(workload);
     else this.#alwaysAffected.delete(workload);
     this.#heads.update(workload, delivery);

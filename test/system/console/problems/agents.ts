@@ -2,7 +2,7 @@
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import { AgentRuntime, TableEnforcer } from "@ringwall/agent";
 import { MemoryBackend } from "@ringwall/agent/testing";
-import { UpSchema } from "@ringwall/wire";
+import { type Hello, UpSchema } from "@ringwall/wire";
 import { CURRENT_AGENT } from "../../../support/plane/guest-host.ts";
 
 export type Agent = typeof CURRENT_AGENT;
@@ -20,12 +20,17 @@ export function onNode(agent: Agent = CURRENT_AGENT): Agent {
   return { ...agent, TableEnforcer: PodEnforcer };
 }
 
-/** An agent whose Hello states the schema level of an earlier release. */
+/** An agent whose Hello states a lower schema level. */
 export function oldAgent(schemaLevel: number): Agent {
-  const withLevel = (payload: Uint8Array) => {
+  return withHello({ schemaLevel });
+}
+
+/** An agent whose Hello has other values in some fields. */
+export function withHello(fields: Partial<Hello>): Agent {
+  const rewrite = (payload: Uint8Array) => {
     const up = fromBinary(UpSchema, payload);
     if (up.body.case !== "hello") return payload;
-    up.body.value.schemaLevel = schemaLevel;
+    Object.assign(up.body.value, fields);
     return toBinary(UpSchema, up);
   };
   class OldRuntime extends AgentRuntime {
@@ -34,7 +39,7 @@ export function oldAgent(schemaLevel: number): Agent {
         transports.map((transport) => ({
           ...transport,
           publish: (subject, payload, ...rest) =>
-            transport.publish(subject, withLevel(payload), ...rest),
+            transport.publish(subject, rewrite(payload), ...rest),
         })),
       );
     }

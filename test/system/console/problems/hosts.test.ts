@@ -4,7 +4,7 @@ import { NO_BROWSER } from "../../../support/browser/browser.ts";
 import { ADMITTED } from "../../../support/plane/estate.ts";
 import { GuestHost } from "../../../support/plane/guest-host.ts";
 import { restoreStore } from "../../../support/plane/restore.ts";
-import { oldAgent, refusingAgent, stalledAgent } from "./agents.ts";
+import { oldAgent, refusingAgent, stalledAgent, withHello } from "./agents.ts";
 import { allow, apply, Fleet, startAgent, VAULTS } from "./fleet.ts";
 import { Places } from "./places.ts";
 
@@ -63,6 +63,17 @@ describe.skipIf(NO_BROWSER !== "")("the problems of hosts", () => {
     await places.expectProblem("old-agent", "old-1");
     await startAgent(host, "10.1.0.3");
     await fleet.synced("old-1");
+    await places.expectHealthy("file-backend");
+  });
+
+  it("an agent of an unsupported release, which still gets its policies", async () => {
+    await using fleet = new Fleet(places.plane);
+    const host = await fleet.admit("old-2", "role=vault");
+    const hello = { agentVersion: "0.7.0", facts: { kernel: "6.1.0" } };
+    await startAgent(host, "10.1.0.13", withHello(hello));
+    await fleet.synced("old-2");
+    await places.expectProblem("unsupported-agent", "agent 0.7.0 is no longer supported");
+    await startAgent(host, "10.1.0.13");
     await places.expectHealthy("file-backend");
   });
 

@@ -1,7 +1,9 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { create, toBinary } from "@bufbuild/protobuf";
 import { NEEDED_SERVICES } from "@ringwall/problems";
 import { startNats } from "@ringwall/testkit";
+import { ServiceStatusResponseSchema } from "@ringwall/wire";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { NO_BROWSER } from "../../../support/browser/browser.ts";
 import { FaultyProxy } from "../../../support/chaos/faulty-proxy.ts";
@@ -48,6 +50,29 @@ describe.skipIf(NO_BROWSER !== "")("the problems of services", () => {
     onTestFinished(() => stranger.stop());
     await places.expectProblem("environments", "the services run in prod, staging");
     await stranger.stop();
+    await places.expectHealthy();
+  });
+
+  it("an instance of an unsupported release", async () => {
+    const { bus } = places.plane;
+    const status = create(ServiceStatusResponseSchema, {
+      service: "flow-keeper",
+      instance: "old",
+      ready: true,
+      environment: "prod",
+      release: "0.8.0",
+    });
+    const old = bus.nc.subscribe(bus.names.api("service.status"), {
+      callback: (_error, message) =>
+        void message.respond(toBinary(ServiceStatusResponseSchema, status)),
+    });
+    onTestFinished(() => old.unsubscribe());
+    await places.expectProblem("unsupported-service", "unsupported release 0.8.0");
+    expect(await places.plane.ringwall(["workload", "admit", "web-1"])).toMatchObject({
+      code: 6,
+      stderr: expect.stringContaining("flow-keeper old is running unsupported release 0.8.0"),
+    });
+    old.unsubscribe();
     await places.expectHealthy();
   });
 

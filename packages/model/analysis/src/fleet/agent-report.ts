@@ -3,6 +3,7 @@ import { ALL_PORTS, formatTargets, type PortRange } from "@ringwall/policy";
 import {
   decodeReason,
   icmpPorts,
+  isUnsupportedAgent,
   notEnforcingCause,
   Protocol,
   protocolHasPorts,
@@ -10,7 +11,7 @@ import {
 } from "@ringwall/wire";
 import type { TrafficQuery } from "../explain/connection-paths.ts";
 import { hasNoPolicy, isEnforcementUnknown } from "./enforcement.ts";
-import { unknownPortsText } from "./fleet-model.ts";
+import { type FleetModel, unknownPortsText } from "./fleet-model.ts";
 import { bypassAt, type End, type Question } from "./question.ts";
 import type { Exemption, GapKind, VerdictGap } from "./verdict.ts";
 
@@ -61,11 +62,15 @@ export function agentReport(question: Question, end: End, id: string): AgentRepo
     const caveat = `${record?.host}, the host of ${id}, is offline, so this may still pass`;
     return { end, isInDoubt: true, gaps: [gap("host-offline", caveat)] };
   }
-  const isInDoubt = decodeReason(status).reason === StatusReason.AGENT_TOO_OLD;
+  const isFrozen = decodeReason(status).reason === StatusReason.AGENT_TOO_OLD;
+  const unsupported = unsupportedAgentGap(fleet, id);
+  const isInDoubt = isFrozen || unsupported !== undefined;
   const gaps: VerdictGap[] = [];
   const add = (kind: GapKind, message: string) => gaps.push(gap(kind, message));
-  if (isInDoubt) {
-    add("agent-too-old", `the agent of ${id} is too old for these rules, so this may still pass`);
+  if (isFrozen) {
+    add("agent-too-old", `the agent of ${id} does not support these rules, so this may still pass`);
+  } else if (unsupported !== undefined) {
+    gaps.push(unsupported);
   } else if (notEnforcingCause(status?.facts) !== undefined) {
     add("file-backend", `the agent of ${id} only writes its rules to a file (--backend file)`);
   }
@@ -77,12 +82,21 @@ export function agentReport(question: Question, end: End, id: string): AgentRepo
   } else if (ports === undefined) {
     add(
       "ports-unknown",
-      `${id} has not reported always-send ports: its agent is offline or too old`,
+      `${id} has not reported always-send ports: its agent is offline, or does not support that`,
     );
   } else if (exemptPart(fleet.agentSends.get(id), question) !== undefined) {
     add("agent-traffic", `processes of the agent's user on ${id} can always send to this port`);
   }
   return { end, isInDoubt, gaps };
+}
+
+/** Returns a gap if the agent that enforces the workload `id` is of an unsupported release. */
+export function unsupportedAgentGap(fleet: FleetModel, id: string): VerdictGap | undefined {
+  const host = fleet.hosts.get(id) ?? id;
+  const status = fleet.statuses.get(host);
+  if (status === undefined || !isUnsupportedAgent(status)) return undefined;
+  const message = `${host} runs the unsupported agent ${status.agentVersion}, which may decide otherwise`;
+  return { kind: "agent-too-old", workload: host, message };
 }
 
 /** True if one of the ranges has some traffic in common with `range`. */

@@ -108,7 +108,7 @@ function setUp(more = "", agentVersion = "") {
         agentVersion,
         ackedVersion: 1n,
         state: AgentState.SYNCED,
-        facts: { always_accept: "", always_send: "" },
+        facts: { kernel: "6.1.0", always_accept: "", always_send: "" },
       }),
     ),
   );
@@ -200,9 +200,17 @@ describe("explain", () => {
     const open = setUp(PUBLIC).verdict;
     expect(open("office", "fd00::2", 8080)).toMatchObject({ by: "rule", destination: "api-b" });
     expect(open("db-a", "a", 8080)).toMatchObject({ by: "rule", gaps: [] });
-    expect(setUp(PUBLIC, "0.7.0").verdict("db-a", "a", 8080).gaps).toHaveLength(1);
     expect(verdict("db-a", "a", 8080)).toMatchObject({ allowed: false, gaps: [] });
     expect(verdict("api-a", "a", 8080)).toMatchObject({ allowed: true, gaps: [] });
+  });
+
+  it("doubts both verdicts of a container whose host runs an unsupported agent", () => {
+    const gaps = [{ kind: "agent-too-old", workload: "a" }];
+    const ask = (rules: string, release: string) =>
+      setUp(rules, release).verdict("db-a", "a", 8080);
+    expect(ask(PUBLIC, "0.7.0")).toMatchObject({ allowed: true, gaps });
+    expect(ask("", "0.7.0")).toMatchObject({ allowed: false, mayPass: true, gaps });
+    expect(ask(PUBLIC, "0.8.0")).toMatchObject({ allowed: true, gaps: [] });
   });
 
   it("has a gap only if a neighbour's outbound rules tell the two ports apart", () => {

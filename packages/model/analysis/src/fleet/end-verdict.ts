@@ -2,7 +2,7 @@
 
 import type { ConnectionExplanation } from "../explain/explanation.ts";
 import { reasonFor } from "../explain/reasons.ts";
-import { type AgentReport, agentReport } from "./agent-report.ts";
+import { type AgentReport, agentReport, unsupportedAgentGap } from "./agent-report.ts";
 import { askRules, endsOf, type Question } from "./question.ts";
 import type { ConnectionVerdict } from "./verdict.ts";
 
@@ -45,7 +45,12 @@ export function verdictOfEnds(question: Question): ConnectionVerdict {
     if (notes.length === 0 && explained.mode !== "enforced" && explained.uncovered.length > 0) {
       notes.push(`addresses that no rule allows pass too: ${explained.mode} mode denies nothing`);
     }
-    return { ...verdict, notes };
+    const enforced = [
+      ...(outbound?.mode === "enforced" ? [outbound.workload] : []),
+      ...(destination !== "" && explained.mode === "enforced" ? [destination] : []),
+    ];
+    const gaps = enforced.flatMap((id) => unsupportedAgentGap(fleet, id) ?? []);
+    return { ...verdict, gaps, notes };
   }
   const passesWithout = (open: readonly AgentReport[]) => {
     const ends = open.map(({ end }) => end);

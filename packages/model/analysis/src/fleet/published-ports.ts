@@ -119,11 +119,6 @@ function through(
     const remedy = `allow the caller's own address at port ${port} of ${id}`;
     verdict = withNote(verdict, `the rules also decide calls through docker-proxy; ${remedy}`);
   }
-  const isOldAgent = question.fleet.statuses.get(host)?.agentVersion.startsWith("0.7.");
-  if (isProxied && isOldAgent && verdict.allowed && inside.mode === "enforced") {
-    const message = `the agent of ${host} drops all calls that docker-proxy would carry to ${id}; upgrade it`;
-    return withGap(verdict, { kind: "docker-proxy", workload: host, message });
-  }
   if (!isNeighbour || (!verdict.allowed && verdict.deniedBy?.end !== "source")) return verdict;
   const direct = decide({ ...question, to: id, port, destination: undefined });
   if (direct.allowed === verdict.allowed) return verdict;

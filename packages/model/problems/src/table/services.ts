@@ -1,11 +1,12 @@
 /** The problems of the control plane's services, commits and alerts. */
 import { count, isoTime, sanitizeControlCharacters, timeText } from "@ringwall/basics";
-import type {
-  AlertSinkStatus,
-  AlertStatus,
-  ServerReport,
-  ServiceStatusResponse,
-  WaitingCommit,
+import {
+  type AlertSinkStatus,
+  type AlertStatus,
+  type ServerReport,
+  type ServiceStatusResponse,
+  unsupportedServiceText,
+  type WaitingCommit,
 } from "@ringwall/wire";
 import type { Facts } from "../facts.ts";
 import { type Finding, type ProblemType, single } from "../problem-type.ts";
@@ -87,6 +88,19 @@ export const SERVICE_PROBLEMS = {
     remedy: "see its /readyz endpoint; the service's other instances handle requests meanwhile",
     runbook: "RingwallNotReady",
     followsHold: true,
+  },
+  "unsupported-service": {
+    ...SERVICE,
+    title: "Unsupported service",
+    find: ({ services = [] }) =>
+      services.flatMap((status) => {
+        const { service, instance } = status;
+        const text = unsupportedServiceText(status);
+        return text ? { subject: `${service} ${instance}`, text, component: service } : [];
+      }),
+    remedy: "finish the upgrade; the CLI writes nothing until then",
+    runbook: "A service or an agent is not supported",
+    failsDoctor: true,
   },
   "flows-unresponsive": {
     title: "Flows not recorded",

@@ -183,6 +183,19 @@ export const WORKLOAD_PROBLEMS = {
     remedy: "admit it with the command that `ringwall get workloads` prints, or stop its agent",
     runbook: "RingwallAgentsUnknown",
   },
+  "unsupported-agent": {
+    title: "Unsupported agent",
+    topic: "unsupported",
+    severity: "warning",
+    about: "workload",
+    find: ({ unsupportedAgents = [] }) =>
+      unsupportedAgents.map(({ id, release }) => ({
+        subject: id,
+        text: `agent ${release} is no longer supported`,
+      })),
+    remedy: "upgrade the agent; it keeps its rules until then",
+    runbook: "A service or an agent is not supported",
+  },
   kept: {
     title: "Mode mismatch",
     topic: "modes",

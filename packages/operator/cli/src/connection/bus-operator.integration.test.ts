@@ -21,6 +21,7 @@ it.each([
   await using operator = new BusOperator(bus);
   const status = create(ServiceStatusResponseSchema, {
     service: "registrar",
+    release: "0.9.0",
     reason: "NATS rejects writes",
     refusedWrites: ["NATS rejects writes"],
   });

@@ -8,11 +8,12 @@ import {
   BusError,
   connectBus,
   hasPeers,
+  listInstances,
   startFailover,
   watch,
 } from "@ringwall/bus/client";
 import { ByteOperator, type CallOptions, listServices } from "@ringwall/client";
-import { type Keys, OPERATIONS, readScope, readToken } from "@ringwall/keys";
+import { type Keys, OPERATIONS, readScope, readToken, SERVICE_NAMES } from "@ringwall/keys";
 import {
   CALLS,
   type CallName,
@@ -28,6 +29,7 @@ import { serviceProblems } from "../problems/service-problems.ts";
 import { CallRepeater, type RepeaterDeps } from "./call-repeater.ts";
 import { findContext } from "./context.ts";
 import { tunnelFor } from "./open-tunnel.ts";
+import { isWrite, ReleaseGuard } from "./release-guard.ts";
 
 /** How long to retry connecting to NATS: enough for a restart, but a wrong address still fails. */
 const CONNECT_TIMEOUT_MS = 30_000;
@@ -111,10 +113,11 @@ function scopeAdvice(keys: Keys): string[] {
   return ["After an upgrade, NATS accepts a scope once `ringwall keys apply` has run."];
 }
 
-/** Client for the operator API over one NATS connection. */
+/** Client for the operator API over one NATS connection. It writes only beside supported services. */
 export class BusOperator extends ByteOperator {
   readonly bus: Bus;
   readonly #api: Api;
+  readonly #guard: ReleaseGuard;
   readonly #repeater: CallRepeater | undefined;
 
   /** With `repeats`, it repeats the calls that are safe to repeat, and leaves a server that fails. */
@@ -122,11 +125,17 @@ export class BusOperator extends ByteOperator {
     super();
     this.bus = bus;
     this.#api = api(bus);
+    this.#guard = new ReleaseGuard(
+      () => listInstances(bus, SERVICE_NAMES),
+      () => performance.now(),
+    );
     if (repeats === undefined) return;
     const repeater = new CallRepeater({
       ...repeats,
-      call: (verb, body, options) =>
-        this.#api.call(verb, body, { ...options, endsOnReconnect: true }),
+      call: async (verb, body, options) => {
+        await this.#allow(verb, body);
+        return this.#api.call(verb, body, { ...options, endsOnReconnect: true });
+      },
     });
     this.#repeater = repeater;
     const log = { warn: (_fields: object, message: string) => repeats.note(message) };
@@ -138,12 +147,18 @@ export class BusOperator extends ByteOperator {
     body: CallRequestInit<Name>,
     options: CallOptions = {},
   ): Promise<CallResponse<Name>> {
-    if (this.#repeater === undefined) return super.call(verb, body, options);
     try {
-      return await this.#repeater.call(verb, body, options);
+      if (this.#repeater !== undefined) return await this.#repeater.call(verb, body, options);
+      await this.#allow(verb, body);
+      return await super.call(verb, body, options);
     } catch (error) {
       throw error instanceof OperatorError ? error : await this.#explain(verb, error);
     }
+  }
+
+  /** Runs before each attempt, because the services may start while a call is being repeated. */
+  async #allow(verb: CallName, body: object): Promise<void> {
+    if (isWrite(verb, body)) await this.#guard.allowWrite();
   }
 
   override async ask(

@@ -1,9 +1,9 @@
 import { OperatorError } from "@ringwall/basics";
 import type { CallOptions, Operator } from "@ringwall/client";
-import { OPERATIONS } from "@ringwall/keys";
 import type { CallName, CallRequestInit, CallResponse } from "@ringwall/wire";
 import { ForwardingOperator } from "./forwarding-operator.ts";
 import { interruptedError, stopIfInterrupted } from "./interruption.ts";
+import { isWrite } from "./release-guard.ts";
 
 /** How long to wait after Ctrl-C for the response to an in-flight write. */
 const WRITE_GRACE_MS = 5_000;
@@ -34,8 +34,7 @@ export class InterruptibleOperator extends ForwardingOperator {
     body: CallRequestInit<Name>,
     options?: CallOptions,
   ): Promise<CallResponse<Name>> {
-    const isDryRun = "dryRun" in body && body.dryRun === true;
-    const isChange = OPERATIONS[verb].effect === "write" && !isDryRun;
+    const isChange = isWrite(verb, body);
     if (isChange) await stopIfInterrupted(this.#interrupted, this.#completedWrites);
     if (this.#interrupted.aborted) throw interruptedError(this.#completedWrites);
     const answer = super.call(verb, body, options);

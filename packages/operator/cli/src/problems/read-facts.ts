@@ -77,8 +77,8 @@ export async function readFacts(
 }
 
 /**
- * Reads the workloads that are faulty or PENDING, and the hosts that miss their agent or filter nothing.
- * The monitor role may. Throws OperatorError.
+ * Reads the workloads that are faulty or PENDING, and the hosts whose agent is missing, is unsupported
+ * or filters nothing. The monitor role may. Throws OperatorError.
  */
 export async function readSuspectStatuses(
   operator: Operator,
@@ -87,8 +87,8 @@ export async function readSuspectStatuses(
   const lists = await Promise.all([
     listStatus(operator, [], listedStates(heldReason), MAX_FAULTY_CHECKED),
     listStatus(operator, [], [AgentState.PENDING], MAX_FAULTY_CHECKED),
-    // A gateway of 0.7.0 reads only `states`.
-    listStatusPages(operator, { missingAgents: true, states: [AgentState.OFFLINE] }),
+    listStatusPages(operator, { missingAgents: true }),
+    listStatusPages(operator, { unsupportedAgents: true }),
     listStatusPages(operator, { notEnforcing: true }),
   ]);
   return unique(lists.flat());

@@ -6,7 +6,13 @@ import { expect, it } from "vitest";
 import { serviceProblems } from "./service-problems.ts";
 
 const instance = (service: string, reason = "") =>
-  create(ServiceStatusResponseSchema, { service, instance: "a", ready: reason === "", reason });
+  create(ServiceStatusResponseSchema, {
+    release: "0.9.0",
+    service,
+    instance: "a",
+    ready: reason === "",
+    reason,
+  });
 
 it("a control plane without a flow-keeper has no problem", () => {
   expect(serviceProblems(NEEDED_SERVICES.map((name) => instance(name)))).toEqual([]);

@@ -49,6 +49,7 @@ export interface ServiceEnv<Own extends object = object> {
 export interface ServiceReducer extends Reducer {
   status?(): {
     readonly slots?: readonly string[];
+    readonly peers?: string[];
     readonly inputs?: Inputs | undefined;
     readonly alerts?: AlertStatus | undefined;
     readonly missingPods?: MissingPodsStatus | undefined;

@@ -115,6 +115,11 @@ export class Slots {
     return this.#owned;
   }
 
+  /** The service's other instances whose leases have not expired, with or without slots. */
+  get peers(): string[] {
+    return this.#peers.live(this.#stalls.runningMs(this.#moment.monotonicMs));
+  }
+
   /** True if every slot is owned by this instance or by one that is known to be alive. */
   areAllOwned({ monotonicMs }: StepClock): boolean {
     const now = this.#stalls.runningMs(monotonicMs);

@@ -4,6 +4,7 @@ import {
   EnforcementMode,
   failsToEnforce,
   type GuestMark,
+  isUnsupportedAgent,
   leavesPolicyIncomplete,
   notEnforcingCause,
   StatusReason,
@@ -64,6 +65,7 @@ export interface StatusRow {
   readonly isNotEnforcing: boolean;
   /** True if that agent is also in enforced mode, and so needs an alert. */
   readonly failsToEnforce: boolean;
+  readonly hasUnsupportedAgent: boolean;
   readonly driftCount: bigint;
   readonly hasForeignGuests: boolean;
   readonly flowsId: number;
@@ -103,6 +105,7 @@ export function toStatusRow(
       isEnforceable && !isOnlyStored && !status.problems.some(leavesPolicyIncomplete),
     isNotEnforcing: notEnforcingCause(status.facts) !== undefined,
     failsToEnforce: failsToEnforce(status.facts, status.mode),
+    hasUnsupportedAgent: isUnsupportedAgent(status),
     driftCount: status.driftCount,
     hasForeignGuests: status.foreignGuests.length > 0,
     flowsId: Number(status.flowsId),

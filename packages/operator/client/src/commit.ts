@@ -24,7 +24,6 @@ import { wireLayer } from "./live-file.ts";
 import { modeEffect, NO_EFFECT } from "./mode-effect.ts";
 import { apiFailure, type Operator } from "./operator.ts";
 import type { LiveTree } from "./tree.ts";
-import { refuseNewFeatures } from "./upgrade/feature-uses.ts";
 
 /** Result of submitting a change. */
 export type CommitOutcome =
@@ -59,7 +58,6 @@ const WEAKENED_PER_COMMIT = 3_900;
 export async function submit(operator: Operator, change: Change): Promise<CommitOutcome> {
   checkChangeLimits(change);
   await refuseEssentialServices(operator, change);
-  await refuseNewFeatures(operator, effectivePuts(change.base, change.puts));
   const preview = await modeEffect(operator, change);
   const asked = change.dryRun ? [] : (change.checkModes?.(preview) ?? []);
   const { agents, unchecked } = await checkFrozen(operator, change);

@@ -246,5 +246,3 @@ export {
   readTexts,
 } from "./tree.ts";
 export { unmatchedText } from "./unmatched.ts";
-export { readFeatureUses, refuseNewFeatures } from "./upgrade/feature-uses.ts";
-export { PREVIOUS_RELEASE } from "./upgrade/new-features.ts";

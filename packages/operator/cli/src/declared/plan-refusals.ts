@@ -5,9 +5,7 @@ import {
   count,
   type ModeEffect,
   refuseEssentialServices,
-  refuseNewFeatures,
 } from "@ringwall/client";
-import { SnapshotOperator } from "../connection/snapshot-file.ts";
 import { revertError, type UndoOptions } from "../input/reverted-commits.ts";
 import type { Session } from "../session.ts";
 import { findRefusals } from "./gates.ts";
@@ -35,7 +33,6 @@ export async function findPlanRefusals(
   const gates = findRefusals(checked, options);
   if (planned.reading.config === undefined) return gates;
   const operator = await session.operator();
-  const isSnapshot = operator instanceof SnapshotOperator;
   const refusals = [
     ...planned.handOvers.refusals,
     await revertError(planned.checkout, planned.undone, options),
@@ -43,7 +40,6 @@ export async function findPlanRefusals(
     hidden,
     ...roleRefusals(await findRoleProblems(session, planned)),
     await refusalOf(() => refuseEssentialServices(operator, planned.change)),
-    await refusalOf(() => (isSnapshot ? [] : refuseNewFeatures(operator, planned.change.puts))),
     await refusalOf(() => confirmClosed(modes, undefined)),
     await refusalOf(() => confirmFrozen(modes, 0)),
     testRefusal(broken),

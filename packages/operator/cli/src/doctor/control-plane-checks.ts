@@ -24,7 +24,6 @@ import { followedRouteStatus } from "../output/followed-routes.ts";
 import { type FleetFacts, readFacts, surveyFacts } from "../problems/read-facts.ts";
 import type { Survey } from "../survey.ts";
 import { type Check, fail, listed, ok, warn } from "./check.ts";
-import { downgradeChecks } from "./downgrade-checks.ts";
 import { readGuestChecks } from "./guest-checks.ts";
 import { serviceListChecks } from "./service-list-check.ts";
 
@@ -68,7 +67,7 @@ export async function inspectControlPlane(
     const fleetFacts = await readFacts(operator, survey, summary, convergence);
     facts = fleetFacts;
     checks.push(
-      ...(await checkCommit(operator, tree, convergence)),
+      ...checkCommit(tree, convergence),
       await checkStates(operator, convergence),
       ...fleetNotes(fleetFacts),
     );
@@ -151,11 +150,10 @@ async function checkVersions({ bus }: BusOperator, own: string): Promise<Check> 
       );
 }
 
-async function checkCommit(
-  operator: BusOperator,
-  { head, files }: LiveTree,
+function checkCommit(
+  { head }: LiveTree,
   { heldReason, converged, acked, agents, hasGuests }: ConvergenceResponse,
-): Promise<readonly Check[]> {
+): Check[] {
   if (heldReason !== "") return [];
   if (head === undefined)
     return [ok("configuration", "no commit yet; next: ringwall apply FOLDER")];
@@ -169,7 +167,6 @@ async function checkCommit(
           `${acked} of ${agents} ${counted} have it`,
           `ringwall trace shows which ${counted} are missing`,
         ),
-    ...(await downgradeChecks(operator, files)),
   ];
 }
 

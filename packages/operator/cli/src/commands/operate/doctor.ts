@@ -36,8 +36,7 @@ export function doctorCommand(context: CommandContext): Command {
     .description(
       "Checks this host (Node, kernel, nft, permissions), NATS (version, limits, clock, " +
         "durability, streams, each server and the quorum, expiry of certificates and of your credentials) and the control " +
-        "plane (services, versions, configuration, agents, documents that would block a " +
-        "downgrade). If that runs in Kubernetes, it also " +
+        "plane (services, versions, configuration, agents). If that runs in Kubernetes, it also " +
         "checks admission webhooks and access to NATS. In that case, or without CAP_NET_ADMIN, it skips this host unless it has an agent." +
         "\nExits with 6 if a check fails. Unless the services have it, set " +
         "RINGWALL_NATS_MONITOR_URL to the server's monitoring endpoint.",

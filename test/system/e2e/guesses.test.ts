@@ -118,7 +118,6 @@ describe("a guessed command", { timeout: 120_000 }, () => {
     ["logs", "5432/tcp"],
     ["log", "label batch-1"],
     ["whoami", "role admin"],
-    ["get service postgres", "5432"],
     ["get flows", "5432/tcp"],
     ["get policies", "12 rulesets"],
     ["get pods", "18 workloads"],

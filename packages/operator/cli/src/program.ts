@@ -5,7 +5,6 @@ import { addGlobalOptions } from "./globals.ts";
 import { answerGuesses } from "./guesses/answers.ts";
 import { acceptSynonyms } from "./guesses/synonyms.ts";
 import { formatHelp, formatShortHelp } from "./help/format-help.ts";
-import { acceptOldSpellings } from "./old-spellings.ts";
 import { columnsOf, foldLine } from "./output/fold-line.ts";
 import type { TextSink } from "./output/out.ts";
 import type { CommandContext } from "./session.ts";
@@ -31,7 +30,6 @@ export async function buildProgram(
   }
   program.helpCommand("help [command]", "show help for a command");
   for (const command of allCommands(program)) {
-    acceptOldSpellings(command);
     acceptSynonyms(command);
     answerGuesses(command);
     configureCommand(command, context, usageOutput);

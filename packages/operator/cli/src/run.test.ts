@@ -49,7 +49,6 @@ describe("ringwall", () => {
     [["matrix", "--group-by", "app,env"], "one label key"],
     [["operator", "add", "eve", "--expires", "0d"], "Write a time"],
     [["audit", "-n", "0"], "1 or more"],
-    [["operator", "add", "eve", "--days", "0"], "1 or more"],
     [
       ["pull", "--repo", "/nowhere", "--gateway", "../x", "--env", "prod"],
       "not a valid folder name",

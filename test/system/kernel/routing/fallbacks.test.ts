@@ -86,7 +86,7 @@ kernelSuite("a route with a fallback and refuseFailing", () => {
       standby: [{ servicePort: 8080, endpoints: [{ workload: "api-b", denied: false }] }],
       warnings: [],
     });
-    expect(await fleet.ringwall("get routes")).toContain("else zone=b");
+    expect(await fleet.ringwall("get traffic-routes")).toContain("else zone=b");
   });
 
   it("moves the calls to the fallback, and reports that", async () => {

@@ -4,13 +4,13 @@ import { addHiddenNames, commandPath } from "../command-tree.ts";
 
 type Synonyms = Readonly<Record<string, readonly string[]>>;
 
-/** For each subcommand of `get`. Its singular `service` is an old name of `get ports`. */
+/** For each subcommand of `get`. */
 export const GET_SYNONYMS: Synonyms = {
   workloads: ["workload", "hosts", "host"],
   endpoints: ["endpoint"],
   rulesets: ["ruleset", "rules"],
-  "address-groups": ["address-group", "addressgroups", "addressgroup", "group"],
-  "traffic-routes": ["traffic-route", "trafficroutes", "trafficroute", "route"],
+  "address-groups": ["address-group", "addressgroups", "addressgroup", "groups", "group"],
+  "traffic-routes": ["traffic-route", "trafficroutes", "trafficroute", "routes", "route"],
   inventory: ["inventories"],
   tests: ["test", "connection-tests"],
   "alert-sinks": ["alert-sink"],

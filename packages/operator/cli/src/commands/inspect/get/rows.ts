@@ -1,21 +1,17 @@
 import { count, unwrapResponse } from "@ringwall/client";
 import type { RefusedRow } from "@ringwall/wire";
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import { type CommandContext, type Session, withSession } from "../../../session.ts";
 
 /** `ringwall get rows`. */
 export function getRowsCommand(context: CommandContext): Command {
-  return (
-    new Command("rows")
-      .summary("service endpoints that were rejected, with the reason")
-      .description(
-        "Lists stored endpoint rows that were rejected and are ignored, with the reason for each. " +
-          "For the rows in use, run `ringwall get endpoints`.",
-      )
-      // Released scripts pass this flag, which only names the default.
-      .addOption(new Option("--refused").hideHelp())
-      .action((_options: unknown, command: Command) => withSession(context, command, getRows))
-  );
+  return new Command("rows")
+    .summary("service endpoints that were rejected, with the reason")
+    .description(
+      "Lists stored endpoint rows that were rejected and are ignored, with the reason for each. " +
+        "For the rows in use, run `ringwall get endpoints`.",
+    )
+    .action((_options: unknown, command: Command) => withSession(context, command, getRows));
 }
 
 async function getRows(session: Session): Promise<void> {

@@ -1,6 +1,4 @@
-import { OperatorError } from "@ringwall/basics";
 import { partitionOf } from "@ringwall/streams";
-import { NodeRole, type WorkloadRecord } from "@ringwall/wire";
 import { type Operator, unwrapResponse } from "./operator.ts";
 
 /** A workload to register manually. An omitted field keeps its stored value. */
@@ -40,34 +38,5 @@ export async function admitWorkload(operator: Operator, admission: Admission): P
     ...list,
   };
   const answer = await operator.call("workload.admit", request, { partition: partitionOf(id) });
-  const { revision } = unwrapResponse("workload.admit", answer);
-  if (host !== "" || node || list !== undefined) await requireStored(operator, admission, revision);
-  return revision;
-}
-
-/** A registrar of an earlier release ignores `host`, `node` and `services`, and still reports success. */
-async function requireStored(
-  operator: Operator,
-  admission: Admission,
-  atLeastRevision: bigint,
-): Promise<void> {
-  const { id } = admission;
-  const answer = await operator.call("workload.list", { filter: { ids: [id] }, atLeastRevision });
-  const [stored] = unwrapResponse("workload.list", answer).workloads;
-  const missing = findMissing(admission, stored);
-  if (missing === undefined) return;
-  throw new OperatorError("refused", `${id} was admitted, but not ${missing}`, {
-    hint: "upgrade every registrar, then admit it again",
-  });
-}
-
-function findMissing(
-  { host, node, services }: Admission,
-  stored: WorkloadRecord | undefined,
-): string | undefined {
-  if (node === true && stored?.nodeRole !== NodeRole.NODE) return "as a node";
-  if (host && stored?.host !== host) return "as a guest";
-  if (services === undefined) return undefined;
-  const wanted = services === "any" ? undefined : [...new Set(services)].sort().join();
-  return stored?.allowedServices?.patterns.join() === wanted ? undefined : "with these services";
+  return unwrapResponse("workload.admit", answer).revision;
 }

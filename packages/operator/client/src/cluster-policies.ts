@@ -130,13 +130,9 @@ async function query(
   summary = false,
   options?: CallOptions,
 ) {
-  // An older registrar ignores the query and lists workloads, so the limit keeps its answer small.
   const answer = await operator.call(
     "workload.list",
-    {
-      clusterPolicies: { digests, summary },
-      limit: 1,
-    },
+    { clusterPolicies: { digests, summary } },
     options,
   );
   return unwrapResponse("workload.list", answer).clusterPolicies;

@@ -172,7 +172,6 @@ async function append(
   );
   switch (result.case) {
     case "accepted":
-      checkDeadline(change, result.value);
       return { kind: "accepted", commit: result.value, warnings, modes: NO_EFFECT };
     case "conflict":
       return { kind: "conflict", head: result.value.head };
@@ -203,25 +202,6 @@ function quarantineError(quarantines: readonly string[]): OperatorError {
       ],
       hint: `to lift it: ringwall quarantine ${quarantines[0]} --release`,
       data: { quarantines },
-    },
-  );
-}
-
-/**
- * Throws if a requested confirmation deadline was dropped. An older version-keeper silently stores
- * the commit without one, so it would never be rolled back.
- */
-function checkDeadline({ confirmWithinMs, dryRun }: Change, commit: CommitAccepted): void {
-  if (confirmWithinMs === undefined || dryRun || commit.unchanged) return;
-  if (commit.confirmByUnixMs > 0n) return;
-  const sequence = commit.inputs?.configSequence ?? 0n;
-  throw new OperatorError(
-    "refused",
-    `commit ${sequence} was stored, but will not be rolled back automatically`,
-    {
-      hint:
-        "the version-keeper that stored it is too old for --confirm-within; to roll back now: " +
-        `ringwall rollback --to ${sequence - 1n}`,
     },
   );
 }

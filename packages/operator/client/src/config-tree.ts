@@ -22,7 +22,7 @@ export interface ConfigTree {
   readonly waiting?: WaitingCommit | undefined;
 }
 
-/** Returns each declared repo's last apply up to a commit. An older version-keeper reports none. */
+/** Returns each declared repo's last apply up to a commit. */
 export async function listLastApplies(
   operator: Operator,
   commitId: Uint8Array,
@@ -33,7 +33,7 @@ export async function listLastApplies(
 
 const PAGES_LIMIT = 1_000;
 
-/** Returns the owners that ledgers do not record, as of a commit. An older version-keeper reports none. */
+/** Returns the owners that ledgers do not record, as of a commit. */
 export async function listWrittenOwners(
   operator: Operator,
   commitId: Uint8Array,

@@ -34,15 +34,6 @@ export interface RecordedFlows {
   readonly missing: readonly MissingEvidence[];
 }
 
-/** The error of a query for outbound flows that an older flow-keeper answered with inbound ones. */
-export class OutboundFlowsUnavailableError extends OperatorError {
-  constructor() {
-    super("refused", "outbound flows are not recorded: the flow-keeper is too old", {
-      hint: "upgrade the control plane",
-    });
-  }
-}
-
 /** One page of recorded flows. */
 export interface FlowListPage extends RecordedFlows {
   /** Cursor of the next page; empty on the last page. */
@@ -65,9 +56,7 @@ export async function listFlowPage(
     outbound,
     after,
   };
-  const answer = unwrapResponse(VERB, await operator.call(VERB, body));
-  if (answer.outbound !== outbound) throw new OutboundFlowsUnavailableError();
-  return answer;
+  return unwrapResponse(VERB, await operator.call(VERB, body));
 }
 
 /** Fetches all pages of the selected workloads' recorded flows. Throws OperatorError. */

@@ -124,7 +124,6 @@ export {
   listFlowPage,
   listFlows,
   namespacesSelector,
-  OutboundFlowsUnavailableError,
   type RecordedFlows,
 } from "./flows.ts";
 export {
@@ -198,7 +197,7 @@ export { commitEnforcing } from "./quarantine/commit-enforcing.ts";
 export { quarantineFiles } from "./quarantine/documents.ts";
 export { type ExemptTraffic, findQuarantineGaps, type QuarantineGaps } from "./quarantine/gaps.ts";
 export { findImpact, type QuarantineImpact, residentsOf } from "./quarantine/impact.ts";
-export { type RendererSupport, readRendererSupport } from "./quarantine/renderers.ts";
+export { hasRenderer } from "./quarantine/renderers.ts";
 export { planQuarantines, selectQuarantines, selectWorkloads } from "./quarantine/targets.ts";
 export { findUnenforced } from "./quarantine/unenforced.ts";
 export { readPrefixes } from "./read-prefixes.ts";

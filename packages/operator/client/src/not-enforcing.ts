@@ -18,7 +18,7 @@ export function findNotEnforcing(statuses: readonly WorkloadStatus[]): NotEnforc
   });
 }
 
-/** Fetches the agents that filter no packets. An older gateway answers with every workload. */
+/** Fetches the agents that filter no packets. */
 export async function listNotEnforcing(operator: Operator): Promise<NotEnforcing[]> {
   return findNotEnforcing(await listStatusPages(operator, { notEnforcing: true }));
 }

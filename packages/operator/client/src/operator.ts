@@ -81,19 +81,9 @@ const HINT_OF_MISSING: Readonly<Record<string, string>> = {
   "lease.lift": "`ringwall leases show` lists the frozen leases",
 };
 
-/**
- * Recognizes the refusal that a version-keeper without scopes sends to a scoped author. It has no code
- * of its own. Newer ones permit the role's commits, so this wording must not follow theirs.
- */
-function isOldScopeRefusal(verb: string, { message }: ApiError): boolean {
-  return verb === "config.commit" && message.includes("role scoped-author, which does not permit");
-}
-
 function hintOf(verb: string, error: ApiError): string | undefined {
   const { code } = error;
   if (code === "not_found") return HINT_OF_MISSING[verb];
-  if (isOldScopeRefusal(verb, error))
-    return "the version-keeper is too old for authors with a scope; upgrade it";
   return isStoreFullError(error)
     ? "raise the storage limit of NATS; `ringwall doctor` shows which limit is reached"
     : HINT_OF_API[code];

@@ -32,7 +32,7 @@ export function workloadFacts(statuses: readonly WorkloadStatus[]): Facts {
     agents: statuses,
     behind: absent.filter(isOfflineAndBehind),
     missingAgents: absent.flatMap((status) => {
-      const absence = absenceOf(status);
+      const { absence } = status;
       if (absence === Absence.UNSPECIFIED || absence === Absence.EXPECTED) return [];
       const isEnforced = absence !== Absence.NOT_ENFORCED;
       return { id: status.workload, isEnforced, detail: status.detail };
@@ -53,12 +53,6 @@ export function workloadFacts(statuses: readonly WorkloadStatus[]): Facts {
         isEnforced: failsToEnforce(facts, mode),
       })),
   };
-}
-
-/** A gateway of 0.7.0 does not say. A host that has had a session with it counts as missing. */
-function absenceOf({ absence, host, session, mode }: WorkloadStatus): Absence {
-  if (absence !== Absence.UNSPECIFIED || host !== "" || session === 0n) return absence;
-  return mayBeEnforced(mode) ? Absence.MAY_BE_ENFORCED : Absence.NOT_ENFORCED;
 }
 
 /** A push that is on its way has no detail. A guest often waits a moment for its next instance. */

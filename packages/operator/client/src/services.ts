@@ -4,8 +4,6 @@ import type { Operator } from "./operator.ts";
 import type { LiveTree } from "./tree.ts";
 
 const ANSWER_WAIT_MS = 500;
-/** A busy renderer may miss the first, short wait. */
-const RENDERER_WAITS_MS = [ANSWER_WAIT_MS, 3000];
 
 /** Returns the status of every service instance that responds, sorted by service and instance. */
 export async function listServices(
@@ -15,17 +13,6 @@ export async function listServices(
   const answers = await operator.callAll("service.status", {}, waitMs);
   const key = (answer: ServiceStatusResponse) => `${answer.service} ${answer.instance}`;
   return answers.sort((a, b) => (key(a) < key(b) ? -1 : 1));
-}
-
-/** Like `listServices`, but waits longer for a renderer. Returns undefined if none responds. */
-export async function listServicesWithRenderer(
-  operator: Operator,
-): Promise<ServiceStatusResponse[] | undefined> {
-  for (const waitMs of RENDERER_WAITS_MS) {
-    const services = await listServices(operator, waitMs);
-    if (services.some(({ service }) => service === "renderer")) return services;
-  }
-  return undefined;
 }
 
 /** Returns the environment for a change: `asked` if given, otherwise the control plane's. */

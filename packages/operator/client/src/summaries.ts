@@ -5,7 +5,7 @@ import { type FleetSnapshot, readFleet } from "./fleet.ts";
 import { keptReason, type WorkloadView } from "./inventory-view.ts";
 import { type Operator, unwrapResponse } from "./operator.ts";
 import { listServices } from "./services.ts";
-import { type LiveTree, readLiveTree } from "./tree.ts";
+import type { LiveTree } from "./tree.ts";
 
 const SINK_FOLDER = `${POLICY_MODULE}/${DOCUMENT_TYPES.AlertSink}/`;
 
@@ -27,11 +27,8 @@ export interface FleetSummary extends Pick<RenderSummary, "followsCluster" | "cl
 export async function readHeadSummary(operator: Operator): Promise<HeadSummary> {
   const answer = await operator.call("config.tree", { limit: 1, countPrefixes: ["", SINK_FOLDER] });
   const { commit: head, environment, waiting, counts } = unwrapResponse("config.tree", answer);
-  const [fileCount, sinks = 0] = counts;
-  if (fileCount !== undefined)
-    return { head, environment, waiting, fileCount, hasAlertSinks: sinks > 0 };
-  const { files, ...tree } = await readLiveTree(operator);
-  return { ...tree, fileCount: files.length, hasAlertSinks: hasAlertSinks(files) };
+  const [fileCount = 0, sinks = 0] = counts;
+  return { head, environment, waiting, fileCount, hasAlertSinks: sinks > 0 };
 }
 
 export function hasAlertSinks(files: LiveTree["files"]): boolean {

@@ -1,5 +1,4 @@
-import { OperatorError } from "@ringwall/basics";
-import { type ConfigTree, idOf, type Operator, timeText } from "@ringwall/client";
+import { timeText } from "@ringwall/client";
 import type { Signer } from "@ringwall/declared";
 import { type AuthorScope, readRole, readScope, readToken } from "@ringwall/keys";
 import type { Session } from "../session.ts";
@@ -26,7 +25,7 @@ export function describeHolder({ context, globals }: Session): string | undefine
   const role = readRole(claims) ?? (scope && "author");
   return [
     claims.name,
-    role === undefined ? "role not shown in credentials of 0.7.0 or earlier" : `role ${role}`,
+    `role ${role ?? "unknown"}`,
     scope && `scope ${scope.selector}`,
     scope?.namespaces.length && `namespaces ${scope.namespaces.join(" ")}`,
     claims.exp !== undefined && `until ${timeText(new Date(claims.exp * 1000).toISOString())}`,
@@ -36,29 +35,12 @@ export function describeHolder({ context, globals }: Session): string | undefine
 }
 
 /**
- * Finds out whether the caller commits as an author or as an operator. Returns undefined for lower
- * roles, and if the control plane does not answer.
- *
- * Older credentials do not name their role, so this makes two calls that change nothing. NATS itself
- * refuses them for lower roles, which leaves no refusal in the audit log.
+ * Tells whether the session's credentials commit as an author or as an operator. Returns undefined for
+ * lower roles, and for credentials that do not name their role.
  */
-export async function probeCommitRole(
-  operator: Operator,
-  { commit, environment }: ConfigTree,
-): Promise<"author" | "operator" | undefined> {
-  const isOperator = await isPermitted(operator.call("audit.list", { limit: 1 }));
-  if (isOperator !== false) return isOperator && "operator";
-  const expectedParent = commit === undefined ? new Uint8Array() : idOf(commit);
-  const request = { expectedParent, environment, message: "check the role", dryRun: true };
-  return (await isPermitted(operator.call("config.commit", request))) ? "author" : undefined;
-}
-
-async function isPermitted(call: Promise<unknown>): Promise<boolean | undefined> {
-  try {
-    await call;
-    return true;
-  } catch (error) {
-    if (!(error instanceof OperatorError) || error.code === "interrupted") throw error;
-    return error.code === "denied" ? false : undefined;
-  }
+export function readCommitRole({ context, globals }: Session): "author" | "operator" | undefined {
+  if (context.connect !== undefined) return undefined;
+  const role = readRole(readToken(findContext(globals).keys().token, 0));
+  if (role === "operator" || role === "admin") return "operator";
+  return role === "author" ? role : undefined;
 }

@@ -6,7 +6,7 @@ import {
   readVersions,
   type TreeFile,
 } from "@ringwall/policy";
-import { probeCommitRole, readOwnScope } from "../connection/own-access.ts";
+import { readCommitRole, readOwnScope } from "../connection/own-access.ts";
 import { SnapshotOperator } from "../connection/snapshot-file.ts";
 import type { Session } from "../session.ts";
 import { parseLiveTree } from "./live-documents.ts";
@@ -52,7 +52,7 @@ export async function findRoleProblems(
     return [...restricted, ...outside].map((each) => ({ ...each, isMissing: true }));
   }
   if (restricted.length === 0) return [];
-  const role = await probeCommitRole(operator, config);
+  const role = readCommitRole(session);
   return restricted.map((each) => ({ ...each, ...(role && { isMissing: role === "author" }) }));
 }
 

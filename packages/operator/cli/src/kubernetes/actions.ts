@@ -5,7 +5,7 @@ import { messageOf, OperatorError } from "@ringwall/basics";
 import { count } from "@ringwall/client";
 import { setDefaultKeys, userDirectory } from "@ringwall/installation";
 import { readRoot, SECRET_FOLDERS, writeSecretFolder } from "@ringwall/keys";
-import { type RouteAccess, withdrawStatuses } from "@ringwall/kubernetes/routes";
+import { withdrawStatuses } from "@ringwall/kubernetes/routes";
 import type { ModeName } from "@ringwall/policy";
 import { connectOperator } from "../connection/bus-operator.ts";
 import { formatClusterUrl } from "../connection/cluster-url.ts";
@@ -124,7 +124,7 @@ export async function cleanNodes(
     ]);
     return;
   }
-  const routeFailure = await withdrawRouteStatuses(release.config, out);
+  const routeFailure = await withdrawRouteStatuses(release.config);
   const { cleaned, unreached } = result;
   const summary = `removed Ringwall's rules from ${count(cleaned.length, "node")}`;
   if (unreached.length > 0) {
@@ -145,19 +145,10 @@ export async function cleanNodes(
   out.result({ cleaned, unreached }, () => [summary]);
 }
 
-/** Returns what went wrong, if anything. The role of 0.7.0's hook may list no routes, which only warns. */
-async function withdrawRouteStatuses(
-  config: KubeConfig,
-  out: Session["out"],
-): Promise<string | undefined> {
-  const describe = (error: unknown): string =>
-    `routes may still have Ringwall's status: ${messageOf(error)}`;
-  const access = routeAccess(config);
-  const list: RouteAccess["list"] = (kind) =>
-    access.list(kind).catch((error: unknown) => {
-      if (!(error instanceof OperatorError) || error.code !== "denied") throw error;
-      out.warn(describe(error));
-      return [];
-    });
-  return withdrawStatuses({ ...access, list }).then(() => undefined, describe);
+/** Returns what went wrong, if anything. */
+function withdrawRouteStatuses(config: KubeConfig): Promise<string | undefined> {
+  return withdrawStatuses(routeAccess(config)).then(
+    () => undefined,
+    (error: unknown) => `routes may still have Ringwall's status: ${messageOf(error)}`,
+  );
 }

@@ -19,7 +19,7 @@ it.each([
   ["the status is withdrawn", 200, 200, 0, /^removed Ringwall's rules from 0 nodes\n$/],
   ["the status cannot be written", 200, 403, 7, FAILED],
   ["the list of routes fails", 500, 200, 7, FAILED],
-  ["the hook has the role of 0.7.0", 403, 403, 0, /warning.*routes\s+may\s+still/s],
+  ["the list of routes is denied", 403, 403, 7, FAILED],
 ])(
   "clean-nodes has a true exit code if %s",
   async (_, listStatus, writeStatus, code, output) => {

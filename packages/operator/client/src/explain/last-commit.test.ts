@@ -19,8 +19,3 @@ it("finds a ruleset's last commit in one call", async () => {
   expect(await read(call)).toMatchObject({ kind: "commit", sequence: 7 });
   expect(call.mock.calls).toMatchObject([["config.tree", { lastChangeOf: path }]]);
 });
-
-it("names no commit if an older version-keeper ignores the question", async () => {
-  const call = async () => create(GetTreeResponseSchema, { commit: commit(300n) });
-  await expect(read(call)).rejects.toThrow("too old");
-});

@@ -27,7 +27,7 @@ export async function readLastCommit(
   const request = { commitId: idOf(tree.head), lastChangeOf: file.path, limit: 1 };
   const { lastChange } = unwrapResponse("config.tree", await operator.call("config.tree", request));
   if (lastChange === undefined)
-    throw new OperatorError("refused", "the version-keeper is too old to report it");
+    throw new OperatorError("refused", `no commit is known to have changed ${file.path}`);
   return {
     kind: "commit",
     sequence: Number(lastChange.inputs?.configSequence ?? 0n),

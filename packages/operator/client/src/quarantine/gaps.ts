@@ -19,7 +19,6 @@ import {
   type WorkloadStatus,
 } from "@ringwall/wire";
 import type { FleetSnapshot } from "../fleet.ts";
-import type { RendererSupport } from "./renderers.ts";
 
 /** Traffic that some agents let through whatever the policy says. */
 export interface ExemptTraffic {
@@ -58,7 +57,8 @@ export interface QuarantineGaps {
   readonly openBridges?: readonly string[];
   /** Hosts whose agent is too old to cut their own or their guests' open or forwarded connections. */
   readonly oldAgents: readonly string[];
-  readonly renderers: RendererSupport;
+  /** False if no renderer answers, so that the quarantines may not be in force at all. */
+  readonly hasRenderer: boolean;
   /** Quarantined hosts. They cannot stop containers whose packets skip nftables. */
   readonly hosts: readonly string[];
   /** Quarantined hosts whose allowed prefixes cover a guest, guest network or bridge of their own. */
@@ -78,7 +78,7 @@ export function findQuarantineGaps(
   { workloads, records }: FleetSnapshot,
   statuses: readonly WorkloadStatus[],
   quarantines: readonly Quarantine[],
-  renderers: RendererSupport,
+  hasRenderer: boolean,
   frozen: readonly string[] = [],
 ): QuarantineGaps {
   const hosts = new Set(quarantines.map(({ workload }) => workload));
@@ -120,7 +120,7 @@ export function findQuarantineGaps(
   );
   const keepConnections = [...hosts].filter(
     (id) =>
-      renderers !== "current" ||
+      !hasRenderer ||
       !enforcing.includes(id) ||
       notReachable.includes(id) ||
       fileBackend.includes(id) ||
@@ -149,7 +149,7 @@ export function findQuarantineGaps(
     ...(openBridges.length > 0 && { openBridges }),
     // The quarantined workloads' agents go first, because a long list is abbreviated.
     oldAgents: [...new Set([...hosts, ...enforcing].map(agentOf))].filter(isOld),
-    renderers,
+    hasRenderer,
     hosts: [...hosts].filter((id) => !isGuest(id) && !records.get(id)?.node),
     hostsWithAllowedGuests: quarantines
       .filter((each) => allowsOwnGuests(records, each))

@@ -1,13 +1,14 @@
 import type { Operator } from "../operator.ts";
-import { listServicesWithRenderer } from "../services.ts";
+import { listServices } from "../services.ts";
 
-/** Agents cut open and forwarded connections only if the renderers are `current`. */
-export type RendererSupport = "current" | "old" | "unknown";
+/** A busy renderer may miss the first, short wait. */
+const WAITS_MS = [undefined, 3000];
 
-/** Asks whether all renderers mark a quarantine's rules. */
-export async function readRendererSupport(operator: Operator): Promise<RendererSupport> {
-  const services = await listServicesWithRenderer(operator);
-  if (services === undefined) return "unknown";
-  const renderers = services.filter(({ service }) => service === "renderer");
-  return renderers.every(({ marksQuarantines }) => marksQuarantines) ? "current" : "old";
+/** True if a renderer answers. Without one, a quarantine reaches no agent. */
+export async function hasRenderer(operator: Operator): Promise<boolean> {
+  for (const waitMs of WAITS_MS) {
+    const services = await listServices(operator, waitMs);
+    if (services.some(({ service }) => service === "renderer")) return true;
+  }
+  return false;
 }

@@ -46,18 +46,10 @@ async function draftDecision(
   const done = reject ? "rolled back" : "confirmed";
   return {
     change: { base, puts: [], removals: [], ...decision },
-    report: ({ commit }) => {
-      // A version-keeper too old to support confirmation sees an empty change.
-      if (commit.unchanged) {
-        throw new OperatorError("refused", `nothing was ${done}: the version-keeper is too old`, {
-          hint: "upgrade the control plane, then run the command again",
-        });
-      }
-      return {
-        data: reject ? { rejected: sequence } : { confirmed: sequence },
-        lines: [`commit ${sequence} ${done} in ${commitText(commit)}`],
-      };
-    },
+    report: ({ commit }) => ({
+      data: reject ? { rejected: sequence } : { confirmed: sequence },
+      lines: [`commit ${sequence} ${done} in ${commitText(commit)}`],
+    }),
   };
 }
 

@@ -8,11 +8,11 @@ import {
   findQuarantineGaps,
   findSharedAddresses,
   formatIdList,
+  hasRenderer,
   planQuarantines,
   quarantineFiles,
   readFleet,
   readFreedAddress,
-  readRendererSupport,
   selectQuarantines,
   selectWorkloads,
   tryListStatus,
@@ -111,9 +111,9 @@ export function quarantineCommand(context: CommandContext): Command {
 
 async function isolate(session: Session, target: string, options: QuarantineOptions) {
   const message = options.message ?? `quarantine ${target}`;
-  const [statuses = [], renderers, infrastructure] = await Promise.all([
+  const [statuses = [], isRendered, infrastructure] = await Promise.all([
     tryListStatus(await session.operator()),
-    readRendererSupport(await session.operator()),
+    hasRenderer(await session.operator()),
     findInfrastructure(session.globals),
   ]);
   let isAnnounced = session.out.json;
@@ -125,7 +125,7 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
       confirmCount(target, quarantines, options);
       const alsoCut = findImpact(fleet, quarantines);
       if (!isAnnounced) {
-        const { keepConnections } = findQuarantineGaps(fleet, statuses, quarantines, renderers);
+        const { keepConnections } = findQuarantineGaps(fleet, statuses, quarantines, isRendered);
         session.out.lines(impactLines(alsoCut, keepConnections.length === 0));
       }
       isAnnounced = true;
@@ -140,7 +140,7 @@ async function isolate(session: Session, target: string, options: QuarantineOpti
           fleet,
           statuses,
           quarantines,
-          renderers,
+          isRendered,
           outcome.modes.frozen,
         );
         const sharedAddresses = findSharedAddresses(fleet, quarantines);

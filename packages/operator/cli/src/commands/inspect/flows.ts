@@ -7,7 +7,6 @@ import {
   denyRuleOf,
   type FlowRequest,
   flowGroupFilter,
-  OutboundFlowsUnavailableError,
   readConfiguration,
   readFilteredFlows,
   readFilterFleet,
@@ -141,11 +140,7 @@ async function exportFlows(session: Session, request: FlowRequest, file: string)
     await session.operator(),
     { ...request, outbound: true },
     fleet,
-  ).catch((error: unknown) => {
-    if (!(error instanceof OutboundFlowsUnavailableError)) throw error;
-    session.out.warn(error.message);
-    return { records: [], missing: [], leftOut: [] };
-  });
+  );
   const times = { timeUnixMs: BigInt(Date.now()), sinceUnixMs: BigInt(sinceMs) };
   const message = create(FlowFileSchema, {
     ...times,
@@ -173,7 +168,7 @@ async function listFlowGroups(session: Session, request: FlowRequest, keys: stri
     out.note(GROUPS_OMIT_DELETED);
   const answer =
     filter === undefined
-      ? create(GroupFlowsResponseSchema, { outbound })
+      ? create(GroupFlowsResponseSchema)
       : unwrapResponse(
           "flow.groups",
           await (await operator()).call("flow.groups", {
@@ -184,7 +179,6 @@ async function listFlowGroups(session: Session, request: FlowRequest, keys: stri
             keys: keys.split(",").map((key) => key.trim()),
           }),
         );
-  if (answer.outbound !== outbound) throw new OutboundFlowsUnavailableError();
   const rows = answer.groups.map((group) => ({
     callers: group.caller,
     called: group.callee,

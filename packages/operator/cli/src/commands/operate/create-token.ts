@@ -1,5 +1,4 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { OperatorError } from "@ringwall/basics";
 import { type Operator, unwrapResponse } from "@ringwall/client";
 import { formatJoinToken, KeyPair } from "@ringwall/keys";
 import type { TokenRecordSchema } from "@ringwall/wire";
@@ -24,19 +23,12 @@ export async function createToken(
   spec: TokenSpec,
   { url, prefix, authority }: JoinEndpoint,
 ): Promise<string> {
-  const hasList = spec.allowedServices !== undefined;
   const key = KeyPair.create("user");
-  const { credential, allowedServices } = unwrapResponse(
+  const { credential } = unwrapResponse(
     "token.create",
     await operator.call("token.create", {
       token: { ...spec, key: key.publicKey },
     }),
   );
-  // Nobody can use the stored token, because its private key is dropped here.
-  if (hasList && allowedServices === undefined) {
-    throw new OperatorError("refused", "a registrar ignored --services; no token was issued", {
-      hint: "finish the upgrade",
-    });
-  }
   return formatJoinToken({ url, prefix, login: { key, token: credential, authority } });
 }

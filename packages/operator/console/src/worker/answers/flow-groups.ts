@@ -2,7 +2,6 @@ import { OperatorError } from "@ringwall/basics";
 import {
   flowGroupFilter,
   type Operator,
-  OutboundFlowsUnavailableError,
   recorderNeedsFleet,
   targetText,
   unwrapResponse,
@@ -37,7 +36,6 @@ export async function flowGroupsAnswer(
     sinceInstallation: true,
   };
   const answer = unwrapResponse(verb, await operator.call(verb, request));
-  if (answer.outbound !== outbound) throw new OutboundFlowsUnavailableError();
   const name = (values: readonly string[]) => values.map((value) => value || "-").join(" ");
   return {
     rows: answer.groups.map((group) => ({

@@ -102,16 +102,15 @@ describe("observed flows in the matrix", () => {
     await expect(ask("role=web", "role=web")).rejects.toThrow("too many workloads");
   });
 
-  it("include outbound denials, unless the flow-keeper is too old to report them", () => {
+  it("include outbound denials", () => {
     const outside = { ...flow(["api", "api"], "", 9n, 9n), callee: ["203.0.113.9/32"] };
     const groups = [flow(["api", "api"], "api", 2n, 2n), outside];
-    const added = (outbound: boolean) =>
-      addOutboundDenials(
-        { rows, columns },
-        new Map(),
-        create(GroupFlowsResponseSchema, { groups, outbound }),
-      );
-    expect(added(true)).toEqual(
+    const added = addOutboundDenials(
+      { rows, columns },
+      new Map(),
+      create(GroupFlowsResponseSchema, { groups }),
+    );
+    expect(added).toEqual(
       new Map([
         [
           '["api","api"]',
@@ -124,7 +123,6 @@ describe("observed flows in the matrix", () => {
         ],
       ]),
     );
-    expect(added(false).size).toBe(0);
   });
 
   it("name the most denied destinations outside the fleet, and merge the others", () => {
@@ -134,14 +132,12 @@ describe("observed flows in the matrix", () => {
     });
     const scan = Array.from({ length: 20 }, (_, at) => to(`203.0.113.${at}/32`, 1n));
     const groups = [...scan, to("office", 5n), to("a.example", 9n), to("b.example", 4n, 0n)];
-    const denials = (outbound: boolean) =>
-      outboundDenials(
-        { rows },
-        { by: "role", callers: "", called: "" },
-        create(GroupFlowsResponseSchema, { groups, outbound }),
-        ["office"],
-      );
-    const { outside, undecided } = denials(true);
+    const { outside, undecided } = outboundDenials(
+      { rows },
+      { by: "role", callers: "", called: "" },
+      create(GroupFlowsResponseSchema, { groups }),
+      ["office"],
+    );
     const shown = outside.map(({ to, ports, flows }) => [
       to.key,
       ports[0]?.connections,
@@ -154,7 +150,6 @@ describe("observed flows in the matrix", () => {
       ["outside:203.0.113.0", 1, "203.0.113.0/32"],
       ["outside:15 others", 15, ""],
     ]);
-    expect(denials(false)).toMatchObject({ outside: [], isTruncated: true });
   });
 
   it("are counted separately when no row covers their source", () => {

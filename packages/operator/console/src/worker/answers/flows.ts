@@ -111,16 +111,9 @@ function isUndecided({ notAllowed, connections }: FlowGroup): boolean {
 export function outboundDenials(
   { rows }: Pick<MatrixAnswer, "rows">,
   query: MatrixParams,
-  {
-    groups,
-    outbound,
-    more,
-    missing,
-  }: Pick<GroupFlowsResponse, "groups" | "outbound" | "more" | "missing">,
+  { groups, more, missing }: Pick<GroupFlowsResponse, "groups" | "more" | "missing">,
   addressGroups: readonly string[],
 ): OutboundDenials {
-  // An older flow-keeper ignores the request's `outbound` and returns inbound flows.
-  if (!outbound) return { outside: [], undecided: 0, isTruncated: true, missing: 0 };
   const denied = groups.filter((group) => group.callee.length === 1 && !isUndecided(group));
   const outside = outsideDestinations(denied, addressGroups).flatMap(
     ({ column, peer, groups: own }) =>
@@ -147,11 +140,10 @@ export function outboundDenials(
 export function addOutboundDenials(
   { rows, columns }: Pick<MatrixAnswer, "rows" | "columns">,
   inbound: FlowsAnswer["cells"],
-  { groups, outbound }: Pick<GroupFlowsResponse, "groups" | "outbound">,
+  { groups }: Pick<GroupFlowsResponse, "groups">,
 ): FlowsAnswer["cells"] {
   const cells = new Map(inbound);
-  // An older flow-keeper ignores the request's `outbound` and returns inbound flows.
-  for (const group of outbound ? groups : []) {
+  for (const group of groups) {
     const { caller, callee, notAllowed } = group;
     if (isUndecided(group)) continue;
     const row = findLabelGroup(rows, caller);

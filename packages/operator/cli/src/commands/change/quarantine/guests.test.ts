@@ -2,10 +2,9 @@ import { create } from "@bufbuild/protobuf";
 import {
   findImpact,
   findQuarantineGaps,
+  hasRenderer,
   planQuarantines,
-  type RendererSupport,
   readFleet,
-  readRendererSupport,
   selectWorkloads,
 } from "@ringwall/client";
 import { NAMESPACE_LABEL, SERVICE_ACCOUNT_LABEL } from "@ringwall/kubernetes";
@@ -72,7 +71,7 @@ const plan = (id: string, ...allow: readonly string[]) =>
 function gapsOf(
   id: string,
   changes: Record<string, Partial<WorkloadStatus>> = {},
-  renderers: RendererSupport = "current",
+  isRendered = true,
 ) {
   const statuses = [...fleet.records.values()].map(({ id: workload, host }) => ({
     ...create(WorkloadStatusSchema, {
@@ -84,7 +83,7 @@ function gapsOf(
     }),
     ...changes[workload],
   }));
-  return findQuarantineGaps(fleet, statuses, plan(id), renderers);
+  return findQuarantineGaps(fleet, statuses, plan(id), isRendered);
 }
 
 it("lists what a host forwards for, and the services that only its guests serve", () => {
@@ -151,17 +150,13 @@ it("names an old agent, and says that its guest keeps open connections", () => {
 });
 
 it.each([
-  [[true, true], [], /^Not cut:\n {2}(?!.*renderer)/],
-  [[true, false], ["hv"], /until you upgrade every renderer/],
-  [[], ["hv"], /no renderer answers/],
-])("promises a cut only if all renderers mark quarantines: %j", async (marks, kept, line) => {
-  const answers = [
-    { service: "registrar" },
-    ...marks.map((marksQuarantines) => ({ service: "renderer", marksQuarantines })),
-  ].map((each) => create(ServiceStatusResponseSchema, each));
+  [["registrar", "renderer"], [], /^Not cut:\n {2}(?!.*renderer)/],
+  [["registrar"], ["hv"], /no renderer answers/],
+])("promises a cut only if a renderer answers: %j", async (services, kept, line) => {
+  const answers = services.map((service) => create(ServiceStatusResponseSchema, { service }));
   const operator = new SnapshotOperator(create(EstateFileSchema));
   Object.assign(operator, { callAll: async () => answers });
-  const gaps = gapsOf("hv", {}, await readRendererSupport(operator));
+  const gaps = gapsOf("hv", {}, await hasRenderer(operator));
   expect(gaps.keepConnections).toEqual(kept);
   expect(gapLines(gaps).join("\n")).toMatch(line);
 });

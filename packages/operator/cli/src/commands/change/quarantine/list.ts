@@ -4,8 +4,8 @@ import {
   findQuarantineGaps,
   findSharedAddresses,
   findUnenforced,
+  hasRenderer,
   readFleet,
-  readRendererSupport,
   tryListStatus,
 } from "@ringwall/client";
 import { findQuarantines, type Quarantine } from "@ringwall/policy";
@@ -62,12 +62,7 @@ export async function listQuarantines(session: Session): Promise<void> {
     return;
   }
   const statuses = (await tryListStatus(operator)) ?? [];
-  const notCut = findQuarantineGaps(
-    fleet,
-    statuses,
-    quarantines,
-    await readRendererSupport(operator),
-  );
+  const notCut = findQuarantineGaps(fleet, statuses, quarantines, await hasRenderer(operator));
   const unenforced = findUnenforced(fleet, statuses, quarantines);
   const sharedAddresses = findSharedAddresses(fleet, quarantines);
   const servingPods = findServingPods(fleet, quarantines);

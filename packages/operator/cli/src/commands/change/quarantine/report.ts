@@ -9,11 +9,7 @@ import {
 } from "@ringwall/client";
 import { titledList } from "../../../output/titled-list.ts";
 
-const RENDERER_LINES = {
-  current: [],
-  old: ["  open connections and forwarded traffic, until you upgrade every renderer"],
-  unknown: ["  possibly any traffic, because no renderer answers; see `ringwall status`"],
-} as const;
+const NO_RENDERER = "  possibly any traffic, because no renderer answers; see `ringwall status`";
 
 /** Formats the gaps as an indented list. */
 export function gapLines(gaps: QuarantineGaps): string[] {
@@ -30,7 +26,7 @@ export function gapLines(gaps: QuarantineGaps): string[] {
   };
   return [
     "Not cut:",
-    ...RENDERER_LINES[gaps.renderers],
+    ...(gaps.hasRenderer ? [] : [NO_RENDERER]),
     ...titledList(
       "bridged traffic on these hosts; `ringwall get workloads` says why",
       gaps.openBridges ?? [],

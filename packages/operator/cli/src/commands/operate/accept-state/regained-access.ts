@@ -45,7 +45,7 @@ export async function findRegainedHosts(
     const isLast = performance.now() >= deadline;
     try {
       const held = await listStatus(operator, [], [AgentState.HELD]);
-      return await findAdmittedHosts(operator, await withUnknownLoss(operator, held, isLast));
+      return await findAdmittedHosts(operator, await withUnknownLoss(operator, held));
     } catch (error) {
       if (isLast || !isOutage(error)) throw error;
       await sleep(RETRY_MS, undefined, { signal }).catch(() => undefined);
@@ -61,22 +61,15 @@ function isOutage(error: unknown): boolean {
 async function withUnknownLoss(
   operator: Operator,
   held: readonly WorkloadStatus[],
-  isLast: boolean,
 ): Promise<readonly WorkloadStatus[]> {
   const inputs = held.map(({ inputs }) => ({
     registryRevision: inputs?.registryRevision ?? 0n,
     registryTimeUnixMs: inputs?.registryTimeUnixMs ?? 0n,
     ...(inputs?.registryTakeover && { registryTakeover: inputs.registryTakeover }),
   }));
-  try {
-    const verb = "agent.revocations";
-    const { unknown } = unwrapResponse(verb, await operator.call(verb, { inputs }));
-    return held.filter((_status, index) => unknown[index] !== false);
-  } catch (error) {
-    // A registrar of an earlier release never answers, and knows no lost revocation.
-    if (isLast && isOutage(error)) return held;
-    throw error;
-  }
+  const verb = "agent.revocations";
+  const { unknown } = unwrapResponse(verb, await operator.call(verb, { inputs }));
+  return held.filter((_status, index) => unknown[index] !== false);
 }
 
 async function findAdmittedHosts(

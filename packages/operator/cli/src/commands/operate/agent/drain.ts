@@ -107,7 +107,7 @@ async function checkService(
   });
   if (served === undefined) {
     throw new OperatorError("refused", "this host's agent lists no services; nothing was changed", {
-      hint: "set RINGWALL_SERVICES and start the agent; an older agent can drain only the whole host",
+      hint: "set RINGWALL_SERVICES and start the agent, or drain the whole host",
     });
   }
   const state = await readDrainState(stateDir);

@@ -40,7 +40,7 @@ export async function revokeLogin(
   }
   if (own.length === 0) {
     throw new OperatorError("refused", "the registrar knows no key of this host", {
-      lines: ["It never joined, or a registrar of an older release revoked it."],
+      lines: ["It never joined, or its revocation did not record the key."],
       hint: "block the host from the NATS servers in your network",
     });
   }

@@ -1,5 +1,4 @@
 import { api } from "@ringwall/bus";
-import { HEADER, STATUS_FORMAT } from "@ringwall/streams";
 import { eventually } from "@ringwall/testkit";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { ControlPlane } from "../../support/plane/control-plane.ts";
@@ -76,18 +75,6 @@ function settledStatus(hosts: number): ReturnType<typeof runStatus> {
     DEADLINE_MS,
   );
 }
-
-it("the readers of STATUS announce their format, so that gateways need not refresh guests", async () => {
-  const { jsm, names } = plane.bus;
-  for (const service of ["version-keeper", "flow-keeper"]) {
-    const read = () =>
-      jsm.streams.getMessage(names.stream("OWNERS"), {
-        last_by_subj: names.owner(`instance.${service}.*`),
-      });
-    const lease = await eventually("a lease", read, (found) => found !== null, DEADLINE_MS);
-    expect(lease?.header.get(HEADER.statusFormat)).toBe(`${STATUS_FORMAT}`);
-  }
-});
 
 it("status makes the same requests at ten times the size, and prints what a full read finds", async () => {
   const kept = [{ id: "db-1", keptThough: "no inventory document sets its mode" }];

@@ -29,8 +29,6 @@ export const HEADER = {
   guestNetworks: "Rw-Guest-Networks",
   /** Present on the record of a pod that is on its node's network, and so needs no agent. */
   hostNetwork: "Rw-Host-Network",
-  /** On an instance's lease: the `STATUS_FORMAT` of its build. */
-  statusFormat: "Rw-Status-Format",
   trace: "traceparent",
   /** The sender's identity and signature on a request. */
   auth: AUTH_HEADER,

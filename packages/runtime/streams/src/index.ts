@@ -58,7 +58,7 @@ export { BatchAssembler, type CompleteBatch } from "./rendered/batch-assembler.t
 export { type BatchContent, encodeBatch } from "./rendered/render-batches.ts";
 export { UnchangedLog } from "./rendered/unchanged.ts";
 export { encodeTickets, inputsOnPage, MarkedTickets } from "./status/guest-mark.ts";
-export { parseStatusKey, STATUS_FORMAT } from "./status/status-key.ts";
+export { parseStatusKey } from "./status/status-key.ts";
 export {
   type AgentLink,
   flowsUntilS,

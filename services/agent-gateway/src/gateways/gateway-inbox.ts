@@ -1,5 +1,4 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { STATUS_FORMAT } from "@ringwall/streams";
 import { readMessage, type SessionTaken, SessionTakenSchema } from "@ringwall/wire";
 import type { GatewayContext } from "../context.ts";
 import type { Logs } from "../logs/logs.ts";
@@ -44,7 +43,7 @@ export class GatewayInbox {
   #sendBeacon(): void {
     if (this.#deps.withdrawal.isActive) return;
     const { outbox, names, instance } = this.#deps.context;
-    const sign = create(SessionTakenSchema, { gateway: instance, statusFormat: STATUS_FORMAT });
+    const sign = create(SessionTakenSchema, { gateway: instance });
     const payload = toBinary(SessionTakenSchema, sign);
     outbox.add({ kind: "publish", subject: names.gatewaySession, payload });
   }

@@ -405,10 +405,6 @@ class Service<Own extends object> implements RunningService {
           slots: [...slots],
           environment: options.environment,
           release: SERVICE_VERSION,
-          // A CLI of 0.7.0 refuses these features unless every service confirms them.
-          readsPastedForms: true,
-          knowsContainers: true,
-          knowsServiceLists: true,
           servers: this.#servers?.report,
           timeUnixMs: BigInt(Date.now()),
           host: hostname(),

@@ -5,7 +5,7 @@ import {
   type StepClock,
   type Task,
 } from "@ringwall/actor";
-import { append, HEADER, purgeHeaders, STATUS_FORMAT } from "@ringwall/streams";
+import { append, HEADER, purgeHeaders } from "@ringwall/streams";
 
 /** An instance gives up its slots if it has not renewed its lease for this long. */
 const OWN_SLOT_LEASE_MS = 5000;
@@ -63,7 +63,7 @@ export class SlotLease {
       stream: "OWNERS",
       subject: this.#subject,
       payload: new TextEncoder().encode(this.#instance),
-      headers: { [HEADER.ttl]: INSTANCE_TTL, [HEADER.statusFormat]: `${STATUS_FORMAT}` },
+      headers: { [HEADER.ttl]: INSTANCE_TTL },
     };
     const fence =
       this.#storedAt === undefined

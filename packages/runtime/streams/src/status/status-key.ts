@@ -1,9 +1,3 @@
-/**
- * The form of STATUS that this build reads. Instances announce it in their leases and beacons. Without
- * that, a gateway of 0.7.0 would rewrite every guest's row periodically.
- */
-export const STATUS_FORMAT = 3;
-
 /** Parses the subject of a STATUS page. `logPosition` is 0 unless it is a page of a guest log. */
 export function parseStatusKey(subject: string): { gateway: string; logPosition: number } {
   // $KV.<bucket>.<gateway>.<page>

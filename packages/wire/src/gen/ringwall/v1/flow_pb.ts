@@ -945,7 +945,7 @@ export type ListFlowsResponse = Message<"ringwall.v1.ListFlowsResponse"> & {
   next: string;
 
   /**
-   * True if outbound flows are listed. An older flow-keeper lists inbound flows whatever was asked.
+   * True if outbound flows are listed.
    *
    * @generated from field: bool outbound = 5;
    */
@@ -1106,7 +1106,7 @@ export type GroupFlowsResponse = Message<"ringwall.v1.GroupFlowsResponse"> & {
   missing: number;
 
   /**
-   * True if outbound flows are grouped. An older flow-keeper groups inbound flows whatever was asked.
+   * True if outbound flows are grouped.
    *
    * @generated from field: bool outbound = 5;
    */

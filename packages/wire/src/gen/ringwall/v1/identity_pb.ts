@@ -162,7 +162,7 @@ export type CreateTokenResponse = Message<"ringwall.v1.CreateTokenResponse"> & {
   credential: string;
 
   /**
-   * TokenRecord.allowed_services as stored. Absent if the registrar does not know such lists.
+   * TokenRecord.allowed_services as stored.
    *
    * @generated from field: ringwall.v1.ServiceList allowed_services = 3;
    */

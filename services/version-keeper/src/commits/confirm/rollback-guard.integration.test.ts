@@ -46,6 +46,14 @@ describe("commits while a rollback is pending", () => {
     expect((await rig.commit(...commit)).result).toMatchObject({ case: "accepted" });
   }
 
+  /** Lets the deadline pass, and returns the paths of the files after the rollback. */
+  async function awaitRollback(): Promise<string[]> {
+    await operator.skipAhead(LONG.confirmWithinMs);
+    const isRolledBack = async () => (await operator.tree()).waiting === undefined;
+    await eventually("the commit is rolled back", isRolledBack, Boolean, 30_000);
+    return (await operator.tree()).files.map(({ path }) => path);
+  }
+
   async function commitLedger(rig: Rig, ledger: Content): Promise<string> {
     const request = {
       expectedParent: (await rig.headInputs()).commitId,
@@ -89,15 +97,16 @@ describe("commits while a rollback is pending", () => {
     expect(await commitLedger(operator, ledger("first"))).toBe("accepted");
     await accept(author, [group], LONG);
     expect(await commitLedger(author, Content.ofText("{"))).toBe("accepted");
-    await operator.skipAhead(LONG.confirmWithinMs);
-    const isRolledBack = async () => (await operator.tree()).waiting === undefined;
-    await eventually("the commit is rolled back", isRolledBack, Boolean, 30_000);
-    expect((await operator.tree()).files.map(({ path }) => path)).not.toContain(group.path);
+    expect(await awaitRollback()).not.toContain(group.path);
   });
 
   it("lets an author block the rollback of a commit that an author may confirm", async () => {
-    await accept(operator, [group], LONG);
+    const unused = serviceFile("unused", 8080);
+    await accept(operator, [group, unused], LONG);
     await accept(author, [usesGroup]);
+    const paths = await awaitRollback();
+    expect(paths).toEqual(expect.arrayContaining([group.path, usesGroup.path]));
+    expect(paths).not.toContain(unused.path);
   });
 
   it("restores the mode despite an author's edit and a test that the rollback breaks", async () => {
@@ -113,9 +122,7 @@ describe("commits while a rollback is pending", () => {
     };
     const files = [test, { ...group, text: `${group.text}# edited\n` }];
     await accept(author, files);
-    await operator.skipAhead(LONG.confirmWithinMs);
-    const isRolledBack = async () => (await operator.tree()).waiting === undefined;
-    await eventually("the commit is rolled back", isRolledBack, Boolean, 30_000);
+    await awaitRollback();
     expect(await digest()).toEqual(enforced);
   });
 });

@@ -19,15 +19,15 @@ const ON_SERVER = [
   "test/system/e2e/shop.test.ts",
 ];
 
-/** The suite `integration`, which the core runs whole. */
+/** The step `integration`, which the core runs whole. */
 const INTEGRATION = [`${PACKAGE_FOLDERS}/src/**/*.integration.test.ts`];
 
-/** The suite `slow`. The core runs only those of its tests that have the tag `core`. */
+/** The step `slow`. The core runs only those of its tests that have the tag `core`. */
 const SLOW = [
   "test/{model,resilience,release/compatibility}/**/*.test.ts",
   // `npm test` must work without micromamba.
   "test/project/ci/actionlint.test.ts",
-  "test/project/ci/{selection,run-suites}.test.ts",
+  "test/project/ci/{selection,run-steps}.test.ts",
   "test/release/{kubernetes,packages}/*.test.ts",
   "test/system/e2e/!(shop).test.ts",
   "services/*/src/**/*.{sim,simulation,process}.test.ts",

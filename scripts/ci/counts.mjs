@@ -1,4 +1,4 @@
-// Turns the output and exit code of a suite into counts. Plain JavaScript that runs on Node 20.
+// Turns the output and exit code of a step into counts. Plain JavaScript that runs on Node 20.
 
 /**
  * @typedef {{ passed: number, failed: number, skipped: number }} Counts
@@ -24,8 +24,8 @@ export function readCounts(output) {
 }
 
 /**
- * Decides the result of a suite. A skip is never a pass, and with `required` it is a failure.
- * @param {{ singleCheck?: boolean }} suite
+ * Decides the result of a step. A skip is never a pass, and with `required` it is a failure.
+ * @param {{ singleCheck?: boolean }} step
  * @param {{ exitedOk: boolean, output: string }} run
  * @param {boolean} required
  * @returns {Result}
@@ -40,7 +40,7 @@ export function evaluate({ singleCheck = false }, { exitedOk, output }, required
     problems,
   });
   if (!exitedOk || counts.failed > 0) return failure(quote(output, FAILURE_LINE));
-  if (counts.passed + counts.skipped === 0) return failure(["the suite ran no test"]);
+  if (counts.passed + counts.skipped === 0) return failure(["the step ran no test"]);
   if (counts.skipped === 0) return { ...counts, status: "ok", problems: [] };
   const reasons = quote(output, SKIP_LINE);
   if (required) return failure([`${counts.skipped} skipped, but CI requires all`, ...reasons]);
@@ -48,7 +48,7 @@ export function evaluate({ singleCheck = false }, { exitedOk, output }, required
 }
 
 /**
- * Adds up the counts of several suites.
+ * Adds up the counts of several steps.
  * @param {readonly Counts[]} all
  * @returns {Counts}
  */

@@ -1,6 +1,6 @@
 // Keeps the logs and results of one tier on one commit. Plain JavaScript that runs on Node 20.
 //
-// Each suite has a log, NAME.log, and a record, NAME.jsonl, and each run appends to both. The record has
+// Each step has a log, NAME.log, and a record, NAME.jsonl, and each run appends to both. The record has
 // a line for the start and the end of a run. Between them, test/support/vitest/result-reporter.ts adds
 // the time of each test file.
 import { spawnSync } from "node:child_process";
@@ -20,8 +20,8 @@ const KEPT_FOLDERS_PER_TIER = 5;
 
 /**
  * @typedef {object} Progress
- * @property {boolean} passed The whole suite has passed, with no skip.
- * @property {number} [seed] The seed of the suite's last run.
+ * @property {boolean} passed The whole step has passed, with no skip.
+ * @property {number} [seed] The seed of the step's last run.
  * @property {{ file: string, tookMs: number }[]} times The files of the last run.
  */
 
@@ -55,26 +55,26 @@ export class ResultFolder {
     for (const old of others.slice(KEPT_FOLDERS_PER_TIER - 1)) rmSync(old, { recursive: true });
   }
 
-  /** Returns the absolute path of a suite's file with this extension. */
-  file(suite, extension) {
-    return join(this.#root, this.path, `${suite}.${extension}`);
+  /** Returns the absolute path of a step's file with this extension. */
+  file(step, extension) {
+    return join(this.#root, this.path, `${step}.${extension}`);
   }
 
   /** Records the start of a run. An earlier run no longer counts. */
-  recordStart(suite, seed) {
-    this.#append(suite, { event: "start", seed });
+  recordStart(step, seed) {
+    this.#append(step, { event: "start", seed });
   }
 
   /** Records the end of a run. If the checkout has changed since its start, nothing of it counts. */
-  recordEnd(suite, passed) {
+  recordEnd(step, passed) {
     const event = cleanCommit(this.#root) === this.commit ? "end" : "changed";
-    this.#append(suite, { event, passed });
+    this.#append(step, { event, passed });
   }
 
   /** @returns {Progress} */
-  progress(suite) {
+  progress(step) {
     const progress = { passed: false, seed: undefined, times: [] };
-    for (const { event, file, passed, tookMs, seed } of this.#read(suite)) {
+    for (const { event, file, passed, tookMs, seed } of this.#read(step)) {
       if (event === "start") Object.assign(progress, { passed: false, seed, times: [] });
       if (event === "end") progress.passed = passed;
       if (tookMs !== undefined) progress.times.push({ file, tookMs });
@@ -83,12 +83,12 @@ export class ResultFolder {
   }
 
   // The first newline ends a line that a killed process has left unfinished.
-  #append(suite, record) {
-    appendFileSync(this.file(suite, "jsonl"), `\n${JSON.stringify(record)}\n`);
+  #append(step, record) {
+    appendFileSync(this.file(step, "jsonl"), `\n${JSON.stringify(record)}\n`);
   }
 
-  #read(suite) {
-    const path = this.file(suite, "jsonl");
+  #read(step) {
+    const path = this.file(step, "jsonl");
     const lines = existsSync(path) ? readFileSync(path, "utf8").split("\n") : [];
     return lines.flatMap((line) => {
       try {

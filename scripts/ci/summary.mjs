@@ -6,12 +6,12 @@ const SLOWEST_FILES = 10;
 const CORE_WARNING_MINUTES = 35;
 
 /**
- * @typedef {import("./counts.mjs").Result & { name: string, tookMs: number, cpuMs?: number, times: { file: string, tookMs: number }[] }} SuiteResult
+ * @typedef {import("./counts.mjs").Result & { name: string, tookMs: number, cpuMs?: number, times: { file: string, tookMs: number }[] }} StepResult
  */
 
 /**
- * Returns the table of suites, the slowest files and the times of the whole run.
- * @param {readonly SuiteResult[]} results
+ * Returns the table of steps, the slowest files and the times of the whole run.
+ * @param {readonly StepResult[]} results
  * @param {{ tier: "core" | "full", tookMs: number, machineCpuMs: number, logs: string }} run
  * @returns {string[]} lines
  */
@@ -24,14 +24,14 @@ export function summarize(results, { tier, tookMs, machineCpuMs, logs }) {
     ...(slowest.length > 0 ? ["", "The slowest files:"] : []),
     ...slowest.map(({ file, tookMs }) => `${seconds(tookMs)}  ${file}`),
     "",
-    `${"wall".padStart(15)}${"CPU".padStart(8)}  suite`,
+    `${"wall".padStart(15)}${"CPU".padStart(8)}  step`,
     ...results.flatMap((result) => [
       `${result.status.padEnd(7)} ${seconds(result.tookMs)} ${seconds(result.cpuMs)}  ${result.name.padEnd(15)} ${formatCounts(result)}`,
       ...result.problems.map((problem) => `        ${problem}`),
     ]),
     "",
     `Finished in ${minutes(tookMs)} minutes, with ${minutes(machineCpuMs)} minutes of CPU time on the whole machine.`,
-    `Each suite's whole log is in ${logs}.`,
+    `Each step's whole log is in ${logs}.`,
     ...(tier === "core" && tookMs > CORE_WARNING_MINUTES * 60_000
       ? [
           `WARNING: the core took more than ${CORE_WARNING_MINUTES} minutes. Make its slowest tests faster, or`,
@@ -42,17 +42,17 @@ export function summarize(results, { tier, tookMs, machineCpuMs, logs }) {
 }
 
 /**
- * Says which of the suites have not passed whole on the commit.
- * @param {readonly { name: string }[]} suites
+ * Says which of the steps have not passed whole on the commit.
+ * @param {readonly { name: string }[]} steps
  * @param {import("./result-folder.mjs").ResultFolder} folder
  * @returns {string[]} lines
  */
-export function describePending(suites, folder) {
+export function describePending(steps, folder) {
   const { commit } = folder;
   if (commit === undefined)
     return ["The checkout has uncommitted changes, so no result counts for a commit."];
-  const pending = suites.filter(({ name }) => !folder.progress(name).passed);
-  const passed = `${suites.length - pending.length} of ${suites.length} suites have passed the full tier on ${commit}.`;
+  const pending = steps.filter(({ name }) => !folder.progress(name).passed);
+  const passed = `${steps.length - pending.length} of ${steps.length} steps have passed the full tier on ${commit}.`;
   if (pending.length === 0) return [passed];
   return [
     passed,

@@ -40,10 +40,14 @@ it("the action's steps pass actionlint", { timeout: 300_000 }, () => {
   expect(steps.filter(({ run }) => run?.includes("${{"))).toEqual([]);
 });
 
-it("the GitHub workflow passes actionlint", { timeout: 300_000 }, () => {
-  const workflow = join(ROOT, ".github/workflows/ci.yml");
-  const { status, stdout } = spawnSync(provideCondaProgram("actionlint"), [workflow], {
-    encoding: "utf8",
-  });
-  expect({ status, stdout }).toEqual({ status: 0, stdout: "" });
-});
+it.each(["ci.yml", "newest.yml"])(
+  "the GitHub workflow %s passes actionlint",
+  { timeout: 300_000 },
+  (name) => {
+    const workflow = join(ROOT, ".github/workflows", name);
+    const { status, stdout } = spawnSync(provideCondaProgram("actionlint"), [workflow], {
+      encoding: "utf8",
+    });
+    expect({ status, stdout }).toEqual({ status: 0, stdout: "" });
+  },
+);

@@ -7,27 +7,27 @@ import { COMMIT, newCheckout, runInCheckout } from "./run-in-checkout.mjs";
 const PASSES = { command: "echo '1 passed, 0 failed'" };
 
 function pending(root, count = 1) {
-  const suites = Array.from({ length: count }, (_, index) => ({ name: `suite-${index}` }));
-  return describePending(suites, new ResultFolder(root, "full")).join("\n");
+  const steps = Array.from({ length: count }, (_, index) => ({ name: `step-${index}` }));
+  return describePending(steps, new ResultFolder(root, "full")).join("\n");
 }
 
 describe("the full tier on one commit", () => {
   it("resumes with what has not passed, and repeats the seed of a killed run", async () => {
     const root = newCheckout();
     await runInCheckout([PASSES, { command: "kill -9 0" }], { root, seed: 7 });
-    expect(pending(root, 3)).toMatch(/^1 of 3 .*\n.*\n {2}suite-1\n {2}suite-2$/);
+    expect(pending(root, 3)).toMatch(/^1 of 3 .*\n.*\n {2}step-1\n {2}step-2$/);
 
     const echoes = { command: `${PASSES.command}; echo "seed $RINGWALL_TEST_SEED runs"` };
     const resumed = await runInCheckout([echoes, echoes, echoes], { root, seed: 8, resume: true });
     expect(resumed.output.match(/^seed.*/gm)).toEqual(["seed 7 runs", "seed 8 runs"]);
-    expect(pending(root, 3)).toMatch(/^3 of 3 suites have passed the full tier on \w+\.$/);
+    expect(pending(root, 3)).toMatch(/^3 of 3 steps have passed the full tier on \w+\.$/);
   });
 
   it.each([
     ["failed after an earlier pass", "false"],
     ["skipped a test", "echo '1 passed, 0 failed, 1 skipped'"],
     ["ran while a file changed", `touch changed; ${PASSES.command}`],
-  ])("does not count a suite that %s", async (_, command) => {
+  ])("does not count a step that %s", async (_, command) => {
     const root = newCheckout();
     await runInCheckout([PASSES], { root });
     expect(pending(root)).toMatch(/^1 of 1/);

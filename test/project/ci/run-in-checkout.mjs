@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { addCounts, formatCounts } from "../../../scripts/ci/counts.mjs";
 import { ResultFolder } from "../../../scripts/ci/result-folder.mjs";
-import { runSuites } from "../../../scripts/ci/run-suites.mjs";
+import { runSteps } from "../../../scripts/ci/run-steps.mjs";
 import { summarize } from "../../../scripts/ci/summary.mjs";
 
 export const COMMIT =
@@ -17,13 +17,13 @@ export function newCheckout() {
   return root;
 }
 
-/** Runs suites as `.ci/run --full` does, and names them suite-0, suite-1 and so on. */
-export async function runInCheckout(suites, { root = newCheckout(), ...options } = {}) {
+/** Runs steps as `.ci/run --full` does, and names them step-0, step-1 and so on. */
+export async function runInCheckout(steps, { root = newCheckout(), ...options } = {}) {
   let output = "";
   const folder = new ResultFolder(root, "full");
   folder.create();
-  const results = await runSuites(
-    suites.map((suite, index) => ({ name: `suite-${index}`, ...suite })),
+  const results = await runSteps(
+    steps.map((step, index) => ({ name: `step-${index}`, ...step })),
     {
       root,
       folder,

@@ -6,9 +6,13 @@ import { describe, expect, it } from "vitest";
 import { readCounts } from "../../../scripts/ci/counts.mjs";
 import { ROOT } from "../../support/plane/paths.ts";
 
+// If the option were spelled out, the core would import this file.
+const TAG = "core";
+const CORE = `{ tags: "${TAG}" }`;
+
 const TAGGED = `import { beforeAll, describe, it } from "vitest";
   describe("a rule", () => {
-    it.each([22, 80])("opens port %i", { tags: "core" }, () => {});
+    it.each([22, 80])("opens port %i", ${CORE}, () => {});
     it("is new", () => { throw new Error("a test without the tag ran"); });
   });
   describe("a costly setup", () => {
@@ -76,9 +80,9 @@ describe("the tag core", () => {
 
   it("counts and names a tagged test that skips itself", () => {
     const { output } = runCore(
-      `${TAGGED} it.skipIf(true)("needs root", { tags: "core" }, () => {});
-       describe.skip("Docker", () => it("starts", { tags: "core" }, () => {}));
-       it("needs a browser", { tags: "core" }, ({ skip }) => skip());`,
+      `${TAGGED} it.skipIf(true)("needs root", ${CORE}, () => {});
+       describe.skip("Docker", () => it("starts", ${CORE}, () => {}));
+       it("needs a browser", ${CORE}, ({ skip }) => skip());`,
     );
     expect(readCounts(output)).toEqual({ passed: 2, failed: 0, skipped: 3 });
     expect(output).toMatch(/^skipped: .*0\.test\.ts > needs root$/m);

@@ -27,7 +27,7 @@ export class ResultReporter implements Reporter {
     this.#queuedAtMs.set(moduleId, performance.now());
   }
 
-  /** Vitest prints errors only at its end, which a long suite that is interrupted never reaches. */
+  /** Vitest prints errors only at its end, which a long run that is interrupted never reaches. */
   onTestCaseResult(test: TestCase): void {
     for (const { stack, message, diff = "", cause } of test.result().errors ?? []) {
       const reason = cause?.message === undefined ? "" : `caused by: ${cause.message}\n`;

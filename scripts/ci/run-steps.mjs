@@ -1,10 +1,10 @@
-// Schedules suites and records their results. Plain JavaScript that runs on Node 20.
+// Schedules steps and records their results. Plain JavaScript that runs on Node 20.
 import { appendFileSync } from "node:fs";
 import { evaluate } from "./counts.mjs";
-import { runSuiteProcess } from "./suite-process.mjs";
+import { runStepProcess } from "./step-process.mjs";
 
 /**
- * @typedef {import("./suites.mjs").Suite} Suite
+ * @typedef {import("./suites.mjs").Step} Step
  * @typedef {object} Options
  * @property {string} root
  * @property {import("./result-folder.mjs").ResultFolder} folder
@@ -16,70 +16,70 @@ import { runSuiteProcess } from "./suite-process.mjs";
  */
 
 /**
- * Runs the suites, and continues after a failure.
- * Foreground suites run one after the other, each together with those that name it in `beside`.
- * Background suites run one after the other at the lowest priority, so they use the CPU time that the
- * foreground spends waiting. One suite at a time prints as it runs, and the others after that one.
- * @param {readonly Suite[]} selected
+ * Runs the steps, and continues after a failure.
+ * Foreground steps run one after the other, each together with those that name it in `beside`.
+ * Background steps run one after the other at the lowest priority, so they use the CPU time that the
+ * foreground spends waiting. One step at a time prints as it runs, and the others after that one.
+ * @param {readonly Step[]} selected
  * @param {Options} options
- * @returns {Promise<import("./summary.mjs").SuiteResult[]>}
+ * @returns {Promise<import("./summary.mjs").StepResult[]>}
  */
-export async function runSuites(selected, options) {
+export async function runSteps(selected, options) {
   const { folder, resume, write } = options;
-  const suites = selected.filter(({ name }) => !(resume && folder.progress(name).passed));
+  const steps = selected.filter(({ name }) => !(resume && folder.progress(name).passed));
   const deadlineMs = Date.now() + options.timeoutMs;
   const results = new Map();
   const deferred = [];
-  const run = async (suite, isLive) => {
-    const heading = `\n=== ${suite.name}\n`;
+  const run = async (step, isLive) => {
+    const heading = `\n=== ${step.name}\n`;
     if (isLive) write(heading);
-    const { output, ...result } = await runSuite(suite, options, deadlineMs, isLive);
-    results.set(suite, result);
+    const { output, ...result } = await runStep(step, options, deadlineMs, isLive);
+    results.set(step, result);
     if (!isLive) deferred.push(heading + output);
   };
   const runInOrder = async (lane, isLive) => {
-    for (const suite of lane) {
-      if (lane.some(({ name }) => name === suite.beside)) continue;
-      const companions = lane.filter(({ beside }) => beside === suite.name);
-      await Promise.all([run(suite, isLive), runInOrder(companions, false)]);
+    for (const step of lane) {
+      if (lane.some(({ name }) => name === step.beside)) continue;
+      const companions = lane.filter(({ beside }) => beside === step.name);
+      await Promise.all([run(step, isLive), runInOrder(companions, false)]);
       if (isLive) write(deferred.splice(0).join(""));
     }
   };
-  const foreground = suites.filter((suite) => !suite.background);
-  const background = suites.filter((suite) => suite.background);
+  const foreground = steps.filter((step) => !step.background);
+  const background = steps.filter((step) => step.background);
   await Promise.all([
     runInOrder(foreground, true),
     runInOrder(background, foreground.length === 0),
   ]);
   write(deferred.join(""));
-  return suites.map((suite) => results.get(suite));
+  return steps.map((step) => results.get(step));
 }
 
-async function runSuite(suite, options, deadlineMs, isLive) {
+async function runStep(step, options, deadlineMs, isLive) {
   const { root, folder, resume, required, write } = options;
-  const { name, command } = suite;
+  const { name, command } = step;
   // With a new seed, a resumed run could pass without a fix for what the old one found.
   const seed = (resume ? folder.progress(name).seed : undefined) ?? options.seed;
   const log = (text) => appendFileSync(folder.file(name, "log"), text);
   const beganMs = Date.now();
   folder.recordStart(name, seed);
   log(`=== ${new Date(beganMs).toISOString()} RINGWALL_TEST_SEED=${seed} ${command}\n`);
-  const finished = await runSuiteProcess(command, {
+  const finished = await runStepProcess(command, {
     root,
     environment: {
       RINGWALL_TEST_SEED: String(seed),
       RINGWALL_TEST_REPORT: folder.file(name, "jsonl"),
     },
-    cleanup: suite.cleanup,
-    timeoutMs: Math.min((suite.timeoutMinutes ?? Infinity) * 60_000, deadlineMs - beganMs),
-    background: suite.background === true,
+    cleanup: step.cleanup,
+    timeoutMs: Math.min((step.timeoutMinutes ?? Infinity) * 60_000, deadlineMs - beganMs),
+    background: step.background === true,
     timesFile: folder.file(name, "times"),
     onOutput: (text) => {
       log(text);
       if (isLive) write(text);
     },
   });
-  const result = evaluate(suite, finished, required);
+  const result = evaluate(step, finished, required);
   folder.recordEnd(name, result.status === "ok" && result.skipped === 0);
   if (result.status === "FAILED") result.problems.push(`RINGWALL_TEST_SEED=${seed}`);
   const { output, cpuMs } = finished;

@@ -1,9 +1,9 @@
-// Runs the command of one suite. Plain JavaScript that runs on Node 20.
+// Runs the command of one step. Plain JavaScript that runs on Node 20.
 import { spawn, spawnSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
-/** How much of the end of a suite's output is kept in memory. */
+/** How much of the end of a step's output is kept in memory. */
 const MAX_OUTPUT_CHARACTERS = 400_000;
 /** How long to wait for output after the exit. A process outside the group may hold the pipes open. */
 const DRAIN_MS = 5000;
@@ -17,7 +17,7 @@ const TIMED = 'sh -c "$1"; status=$?; times >"$2"; exit $status';
  */
 const LOWER_PRIORITY = "{ renice -n 19 -p $$; echo 19 >/proc/$$/autogroup; } >/dev/null 2>&1";
 
-/** For each running suite, the function that ends it and cleans up. */
+/** For each running step, the function that ends it and cleans up. */
 const running = new Set();
 
 /**
@@ -27,7 +27,7 @@ const running = new Set();
  * @param {{ root: string, environment: Record<string, string>, cleanup?: string, timeoutMs: number, background: boolean, timesFile: string, onOutput: (text: string) => void }} options
  * @returns {Promise<{ exitedOk: boolean, output: string, cpuMs?: number }>}
  */
-export function runSuiteProcess(command, options) {
+export function runStepProcess(command, options) {
   const { root, environment, cleanup, timeoutMs, background, timesFile, onOutput } = options;
   const script = background ? `${LOWER_PRIORITY}; ${TIMED}` : TIMED;
   const child = spawn("sh", ["-c", script, "sh", command, timesFile], {
@@ -82,8 +82,8 @@ export function runAttached(command, args, root) {
   return spawnSync("sh", ["-c", `${command} "$@"`, "sh", ...args], options).status ?? 1;
 }
 
-/** Kills every suite that is still running. */
-export function killRunningSuites() {
+/** Kills every step that is still running. */
+export function killRunningSteps() {
   for (const end of running) end();
 }
 

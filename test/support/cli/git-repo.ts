@@ -46,6 +46,12 @@ export class GitRepo {
     return repo;
   }
 
+  /** Checks out a Git bundle in the new folder `root`. */
+  static fromBundle(bundle: string, root: string, gateway: string): GitRepo {
+    execFileSync("git", ["clone", "-q", "-b", "main", bundle, root]);
+    return new GitRepo(root, gateway);
+  }
+
   git(...args: readonly string[]): string {
     const identity = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
     const options = { cwd: this.root, encoding: "utf8" } as const;

@@ -12,7 +12,7 @@ import {
   EARLY_BACKUP_FILE,
   FIXTURES,
   FOLLOWED_FIXTURE,
-  PREVIOUS_FIXTURE,
+  OWNERS_FIXTURE,
   ROUTES_FIXTURE,
   readFollowedRoutes,
   reportRoutes,
@@ -20,6 +20,7 @@ import {
   reportState,
   SERVICES_FIXTURE,
   TAKEOVERS_FIXTURE,
+  TEAMS_FIXTURE,
   unpackFixture,
 } from "./fixture.ts";
 import { REVOKED_HOST } from "./history.ts";
@@ -27,7 +28,8 @@ import { KEEP_HISTORY, openFixture } from "./open-fixture.ts";
 
 /** Fixtures, each with a backup of it. */
 const ARCHIVES = [
-  [PREVIOUS_FIXTURE, join(FIXTURES, PREVIOUS_FIXTURE, BACKUP_FILE)],
+  [OWNERS_FIXTURE, join(FIXTURES, OWNERS_FIXTURE, BACKUP_FILE)],
+  [TEAMS_FIXTURE, join(FIXTURES, TEAMS_FIXTURE, BACKUP_FILE)],
   [FOLLOWED_FIXTURE, join(FIXTURES, FOLLOWED_FIXTURE, BACKUP_FILE)],
   [SERVICES_FIXTURE, join(FIXTURES, SERVICES_FIXTURE, BACKUP_FILE)],
   [CONTAINERS_FIXTURE, join(FIXTURES, CONTAINERS_FIXTURE, BACKUP_FILE)],
@@ -41,7 +43,7 @@ const ARCHIVES = [
 
 for (const [fixture, archive] of ARCHIVES) {
   it(`restores the archive of ${fixture} with its history, labels and versions`, {
-    tags: ["format-2-0.7.0", "format-2-routes"].includes(fixture) ? "core" : [],
+    tags: [OWNERS_FIXTURE, TEAMS_FIXTURE, ROUTES_FIXTURE].includes(fixture) ? "core" : [],
     timeout: 600_000,
   }, async () => {
     const stateDir = await mkdtemp(join(tmpdir(), "ringwall-stored-"));
@@ -77,7 +79,8 @@ for (const [fixture, archive] of ARCHIVES) {
 
 for (const [release, fixture] of [
   ["0.6.2", ROUTES_FIXTURE],
-  ["0.7.0", PREVIOUS_FIXTURE],
+  ["0.7.0", TEAMS_FIXTURE],
+  ["0.8.0", OWNERS_FIXTURE],
 ] as const) {
   it(`the journals of ${release} bring back the quarantines that its early archive lacks`, {
     tags: release === "0.6.2" ? "core" : [],

@@ -1,13 +1,14 @@
 // Real agents of a release, for the state that the fleet of `dev` cannot have.
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { writeFile } from "node:fs/promises";
+import { globSync } from "node:fs";
+import { cp, writeFile } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { keysIn } from "@ringwall/keys";
 import { eventually } from "@ringwall/testkit";
 import { cleanEnvironment } from "../../../support/cli/command.ts";
-import { CONTAINER_HOST, SERVICES_HOST } from "./fixture.ts";
+import { CONTAINER_HOST, SERVICES_HOST, SPARE_FOLDER } from "./fixture.ts";
 import { apply } from "./history.ts";
 import type { Release } from "./release.ts";
 
@@ -109,12 +110,33 @@ export async function startContainerHost(writer: Writer): Promise<AsyncDisposabl
   stack.use(
     await startAgent(writer, CONTAINER_HOST, ["role=docker"], args, {
       RINGWALL_CONTAINER_LIST: list,
+      RUNTIME_DIRECTORY: join(stateDir, "run"),
     }),
   );
   await release.read(...apply("containers"));
   const policy = () =>
     release.read("get", "policy", `blog_db_${CONTAINER_HOST}`).then(JSON.stringify, String);
   await eventually("web is a peer", policy, (text) => text.includes("172.18.0.3"), DEADLINE_MS);
+  return stack.move();
+}
+
+/** Lets the container host's disk fail, changes its rules, and copies what its agent then saves. */
+export async function fillSpareDirectory({ stateDir, release }: Writer): Promise<Disposable> {
+  const chattr = (flag: string) =>
+    execFileSync("chattr", ["-R", flag, join(stateDir, CONTAINER_HOST)]);
+  using stack = new DisposableStack();
+  stack.defer(() => chattr("-i"));
+  chattr("+i");
+  await release.read(...apply("spare"));
+  const find = (name: string) => globSync(join(stateDir, "run", "*", name));
+  const saved = () => [...find("policy"), ...find("guests/{heads,journal}")];
+  const [policy = ""] = await eventually(
+    "both are saved",
+    saved,
+    (found) => found.length === 2,
+    DEADLINE_MS,
+  );
+  await cp(dirname(policy), join(stateDir, SPARE_FOLDER), { recursive: true });
   return stack.move();
 }
 

@@ -102,16 +102,53 @@ const FOLLOWED_OBJECTS = [
   },
 ];
 
+/** The number of pods in the namespace `bulk`, which is enough for a wide set. */
+export const BULK_PODS = 200;
+
+/** The fixtures with wide sets add those pods, and a policy with a rule by domain name. */
+const WIDE_OBJECTS = [
+  { kind: "Namespace", metadata: { name: "bulk" } },
+  ...Array.from({ length: BULK_PODS }, (_, at) => ({
+    kind: "Pod",
+    metadata: { namespace: "bulk", name: `pod-${at + 1}`, uid: `uid-bulk-${at + 1}` },
+    spec: { nodeName: "node-1" },
+    status: { phase: "Running", podIP: `10.4.1.${at + 1}` },
+  })),
+  {
+    apiVersion: "policy.networking.k8s.io/v1alpha1",
+    kind: "AdminNetworkPolicy",
+    metadata: { name: "mirrors" },
+    spec: {
+      priority: 1,
+      subject: { namespaces: {} },
+      egress: [
+        { action: "Deny", to: [{ networks: ["203.0.113.0/25"] }] },
+        { action: "Allow", to: [{ domainNames: ["*.example.org"] }] },
+        { action: "Deny", to: [{ networks: ["203.0.113.128/25"] }] },
+      ],
+    },
+  },
+];
+
+/** What a fixture's cluster has, beyond a pod and its network policy. */
+export interface ClusterContents {
+  readonly hasRoutes: boolean;
+  readonly followsRoutes: boolean;
+  readonly hasWideSets: boolean;
+}
+
 /** Starts a fake API server for the cluster that the fixtures with guests follow. */
-export async function startFixtureCluster(
-  hasRoutes = false,
-  followsRoutes = false,
-): Promise<Cluster> {
+export async function startFixtureCluster(contents: ClusterContents): Promise<Cluster> {
   const cluster = await startCluster();
   const { server } = cluster;
   server.forbidden.clear();
-  for (const object of [...OBJECTS, ...(hasRoutes ? ROUTE_OBJECTS : [])]) server.put(object);
-  if (!followsRoutes) return cluster;
+  for (const object of OBJECTS) server.put(object);
+  if (contents.hasRoutes) for (const object of ROUTE_OBJECTS) server.put(object);
+  if (contents.hasWideSets) {
+    server.absent.delete("AdminNetworkPolicy");
+    for (const object of WIDE_OBJECTS) server.put(object);
+  }
+  if (!contents.followsRoutes) return cluster;
   server.gatewayVersions.set("TCPRoute", ["v1"]);
   for (const object of FOLLOWED_OBJECTS) server.put(object);
   return { ...cluster, environment: { ...cluster.environment, RINGWALL_GATEWAY_ROUTES: "on" } };

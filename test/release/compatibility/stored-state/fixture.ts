@@ -38,8 +38,18 @@ export const SERVICES_HOST = "ledger-1";
 /** A later one. It also has a followed TCPRoute and a hand-written EndpointSlice. */
 export const FOLLOWED_FIXTURE = "format-2-followed";
 
-/** The fixture of the previous release. It has all of the above. */
-export const PREVIOUS_FIXTURE = "format-2-0.7.0";
+/** The fixture of 0.7.0. It has all of the above. */
+export const TEAMS_FIXTURE = "format-2-0.7.0";
+
+/** The fixture of 0.8.0. It also has owners, wide sets, a node's routes and a spare directory. */
+export const OWNERS_FIXTURE = "format-2-0.8.0";
+export const REPOS_FOLDER = "repos";
+/** The credentials of an author with a scope. */
+export const AUTHOR_FOLDER = "sam";
+/** What the container host's agent saved while its disk failed. */
+export const SPARE_FOLDER = `${CONTAINER_HOST}-spare`;
+/** The one pod with a wide set that a report has. The others have the same policy. */
+export const WIDE_POD = "bulk_pod-1";
 
 /** What a release reports about its state. */
 export interface StateReport {
@@ -66,13 +76,28 @@ export interface StateReport {
   readonly callers?: Readonly<Record<string, object>>;
   /** Only in fixtures whose registrar follows TCPRoutes. */
   readonly followedRoutes?: readonly object[];
+  /** Only in fixtures with wide sets: the policy of `WIDE_POD`, with the set's members. */
+  readonly widePolicy?: object;
+}
+
+/** Lists the workloads that a report has. */
+export async function listReported(
+  release: Pick<Release, "read">,
+): Promise<StateReport["workloads"]> {
+  const { workloads } = await release.read<Pick<StateReport, "workloads">>("get", "workloads");
+  return workloads.filter(({ id }) => id === WIDE_POD || !id.startsWith("bulk_"));
+}
+
+/** Reads a workload's rendered policy through the CLI. */
+export async function readPolicy(release: Pick<Release, "read">, id: string): Promise<object> {
+  return (await release.read<{ policy: object }>("get", "policy", id)).policy;
 }
 
 /** Reads commits, workloads and version histories through the CLI. */
 export async function reportState(release: Pick<Release, "read">): Promise<StateReport> {
-  const [{ commits }, { workloads }] = await Promise.all([
+  const [{ commits }, workloads] = await Promise.all([
     release.read<Pick<StateReport, "commits">>("history"),
-    release.read<Pick<StateReport, "workloads">>("get", "workloads"),
+    listReported(release),
   ]);
   const reports = workloads.map(async ({ id, mode, version, labels }) => {
     const { versions } = await release.read<StateReport["workloads"][number]>("history", id);
@@ -89,9 +114,7 @@ export async function reportRules(release: Pick<Release, "read">): Promise<Rules
     release.read<RulesReport>("get", "rulesets"),
     release.read<RulesReport>("quarantine", "--list"),
   ]);
-  // Releases before 0.8.0 name no owner.
-  const documents = rulesets.map(({ owner: _, ...rest }: { owner?: unknown }) => rest);
-  return { rulesets: documents, quarantines };
+  return { rulesets, quarantines };
 }
 
 type RoutesReport = Required<Pick<StateReport, "endpoints" | "callers">>;
@@ -110,9 +133,7 @@ export async function reportRoutes(release: Pick<Release, "read">): Promise<Rout
     }),
   );
   const callers: Record<string, object> = {};
-  for (const id of ["api-1", "vm-1", "shop_queue"]) {
-    callers[id] = (await release.read<{ policy: object }>("get", "policy", id)).policy;
-  }
+  for (const id of ["api-1", "vm-1", "shop_queue"]) callers[id] = await readPolicy(release, id);
   return { endpoints, callers };
 }
 

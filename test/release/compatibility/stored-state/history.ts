@@ -10,6 +10,9 @@ export const REVOKED_HOST = {
   key: "UDMQLZVTUA5TBY3IVSETAVSKE6AUDSTWW3KAW6KDT4WJ5T2R2PR73665",
 } as const;
 
+/** An enforced host that is deregistered. A pod could have its id. */
+export const REMOVED_HOST = "shop_gone-1";
+
 /** Returns the command that applies a file of `changes`. */
 export function apply(name: string): string[] {
   return ["apply", "-f", join(import.meta.dirname, "changes", `${name}.yaml`), "-m", name];
@@ -34,6 +37,7 @@ export async function writeHistory(release: Release, confirms: boolean): Promise
   await commit("label", "web-1", "role=api", "-m", "Give web-1 access to the database");
   await commit(...apply("cluster"));
   await commit(...apply("routes"));
+  await commit(...apply("wide"));
   await commit(...apply("simulate"));
   await commit("quarantine", "vm-1", "--allow", "api-1");
 
@@ -48,4 +52,9 @@ export async function writeHistory(release: Release, confirms: boolean): Promise
 
   await release.read("workload", "admit", REVOKED_HOST.id, "--key", REVOKED_HOST.key);
   await release.read("agent", "revoke", REVOKED_HOST.id);
+
+  await release.read("workload", "admit", REMOVED_HOST, "role=batch");
+  const policy = () => release.read("get", "policy", REMOVED_HOST).then(JSON.stringify, String);
+  await eventually("it is enforced", policy, (text) => /enforced/i.test(text), DEADLINE_MS);
+  await release.read("workload", "deregister", REMOVED_HOST);
 }

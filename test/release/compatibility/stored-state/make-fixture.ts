@@ -8,24 +8,35 @@ import { parseArgs } from "node:util";
 import { TOMBSTONE_TTL_MS } from "@ringwall/streams";
 import { eventually } from "@ringwall/testkit";
 import { churnPods, FORGOTTEN_JOB } from "./deleted-pods.ts";
-import { startContainerHost, startFailingEndpoint, startServicesHost } from "./extra-agents.ts";
+import {
+  fillSpareDirectory,
+  startContainerHost,
+  startFailingEndpoint,
+  startServicesHost,
+} from "./extra-agents.ts";
 import {
   ARCHIVE_FILE,
+  AUTHOR_FOLDER,
   BACKUP_FILE,
   CONTAINER_HOST,
   EARLY_BACKUP_FILE,
   FIXTURES,
   REPORT_FILE,
+  REPOS_FOLDER,
   readFollowedRoutes,
+  readPolicy,
   reportRoutes,
   reportRules,
   reportState,
   SERVICES_HOST,
+  SPARE_FOLDER,
   type StateReport,
+  WIDE_POD,
 } from "./fixture.ts";
 import { startFixtureCluster } from "./fixture-cluster.ts";
 import { endsWithRollback, writeHistory } from "./history.ts";
 import { KEEP_HISTORY } from "./open-fixture.ts";
+import { writeOwners } from "./owners.ts";
 import { ROUTE_FLEET, startRelease } from "./release.ts";
 
 /** Logs, configuration and context files hold local paths, and `dev` writes them again. */
@@ -34,7 +45,9 @@ const KEPT = [
   "agents/**/policy*",
   "agents/*/guests/**",
   "agents/*/guests.watermark",
-  `${CONTAINER_HOST}/{policy*,containers,guests.watermark,guests/**}`,
+  `${CONTAINER_HOST}/{policy*,containers,container-subnets,guests.watermark,guests/**}`,
+  `{${SPARE_FOLDER},${REPOS_FOLDER}}/**`,
+  `${AUTHOR_FOLDER}/*.{creds,pem}`,
   `${SERVICES_HOST}/{policy*,draining,drain.request*}`,
   "keys/root/keys.json",
   "keys/agents/*.{creds,pem}",
@@ -60,7 +73,11 @@ async function writeState(
   stateDir: string,
   confirms: boolean,
 ): Promise<StateReport> {
-  await using cluster = await startFixtureCluster(true, true);
+  await using cluster = await startFixtureCluster({
+    hasRoutes: true,
+    followsRoutes: true,
+    hasWideSets: true,
+  });
   const variables = { ...VARIABLES, ...cluster.environment };
   const start = (more = {}) =>
     startRelease(checkout, stateDir, { ...variables, ...more }, ROUTE_FLEET);
@@ -79,15 +96,20 @@ async function writeState(
   const hasCheckpoint = () => globSync(checkpoints).some((file) => statSync(file).size > 0);
   await eventually("a checkpoint is stored", hasCheckpoint, Boolean, 60_000);
   await release.read("backup", join(stateDir, EARLY_BACKUP_FILE));
+  await writeOwners(writer);
   await writeHistory(release, confirms);
   const deleted = await churnPods(release, cluster.server);
   await using _services = await startServicesHost(writer);
+  // The disk works again only once the agent has stopped.
+  using disk = new DisposableStack();
   await using _containers = await startContainerHost(writer);
+  disk.use(await fillSpareDirectory(writer));
   const report = {
     ...(await reportState(release)),
     ...(await reportRules(release)),
     ...(await reportRoutes(release)),
     followedRoutes: await followed(),
+    widePolicy: await readPolicy(release, WIDE_POD),
     deleted,
     forgotten,
   };

@@ -7,23 +7,24 @@ import { GUEST_FLEET, type Release, ROUTE_FLEET, startRelease } from "./release.
 /** The fixtures age, and by default the version-keeper trims version history after a week. */
 export const KEEP_HISTORY = { RINGWALL_KEEPER_TRIM_AFTER_MS: String(30 * 365 * 86_400_000) };
 
-/**
- * Runs the current code, or that in `checkout`, on an unpacked fixture, with the fleet and the
- * cluster that wrote it.
- */
+/** Runs the current code on an unpacked fixture, with the fleet and the cluster that wrote it. */
 export async function openFixture(
   stateDir: string,
   report: StateReport,
-  checkout: string = ROOT,
 ): Promise<Release & { readonly cluster?: ClusterServer }> {
-  if (report.rulesets === undefined) return startRelease(checkout, stateDir, KEEP_HISTORY);
+  if (report.rulesets === undefined) return startRelease(ROOT, stateDir, KEEP_HISTORY);
   await using stack = new AsyncDisposableStack();
   const hasRoutes = report.callers !== undefined;
   const fleet = hasRoutes ? ROUTE_FLEET : GUEST_FLEET;
-  const followsRoutes = report.followedRoutes !== undefined;
-  const { environment, server } = stack.use(await startFixtureCluster(hasRoutes, followsRoutes));
+  const { environment, server } = stack.use(
+    await startFixtureCluster({
+      hasRoutes,
+      followsRoutes: report.followedRoutes !== undefined,
+      hasWideSets: report.widePolicy !== undefined,
+    }),
+  );
   const variables = { ...KEEP_HISTORY, ...environment };
-  const release = stack.use(await startRelease(checkout, stateDir, variables, fleet));
+  const release = stack.use(await startRelease(ROOT, stateDir, variables, fleet));
   const running = stack.move();
   return { ...release, cluster: server, [Symbol.asyncDispose]: () => running.disposeAsync() };
 }

@@ -17,13 +17,15 @@ import {
   DELETED_FIXTURE,
   FOLLOWED_FIXTURE,
   listFixtures,
-  PREVIOUS_FIXTURE,
+  listReported,
+  OWNERS_FIXTURE,
   ROUTES_FIXTURE,
   reportRules,
   reportState,
   SERVICES_FIXTURE,
   type StateReport,
   TAKEOVERS_FIXTURE,
+  TEAMS_FIXTURE,
   UNCONFIRMED_FIXTURE,
   unpackFixture,
 } from "./fixture.ts";
@@ -32,7 +34,7 @@ import { openFixture } from "./open-fixture.ts";
 const SETTLED = listFixtures().filter((name) => name !== UNCONFIRMED_FIXTURE);
 
 /** The fixtures that the core opens. */
-const IN_CORE = [ROUTES_FIXTURE, PREVIOUS_FIXTURE];
+const IN_CORE = [ROUTES_FIXTURE, TEAMS_FIXTURE, OWNERS_FIXTURE];
 
 /** The Kubernetes node of the fixtures with guests. */
 const NODE = "node-1";
@@ -48,7 +50,8 @@ const WITH_NAMES = [
   CONTAINERS_FIXTURE,
   SERVICES_FIXTURE,
   FOLLOWED_FIXTURE,
-  PREVIOUS_FIXTURE,
+  TEAMS_FIXTURE,
+  OWNERS_FIXTURE,
 ];
 
 let stateDir: string;
@@ -80,16 +83,22 @@ function afterUpgrade(
 ) {
   const isOld = !WITH_NAMES.includes(fixture);
   const [isNode, isPod] = [workload.id === NODE, workload.id.startsWith("shop_")];
+  const movesRoute = report.followedRoutes !== undefined && fixture !== OWNERS_FIXTURE;
   const added = [
     ...(isOld && isNode ? ["new-pods:enforced"] : []),
     ...(isOld && report.quarantines?.length ? ["quarantine"] : []),
-    ...(report.followedRoutes && isNode ? ["upsert route node:shop/archive"] : []),
-    ...(report.followedRoutes && isPod ? ["via=node:shop/service:archive"] : []),
+    ...(movesRoute && isNode ? ["upsert route node:shop/archive"] : []),
+    ...(movesRoute && isPod ? ["via=node:shop/service:archive"] : []),
   ];
   if (added.length === 0) return workload;
   const version = workload.version + 1;
   const changes = expect.arrayContaining(added.map((text) => expect.stringContaining(text)));
   return { ...workload, version, versions: [{ version, changes }, ...workload.versions] };
+}
+
+/** Returns the digests, addresses and comments of an nft script. */
+function meaningOf(script: string): string[] {
+  return [...new Set(script.match(/body_\w+|\d+(\.\d+){3}|comment "[^"]*"/g))];
 }
 
 it("has a fixture for each released format", { tags: "core" }, () => {
@@ -149,8 +158,7 @@ describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
 
     // This commit passes through every service, so a version that was still pending would show.
     await release.read("label", "web-1", "role=web", "--wait=60");
-    const after = await release.read<StateReport>("get", "workloads");
-    expect(after.workloads).toMatchObject(
+    expect(await listReported(release)).toMatchObject(
       workloads.map(({ id, mode, version }) => ({
         id,
         mode,
@@ -197,6 +205,10 @@ describe.each(SETTLED)("state in %s", { timeout: 600_000 }, (fixture) => {
     if (WITH_NAMES.includes(fixture)) {
       expect(rules).toContain('iifname "tailscale*"');
       expect(rules).toContain(`@${nameSetName("*.example.net", "ip")}`);
+    }
+    if (fixture === "format-2") {
+      const golden = await readFile(new URL("db-1.golden.nft", import.meta.url), "utf8");
+      expect(meaningOf(rules)).toEqual(expect.arrayContaining(meaningOf(golden)));
     }
     expect(await readFile(join(directory, "policy"))).toEqual(policy);
   });

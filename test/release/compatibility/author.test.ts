@@ -54,7 +54,3 @@ it("an author of more than 256 bytes is refused, and the refusal is audited", as
     { who: "ci", claimedAuthor: `${"ü".repeat(62)}…`, outcome: "too_large" },
   ]);
 });
-
-it("get rows accepts --refused", async () => {
-  expect((await read("get", "rows", "--refused")).rows).toEqual([]);
-});

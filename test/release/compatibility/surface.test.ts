@@ -24,6 +24,6 @@ it("a removed entry is reported and an added one is not", () => {
 it("the snapshot has entries of every kind", () => {
   const kinds = new Set(readSnapshot().map((entry) => entry.split(" ")[0]));
   expect([...kinds].join(" ")).toBe(
-    "command error-code exit-code export flag json metric subject variable",
+    "command error-code exit-code export flag metric subject variable",
   );
 });

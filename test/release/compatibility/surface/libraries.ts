@@ -1,47 +1,36 @@
-import { existsSync, readFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
-import * as is from "typescript/unstable/ast/is";
-import { SymbolFlags } from "typescript/unstable/sync";
+import { readFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { libraryFolders } from "../../../../scripts/release/libraries.ts";
-import { descendants, type Sources } from "./sources.ts";
+import { captures, searchSources } from "./sources.ts";
 
 interface Manifest {
   readonly name: string;
-  readonly exports?: Readonly<Record<string, string>>;
+  readonly exports: Readonly<Record<string, string>>;
 }
 
-/** Returns the values and types that every entry point of every published library exports. */
-export function exportEntries({ root, checker, file }: Sources): string[] {
-  return libraryFolders().flatMap((folder) => {
-    const path = join(root, "packages", basename(folder), "package.json");
-    if (!existsSync(path)) return [];
-    const manifest: Manifest = JSON.parse(readFileSync(path, "utf8"));
-    return Object.entries(manifest.exports ?? {}).flatMap(([subpath, target]) => {
-      if (!target.endsWith(".ts")) return [];
-      const module = checker.getSymbolAtLocation(file(join(dirname(path), target)));
-      const specifier = join(manifest.name, subpath);
-      return (module ? checker.getExportsOfModule(module) : []).flatMap((symbol) => {
-        const { flags } =
-          symbol.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
-        return [
-          ...(flags & SymbolFlags.Value ? [`export ${specifier} ${symbol.name}`] : []),
-          ...(flags & SymbolFlags.Type ? [`export ${specifier} type ${symbol.name}`] : []),
-        ];
-      });
-    });
-  });
+/** Returns the values that each entry point of each published library exports, and the types that it names. */
+export async function exportEntries(root: string): Promise<string[]> {
+  const entries: string[] = [];
+  for (const library of libraryFolders()) {
+    const folder = join(root, "packages", basename(library));
+    const manifest: Manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+    for (const [subpath, target] of Object.entries(manifest.exports)) {
+      if (!target.endsWith(".ts")) continue;
+      const file = join(folder, target);
+      const lists = captures(readFileSync(file, "utf8"), /^export (?:type )?\{([^}]*)\}/gm);
+      const named = lists.flatMap((list) => captures(list, /(\w+)\s*(?:,|$)/g));
+      for (const name of [...Object.keys(await import(file)), ...named])
+        entries.push(`export ${join(manifest.name, subpath)} ${name}`);
+    }
+  }
+  return entries;
 }
 
 /** Returns the members of all union types named `…Code`, and the codes that services answer with. */
-export function errorCodeEntries({ files }: Sources): string[] {
-  return files(/^(?:packages|services)\//)
-    .flatMap((file) => [
-      ...file.statements
-        .filter((node) => is.isTypeAliasDeclaration(node) && /Code$/.test(node.name.text))
-        .flatMap((node) => descendants(node).filter(is.isStringLiteral))
-        .map(({ text }) => text),
-      ...[...file.text.matchAll(/new ApiFailure\(\s*"([^"]+)"/g)].map(([, code = ""]) => code),
-    ])
-    .filter((code) => code !== "")
-    .map((code) => `error-code ${code}`);
+export function errorCodeEntries(root: string): string[] {
+  const unions = searchSources(root, /^(?:export )?type \w*Code =((?:\/\*.*?\*\/|[^;])*);/gms);
+  return [
+    ...unions.flatMap((union) => captures(union, /(?:^|\|)\s*"([^"]+)"/g)),
+    ...searchSources(root, /new ApiFailure\(\s*"([^"]+)"/g),
+  ].map((code) => `error-code ${code}`);
 }

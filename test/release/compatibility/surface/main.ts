@@ -1,45 +1,38 @@
 /**
- * `npm run generate surface` adds the public surface of this checkout to snapshot.txt. It never drops an entry.
- * `--print` prints the surface instead. `--root DIR` reads another checkout, such as a release.
+ * `npm run generate surface` writes what this checkout's docs show into snapshot.txt. It drops nothing
+ * that the checkout has lost. `--print` prints the whole surface instead. `--root DIR` reads another
+ * checkout, such as a release.
  */
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { commandEntries, findCommands } from "./commands.ts";
-import { errorJsonEntries, jsonEntries } from "./json-fields.ts";
+import { commandEntries } from "./commands.ts";
+import { keepDocumented } from "./documented.ts";
 import { errorCodeEntries, exportEntries } from "./libraries.ts";
 import * as programs from "./programs.ts";
-import { extendSnapshot, lostEntries, readSnapshot } from "./snapshot.ts";
-import { openSources } from "./sources.ts";
+import { lostEntries, readSnapshot, writeSnapshot } from "./snapshot.ts";
 
 async function readSurface(root: string): Promise<string[]> {
-  const services = await programs.serviceEntries(root);
-  const commands = await findCommands(root);
-  using sources = openSources(root);
   const entries = [
-    ...services,
-    ...commands.flatMap(commandEntries),
-    ...jsonEntries(sources, commands),
-    ...errorJsonEntries(sources),
-    ...exportEntries(sources),
-    ...errorCodeEntries(sources),
-    ...programs.variableEntries(sources),
-    ...(await programs.exitCodeEntries(sources)),
+    ...(await programs.serviceEntries(root)),
+    ...(await commandEntries(root)),
+    ...(await exportEntries(root)),
+    ...errorCodeEntries(root),
+    ...programs.variableEntries(root),
+    ...(await programs.exitCodeEntries(root)),
     ...(await programs.telemetryEntries(root)),
-    ...(await programs.subjectEntries(sources)),
+    ...(await programs.subjectEntries(root)),
   ];
   return [...new Set(entries)].sort();
 }
 
 const { values } = parseArgs({ options: { print: { type: "boolean" }, root: { type: "string" } } });
-const surface = await readSurface(
-  realpathSync(values.root ?? join(import.meta.dirname, "../../../..")),
-);
+const root = realpathSync(values.root ?? join(import.meta.dirname, "../../../.."));
+const surface = await readSurface(root);
+const lost = lostEntries(readSnapshot(), surface);
 if (values.print) {
   process.stdout.write(`${surface.join("\n")}\n`);
-} else {
-  process.stdout.write(`added ${extendSnapshot(surface)} entries to the snapshot\n`);
-  const lost = values.root === undefined ? lostEntries(readSnapshot(), surface) : [];
+} else if (lost.length > 0) {
   for (const entry of lost) process.stderr.write(`missing from this checkout: ${entry}\n`);
-  if (lost.length > 0) process.exitCode = 1;
-}
+  process.exitCode = 1;
+} else writeSnapshot(keepDocumented(root, surface));

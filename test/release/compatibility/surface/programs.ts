@@ -1,9 +1,9 @@
 import { execFile } from "node:child_process";
-import { existsSync, globSync, readFileSync } from "node:fs";
+import { globSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { PACKAGE_FOLDERS, packagePath } from "../../../../scripts/workspace.ts";
-import type { Sources } from "./sources.ts";
+import { packagePath } from "../../../../scripts/workspace.ts";
+import { captures, searchSources } from "./sources.ts";
 
 const run = promisify(execFile);
 
@@ -22,28 +22,23 @@ export async function serviceEntries(root: string): Promise<string[]> {
 }
 
 /** Returns the variables that have no flag: those that the sources read directly. */
-export function variableEntries({ root, files }: Sources): string[] {
-  const scripts = globSync(join(root, PACKAGE_FOLDERS, "src/**/*.mjs"));
-  return [
-    ...files(/^(?:packages|services)\//).map(({ text }) => text),
-    ...scripts.map((path) => readFileSync(path, "utf8")),
-  ]
-    .flatMap((text) => captures(text, /(?:\w\??\.|const \{ |\(environment, ")(RINGWALL_[A-Z_]+)/g))
-    .map((name) => `variable ${name}`);
+export function variableEntries(root: string): string[] {
+  const names = searchSources(root, /(?:\w\??\.|const \{ |\(environment, ")(RINGWALL_[A-Z_]+)/g);
+  return names.map((name) => `variable ${name}`);
 }
 
 /** Returns the exit codes of the CLI, and the `EXIT_…` constants of the services and the agent. */
-export async function exitCodeEntries({ root, files }: Sources): Promise<string[]> {
+export async function exitCodeEntries(root: string): Promise<string[]> {
   const { EXIT_CODES }: typeof import("../../../../packages/operator/cli/src/errors.ts") =
     await import(packagePath(root, "cli/src/errors.ts"));
-  const constants = (program: string, pattern: RegExp): string[] =>
-    files(pattern)
-      .flatMap(({ text }) => captures(text, /const EXIT_([A-Z_]+ = \d+)/g))
-      .map((each) => `exit-code ${program} ${each.toLowerCase().replace(" = ", " ")}`);
+  const constants = (program: string, folder: string): string[] =>
+    searchSources(root, /const EXIT_([A-Z_]+ = \d+)/g, folder).map(
+      (each) => `exit-code ${program} ${each.toLowerCase().replace(" = ", " ")}`,
+    );
   return [
     ...Object.entries(EXIT_CODES).map(([name, code]) => `exit-code ringwall ${name} ${code}`),
-    ...constants("services", /\/bus\/src\//),
-    ...constants("agent", /^services\/agent\//),
+    ...constants("services", "packages/runtime/bus"),
+    ...constants("agent", "services/agent"),
   ];
 }
 
@@ -64,11 +59,9 @@ export async function telemetryEntries(root: string): Promise<string[]> {
 }
 
 /** Returns the NATS subjects under the default prefix, with `*` for each variable token. */
-export async function subjectEntries({ root, files }: Sources): Promise<string[]> {
-  // Older releases call the package `logs`.
-  const streams = existsSync(join(root, "packages/logs/src")) ? "logs" : "streams";
+export async function subjectEntries(root: string): Promise<string[]> {
   const { names }: typeof import("@ringwall/streams") = await import(
-    packagePath(root, `${streams}/src/names.ts`)
+    packagePath(root, "streams/src/names.ts")
   );
   const { CALLS }: typeof import("@ringwall/wire") = await import(
     packagePath(root, "wire/src/index.ts")
@@ -78,10 +71,7 @@ export async function subjectEntries({ root, files }: Sources): Promise<string[]
     places.map((place) => (place === "api" ? api(name) : internal(name))),
   );
   // Some subjects carry no request and response, so they are not in CALLS.
-  const literals = files(/^(?:packages|services)\//).flatMap(({ text }) => [
-    ...captures(text, /\.api\("([a-z.-]+)"/g).map((name) => api(name)),
-    ...captures(text, /\.internal\("([a-z.-]+)"/g).map((name) => internal(name)),
-  ]);
+  const literals = searchSources(root, /\.api\("([a-z.-]+)"/g).map((name) => api(name));
   return [...calls, ...literals, ...subjectsIn(others)].map((subject) => `subject ${subject}`);
 }
 
@@ -89,8 +79,4 @@ function subjectsIn(value: unknown): string[] {
   if (typeof value === "string") return value.endsWith(">") ? [] : [value];
   if (typeof value === "function") return subjectsIn(value(...Array(value.length).fill("*")));
   return Object.values(Object(value)).flatMap(subjectsIn);
-}
-
-function captures(text: string, pattern: RegExp): string[] {
-  return [...text.matchAll(pattern)].map(([, first = ""]) => first);
 }

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { natsServerBinary } from "@ringwall/testkit";
+import { packagePath } from "../../../scripts/workspace.ts";
 import { ROOT } from "../plane/paths.ts";
 import { program } from "../programs.ts";
 
@@ -39,9 +40,27 @@ export function runCommand(
   started?: (child: ChildProcess) => void,
   wrapper: readonly string[] = [],
 ): Promise<CommandOutcome> {
+  return run([...wrapper, NODE, MAIN, ...args], stdin, environment, started);
+}
+
+/** Runs the CLI of another checkout, or of an unpacked release, from its sources. */
+export function runReleasedCommand(
+  root: string,
+  args: readonly string[],
+  stdin: string,
+  environment: NodeJS.ProcessEnv,
+): Promise<CommandOutcome> {
+  return run([process.execPath, packagePath(root, "cli/src/main.ts"), ...args], stdin, environment);
+}
+
+function run(
+  [command = NODE, ...args]: readonly string[],
+  stdin: string | null,
+  environment: NodeJS.ProcessEnv,
+  started?: (child: ChildProcess) => void,
+): Promise<CommandOutcome> {
   const env = { ...cleanEnvironment(), ...environment };
-  const [command = NODE, ...before] = [...wrapper, NODE];
-  const child = spawn(command, [...before, MAIN, ...args], { cwd: ROOT, env });
+  const child = spawn(command, args, { cwd: ROOT, env });
   started?.(child);
   let stdout = "";
   let stderr = "";

@@ -5,7 +5,6 @@ import { eventually } from "@ringwall/testkit";
 import { leakedSecrets } from "../plane/leaked-secrets.ts";
 import { ROOT } from "../plane/paths.ts";
 import { type CommandOutcome, cleanEnvironment, MAIN, NODE, runCommand } from "./command.ts";
-import { OtherRelease } from "./other-release.ts";
 
 /** One line that `ringwall dev --json` writes. */
 interface DevEvent {
@@ -29,11 +28,6 @@ export interface DevWorkload {
 
 /** If true, each service runs in its own process, as in large installations. */
 export const SEPARATE = process.env.RINGWALL_E2E_SEPARATE === "1";
-/**
- * Optional checkout from which one extra instance of each service runs, as during a rolling
- * upgrade.
- */
-const BESIDE = process.env.RINGWALL_E2E_BESIDE;
 const START_DEADLINE_MS = 90_000;
 const RESTART_DEADLINE_MS = 90_000;
 
@@ -50,13 +44,11 @@ export class DevProcess {
   readonly #child: ChildProcess;
   readonly #ended: Promise<number>;
   readonly #stateDir: string;
-  readonly #other: OtherRelease | undefined;
   #stderr = "";
   #last: DevEvent | undefined;
 
   constructor(stateDir: string, port: number, isSeparate = SEPARATE, hasSampleTraffic = false) {
     this.#stateDir = stateDir;
-    this.#other = BESIDE === undefined ? undefined : new OtherRelease(BESIDE, stateDir, port);
     this.serverKeys = join(stateDir, "keys", "nats");
     this.reach = ["--context", join(stateDir, "keys", "admin")];
     const args = [
@@ -108,7 +100,6 @@ export class DevProcess {
 
   /** Waits until every workload is SYNCED. */
   async synced(): Promise<void> {
-    await this.#other?.serves(START_DEADLINE_MS);
     await this.shows("all SYNCED", (all) => all.every(({ state }) => state === "SYNCED"));
   }
 
@@ -144,7 +135,6 @@ export class DevProcess {
    */
   async stop(): Promise<number> {
     const leaked = await leakedSecrets(this.#stateDir, [...this.pids.values()]);
-    await this.#other?.stop();
     this.#child.kill("SIGINT");
     const code = await this.#ended;
     if (leaked.length > 0) throw new Error(`secrets can be read in ${leaked.join(", ")}`);
@@ -154,8 +144,6 @@ export class DevProcess {
   #take(event: DevEvent): void {
     if (event.event === "process" && event.name !== undefined && event.pid !== undefined) {
       this.pids.set(event.name, event.pid);
-      // The keys exist once the first process has started.
-      this.#other?.start();
     } else if (event.event === "state") {
       this.#last = event;
     } else if (event.text !== undefined) {

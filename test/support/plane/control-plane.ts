@@ -8,7 +8,13 @@ import { EXIT_CODES } from "@ringwall/cli";
 import { SERVICE_NAMES, type ServiceName } from "@ringwall/keys";
 import { eventually, freePort, type NatsServer, startNats } from "@ringwall/testkit";
 import { AgentStateSchema } from "@ringwall/wire";
-import { type CommandOutcome, cleanEnvironment, IS_INSTALLED, runCommand } from "../cli/command.ts";
+import {
+  type CommandOutcome,
+  cleanEnvironment,
+  IS_INSTALLED,
+  runCommand,
+  runReleasedCommand,
+} from "../cli/command.ts";
 import { runAsAdmin } from "../cli/run-as-admin.ts";
 import { holdsSecret, leakedSecrets } from "./leaked-secrets.ts";
 import { Operator } from "./operator.ts";
@@ -38,7 +44,7 @@ export interface PlaneOptions {
   readonly separate?: true | readonly ServiceName[];
   /** Instances of each separate service. Default: 1. */
   readonly instances?: number;
-  /** Another release's sources, which the first services run. `add` starts this release. */
+  /** Another release's sources, which the first services and the CLI run, until `add` starts this release. */
   readonly root?: string;
   readonly settings?: Readonly<Partial<Record<ProcessName, ProcessSettings>>>;
   /** A server that the caller stops. Default: a new one, which stops with the control plane. */
@@ -66,6 +72,8 @@ export class ControlPlane implements AsyncDisposable {
   readonly #processes = new Map<ProcessName, readonly ServiceProcess[]>();
   /** Problems noticed during a test. `close` throws them. */
   readonly #faults: string[] = [];
+  /** The release of the service that was added last, unless it is this checkout. */
+  #root: string | undefined;
 
   private constructor(nats: NatsServer, bus: Bus, directory: string, options: PlaneOptions) {
     this.nats = nats;
@@ -119,6 +127,7 @@ export class ControlPlane implements AsyncDisposable {
       environment: { RINGWALL_NATS_URL: servicesUrl, ...environment, ...own.environment },
     });
     this.#processes.set(service, [...others, process]);
+    if (service !== "agent") this.#root = root;
     process.start();
     return process;
   }
@@ -203,9 +212,10 @@ export class ControlPlane implements AsyncDisposable {
 
   /**
    * Runs `ringwall` against this control plane, in this process, which takes a thirtieth of the CPU
-   * time. Only an installed command, or one that needs the option `environment`, gets a process.
+   * time. Only an installed command, another release's, or one that needs the option `environment`, gets a process.
    */
   async ringwall(args: readonly string[], stdin = ""): Promise<CommandOutcome> {
+    if (this.#root !== undefined) return runReleasedCommand(this.#root, args, stdin, this.#reach);
     if (IS_INSTALLED || this.#options.environment !== undefined) return this.spawn(args, stdin);
     const { code, stdout, stderr } = await runAsAdmin({ nats: this.nats, url: this.#url }, args, {
       stdin: Readable.from([stdin]),
@@ -220,12 +230,7 @@ export class ControlPlane implements AsyncDisposable {
     stdin: string | null = "",
     started?: (child: ChildProcess) => void,
   ): Promise<CommandOutcome> {
-    const environment = {
-      RINGWALL_NATS_URL: this.#url,
-      RINGWALL_CONTEXT: this.nats.keysOf("admin"),
-      ...this.#options.environment,
-    };
-    return this.#checked(args, await runCommand(args, stdin, environment, started));
+    return this.#checked(args, await runCommand(args, stdin, this.#reach, started));
   }
 
   /** Returns the stdout of `succeed`. */
@@ -272,6 +277,15 @@ export class ControlPlane implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** The environment of a CLI's process. */
+  get #reach(): NodeJS.ProcessEnv {
+    return {
+      RINGWALL_NATS_URL: this.#url,
+      RINGWALL_CONTEXT: this.nats.keysOf("admin"),
+      ...this.#options.environment,
+    };
   }
 
   get #services(): readonly ServiceProcess[] {

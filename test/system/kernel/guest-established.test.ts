@@ -9,6 +9,7 @@ import { compileTable } from "../../../packages/host/guest-tables/src/table/comp
 import { hostOptions } from "../../../packages/host/guest-tables/src/table/host-options.ts";
 import {
   loadReleased,
+  OLD_COMMIT,
   unpackRelease,
 } from "../../release/compatibility/released-agent/unpack-release.ts";
 import {
@@ -194,8 +195,8 @@ kernelSuite("established TCP connections of guests", () => {
     expect(await links.unexpected([], open, ["from"])).toEqual([]);
   });
 
-  it("survive the upgrade from the table of release 0ebe184, and a stricter policy", async () => {
-    const release = await unpackRelease("0ebe184");
+  it("survive the upgrade from the table of release 0.3.2, and a stricter policy", async () => {
+    const release = await unpackRelease(OLD_COMMIT);
     onTestFinished(() => rm(release, { recursive: true, force: true }));
     const { NftablesGuestBackend } = loadReleased(
       release,

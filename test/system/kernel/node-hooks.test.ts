@@ -3,6 +3,7 @@ import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import {
+  OLD_COMMIT,
   PREVIOUS_COMMIT,
   unpackRelease,
 } from "../../release/compatibility/released-agent/unpack-release.ts";
@@ -223,9 +224,9 @@ kernelSuite("the hooks of a Kubernetes node", () => {
   });
 
   it.each([
-    ["an upgrade, a downgrade and boot rules", PREVIOUS_COMMIT, "new old reboot new reboot old"],
-    ["an upgrade from 0.6.2", "910b0aec", "new"],
-    ["the boot rules of 0.6.2", "910b0aec", "reboot new"],
+    ["an upgrade and boot rules", PREVIOUS_COMMIT, "new reboot new"],
+    ["the boot rules of 0.8.0", PREVIOUS_COMMIT, "reboot new"],
+    ["an upgrade from 0.3.2", OLD_COMMIT, "new"],
   ])(
     "open nothing and keep connections through %s",
     { timeout: 180_000 },
@@ -257,8 +258,8 @@ kernelSuite("the hooks of a Kubernetes node", () => {
         expect(await lab.nft("routed1", "list table inet spy")).toContain("packets 0 ");
         expect(await links.unexpected(open)).toEqual([]);
       };
-      const replaceAgent = async (root: string) => {
-        using node = await start(root);
+      const replaceAgent = async () => {
+        using node = await start();
         for (const step of [node.loadGuests, node.loadHost, node.readFlows]) await watch(step);
         return (await node.readFlows()).reading.table;
       };
@@ -277,9 +278,7 @@ kernelSuite("the hooks of a Kubernetes node", () => {
       const forwarded = await between("routed1", "far");
       open = [...forwarded, ...(await links.open(PUBLISHED, { from: "node", to: "far" }))];
       for (const [at, step] of steps.split(" ").entries()) {
-        const after = await (step === "reboot"
-          ? reboot()
-          : replaceAgent(step === "new" ? ROOT : release));
+        const after = await (step === "reboot" ? reboot() : replaceAgent());
         if (at > 0 || step !== "new") continue;
         expect(after, "the flows are kept").toBe(table);
         expect(await chainsEntered(forwarded)).toEqual(SIX_CHAINS);

@@ -1,31 +1,18 @@
-// A fleet with a wide set goes from 0.7.0 to this release and back, while its pods keep calling.
+// A node's agent starts and stops taking wide sets, while its pods keep calling.
 import { randomUUID } from "node:crypto";
-import { rm } from "node:fs/promises";
-import { join } from "node:path";
 import { api } from "@ringwall/bus";
-import type { ServiceName } from "@ringwall/keys";
 import { WIDE_SETS_ID } from "@ringwall/rendered";
 import { eventually } from "@ringwall/testkit";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
 import { DEFAULT_OPTIONS } from "../../../services/renderer/src/options.ts";
-import {
-  loadReleased,
-  PREVIOUS_COMMIT,
-  unpackRelease,
-} from "../../release/compatibility/released-agent/unpack-release.ts";
 import { callsDuring, RouteFleet } from "../../support/kernel/route-fleet.ts";
 import { RouteGuest } from "../../support/kernel/route-guest.ts";
 import { pod } from "../../support/kubernetes/route-objects.ts";
 import { startCluster } from "../../support/plane/cluster.ts";
+import { WHOLE_BODIES_AGENT } from "../../support/reduced-agents/mains.ts";
 import { kernelSuite } from "./kernel-suite.ts";
 
 const POLL = { timeout: 100_000, interval: 200 };
-const UPGRADE_ORDER: readonly ServiceName[] = [
-  "version-keeper",
-  "registrar",
-  "agent-gateway",
-  "renderer",
-];
 const IDLE_PODS = DEFAULT_OPTIONS.wideGuests;
 /** The node and its pods. Of the two spare monitors, one exists at a time. */
 const WORKLOADS = IDLE_PODS + 5;
@@ -45,22 +32,18 @@ rules: [{ peers: [{ workloads: { app: [monitor, blue, green] } }], entries: [tcp
 `;
 
 kernelSuite("a peer of every pod", () => {
-  it("is followed through an upgrade and a downgrade, and no verdict is wrong meanwhile", async () => {
-    const root = await unpackRelease(PREVIOUS_COMMIT);
-    onTestFinished(() => rm(root, { recursive: true, force: true }));
-    const released = { main: join(root, "services/agent/src/main.ts"), args };
-    // The test's server now has the old release's keys and permissions.
-    await loadReleased(root, "test-server/src/test-keys.ts").testKeys();
+  it("is followed with and without wide sets, and no verdict is wrong meanwhile", async () => {
+    const reduced = { main: WHOLE_BODIES_AGENT, args };
     await using cluster = await startCluster();
     const { server, environment } = cluster;
     for (const name of ["pay", "ops"]) server.put({ kind: "Namespace", metadata: { name } });
     server.put({ kind: "Node", metadata: { name: "node-1" } });
-    const settings = { registrar: { environment } };
+    const settings = { "control-plane": { environment } };
     await using fleet = await RouteFleet.start({
-      plane: { root, separate: UPGRADE_ORDER, settings },
+      plane: { settings },
     });
     const { plane } = fleet;
-    const node = await fleet.add("node-1", { isNode: true, agent: released });
+    const node = await fleet.add("node-1", { isNode: true, agent: reduced });
     await fleet.ringwall("apply -f -", DOCUMENTS);
     const attach = async (name: string) =>
       RouteGuest.start(await fleet.net.addHost(name, []), node, 31, {
@@ -117,15 +100,8 @@ kernelSuite("a peer of every pod", () => {
     const switchAgent = async (agent: { main?: string; args: string[] }) => {
       await node.stopAgent();
       node.startAgent(agent);
-      await expect.poll(hasWideSets, POLL).toBe(agent !== released);
+      await expect.poll(hasWideSets, POLL).toBe(agent !== reduced);
       await plane.synced(WORKLOADS);
-    };
-    const switchService = async (service: ServiceName, release?: string) => {
-      const before = plane.instances(service).at(-1);
-      await plane.add(service, [], release);
-      await plane.ready();
-      await before?.stop();
-      await plane.ready();
     };
 
     const denied = new Set<string>();
@@ -134,26 +110,12 @@ kernelSuite("a peer of every pod", () => {
       while (!isDone) denied.add(await stranger.peer.try(call, 100));
     })();
     const allowed = await callsDuring(monitor, call, async () => {
-      for (const service of UPGRADE_ORDER) {
-        await switchService(service);
-        expect(await replaceSpare(), service).toBe(true);
-      }
-      await switchAgent({ args });
-      expect(await replaceSpare()).toBe(false);
-      await switchAgent({ args });
-      expect(await replaceSpare()).toBe(false);
-
-      await switchAgent(released);
       expect(await replaceSpare()).toBe(true);
-
-      // The services may also go back first, with bodies in their logs that only name the set.
       await switchAgent({ args });
       expect(await replaceSpare()).toBe(false);
-      for (const service of UPGRADE_ORDER.toReversed()) {
-        await switchService(service, root);
-        expect(await replaceSpare(), service).toBe(true);
-      }
-      await switchAgent(released);
+      await switchAgent({ args });
+      expect(await replaceSpare()).toBe(false);
+      await switchAgent(reduced);
       expect(await replaceSpare()).toBe(true);
     }).finally(() => {
       isDone = true;

@@ -1,13 +1,9 @@
-import { execFile } from "node:child_process";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { MemoryBackend } from "@ringwall/agent/testing";
 import { api } from "@ringwall/bus";
 import { partitionOf } from "@ringwall/streams";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { packagePath } from "../../../../scripts/workspace.ts";
-import { cleanEnvironment } from "../../../support/cli/command.ts";
 import { ControlPlane, DELIVERY_SERVICES } from "../../../support/plane/control-plane.ts";
 import { rules } from "../../../support/plane/estate.ts";
 import { GuestHost } from "../../../support/plane/guest-host.ts";
@@ -63,18 +59,12 @@ async function bringBack(): Promise<number> {
 }
 
 /** Changes the rules, which must be on the node as soon as `--wait` returns. */
-async function changeRules(run = (args: string[]) => plane.must(args)): Promise<void> {
+async function changeRules(): Promise<void> {
   port += 1;
   const file = join(plane.directory, "rules.yaml");
   await writeFile(file, rules(port));
-  await run(["apply", "-f", file, "--wait=90"]);
+  await plane.must(["apply", "-f", file, "--wait=90"]);
   for (const address of pods.values()) expect(node.rulesOf(address)).toMatchObject(currentRules());
-}
-
-async function runOldCli(args: readonly string[]): Promise<string> {
-  const reach = ["--context", plane.nats.keysOf("admin"), "--nats-url", plane.nats.url];
-  const command = [packagePath(root, "cli/src/main.ts"), ...reach, "--json", ...args];
-  return (await promisify(execFile)(process.execPath, command, { env: cleanEnvironment() })).stdout;
 }
 
 beforeAll(async () => {
@@ -140,18 +130,5 @@ describe("a store of 0.3.2 whose deleted pods are forgotten", { timeout: 300_000
     await expect
       .poll(() => offlineNode.rulesOf(STRANDED_ADDRESS), POLL)
       .toMatchObject(currentRules());
-  });
-
-  it("lets the CLI of 0.3.2 commit, report and back up", async () => {
-    await changeRules(runOldCli);
-    const id = [...pods.keys()].at(-1) ?? "";
-    for (const args of [["history", id], ["get", "policy", id], ["trace"], ["topology", "diff"]]) {
-      const expected = JSON.parse(await runOldCli(args));
-      expect(JSON.parse(await plane.must(["--json", ...args]))).toMatchObject(expected);
-    }
-    expect(JSON.parse(await runOldCli(["status"])).agents).toMatchObject({ SYNCED: pods.size + 3 });
-    const archive = join(plane.directory, "archive");
-    await runOldCli(["backup", archive]);
-    await plane.must(["restore", "--check", archive]);
   });
 });

@@ -9,12 +9,15 @@ import { promisify } from "node:util";
 import { packageFolders, packagePath } from "../../../../scripts/workspace.ts";
 import { ROOT } from "../../../support/plane/paths.ts";
 
-/** The commit of the previous release. Downgrades and mixed services are promised for it. */
-export const PREVIOUS_COMMIT = "93e5f8a3";
+/** The commit of the previous release, 0.8.0. */
+export const PREVIOUS_COMMIT = "93a5d54f";
+
+/** The commit of 0.3.2, which writes the old stores and tables that tests upgrade. */
+export const OLD_COMMIT = "e813421";
 
 /** Unpacks a release's archive into a new temporary directory and links its dependencies. */
 export async function unpackRelease(
-  release: "c95794e" | "0ebe184" | "526b281" | "e813421" | "910b0aec" | "93e5f8a3" = "c95794e",
+  release: typeof PREVIOUS_COMMIT | typeof OLD_COMMIT,
 ): Promise<string> {
   const root = await mkdtemp(join(tmpdir(), "ringwall-released-"));
   const archive = fileURLToPath(new URL(`${release}.tar.gz`, import.meta.url));

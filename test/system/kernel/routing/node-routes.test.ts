@@ -1,12 +1,10 @@
-// A node's agent goes from 0.7.0 to this release and back, while its pod calls through a TCPRoute.
-import { rm } from "node:fs/promises";
-import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
-import { unpackRelease } from "../../../release/compatibility/released-agent/unpack-release.ts";
+// A node's agent starts and stops taking the node's routes, while its pod calls through a TCPRoute.
+import { expect, it } from "vitest";
 import { callsDuring, RINGWALL, RouteFleet } from "../../../support/kernel/route-fleet.ts";
 import { RouteGuest } from "../../../support/kernel/route-guest.ts";
 import { pod, route, service } from "../../../support/kubernetes/route-objects.ts";
 import { startCluster } from "../../../support/plane/cluster.ts";
+import { WHOLE_BODIES_AGENT } from "../../../support/reduced-agents/mains.ts";
 import { kernelSuite } from "../kernel-suite.ts";
 
 const POLL = { timeout: 100_000, interval: 200 };
@@ -27,9 +25,7 @@ rules: [{ peers: [{ workloads: app=web }], entries: [tcp/8080] }]
 
 kernelSuite("a route for all pods", () => {
   it("moves into the node's policy and back, fails no call, and gives no pod a version", async () => {
-    const root = await unpackRelease("93e5f8a3");
-    onTestFinished(() => rm(root, { recursive: true, force: true }));
-    const released = { main: join(root, "services/agent/src/main.ts"), args };
+    const reduced = { main: WHOLE_BODIES_AGENT, args };
     await using cluster = await startCluster();
     const { server } = cluster;
     server.forbidden.clear();
@@ -40,7 +36,7 @@ kernelSuite("a route for all pods", () => {
     await using fleet = await RouteFleet.start({
       plane: { settings: { "control-plane": { environment } } },
     });
-    const node = await fleet.add("node-1", { isNode: true, agent: released });
+    const node = await fleet.add("node-1", { isNode: true, agent: reduced });
     const start = async (namespace: string, name: string) => {
       const machine = await fleet.net.addHost(name, []);
       const guest = await RouteGuest.start(machine, node, 31, { role: name, ports });
@@ -85,7 +81,7 @@ kernelSuite("a route for all pods", () => {
     const outcomesOf = async (work: () => Promise<unknown>) =>
       Object.keys(await callsDuring(web, CALL, () => probing(work))).sort();
 
-    // Not one call falls back to kube-proxy, in an upgrade or in a restart.
+    // Not one call falls back to kube-proxy, when the route moves or in a restart.
     expect(await outcomesOf(() => switchAgent({ args }, "node-1"))).toEqual(["canary"]);
     expect(await outcomesOf(() => switchAgent({ args }, "node-1"))).toEqual(["canary"]);
 
@@ -109,8 +105,8 @@ kernelSuite("a route for all pods", () => {
     server.delete(pod("pay", "next", ""));
     await reaches("canary");
 
-    // 0.7.0 leaves the calls to kube-proxy until its pods have the route themselves.
-    const outcomes = await outcomesOf(() => switchAgent(released));
+    // The calls may go to kube-proxy until the pods have the route themselves.
+    const outcomes = await outcomesOf(() => switchAgent(reduced));
     expect(outcomes.filter((each) => each !== "stable")).toEqual(["canary"]);
     await reaches("canary");
     expect([...new Set(denied)]).toEqual(["silent"]);

@@ -2,7 +2,10 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { unpackRelease } from "../../../release/compatibility/released-agent/unpack-release.ts";
+import {
+  PREVIOUS_COMMIT,
+  unpackRelease,
+} from "../../../release/compatibility/released-agent/unpack-release.ts";
 import { RouteClient } from "../../../support/kernel/route-client.ts";
 import { type ClientKind, monotonicMs } from "../../../support/kernel/route-client-calls.ts";
 import { DATABASE_RULES, DB, guideFile, REPLICA } from "../../../support/kernel/route-database.ts";
@@ -31,7 +34,7 @@ kernelSuite("routes to a database under Patroni", () => {
     let standby: PatroniHost;
 
     beforeAll(async () => {
-      const root = await unpackRelease("93e5f8a3");
+      const root = await unpackRelease(PREVIOUS_COMMIT);
       cleanup.defer(() => rm(root, { recursive: true, force: true }));
       const agent = { main: join(root, "services/agent/src/main.ts") };
       fleet = cleanup.use(await RouteFleet.start());
@@ -70,8 +73,7 @@ kernelSuite("routes to a database under Patroni", () => {
       await host.sh(`nft 'table inet probes; delete table inet probes; ${table}'`);
     }
 
-    it("resets nothing in a slow upgrade of each agent from 0.7.0, even if its first probe is late", async () => {
-      await fleet.shows("status", /check-\w+ has no effect: upgrade/);
+    it("resets nothing in a slow upgrade of each agent from 0.8.0, even if its first probe is late", async () => {
       const writer = await startClient("writer", primary.name);
       const reader = await startClient("reader", standby.name);
       for (const server of [standby, primary, undefined]) {

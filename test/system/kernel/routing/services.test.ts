@@ -1,9 +1,7 @@
-import { rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { writeFile } from "node:fs/promises";
 import { type Attempt, Peer } from "@ringwall/devenv";
 import { assignVirtualAddresses } from "@ringwall/routes";
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { unpackRelease } from "../../../release/compatibility/released-agent/unpack-release.ts";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { API, BASE_DOCUMENTS, RINGWALL, RouteFleet } from "../../../support/kernel/route-fleet.ts";
 import type { RouteHost } from "../../../support/kernel/route-host.ts";
 import { kernelSuite } from "../kernel-suite.ts";
@@ -108,17 +106,5 @@ kernelSuite("a host with two services", () => {
     expect(await agent(`drain ${API} --undo --wait=100`)).toContain("exit 0");
     await fleet.ringwall("workload admit one --services any");
     expect(await agent("drain --undo --wait=100")).toContain("exit 0");
-  });
-
-  it("stays drained under an older agent, which cannot drain one service", async () => {
-    const root = await unpackRelease("910b0aec");
-    onTestFinished(() => rm(root, { recursive: true, force: true }));
-    await one.stopAgent();
-    expect(await agent(`drain ${DB}`)).toContain("exit 0");
-    await one.annotate({ [PORT]: "5432" });
-    await one.listGuests({});
-    one.startAgent({ main: join(root, "services/agent/src/main.ts") });
-    await fleet.shows(`get endpoints ${API}`, /one .*5432.* draining/);
-    expect(await agent(`drain ${API}`)).toMatch(/older agent.*exit [1-9]/);
   });
 });

@@ -1,12 +1,14 @@
+// Follows "Order of an upgrade" in docs/operations/upgrade.md, with real packets throughout.
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { EXIT_CODES } from "@ringwall/cli";
 import { eventually } from "@ringwall/testkit";
 import { expect, it, onTestFinished } from "vitest";
-import { unpackRelease } from "../../release/compatibility/released-agent/unpack-release.ts";
-import { awaitRecording, expectFlows, flowTables } from "../../support/kernel/recorded-flows.ts";
-import type { Host } from "../../support/lab/host.ts";
-import { Lab } from "../../support/lab/lab.ts";
-import { kernelSuite } from "./kernel-suite.ts";
+import { awaitRecording, expectFlows, flowTables } from "../../../support/kernel/recorded-flows.ts";
+import type { Host } from "../../../support/lab/host.ts";
+import { Lab } from "../../../support/lab/lab.ts";
+import { kernelSuite } from "../../../system/kernel/kernel-suite.ts";
+import { loadReleased, OLD_COMMIT, PREVIOUS_COMMIT, unpackRelease } from "./unpack-release.ts";
 
 const DEADLINE_MS = 120_000;
 const ALLOWED = 5432;
@@ -31,7 +33,7 @@ const ruleset = (name: string, more: object) => ({
   ...more,
 });
 const ENFORCED = { kind: "Inventory", name: "all", selector: "app=a", mode: "enforced" };
-/** The release wrote a different host table for each of these. */
+/** A host has a different table for each of these. */
 const LAYOUTS = {
   "allow-only": [ruleset("open", { rules: [rule("allow", ALLOWED, ONCE)] })],
   ordered: [
@@ -79,13 +81,19 @@ const LEAKS = `table inet leaks {
   chain input { type filter hook input priority 1000; meta l4proto { tcp, udp } th dport ${DENIED} counter; }
 }`;
 
-kernelSuite("an agent of release 0ebe184 with guests", () => {
-  it.each(Object.entries(LAYOUTS))(
-    "works with these services, and upgrades under traffic with %s rules",
+kernelSuite("an upgrade by the guide", () => {
+  it.each([
+    ["0.8.0", "ordered", PREVIOUS_COMMIT],
+    ["0.3.2", "allow-only", OLD_COMMIT],
+  ] as const)(
+    "from %s with %s rules drops no allowed packet and lets no denied one through",
     { timeout: 400_000 },
-    async (layout, rulesets) => {
-      const release = await unpackRelease("0ebe184");
+    async (version, layout, commit) => {
+      const rulesets = LAYOUTS[layout];
+      const release = await unpackRelease(commit);
       onTestFinished(() => rm(release, { recursive: true, force: true }));
+      // In the first test of this process, the server and all clients get the release's keys.
+      const keys = await loadReleased(release, "test-server/src/test-keys.ts").testKeys();
       const args = ["--addresses", ADDRESSES.hv];
       const released = { args, main: join(release, "services/agent/src/main.ts") };
       await using lab = await Lab.start({
@@ -98,6 +106,7 @@ kernelSuite("an agent of release 0ebe184 with guests", () => {
           web: { host: "hv", address: ADDRESSES.web, labels: "app=a" },
         },
         ports,
+        plane: { root: release },
         documents: [ENFORCED, ...rulesets].map((each) => JSON.stringify(each)).join("\n---\n"),
       });
       const { plane } = lab;
@@ -117,14 +126,44 @@ kernelSuite("an agent of release 0ebe184 with guests", () => {
       }
 
       const wrong = await underTraffic(paths, async () => {
+        const newCli = async (...args: string[]) => {
+          const { code, stdout, stderr } = await plane.spawn(args);
+          expect(code, `${args.join(" ")}\n${stdout}${stderr}`).toBe(0);
+          return stdout;
+        };
+        const change = (port: number) =>
+          JSON.stringify(ruleset("later", { rules: [rule("allow", port)] }));
+        const apply = ["apply", "-f", "-", "--wait=120"];
+        const { commits } = await lab.json("history");
+
+        await plane.must(["doctor"]);
+        await newCli("backup", lab.file("before.backup"));
+        await newCli("keys", "init", keys, "--url", plane.nats.url);
+        await newCli("keys", "apply", keys);
+        expect(await plane.spawn(apply, change(9000))).toMatchObject({
+          code: EXIT_CODES.refused,
+          stderr: expect.stringContaining("upgrade"),
+        });
+
+        await plane.stop();
+        await plane.add("control-plane");
+        await plane.ready();
+        await newCli("topology", "apply");
+        expect(await lab.json("history")).toMatchObject({ commits });
+        await lab.synced();
+        await plane.must(apply, change(9001));
+        const isUnsupported = /unsupported/i.test((await plane.spawn(["status"])).stdout);
+        expect(isUnsupported).toBe(commit === OLD_COMMIT);
+
         expect(await host.agent.stop()).toBe(0);
         host.startAgent({ args: [...args, "--drift-interval-ms", "1000"] });
         const status = async () => JSON.stringify((await host.agent.status()) ?? {});
         const isUp = (text: string) =>
           text.includes('"phase":"open"') && text.includes('"bound":2');
         await eventually("the new agent has its guests", status, isUp, DEADLINE_MS);
-        const change = ruleset("later", { rules: [rule("allow", 9000)] });
-        await plane.must(["apply", "-f", "-", "--wait=120"], JSON.stringify(change));
+        await plane.must(apply, change(9002));
+        expect(await newCli("status", "--check")).not.toContain(version);
+        await newCli("doctor");
       });
       expect(wrong).toEqual([]);
       for (const machine of machines) {

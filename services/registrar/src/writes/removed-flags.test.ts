@@ -4,6 +4,7 @@ import { PARTITIONS, partitionOf } from "@ringwall/streams";
 import {
   CommitPlaceSchema,
   PartitionOwnerSchema,
+  RemovedKind,
   ReportWorkloadRequestSchema,
   WorkloadRecordSchema,
   WorkloadSource,
@@ -73,11 +74,11 @@ function expectEnforcedOnReturn(stream: MemoryStream, ids: readonly string[]): v
   }
 }
 
-/** Adds marks to the OWNER key as releases before 0.4.0 do. */
-function addUnclassified(writer: WriterInstance, ids: readonly string[]): void {
+/** Stores an OWNER key without kinds, as releases up to 0.8.0 did. */
+function storeOldKey(writer: WriterInstance, entries: readonly string[]): void {
   const owner = writer.owner();
-  owner.enforcedRemoved.push(...ids);
-  for (const id of ids) owner.enforcedRemovedAt[id] = at;
+  owner.enforcedRemoved.push(...entries);
+  for (const id of entries) if (!id.startsWith("END-")) owner.enforcedRemovedAt[id] = at;
   const [subject, payload] = [NAMES.registryOwner(7), toBinary(PartitionOwnerSchema, owner)];
   writer.stream.append({ kind: "append", tag: "", stream: "REGISTRY", subject, payload });
 }
@@ -114,19 +115,31 @@ describe("the enforced marks of removed workloads", () => {
     const old = takeOver();
     for (const id of idsOf(1, replica)) register(old, id, KUBERNETES);
     const pods = Array.from({ length: 512 - hosts.length }, (_, index) => idOf(index));
-    addUnclassified(old, [...hosts, ...pods]);
+    storeOldKey(old, [...hosts, ...pods]);
     const { enforcedRemovedAt } = takeOver(old.stream).owner();
     expect(Object.keys(enforcedRemovedAt).sort()).toEqual([...hosts, ...pods.slice(-16)].sort());
     expectEnforcedOnReturn(old.stream, hosts);
   });
 
-  it("keep a host that is named like a pod, also while an earlier release writes the key", () => {
+  it("keep a host that is named like a pod", () => {
     const ids = idsOf(60, replica);
     const writer = takeOver();
     churn(writer, ids.slice(0, 1), OPERATOR);
-    churn(writer, ids.slice(1, 20), KUBERNETES);
-    addUnclassified(writer, [...HOSTS, ...ids.slice(20)]);
-    expectEnforcedOnReturn(writer.stream, [...ids.slice(0, 1), ...HOSTS]);
+    churn(takeOver(writer.stream), ids.slice(1), KUBERNETES);
+    expectEnforcedOnReturn(writer.stream, ids.slice(0, 1));
+  });
+
+  it("get the kinds of the sections in a key of 0.8.0", () => {
+    const [pod = "", host = ""] = idsOf(2, replica);
+    const [numbered = ""] = idsOf(1, (n) => `shop_queue-${n}`);
+    const old = takeOver();
+    storeOldKey(old, [pod, "END-PODS", numbered, "END-NUMBERED-PODS", host, "END-HOSTS", ...HOSTS]);
+    const { HOST, NUMBERED_POD, POD } = RemovedKind;
+    expect(takeOver(old.stream).owner()).toMatchObject({
+      enforcedRemoved: [pod, numbered, host, ...HOSTS],
+      enforcedRemovedKinds: [POD, NUMBERED_POD, HOST, ...HOSTS.map(() => HOST)],
+    });
+    expectEnforcedOnReturn(old.stream, [pod, numbered, host, ...HOSTS]);
   });
 
   it("keep another instance's newer pods when a partition returns to its former owner", () => {

@@ -1,24 +1,24 @@
 import { isLaterCommit } from "@ringwall/streams";
-import type { CommitPlace, PartitionOwner, WorkloadRecord } from "@ringwall/wire";
+import {
+  type CommitPlace,
+  type PartitionOwner,
+  RemovedKind,
+  type WorkloadRecord,
+} from "@ringwall/wire";
 import type { EnforcedFlag } from "../reports/report.ts";
-import { inferKinds, mayBePod, type RemovedKind, removedKind } from "./removed-kinds.ts";
+import { readOldFlags } from "./old-flags.ts";
+import { removedKind } from "./removed-kinds.ts";
 
 /** Maximum flags per partition. Every removal rewrites them all, and few pods ever return. */
 const HOSTS_MAX = 512;
 const PODS_MAX = 16;
 
-/**
- * `enforced_removed` has a section for each kind, which ends with one of these entries. No workload
- * id has capitals. Releases before 0.4.0 drop unknown fields, but keep these entries in place, and
- * add their own ids after them.
- */
-const SECTION_ENDS: ReadonlyMap<string, RemovedKind> = new Map([
-  ["END-PODS", "pod"],
-  ["END-NUMBERED-PODS", "numbered-pod"],
-  ["END-HOSTS", "host"],
-]);
+const { HOST, NUMBERED_POD, POD } = RemovedKind;
 
-type StoredFlags = Pick<PartitionOwner, "enforcedRemoved" | "enforcedRemovedAt">;
+type StoredFlags = Pick<
+  PartitionOwner,
+  "enforcedRemoved" | "enforcedRemovedAt" | "enforcedRemovedKinds"
+>;
 
 interface Flag {
   readonly kind: RemovedKind;
@@ -58,9 +58,9 @@ export class RemovedFlags {
   /** Merges in stored flags. */
   merge(stored: StoredFlags): void {
     // A pod that only this instance knows was probably dropped since, so it counts as the oldest.
-    const merged = new Map([...this.#flags].filter(([, { kind }]) => kind !== "host"));
+    const merged = new Map([...this.#flags].filter(([, { kind }]) => kind !== HOST));
     const commits = new Map(Object.entries(stored.enforcedRemovedAt));
-    for (const [id, kind] of this.#readSections(stored.enforcedRemoved)) {
+    for (const [id, kind] of this.#decode(stored)) {
       merged.delete(id);
       merged.set(id, combine(this.#flags.get(id), { kind, at: commits.get(id) }));
     }
@@ -71,20 +71,17 @@ export class RemovedFlags {
   /** Drops the oldest flags over the limits, and those of numbered pods only after other pods'. */
   trim(): void {
     // The newest pod always stays, because its removal waits until its flag is stored.
-    const [newest] = [...this.#flags].findLast(([, { kind }]) => kind !== "host") ?? [];
-    const pods = [...this.#ids("pod"), ...this.#ids("numbered-pod")].filter((id) => id !== newest);
-    const excess = [...pods.slice(0, -(PODS_MAX - 1)), ...this.#ids("host").slice(0, -HOSTS_MAX)];
+    const [newest] = [...this.#flags].findLast(([, { kind }]) => kind !== HOST) ?? [];
+    const pods = [...this.#ids(POD), ...this.#ids(NUMBERED_POD)].filter((id) => id !== newest);
+    const excess = [...pods.slice(0, -(PODS_MAX - 1)), ...this.#ids(HOST).slice(0, -HOSTS_MAX)];
     for (const id of excess) this.#flags.delete(id);
   }
 
   /** Returns the fields of the OWNER key. */
   encode(): StoredFlags {
     return {
-      enforcedRemoved: [...SECTION_ENDS].flatMap(([end, kind]) => {
-        const ids = this.#ids(kind);
-        const needsEnd = kind === "host" ? ids.some(mayBePod) : ids.length > 0;
-        return needsEnd ? [...ids, end] : ids;
-      }),
+      enforcedRemoved: [...this.#flags.keys()],
+      enforcedRemovedKinds: Array.from(this.#flags.values(), ({ kind }) => kind),
       enforcedRemovedAt: Object.fromEntries(
         [...this.#flags].flatMap(([id, { at }]) => (at ? [[id, at]] : [])),
       ),
@@ -95,14 +92,10 @@ export class RemovedFlags {
     return [...this.#flags].filter(([, flag]) => flag.kind === kind).map(([id]) => id);
   }
 
-  *#readSections(entries: readonly string[]): Iterable<[id: string, kind: RemovedKind]> {
-    const ids: string[] = [];
-    for (const entry of entries) {
-      const kind = SECTION_ENDS.get(entry);
-      if (kind === undefined) ids.push(entry);
-      else for (const id of ids.splice(0)) yield [id, kind];
-    }
-    yield* inferKinds(ids, this.#hasPods);
+  #decode(stored: StoredFlags): Iterable<[id: string, kind: RemovedKind]> {
+    const { enforcedRemoved: ids, enforcedRemovedKinds: kinds } = stored;
+    if (kinds.length === 0) return readOldFlags(ids, this.#hasPods);
+    return ids.map((id, at) => [id, kinds[at] || HOST]);
   }
 }
 
@@ -110,7 +103,7 @@ export class RemovedFlags {
 function combine(known: Flag | undefined, next: Flag): Flag {
   if (known === undefined) return next;
   return {
-    kind: known.kind === "host" ? "host" : next.kind,
+    kind: known.kind === HOST ? HOST : next.kind,
     at: isLaterCommit(next.at, known.at) ? next.at : known.at,
   };
 }

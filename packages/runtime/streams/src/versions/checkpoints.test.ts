@@ -6,6 +6,7 @@ import { names } from "../names.ts";
 import { encodeCheckpointParts } from "./checkpoint-parts.ts";
 import { Checkpoints } from "./checkpoints.ts";
 import { encodeConfigCheckpoint, readConfigCheckpoint } from "./config-checkpoint.ts";
+import { MAX_TOMBSTONES } from "./head-table.ts";
 
 const NAMES = names();
 const A = "a".repeat(64);
@@ -17,7 +18,7 @@ function finish<Result>(task: Task<Result>): Result {
   }
 }
 
-function partsOf(covered: number, heads: number, epoch = 1n): Uint8Array[] {
+function partsOf(covered: number, heads: number, epoch = 1n, tombstones = 1): Uint8Array[] {
   const frame = {
     epoch,
     streamCreatedUnixNs: 7n,
@@ -29,7 +30,10 @@ function partsOf(covered: number, heads: number, epoch = 1n): Uint8Array[] {
   const list = Array.from(
     { length: heads },
     (_, n) =>
-      [`workload-with-a-long-name-${n}`, { version: n + 1, digest: n === 0 ? "" : A }] as const,
+      [
+        `workload-with-a-long-name-${n}`,
+        { version: n + 1, digest: n < tombstones ? "" : A },
+      ] as const,
   );
   return finish(encodeCheckpointParts(frame, list));
 }
@@ -40,6 +44,16 @@ function record(slot: "a" | "b", index: number, payload: Uint8Array, sequence: n
 }
 
 describe("Checkpoints", () => {
+  it.each([
+    [MAX_TOMBSTONES + 1, false],
+    [MAX_TOMBSTONES + 2, true],
+  ])("with %i tombstones are oversized: %s", (tombstones, isOversized) => {
+    const book = new Checkpoints(NAMES);
+    for (const [index, payload] of partsOf(100, 9_000, 1n, tombstones).entries())
+      book.fold(record("a", index, payload, 10 + index));
+    expect(book.snapshot(3)).toMatchObject({ isOversized });
+  });
+
   it("reassembles a multi-part checkpoint and tracks the fence of each part", () => {
     const book = new Checkpoints(NAMES);
     const parts = partsOf(100, 9_000);
@@ -50,7 +64,7 @@ describe("Checkpoints", () => {
     }
     const snapshot = book.snapshot(3);
     expect(snapshot).toMatchObject({ epoch: 1n, coveredSequence: 100, rendered: { sequence: 9n } });
-    expect(snapshot).toMatchObject({ partCount: parts.length, tombstones: 1 });
+    expect(snapshot).toMatchObject({ partCount: parts.length, isOversized: false });
     const heads = new Map(snapshot?.heads ?? []);
     expect(heads.size).toBe(9_000);
     expect(heads.get("workload-with-a-long-name-0")).toEqual({ version: 1, digest: "" });

@@ -9,6 +9,7 @@ import {
   readCheckpointPart,
 } from "./checkpoint-parts.ts";
 import { readConfigCheckpoint } from "./config-checkpoint.ts";
+import { exceedsTombstoneLimit } from "./stored-heads.ts";
 import type { HeadState } from "./version-records.ts";
 
 /** Checkpoints are written alternately to these two slots. */
@@ -29,8 +30,8 @@ export interface CompleteCheckpoint {
   readonly sequence: number;
   readonly timeUnixMs: number;
   readonly partCount: number;
-  /** The number of heads without a body, of which one may be the floor. */
-  readonly tombstones: number;
+  /** True if it has more tombstones than a reader keeps, and so slows every start. */
+  readonly isOversized: boolean;
 }
 
 /** The state of one partition in a checkpoint. */
@@ -194,6 +195,6 @@ function toCompleteCheckpoint(
     sequence,
     timeUnixMs,
     partCount: part.count,
-    tombstones,
+    isOversized: exceedsTombstoneLimit(tombstones),
   };
 }

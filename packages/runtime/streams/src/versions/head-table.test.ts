@@ -1,14 +1,17 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { HeadTable, MAX_TOMBSTONES, TOMBSTONE_TTL_MS } from "./head-table.ts";
+import { listHeads, loadHeads } from "./stored-heads.ts";
 import { decodeHead, encodeHead } from "./version-records.ts";
 
 const BODY = "a".repeat(64);
 
 function storeAndLoad(table: HeadTable, nowUnixMs: number): HeadTable {
   const loaded = new HeadTable();
-  for (const [id, head] of table.toEntries())
-    loaded.set(id, decodeHead(encodeHead(id, head)), nowUnixMs, 1);
+  const stored = listHeads(table).map(
+    ([id, head]) => [id, decodeHead(encodeHead(id, head))] as const,
+  );
+  loadHeads(loaded, stored, nowUnixMs, 1);
   return loaded;
 }
 

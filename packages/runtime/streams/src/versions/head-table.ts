@@ -6,12 +6,6 @@ export const TOMBSTONE_TTL_MS = 7 * 24 * 3_600_000;
 /** Maximum tombstones per partition. The oldest is forgotten first. */
 export const MAX_TOMBSTONES = 1_000;
 
-/**
- * The floor is stored as a tombstone of this id, which no workload can have. Releases before 0.4.0
- * would drop a new field, but they copy every tombstone into their checkpoints and epochs.
- */
-const FLOOR_ID = "*";
-
 /** A head, and its place in VERSIONS. */
 export interface LoggedHead extends HeadState {
   /** Sequence of the record that set it. For a head from a checkpoint, the last one that this covers. */
@@ -38,13 +32,13 @@ export class HeadTable {
     return this.#floor;
   }
 
+  raiseFloor(version: number): void {
+    this.#floor = Math.max(this.#floor, version);
+  }
+
   /** Sets a head. A tombstone without a time of its own dates from `nowUnixMs`. */
   set(workload: string, head: HeadState, nowUnixMs: number, sequence: number): void {
     const { version, digest, removedUnixMs = nowUnixMs } = head;
-    if (workload === FLOOR_ID) {
-      this.#floor = Math.max(this.#floor, version);
-      return;
-    }
     this.#heads.set(workload, { version, digest, sequence });
     this.#removedUnixMs.delete(workload);
     if (digest === "") this.#removedUnixMs.set(workload, removedUnixMs);
@@ -56,7 +50,7 @@ export class HeadTable {
     for (const [workload, removedUnixMs] of this.#removedUnixMs) {
       const isExpired = nowUnixMs - removedUnixMs > TOMBSTONE_TTL_MS;
       if (!isExpired && this.#removedUnixMs.size <= MAX_TOMBSTONES) break;
-      this.#floor = Math.max(this.#floor, this.#heads.get(workload)?.version ?? 0);
+      this.raiseFloor(this.#heads.get(workload)?.version ?? 0);
       this.#heads.delete(workload);
       this.#removedUnixMs.delete(workload);
       forgotten.push(workload);
@@ -70,12 +64,11 @@ export class HeadTable {
     this.#floor = 0;
   }
 
-  /** Returns the entries from which `set` rebuilds this table. */
+  /** Returns the entries from which `set` rebuilds the heads, with their times of removal. */
   toEntries(): [string, HeadState][] {
     const entries: [string, HeadState][] = [...this.#heads].filter(
       ([, { digest }]) => digest !== "",
     );
-    if (this.#floor > 0) entries.unshift([FLOOR_ID, { version: this.#floor, digest: "" }]);
     for (const [workload, removedUnixMs] of this.#removedUnixMs) {
       const version = this.#heads.get(workload)?.version ?? 0;
       entries.push([workload, { version, digest: "", removedUnixMs }]);

@@ -9,6 +9,7 @@ import {
 } from "@ringwall/wire";
 import type { PartitionSnapshot } from "./checkpoints.ts";
 import { HeadTable, type LoggedHead } from "./head-table.ts";
+import { listHeads, loadHeads } from "./stored-heads.ts";
 import { type Advance, decodeHead, type HeadState } from "./version-records.ts";
 
 /** The sequence of a record and the time it was stored. */
@@ -97,7 +98,7 @@ export class PartitionLog {
 
   /** Returns the heads and the floor, as a checkpoint or the start of an epoch stores them. */
   headsToStore(): [string, HeadState][] {
-    return this.#table.toEntries();
+    return listHeads(this.#table);
   }
 
   /** Restores the state from a checkpoint. */
@@ -109,8 +110,7 @@ export class PartitionLog {
     this.#rendered = snapshot.rendered;
     this.#table.clear();
     const { heads, timeUnixMs, coveredSequence } = snapshot;
-    for (const [workload, head] of heads)
-      this.#table.set(workload, head, timeUnixMs, coveredSequence);
+    loadHeads(this.#table, heads, timeUnixMs, coveredSequence);
     this.#table.prune(timeUnixMs);
   }
 
@@ -180,8 +180,8 @@ export class PartitionLog {
       this.#rendered = undefined;
       this.#suspicion = undefined;
     }
-    for (const head of begin.heads)
-      this.#table.set(head.workload, decodeHead(head), timeUnixMs, sequence);
+    const heads = begin.heads.map((head) => [head.workload, decodeHead(head)] as const);
+    loadHeads(this.#table, heads, timeUnixMs, sequence);
     this.#inputs = begin.inputs;
     this.#reached = begin.inputs;
     this.#isEpochOpen = begin.more;

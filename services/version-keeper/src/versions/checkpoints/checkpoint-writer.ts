@@ -1,10 +1,5 @@
 import { attempt, EffectFailed, pauseUntilTick, streamState, type Task } from "@ringwall/actor";
-import {
-  append,
-  encodeCheckpointParts,
-  encodeConfigCheckpoint,
-  MAX_TOMBSTONES,
-} from "@ringwall/streams";
+import { append, encodeCheckpointParts, encodeConfigCheckpoint } from "@ringwall/streams";
 import { fromHex } from "@ringwall/wire";
 import { commitInputs } from "../../commits/summaries.ts";
 import type { KeeperLogs } from "../../context.ts";
@@ -139,8 +134,7 @@ export class CheckpointWriter {
     const stored = checkpoints.ofPartition(partition);
     const [newest] = stored;
     if (newest === undefined || newest.epoch < epoch) return true;
-    // Releases before 0.4.0 kept every tombstone. Replace their checkpoints even if the log is idle.
-    if (stored.some(({ tombstones }) => tombstones > MAX_TOMBSTONES + 1)) return true;
+    if (stored.some(({ isOversized }) => isOversized)) return true;
     const seen = this.#progress.get(partition);
     if (seen === undefined || seen.covered !== newest.coveredSequence) {
       const { coveredSequence } = newest;

@@ -1,11 +1,11 @@
 import type { Sender, Task } from "@ringwall/actor";
-import { ApiFailure } from "@ringwall/bus";
 import { type Configuration, readPath } from "@ringwall/policy";
 import { keyOf, type TreeChange } from "@ringwall/streams";
 import { type CommitRequest, Layer, toHex } from "@ringwall/wire";
 import type { PermissionDeps } from "./document-versions.ts";
-import { findLastApplies, readStoredLedger } from "./repo-applies.ts";
+import { findLastApplies } from "./repo-applies.ts";
 import { checkScopePermission } from "./scope-permission.ts";
+import { readStoredLedger } from "./stored-ledger.ts";
 import { readOwners } from "./written-owners.ts";
 
 /**
@@ -20,11 +20,7 @@ export function* checkRepoPermission(
   change: TreeChange,
   after: Configuration,
 ): Task<void> {
-  if (sender.scope === undefined || ledgerSha256.length === 0) return;
-  if (repo === "") {
-    const message = `${sender.name} has a scope, so this needs a CLI of 0.7.0 or later`;
-    throw new ApiFailure("denied", message);
-  }
+  if (sender.scope === undefined || repo === "") return;
   const { log } = deps.context.config;
   const applies = yield* findLastApplies(deps.blobs, log);
   function* pathsIn(ledger = ""): Task<Set<string>> {

@@ -9,7 +9,8 @@ import { Owners, type RepoClaim, type WrittenOwner } from "@ringwall/declared/le
 import { type CommitEntry, type ConfigLog, keyOf } from "@ringwall/streams";
 import { Layer } from "@ringwall/wire";
 import { changedPaths } from "./permissions.ts";
-import { findLastApplies, readStoredLedger } from "./repo-applies.ts";
+import { findLastApplies } from "./repo-applies.ts";
+import { readStoredLedger } from "./stored-ledger.ts";
 
 const CHANGES_PER_STEP = 10_000;
 

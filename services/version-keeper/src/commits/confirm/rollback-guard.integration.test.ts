@@ -54,11 +54,12 @@ describe("commits while a rollback is pending", () => {
     return (await operator.tree()).files.map(({ path }) => path);
   }
 
-  async function commitLedger(rig: Rig, ledger: Content): Promise<string> {
+  async function commitLedger(rig: Rig, ledger: Content, repo = "g"): Promise<string> {
     const request = {
       expectedParent: (await rig.headInputs()).commitId,
       environment: "prod",
       ledgerSha256: await rig.blob(ledger.bytes),
+      repo,
     };
     return outcome(await rig.call("config.commit", request));
   }
@@ -91,12 +92,14 @@ describe("commits while a rollback is pending", () => {
     await accept(author, [usesGroup]);
   });
 
-  it("rolls back although a later commit has an invalid ledger", async () => {
+  it("refuses a ledger that is invalid or comes without its repo's name, and rolls back", async () => {
     const ledger = (runId: string) =>
       writeLedger({ gateway: "g", mode: "prod", renderSha256: "0".repeat(64), runId, files: [] });
     expect(await commitLedger(operator, ledger("first"))).toBe("accepted");
     await accept(author, [group], LONG);
-    expect(await commitLedger(author, Content.ofText("{"))).toBe("accepted");
+    expect(await commitLedger(author, Content.ofText("{"))).toMatch(/^invalid: /);
+    expect(await commitLedger(author, ledger("second"), "")).toMatch(/^invalid: /);
+    expect(await commitLedger(author, ledger("second"))).toBe("accepted");
     expect(await awaitRollback()).not.toContain(group.path);
   });
 

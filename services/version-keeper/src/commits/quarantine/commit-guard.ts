@@ -1,9 +1,9 @@
 /**
  * A client's commit may lift or replace a quarantine only as `ringwall quarantine` does: as a whole,
- * and with no other change. Such a commit is recognized by its content, because released clients
- * do not announce it. No commit may take a workload out of enforced mode while it stays quarantined.
+ * and with no other change. Such a commit is recognized by its content, because a client need
+ * not announce it. No commit may take a workload out of enforced mode while it stays quarantined.
  *
- * A check in the CLI would miss older CLIs and other programs. A client sets `keep_quarantines` to rule
+ * A check in the CLI would miss other clients of the protocol. A client sets `keep_quarantines` to rule
  * out a release; without it, exactly undoing a quarantine's commit counts as one.
  */
 

@@ -1,3 +1,4 @@
+import { writeLedger } from "@ringwall/declared";
 import {
   type Configuration,
   findQuarantines,
@@ -111,11 +112,14 @@ describe("a commit through the API during a quarantine", () => {
   });
 
   it("is refused if it prunes the quarantine from a declared repo", async () => {
+    const renderSha256 = "0".repeat(64);
+    const ledger = writeLedger({ gateway: "g", mode: "prod", renderSha256, runId: "1", files: [] });
     const response = await rig.call("config.commit", {
       expectedParent: (await rig.headInputs()).commitId,
       environment: "prod",
       deletes: RELEASE.map(({ path }) => ({ layer: Layer.CORE, path })),
-      ledgerSha256: await rig.blob("{}"),
+      ledgerSha256: await rig.blob(ledger.bytes),
+      repo: "g",
     });
     expect(response.quarantines).toEqual(["web"]);
   });

@@ -47,7 +47,7 @@ interface RecoveryDeps {
   readonly folder: JournalFolder | undefined;
 }
 
-/** True if the commit came from a backup. Times decide only after a restore by an older release. */
+/** True if the commit came from a backup. Times decide only if the restore recorded no sequence. */
 export function isRestored(
   { pendingAt }: Pick<UnconfirmedCommit, "pendingAt">,
   config: Pick<StreamState, "restoredSequence" | "restoredUnixMs">,

@@ -214,7 +214,8 @@ export type ConfigCommit = Message<"ringwall.v1.ConfigCommit"> & {
 
   /**
    * Name of the declared repo that this commit applies, which is its folder below gateways/. The
-   * ledger is then that repo's. Empty for other commits, and for applies before 0.7.0.
+   * ledger is then that repo's. Empty for other commits, and in an old apply whose ledger alone
+   * names the repo.
    *
    * @generated from field: string repo = 22;
    */
@@ -242,7 +243,7 @@ export type ConfigCommit = Message<"ringwall.v1.ConfigCommit"> & {
   requestId: Uint8Array;
 
   /**
-   * Selector of the signer's scope; empty if the credentials have none, and before 0.8.0.
+   * Selector of the signer's scope; empty if the credentials have none, or it was not recorded.
    *
    * @generated from field: string scope = 26;
    */
@@ -700,7 +701,8 @@ export type CommitRequest = Message<"ringwall.v1.CommitRequest"> & {
   deletes: FileDelete[];
 
   /**
-   * SHA-256 of the ledger, which must already be stored; empty keeps the current ledger.
+   * SHA-256 of the ledger, which must already be stored; empty keeps the current ledger. It
+   * requires `repo`.
    *
    * @generated from field: bytes ledger_sha256 = 6;
    */
@@ -1338,7 +1340,7 @@ export type GetTreeResponse = Message<"ringwall.v1.GetTreeResponse"> & {
   waiting?: WaitingCommit | undefined;
 
   /**
-   * For each of `count_prefixes`, the number of files in both layers. Older services leave it empty.
+   * For each of `count_prefixes`, the number of files in both layers.
    *
    * @generated from field: repeated uint32 counts = 8;
    */
@@ -1346,7 +1348,7 @@ export type GetTreeResponse = Message<"ringwall.v1.GetTreeResponse"> & {
 
   /**
    * For each declared repo, its last apply up to the commit that was read. Set if `with_applies`
-   * is. Older services leave it empty.
+   * is.
    *
    * @generated from field: repeated ringwall.v1.RepoApply applies = 9;
    */
@@ -1354,14 +1356,14 @@ export type GetTreeResponse = Message<"ringwall.v1.GetTreeResponse"> & {
 
   /**
    * The last commit, up to the one that was read, that changed the content of the effective file at
-   * `last_change_of`. Absent if no commit did. Older services leave it absent.
+   * `last_change_of`. Absent if no commit did.
    *
    * @generated from field: ringwall.v1.CommitSummary last_change = 10;
    */
   lastChange?: CommitSummary | undefined;
 
   /**
-   * The answer to `owners`, in byte order of the paths. Older services leave it empty.
+   * The answer to `owners`, in byte order of the paths.
    *
    * @generated from field: repeated ringwall.v1.DocumentOwner owners = 11;
    */

@@ -1,14 +1,8 @@
 /**
  * A cluster's rules by domain name. They apply only under `domainNames: true`, because they freeze
- * the pods of older agents, and nobody confirms a change that comes from the cluster.
+ * the pods of an agent that does not support them, and nobody confirms a change from the cluster.
  */
 import type { Configuration, RuleSpec, RulesetSpec } from "../model.ts";
-
-/** A ruleset in REGISTRY. Readers before 0.3.0 ignore `domainRules`, which therefore allow nothing. */
-interface StoredSpec extends RulesetSpec {
-  /** The rules that were taken out of `outbound`, after their positions in it. */
-  readonly domainRules?: readonly (readonly [number, RuleSpec])[];
-}
 
 /** A merged ruleset whose document does not turn `domainNames` on. */
 interface ReducedRuleset extends RulesetSpec {
@@ -38,19 +32,6 @@ export function withoutDomainRules(spec: RulesetSpec): RulesetSpec | ReducedRule
   return hasDomainRules(spec)
     ? { ...spec, outbound: otherRules(spec), lacksDomainRules: true }
     : spec;
-}
-
-export function toStoredSpec(spec: RulesetSpec): StoredSpec {
-  const domainRules = [...(spec.outbound ?? []).entries()].filter(([, rule]) => isDomainRule(rule));
-  return domainRules.length === 0 ? spec : { ...spec, outbound: otherRules(spec), domainRules };
-}
-
-export function fromStoredSpec(stored: StoredSpec): RulesetSpec {
-  if (stored.domainRules === undefined) return stored;
-  const { domainRules, ...spec } = stored;
-  const outbound = [...(spec.outbound ?? [])];
-  for (const [position, rule] of domainRules) outbound.splice(position, 0, rule);
-  return { ...spec, outbound };
 }
 
 function otherRules({ outbound = [] }: RulesetSpec): RuleSpec[] {

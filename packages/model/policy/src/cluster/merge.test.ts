@@ -46,7 +46,7 @@ describe("withClusterPolicies", () => {
     expect(withClusterPolicies(EMPTY, stored(policy("app=a")))).toBe(EMPTY);
   });
 
-  it("applies rules with a domain only where domainNames is on, and hides them from old readers", () => {
+  it("applies rules with a domain only where domainNames is on", () => {
     const byName = { peers: [{ cidr: "10.0.0.0/8" }, { domain: "a.test" }], entries: DENY.entries };
     const outbound = [{ name: "a", ...byName }, DENY, { name: "b", ...byName }];
     const spec: RulesetSpec = { ...policy("app=a"), tier: "admin", description: "P", outbound };
@@ -55,7 +55,22 @@ describe("withClusterPolicies", () => {
     const off = withClusterPolicies(following(`${NS}=*`), stored(spec));
     expect([on, off].map(({ rulesets }) => rulesets[0]?.outbound)).toEqual([outbound, [DENY]]);
     expect([on, off].map(ignoredDomainNames)).toMatchObject([[], [{ object: "P" }]]);
-    expect(JSON.parse(storedRuleset(spec).text).outbound).toEqual([DENY]);
+  });
+
+  it("puts the rules with a domain, which 0.8.0 stored apart, back in their places", () => {
+    const byName = (name: string) => ({
+      name,
+      peers: [{ domain: "a.test" }],
+      entries: DENY.entries,
+    });
+    const domainRules = [
+      [0, byName("a")],
+      [2, byName("b")],
+    ];
+    const old = { ...policy("app=a"), tier: "admin", outbound: [DENY], domainRules } as const;
+    const document = { name: "c", scope: parseSelector(`${NS}=*`), domainNames: true };
+    const on = withClusterPolicies({ ...EMPTY, kubernetesPolicies: [document] }, stored(old));
+    expect(on.rulesets[0]?.outbound).toEqual([byName("a"), DENY, byName("b")]);
   });
 
   it("selects exactly the pods that both the document and the ruleset select", () => {

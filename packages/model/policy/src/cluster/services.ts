@@ -2,6 +2,7 @@
 import { type ClusterTakeover, clusterRoutesOf, serviceOf } from "@ringwall/routes";
 import type { ClusterServiceSpec, Configuration, WorkloadSpec } from "../model.ts";
 import { NAMESPACE_LABEL } from "./labels.ts";
+import { upgradeServices } from "./old-texts.ts";
 import {
   isIntact,
   type StoredClusterPolicies,
@@ -67,13 +68,7 @@ export function readClusterServices(
   const services = names
     ? [...names].flatMap((name) => pages.flatMap((page) => page.get(name) ?? []))
     : pages.flatMap((page) => [...page.values()]);
-  // An older registrar reads no slices, and says only in the index which Services may have some.
-  const selectorless = new Set(Object.values(index?.selectorlessServices ?? {}));
-  return services.map((service) =>
-    selectorless.has(service.name) && !service.slices && !service.unknownSlices
-      ? { ...service, unknownSlices: "unread" }
-      : service,
-  );
+  return upgradeServices(services, index?.selectorlessServices);
 }
 
 /** Returns what a route may take over from kube-proxy, if anything, apart from the ports that it leaves. */

@@ -17,7 +17,7 @@ export interface EndpointSliceSpec {
 
 /**
  * Why a Service may have hand-written endpoints that Ringwall does not know.
- * - `unread`: the registrar may not read EndpointSlices, or is too old to.
+ * - `unread`: the registrar may not read EndpointSlices, or has not read them.
  * - `too-large`: they exceed a limit.
  */
 export type UnknownSlices = "unread" | "too-large";

@@ -2,12 +2,9 @@
 import { hash } from "node:crypto";
 import type { ClusterPolicyIndex, ClusterRuleset, TranslateEditResponse } from "@ringwall/wire";
 import type { RulesetSpec } from "../model.ts";
-import { fromStoredSpec, toStoredSpec } from "./domain-rules.ts";
+import { upgradeRuleset } from "./old-texts.ts";
 
-/**
- * `ClusterPolicyIndex.format` of this build. Raise it when stored rulesets get a field that an older
- * reader must not ignore.
- */
+/** `ClusterPolicyIndex.format` of this build. A reader takes no rulesets from an index of another format. */
 export const CLUSTER_FORMAT = 1;
 
 /** 132 bits in base64url. */
@@ -37,7 +34,7 @@ const decoded = new WeakMap<StoredRuleset, RulesetSpec>();
 
 /** Encodes a ruleset for REGISTRY. */
 export function storedRuleset(spec: RulesetSpec): StoredRuleset {
-  return storedText(JSON.stringify(toStoredSpec(spec)));
+  return storedText(JSON.stringify(spec));
 }
 
 /** Gives a text its digest. */
@@ -99,7 +96,7 @@ function decode(stored: StoredRuleset | undefined): RulesetSpec | undefined {
   const known = decoded.get(stored);
   if (known !== undefined || !isIntact(stored)) return known;
   // The digest shows that this is the text that `storedRuleset` made of an admitted ruleset.
-  const spec = fromStoredSpec(JSON.parse(stored.text));
+  const spec = upgradeRuleset(JSON.parse(stored.text));
   decoded.set(stored, spec);
   return spec;
 }

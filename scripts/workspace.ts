@@ -1,4 +1,4 @@
-// Finds the packages and services of a checkout. Releases up to 0.7.0 have no groups in packages/.
+// Finds the packages and services of a checkout.
 // An installation from a git URL runs this on Node 20, which has no `globSync`.
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";

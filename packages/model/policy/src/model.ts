@@ -380,7 +380,7 @@ export interface WorkloadSpec {
   readonly host?: string;
   /** The id of a serving pod's node, if that is not its `host`. */
   readonly node?: string;
-  /** Set for a node whose agent is too old for followed routes. Its pods get none. */
+  /** Set for a node whose agent does not support followed routes. Its pods get none. */
   readonly hasOldAgent?: true;
   /** Set for a node whose policy holds the followed routes for all pods. Its pods only name them. */
   readonly holdsRoutes?: true;

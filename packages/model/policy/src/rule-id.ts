@@ -26,7 +26,7 @@ function uuid8(parts: readonly string[]): string {
   return [digest.slice(0, 8), digest.slice(8, 12), stamped, digest.slice(20, 32)].join("-");
 }
 
-/** Fields that later releases added are appended only when set, so that stored ids stay valid. */
+/** Optional fields are appended only when set, so that stored ids stay valid. */
 function contentOf(rule: RuleSpec): string {
   return JSON.stringify([
     sorted(rule.peers.map(peerText)),

@@ -12,7 +12,7 @@ export function roleTag(role: string): string {
   return `${ROLE_TAG}${role}`;
 }
 
-/** Returns the role in a user JWT. Credentials from 0.7.0 or earlier have none. */
+/** Returns the role in a user JWT. Not all credentials have one. */
 export function readRole({ nats: { tags } }: Claims): string | undefined {
   const all: readonly string[] = Array.isArray(tags) ? tags.map(String) : [];
   return all.find((tag) => tag.startsWith(ROLE_TAG))?.slice(ROLE_TAG.length);

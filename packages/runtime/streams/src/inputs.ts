@@ -50,7 +50,7 @@ function sameBytes(one: Uint8Array, other: Uint8Array): boolean {
   return true;
 }
 
-/** True if both name the same takeover, or none. `sameInputs` ignores it, as older releases do. */
+/** True if both name the same takeover, or none. `sameInputs` ignores it, because stored inputs may lack it. */
 export function sameTakeover(one: Inputs | undefined, other: Inputs | undefined): boolean {
   const [first, second] = [one?.registryTakeover, other?.registryTakeover];
   return (

@@ -26,8 +26,8 @@ import { reviewProvisional } from "./pod-addresses.ts";
 type Labels = Readonly<Record<string, string>>;
 
 /**
- * Records the role of a node that the cluster names, but whose join did not record one: it joined
- * under an earlier release, or with a token for exactly its id. Otherwise returns the same object.
+ * Records the role of a node that the cluster names, but whose join did not record one, such as a
+ * join with a token for exactly its id. Otherwise returns the same object.
  */
 function recognizeNode(record: WorkloadRecord, hosts: HostDirectory): WorkloadRecord {
   const isNode =

@@ -8,7 +8,7 @@ import type { Registered } from "./registered-workloads.ts";
 /**
  * Decides whether a registered pod came from the cluster that answers now. Another cluster would
  * report every running pod as not found. Each pod has its cluster's id in the attribute `cluster`,
- * unless it was imported or an earlier release registered it.
+ * unless it was imported or was stored without one.
  */
 export class ClusterIdentity {
   readonly #cluster: Cluster;

@@ -19,8 +19,8 @@ export type JournalEntry =
   | { readonly kind: "damaged" };
 
 /**
- * Every release reads and writes this format. An entry is its own key, so a repeated fact moves to
- * the end, and applying the entries in order gives the current state.
+ * An entry is its own key, so a repeated fact moves to the end, and applying the entries in order
+ * gives the current state.
  */
 export const REVOCATIONS: JournalFormat<JournalEntry> = {
   name: "revocations.jsonl",

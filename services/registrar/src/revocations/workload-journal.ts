@@ -27,7 +27,7 @@ interface Entry {
   /** The REGISTRY revision at which this was true, and the time of that record. */
   readonly revision: number;
   readonly timeMs: number;
-  /** The last takeover at or before that revision. Older releases do not record it. */
+  /** The last takeover at or before that revision. A stored entry may lack it. */
   readonly takeover?: {
     readonly partition: number;
     readonly revision: number;

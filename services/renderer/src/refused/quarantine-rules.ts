@@ -7,7 +7,7 @@ import { type BodyManifest, type OrderedRuleManifest, toHex } from "@ringwall/wi
 export class QuarantineRules {
   readonly #mode: BodyManifest["mode"];
   readonly #rules: readonly OrderedRuleManifest[];
-  /** Without a role's prefix, which bodies of early releases lack. */
+  /** Without a role's prefix, which a stored body may lack. */
   readonly #authoredIds: ReadonlySet<string>;
   /** Ids of the guardrails that resemble a forensics rule. */
   readonly #guardrails: ReadonlySet<string>;

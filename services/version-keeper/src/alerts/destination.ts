@@ -8,11 +8,7 @@ export interface Destination {
   readonly format: AlertFormat;
 }
 
-/**
- * Returns the stored form of a sink's destination: its URL, after `FORMAT+` unless the format is
- * the default. A sender that knows no formats cannot post to such a URL, so it keeps the queue
- * instead of sending bodies that the receiver would discard.
- */
+/** Returns the stored form of a destination: its URL, after `FORMAT+` unless that is the default. */
 export function encodeDestination({ url, format = "ringwall" }: AlertSinkSpec): string {
   return format === "ringwall" ? url : `${format}+${url}`;
 }

@@ -78,7 +78,7 @@ export class Owners {
   }
 
   #repoOf({ author, scope }: Signer): string | undefined {
-    // Commits before 0.8.0 record no scope.
+    // A stored apply may lack its scope, so its author counts too.
     const alike = this.#claims.filter(
       (claim) => claim.scope === scope || (scope !== "" && claim.author === author),
     );

@@ -16,7 +16,7 @@ export class ClusterCallers {
   #routes: readonly Pick<RouteSpec, "sources" | "destinations">[] = [];
   #followed = new FollowedRoutes([]);
   #hasChanged = false;
-  /** The nodes whose agents are too old for followed routes. */
+  /** The nodes whose agents do not support followed routes. */
   readonly #oldNodes = new Set<string>();
   /** The nodes whose policies hold the followed routes for all pods. */
   readonly #holdingNodes = new Set<string>();
@@ -79,7 +79,7 @@ export class ClusterCallers {
     return toggled;
   }
 
-  /** True if a workload takes followed routes. On an old agent, they would freeze its firewall policy. */
+  /** True if a workload takes followed routes. An agent without them would be frozen. */
   follows(spec: WorkloadSpec): boolean {
     return !this.#followed.isEmpty && this.canRefuse(spec);
   }

@@ -136,7 +136,7 @@ function hasUnequalWeights(split: CandidateSplit): boolean {
 
 /**
  * A rendered split spreads its share evenly, so endpoints of each weight get a split of their own.
- * Weights of endpoints in the policy would need a higher schema level, which freezes older agents.
+ * Weights of endpoints in the policy would need a higher schema level, which freezes the agents below it.
  */
 function divideByWeight<Candidate extends CandidateSplit>(
   splits: readonly PlannedSplit<Candidate>[],

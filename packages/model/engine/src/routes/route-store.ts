@@ -64,7 +64,7 @@ export interface RouteReport {
   readonly oversized: readonly string[];
   /** The Services in splits whose EndpointSlices are unknown. */
   readonly unknownSlices: readonly string[];
-  /** The ids of the nodes whose agents are too old for followed routes. */
+  /** The ids of the nodes whose agents do not support followed routes. */
   readonly oldNodes: readonly string[];
 }
 

@@ -3,7 +3,7 @@ import type { PeerSpec, RuleSpec, RulesetSpec } from "../model.ts";
 import { peerAsText } from "./short-peers.ts";
 import { entriesAsPorts } from "./short-ports.ts";
 
-/** `short` has peers as text and the key `ports`. Release 0.7.0 reads only `long`. */
+/** `short` has peers as text and the key `ports`. `long` has maps and `entries`. */
 export type RuleForm = "short" | "long";
 
 /**

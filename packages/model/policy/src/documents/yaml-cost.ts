@@ -8,7 +8,7 @@ const FREE_TOKENS: ReadonlySet<string | null> = new Set(["space", "scalar"]);
 
 /**
  * Checks, in constant memory, that a document is not too costly to parse. This applies to new
- * documents only: earlier releases stored documents without this limit, and those must still open.
+ * documents only: a stored document may exceed this limit, and must still open.
  */
 export function documentCostFinding(text: string, file: string): Finding | undefined {
   // Every token takes a character, and `readDocument` refuses an oversized text without parsing it.

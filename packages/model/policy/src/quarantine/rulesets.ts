@@ -135,7 +135,7 @@ export function quarantineKeyOfPath(path: string): string | undefined {
 
 /**
  * True if a quarantine has exactly the rulesets that `ringwall quarantine` writes, apart from rule
- * ids. This must stay true for the rulesets of every release.
+ * ids. This must stay true for every stored quarantine.
  */
 export function hasStandardRulesets(quarantine: StoredQuarantine): boolean {
   const textOf = (rulesets: readonly RulesetSpec[]) => rulesets.map(canonicalText).sort().join();

@@ -42,7 +42,7 @@ export interface StreamState {
   readonly createdUnixNs: bigint;
   /** When the stream was restored from an archive. `createdUnixNs` is then its original's. */
   readonly restoredUnixMs?: number;
-  /** The last sequence that the restore brought. An older release did not record it. */
+  /** The last sequence that the restore brought. Absent if the restore did not record it. */
   readonly restoredSequence?: number;
   readonly firstSequence: number;
   readonly lastSequence: number;

@@ -12,7 +12,7 @@ export interface ChainLink {
 /** The fields of an OWNER value that hold the partition's chain of takeovers. */
 export type StoredChain = Pick<PartitionOwner, "takeoverIds" | "takeoverRevisions">;
 
-/** Returns the chain in the OWNER record at `revision`, oldest first. Older releases keep none. */
+/** Returns the chain in the OWNER record at `revision`, oldest first. A stored record may have none. */
 export function readChain(stored: StoredChain, revision: number): ChainLink[] {
   const { takeoverIds, takeoverRevisions } = stored;
   return takeoverIds.map((id, at) => ({ id, revision: Number(takeoverRevisions[at] ?? revision) }));

@@ -148,7 +148,7 @@ export const OrderedRuleSchema: GenMessage<OrderedRule> = /*@__PURE__*/
 
 /**
  * One allow rule with its peers resolved to addresses, or the match of an OrderedRule. Never add a
- * field that restricts the rule: an older reader would drop it and allow too much.
+ * field that restricts the rule: an agent that does not know it would drop it and allow too much.
  *
  * @generated from message ringwall.v1.ResolvedRule
  */

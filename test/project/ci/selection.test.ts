@@ -82,10 +82,11 @@ describe("the tag core", () => {
     const { output } = runCore(
       `${TAGGED} it.skipIf(true)("needs root", ${CORE}, () => {});
        describe.skip("Docker", () => it("starts", ${CORE}, () => {}));
-       it("needs a browser", ${CORE}, ({ skip }) => skip());`,
+       it("needs a browser", ${CORE}, ({ skip }) => skip("no Chromium"));`,
     );
     expect(readCounts(output)).toEqual({ passed: 2, failed: 0, skipped: 3 });
     expect(output).toMatch(/^skipped: .*0\.test\.ts > needs root$/m);
+    expect(output).toMatch(/^skipped: .* > needs a browser \(no Chromium\)$/m);
   });
 
   it("fails the run if no file has it", () => {

@@ -50,11 +50,12 @@ export class ResultReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
     const counts = { passed: 0, failed: 0, skipped: 0 };
     for (const test of modules.flatMap((module) => this.#selectedTests(module))) {
-      const { state } = test.result();
-      if (state === "passed" || state === "failed") counts[state] += 1;
+      const result = test.result();
+      if (result.state === "passed" || result.state === "failed") counts[result.state] += 1;
       else {
         counts.skipped += 1;
-        this.#vitest?.logger.log(`skipped: ${describeTest(test)}`);
+        const reason = result.state === "skipped" && result.note ? ` (${result.note})` : "";
+        this.#vitest?.logger.log(`skipped: ${describeTest(test)}${reason}`);
       }
     }
     const { passed, failed, skipped } = counts;

@@ -59,7 +59,8 @@ export async function openNode(options: NodeOptions): Promise<CheckoutNode> {
     async loadGuests() {
       const refused = await guestBackend.install(guests);
       if (refused.size > 0) throw new Error([...refused.values()].join());
-      await guestBackend.persist({ ...guests, bindings: new Map() }, false);
+      // 0.3.2 writes no boot rules for guests.
+      await guestBackend.persist?.({ ...guests, bindings: new Map() }, false);
     },
     async loadHost() {
       const { ok, detail } = await host.install(policy);

@@ -31,7 +31,7 @@ async function unpack(title: string): Promise<{ root: string; state: string; spa
   return { root, state: join(root, "state"), spare: join(root, "run") };
 }
 
-describe("the files of a 0.8.0 agent", () => {
+describe("the files of a 0.8.0 agent", { tags: "core" }, () => {
   it.each(Object.keys(golden))("give the same policies and table for %s", async (title) => {
     const { root } = await unpack(title);
     const found = await describeHost(code, root);

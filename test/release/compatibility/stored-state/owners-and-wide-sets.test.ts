@@ -82,9 +82,9 @@ describe("the state of 0.8.0", { timeout: 600_000 }, () => {
         commit: null,
         counts: { same: 1 },
       });
-      expect(await failure("delete", "ruleset", name)).toContain(`repo ${name}`);
+      expect(await failure("delete", "ruleset", name)).toContain(`--owner ${name}`);
     }
-    expect(await failure("delete", "ruleset", "by-scope")).toContain("scope team=search");
+    expect(await failure("delete", "ruleset", "by-scope")).toContain("--owner team=search");
     const author = ["--context", join(stateDir, AUTHOR_FOLDER)];
     await release.read("delete", "ruleset", "by-scope", ...author);
     expect(await failure(...apply("spare"), "--layer", "environment", ...author)).toContain(

@@ -307,7 +307,7 @@ export type ContainerNetwork = Message<"ringwall.v1.ContainerNetwork"> & {
   /**
    * The projects whose containers can start on it: the one that created it, and those that have a container
    * on it, also a stopped one. Sorted. "" stands for users without a project. The list is empty if the network
-   * has no user yet, or if the follower is older than this field.
+   * has no user yet, or if the list does not say.
    *
    * @generated from field: repeated string projects = 7;
    */

@@ -61,7 +61,7 @@ export type Inputs = Message<"ringwall.v1.Inputs"> & {
 
   /**
    * The last takeover at or before that sequence. It identifies the stream's history after a later
-   * record has replaced the one at that sequence. Older releases do not set it.
+   * record has replaced the one at that sequence. Stored inputs may lack it.
    *
    * @generated from field: ringwall.v1.Takeover registry_takeover = 6;
    */

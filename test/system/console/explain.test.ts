@@ -92,12 +92,11 @@ describe.skipIf(NO_BROWSER !== "")("Explain and Rules", () => {
     }
   });
 
-  it("keeps the exit code for one source and a prefix, and warns that it covers only one end", async () => {
+  it("does not meet --expect-verdict allowed if a workload in the prefix denies the call", async () => {
     const question = ["web-1", "10.20.4.0/24", "8444/tcp", "--expect-verdict", "allowed"];
     expect(await shop.dev.run("explain", ...question)).toMatchObject({
-      code: 0,
+      code: 1,
       stdout: expect.stringMatching(/^MIXED/),
-      stderr: expect.stringContaining("outbound rules"),
     });
   });
 

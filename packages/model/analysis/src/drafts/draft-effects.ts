@@ -42,7 +42,9 @@ export function draftEffects(
   connections: readonly AskedConnection[],
 ): DraftEffects {
   const othersAt = (end: "from" | "to", local: FlowDirection) => {
-    const asked = new Set(connections.map(({ query }) => fleet.recordOf(query[end])?.id));
+    const asked = new Set(
+      connections.map(({ query }) => query[`${end}Holder`] ?? fleet.recordOf(query[end])?.id),
+    );
     if (end === "to") for (const { verdict } of connections) asked.add(verdict.destination ?? "");
     const covered = written.flatMap(({ direction, members, rules }) => {
       if (direction === local) return members;

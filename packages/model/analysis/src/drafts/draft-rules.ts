@@ -152,9 +152,9 @@ function toEndpoints(
 ): AskedConnection[] {
   const translation = asked.verdict.service && translate(configuration, fleet, asked.query);
   if (!translation) return [asked];
-  return translation.endpoints.map(({ address, port }) => {
+  return translation.endpoints.map(({ workload, address, port }) => {
     const { isThroughKubeProxy } = translation;
-    const query = { ...asked.query, to: address, port, isThroughKubeProxy };
+    const query = { ...asked.query, to: address, toHolder: workload, port, isThroughKubeProxy };
     const verdict = connectionVerdict(configuration, fleet, query);
     return { query, verdict, sourcePrefix: asked.sourcePrefix };
   });

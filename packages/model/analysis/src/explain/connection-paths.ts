@@ -45,6 +45,9 @@ export interface KnownConditions {
 export interface ConnectionQuery extends TrafficQuery, KnownConditions {
   readonly from: string;
   readonly to: string;
+  /** For an address that workloads share, the one to ask. Default: the most permissive one. */
+  readonly fromHolder?: string | undefined;
+  readonly toHolder?: string | undefined;
 }
 
 /** The addresses of both ends, and the ends that have rules. */

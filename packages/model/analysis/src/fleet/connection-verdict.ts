@@ -42,6 +42,7 @@ export function connectionVerdict(
       ...query,
       isThroughKubeProxy,
       to: target.address,
+      toHolder: target.workload,
       port: target.port,
     }),
   }));

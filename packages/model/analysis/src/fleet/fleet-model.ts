@@ -153,6 +153,21 @@ export class FleetModel {
     return this.#byName.get(hostRoute(name) ?? name) ?? [];
   }
 
+  /**
+   * Returns the workloads that share an address, such as a floating one. Empty unless there are several.
+   * A bridge's or a masqueraded guest's address does not count: it means one workload to each caller.
+   */
+  sharersOf(address: string): string[] {
+    const route = hostRoute(address);
+    if (route === undefined) return [];
+    const ids = this.find(route)
+      .filter(({ id, presence }) => presence !== "expired" && this.networkOwnerOf(id) === id)
+      .filter((each) => !isLocalRoute(each, route))
+      .filter(({ bridgeAddresses }) => !bridgeAddresses?.includes(bareAddress(route)))
+      .map(({ id }) => id);
+    return ids.length > 1 ? ids : [];
+  }
+
   /** Returns the record with this id, or that of a workload that has this address now. */
   recordOf(name: string): WorkloadRecord | undefined {
     const holders = this.find(name).filter(({ presence }) => presence !== "expired");

@@ -42,19 +42,24 @@ export function resolveQuestion(
   fleet: FleetModel,
   query: ConnectionQuery,
 ): Question {
-  const [from, source] = resolveEnd(fleet, query.from, query.to);
-  const [to, destination] = resolveEnd(fleet, query.to, query.from);
+  const [from, source] = resolveEnd(fleet, query.from, query.to, query.fromHolder);
+  const [to, destination] = resolveEnd(fleet, query.to, query.from, query.toHolder);
   return { ...query, configuration, fleet, from, to, source, destination };
 }
 
-function resolveEnd(fleet: FleetModel, name: string, other: string): [string, Question["source"]] {
+function resolveEnd(
+  fleet: FleetModel,
+  name: string,
+  other: string,
+  wanted = "",
+): [string, Question["source"]] {
   const route = hostRoute(name);
   if (route === undefined) {
     const lost = fleet.guests.get(name)?.lostRoutes ?? [];
     const addresses = [...fleet.find(name).flatMap(lastRoutesOf), ...lost];
     return [fleet.networkOwnerOf(name), lost.length === 0 ? undefined : { addresses }];
   }
-  const holder = holderOf(fleet, route, other);
+  const holder = fleet.sharersOf(route).includes(wanted) ? wanted : holderOf(fleet, route, other);
   if (holder === undefined) return [name, undefined];
   return [holder, { name: route, kind: "address", addresses: [route] }];
 }

@@ -21,7 +21,10 @@ export interface QuestionText {
 /** The answer to a question about one connection or many. */
 export interface Explanation {
   readonly question: Question;
-  /** True if it has one port, and both ends name one workload, address or domain. There is one group then. */
+  /**
+   * True if it has one port, and both ends name one workload, address or domain, unless the workloads that
+   * share an address get different verdicts. There is one group then.
+   */
   readonly isSingle: boolean;
   /** The verdict that all groups share, or `mixed`. */
   readonly verdict: GroupVerdict | "mixed";
@@ -102,11 +105,13 @@ export function explainQuestion(known: KnownFleet, text: QuestionText): Explanat
       ),
   );
   const hidden = to.kind === "one" ? to.hiddenService : undefined;
+  const isMixed = groups.some(({ verdict }) => verdict !== first.verdict);
+  const isSingle = from.kind === "one" && to.kind === "one" && target !== undefined && !isMixed;
   return {
     question,
-    isSingle: from.kind === "one" && to.kind === "one" && target !== undefined,
-    verdict: groups.every(({ verdict }) => verdict === first.verdict) ? first.verdict : "mixed",
-    groups,
+    isSingle,
+    verdict: isMixed ? "mixed" : first.verdict,
+    groups: isSingle ? [first] : groups,
     notes: [
       ...(target?.isTcpAssumed ? [`assuming TCP; for UDP, write ${target.traffic.port}/udp`] : []),
       ...(hidden

@@ -128,6 +128,8 @@ function toParties(
       query: {
         from: source.asked,
         to: destination.asked,
+        fromHolder: source.id,
+        toHolder: destination.id,
         interface: question.interface,
         ...target.traffic,
       },
@@ -157,14 +159,14 @@ function toService(
   const { to, target } = question;
   const service = new ServiceCalls(fleet.configuration, model, to.text);
   const connections: NamedConnection[] = [];
-  for (const { name: source, asked, prefix } of sources) {
+  for (const { name: source, asked, id, prefix } of sources) {
     try {
       for (const { workload, query } of service.from(asked, target?.traffic)) {
         connections.push({
           source,
           destination: workload,
           target: `${query.port}/${protocolName(query.protocol)}`,
-          query: { ...query, interface: question.interface },
+          query: { ...query, fromHolder: id, toHolder: workload, interface: question.interface },
           sourcePrefix: prefix,
         });
       }
@@ -208,6 +210,8 @@ function partiesOf(known: KnownFleet, end: QuestionEnd): Party[] {
     return select(known, end.text).map((id) => ({ name: id, asked: id, id }));
   if (end.kind !== "prefixes") {
     const { text } = end;
+    const sharers = model.sharersOf(text);
+    if (sharers.length > 0) return sharers.map((id) => ({ name: id, asked: text, id }));
     const id = parseNamedDestination(text) ? undefined : model.recordOf(text)?.id;
     return [{ name: text, asked: text, id }];
   }

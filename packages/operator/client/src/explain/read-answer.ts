@@ -1,12 +1,5 @@
 /** All that `explain` says about a question: the verdicts, the rules behind them, and a draft. */
-import {
-  type ConnectionVerdict,
-  connectionVerdict,
-  ExplainError,
-  type FleetModel,
-  policyTitle,
-  ruleLabel,
-} from "@ringwall/analysis";
+import { type ConnectionVerdict, policyTitle, ruleLabel } from "@ringwall/analysis";
 import { type Configuration, isClusterRuleset, type RulesetSpec } from "@ringwall/policy";
 import { readFleet } from "../fleet.ts";
 import type { Operator } from "../operator.ts";
@@ -23,8 +16,6 @@ export interface WholeAnswer {
   readonly configuration: Configuration;
   readonly explanation: Explanation;
   readonly overall: OverallVerdict;
-  /** For one source and one prefix, the verdict of the source's outbound rules alone. */
-  readonly ofSource: ConnectionVerdict | undefined;
   /** The descriptions of the rules and rulesets that the verdicts name. */
   readonly descriptions: ReadonlyMap<string, string>;
   /** The rulesets that a verdict's text calls by their descriptions already. */
@@ -46,7 +37,6 @@ export async function readAnswer(operator: Operator, text: QuestionText): Promis
     configuration,
     explanation,
     overall: overallVerdict(explanation),
-    ofSource: sourceVerdict(configuration, model, explanation),
     descriptions: new Map(
       examples.flatMap((each) => [...descriptionsOf(configuration.rulesets, each)]),
     ),
@@ -58,30 +48,19 @@ export async function readAnswer(operator: Operator, text: QuestionText): Promis
   };
 }
 
-function overallVerdict({ groups }: Explanation): OverallVerdict {
+function overallVerdict({ groups, isSingle }: Explanation): OverallVerdict {
+  const single = isSingle ? groups[0]?.example : undefined;
+  if (single?.allowed)
+    return isDeniedAtSomeAddress(single) ? { allowed: false, mayPass: true } : { allowed: true };
   const allowed = groups.every(({ verdict, example }) => example?.allowed && verdict !== "partial");
   const isDenied = groups.every(({ verdict }) => verdict === "denied" || verdict === "cut-off");
   return { allowed, ...(!allowed && !isDenied && { mayPass: true }) };
 }
 
-/**
- * For one source and one prefix, released programs rely on JSON fields and an exit code that describe
- * only the source's outbound rules. Returns that verdict, if the question has this form.
- */
-function sourceVerdict(
-  configuration: Configuration,
-  model: FleetModel,
-  { question: { from, to, target, interface: arrival } }: Explanation,
-): ConnectionVerdict | undefined {
-  if (from.kind !== "one" || to.kind !== "prefixes" || to.prefixes.length > 1 || !target)
-    return undefined;
-  try {
-    const query = { from: from.text, to: to.text, interface: arrival, ...target.traffic };
-    return connectionVerdict(configuration, model, query);
-  } catch (error) {
-    if (error instanceof ExplainError) return undefined;
-    throw error;
-  }
+/** True if an enforced end allows a connection only between some of the ends' addresses. */
+function isDeniedAtSomeAddress({ mode, uncovered, outbound }: ConnectionVerdict): boolean {
+  const isEnforced = mode === "enforced" || outbound?.mode === "enforced";
+  return isEnforced && uncovered.length + (outbound?.uncovered.length ?? 0) > 0;
 }
 
 /** Returns the descriptions of the rules that a verdict names and of their rulesets, by name. */

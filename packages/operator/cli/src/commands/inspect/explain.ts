@@ -26,8 +26,7 @@ interface ExplainOptions {
 /** Exit code when the verdict differs from `--expect-verdict`. */
 const EXIT_UNEXPECTED_VERDICT = 1;
 
-const ONLY_OUTBOUND =
-  "for one source and a prefix, --expect-verdict checks only the source's outbound rules; the verdict differs for some addresses";
+const ONLY_SOME_ADDRESSES = "some addresses are denied; name one to expect a verdict";
 
 /** `ringwall explain`. */
 export function explainCommand(context: CommandContext): Command {
@@ -56,7 +55,7 @@ export function explainCommand(context: CommandContext): Command {
     .addOption(
       new Option(
         "--expect-verdict <verdict>",
-        "exit with 1 if the verdict of any connection differs or is in doubt; for one source and a prefix, checks only outbound rules",
+        "exit with 1 if the verdict of any connection differs or is in doubt",
       ).choices(["allowed", "denied"]),
     )
     .hook("preSubcommand", (explain) => {
@@ -108,17 +107,14 @@ async function explain(
     target: question.target?.text ?? formatTargets(question.ranges ?? []),
   };
   const single = isSingle ? groups[0]?.example : undefined;
-  const detailed = single ?? answer.ofSource;
-  const verdict = detailed ?? overall;
-  if (!single && meets(verdict, options) && !meets(overall, options)) out.note(ONLY_OUTBOUND);
+  if (options.expectVerdict && single?.allowed && !overall.allowed) out.note(ONLY_SOME_ADDRESSES);
   const groupsJson = groups.map(({ example, ...group }) => ({
     ...group,
     ...(example && { example: withoutCause(example) }),
   }));
   const document = {
     ...asked,
-    ...(detailed === undefined && overall),
-    ...(detailed && withoutCause(detailed)),
+    ...(single ? withoutCause(single) : overall),
     ...(descriptions.size > 0 && { descriptions }),
     verdict: explanation.verdict,
     ...(open ? { open } : !isSingle && { groups: groupsJson }),
@@ -143,7 +139,7 @@ async function explain(
       at === 0 || lines.length === 0 ? lines : ["", ...lines],
     );
   });
-  return verdict;
+  return overall;
 }
 
 /** Leaves out `cause`, which only repeats a part of `reason`. */

@@ -108,7 +108,7 @@ kernelSuite("outbound flows", () => {
       { to: "10.1.0.3", target: "443/tcp", open: 1, answer: "ANSWERED" },
       { to: "db-1", target: "5432/tcp", connections: 1, verdict: "ALLOWED", answer: "ANSWERED" },
       { to: "10.1.0.3", target: "81/tcp", answer: "UNANSWERED" },
-      { to: "10.1.0.3", target: "protocol 47", protocol: "gre" },
+      { to: "10.1.0.3", target: "gre" },
     ]);
 
     const suggested = await plane.ringwall(["suggest", "role=web", "--outbound"]);

@@ -105,7 +105,7 @@ describe("ringwall quarantine", () => {
       notCut: {
         notEnforced: ["lab-1", "web-2"],
         alwaysAccept: [{ traffic: "tcp/22", workloads: ["db-1", "web-1"] }],
-        establishedConnections: true,
+        keepConnections: ["web-1"],
       },
     });
     const denied = { action: "deny", peers: ["10.30.0.1/32"] };

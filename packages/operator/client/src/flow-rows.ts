@@ -2,19 +2,11 @@ import {
   type FlowDirection,
   namesText,
   type ObservedFlow,
-  protocolOf,
-  recordedPort,
   type Source,
   targetText,
 } from "@ringwall/analysis";
 import { authoredIdOf, CLOSED_IN, CLOSED_OUT } from "@ringwall/policy";
-import {
-  FlowAnswer,
-  FlowVerdict,
-  Protocol,
-  protocolName,
-  protocolOfIpNumber,
-} from "@ringwall/wire";
+import { FlowAnswer, FlowVerdict } from "@ringwall/wire";
 import { enumName } from "./enum-name.ts";
 
 /**
@@ -31,8 +23,6 @@ export interface FlowRow {
   readonly otherHolders?: readonly string[];
   readonly to: string;
   readonly target: string;
-  /** The name of a protocol that `target` gives as a number. */
-  readonly protocol?: string;
   readonly connections: number;
   readonly open: number;
   readonly last: string;
@@ -53,7 +43,6 @@ export function toFlowRows(
 ): readonly FlowRow[] {
   const rows = new Map<string, FlowRow>();
   for (const flow of [...flows].sort((a, b) => a.lastS - b.lastS)) {
-    const target = targetJson(flow.protocol, flow.port);
     const remote = formatSource(flow.source);
     const [from, to] = direction === "inbound" ? [remote, workload] : [workload, remote];
     const key = flowRowKey(flow);
@@ -67,7 +56,7 @@ export function toFlowRows(
     rows.set(key, {
       from,
       to,
-      ...target,
+      target: targetText(flow.protocol, flow.port),
       addresses: [...new Set([...addresses, flow.source.cidr])],
       ...(flow.source.names && { names: flow.source.names }),
       ...(others.length > 0 && { otherHolders: [...new Set(others)] }),
@@ -85,7 +74,7 @@ export function toFlowRows(
 
 /** Returns the key that a workload's flows share if they belong to one row. */
 export function flowRowKey({ source, protocol, port }: ObservedFlow): string {
-  return rowKey(formatSource(source), targetJson(protocol, port).target, source.names);
+  return rowKey(formatSource(source), targetText(protocol, port), source.names);
 }
 
 /** Returns `flowRowKey` of a row's flows. A name's addresses share a row. */
@@ -111,21 +100,4 @@ function formatSource({ cidr, party, names }: Source): string {
 /** Formats Unix seconds as an ISO 8601 time. */
 export function secondsToIso(seconds: number): string {
   return new Date(seconds * 1000).toISOString();
-}
-
-/**
- * Converts a flow's protocol and port to JSON fields. Except for ICMP, a flow without a port has
- * `target: "protocol 112"`, which scripts rely on, and its name in `protocol`.
- */
-export function targetJson(
-  ipProtocol: number,
-  port: number,
-): { readonly target: string; readonly protocol?: string } {
-  if (recordedPort(ipProtocol, port) !== undefined || protocolOf(ipProtocol) === Protocol.ICMP) {
-    return { target: targetText(ipProtocol, port) };
-  }
-  return {
-    target: `protocol ${ipProtocol}`,
-    protocol: protocolName(protocolOfIpNumber(ipProtocol)),
-  };
 }

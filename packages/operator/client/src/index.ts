@@ -98,7 +98,6 @@ export {
   flowRowKey,
   rowKey,
   secondsToIso,
-  targetJson,
   toFlowRows,
 } from "./flow-rows.ts";
 export { type FlowSummaryQuery, readFlowSummary } from "./flow-summary.ts";

@@ -17,7 +17,7 @@ export function flowTable(out: Out, rows: readonly FlowRow[], outbound = false):
     [
       { title: "FROM", cell: ({ from }) => paint.bold(from) },
       { title: "TO", cell: ({ to }) => paint.bold(to) },
-      { title: "PORT", cell: ({ target, protocol }) => protocol ?? target },
+      { title: "PORT", cell: ({ target }) => target },
       { title: "CONNECTIONS", cell: connectionsText, align: "right" },
       LAST_SEEN,
       {

@@ -7,7 +7,6 @@ import {
   type FlowImpact,
   namesText,
   type ObservedTraffic,
-  targetJson,
   targetText,
 } from "@ringwall/client";
 import { type BrokenFlow, FlowCheckVerdict, type FlowParty } from "@ringwall/wire";
@@ -100,7 +99,7 @@ export function flowVerdictJson({ answer, sinceS, untilS }: FlowImpact) {
     ...(each.outbound
       ? { caller: each.workload, outbound: true, destination: partyText(each) }
       : { caller: partyText(each) }),
-    ...targetJson(each.flow?.protocol ?? 0, each.flow?.port ?? 0),
+    target: targetText(each.flow?.protocol ?? 0, each.flow?.port ?? 0),
     connections: Number(each.flow?.connections ?? 0),
     last: isoOf(Number(each.flow?.lastUnixS ?? 0)),
   });

@@ -12,7 +12,7 @@ import {
   count,
   isAggregated,
   namesText,
-  targetJson,
+  targetText,
   type WithLeftOut,
 } from "@ringwall/client";
 import {
@@ -154,12 +154,12 @@ export function flowsJson(flows: readonly ListedFlow[]) {
 function flowJson({ workload, direction, flow: { source, protocol, port } }: ListedFlow) {
   const remote = source.party.workload || namesText(source.names) || source.cidr;
   const [from, to] = direction === "inbound" ? [remote, workload] : [workload, remote];
-  return { from, to, ...targetJson(protocol, port) };
+  return { from, to, target: targetText(protocol, port) };
 }
 
 function flowText(flow: ListedFlow): string {
-  const { from, to, target, protocol } = flowJson(flow);
-  return `${from} → ${to}  ${protocol ?? target}`;
+  const { from, to, target } = flowJson(flow);
+  return `${from} → ${to}  ${target}`;
 }
 
 function section(heading: string, texts: readonly string[]): string[] {

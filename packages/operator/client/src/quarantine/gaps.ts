@@ -65,8 +65,6 @@ export interface QuarantineGaps {
   readonly hostsWithAllowedGuests: readonly string[];
   /** Quarantined workloads at which no agent is known to cut open connections. */
   readonly keepConnections: readonly string[];
-  /** True if `keepConnections` is not empty. */
-  readonly establishedConnections: boolean;
 }
 
 /**
@@ -155,7 +153,6 @@ export function findQuarantineGaps(
       .filter((each) => allowsOwnGuests(records, each))
       .map(({ workload }) => workload),
     keepConnections,
-    establishedConnections: keepConnections.length > 0,
   };
 }
 

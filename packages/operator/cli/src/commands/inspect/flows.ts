@@ -13,7 +13,7 @@ import {
   recorderNeedsFleet,
   ruleNames,
   secondsToIso,
-  targetJson,
+  targetText,
   toFlowRows,
   unwrapResponse,
 } from "@ringwall/client";
@@ -182,7 +182,7 @@ async function listFlowGroups(session: Session, request: FlowRequest, keys: stri
   const rows = answer.groups.map((group) => ({
     callers: group.caller,
     called: group.callee,
-    ...targetJson(group.protocol, group.port),
+    target: targetText(group.protocol, group.port),
     connections: group.connections,
     notAllowed: group.notAllowed,
     last: secondsToIso(Number(group.lastUnixS)),
@@ -203,7 +203,7 @@ async function listFlowGroups(session: Session, request: FlowRequest, keys: stri
         [
           { title: "FROM", cell: ({ callers }) => out.paint.bold(names(callers)) },
           { title: "TO", cell: ({ called }) => out.paint.bold(names(called)) },
-          { title: "PORT", cell: ({ target, protocol }) => protocol ?? target },
+          { title: "PORT", cell: ({ target }) => target },
           { title: "CONNECTIONS", cell: ({ connections }) => `${connections}`, align: "right" },
           {
             title: "NOT ALLOWED",

@@ -201,7 +201,7 @@ export function tableRows(
       isPeerWorkload: peers.has(key),
       ...(row.names && { names: row.names }),
       addresses: row.addresses,
-      port: row.protocol ?? row.target,
+      port: row.target,
       verdict: isNotAllowed ? denial : (VERDICTS[row.verdict] ?? "unknown"),
       isNotAllowed,
       rule: row.deniedBy ?? row.allowedBy ?? "",

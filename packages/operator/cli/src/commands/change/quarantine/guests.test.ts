@@ -140,12 +140,11 @@ it("marks only as many whole addresses as fit in an attribute", () => {
 
 it("names an old agent, and says that its guest keeps open connections", () => {
   const old = { facts: { backend: "nftables" } };
-  expect(gapsOf("vm")).toMatchObject({ oldAgents: [], establishedConnections: false });
+  expect(gapsOf("vm")).toMatchObject({ oldAgents: [], keepConnections: [] });
   expect(gapsOf("vm", { node: old })).toMatchObject({ oldAgents: ["node"], keepConnections: [] });
   expect(gapsOf("vm", { hv: old })).toMatchObject({
     oldAgents: ["hv"],
     keepConnections: ["vm"],
-    establishedConnections: true,
   });
 });
 

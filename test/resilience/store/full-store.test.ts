@@ -327,7 +327,7 @@ async function uploadUntilRefused({ plane }: Ground): Promise<void> {
     const data = randomBytes(size);
     const request = { sha256: hash("sha256", data, "buffer"), count: 1, data };
     const { error } = await api(plane.bus).call("config.blob", request, { timeoutMs: ANSWER_MS });
-    if (error?.message.includes("the store is full")) size /= 2;
+    if (error?.isStoreFull) size /= 2;
     else if (error !== undefined) expect(error.code, error.message).toBe("unavailable");
   }
 }
@@ -392,7 +392,9 @@ async function prepareIncident(ground: Ground): Promise<() => Promise<void>> {
     let hosts = 0;
     const admit = async () =>
       (await plane.ringwall(["workload", "admit", `db-${++hosts}0`])).stderr;
-    await expect.poll(admit, { timeout: 60_000 }).toMatch(/the store is full/);
+    await expect
+      .poll(admit, { timeout: 60_000 })
+      .toMatch(/the store is full.*raise the storage limit/s);
     await plane.must(["agent", "revoke", "web"]);
     await letsIn(ground, CLIENTS.slice(1));
     await plane.must(["quarantine", "web", "--release"]);

@@ -22,4 +22,12 @@ describe("apiFailure", () => {
     expect(failure("config.blob", "not_found").details.hint).toBeUndefined();
     expect(failure("policy.get", "unavailable").details.hint).toContain("ringwall status");
   });
+
+  it("recognizes a full store by its field, not by its message", () => {
+    const hintOf = (fields: { message?: string; isStoreFull?: boolean }) =>
+      apiFailure("config.commit", create(ApiErrorSchema, { code: "unavailable", ...fields }))
+        .details.hint;
+    expect(hintOf({ isStoreFull: true })).toContain("raise the storage limit");
+    expect(hintOf({ message: "the store is full" })).toContain("which service is missing");
+  });
 });

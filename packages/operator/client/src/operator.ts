@@ -1,5 +1,4 @@
 import { OperatorError, type OperatorErrorCode, type OperatorErrorDetails } from "@ringwall/basics";
-import { isStoreFullError } from "@ringwall/streams";
 import type {
   ApiError,
   CallName,
@@ -84,7 +83,7 @@ const HINT_OF_MISSING: Readonly<Record<string, string>> = {
 function hintOf(verb: string, error: ApiError): string | undefined {
   const { code } = error;
   if (code === "not_found") return HINT_OF_MISSING[verb];
-  return isStoreFullError(error)
+  return error.isStoreFull
     ? "raise the storage limit of NATS; `ringwall doctor` shows which limit is reached"
     : HINT_OF_API[code];
 }

@@ -66,7 +66,7 @@ export {
   type StoredStatusPage,
 } from "./status/status-row.ts";
 export { StatusView } from "./status/status-view.ts";
-export { isStoreFullError, STORE_FULL } from "./store-full.ts";
+export { STORE_FULL } from "./store-full.ts";
 export { storedAtMs } from "./stored-at.ts";
 export * from "./streams.ts";
 export { encodeCheckpointParts } from "./versions/checkpoint-parts.ts";

@@ -38,6 +38,7 @@ export interface Refusal {
   readonly kind: "refused";
   readonly code: RefusalCode;
   readonly message: string;
+  readonly isStoreFull?: true;
   readonly problems: readonly RowProblem[];
 }
 

@@ -1,3 +1,4 @@
+import type { EffectFailed } from "@ringwall/actor";
 import type { RowProblem } from "@ringwall/wire";
 import { type Refusal, refused } from "../reports/report.ts";
 import type { Operation, Result } from "./operation.ts";
@@ -61,8 +62,11 @@ export function completeJobs(
 }
 
 /** Fails jobs as `unavailable`: they are not known to be stored, and may be retried. */
-export function refuseJobs(jobs: readonly Job[], why: string): void {
+export function refuseJobs(jobs: readonly Job[], cause: string | EffectFailed): void {
+  const why = typeof cause === "string" ? cause : cause.message;
+  const isStoreFull = typeof cause !== "string" && cause.code === "full";
   for (const job of jobs) {
-    job.settle(refused("unavailable", `${job.id} was not written: ${why}; try again`));
+    const refusal = refused("unavailable", `${job.id} was not written: ${why}; try again`);
+    job.settle({ ...refusal, ...(isStoreFull && { isStoreFull }) });
   }
 }

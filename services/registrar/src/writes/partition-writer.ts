@@ -163,10 +163,7 @@ export class PartitionWriter {
     const { tasks, moment } = this.#host.context;
     const job = { sinceMs: moment().monotonicMs, ...request };
     if (!this.#isOwned || this.#failure !== undefined) {
-      refuseJobs(
-        [job],
-        this.#failure?.message ?? "this registrar is not handling this workload right now",
-      );
+      refuseJobs([job], this.#failure ?? "this registrar is not handling this workload right now");
     } else if (this.#queue.add(job)) {
       tasks.signal(this.#signal);
     } else {
@@ -316,7 +313,7 @@ export class PartitionWriter {
     if (!(error instanceof EffectFailed)) throw error;
     if (error.code !== "fence-lost") {
       this.#failure = error;
-      refuseJobs(this.#queue.drain(), error.message);
+      refuseJobs(this.#queue.drain(), error);
       yield* pause(RETRY_MS * (1 + this.#host.context.moment().random()));
       this.#failure = undefined;
     }
@@ -403,7 +400,7 @@ export class PartitionWriter {
     }
     // Backing off would also refuse the revocations for which a full store has room.
     if (error.code === "full") {
-      refuseJobs(jobs, error.message);
+      refuseJobs(jobs, error);
       return;
     }
     if (error.code === "too-large") {
@@ -415,7 +412,7 @@ export class PartitionWriter {
     if (error.code === "fence-lost") {
       this.#queue.putBack(jobs);
     } else {
-      refuseJobs(jobs, error.message);
+      refuseJobs(jobs, error);
     }
     throw error;
   }

@@ -168,9 +168,9 @@ function someOthers(workloads: ReadonlySet<string>, id: string): string[] {
 }
 
 function answer(settlement: JobOutcome) {
-  return settlement.kind === "done"
-    ? { revision: BigInt(settlement.revision) }
-    : { error: { code: settlement.code, message: settlement.message } };
+  if (settlement.kind === "done") return { revision: BigInt(settlement.revision) };
+  const { code, message, isStoreFull = false } = settlement;
+  return { error: { code, message, isStoreFull } };
 }
 
 /** Returns the last refusal if there is one, or else the highest revision. */

@@ -1,5 +1,4 @@
 import { type Api, BusError } from "@ringwall/bus/client";
-import { STORE_FULL } from "@ringwall/streams";
 import type { CallName } from "@ringwall/wire";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { CallRepeater } from "./call-repeater.ts";
@@ -62,7 +61,7 @@ describe("the CLI on a cluster", () => {
 
   it.each([
     ["workload.admit", refusal("held")],
-    ["workload.admit", refusal("unavailable", STORE_FULL)],
+    ["workload.admit", { error: { code: "unavailable", message: "no room", isStoreFull: true } }],
     ["token.create", new BusError("denied", "no permission")],
     ["flow.list", NO_RESPONDERS],
   ] as const)("does not repeat %s after a lasting failure", async (verb, outcome) => {

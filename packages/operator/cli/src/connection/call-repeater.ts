@@ -4,7 +4,6 @@ import { backoffMs, OperatorError } from "@ringwall/basics";
 import { type Api, BusError, type Outage } from "@ringwall/bus/client";
 import type { CallOptions } from "@ringwall/client";
 import { hasFlag } from "@ringwall/keys";
-import { isStoreFullError } from "@ringwall/streams";
 import type { ApiError, CallName, CallRequestInit, CallResponse } from "@ringwall/wire";
 
 /** Longer than a cluster needs to notice a lost server, elect leaders and move the partitions. */
@@ -130,10 +129,13 @@ function setbackOf(attempt: Attempt<object>): Setback | undefined {
     return { kind, message: error.message };
   }
   const { error, result }: AnyResponse = attempt.answer;
-  const { code, message = "" } =
-    error ?? (result?.case === "error" ? result.value : undefined) ?? {};
+  const {
+    code,
+    message = "",
+    isStoreFull,
+  } = error ?? (result?.case === "error" ? result.value : undefined) ?? {};
   if (code === "stale-request") return { kind: "stale", message };
-  const isTransient = code === "unavailable" && !isStoreFullError({ code, message });
+  const isTransient = code === "unavailable" && !isStoreFull;
   return isTransient ? { kind: "unanswered", message } : undefined;
 }
 

@@ -151,7 +151,10 @@ export class Operations {
     }
   }
 
-  #reportError(operation: CallName, error: unknown): [code: string, message: string] {
+  #reportError(
+    operation: CallName,
+    error: unknown,
+  ): [code: string, message: string, isStoreFull: boolean] {
     const { context, failed } = this.#deps;
     const code = error instanceof ApiFailure ? error.code : "unavailable";
     const message = messageOf(error);
@@ -166,7 +169,7 @@ export class Operations {
         stack: report.frames.join("\n"),
       });
     }
-    return [code, message];
+    return [code, message, error instanceof EffectFailed && error.code === "full"];
   }
 }
 
@@ -175,8 +178,9 @@ function failure<Name extends CallName>(
   name: Name,
   code: string,
   message: string,
+  isStoreFull = false,
 ): CallResponseInit<Name> {
-  const error = { code, message };
+  const error = { code, message, isStoreFull };
   const { field }: DescMessage = CALLS[name].response;
   const result = field.error?.oneof?.localName;
   // The generic response type cannot express that every response has one of these two shapes.

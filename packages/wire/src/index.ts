@@ -125,12 +125,9 @@ export {
   sourceDropsView,
 } from "./source-drops.ts";
 export {
-  DUPLICATE_DETAIL,
-  decodeReason,
   encodeReason,
   enforcesLatestPolicy,
   leavesPolicyIncomplete,
-  NOT_ENFORCED_DETAIL,
   PROBLEM_REASONS,
   type ReasonFields,
 } from "./status-reason.ts";

@@ -1,18 +1,12 @@
 import { ProblemKind } from "./gen/ringwall/v1/session_pb.ts";
 import { AgentState, StatusReason, type WorkloadStatus } from "./gen/ringwall/v1/status_pb.ts";
 
-/** Start of `WorkloadStatus.detail` for `StatusReason.DUPLICATE`. */
-export const DUPLICATE_DETAIL = "copied: refusing a second agent at";
-
-/** Start of `WorkloadStatus.detail` for `StatusReason.NOT_ENFORCED`. */
-export const NOT_ENFORCED_DETAIL = "not enforced:";
-
-/** Older gateways send only these prefixes, and older readers match them. They must not change. */
+/** How `WorkloadStatus.detail` starts for each reason. Programs read `reason` instead. */
 const PREFIXES: ReadonlyMap<StatusReason, string> = new Map([
   [StatusReason.AGENT_TOO_OLD, "agent too old:"],
   [StatusReason.PARKED, "parked:"],
-  [StatusReason.NOT_ENFORCED, NOT_ENFORCED_DETAIL],
-  [StatusReason.DUPLICATE, DUPLICATE_DETAIL],
+  [StatusReason.NOT_ENFORCED, "not enforced:"],
+  [StatusReason.DUPLICATE, "copied: refusing a second agent at"],
   [StatusReason.NAMES_NOT_LEARNED, "names not learned:"],
   [StatusReason.BRIDGES_NOT_CUT, "bridges not cut:"],
   [StatusReason.CONNECTIONS_NOT_ENDED, "connections not ended:"],
@@ -61,27 +55,11 @@ export function leavesPolicyIncomplete(kind: ProblemKind): boolean {
 /** The fields of a status that say why the workload is in its state. */
 export type ReasonFields = Pick<WorkloadStatus, "reason" | "cause" | "detail">;
 
-/** Returns the fields for a reason, including the sentence for people and older readers. */
+/** Returns the fields for a reason, including the sentence for people. */
 export function encodeReason(reason: StatusReason, text: string): ReasonFields {
   const prefix = PREFIXES.get(reason);
   if (prefix !== undefined) return { reason, cause: text, detail: `${prefix} ${text}` };
   return { reason: text === "" ? StatusReason.UNSPECIFIED : reason, cause: "", detail: text };
-}
-
-/**
- * Returns the reason of a status from a gateway of any release, never UNSPECIFIED. If the code is
- * missing or unknown to this build, the sentence decides.
- */
-export function decodeReason(
-  status: Partial<ReasonFields> | undefined,
-): Pick<ReasonFields, "reason" | "cause"> {
-  const { reason = StatusReason.UNSPECIFIED, cause = "", detail = "" } = status ?? {};
-  if (reason === StatusReason.OTHER || PREFIXES.has(reason)) return { reason, cause };
-  for (const [code, prefix] of PREFIXES) {
-    if (detail.startsWith(prefix))
-      return { reason: code, cause: detail.slice(prefix.length).trim() };
-  }
-  return { reason: StatusReason.OTHER, cause: "" };
 }
 
 /** True if the workload has confirmed that all of its latest policy is in force. */
@@ -89,5 +67,5 @@ export function enforcesLatestPolicy(
   status: (Pick<WorkloadStatus, "state"> & Partial<ReasonFields>) | undefined,
 ): boolean {
   if (status?.state !== AgentState.DEGRADED) return status?.state === AgentState.SYNCED;
-  return WHOLLY_IN_FORCE.has(decodeReason(status).reason);
+  return WHOLLY_IN_FORCE.has(status.reason);
 }

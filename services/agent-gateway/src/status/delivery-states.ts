@@ -2,7 +2,6 @@ import { WIDE_SETS_ID } from "@ringwall/rendered";
 import { partitionOf, type StatusRow } from "@ringwall/streams";
 import {
   AgentState,
-  decodeReason,
   encodeReason,
   failsToEnforce,
   isUnsupportedAgent,
@@ -169,7 +168,7 @@ export class DeliveryStates {
     if (entry === undefined || told === undefined) {
       return offlineStatus(workload, this.hostOf(workload), head);
     }
-    const status = { ...told, ...(told.detail !== "" && decodeReason(told)) };
+    const status = { ...told };
     status.headVersion = BigInt(head.version);
     status.epoch = head.epoch;
     status.state = this.#stateWithSets(workload, status.state);

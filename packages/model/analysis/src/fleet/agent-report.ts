@@ -1,7 +1,6 @@
 /** How the agent at one end of a connection departs from that end's rules. */
 import { ALL_PORTS, formatTargets, type PortRange } from "@ringwall/policy";
 import {
-  decodeReason,
   icmpPorts,
   isUnsupportedAgent,
   notEnforcingCause,
@@ -62,7 +61,7 @@ export function agentReport(question: Question, end: End, id: string): AgentRepo
     const caveat = `${record?.host}, the host of ${id}, is offline, so this may still pass`;
     return { end, isInDoubt: true, gaps: [gap("host-offline", caveat)] };
   }
-  const isFrozen = decodeReason(status).reason === StatusReason.AGENT_TOO_OLD;
+  const isFrozen = status?.reason === StatusReason.AGENT_TOO_OLD;
   const unsupported = unsupportedAgentGap(fleet, id);
   const isInDoubt = isFrozen || unsupported !== undefined;
   const gaps: VerdictGap[] = [];

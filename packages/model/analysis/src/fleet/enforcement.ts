@@ -1,7 +1,6 @@
 /** Whether an agent enforces a workload: its own agent, or that of its host. */
 import {
   AgentState,
-  decodeReason,
   describeSourceDrops,
   readHostFacts,
   StatusReason,
@@ -46,8 +45,7 @@ export function hasNoPolicy(
 
 /** Returns a guest's host's reason for not enforcing it, if it has given one. */
 export function notEnforcedReason(status: WorkloadStatus | undefined): string | undefined {
-  const { reason, cause } = decodeReason(status);
-  return reason === StatusReason.NOT_ENFORCED ? cause : undefined;
+  return status?.reason === StatusReason.NOT_ENFORCED ? status.cause : undefined;
 }
 
 /**

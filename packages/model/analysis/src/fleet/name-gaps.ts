@@ -2,7 +2,7 @@
 
 import { isIpv6 } from "@ringwall/addresses";
 import { effectiveWorkloads } from "@ringwall/policy";
-import { decodeReason, StatusReason } from "@ringwall/wire";
+import { StatusReason } from "@ringwall/wire";
 import { ANY_PATTERN, hasDomainRules } from "../connections/conditions.ts";
 import {
   EVERY_PREFIX,
@@ -31,7 +31,7 @@ export function withNameGaps(question: Question, decide: Decide): ConnectionVerd
 function withLearningProblem(question: Question, decide: Decide): ConnectionVerdict {
   const verdict = decide(question);
   const { workload = "" } = verdict.outbound ?? {};
-  const { reason, cause } = decodeReason(question.fleet.statuses.get(workload));
+  const { reason, cause } = question.fleet.statuses.get(workload) ?? {};
   if (reason !== StatusReason.NAMES_NOT_LEARNED || !verdict.allowed) return verdict;
   if (decide({ ...question, names: [] }).allowed) return verdict;
   const message = `the agent of ${workload} does not learn every name, so this may be denied: ${cause}`;

@@ -1,4 +1,4 @@
-import { AgentState, decodeReason, type WorkloadStatus } from "@ringwall/wire";
+import { AgentState, type WorkloadStatus } from "@ringwall/wire";
 
 /**
  * Returns a text that changes with each part of a status that a verdict can depend on. It leaves out
@@ -8,7 +8,6 @@ export function verdictInputsOf(status: WorkloadStatus): string {
   const { state, headVersion, ackedVersion, ackedDigest, session, hostSession } = status;
   const inputs: Partial<Record<keyof WorkloadStatus, unknown>> = {
     ...status,
-    ...decodeReason(status),
     state: state === AgentState.PENDING ? AgentState.SYNCED : state,
     headVersion: headVersion > 0n,
     ackedVersion: ackedVersion > 0n,

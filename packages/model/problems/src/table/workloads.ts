@@ -4,7 +4,6 @@ import { count } from "@ringwall/basics";
 import {
   Absence,
   AgentState,
-  decodeReason,
   type NotEnforcingCause,
   StatusReason,
   type WorkloadRecord,
@@ -132,7 +131,7 @@ export const WORKLOAD_PROBLEMS = {
     topic: "DEGRADED",
     find: (facts) =>
       inState(facts, AgentState.DEGRADED)
-        .filter((agent) => !OWN_ROWS.has(decodeReason(agent).reason))
+        .filter(({ reason }) => !OWN_ROWS.has(reason))
         .map((agent) => agentFinding(agent)),
     remedy: "fix that cause; the runbook explains each under RingwallHostDegraded",
     alert: "host-degraded",
@@ -239,9 +238,9 @@ function degraded(
   describe: (cause: string) => string,
 ): Finding[] {
   return inState(facts, AgentState.DEGRADED).flatMap((agent) => {
-    const { reason, cause } = decodeReason(agent);
+    const { reason, cause } = agent;
     if (reason !== wanted) return [];
-    return agentFinding(agent, agent.cause === undefined ? agent.detail : describe(cause));
+    return agentFinding(agent, cause === undefined ? agent.detail : describe(cause));
   });
 }
 

@@ -37,6 +37,7 @@ import {
   withContainerSubnets,
 } from "@ringwall/wire";
 import { decodeInput } from "../input/read-input.ts";
+import { upgradeSnapshot } from "./old-snapshots.ts";
 import { readSnapshotHistory } from "./snapshot-history.ts";
 
 /** Exports all workloads and the live tree to a snapshot file. Returns the workload count. */
@@ -119,7 +120,7 @@ export class SnapshotOperator implements Operator {
     try {
       const text = decodeInput(file, await readFile(file));
       return new SnapshotOperator(
-        fromJsonString(EstateFileSchema, text, { ignoreUnknownFields: true }),
+        upgradeSnapshot(fromJsonString(EstateFileSchema, text, { ignoreUnknownFields: true })),
       );
     } catch (error) {
       throw new OperatorError(

@@ -1,7 +1,6 @@
 import { OperatorError } from "@ringwall/basics";
 import {
   type ConfigTree,
-  commitsNewestFirst,
   idOf,
   listLastApplies,
   listWrittenOwners,
@@ -12,18 +11,16 @@ import {
 } from "@ringwall/client";
 import { type Ledger, type LiveTrees, Owners } from "@ringwall/declared";
 import type { TreeFile } from "@ringwall/policy";
-import { type CommitSummary, toHex } from "@ringwall/wire";
+import type { CommitSummary } from "@ringwall/wire";
 import type { Session } from "../session.ts";
 import { effectiveContent } from "./file-keys.ts";
-import { fetchLedger, runIdAfter } from "./live-snapshot.ts";
+import { fetchLedger } from "./live-snapshot.ts";
 
 /** A repo's last apply. The repo's name is the ledger's `gateway`. */
 export interface AppliedRepo {
   readonly ledger: Ledger;
-  /** Undefined if the history is not available, as in a snapshot from an older release. */
+  /** Undefined if a snapshot file has no history. */
   readonly commit: CommitSummary | undefined;
-  /** True if the control plane knows only its latest ledger, and so cannot have a second repo. */
-  readonly isOnlyPossible?: boolean;
 }
 
 /** Returns the last apply of each repo up to a commit. */
@@ -37,29 +34,13 @@ export async function readAppliedRepos(
   }));
 }
 
-/** Like `readAppliedRepos` for the head, also on a version-keeper or snapshot before 0.7.0. */
+/** Like `readAppliedRepos` for the head. */
 export async function readLiveRepos(
   operator: Operator,
   { commit, ledgerSha256 }: ConfigTree,
 ): Promise<AppliedRepo[]> {
   if (commit === undefined || ledgerSha256.length === 0) return [];
-  const repos = await readAppliedRepos(operator, idOf(commit));
-  if (repos.length > 0) return repos;
-  const ledger = await fetchLedger(operator, ledgerSha256);
-  return [{ ledger, commit: await findWriter(operator, ledger), isOnlyPossible: true }];
-}
-
-/** A ledger's `runId` names the parent of the commit that wrote it. */
-async function findWriter(
-  operator: Operator,
-  { runId }: Ledger,
-): Promise<CommitSummary | undefined> {
-  let newer: CommitSummary | undefined;
-  for await (const commit of commitsNewestFirst(operator)) {
-    if (toHex(idOf(commit)) === runId) return newer;
-    newer = commit;
-  }
-  return runId === runIdAfter(undefined) ? newer : undefined;
+  return readAppliedRepos(operator, idOf(commit));
 }
 
 /**

@@ -119,7 +119,7 @@ export function commitName(commit: CommitSummary): string {
 /** The `runId` of an apply that made the first commit, which has no parent. */
 const FIRST_RUN = "first";
 
-/** Returns the `runId` for an apply on top of `commit`. Older CLIs find the apply by it. */
+/** Returns the `runId` for an apply on top of `commit`. It tells two applies of the same files apart. */
 export function runIdAfter(commit: CommitSummary | undefined): string {
   return commit === undefined ? FIRST_RUN : toHex(idOf(commit));
 }

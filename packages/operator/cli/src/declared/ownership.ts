@@ -36,8 +36,7 @@ export interface OwnershipOptions {
 
 /**
  * Finds the local repo among the applied ones by its name. A new name that takes over all documents
- * of a named repo is a rename. Throws OperatorError `refused` if another repo has the name, or if
- * the control plane is too old for a second repo.
+ * of a named repo is a rename. Throws OperatorError `refused` if another repo has the name.
  */
 export async function readOwnership(
   session: Session,
@@ -58,14 +57,6 @@ export async function readOwnership(
   if (!named.includes(gateway)) await checkSameHistory(namesake, local);
   const own = namesake ?? repos.find(isRenamed);
   const others = repos.filter((each) => each !== own);
-  const only = others.find(({ isOnlyPossible }) => isOnlyPossible);
-  if (only !== undefined) {
-    throw new OperatorError(
-      "refused",
-      `the live configuration was applied for gateway "${only.ledger.gateway}", not for "${gateway}"`,
-      { hint: "a second repo needs a version-keeper and a snapshot of 0.7.0 or later" },
-    );
-  }
   const signer =
     operator instanceof SnapshotOperator ? { author: "", scope: "" } : readSigner(session);
   const repo = own?.ledger.gateway ?? gateway;

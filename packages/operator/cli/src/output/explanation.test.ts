@@ -8,7 +8,7 @@ import {
 } from "@ringwall/analysis";
 import { parseConnectionTarget } from "@ringwall/client";
 import { assembleConfiguration, readDocuments, workloadSpec } from "@ringwall/policy";
-import { Presence, WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
+import { Presence, StatusReason, WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
 import { describe, expect, it } from "vitest";
 import { connectionLines, connectionsJson } from "./connections.ts";
 import { formatExplanation } from "./explanation.ts";
@@ -74,7 +74,7 @@ function explain(from: string, to: string, target: string, frozen?: string) {
       session: 1n,
       ackedVersion: 1n,
       facts,
-      detail: workload === frozen ? "agent too old: it reads level 1, the policy needs 2" : "",
+      reason: workload === frozen ? StatusReason.AGENT_TOO_OLD : StatusReason.UNSPECIFIED,
     });
   const query = { from, to, ...parseConnectionTarget(target) };
   const fleet = new FleetModel(

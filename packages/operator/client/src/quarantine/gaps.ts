@@ -9,7 +9,6 @@ import { groupBy } from "@ringwall/basics";
 import { containsCidr, type Quarantine } from "@ringwall/policy";
 import {
   AgentState,
-  decodeReason,
   enforcesLatestPolicy,
   masqueradesOf,
   ProblemKind,
@@ -173,6 +172,6 @@ function allowsOwnGuests(
 }
 
 function takesUpdates(status: WorkloadStatus | undefined): boolean {
-  if (decodeReason(status).reason === StatusReason.BRIDGES_NOT_CUT) return true;
+  if (status?.reason === StatusReason.BRIDGES_NOT_CUT) return true;
   return enforcesLatestPolicy(status) || status?.state === AgentState.PENDING;
 }

@@ -1,6 +1,5 @@
 import {
   AgentState,
-  decodeReason,
   EnforcementMode,
   failsToEnforce,
   type GuestMark,
@@ -81,7 +80,7 @@ export function toStatusRow(
   page: StoredStatusPage,
   link: AgentLink,
 ): StatusRow {
-  const { reason } = decodeReason(status);
+  const { reason } = status;
   // A guest keeps its mode if the only doubt about it comes from another host.
   const isOnlyListed = status.guestGaps.length > 0 && status.mode !== EnforcementMode.UNSPECIFIED;
   const isEnforceable =

@@ -4,7 +4,8 @@ import { parseConnectionTarget, reachNote } from "@ringwall/client";
 import { PolicyTree } from "@ringwall/policy";
 import {
   AgentState,
-  NOT_ENFORCED_DETAIL,
+  encodeReason,
+  StatusReason,
   WorkloadRecordSchema,
   WorkloadSource,
   WorkloadStatusSchema,
@@ -89,14 +90,14 @@ describe("a connection to an enforced pod", () => {
   it("passes if the host reports that the pod's rules are not in force", () => {
     const { verdict, note } = fleet({
       state: AgentState.DEGRADED,
-      detail: `${NOT_ENFORCED_DETAIL} no address`,
+      ...encodeReason(StatusReason.NOT_ENFORCED, "no address"),
     });
     expect(verdict("db", "shop_web", "80/tcp")).toMatchObject({ allowed: true, by: "no-agent" });
     expect(note()).toBe("All other traffic is allowed too: no address.");
   });
 
   it("is not counted as enforced while the pod's rules are not in force", () => {
-    const { fleetView } = fleet({ detail: `${NOT_ENFORCED_DETAIL} no address` });
+    const { fleetView } = fleet(encodeReason(StatusReason.NOT_ENFORCED, "no address"));
     const cell = cellAnswer(fleetView, {
       by: "id",
       callers: "",

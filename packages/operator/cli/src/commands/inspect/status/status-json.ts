@@ -1,6 +1,6 @@
 /** The fields of `status --json` that have more structure than a problem's text. */
 import type { Facts } from "@ringwall/problems";
-import { AgentState, decodeReason, StatusReason } from "@ringwall/wire";
+import { AgentState, StatusReason } from "@ringwall/wire";
 
 /** A workload whose identity a second live agent uses. */
 export interface CopiedHost {
@@ -23,7 +23,7 @@ export interface UnconfirmedPeers {
 
 export function copiedHosts({ agents = [] }: Facts): CopiedHost[] {
   return agents.flatMap((agent) => {
-    const { reason, cause } = decodeReason(agent);
+    const { reason, cause = "" } = agent;
     const isCopied = agent.state === AgentState.DEGRADED && reason === StatusReason.DUPLICATE;
     return isCopied ? { id: agent.workload, copyAt: cause } : [];
   });

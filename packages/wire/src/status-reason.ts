@@ -3,7 +3,7 @@ import { AgentState, StatusReason, type WorkloadStatus } from "./gen/ringwall/v1
 
 /** How `WorkloadStatus.detail` starts for each reason. Programs read `reason` instead. */
 const PREFIXES: ReadonlyMap<StatusReason, string> = new Map([
-  [StatusReason.AGENT_TOO_OLD, "agent too old:"],
+  [StatusReason.AGENT_TOO_OLD, "agent does not support its policy:"],
   [StatusReason.PARKED, "parked:"],
   [StatusReason.NOT_ENFORCED, "not enforced:"],
   [StatusReason.DUPLICATE, "copied: refusing a second agent at"],

@@ -8,7 +8,14 @@ import type {
   RulesetSpec,
 } from "@ringwall/policy";
 import { containsCidr, containsTraffic } from "@ringwall/policy";
-import { AgentState, Protocol, WorkloadRecordSchema, WorkloadStatusSchema } from "@ringwall/wire";
+import {
+  AgentState,
+  encodeReason,
+  Protocol,
+  StatusReason,
+  WorkloadRecordSchema,
+  WorkloadStatusSchema,
+} from "@ringwall/wire";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { failedTests } from "./connection-tests/failed-tests.ts";
@@ -225,7 +232,7 @@ describe("a domain name", () => {
   it("has a gap while the agent learns no names", () => {
     const fleet = fleetWith({
       state: AgentState.DEGRADED,
-      detail: "names not learned: no resolver",
+      ...encodeReason(StatusReason.NAMES_NOT_LEARNED, "no resolver"),
     });
     expect(explain(tree(TO_API), API, {}, fleet).gaps).toMatchObject([
       { kind: "names-not-learned" },

@@ -65,7 +65,7 @@ export interface Change {
 }
 
 /**
- * Workloads whose agent is too old for ordered rules, such as deny and outbound rules. Such an agent
+ * Workloads whose agent does not support ordered rules, such as deny and outbound rules. Such an agent
  * is frozen: it keeps its last policy and gets no updates. Empty lists are omitted.
  */
 export interface FrozenAgents {
@@ -73,7 +73,7 @@ export interface FrozenAgents {
   readonly frozen?: readonly string[];
   /** Agents that are frozen both before and after the change, so it does not reach them. */
   readonly stillFrozen?: readonly string[];
-  /** Agents that the change freezes if they are too old; no gateway knows their version. */
+  /** Agents that the change freezes unless they support it; no gateway knows their schema level. */
   readonly maybeFrozen?: readonly string[];
 }
 

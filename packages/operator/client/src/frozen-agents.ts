@@ -35,7 +35,7 @@ import type { Operator } from "./operator.ts";
 import { listWorkloads } from "./registry.ts";
 import { tryListStatus } from "./status.ts";
 
-/** Every agent that takes guests has this schema level. An older one gets no guest's policy. */
+/** Every agent that takes guests has this schema level. One below it gets no guest's policy. */
 const GUESTS_LEVEL = 2;
 
 /** The schema level that a cluster's `domainNames` need. */
@@ -48,7 +48,7 @@ interface ScopeLevel {
 }
 
 /**
- * Previews which agents are too old for their policy after a change. The registry and the gateways
+ * Previews which agents do not support their policy after a change. The registry and the gateways
  * are asked only if the resulting tree has ordered rules, or a route with `clusterIP` or `resetConnections`.
  * Throws OperatorError.
  */
@@ -119,7 +119,7 @@ function needsOf(
   const namingScopes = scopes.filter(({ level }) => level > GUESTS_LEVEL);
   const documents = (configuration.kubernetesPolicies ?? []).filter((each) => each.domainNames);
   const specs = records.map(workloadSpec);
-  // An agent that is too old for a followed route gets its pods' policies without it.
+  // An agent that does not support a followed route gets its pods' policies without it.
   const clusterRoutes = clusterRoutesOf(configuration.routes).filter(({ followed }) => !followed);
   const resetting = resettingCallers(configuration, specs);
   return workloadRoles(configuration, specs).map(({ labels }, at) => {
@@ -177,9 +177,9 @@ export function frozenLines({ frozen, stillFrozen, maybeFrozen }: FrozenAgents):
   const entry = (ids: readonly string[] | undefined, text: string) =>
     ids === undefined ? [] : [`${count(ids.length, "agent")} ${text}:`, `  ${formatIdList(ids)}`];
   return [
-    ...entry(frozen, "too old for these rules, and frozen (no updates) until upgraded"),
-    ...entry(stillFrozen, "too old and already frozen (no updates); will miss this change"),
-    ...entry(maybeFrozen, "of unknown version, frozen (no updates) if too old"),
+    ...entry(frozen, "without support for these rules, frozen (no updates) until upgraded"),
+    ...entry(stillFrozen, "already frozen (no updates); will miss this change"),
+    ...entry(maybeFrozen, "of unknown version, frozen (no updates) if it lacks support"),
   ];
 }
 
@@ -195,7 +195,7 @@ export function confirmFrozen({ frozen = [] }: FrozenAgents, expected: number): 
     hint:
       frozen.length === 0
         ? "omit --expect-frozen"
-        : `old agents would miss all updates; upgrade them, or pass --expect-frozen ${frozen.length}`,
+        : `they would miss all updates; upgrade them, or pass --expect-frozen ${frozen.length}`,
     data: { frozen },
   });
 }

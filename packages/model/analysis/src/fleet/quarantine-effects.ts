@@ -58,7 +58,7 @@ function withHostAt(end: End, question: Question, verdict: ConnectionVerdict): C
   if (!quarantinesOf(configuration).has(host)) return verdict;
   const status = fleet.statuses.get(host);
   if (canIsolate(status) === false && canPass(verdict)) {
-    const why = `${host} is quarantined, but its agent is too old to cut off its guests`;
+    const why = `${host} is quarantined, but its agent does not support cutting off its guests`;
     return withNote(verdict, why);
   }
   const quarantine = hostQuarantineOf(configuration, fleet, guest);

@@ -106,7 +106,7 @@ const REASONS: Readonly<Record<FlowGapKind, string>> = {
   [FlowGapKind.ON_ITS_WAY]: "its latest flow data has not arrived yet",
   [FlowGapKind.OFFLINE]: "its agent is offline and will report when it reconnects",
   [FlowGapKind.SOURCE_IN_PART]: "a source is only partly allowed, or cannot be identified",
-  [FlowGapKind.OUTBOUND_NOT_RECORDED]: "not recorded; its agent or a service was too old",
+  [FlowGapKind.OUTBOUND_NOT_RECORDED]: "not recorded; outbound flows were not supported",
   [FlowGapKind.TARGET_IN_PART]: "a flow's ICMP type or SCTP port is not recorded",
   [FlowGapKind.VRRP_STANDBY]: "VRRP would be denied after a failover",
   [FlowGapKind.ADDRESS_REUSED]: "traffic at its address may have been another guest's",

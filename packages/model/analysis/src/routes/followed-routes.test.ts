@@ -78,7 +78,9 @@ it("moves nothing on a node with an old agent, and says so", () => {
   const node: WorkloadSpec = { ...pod("node", 9), labels: {}, hasOldAgent: true };
   const change = [tree(), tree(NINE_TO_ONE, "shop"), [...FLEET, node]] as const;
   expect(routeEffect(...change).moves).toEqual([]);
-  expect(messages(...change)).toEqual([expect.stringMatching(/^web: calls stay .* too old/)]);
+  expect(messages(...change)).toEqual([
+    expect.stringMatching(/^web: calls stay .* does not support/),
+  ]);
 });
 
 it("warns of a backend that the rules deny, but only to pods that could call the Service", () => {

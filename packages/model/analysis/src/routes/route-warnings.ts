@@ -14,7 +14,7 @@ const PANIC: RouteWarning = {
   message: "too few endpoints are healthy, so the route also uses others",
 };
 const WITHHELD_REASONS = {
-  "old-agent": "the agent of the caller's node is too old for the cluster's routes; upgrade it",
+  "old-agent": "the agent of the caller's node does not support the cluster's routes; upgrade it",
   "too-large": "the routes of this namespace have too many endpoints",
 } as const;
 

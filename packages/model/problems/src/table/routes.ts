@@ -81,7 +81,7 @@ export const ROUTE_PROBLEMS = {
     title: "Node lacks routes",
     severity: "warning",
     about: "workload",
-    find: ({ routes }) => each(routes?.oldNodes, "agent too old for the cluster's routes"),
+    find: ({ routes }) => each(routes?.oldNodes, "agent does not support the cluster's routes"),
     remedy: "upgrade these agents; until then, their pods' calls stay with kube-proxy",
   },
   annotation: {

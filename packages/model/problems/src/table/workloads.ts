@@ -110,9 +110,10 @@ export const WORKLOAD_PROBLEMS = {
   },
   "old-agent": {
     ...UNSAFE,
-    title: "Agent too old",
+    title: "Policy not supported",
     topic: "frozen",
-    find: (facts) => degraded(facts, StatusReason.AGENT_TOO_OLD, () => "agent too old"),
+    find: (facts) =>
+      degraded(facts, StatusReason.AGENT_TOO_OLD, () => "agent does not support its policy"),
     remedy: "upgrade the agent; it gets no updates until then",
     alert: "host-degraded",
   },

@@ -18,7 +18,7 @@ export interface RouteStatus {
   readonly unknownSlices?: readonly string[];
   /** The called services whose route from the cluster is left to kube-proxy, because it is too large. */
   readonly oversizedRoutes?: readonly string[];
-  /** The nodes whose pods lack the cluster's routes, because their agents are too old. */
+  /** The nodes whose pods lack the cluster's routes, because their agents do not support them. */
   readonly nodesWithoutRoutes?: readonly string[];
   /** Up to 100 of the workloads whose services or annotations have a problem, and how many there are. */
   readonly annotations?: {

@@ -54,7 +54,7 @@ export interface QuarantineGaps {
   readonly masqueradedGuests: readonly string[];
   /** Quarantined hosts whose bridges still forward. Absent if there are none. */
   readonly openBridges?: readonly string[];
-  /** Hosts whose agent is too old to cut their own or their guests' open or forwarded connections. */
+  /** Hosts whose agent cannot cut their own or their guests' open or forwarded connections. */
   readonly oldAgents: readonly string[];
   /** False if no renderer answers, so that the quarantines may not be in force at all. */
   readonly hasRenderer: boolean;

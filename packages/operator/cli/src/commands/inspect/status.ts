@@ -231,7 +231,7 @@ interface StatusDocument extends UnconfirmedPeers, RouteStatus {
   readonly offlineUnchecked?: number;
   /** The number of DEGRADED, HELD and UNKNOWN workloads that no list covers. Absent if there are none. */
   readonly faultyUnchecked?: number;
-  /** Workloads whose agent is too old for its policy. Absent if there are none. */
+  /** Workloads whose agent does not support its policy. Absent if there are none. */
   readonly frozen?: readonly string[];
   /** Guests whose rules may not be in force. Absent if there are none. */
   readonly unfiltered?: readonly { readonly id: string; readonly cause: string }[];

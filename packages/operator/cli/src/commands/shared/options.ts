@@ -47,11 +47,11 @@ function expectClosedOption(): Option {
   ).argParser(readCount);
 }
 
-/** `--expect-frozen`: confirms how many agents are too old for a change. */
+/** `--expect-frozen`: confirms how many agents do not support a change. */
 function expectFrozenOption(): Option {
   return new Option(
     "--expect-frozen <count>",
-    "number of agents too old for this change, which then get no updates; required if there are any",
+    "number of agents that do not support this change, and then get no updates; required if there are any",
   ).argParser(readCount);
 }
 

@@ -1383,7 +1383,7 @@ export type RouteProblems = Message<"ringwall.v1.RouteProblems"> & {
   oversized: string[];
 
   /**
-   * Nodes whose agents are too old for the cluster's routes, in byte order; at most 1,000.
+   * Nodes whose agents do not support the cluster's routes, in byte order; at most 1,000.
    *
    * @generated from field: repeated string old_nodes = 6;
    */
@@ -1619,7 +1619,7 @@ export const AgentStateSchema: GenEnum<AgentState> = /*@__PURE__*/
  */
 export const StatusReason = {
   /**
-   * There is no detail, or the gateway is older than this field.
+   * There is no detail.
    *
    * @generated from enum value: STATUS_REASON_UNSPECIFIED = 0;
    */

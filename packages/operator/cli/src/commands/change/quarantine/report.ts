@@ -35,7 +35,7 @@ export function gapLines(gaps: QuarantineGaps): string[] {
       "quarantined workloads that may keep their open connections",
       gaps.keepConnections,
     ),
-    ...titledList("agents too old to cut open connections and forwarded traffic", gaps.oldAgents),
+    ...titledList("agents that cannot cut open connections and forwarded traffic", gaps.oldAgents),
     ...titledList(
       "guests that their hosts may not filter; see `ringwall status`",
       gaps.unfilteredGuests,

@@ -15,7 +15,7 @@ export function createGuestGap(fields: MessageInitShape<typeof GuestGapSchema>):
   };
 }
 
-/** True if the guest's own rules may miss packets. That includes kinds from a later release. */
+/** True if the guest's own rules may miss packets. That includes unknown kinds. */
 export function isFilterGap({ kind }: Pick<GuestGap, "kind">): boolean {
   return kind !== GuestGapKind.MASQUERADED;
 }

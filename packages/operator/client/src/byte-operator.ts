@@ -52,7 +52,7 @@ function withCodecErrors<Value>(verb: string, work: () => Value): Value {
     return work();
   } catch (error) {
     throw new OperatorError("transport", `${verb}: ${messageOf(error)}`, {
-      hint: "the CLI and the control plane may differ in version: update the older one",
+      hint: "the CLI and the services may differ in version: see `ringwall doctor`",
     });
   }
 }

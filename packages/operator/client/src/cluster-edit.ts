@@ -156,6 +156,6 @@ function rethrowWithHint(error: unknown): never {
   const hint =
     error.code === "denied"
       ? "a preview needs the role observer; after an upgrade, run `ringwall keys init` and `keys apply`"
-      : "a preview needs a registrar of this release that watches the cluster: see `ringwall status`";
+      : "a preview needs a registrar that watches the cluster: see `ringwall status`";
   throw new OperatorError(error.code, error.message, { ...error.details, hint });
 }

@@ -185,7 +185,7 @@ async function append(
         "transport",
         "the control plane answered the commit with an unknown result",
         {
-          hint: "the control plane is newer than this CLI: update the CLI",
+          hint: "the CLI and the services may differ in version: see `ringwall doctor`",
         },
       );
   }

@@ -13,7 +13,7 @@ import { type Operator, unwrapResponse } from "./operator.ts";
 export interface ConfigTree {
   /** Undefined while CONFIG has no commit. */
   readonly commit: CommitSummary | undefined;
-  /** Environment that the control plane serves; empty if not reported. */
+  /** Environment that the control plane serves. */
   readonly environment: string;
   readonly files: readonly LiveFile[];
   /** SHA-256 of the ledger; empty when there is none. */

@@ -214,7 +214,7 @@ export {
   routeView,
 } from "./route-view.ts";
 export { latestServerReport } from "./servers.ts";
-export { environmentFor, listServices } from "./services.ts";
+export { listServices } from "./services.ts";
 export {
   countStates,
   listStatus,

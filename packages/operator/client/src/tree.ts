@@ -11,7 +11,7 @@ import type { Operator } from "./operator.ts";
 export interface LiveTree {
   /** Undefined while CONFIG has no commit. */
   readonly head: CommitSummary | undefined;
-  /** Environment that the control plane serves; empty if not reported. */
+  /** Environment that the control plane serves. */
   readonly environment: string;
   readonly files: readonly LiveFile[];
   /** The commit that will be rolled back unless it is confirmed, if any. */

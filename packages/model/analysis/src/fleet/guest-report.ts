@@ -46,7 +46,7 @@ interface Masquerade {
 const { BYPASS, BRIDGE_BYPASS, UNKNOWN_LINK, OTHER_ADDRESSES, UNLISTED, LISTED_ELSEWHERE } =
   GuestGapKind;
 
-/** Any other kind, also one from a later release, concerns all of a guest's connections. */
+/** Any other kind, also an unknown one, concerns all of a guest's connections. */
 const PARTIAL_KINDS = [BYPASS, BRIDGE_BYPASS, UNKNOWN_LINK, OTHER_ADDRESSES];
 
 /** Returns undefined if the guest has neither a gap nor a local address. */

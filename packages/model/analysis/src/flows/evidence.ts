@@ -128,7 +128,7 @@ export function flowGapReason(
   if (kind === FlowGapKind.NO_PAGE && detail !== "") {
     return direction === "inbound" ? detail : `outbound: ${detail}`;
   }
-  // An unknown kind from a newer agent still counts as a gap.
+  // An unknown kind still counts as a gap.
   const cause = REASONS[kind] ?? REASONS[FlowGapKind.UNSPECIFIED];
   const reason = direction === "inbound" ? cause : `outbound: ${OUTBOUND_REASONS[kind] ?? cause}`;
   const count = lost === 0n ? "" : ` (${lost} not recorded)`;

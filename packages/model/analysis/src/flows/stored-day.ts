@@ -56,7 +56,7 @@ const UINT32_MAX = 0xffff_ffff;
 const MAX_OPEN = 0xff_ffff;
 /** Added to a rule index if the rule denies the flow. */
 const DENY_RULE = 2 ** 31;
-/** Indexed by enum value. Unknown values from a newer agent read as UNSPECIFIED. */
+/** Indexed by enum value. Unknown values read as UNSPECIFIED. */
 const ANSWERS = [
   FlowAnswer.UNSPECIFIED,
   FlowAnswer.ANSWERED,

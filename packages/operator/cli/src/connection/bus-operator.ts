@@ -252,7 +252,7 @@ function isUndelivered(error: unknown): boolean {
 function callFailure(verb: string, error: unknown): Error {
   if (!(error instanceof BusError)) {
     return new OperatorError("transport", `${verb}: ${messageOf(error)}`, {
-      hint: "the CLI and the control plane may run different versions: update the older one",
+      hint: "the CLI and the services may differ in version: see `ringwall doctor`",
     });
   }
   switch (error.code) {

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { fromJsonString } from "@bufbuild/protobuf";
+import { fromJsonString, toJson } from "@bufbuild/protobuf";
 import { listStatus, readConfigTree } from "@ringwall/client";
 import { type EstateFile, EstateFileSchema, StatusReason } from "@ringwall/wire";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -54,7 +54,8 @@ describe.each(["0.3.2", "0.6.2", "0.7.0", "0.8.0"])("a snapshot of %s", (release
 it("finds the commit of the apply in a history that names no repo", async () => {
   const estate = await read("0.7.0");
   const commits = estate.commits.map((commit) => ({ ...commit, applies: [] }));
-  expect(upgradeSnapshot({ ...estate, commits }).commits).toEqual(estate.commits);
+  const upgraded = upgradeSnapshot({ ...estate, commits });
+  expect(toJson(EstateFileSchema, upgraded)).toEqual(toJson(EstateFileSchema, estate));
 });
 
 it("gives a reason to an unfiltered guest that has only a sentence", async () => {

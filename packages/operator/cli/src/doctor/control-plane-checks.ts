@@ -146,7 +146,7 @@ async function checkVersions({ bus }: BusOperator, own: string): Promise<Check> 
     : warn(
         subject,
         `CLI ${own}, services ${others.join(", ")}`,
-        "update the CLI or the services, whichever is older",
+        "run one version of the CLI and the services",
       );
 }
 

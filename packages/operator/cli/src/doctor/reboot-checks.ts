@@ -91,7 +91,7 @@ function examine({ attributes, labels }: WorkloadRecord, runtime: string): Findi
   const mayRequire = hasNri && mayHave(runtime, "requiredPlugin");
   if (mayRequire && labels[NODE_LABEL_PREFIX + REQUIRED_LABEL] === "true")
     return { kind: "plugin" };
-  // A newer agent can report other states.
+  // A node can report any text as its state.
   const { reason, fix }: Cause = Object.entries(CAUSES).find(([name]) => name === state)?.[1] ?? {
     reason: "the boot gate is not active",
     fix: "see the agent's log",

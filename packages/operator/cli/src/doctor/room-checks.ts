@@ -93,7 +93,7 @@ async function checkReserve(
     "no room is kept for quarantines and revocations, so a full store would refuse them",
     isCluster
       ? "set RINGWALL_NATS_MONITOR_URL for the services, and check that it answers"
-      : "run a version-keeper of this release, and raise max_file_store if the store is full",
+      : "start a version-keeper, and raise max_file_store if the store is full",
   );
 }
 

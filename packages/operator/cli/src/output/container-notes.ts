@@ -67,7 +67,7 @@ const TEXTS: ReadonlyMap<ContainerNoteKind, NoteText> = new Map([
   ],
 ]);
 
-/** Returns the text for a kind of note, even for one from a later release. */
+/** Returns the text for a kind of note, even for an unknown one. */
 export function noteText(kind: ContainerNoteKind): NoteText {
   return TEXTS.get(kind) ?? { subject: "containers", todo: "run `ringwall agent status` there" };
 }

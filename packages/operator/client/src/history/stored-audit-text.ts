@@ -11,8 +11,8 @@ export interface StoredAuditFacts {
 }
 
 /**
- * The only reader of the wording of audit records, which have no fields for these facts. Records of
- * every release have these forms: `who` is `host KEY` or `token KEY` for a join, and `target` is
+ * The only reader of the wording of audit records, which have no fields for these facts. Stored
+ * records have these forms: `who` is `host KEY` or `token KEY` for a join, and `target` is
  * `ID ID, details`, with a final `…` if it was too long.
  */
 export function readStoredAuditText({

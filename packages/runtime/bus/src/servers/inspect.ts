@@ -119,10 +119,8 @@ async function readCommits(bus: Bus, evidence: Evidence): Promise<Evidence["comm
 async function readInstanceClocks(bus: Bus): Promise<InstanceClock[]> {
   // Only keys that may not call REPLICA_LOOKUP either are denied, and the report mentions those.
   const answers = await collectStatuses(bus, INSTANCES_WAIT_MS).catch(() => []);
-  return answers.flatMap((answer) => {
+  return answers.map((answer) => {
     const { instance, host, timeUnixMs } = answer.value;
-    return timeUnixMs === 0n
-      ? []
-      : { instance, host, clock: clockOffset(Number(timeUnixMs), answer) };
+    return { instance, host, clock: clockOffset(Number(timeUnixMs), answer) };
   });
 }

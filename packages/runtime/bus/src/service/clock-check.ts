@@ -38,7 +38,7 @@ export class ClockCheck {
   constructor(bus: Bus, service: string, instance: string, log: BusLog) {
     this.name = `${service} ${instance}`;
     this.#bus = bus;
-    // Every release may use the subjects of liveness probes, and no instance has an upper-case name.
+    // The services' keys permit the subjects of liveness probes, and no instance has an upper-case name.
     this.#subject = `${bus.names.internal(`instance.${service}`)}.CLOCK`;
     this.#instance = instance;
     this.#log = log;

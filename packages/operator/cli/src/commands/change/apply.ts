@@ -2,7 +2,6 @@ import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   type Change,
   effectivePuts,
-  environmentFor,
   findDanglingReferences,
   type LayerName,
   type LiveTree,
@@ -115,7 +114,7 @@ async function apply(
   }
   const operator = await session.operator();
   const tree = await readLiveTree(operator);
-  const environment = await environmentFor(operator, tree, session.globals.environment);
+  const environment = session.globals.environment ?? tree.environment;
   for (const repo of repos) {
     for (const file of await filesOfRepo(repo, environment, warn)) files.push(file);
   }
@@ -142,7 +141,7 @@ async function apply(
     message: options.message ?? (await checkout?.subject()) ?? `apply ${options.file.join(" ")}`,
     ...(checkout === undefined ? {} : { revision: checkout.revision }),
   };
-  const change = await toChange(session, options, { change: drafted });
+  const change = toChange(session, options, { change: drafted });
   if (manifests.files.size > 0) {
     const findings = [...unread, ...sources.findings, ...manifests.findings];
     return previewManifests(session, { manifests, change, findings, locate }, options);

@@ -106,7 +106,7 @@ export async function planRollback(
   const owners = await readOwners(session, head.commit, true);
   const formerOwners = await readOwners(session, to);
   const live = new Set(head.files.map(({ path }) => path));
-  // A version-keeper before 0.8.0 knows no owners of deleted documents.
+  // Stored commits that name no repo leave a deleted document without a last owner.
   const ownerOf = (path: string): Owner | undefined =>
     owners.lastOwnerOf(path) ?? (live.has(path) ? undefined : formerOwners.ownerOf(path));
   const authority = new Authority(owners, { signer: readSigner(session), named });

@@ -11,7 +11,6 @@ import {
   conflictError,
   effectivePuts,
   effectOfCommit,
-  environmentFor,
   type FlowImpact,
   type ModeEffect,
   modeLines,
@@ -69,7 +68,7 @@ export async function runChange(
   for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
     const draft = await prepare(operator);
     if (conflict !== undefined && isConcerned(draft, conflict)) break;
-    const change = await toChange(session, options, draft);
+    const change = toChange(session, options, draft);
     await checkOwners(session, options, draft, change);
     await draft.check?.(change);
     if (draft.settled !== undefined) return reportSettled(session, options, draft, draft.settled);
@@ -109,17 +108,16 @@ function isConcerned(draft: Draft, conflict: Conflict): boolean {
 }
 
 /** Completes a draft with the options. */
-export async function toChange(
+export function toChange(
   session: Session,
   options: ChangeOptions,
   { change, weakens, confirmModes }: Pick<Draft, "change" | "weakens" | "confirmModes">,
-): Promise<Change> {
+): Change {
   const { author, confirmWithin, expectFrozen = 0, override } = options;
-  const operator = await session.operator();
   return {
     ...change,
     puts: effectivePuts(change.base, change.puts),
-    environment: await environmentFor(operator, change.base, session.globals.environment),
+    environment: session.globals.environment ?? change.base.environment,
     dryRun: options.dryRun === true,
     expectFrozen,
     ...(author === undefined ? {} : { claimedAuthor: author }),

@@ -720,7 +720,7 @@ export type FlowRecord = Message<"ringwall.v1.FlowRecord"> & {
 
   /**
    * For each outbound flow of the page, in order: the index of its destination in `parties`. If the
-   * lengths differ, an older flow-keeper wrote the record, and its outbound data must be ignored.
+   * lengths differ, the record was stored without its destinations, and its outbound data is ignored.
    *
    * @generated from field: repeated uint32 outbound_flow_parties = 6;
    */
@@ -1889,8 +1889,8 @@ export const FlowGapKind = {
   CLOCK_SET_BACK: 7,
 
   /**
-   * The control plane has no page for this interval: the host is new, its agent predates flow
-   * recording, or the page was lost.
+   * The control plane has no page for this interval: the host is new, its agent records no
+   * flows, or the page was lost.
    *
    * @generated from enum value: FLOW_GAP_KIND_NO_PAGE = 8;
    */
@@ -1919,7 +1919,7 @@ export const FlowGapKind = {
   SOURCE_IN_PART: 11,
 
   /**
-   * The page has no outbound flow data, because an agent or a service predates outbound recording.
+   * The page has no outbound flow data, because none was recorded or stored.
    *
    * @generated from enum value: FLOW_GAP_KIND_OUTBOUND_NOT_RECORDED = 12;
    */

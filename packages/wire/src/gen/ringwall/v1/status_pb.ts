@@ -1758,7 +1758,7 @@ export const StatusReasonSchema: GenEnum<StatusReason> = /*@__PURE__*/
  */
 export const Absence = {
   /**
-   * The workload is not an offline host, or the gateway is older than 0.8.0.
+   * The workload is not an offline host.
    *
    * @generated from enum value: ABSENCE_UNSPECIFIED = 0;
    */

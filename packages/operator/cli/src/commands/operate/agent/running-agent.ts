@@ -22,7 +22,7 @@ export async function readNamesView(
     }
     if (code === "ENOENT" || code === "ECONNREFUSED") {
       return new OperatorError("refused", "no running agent learns names on this host", {
-        hint: "start the agent with --backend nftables, or restart it after an upgrade",
+        hint: "start the agent with --backend nftables, or restart it",
       });
     }
     return new OperatorError("refused", `the agent does not answer: ${messageOf(error)}`, {

@@ -2,7 +2,6 @@ import { type FindingLine, OperatorError } from "@ringwall/basics";
 import {
   count,
   countTests,
-  environmentFor,
   readConfigTree,
   readLiveTree,
   runHostTests,
@@ -95,7 +94,7 @@ async function selectTargets(
   if (environment !== undefined) return [environment];
   if (isSnapshot) {
     const operator = await session.operator();
-    return [await environmentFor(operator, await readLiveTree(operator), undefined)];
+    return [(await readLiveTree(operator)).environment];
   }
   const selected: string[] = [];
   for (const name of await listTargets(path)) {

@@ -125,6 +125,7 @@ export {
   sourceDropsView,
 } from "./source-drops.ts";
 export {
+  decodeReason,
   encodeReason,
   enforcesLatestPolicy,
   leavesPolicyIncomplete,

@@ -62,6 +62,14 @@ export function encodeReason(reason: StatusReason, text: string): ReasonFields {
   return { reason: text === "" ? StatusReason.UNSPECIFIED : reason, cause: "", detail: text };
 }
 
+/** For users of the library: returns a status's reason and cause. A missing or unknown reason is OTHER. */
+export function decodeReason(
+  status: Partial<ReasonFields> | undefined,
+): Pick<ReasonFields, "reason" | "cause"> {
+  const { reason = StatusReason.OTHER, cause = "" } = status ?? {};
+  return PREFIXES.has(reason) ? { reason, cause } : { reason: StatusReason.OTHER, cause: "" };
+}
+
 /** True if the workload has confirmed that all of its latest policy is in force. */
 export function enforcesLatestPolicy(
   status: (Pick<WorkloadStatus, "state"> & Partial<ReasonFields>) | undefined,

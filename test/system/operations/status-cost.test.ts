@@ -92,6 +92,7 @@ it("status makes the same requests at ten times the size, and prints what a full
       "status.list",
       "status.list",
       "status.list",
+      "status.list",
       "workload.list",
     ]);
     expect(document).toMatchObject({ head: { files: hosts + 1 }, kept });

@@ -73,7 +73,7 @@ describe.skipIf(NO_BROWSER !== "")("the problems of hosts", () => {
     await startAgent(host, "10.1.0.13", withHello(hello));
     await fleet.synced("old-2");
     await places.expectProblem("unsupported-agent", "agent 0.7.0 is no longer supported");
-    await startAgent(host, "10.1.0.13");
+    await fleet[Symbol.asyncDispose]();
     await places.expectHealthy("file-backend");
   });
 

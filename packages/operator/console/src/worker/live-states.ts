@@ -106,6 +106,7 @@ function isSame(one: WorkloadStatus, other: WorkloadStatus | undefined): boolean
     one.detail === other.detail &&
     one.absence === other.absence &&
     one.mode === other.mode &&
+    one.agentVersion === other.agentVersion &&
     JSON.stringify(one.facts) === JSON.stringify(other.facts) &&
     one.headVersion === other.headVersion &&
     one.ackedVersion === other.ackedVersion

@@ -1,6 +1,6 @@
 /**
  * The rendered id of a quarantine's deny rule has a prefix, by which agents recognize the rule.
- * Authored ids are UUIDs, so no other rule can have one. Released agents would refuse a new field.
+ * Authored ids are UUIDs, so no other rule can have one. A field would need a higher schema level.
  */
 
 /** `self` isolates the workload that has the rule. `peer` denies a quarantined workload. */

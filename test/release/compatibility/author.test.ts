@@ -48,7 +48,7 @@ it("the audit log has both names", async () => {
 });
 
 it("an author of more than 256 bytes is refused, and the refusal is audited", async () => {
-  const refused = await run("accept-state", "--expect", "1", "--author", "ü".repeat(129));
+  const refused = await run("accept-state", "--expect-commits", "1", "--author", "ü".repeat(129));
   expect(refused.stderr).toContain("the author has 258 bytes; the limit is 256");
   expect((await read("audit", "--verb", "config.accept")).records).toMatchObject([
     { who: "ci", claimedAuthor: `${"ü".repeat(62)}…`, outcome: "too_large" },

@@ -17,12 +17,14 @@ afterAll(() => plane?.close());
 
 it.each([
   ["get workloads", ["workloads.0.state", "workloads.0.labels.0.source"]],
-  ["explain web-1 db-1 5432/tcp", ["allowed", "by", "verdict", "groups", "decidingRules"]],
+  ["explain web-1 db-1 5432/tcp", ["allowed", "by", "verdict", "decidingRules"]],
+  ["explain role=web db-1 5432/tcp", ["allowed", "verdict", "groups"]],
   [
     "explain web-1 db-1 5433/tcp",
     ["gaps.0.kind", "gaps.0.workload", "gaps.0.message", "draft.yaml"],
   ],
-  ["suggest role=db --format networkpolicy", ["omitted", "ambiguous", "skipped", "incomplete"]],
+  // A refusal has these fields too, and needs no pods.
+  ["suggest role=db --format networkpolicy", ["error.omitted", "error.ambiguous", "error.skipped"]],
   ["trace", ["commit.storedAt"]],
   ["import csv DIR/hosts.csv --apply", ["hosts.0.id", "hosts.0.name"]],
 ])("%s has its documented fields", async (command, fields) => {

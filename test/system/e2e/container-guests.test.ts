@@ -188,7 +188,7 @@ describe("container guests", { timeout: 240_000 }, () => {
     expect(code, output).not.toBe(0);
     const host = await listed("hv-2", (found) => found?.state === "DEGRADED");
     expect(host?.detail).toBe(
-      "containers not followed: the agent is too old for containers; upgrade it",
+      "containers not followed: the agent does not support containers; upgrade it",
     );
     await synced("shop_web_hv-2");
   });

@@ -58,9 +58,9 @@ function fleetOf(plane: ControlPlane) {
     JSON.parse((await apply(text, ...flags)).stdout).modes;
   const isFrozen = () =>
     eventually(
-      "the old agent is reported as too old",
+      "the old agent is reported as frozen",
       () => plane.must(["status"]),
-      (text) => /^frozen +old: agent too old\n +→ upgrade/m.test(text),
+      (text) => /^frozen +old: agent does not support its policy\n +→ upgrade/m.test(text),
       DEADLINE_MS,
     );
   return { start, apply, modesOf, isFrozen };
@@ -91,7 +91,7 @@ it("an agent of schema level 1 is frozen by ordered rules until they go or it is
   await isFrozen();
   expect(await old.script("")).toBe(before);
   const explained = await plane.ringwall(["explain", "10.9.0.1", "old", "5432/tcp", "--json"]);
-  expect(explained.stdout).toContain("the agent of old is too old for these rules");
+  expect(explained.stdout).toContain("the agent of old does not support these rules");
 
   await plane.must(["delete", "ruleset", "keep-lab-out", "--wait=120"]);
   expect(await old.script("10.8.0.0/14")).not.toContain("10.9.0.0/16");

@@ -234,5 +234,5 @@ function agentProblem({ agent }: Session): string {
   const { notEnforcing, knowsContainers } = readHostFacts(agent.profile.facts);
   if (notEnforcing !== undefined)
     return "the agent filters no packets; start it with --backend nftables";
-  return knowsContainers ? "" : "the agent is too old for containers; upgrade it";
+  return knowsContainers ? "" : "the agent does not support containers; upgrade it";
 }

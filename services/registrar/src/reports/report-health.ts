@@ -22,7 +22,7 @@ const NO_RESULT = create(CheckResultSchema, { failure: "the agent reported no re
  * and so passes a replica too.
  */
 const NOT_COMPARED = create(CheckResultSchema, {
-  failure: `this agent is too old for ${CHECK_EXPECT_ANNOTATION}`,
+  failure: `this agent does not support ${CHECK_EXPECT_ANNOTATION}`,
 });
 
 /** Returns the rows, and what a report says about their health. Most reports say nothing. */

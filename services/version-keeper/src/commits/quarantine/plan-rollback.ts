@@ -1,6 +1,6 @@
 /**
  * An automatic rollback cannot be refused, so it is adjusted instead. The result is the tree that
- * `ringwall quarantine` would have written had it run after the rollback. Any release of the CLI can
+ * `ringwall quarantine` would have written had it run after the rollback. The CLI can
  * therefore lift the quarantine, and the workload then gets the mode that the rollback restored.
  */
 

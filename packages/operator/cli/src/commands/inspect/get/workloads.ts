@@ -45,7 +45,10 @@ export function getWorkloadsCommand(context: CommandContext): Command {
       "workload ids, pods as namespace/name, or a selector such as role=web",
       readWorkloadNames,
     )
-    .option("-l, --selector <selector>", "a filter, such as 'role=web agent=0.6.2' or 10.20.2.11")
+    .option(
+      "-l, --selector <selector>",
+      "a filter, such as 'role=web state=DEGRADED' or 10.20.2.11",
+    )
     .option("--wide", "show labels, versions and all addresses for Kubernetes pods and nodes too")
     .option("--export <file>", "write all workloads and the configuration to a file, for --estate")
     .action((ids: string[], options: WorkloadsOptions, command: Command) =>

@@ -67,7 +67,7 @@ it("only a report with the right id for an admitted project reaches the registra
 });
 
 it.each([
-  [{ backend: "nftables" }, "too old"],
+  [{ backend: "nftables" }, "does not support containers"],
   [{ ...FACTS, backend: "file" }, "--backend nftables"],
 ])("an agent with the facts %j holds up the rollout", (facts, detail) => {
   const { bench } = sceneWith(["admitted:shop"], facts);

@@ -101,8 +101,8 @@ export const STORING: readonly Mutation[] = [
     firstSeed: FIRST_RETURN_SEED,
     patches: [
       {
-        file: "packages/runtime/streams/src/versions/head-table.ts",
-        find: "if (this.#floor > 0)",
+        file: "packages/runtime/streams/src/versions/stored-heads.ts",
+        find: "if (table.floor > 0)",
         replace: "if (false)",
       },
     ],

@@ -15,7 +15,6 @@ const SLOWEST = [
   "guests-file",
   "locked-out",
   "domain-names/paths",
-  "released-agent",
   "host-faults",
 ];
 

@@ -513,6 +513,10 @@ it("nothing is lost without a refusal or a flag, in a short run", async () => {
   );
 }, 600_000);
 
+it("a snapshot shows no drift in a quarantined Inventory after an apply from a working tree", async () => {
+  expect(await run(583_901_001, 11)).toContain("check 1");
+}, 600_000);
+
 const SEEDS = Number(process.env.RINGWALL_TEST_ROUNDS || 2);
 
 it.each(Array.from({ length: SEEDS }, (_, index) => index))(

@@ -13,6 +13,7 @@ import {
   readConfigTree,
   wireLayer,
 } from "@ringwall/client";
+import { readPath } from "@ringwall/policy";
 import {
   type CommitSummary,
   type EstateCommit,
@@ -44,9 +45,14 @@ export async function readSnapshotHistory(
     const applied = [...(await listLastApplies(operator, idOf(summary)))];
     commits.push(create(EstateCommitSchema, { summary, differences, applies: applied }));
   }
+  // After an apply from another branch, drift is measured against an earlier apply. Digests are enough
+  // for that, except for the Inventories that a quarantine has rewritten.
+  const isCompared = (commit: CommitSummary | undefined, path: string): boolean =>
+    lastApplies.has(idText(commit)) ||
+    (commit?.repo !== "" && readPath(path)?.kind === "Inventory");
   const digests = commits.flatMap(({ summary, differences, applies: applied }) => [
     ...applied.map(({ ledgerSha256 }) => ledgerSha256),
-    ...(lastApplies.has(idText(summary)) ? differences.map(({ sha256 }) => sha256) : []),
+    ...differences.filter(({ path }) => isCompared(summary, path)).map(({ sha256 }) => sha256),
   ]);
   const wanted = [...new Set(digests.map(toHex))].filter((digest) => digest !== "");
   const contents = await mapParallel(wanted, (it) => getBlob(operator, fromHex(it)));

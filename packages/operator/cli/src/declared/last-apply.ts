@@ -84,7 +84,7 @@ export async function readLastApply(
   return { commit, since, rolledBack, formerlyOwned, files, read };
 }
 
-/** A snapshot has only the contents of last applies. A missing blob is the only refusal of the call. */
+/** A snapshot has only some contents. A missing blob is the only refusal of the call. */
 async function fetchContent(operator: Operator, sha256: string): Promise<Content | undefined> {
   try {
     return new Content(await getBlob(operator, fromHex(sha256)));

@@ -37,7 +37,6 @@ import {
   withContainerSubnets,
 } from "@ringwall/wire";
 import { decodeInput } from "../input/read-input.ts";
-import { upgradeSnapshot } from "./old-snapshots.ts";
 import { readSnapshotHistory } from "./snapshot-history.ts";
 
 /** Exports all workloads and the live tree to a snapshot file. Returns the workload count. */
@@ -117,6 +116,8 @@ export class SnapshotOperator implements Operator {
 
   /** Reads a file that `ringwall get workloads --export` wrote. Throws OperatorError `usage`. */
   static async open(file: string): Promise<SnapshotOperator> {
+    // Most commands load this file, and few need the reader of ledgers.
+    const { upgradeSnapshot } = await import("./old-snapshots.ts");
     try {
       const text = decodeInput(file, await readFile(file));
       return new SnapshotOperator(

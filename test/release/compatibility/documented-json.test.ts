@@ -17,11 +17,11 @@ afterAll(() => plane?.close());
 
 it.each([
   ["get workloads", ["workloads.0.state", "workloads.0.labels.0.source"]],
-  ["explain web-1 db-1 5432/tcp", ["allowed", "by", "verdict", "decidingRules"]],
+  ["explain web-1 db-1 5432/tcp", ["allowed", "by", "verdict"]],
   ["explain role=web db-1 5432/tcp", ["allowed", "verdict", "groups"]],
   [
     "explain web-1 db-1 5433/tcp",
-    ["gaps.0.kind", "gaps.0.workload", "gaps.0.message", "draft.yaml"],
+    ["gaps.0.kind", "gaps.0.workload", "gaps.0.message", "decidingRules", "draft.yaml"],
   ],
   // A refusal has these fields too, and needs no pods.
   ["suggest role=db --format networkpolicy", ["error.omitted", "error.ambiguous", "error.skipped"]],

@@ -44,9 +44,17 @@ function runWithStore(block: string, profile: string, store: string): Promise<st
   return runDocumented(block);
 }
 
-/** Waits until a node is held, and accepts the state, which must have this history. */
+/** Waits until the nodes are back and one is held, and accepts the state, which must have this history. */
 async function acceptState(history: string): Promise<void> {
-  await retry(async () => expect(await ringwall("get", "workloads")).toContain("HELD"));
+  // Accepting covers only the commits of connected agents, so a node that returns later stays held.
+  await retry(async () => {
+    const { workloads } = JSON.parse(await ringwall("get", "workloads", "--json"));
+    const states = workloads
+      .filter(({ id }) => NODES.includes(id) || id.startsWith("shop_"))
+      .map(({ state }) => state);
+    expect(states).toContain("HELD");
+    expect(states).not.toContain("OFFLINE");
+  });
   expect(await readHistory()).toBe(history);
   // Each profile's journal covers only the time in which that profile ran.
   await acceptHeldState();
